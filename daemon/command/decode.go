@@ -3,11 +3,10 @@ package command
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"time"
-	"unsafe"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -50,29 +49,29 @@ func Decode(payload []byte) (Entry, error) {
 		return Entry{Kind: KindEmpty}, nil
 	}
 	e := Entry{Kind: Kind(payload[0])}
-	d := decoder{b: payload[1:]}
-	version := d.u8()
+	d := decoder{Reader: fields.MakeReader(payload[1:])}
+	version := d.U8()
 	switch {
-	case d.err != nil:
+	case d.Err() != nil:
 	case e.Kind == KindWrites && version == writesVersion:
-		e.Stamp = ident.Stamp(d.u64())
-		e.Writes = Writes{left: d.count(), d: d}
+		e.Stamp = ident.Stamp(d.U64())
+		e.Writes = Writes{left: d.Count(1), d: d}
 		d.checkWrites(e.Writes.left)
 		e.Index = d.index
 	case e.Kind == KindRoster && version == rosterVersion:
-		e.Roster, d.b = d.b, nil
+		e.Roster = d.Rest()
 	case e.Kind == KindFeature && version == featureVersion:
-		e.Features = ident.Capabilities(d.u64())
+		e.Features = ident.Capabilities(d.U64())
 	case e.Kind == KindCheck && version == checkVersion:
-		e.Trusted = ident.MemberID(d.u64())
+		e.Trusted = ident.MemberID(d.U64())
 	case e.Kind == KindPlacement && version == placementVersion:
-		e.Placement, d.b = d.b, nil
+		e.Placement = d.Rest()
 	case e.Kind == KindWrites, e.Kind == KindRoster, e.Kind == KindFeature, e.Kind == KindCheck, e.Kind == KindPlacement:
-		d.err = &UnknownKindError{What: e.Kind.String() + " version", Number: uint64(version)}
+		d.Fail(&UnknownKindError{What: e.Kind.String() + " version", Number: uint64(version)})
 	case e.Kind == KindEmpty, e.Kind == KindGenesis:
-		d.fail("it never travels")
+		d.Failf("it never travels")
 	default:
-		d.err = &UnknownKindError{What: "entry kind", Number: uint64(e.Kind)}
+		d.Fail(&UnknownKindError{What: "entry kind", Number: uint64(e.Kind)})
 	}
 	if err := d.finish(e.Kind); err != nil {
 		return Entry{}, err
@@ -94,9 +93,9 @@ func OfClients(payload []byte) bool {
 	if _, ok := StampOf(payload); !ok {
 		return false
 	}
-	d := decoder{b: payload[writesHeader:]}
-	for n := d.count(); n > 0; n-- {
-		if r := MakeRecords(d.bytes()); !r.Next() || r.Kind() != RecordIndex {
+	d := decoder{Reader: fields.MakeReader(payload[writesHeader:])}
+	for n := d.Count(1); n > 0; n-- {
+		if r := MakeRecords(d.Bytes()); !r.Next() || r.Kind() != RecordIndex {
 			return true
 		}
 	}
@@ -106,7 +105,7 @@ func OfClients(payload []byte) bool {
 // CheckWrite returns the same error as DecodeWrite, without decoding. A write that passes can be combined with
 // others in an entry and applied.
 func CheckWrite(b []byte) error {
-	d := decoder{b: b}
+	d := decoder{Reader: fields.MakeReader(b)}
 	d.checkWrite()
 	return d.finish(KindWrites)
 }
@@ -140,17 +139,17 @@ func (w *Writes) Next() (Records, bool) {
 		return Records{}, false
 	}
 	w.left--
-	return MakeRecords(w.d.bytes()), true
+	return MakeRecords(w.d.Bytes()), true
 }
 
 // MakeRecords returns an iterator over the records of a validated write.
 func MakeRecords(write []byte) Records {
-	d := decoder{b: write}
+	d := decoder{Reader: fields.MakeReader(write)}
 	r := Records{}
-	if d.uvarint()&writeKeyed != 0 {
-		r.write = d.take(keyBytes)
+	if d.Uvarint()&writeKeyed != 0 {
+		r.write = d.Take(keyBytes)
 	}
-	r.left = d.count()
+	r.left = d.Count(1)
 	r.d = d
 	return r
 }
@@ -171,10 +170,10 @@ func (r *Records) Next() bool {
 		return false
 	}
 	r.left--
-	kind := r.d.u8()
+	kind := r.d.U8()
 	r.kind, r.key = RecordKind(kind&^recordKeyed), nil
 	if kind&recordKeyed != 0 {
-		r.key = r.d.take(keyBytes)
+		r.key = r.d.Take(keyBytes)
 	}
 	return true
 }
@@ -364,57 +363,45 @@ func Inspect(write []byte) Facts {
 	return f
 }
 
-// decoder reads consecutive fields. After the first error later reads return zeros, and finish returns the error.
-// It allocates only for an error.
+// decoder reads writes and their records.
 type decoder struct {
-	b   []byte
-	err error
+	fields.Reader
 	// only reports which kinds of records are allowed; nil: all.
 	only func(RecordKind) bool
 	// index is the largest Most of the Index records that skip has read.
 	index uint64
 }
 
-func (d *decoder) fail(format string, args ...any) {
-	if d.err == nil {
-		d.err = fmt.Errorf(format, args...)
-	}
-	d.b = nil
-}
-
 func (d *decoder) checkWrites(n int) {
-	for i := 0; i < n && d.err == nil; i++ {
-		w := decoder{b: d.bytes()}
-		if d.err != nil {
+	for i := 0; i < n && d.Err() == nil; i++ {
+		w := decoder{Reader: fields.MakeReader(d.Bytes())}
+		if d.Err() != nil {
 			return
 		}
 		w.checkWrite()
-		if len(w.b) > 0 {
-			w.fail("%d bytes follow the last record", len(w.b))
-		}
-		if w.err != nil {
-			d.err, d.b = fmt.Errorf("write %d: %w", i, w.err), nil
+		if err := w.End(); err != nil {
+			d.Failf("write %d: %w", i, err)
 		}
 		d.index = max(d.index, w.index)
 	}
 }
 
 func (d *decoder) checkWrite() {
-	switch flags := d.uvarint(); {
-	case d.err != nil:
+	switch flags := d.Uvarint(); {
+	case d.Err() != nil:
 	case flags&^writeKeyed != 0:
-		d.err = &UnknownKindError{What: "write flags", Number: flags}
+		d.Fail(&UnknownKindError{What: "write flags", Number: flags})
 		return
 	case flags == writeKeyed:
-		d.take(keyBytes)
+		d.Take(keyBytes)
 	}
-	n := d.count()
-	for i := 0; i < n && d.err == nil; i++ {
-		kind := d.u8()
+	n := d.Count(1)
+	for i := 0; i < n && d.Err() == nil; i++ {
+		kind := d.U8()
 		if kind&recordKeyed != 0 {
-			d.take(keyBytes)
+			d.Take(keyBytes)
 		}
-		if d.err == nil {
+		if d.Err() == nil {
 			d.skip(RecordKind(kind &^ recordKeyed))
 		}
 	}
@@ -423,7 +410,7 @@ func (d *decoder) checkWrite() {
 // skip reads a record of the given kind and validates its format.
 func (d *decoder) skip(kind RecordKind) {
 	if d.only != nil && !d.only(kind) {
-		d.fail("a record %s where none may be", kind)
+		d.Failf("a record %s where none may be", kind)
 		return
 	}
 	switch kind {
@@ -456,85 +443,85 @@ func (d *decoder) skip(kind RecordKind) {
 	case RecordTotals:
 		d.totals()
 	default:
-		d.err = &UnknownKindError{What: "record kind", Number: uint64(kind)}
+		d.Fail(&UnknownKindError{What: "record kind", Number: uint64(kind)})
 	}
 }
 
 func (d *decoder) signal() Signal {
 	return Signal{
 		Collection: d.collection(),
-		Item:       d.text(),
-		Type:       d.text(),
-		User:       d.text(),
-		Milli:      d.uvarint(),
-		At:         d.svarint(),
+		Item:       d.Alias(),
+		Type:       d.Alias(),
+		User:       d.Alias(),
+		Milli:      d.Uvarint(),
+		At:         d.Varint(),
 	}
 }
 
 func (d *decoder) item() Item {
-	return Item{Collection: d.collection(), ID: d.text(), Attrs: d.bytes()}
+	return Item{Collection: d.collection(), ID: d.Alias(), Attrs: d.Bytes()}
 }
 
 func (d *decoder) embedding() Embedding {
-	return Embedding{Collection: d.collection(), Item: d.text(), Vector: d.bytes()}
+	return Embedding{Collection: d.collection(), Item: d.Alias(), Vector: d.Bytes()}
 }
 
 func (d *decoder) hardNeg() HardNeg {
-	h := HardNeg{Collection: d.collection(), Item: d.text(), User: d.text()}
-	switch op := d.u8(); op {
+	h := HardNeg{Collection: d.collection(), Item: d.Alias(), User: d.Alias()}
+	switch op := d.U8(); op {
 	case 0:
 	case 1:
 		h.Hide = true
 	default:
-		d.fail("op %d of a hard negative", op)
+		d.Failf("op %d of a hard negative", op)
 	}
 	return h
 }
 
 func (d *decoder) delete() Delete {
-	return Delete{Collection: d.collection(), ID: d.text()}
+	return Delete{Collection: d.collection(), ID: d.Alias()}
 }
 
 func (d *decoder) readIndex() Index {
-	x := Index{Most: d.uvarint()}
+	x := Index{Most: d.Uvarint()}
 	if x.Most == 0 {
-		d.fail("an index record for no items")
+		d.Failf("an index record for no items")
 	}
 	return x
 }
 
 func (d *decoder) deleteUser() DeleteUser {
-	return DeleteUser{Collection: d.collection(), User: d.text()}
+	return DeleteUser{Collection: d.collection(), User: d.Alias()}
 }
 
 func (d *decoder) totals() Totals {
-	t := Totals{Collection: d.collection(), Item: d.text()}
-	for n := d.count(); n > 0 && d.err == nil; n-- {
-		t.Types = append(t.Types, SignalTotal{Type: d.text(), Count: d.uvarint(), Milli: d.uvarint(), At: d.svarint()})
+	t := Totals{Collection: d.collection(), Item: d.Alias()}
+	for n := d.Count(1); n > 0 && d.Err() == nil; n-- {
+		t.Types = append(t.Types, SignalTotal{Type: d.Alias(), Count: d.Uvarint(), Milli: d.Uvarint(), At: d.Varint()})
 	}
 	return t
 }
 
 func (d *decoder) schema() Collection {
 	c := Collection{Name: d.collection()}
-	if ms := d.uvarint(); ms <= uint64(entity.MaxHalfLife.Milliseconds()) {
+	if ms := d.Uvarint(); ms <= uint64(entity.MaxHalfLife.Milliseconds()) {
 		c.Schema.HalfLife = time.Duration(ms) * time.Millisecond
 	} else {
-		d.fail("half-life of %d ms", ms)
+		d.Failf("half-life of %d ms", ms)
 	}
-	n := d.uvarint()
+	n := d.Uvarint()
 	searched := n&schemaSearched != 0
 	c.Schema.NoInteractions = n&schemaNoInteractions != 0
 	if n &^= schemaSearched | schemaNoInteractions; n <= entity.MaxDimension {
 		c.Schema.Dimension = int(n)
 	} else {
-		d.fail("dimension %d, limit %d", n, entity.MaxDimension)
+		d.Failf("dimension %d, limit %d", n, entity.MaxDimension)
 	}
-	for n := d.count(); n > 0 && d.err == nil; n-- {
-		c.Schema.Types = append(c.Schema.Types, entity.SignalType{Milli: d.uvarint(), Name: d.text()})
+	for n := d.Count(1); n > 0 && d.Err() == nil; n-- {
+		c.Schema.Types = append(c.Schema.Types, entity.SignalType{Milli: d.Uvarint(), Name: d.Alias()})
 	}
-	for n := d.count(); n > 0 && d.err == nil; n-- {
-		c.Schema.Attributes = append(c.Schema.Attributes, entity.Attribute{Type: entity.AttributeType(d.u8()), Name: d.text()})
+	for n := d.Count(1); n > 0 && d.Err() == nil; n-- {
+		c.Schema.Attributes = append(c.Schema.Attributes, entity.Attribute{Type: entity.AttributeType(d.U8()), Name: d.Alias()})
 	}
 	if searched {
 		c.Schema.Search = d.search()
@@ -543,110 +530,36 @@ func (d *decoder) schema() Collection {
 }
 
 func (d *decoder) search() *entity.Search {
-	s := &entity.Search{Language: d.text(), Popularity: int(min(d.uvarint(), entity.MaxPopularity+1))}
-	for n := d.count(); n > 0 && d.err == nil; n-- {
-		s.Fields = append(s.Fields, entity.SearchField{Weight: int(min(d.uvarint(), entity.MaxFieldWeight+1)), Name: d.text()})
+	s := &entity.Search{Language: d.Alias(), Popularity: int(min(d.Uvarint(), entity.MaxPopularity+1))}
+	for n := d.Count(1); n > 0 && d.Err() == nil; n-- {
+		s.Fields = append(s.Fields, entity.SearchField{Weight: int(min(d.Uvarint(), entity.MaxFieldWeight+1)), Name: d.Alias()})
 	}
 	return s
 }
 
 func (d *decoder) collection() string {
-	switch name := d.text(); name {
+	switch name := d.Alias(); name {
 	case "":
 		return DefaultCollection
 	case DefaultCollection:
-		d.fail("the default collection is written out")
+		d.Failf("the default collection is written out")
 		return ""
 	default:
 		return name
 	}
 }
 
-// text returns a string that aliases the payload, which is immutable.
-func (d *decoder) text() string {
-	b := d.bytes()
-	return unsafe.String(unsafe.SliceData(b), len(b))
-}
-
-// bytes reads a length and returns that many bytes.
-func (d *decoder) bytes() []byte { return d.take(d.uvarint()) }
-
 // keyBytes is the size of a key.
 const keyBytes = 32
 
-// take returns the next n bytes, capped so that an append to them copies.
-func (d *decoder) take(n uint64) []byte {
-	if n > uint64(len(d.b)) {
-		d.fail("cut short: want %d more bytes, have %d", n, len(d.b))
+// finish returns the result of End as an *UnknownKindError or a *MalformedError.
+func (d *decoder) finish(kind Kind) error {
+	err := d.End()
+	if err == nil {
 		return nil
 	}
-	v := d.b[:n:n]
-	d.b = d.b[n:]
-	return v
-}
-
-// count reads the number of elements that follow, each at least one byte long.
-func (d *decoder) count() int {
-	n := d.uvarint()
-	if n > uint64(len(d.b)) {
-		d.fail("cut short: %d things in %d bytes", n, len(d.b))
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) u8() uint8 {
-	if len(d.b) < 1 {
-		d.fail("cut short: want 1 more byte, have 0")
-		return 0
-	}
-	v := d.b[0]
-	d.b = d.b[1:]
-	return v
-}
-
-func (d *decoder) u64() uint64 {
-	if len(d.b) < 8 {
-		d.fail("cut short: want 8 more bytes, have %d", len(d.b))
-		return 0
-	}
-	v := binary.LittleEndian.Uint64(d.b)
-	d.b = d.b[8:]
-	return v
-}
-
-// uvarint reads a number in its shortest form. It refuses longer forms, so that each payload has only one
-// encoding.
-func (d *decoder) uvarint() uint64 {
-	if len(d.b) > 0 && d.b[0] < 0x80 { // fast path: most numbers are lengths of one byte
-		v := d.b[0]
-		d.b = d.b[1:]
-		return uint64(v)
-	}
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 || n > 1 && d.b[n-1] == 0 {
-		d.fail("bad varint with %d bytes left", len(d.b))
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) svarint() int64 {
-	u := d.uvarint()
-	return int64(u>>1) ^ -int64(u&1)
-}
-
-// finish returns the first error, or an error if bytes are left.
-func (d *decoder) finish(kind Kind) error {
-	if d.err == nil && len(d.b) > 0 {
-		d.fail("%d bytes follow its end", len(d.b))
-	}
-	if unknown, ok := errors.AsType[*UnknownKindError](d.err); ok {
+	if unknown, ok := errors.AsType[*UnknownKindError](err); ok {
 		return unknown
 	}
-	if d.err != nil {
-		return &MalformedError{Kind: kind, Detail: d.err.Error()}
-	}
-	return nil
+	return &MalformedError{Kind: kind, Detail: err.Error()}
 }

@@ -47,39 +47,31 @@ func appendFlag(b []byte, set bool) []byte {
 }
 
 func (d *decoder) event() Event {
-	e := entity.HubEvent{If: d.condition(), ID: d.uvarint(), Seq: d.uvarint(), Numbering: d.text()}
-	body := d.bytes()
-	if d.err != nil {
+	e := entity.HubEvent{If: d.condition(), ID: d.Uvarint(), Seq: d.Uvarint(), Numbering: d.Alias()}
+	body := d.Bytes()
+	if d.Err() != nil {
 		return Event{}
 	}
 	var err error
 	if e.Event, err = entity.DecodeEvent(body); err != nil {
-		d.fail("%v", err)
+		d.Failf("%v", err)
 	}
 	return Event{e}
 }
 
 func (d *decoder) eventTrim() EventTrim {
-	return EventTrim{entity.HubTrim{History: d.uvarint(), Settled: d.uvarint()}}
+	return EventTrim{entity.HubTrim{History: d.Uvarint(), Settled: d.Uvarint()}}
 }
 
 func (d *decoder) eventForget() EventForget {
-	return EventForget{entity.HubForget{If: d.condition(), Tombstone: d.flag(), Cluster: d.text()}}
+	return EventForget{entity.HubForget{If: d.condition(), Tombstone: d.Bool(), Cluster: d.Alias()}}
 }
 
 func (d *decoder) condition() (c entity.Condition) {
-	if c.Given = d.flag(); c.Given {
-		c.Revision = d.uvarint()
+	if c.Given = d.Bool(); c.Given {
+		c.Revision = d.Uvarint()
 	}
 	return c
-}
-
-func (d *decoder) flag() bool {
-	v := d.u8()
-	if v > 1 {
-		d.fail("flag %d", v)
-	}
-	return v == 1
 }
 
 // Event returns the current record.

@@ -2,11 +2,11 @@ package command
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
 
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -63,22 +63,22 @@ func (f OutboxForget) append(b []byte) []byte {
 }
 
 func (d *decoder) outbox() Outbox {
-	o := Outbox{Origin: d.array16(), Owner: d.array16(), First: d.uvarint(), Before: d.array16()}
-	n := d.count()
+	o := Outbox{Origin: d.Array16(), Owner: d.Array16(), First: d.Uvarint(), Before: d.Array16()}
+	n := d.Count(1)
 	switch {
-	case d.err != nil:
+	case d.Err() != nil:
 	case n == 0 || o.First == 0 || o.First > math.MaxUint64-uint64(n):
-		d.fail("%d operations of an outbox, from %d on", n, o.First)
+		d.Failf("%d operations of an outbox, from %d on", n, o.First)
 	case o.Origin.IsZero():
-		d.fail("an outbox without an origin")
+		d.Failf("an outbox without an origin")
 	}
-	if d.err != nil {
+	if d.Err() != nil {
 		return Outbox{}
 	}
 	o.Ops = make([]Op, 0, n)
 	for range n {
-		op := Op{Stamp: ident.Stamp(d.u64()), Write: d.bytes()}
-		if d.err != nil {
+		op := Op{Stamp: ident.Stamp(d.U64()), Write: d.Bytes()}
+		if d.Err() != nil {
 			return Outbox{}
 		}
 		o.Ops = append(o.Ops, op)
@@ -90,17 +90,15 @@ func (d *decoder) outbox() Outbox {
 func (d *decoder) checkOutbox() {
 	for i, op := range d.outbox().Ops {
 		inner := opDecoder(op.Write)
-		if inner.checkWrite(); len(inner.b) > 0 {
-			inner.fail("%d bytes follow the last record", len(inner.b))
-		}
-		if inner.err != nil {
-			d.err, d.b = fmt.Errorf("operation %d: %w", i, inner.err), nil
+		inner.checkWrite()
+		if err := inner.End(); err != nil {
+			d.Failf("operation %d: %w", i, err)
 			return
 		}
 	}
 }
 
-func (d *decoder) outboxForget() OutboxForget { return OutboxForget{Before: ident.Stamp(d.u64())} }
+func (d *decoder) outboxForget() OutboxForget { return OutboxForget{Before: ident.Stamp(d.U64())} }
 
 // CheckOp is CheckWrite for a write to an outbox. It returns a *MalformedError for kinds that an outbox does not
 // accept.
@@ -111,7 +109,7 @@ func CheckOp(write []byte) error {
 }
 
 func opDecoder(write []byte) decoder {
-	return decoder{b: write, only: func(kind RecordKind) bool { return kind == RecordSignal || kind == RecordHardNeg }}
+	return decoder{Reader: fields.MakeReader(write), only: func(kind RecordKind) bool { return kind == RecordSignal || kind == RecordHardNeg }}
 }
 
 // DecodeOutbox decodes a write that consists of exactly one delivery. Errors: *UnknownKindError, *MalformedError.
@@ -136,9 +134,4 @@ func (r *Records) Outbox() Outbox {
 func (r *Records) OutboxForget() OutboxForget {
 	r.unread = false
 	return r.d.outboxForget()
-}
-
-func (d *decoder) array16() (v [16]byte) {
-	copy(v[:], d.take(16))
-	return v
 }

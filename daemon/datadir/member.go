@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -87,52 +88,19 @@ func decodeMember(name string, content []byte) (Member, error) {
 	return m, nil
 }
 
-func parseMember(b []byte) (m Member, err error) {
-	if len(b) < memberFixed {
-		return m, fmt.Errorf("%d bytes, want at least %d", len(b), memberFixed)
+func parseMember(b []byte) (Member, error) {
+	d := fields.MakeReader(b)
+	m := Member{Cluster: d.Array16(), ID: ident.MemberID(d.U64()), Incarnation: d.Array16(), BootEpoch: d.U64()}
+	m.File.Inode, m.File.Birth, m.File.Device = d.U64(), int64(d.U64()), d.U64()
+	m.Name = string(d.Take(d.AtMost(maxNameBytes, "bytes of a name", int(d.U16()))))
+	for range d.AtMost(maxGroups, "groups", d.Count32(4)) {
+		m.Groups = append(m.Groups, ident.GroupID(d.U32()))
 	}
-	m.Cluster = ident.ClusterID(b)
-	m.ID = ident.MemberID(binary.LittleEndian.Uint64(b[16:]))
-	m.Incarnation = ident.Incarnation(b[24:])
-	m.BootEpoch = binary.LittleEndian.Uint64(b[40:])
-	m.File.Inode = binary.LittleEndian.Uint64(b[48:])
-	m.File.Birth = int64(binary.LittleEndian.Uint64(b[56:]))
-	m.File.Device = binary.LittleEndian.Uint64(b[64:])
-	b = b[memberFixed:]
-
-	// take returns the next size*count bytes, count being the number that stands before them.
-	take := func(what string, width, size, most int) []byte {
-		if err != nil {
-			return nil
-		}
-		if len(b) < width {
-			err = fmt.Errorf("%s: cut off", what)
-			return nil
-		}
-		n := int(binary.LittleEndian.Uint16(b))
-		if width == 4 {
-			n = int(binary.LittleEndian.Uint32(b))
-		}
-		if b = b[width:]; n > most || n*size > len(b) {
-			err = fmt.Errorf("%s: %d, at most %d, in %d bytes", what, n, most, len(b))
-			return nil
-		}
-		taken := b[:n*size]
-		b = b[n*size:]
-		return taken
+	m.Genesis = append(m.Genesis, d.Take(d.AtMost(maxGenesisBytes, "bytes of a genesis record", d.Count32(1)))...)
+	if err := d.End(); err != nil {
+		return m, err
 	}
-	m.Name = string(take("name", 2, 1, maxNameBytes))
-	for g := take("groups", 4, 4, maxGroups); len(g) > 0; g = g[4:] {
-		m.Groups = append(m.Groups, ident.GroupID(binary.LittleEndian.Uint32(g)))
-	}
-	m.Genesis = append(m.Genesis, take("genesis", 4, 1, maxGenesisBytes)...)
-	if err == nil && len(b) > 0 {
-		err = fmt.Errorf("%d bytes after its end", len(b))
-	}
-	if err == nil {
-		err = m.validate()
-	}
-	return m, err
+	return m, m.validate()
 }
 
 // validate reports whether m is something that this package writes.

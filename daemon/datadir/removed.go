@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -58,15 +59,12 @@ func decodeRemoved(name string, content []byte) (Removed, error) {
 	if err != nil {
 		return Removed{}, err
 	}
-	if len(b) != removedFixed || b[24] > 1 {
-		return Removed{}, &durable.CorruptError{File: name, Detail: fmt.Sprintf("%d bytes, want %d", len(b), removedFixed)}
+	d := fields.MakeReader(b)
+	r := Removed{ID: ident.MemberID(d.U64()), At: int64(d.U64()), RosterVersion: d.U64(), Expired: d.Bool()}
+	if err := d.End(); err != nil {
+		return Removed{}, &durable.CorruptError{File: name, Detail: err.Error()}
 	}
-	return Removed{
-		ID:            ident.MemberID(binary.LittleEndian.Uint64(b)),
-		At:            int64(binary.LittleEndian.Uint64(b[8:])),
-		RosterVersion: binary.LittleEndian.Uint64(b[16:]),
-		Expired:       b[24] == 1,
-	}, nil
+	return r, nil
 }
 
 // Removed returns the stored removal; ok is false if this member was not removed.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -77,19 +78,19 @@ func decodeReseed(name string, content []byte) (Reseed, error) {
 	if err != nil {
 		return Reseed{}, err
 	}
-	if len(b) < reseedFixed || len(b) < reseedFixed+int(b[33])+reseedLast || b[32] > 1 {
-		return Reseed{}, &durable.CorruptError{File: name, Detail: fmt.Sprintf("a payload of %d bytes that no member writes", len(b))}
-	}
+	d := fields.MakeReader(b)
 	r := Reseed{
-		Since:    int64(binary.LittleEndian.Uint64(b)),
-		Term:     binary.LittleEndian.Uint64(b[8:]),
-		Obsolete: Generation{Log: binary.LittleEndian.Uint64(b[16:]), State: binary.LittleEndian.Uint64(b[24:])},
-		Keep:     b[32] == 1,
+		Since:    int64(d.U64()),
+		Term:     d.U64(),
+		Obsolete: Generation{Log: d.U64(), State: d.U64()},
+		Keep:     d.Bool(),
+		Reason:   string(d.Take(int(d.U8()))),
+		Last:     ident.EntryID{Term: d.U64(), Index: d.U64()},
+		Detail:   string(d.Rest()),
 	}
-	rest := b[reseedFixed:]
-	r.Reason, rest = string(rest[:b[33]]), rest[b[33]:]
-	r.Last = ident.EntryID{Term: binary.LittleEndian.Uint64(rest), Index: binary.LittleEndian.Uint64(rest[8:])}
-	r.Detail = string(rest[reseedLast:])
+	if err := d.End(); err != nil {
+		return Reseed{}, &durable.CorruptError{File: name, Detail: err.Error()}
+	}
 	return r, nil
 }
 

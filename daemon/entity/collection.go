@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // Limits of the model. Weights are in thousandths ("milli").
@@ -253,33 +255,33 @@ func (c Collection) Encode() []byte {
 // DecodeCollection decodes the record of the collection called name. The result shares no memory with b. Errors:
 // *FormatError.
 func DecodeCollection(name string, b []byte) (Collection, error) {
-	d := decoder{b: b}
-	version := d.versions(collectionVersion1, collectionSearched)
-	c := Collection{Name: name, ID: CollectionID(d.u32())}
-	if ms := d.u64(); ms <= math.MaxInt64/uint64(time.Millisecond) {
+	d := fields.MakeReader(b)
+	version := d.Version(collectionVersion1, collectionSearched)
+	c := Collection{Name: name, ID: CollectionID(d.U32())}
+	if ms := d.U64(); ms <= math.MaxInt64/uint64(time.Millisecond) {
 		c.HalfLife = time.Duration(ms) * time.Millisecond
 	}
 	if c.Version, c.InUse = 1, true; version > collectionVersion1 {
-		flags := d.u8()
+		flags := d.U8()
 		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded) != 0 {
-			d.fail("unknown flags %#x", flags)
+			d.Failf("unknown flags %#x", flags)
 		}
-		c.InUse, c.Version = flags&collectionInUse != 0, d.uvarint()
+		c.InUse, c.Version = flags&collectionInUse != 0, d.Uvarint()
 		c.NoInteractions, c.Sharded = flags&collectionNoInteractions != 0, flags&collectionSharded != 0
-		c.Dimension = int(min(d.uvarint(), MaxDimension+1))
+		c.Dimension = int(min(d.Uvarint(), MaxDimension+1))
 	}
-	for range d.count("signal types", MaxTypes) {
-		c.Types = append(c.Types, SignalType{Milli: d.uvarint(), Name: d.text()})
+	for range d.AtMost(MaxTypes, "signal types", d.Count(1)) {
+		c.Types = append(c.Types, SignalType{Milli: d.Uvarint(), Name: d.Text()})
 	}
 	if version > collectionVersion1 {
-		for range d.count("attributes", MaxAttributes) {
-			c.Attributes = append(c.Attributes, Attribute{Type: AttributeType(d.u8()), Name: d.text()})
+		for range d.AtMost(MaxAttributes, "attributes", d.Count(1)) {
+			c.Attributes = append(c.Attributes, Attribute{Type: AttributeType(d.U8()), Name: d.Text()})
 		}
 	}
 	if version == collectionSearched {
-		c.Search = d.search()
+		c.Search = readSearch(&d)
 	}
-	if err := d.finish("collection"); err != nil {
+	if err := finish(&d, "collection"); err != nil {
 		return Collection{}, err
 	}
 	if err := c.validate(); err != nil {

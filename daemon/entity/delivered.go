@@ -3,6 +3,7 @@ package entity
 import (
 	"encoding/binary"
 
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -29,10 +30,10 @@ func (d Delivered) Append(b []byte) []byte {
 
 // DecodeDelivered reads what Append wrote. Other bytes give a *FormatError.
 func DecodeDelivered(b []byte) (Delivered, error) {
-	d := decoder{b: b}
-	d.version(deliveredVersion)
-	out := Delivered{Seq: d.uvarint(), Hash: d.array16(), Owner: d.array16(), Gone: ident.Stamp(d.u64())}
-	if err := d.finish("delivered"); err != nil {
+	d := fields.MakeReader(b)
+	d.Version(deliveredVersion, deliveredVersion)
+	out := Delivered{Seq: d.Uvarint(), Hash: d.Array16(), Owner: d.Array16(), Gone: ident.Stamp(d.U64())}
+	if err := finish(&d, "delivered"); err != nil {
 		return Delivered{}, err
 	}
 	return out, nil
@@ -54,10 +55,10 @@ func (f Forgotten) Encode() []byte {
 
 // DecodeForgotten reads what Encode wrote. Other bytes give a *FormatError.
 func DecodeForgotten(b []byte) (Forgotten, error) {
-	d := decoder{b: b}
-	d.version(forgottenVersion)
-	f := Forgotten{Before: ident.Stamp(d.u64())}
-	if err := d.finish("forgotten"); err != nil {
+	d := fields.MakeReader(b)
+	d.Version(forgottenVersion, forgottenVersion)
+	f := Forgotten{Before: ident.Stamp(d.U64())}
+	if err := finish(&d, "forgotten"); err != nil {
 		return Forgotten{}, err
 	}
 	return f, nil

@@ -1,6 +1,10 @@
 package entity
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/tidaldb/tidal/daemon/fields"
+)
 
 // FloatBytes is the size of one float of a vector.
 const FloatBytes = 4
@@ -49,14 +53,14 @@ func (e *Embedding) Append(b []byte) []byte {
 
 // DecodeEmbedding reads what Append wrote. Vector is a part of b. Other bytes give a *FormatError.
 func DecodeEmbedding(b []byte) (Embedding, error) {
-	d := decoder{b: b}
-	d.version(embeddingVersion)
-	e := Embedding{Version: d.uvarint()}
-	if n := len(d.b); n == 0 || n%FloatBytes != 0 || n > MaxDimension*FloatBytes {
-		d.fail("a vector of %d bytes", n)
+	d := fields.MakeReader(b)
+	d.Version(embeddingVersion, embeddingVersion)
+	e := Embedding{Version: d.Uvarint()}
+	if n := d.Len(); n == 0 || n%FloatBytes != 0 || n > MaxDimension*FloatBytes {
+		d.Failf("a vector of %d bytes", n)
 	}
-	e.Vector = d.bytes(uint64(len(d.b)))
-	if err := d.finish("embedding"); err != nil {
+	e.Vector = d.Rest()
+	if err := finish(&d, "embedding"); err != nil {
 		return Embedding{}, err
 	}
 	return e, nil

@@ -2,7 +2,8 @@ package entity
 
 import (
 	"encoding/binary"
-	"unsafe"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // MaxHubClusters is how many clusters an event hub has at most.
@@ -180,22 +181,16 @@ func (e Event) Append(b []byte) []byte {
 
 // DecodeEvent reads what Append wrote. The strings alias b. Other bytes give a *FormatError.
 func DecodeEvent(b []byte) (Event, error) {
-	d := decoder{b: b}
-	e := d.event()
-	return e, d.finish("event")
+	d := fields.MakeReader(b)
+	e := readEvent(&d)
+	return e, finish(&d, "event")
 }
 
-func (d *decoder) event() Event {
+func readEvent(d *fields.Reader) Event {
 	return Event{
-		Cluster: d.alias(), At: d.svarint(), Expect: d.uvarint(), Health: Health(d.u8()),
-		Kind: d.alias(), Text: d.alias(), Labels: d.alias(), State: d.alias(),
+		Cluster: d.Alias(), At: d.Varint(), Expect: d.Uvarint(), Health: Health(d.U8()),
+		Kind: d.Alias(), Text: d.Alias(), Labels: d.Alias(), State: d.Alias(),
 	}
-}
-
-// alias is text without the copy.
-func (d *decoder) alias() string {
-	b := d.bytes(d.uvarint())
-	return unsafe.String(unsafe.SliceData(b), len(b))
 }
 
 // The record of a row, and of a change in the history:
@@ -222,19 +217,19 @@ func (r EventRow) Append(b []byte) []byte {
 
 // DecodeEventRow reads what Append wrote. The strings alias b. Other bytes give a *FormatError.
 func DecodeEventRow(b []byte) (EventRow, error) {
-	d := decoder{b: b}
-	r := d.eventRow()
-	return r, d.finish("event row")
+	d := fields.MakeReader(b)
+	r := readEventRow(&d)
+	return r, finish(&d, "event row")
 }
 
-func (d *decoder) eventRow() (r EventRow) {
-	d.version(eventRowVersion)
-	removed := d.u8()
+func readEventRow(d *fields.Reader) (r EventRow) {
+	d.Version(eventRowVersion, eventRowVersion)
+	removed := d.U8()
 	if removed > 1 {
-		d.fail("removed is %d", removed)
+		d.Failf("removed is %d", removed)
 	}
-	r = EventRow{Removed: removed == 1, Revision: d.uvarint(), ID: d.uvarint(), Seq: d.uvarint(), Numbering: d.alias(), Since: d.svarint(), Former: Health(d.u8())}
-	r.Event = d.event()
+	r = EventRow{Removed: removed == 1, Revision: d.Uvarint(), ID: d.Uvarint(), Seq: d.Uvarint(), Numbering: d.Alias(), Since: d.Varint(), Former: Health(d.U8())}
+	r.Event = readEvent(d)
 	return r
 }
 
@@ -254,11 +249,11 @@ func (c EventChange) Append(b []byte) []byte {
 
 // DecodeEventChange reads what Append wrote. The strings alias b. Other bytes give a *FormatError.
 func DecodeEventChange(b []byte) (EventChange, error) {
-	d := decoder{b: b}
-	d.version(eventChangeVersion)
-	c := EventChange{Before: d.uvarint(), Written: d.uvarint(), At: d.svarint()}
-	c.Row = d.eventRow()
-	return c, d.finish("event change")
+	d := fields.MakeReader(b)
+	d.Version(eventChangeVersion, eventChangeVersion)
+	c := EventChange{Before: d.Uvarint(), Written: d.Uvarint(), At: d.Varint()}
+	c.Row = readEventRow(&d)
+	return c, finish(&d, "event change")
 }
 
 // Encode returns the record of h: 1 u8, then its fields in order, uvarint.
@@ -272,10 +267,10 @@ func (h Hub) Encode() []byte {
 
 // DecodeHub reads what Encode wrote. Other bytes give a *FormatError.
 func DecodeHub(b []byte) (Hub, error) {
-	d := decoder{b: b}
-	d.version(1)
-	h := Hub{d.uvarint(), d.uvarint(), d.uvarint(), d.uvarint(), d.uvarint(), d.uvarint(), d.uvarint(), d.uvarint()}
-	return h, d.finish("event hub")
+	d := fields.MakeReader(b)
+	d.Version(1, 1)
+	h := Hub{d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()}
+	return h, finish(&d, "event hub")
 }
 
 // HubKey returns the one key of the Hub.

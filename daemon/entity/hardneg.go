@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -72,14 +73,14 @@ func (h HardNeg) Append(b []byte) []byte {
 
 // DecodeHardNeg reads what Append wrote. Other bytes give a *FormatError.
 func DecodeHardNeg(b []byte) (HardNeg, error) {
-	d := decoder{b: b}
-	d.version(hardNegVersion)
-	flags := d.u8()
+	d := fields.MakeReader(b)
+	d.Version(hardNegVersion, hardNegVersion)
+	flags := d.U8()
 	if flags&^hardNegHidden != 0 {
-		d.fail("unknown flags %#x", flags)
+		d.Failf("unknown flags %#x", flags)
 	}
-	h := HardNeg{Hidden: flags == hardNegHidden, Stamp: ident.Stamp(d.u64()), Origin: d.array16(), Seq: d.uvarint()}
-	if err := d.finish("hardneg"); err != nil {
+	h := HardNeg{Hidden: flags == hardNegHidden, Stamp: ident.Stamp(d.U64()), Origin: d.Array16(), Seq: d.Uvarint()}
+	if err := finish(&d, "hardneg"); err != nil {
 		return HardNeg{}, err
 	}
 	return h, nil

@@ -3,6 +3,8 @@ package entity
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // Index is the state of a collection's search index. A collection without one has never had an item with a number.
@@ -42,19 +44,19 @@ func (x *Index) Append(b []byte) []byte {
 
 // DecodeIndex reads what Append wrote. Other bytes give a *FormatError.
 func DecodeIndex(b []byte) (Index, error) {
-	d := decoder{b: b}
-	d.version(indexVersion)
-	x := Index{Next: d.uvarint32(), Items: d.uvarint32(), Length: d.uvarint(), Pending: d.uvarint32(), Left: d.uvarint32(), After: d.text()}
-	if err := d.finish("index"); err != nil {
+	d := fields.MakeReader(b)
+	d.Version(indexVersion, indexVersion)
+	x := Index{Next: readUvarint32(&d), Items: readUvarint32(&d), Length: d.Uvarint(), Pending: readUvarint32(&d), Left: readUvarint32(&d), After: d.Text()}
+	if err := finish(&d, "index"); err != nil {
 		return Index{}, err
 	}
 	return x, nil
 }
 
-func (d *decoder) uvarint32() uint32 {
-	n := d.uvarint()
+func readUvarint32(d *fields.Reader) uint32 {
+	n := d.Uvarint()
 	if n > 1<<32-1 {
-		d.fail("%d does not fit in 32 bits", n)
+		d.Failf("%d does not fit in 32 bits", n)
 	}
 	return uint32(n)
 }
@@ -145,10 +147,10 @@ func (m *Merging) Append(b []byte) []byte {
 
 // DecodeMerging reads what Append wrote. Other bytes give a *FormatError. From aliases b.
 func DecodeMerging(b []byte) (Merging, error) {
-	d := decoder{b: b}
-	m := Merging{First: d.u64(), Last: d.u64()}
-	m.From, d.b = d.b, nil
-	return m, d.finish("merging")
+	d := fields.MakeReader(b)
+	m := Merging{First: d.U64(), Last: d.U64()}
+	m.From = d.Rest()
+	return m, finish(&d, "merging")
 }
 
 // AppendRunKey appends the key of a run, whose number is not 0. The record of Merging has the key with number 0.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // Interactions are the last items that a user has sent a signal for, each once, newest first. They are stored in
@@ -39,9 +41,9 @@ func MakeSalt(random []byte) Salt {
 
 // DecodeSalt reads the record of a salt: its 16 bytes. Other bytes give a *FormatError.
 func DecodeSalt(b []byte) (Salt, error) {
-	d := decoder{b: b}
-	s := Salt(d.array16())
-	return s, d.finish("salt")
+	d := fields.MakeReader(b)
+	s := Salt(d.Array16())
+	return s, finish(&d, "salt")
 }
 
 // User returns the hash of a user's id.
@@ -88,16 +90,16 @@ func Interact(b []byte, number uint32) (next []byte, changed bool) {
 // AppendInteractions appends the numbers in a record of interactions to items: the newest ones, at most most. Other bytes
 // give a *FormatError.
 func AppendInteractions(items []uint32, b []byte, most int) ([]uint32, error) {
-	d := decoder{b: b}
-	d.version(interactionsVersion)
-	if n := len(d.b); n == 0 || n%numberBytes != 0 || n > MaxInteractions*numberBytes {
-		d.fail("%d bytes of numbers", n)
+	d := fields.MakeReader(b)
+	d.Version(interactionsVersion, interactionsVersion)
+	if n := d.Len(); n == 0 || n%numberBytes != 0 || n > MaxInteractions*numberBytes {
+		d.Failf("%d bytes of numbers", n)
 	}
-	for numbers := d.b[:min(len(d.b), most*numberBytes)]; len(numbers) >= numberBytes; numbers = numbers[numberBytes:] {
+	all := d.Rest()
+	for numbers := all[:min(len(all), most*numberBytes)]; len(numbers) >= numberBytes; numbers = numbers[numberBytes:] {
 		items = append(items, binary.LittleEndian.Uint32(numbers))
 	}
-	d.b = nil
-	return items, d.finish("interactions")
+	return items, finish(&d, "interactions")
 }
 
 // Generations says which generations of a collection's interactions are stored. The digests of the pairs in each of them
@@ -143,15 +145,15 @@ func (g *Generations) Append(b []byte) []byte {
 
 // DecodeGenerations reads what Append wrote. Other bytes give a *FormatError.
 func DecodeGenerations(b []byte) (Generations, error) {
-	d := decoder{b: b}
-	d.version(generationsVersion)
-	g := Generations{Current: d.u32()}
+	d := fields.MakeReader(b)
+	d.Version(generationsVersion, generationsVersion)
+	g := Generations{Current: d.U32()}
 	for _, sum := range []*[4]uint64{&g.Now, &g.Earlier} {
 		for i := range sum {
-			sum[i] = d.u64()
+			sum[i] = d.U64()
 		}
 	}
-	if err := d.finish("generations"); err != nil {
+	if err := finish(&d, "generations"); err != nil {
 		return Generations{}, err
 	}
 	return g, nil

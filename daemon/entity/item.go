@@ -1,6 +1,10 @@
 package entity
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/tidaldb/tidal/daemon/fields"
+)
 
 // Item is an item as it was written.
 type Item struct {
@@ -24,11 +28,11 @@ func (i *Item) Append(b []byte) []byte {
 
 // DecodeItem reads what Append wrote. Attrs is a part of b. Other bytes give a *FormatError.
 func DecodeItem(b []byte) (Item, error) {
-	d := decoder{b: b}
-	d.version(itemVersion)
-	i := Item{Version: d.uvarint(), Created: d.uvarint()}
-	i.Attrs = d.bytes(uint64(len(d.b)))
-	if err := d.finish("item"); err != nil {
+	d := fields.MakeReader(b)
+	d.Version(itemVersion, itemVersion)
+	i := Item{Version: d.Uvarint(), Created: d.Uvarint()}
+	i.Attrs = d.Rest()
+	if err := finish(&d, "item"); err != nil {
 		return Item{}, err
 	}
 	return i, nil

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -66,22 +67,22 @@ func (r *Receipt) Append(b []byte) []byte {
 
 // DecodeReceipt reads what Append wrote. It shares no memory with b. Other bytes give a *FormatError.
 func DecodeReceipt(b []byte) (Receipt, error) {
-	d := decoder{b: b}
-	d.version(receiptVersion)
-	flags := d.u8()
+	d := fields.MakeReader(b)
+	d.Version(receiptVersion, receiptVersion)
+	flags := d.U8()
 	if flags&^receiptCreated != 0 {
-		d.fail("unknown flags %#x", flags)
+		d.Failf("unknown flags %#x", flags)
 	}
-	r := Receipt{Created: flags == receiptCreated, Body: d.array16()}
-	r.ID = ident.EntryID{Term: d.uvarint(), Index: d.uvarint()}
-	for d.detail == "" && len(d.b) > 0 {
-		record := d.uvarint()
+	r := Receipt{Created: flags == receiptCreated, Body: d.Array16()}
+	r.ID = ident.EntryID{Term: d.Uvarint(), Index: d.Uvarint()}
+	for d.Len() > 0 {
+		record := d.Uvarint()
 		if record > math.MaxUint32 {
-			d.fail("record %d", record)
+			d.Failf("record %d", record)
 		}
-		r.Refused = append(r.Refused, Refusal{Record: int(record), Code: d.text(), Detail: d.text()})
+		r.Refused = append(r.Refused, Refusal{Record: int(record), Code: d.Text(), Detail: d.Text()})
 	}
-	if err := d.finish("receipt"); err != nil {
+	if err := finish(&d, "receipt"); err != nil {
 		return Receipt{}, err
 	}
 	return r, nil
@@ -128,10 +129,10 @@ func (r Receipts) Encode() []byte {
 
 // DecodeReceipts reads what Encode wrote. Other bytes give a *FormatError.
 func DecodeReceipts(b []byte) (Receipts, error) {
-	d := decoder{b: b}
-	d.version(receiptsVersion)
-	r := Receipts{Period: d.u32(), Now: d.uvarint(), Earlier: d.uvarint()}
-	if err := d.finish("receipts"); err != nil {
+	d := fields.MakeReader(b)
+	d.Version(receiptsVersion, receiptsVersion)
+	r := Receipts{Period: d.U32(), Now: d.Uvarint(), Earlier: d.Uvarint()}
+	if err := finish(&d, "receipts"); err != nil {
 		return Receipts{}, err
 	}
 	return r, nil

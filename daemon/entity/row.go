@@ -3,6 +3,8 @@ package entity
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // Row holds the signals of an item. It may be older than the item: a signal for an item that does not exist is
@@ -127,34 +129,34 @@ func (r *Row) Append(b []byte) []byte {
 // Decode decodes what Append wrote into r, reusing its slice. r does not alias b. After a *FormatError the content
 // of r is undefined.
 func (r *Row) Decode(b []byte) error {
-	d := decoder{b: b}
-	d.version(rowVersion)
-	flags := d.u8()
+	d := fields.MakeReader(b)
+	d.Version(rowVersion, rowVersion)
+	flags := d.U8()
 	if flags&^(rowExists|rowNumbered) != 0 {
-		d.fail("unknown flags %#x", flags)
+		d.Failf("unknown flags %#x", flags)
 	}
 	r.Exists, r.Number = flags&rowExists != 0, 0
 	if flags&rowNumbered != 0 {
-		if r.Number = d.uvarint32(); r.Number == 0 || !r.Exists {
-			d.fail("number %d, exists %t", r.Number, r.Exists)
+		if r.Number = readUvarint32(&d); r.Number == 0 || !r.Exists {
+			d.Failf("number %d, exists %t", r.Number, r.Exists)
 		}
 	}
 	r.Totals = r.Totals[:0]
 	last := -1
-	for d.detail == "" && len(d.b) > 0 {
-		typ := d.uvarint()
-		t := Total{Count: d.uvarint(), Sum: d.uvarint(), Mass: Mass{Exp: d.svarint(), Mant: d.u64()}}
+	for d.Len() > 0 {
+		typ := d.Uvarint()
+		t := Total{Count: d.Uvarint(), Sum: d.Uvarint(), Mass: Mass{Exp: d.Varint(), Mant: d.U64()}}
 		switch {
 		case typ >= MaxTypes:
-			d.fail("signal type %d, limit %d", typ, MaxTypes)
+			d.Failf("signal type %d, limit %d", typ, MaxTypes)
 		case int(typ) <= last:
-			d.fail("signal type %d follows %d", typ, last)
+			d.Failf("signal type %d follows %d", typ, last)
 		case !t.Mass.valid():
-			d.fail("signal type %d has mantissa %#x, exponent %d", typ, t.Mass.Mant, t.Mass.Exp)
+			d.Failf("signal type %d has mantissa %#x, exponent %d", typ, t.Mass.Mant, t.Mass.Exp)
 		}
 		t.Type = int(typ)
 		last = t.Type
 		r.Totals = append(r.Totals, t)
 	}
-	return d.finish("row")
+	return finish(&d, "row")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -121,10 +122,10 @@ func (s *Search) append(b []byte) []byte {
 	return b
 }
 
-func (d *decoder) search() *Search {
-	s := &Search{Language: d.text(), Popularity: int(min(d.uvarint(), MaxPopularity+1))}
-	for range d.count("searched fields", MaxAttributes) {
-		s.Fields = append(s.Fields, SearchField{Weight: int(min(d.uvarint(), MaxFieldWeight+1)), Name: d.text()})
+func readSearch(d *fields.Reader) *Search {
+	s := &Search{Language: d.Text(), Popularity: int(min(d.Uvarint(), MaxPopularity+1))}
+	for range d.AtMost(MaxAttributes, "searched fields", d.Count(1)) {
+		s.Fields = append(s.Fields, SearchField{Weight: int(min(d.Uvarint(), MaxFieldWeight+1)), Name: d.Text()})
 	}
 	return s
 }

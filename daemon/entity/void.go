@@ -3,6 +3,8 @@ package entity
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // Void lists the records of one log entry that had no effect, for change feeds. The records of an entry are
@@ -56,19 +58,19 @@ func (v Void) Append(b []byte) []byte {
 
 // DecodeVoid reads what Append wrote. Other bytes give a *FormatError.
 func DecodeVoid(b []byte) (Void, error) {
-	d := decoder{b: b}
-	d.version(voidVersion)
+	d := fields.MakeReader(b)
+	d.Version(voidVersion, voidVersion)
 	var v Void
-	for end := uint64(0); len(d.b) > 0; {
-		from, n := end+d.uvarint(), d.uvarint()
+	for end := uint64(0); d.Len() > 0; {
+		from, n := end+d.Uvarint(), d.Uvarint()
 		if from < end || from+n <= from || len(v) > 0 && from == end {
-			d.fail("a range of %d records from %d on, after %d", n, from, end)
+			d.Failf("a range of %d records from %d on, after %d", n, from, end)
 			break
 		}
 		end = from + n
 		v = append(v, VoidRange{from, end})
 	}
-	if err := d.finish("void"); err != nil {
+	if err := finish(&d, "void"); err != nil {
 		return nil, err
 	}
 	return v, nil
@@ -85,7 +87,7 @@ func (s VoidSpan) Encode() []byte {
 
 // DecodeVoidSpan reads what Encode wrote. Other bytes give a *FormatError.
 func DecodeVoidSpan(b []byte) (VoidSpan, error) {
-	d := decoder{b: b}
-	s := VoidSpan{d.u64(), d.u64()}
-	return s, d.finish("void span")
+	d := fields.MakeReader(b)
+	s := VoidSpan{d.U64(), d.U64()}
+	return s, finish(&d, "void span")
 }

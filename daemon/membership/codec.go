@@ -2,9 +2,8 @@ package membership
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -65,22 +64,22 @@ func (r Roster) Encode() []byte {
 // DecodeRoster reads what Encode wrote. The roster shares no memory with b. Any other bytes give a
 // *FormatError.
 func DecodeRoster(b []byte) (Roster, error) {
-	d := decoder{b: b}
-	version := d.versionOf(rosterVersion, rosterHistory)
-	r := Roster{Version: d.u64(), NextID: d.u64(), Members: d.members()}
-	if n := d.count(minTombstoneBytes); n > 0 {
+	d := fields.MakeReader(b)
+	version := d.Version(rosterVersion, rosterHistory)
+	r := Roster{Version: d.U64(), NextID: d.U64(), Members: readMembers(&d)}
+	if n := d.Count32(minTombstoneBytes); n > 0 {
 		r.Tombstones = make([]Tombstone, n)
 	}
 	for i := range r.Tombstones {
-		r.Tombstones[i] = d.tombstone()
+		r.Tombstones[i] = readTombstone(&d)
 	}
 	if version == rosterHistory {
-		r.History = ident.History{Epoch: d.u64(), Nonce: d.u64()}
-		if d.err == nil && r.History.Epoch == 0 {
-			d.err = errors.New("history of epoch 0")
+		r.History = ident.History{Epoch: d.U64(), Nonce: d.U64()}
+		if r.History.Epoch == 0 {
+			d.Failf("history of epoch 0")
 		}
 	}
-	if err := d.finish("roster", r.validate); err != nil {
+	if err := finish(&d, "roster", r.validate); err != nil {
 		return Roster{}, err
 	}
 	return r, nil
@@ -95,12 +94,12 @@ func (g Genesis) Encode() []byte {
 
 // DecodeGenesis reads what Encode wrote. Any other bytes give a *FormatError.
 func DecodeGenesis(b []byte) (Genesis, error) {
-	d := decoder{b: b}
-	d.version(genesisVersion)
+	d := fields.MakeReader(b)
+	d.Version(genesisVersion, genesisVersion)
 	var g Genesis
-	copy(g.Topology[:], d.take(len(g.Topology)))
-	g.Members = d.members()
-	if err := d.finish("genesis", g.validate); err != nil {
+	copy(g.Topology[:], d.Take(len(g.Topology)))
+	g.Members = readMembers(&d)
+	if err := finish(&d, "genesis", g.validate); err != nil {
 		return Genesis{}, err
 	}
 	return g, nil
@@ -143,121 +142,49 @@ func appendText(b []byte, s string) []byte {
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(s))), s...)
 }
 
-// decoder reads fields one after the other. The first error sticks: later reads give zeros, and
-// finish reports it.
-type decoder struct {
-	b   []byte
-	err error
-}
+func readText(d *fields.Reader) string { return string(d.Take(d.Count32(1))) }
 
-// take returns the next n bytes, or nil when there are fewer.
-func (d *decoder) take(n int) []byte {
-	if d.err == nil && n > len(d.b) {
-		d.err = fmt.Errorf("cut short: want %d more bytes, have %d", n, len(d.b))
-	}
-	if d.err != nil {
-		return nil
-	}
-	v := d.b[:n]
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) u8() uint8 {
-	if v := d.take(1); v != nil {
-		return v[0]
-	}
-	return 0
-}
-
-func (d *decoder) u32() uint32 {
-	if v := d.take(4); v != nil {
-		return binary.LittleEndian.Uint32(v)
-	}
-	return 0
-}
-
-func (d *decoder) u64() uint64 {
-	if v := d.take(8); v != nil {
-		return binary.LittleEndian.Uint64(v)
-	}
-	return 0
-}
-
-// count reads how many things of at least minBytes follow, so that what is allocated for them is
-// bounded by the bytes at hand.
-func (d *decoder) count(minBytes int) int {
-	n := d.u32()
-	if d.err == nil && uint64(n)*uint64(minBytes) > uint64(len(d.b)) {
-		d.err = fmt.Errorf("cut short: %d things of at least %d bytes, have %d bytes", n, minBytes, len(d.b))
-	}
-	if d.err != nil {
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) text() string { return string(d.take(d.count(1))) }
-
-func (d *decoder) incarnation() (i ident.Incarnation) {
-	copy(i[:], d.take(len(i)))
-	return i
-}
-
-func (d *decoder) version(want uint8) { d.versionOf(want, want) }
-
-// versionOf reads a version from first to last.
-func (d *decoder) versionOf(first, last uint8) uint8 {
-	v := d.u8()
-	if d.err == nil && (v < first || v > last) {
-		d.err = fmt.Errorf("version %d, this binary reads %d", v, last)
-	}
-	return v
-}
-
-func (d *decoder) members() []Member {
-	n := d.count(minMemberBytes)
+func readMembers(d *fields.Reader) []Member {
+	n := d.Count32(minMemberBytes)
 	if n == 0 {
 		return nil
 	}
 	members := make([]Member, n)
 	for i := range members {
 		members[i] = Member{
-			ID:           ident.MemberID(d.u64()),
-			Incarnation:  d.incarnation(),
-			Role:         Role(d.u8()),
-			BootEpoch:    d.u64(),
-			Capabilities: ident.Capabilities(d.u64()),
-			Name:         d.text(),
-			GRPCAddr:     d.text(),
-			HTTPAddr:     d.text(),
+			ID:           ident.MemberID(d.U64()),
+			Incarnation:  d.Array16(),
+			Role:         Role(d.U8()),
+			BootEpoch:    d.U64(),
+			Capabilities: ident.Capabilities(d.U64()),
+			Name:         readText(d),
+			GRPCAddr:     readText(d),
+			HTTPAddr:     readText(d),
 		}
 	}
 	return members
 }
 
-func (d *decoder) tombstone() Tombstone {
-	t := Tombstone{ID: ident.MemberID(d.u64()), Incarnation: d.incarnation()}
-	flags := d.u8()
-	if d.err == nil && flags&^(flagNotified|flagAcked|flagExpired) != 0 {
-		d.err = fmt.Errorf("tombstone %d has unknown flags %#x", t.ID, flags)
+func readTombstone(d *fields.Reader) Tombstone {
+	t := Tombstone{ID: ident.MemberID(d.U64()), Incarnation: d.Array16()}
+	flags := d.U8()
+	if flags&^(flagNotified|flagAcked|flagExpired) != 0 {
+		d.Failf("tombstone %d has unknown flags %#x", t.ID, flags)
 	}
 	t.Notified, t.Acked, t.Expired = flags&flagNotified != 0, flags&flagAcked != 0, flags&flagExpired != 0
-	t.RemovedAt = int64(d.u64())
-	t.Name = d.text()
+	t.RemovedAt = int64(d.U64())
+	t.Name = readText(d)
 	return t
 }
 
-// finish reports the first error, bytes left over, or what validate finds.
-func (d *decoder) finish(record string, validate func() error) error {
-	if d.err == nil && len(d.b) > 0 {
-		d.err = fmt.Errorf("%d bytes follow its end", len(d.b))
+// finish returns the result of d.End, or else that of validate, as a *FormatError.
+func finish(d *fields.Reader, record string, validate func() error) error {
+	err := d.End()
+	if err == nil {
+		err = validate()
 	}
-	if d.err == nil {
-		d.err = validate()
-	}
-	if d.err != nil {
-		return &FormatError{Record: record, Detail: d.err.Error()}
+	if err != nil {
+		return &FormatError{Record: record, Detail: err.Error()}
 	}
 	return nil
 }

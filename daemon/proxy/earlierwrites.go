@@ -3,11 +3,10 @@ package proxy
 import (
 	"encoding/binary"
 	"encoding/json"
-	"errors"
-	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -49,22 +48,22 @@ func appendWrites(b []byte, writes []Write) []byte {
 
 // DecodeEarlierWrites reads what appendWrites wrote. The writes are parts of b, and not checked.
 func DecodeEarlierWrites(b []byte) ([]Write, error) {
-	d := wireDecoder{b: b}
-	d.version()
-	writes := make([]Write, 0, d.count(2))
+	d := fields.MakeReader(b)
+	d.Version(wireVersion, wireVersion)
+	writes := make([]Write, 0, d.Count(2))
 	for range cap(writes) {
 		w := Write{Ack: api.AckQuorum}
-		switch ack := d.u8(); ack {
+		switch ack := d.U8(); ack {
 		case 0:
 		case 1:
 			w.Ack = api.AckLeader
 		default:
-			d.fail("ack %d", ack)
+			d.Failf("ack %d", ack)
 		}
-		w.Data = d.bytes()
+		w.Data = d.Bytes()
 		writes = append(writes, w)
 	}
-	return writes, d.finish()
+	return writes, d.End()
 }
 
 // AppendEarlierResults writes results, whose errors are problems.
@@ -113,46 +112,46 @@ func (r *Result) append(b []byte) []byte {
 
 // decodeResults reads what AppendEarlierResults wrote of want writes.
 func decodeResults(b []byte, want int) ([]Result, error) {
-	d := wireDecoder{b: b}
-	d.version()
-	if n := d.count(1); d.err == nil && n != want {
-		d.fail("%d results of %d writes", n, want)
+	d := fields.MakeReader(b)
+	d.Version(wireVersion, wireVersion)
+	if n := d.Count(1); d.Err() == nil && n != want {
+		d.Failf("%d results of %d writes", n, want)
 	}
 	results := make([]Result, 0, want)
 	for range want {
-		if d.err != nil {
+		if d.Err() != nil {
 			break
 		}
-		results = append(results, d.result())
+		results = append(results, readResult(&d))
 	}
-	return results, d.finish()
+	return results, d.End()
 }
 
-func (d *wireDecoder) result() (r Result) {
-	switch kind := d.u8(); kind {
+func readResult(d *fields.Reader) (r Result) {
+	switch kind := d.U8(); kind {
 	case wireFailed:
 		p := &api.Problem{}
-		if err := json.Unmarshal(d.bytes(), p); err != nil {
-			d.fail("problem: %v", err)
+		if err := json.Unmarshal(d.Bytes(), p); err != nil {
+			d.Failf("problem: %v", err)
 		}
 		r.Err = p
 	case wireWritten:
-		flags := d.u8()
+		flags := d.U8()
 		r.Created = flags&wireCreated != 0
 		if r.Ack = api.AckQuorum; flags&wireLeader != 0 {
 			r.Ack = api.AckLeader
 		}
-		r.ID = ident.EntryID{Term: d.uvarint(), Index: d.uvarint()}
-		r.Version, r.Replicated = d.uvarint(), int(d.uvarint())
-		for n := d.count(1); n > 0 && d.err == nil; n-- {
-			r.Pending = append(r.Pending, string(d.bytes()))
+		r.ID = ident.EntryID{Term: d.Uvarint(), Index: d.Uvarint()}
+		r.Version, r.Replicated = d.Uvarint(), int(d.Uvarint())
+		for n := d.Count(1); n > 0 && d.Err() == nil; n-- {
+			r.Pending = append(r.Pending, d.Text())
 		}
-		for n := d.count(3); n > 0 && d.err == nil; n-- {
-			r.Refused = append(r.Refused, command.Refusal{Record: int(d.uvarint()), Code: string(d.bytes()), Detail: string(d.bytes())})
+		for n := d.Count(3); n > 0 && d.Err() == nil; n-- {
+			r.Refused = append(r.Refused, command.Refusal{Record: int(d.Uvarint()), Code: d.Text(), Detail: d.Text()})
 		}
 		if last := len(r.Refused) - 1; flags&wireDenied != 0 {
 			if last < 0 {
-				d.fail("denied without a reason")
+				d.Failf("denied without a reason")
 				return r
 			}
 			r.Denied, r.Refused = &r.Refused[last], r.Refused[:last:last]
@@ -161,80 +160,11 @@ func (d *wireDecoder) result() (r Result) {
 			}
 		}
 	default:
-		d.fail("result of kind %d", kind)
+		d.Failf("result of kind %d", kind)
 	}
 	return r
 }
 
 func appendBytes[S string | []byte](b []byte, s S) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
-}
-
-var errCutShort = errors.New("cut short")
-
-// wireDecoder reads fields one after the other. The first error sticks, and later reads give zeros.
-type wireDecoder struct {
-	b   []byte
-	err error
-}
-
-func (d *wireDecoder) fail(format string, args ...any) {
-	if d.err == nil {
-		d.err = fmt.Errorf(format, args...)
-	}
-	d.b = nil
-}
-
-func (d *wireDecoder) version() {
-	if v := d.u8(); v != wireVersion {
-		d.fail("version %d of gathered writes, this member reads %d", v, wireVersion)
-	}
-}
-
-func (d *wireDecoder) u8() uint8 {
-	if len(d.b) == 0 {
-		d.fail("%w", errCutShort)
-		return 0
-	}
-	v := d.b[0]
-	d.b = d.b[1:]
-	return v
-}
-
-func (d *wireDecoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.fail("%w", errCutShort)
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-// count reads how many things of at least size bytes follow.
-func (d *wireDecoder) count(size int) int {
-	n := d.uvarint()
-	if n > uint64(len(d.b)/size) {
-		d.fail("%w", errCutShort)
-		return 0
-	}
-	return int(n)
-}
-
-func (d *wireDecoder) bytes() []byte {
-	n := d.uvarint()
-	if n > uint64(len(d.b)) {
-		d.fail("%w", errCutShort)
-		return nil
-	}
-	v := d.b[:n:n]
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *wireDecoder) finish() error {
-	if d.err == nil && len(d.b) > 0 {
-		d.fail("%d bytes follow the end", len(d.b))
-	}
-	return d.err
 }

@@ -2,12 +2,11 @@ package rollback
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -73,50 +72,28 @@ func Decode(name string, content []byte) (Records, error) {
 	return r, nil
 }
 
-var errShort = errors.New("cut short")
-
 func parse(b []byte) (Records, error) {
-	take := func(n int) []byte {
-		v := b[:n]
-		b = b[n:]
-		return v
-	}
-	if len(b) < 4 {
-		return Records{}, errShort
-	}
-	n := binary.LittleEndian.Uint32(take(4))
-	if n > maxMembers {
-		return Records{}, fmt.Errorf("%d members, limit %d", n, maxMembers)
-	}
+	d := fields.MakeReader(b)
 	r := Records{members: map[ident.MemberID]*record{}}
 	var last ident.MemberID
-	for range n {
-		if len(b) < 44 {
-			return Records{}, errShort
-		}
-		id := ident.MemberID(binary.LittleEndian.Uint64(take(8)))
-		x := &record{incarnation: ident.Incarnation(take(16))}
-		x.epoch, x.process = binary.LittleEndian.Uint64(take(8)), binary.LittleEndian.Uint64(take(8))
-		logs := binary.LittleEndian.Uint32(take(4))
+	for range d.AtMost(maxMembers, "members", d.Count32(1)) {
+		id := ident.MemberID(d.U64())
+		x := &record{incarnation: d.Array16(), epoch: d.U64(), process: d.U64()}
+		logs := d.U32()
 		if id <= last || logs > 1 {
-			return Records{}, fmt.Errorf("member %s with %d logs follows member %s", id, logs, last)
+			d.Failf("member %s with %d logs follows member %s", id, logs, last)
 		}
 		if logs == 1 {
-			if len(b) < 36 {
-				return Records{}, errShort
-			}
-			log, e := binary.LittleEndian.Uint32(take(4)), &x.evidence
-			for _, to := range []*uint64{&e.Term, &e.AckTerm, &e.AckIndex, &e.AckEntry} {
-				*to = binary.LittleEndian.Uint64(take(8))
-			}
+			log, e := d.U32(), &x.evidence
+			e.Term, e.AckTerm, e.AckIndex, e.AckEntry = d.U64(), d.U64(), d.U64(), d.U64()
 			if log != 0 || e.AckEntry > e.AckTerm || e.AckTerm > e.Term {
-				return Records{}, fmt.Errorf("log %d of member %s: %+v", log, id, *e)
+				d.Failf("log %d of member %s: %+v", log, id, *e)
 			}
 		}
 		r.members[id], last = x, id
 	}
-	if len(b) > 0 {
-		return Records{}, fmt.Errorf("%d bytes follow the end", len(b))
+	if err := d.End(); err != nil {
+		return Records{}, err
 	}
 	return r, nil
 }

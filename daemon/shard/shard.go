@@ -10,12 +10,12 @@ package shard
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -143,63 +143,55 @@ func appendEntry(b []byte, id ident.EntryID) []byte {
 
 // Decode decodes what Encode wrote. Other bytes give an *entity.FormatError.
 func Decode(b []byte) (Placement, error) {
-	fail := func(format string, args ...any) (Placement, error) {
-		return Placement{}, &entity.FormatError{Record: "placement", Detail: fmt.Sprintf(format, args...)}
-	}
-	if len(b) == 0 || b[0] != recordVersion && b[0] != recordVersions {
-		return fail("%d bytes of an unknown version", len(b))
-	}
-	same := b[0] == recordVersion
-	b = b[1:]
-	short := false
-	number := func() uint64 {
-		v, n := binary.Uvarint(b)
-		if n <= 0 || n > 1 && b[n-1] == 0 {
-			short = true
-			return 0
-		}
-		b = b[n:]
-		return v
-	}
-	entry := func() ident.EntryID { return ident.EntryID{Term: number(), Index: number()} }
-	p := Placement{Version: number()}
+	d := fields.MakeReader(b)
+	same := d.Version(recordVersion, recordVersions) == recordVersion
+	p := Placement{Version: d.Uvarint()}
 	var first ident.EntryID
 	if same {
-		first = entry()
+		first = readEntry(&d)
 	}
-	count := number()
-	if short || p.Version == 0 || count == 0 || count > MaxCount {
-		return fail("version %d with %d shards", p.Version, count)
-	}
-	differ := same
-	for n := range count {
-		if len(b) == 0 {
-			return fail("it ends before shard %d", n+1)
-		}
-		s := Shard{Last: b[0], First: first}
-		b = b[1:]
-		copies := number()
-		if short || copies == 0 || copies > maxCopies {
-			return fail("shard %d has %d copies", n+1, copies)
-		}
-		for range copies {
-			m := ident.MemberID(number())
-			if i := len(s.Members); short || m == 0 || i > 0 && s.Members[i-1] >= m {
-				return fail("the members of shard %d are cut off or not ascending", n+1)
-			}
-			s.Members = append(s.Members, m)
-		}
+	last, differ := -1, false
+	for n := range d.AtMost(MaxCount, "shards", d.Count(1)) {
+		s := Shard{Last: d.U8(), Members: readMembers(&d), First: first}
 		if !same {
-			s.First = entry()
+			s.First = readEntry(&d)
 		}
-		if short || n > 0 && p.Shards[n-1].Last >= s.Last {
-			return fail("shard %d ends with slot %d, after another one", n+1, s.Last)
+		if int(s.Last) <= last {
+			d.Failf("shard %d ends with slot %d, the one before it with slot %d", n+1, s.Last, last)
 		}
 		p.Shards = append(p.Shards, s)
-		differ = differ || s.First != p.Shards[0].First
+		last, differ = int(s.Last), differ || s.First != p.Shards[0].First
 	}
-	if last := p.Shards[count-1].Last; last != slots-1 || len(b) > 0 || !differ {
-		return fail("the last slot is %d, %d bytes follow, and the version is another one", last, len(b))
+	switch {
+	case p.Version == 0:
+		d.Failf("placement number 0")
+	case last != slots-1:
+		d.Failf("the last slot is %d, want %d", last, slots-1)
+	case !same && !differ:
+		d.Failf("version %d, although all shards begin at one entry", recordVersions)
+	}
+	if err := d.End(); err != nil {
+		return Placement{}, &entity.FormatError{Record: "placement", Detail: err.Error()}
 	}
 	return p, nil
+}
+
+func readEntry(d *fields.Reader) ident.EntryID {
+	return ident.EntryID{Term: d.Uvarint(), Index: d.Uvarint()}
+}
+
+// readMembers reads the members of a shard: at least one, ascending.
+func readMembers(d *fields.Reader) (members []ident.MemberID) {
+	var last ident.MemberID
+	for range d.AtMost(maxCopies, "copies", d.Count(1)) {
+		m := ident.MemberID(d.Uvarint())
+		if m <= last {
+			d.Failf("member %d follows member %d", m, last)
+		}
+		members, last = append(members, m), m
+	}
+	if len(members) == 0 {
+		d.Failf("a shard without copies")
+	}
+	return members
 }

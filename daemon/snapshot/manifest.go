@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -137,39 +138,30 @@ func DecodeManifest(encoded []byte) (*Manifest, error) {
 	if err != nil {
 		return nil, &ManifestError{err.Error()}
 	}
-	d := decoder{b: b}
+	d := fields.MakeReader(b)
 	m := &Manifest{
-		Cluster:      ident.ClusterID(d.take("cluster", 16)),
-		Group:        ident.GroupID(d.u32("group")),
-		Source:       ident.MemberID(d.u64("source")),
-		PebbleFormat: d.u32("pebble format"),
-		StateFormat:  d.u32("state format"),
+		Cluster:      d.Array16(),
+		Group:        ident.GroupID(d.U32()),
+		Source:       ident.MemberID(d.U64()),
+		PebbleFormat: d.U32(),
+		StateFormat:  d.U32(),
 	}
-	position := d.take("position", d.count("position", maxPositionBytes, 1))
-	if n := d.count("roster", maxRosterBytes, 1); n > 0 {
-		m.Roster = append(m.Roster, d.take("roster", n)...)
-	}
-	m.Files = make([]File, d.count("files", maxFiles, minFileRecord))
+	position := d.Take(d.AtMost(maxPositionBytes, "bytes of a position", d.Count32(1)))
+	m.Roster = append(m.Roster, d.Take(d.AtMost(maxRosterBytes, "bytes of a roster", d.Count32(1)))...)
+	m.Files = make([]File, d.AtMost(maxFiles, "files", d.Count32(minFileRecord)))
 	for i := range m.Files {
-		m.Files[i] = File{
-			Name:  string(d.take("name", int(d.take("name", 1)[0]))),
-			Bytes: int64(d.u64("size")),
-			Sum:   [sumBytes]byte(d.take("sum", sumBytes)),
+		m.Files[i] = File{Name: string(d.Take(int(d.U8()))), Bytes: int64(d.U64()), Sum: d.Array32()}
+	}
+	if d.Len() > 0 {
+		if m.Features = ident.Capabilities(d.U64()); m.Features == 0 {
+			d.Failf("it says that it has no features")
 		}
 	}
-	if d.err == "" && len(d.b) > 0 {
-		if m.Features = ident.Capabilities(d.u64("features")); d.err == "" && m.Features == 0 {
-			d.err = "it says that it has no features"
-		}
-	}
-	if err := m.supports(); d.err == "" && err != nil {
+	if err := m.supports(); d.Err() == nil && err != nil {
 		return nil, err // before fields that this binary may be unable to read
 	}
-	if d.err == "" && len(d.b) > 0 {
-		d.err = fmt.Sprintf("%d bytes after its end", len(d.b))
-	}
-	if d.err != "" {
-		return nil, &ManifestError{d.err}
+	if err := d.End(); err != nil {
+		return nil, &ManifestError{err.Error()}
 	}
 	if m.Position, err = state.DecodePosition(position); err != nil {
 		return nil, &ManifestError{err.Error()}
@@ -263,38 +255,4 @@ func (m *Manifest) supports() error {
 		return e
 	}
 	return nil
-}
-
-// decoder reads the fields of a manifest. The first error stays in err; later reads return zeros.
-type decoder struct {
-	b   []byte
-	err string
-}
-
-// take returns the next n bytes.
-func (d *decoder) take(what string, n int) []byte {
-	if d.err == "" && n > len(d.b) {
-		d.err = what + " is cut off"
-	}
-	if d.err != "" {
-		return make([]byte, min(n, sumBytes)) // callers index a few bytes
-	}
-	taken := d.b[:n]
-	d.b = d.b[n:]
-	return taken
-}
-
-func (d *decoder) u32(what string) uint32 { return binary.LittleEndian.Uint32(d.take(what, 4)) }
-func (d *decoder) u64(what string) uint64 { return binary.LittleEndian.Uint64(d.take(what, 8)) }
-
-// count reads the number of elements of at least size bytes each, and checks that so many bytes follow.
-func (d *decoder) count(what string, most, size int) int {
-	n := d.u32(what)
-	if d.err == "" && (int64(n) > int64(most) || int64(n)*int64(size) > int64(len(d.b))) {
-		d.err = fmt.Sprintf("%s: %d, at most %d, in %d bytes", what, n, most, len(d.b))
-	}
-	if d.err != "" {
-		return 0
-	}
-	return int(n)
 }

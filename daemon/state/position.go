@@ -2,12 +2,12 @@ package state
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -38,9 +38,6 @@ var positionKey = []byte{table, 'p'}
 const (
 	positionVersion  = 1
 	digestedPosition = 2
-
-	positionHeader = 1 + 8 + 8 + 8 + 1
-	digestHeader   = 2 + 1
 )
 
 // The three values of auto leave, which raft distinguishes.
@@ -105,58 +102,37 @@ func EncodePosition(p Position) []byte {
 // *durable.VersionError.
 func DecodePosition(b []byte) (Position, error) {
 	const name = "the position"
-	corrupt := func(format string, args ...any) (Position, error) {
-		return Position{}, &durable.CorruptError{File: name, Detail: fmt.Sprintf(format, args...)}
-	}
-	if len(b) < positionHeader {
-		return corrupt("%d bytes, the header alone has %d", len(b), positionHeader)
-	}
-	version := b[0]
-	if version < positionVersion || version > digestedPosition {
+	d := fields.MakeReader(b)
+	version := d.U8()
+	p := Position{Applied: ident.EntryID{Term: d.U64(), Index: d.U64()}, Stamp: ident.Stamp(d.U64()), Conf: &pb.ConfState{}}
+	auto := d.U8()
+	if d.Err() == nil && (version < positionVersion || version > digestedPosition) {
 		return Position{}, &durable.VersionError{File: name, Have: uint16(version), Max: digestedPosition}
 	}
-	p := Position{Conf: &pb.ConfState{}}
-	p.Applied.Term = binary.LittleEndian.Uint64(b[1:])
-	p.Applied.Index = binary.LittleEndian.Uint64(b[9:])
-	p.Stamp = ident.Stamp(binary.LittleEndian.Uint64(b[17:]))
-	switch auto := b[25]; auto {
+	switch auto {
 	case autoLeaveUnset:
 	case autoLeaveFalse, autoLeaveTrue:
 		p.Conf.AutoLeave = proto.Bool(auto == autoLeaveTrue)
 	default:
-		return corrupt("auto leave is %d", auto)
+		d.Failf("auto leave is %d", auto)
 	}
-	b = b[positionHeader:]
 	for _, ids := range []*[]uint64{&p.Conf.Voters, &p.Conf.Learners, &p.Conf.VotersOutgoing, &p.Conf.LearnersNext} {
-		if len(b) < 4 {
-			return corrupt("a list of ids is cut off")
-		}
-		n := binary.LittleEndian.Uint32(b)
-		if b = b[4:]; uint64(n)*8 > uint64(len(b)) {
-			return corrupt("a list of %d ids in %d bytes", n, len(b))
-		}
-		for range n {
-			*ids = append(*ids, binary.LittleEndian.Uint64(b))
-			b = b[8:]
+		for range d.Count32(8) {
+			*ids = append(*ids, d.U64())
 		}
 	}
 	if version == digestedPosition {
-		if len(b) < digestHeader {
-			return corrupt("its digest is cut off")
+		if p.Digest.Version = d.U16(); p.Digest.Version == 0 {
+			d.Failf("a digest of version 0")
 		}
-		p.Digest.Version = binary.LittleEndian.Uint16(b)
-		n := int(b[2])
-		if b = b[digestHeader:]; p.Digest.Version == 0 || len(b) < n*SumBytes {
-			return corrupt("a digest of version %d with %d sums in %d bytes", p.Digest.Version, n, len(b))
-		}
-		p.Digest.Sums = make([]Sum, n)
+		sums := d.Take(int(d.U8()) * SumBytes)
+		p.Digest.Sums = make([]Sum, len(sums)/SumBytes)
 		for i := range p.Digest.Sums {
-			p.Digest.Sums[i] = DecodeSum(b)
-			b = b[SumBytes:]
+			p.Digest.Sums[i] = DecodeSum(sums[i*SumBytes:])
 		}
 	}
-	if len(b) > 0 {
-		return corrupt("%d bytes after its end", len(b))
+	if err := d.End(); err != nil {
+		return Position{}, &durable.CorruptError{File: name, Detail: err.Error()}
 	}
 	return p, nil
 }
