@@ -33,7 +33,7 @@ var tidalctl = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return dir, err
 	}
-	out, err := exec.Command("go", "build", "-overlay", overlay, "-o", filepath.Join(dir, "tidalctl"), "../cmd/tidalctl").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-overlay", overlay, "-o", filepath.Join(dir, "tidalctl"), "../cmd/tidalctl").CombinedOutput()
 	if err != nil {
 		return dir, fmt.Errorf("go build: %w\n%s", err, out)
 	}

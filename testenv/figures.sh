@@ -3,6 +3,7 @@
 # needs 6 GB of disk. TIDAL_RANKING names a directory with judged data for the quality of search and feeds.
 set -uo pipefail
 cd "$(dirname "$0")/.."
+export CGO_ENABLED=0 # as in a release
 failed=0
 figures() { # figures TITLE COMMAND...
   printf '\n== %s\n   %s\n' "$1" "${*:2}"

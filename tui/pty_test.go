@@ -37,7 +37,7 @@ const patience = 20 * time.Second
 // tidalctl builds the real program once.
 var tidalctl = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(os.Getenv(binEnv), "tidalctl")
-	out, err := exec.Command("go", "build", "-o", path, "github.com/tidaldb/tidal/cmd/tidalctl").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "github.com/tidaldb/tidal/cmd/tidalctl").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build tidalctl: %w\n%s", err, out)
 	}

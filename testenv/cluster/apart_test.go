@@ -44,28 +44,13 @@ type process struct {
 func takeApart(t *testing.T, c *Cluster, tidald string) *apart {
 	t.Helper()
 	c.Stop()
-	a := &apart{Cluster: c, t: t, tidald: tidald, tidalctl: buildCtl(t), processes: map[string]*process{}, made: c.Members}
+	a := &apart{Cluster: c, t: t, tidald: tidald, tidalctl: Ctl(t), processes: map[string]*process{}, made: c.Members}
 	t.Cleanup(func() {
 		for name := range a.processes {
 			a.end(name, syscall.SIGKILL)
 		}
 	})
 	return a
-}
-
-// buildCtl builds tidalctl once for the calling test.
-func buildCtl(t *testing.T) string {
-	t.Helper()
-	if path := os.Getenv("TIDALCTL"); path != "" { // already built
-		return path
-	}
-	path := filepath.Join(t.TempDir(), "tidalctl")
-	cmd := exec.Command("go", "build", "-o", path, "github.com/tidaldb/tidal/cmd/tidalctl")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build tidalctl: %v\n%s", err, out)
-	}
-	return path
 }
 
 // start starts members on the directories that dev gave them.

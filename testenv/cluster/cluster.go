@@ -22,6 +22,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -45,26 +46,33 @@ func Budget() time.Duration {
 // pollEvery is the pace of every wait.
 const pollEvery = 20 * time.Millisecond
 
-// Binary builds tidald once for the calling test process and returns its path. TIDALD names one that
-// is already built.
-func Binary(t testing.TB) string {
+// Binary returns the path of tidald. It builds the program, unless TIDALD names it.
+func Binary(t testing.TB) string { return program(t, "tidald") }
+
+// Ctl returns the path of tidalctl. It builds the program, unless TIDALCTL names it.
+func Ctl(t testing.TB) string { return program(t, "tidalctl") }
+
+func program(t testing.TB, name string) string {
 	t.Helper()
-	if path := os.Getenv("TIDALD"); path != "" {
+	if path := os.Getenv(strings.ToUpper(name)); path != "" {
 		return path
 	}
-	return build(t)
-}
-
-// build builds tidald with flags of `go build`.
-func build(t testing.TB, flags ...string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "tidald")
-	cmd := exec.Command("go", slices.Concat([]string{"build", "-o", path}, flags, []string{"github.com/tidaldb/tidal/cmd/tidald"})...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build tidald: %v\n%s", err, out)
+	path, err := build(t.TempDir(), name)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return path
+}
+
+// build builds a program in dir, with flags of `go build`. CGO_ENABLED stays as the test has it: with another value, nearly
+// all packages would be compiled a second time.
+func build(dir, name string, flags ...string) (path string, err error) {
+	path = filepath.Join(dir, name)
+	args := slices.Concat([]string{"build", "-ldflags=-w", "-o", path}, flags, []string{"github.com/tidaldb/tidal/cmd/" + name})
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build %s: %w\n%s", name, err, out)
+	}
+	return path, nil
 }
 
 // Options configures Start. The zero value is three members in a fresh directory.

@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
@@ -29,7 +28,7 @@ func binaryOf(t testing.TB, commit string) string {
 	}
 	binary := filepath.Join(dir, "earlier")
 	cmd := exec.Command("go", "build", "-ldflags", "-X main.version=earlier", "-o", binary, "./cmd/tidald")
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build commit %s: %v\n%s", commit, err, out)
 	}

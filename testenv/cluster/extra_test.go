@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -193,16 +192,4 @@ func (c *Cluster) MustRemove(name string, override ...string) {
 		}
 		return err
 	})
-}
-
-// Ctl builds tidalctl once for the calling test and returns its path.
-func Ctl(t testing.TB) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "tidalctl")
-	cmd := exec.Command("go", "build", "-o", path, "github.com/tidaldb/tidal/cmd/tidalctl")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build tidalctl: %v\n%s", err, out)
-	}
-	return path
 }

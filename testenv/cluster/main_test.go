@@ -1,36 +1,33 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"strings"
 	"testing"
 )
 
-// TestMain builds tidald once for all tests of the package.
+// TestMain builds both programs once for all tests of the package.
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
-	if os.Getenv("TIDALD") != "" {
-		return m.Run()
-	}
 	dir, err := os.MkdirTemp("", "tidal-cluster-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary := filepath.Join(dir, "tidald")
-	cmd := exec.Command("go", "build", "-o", binary, "github.com/tidaldb/tidal/cmd/tidald")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build tidald: %v\n%s", err, out)
-		return 1
-	}
-	if err := os.Setenv("TIDALD", binary); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+	for _, name := range []string{"tidald", "tidalctl"} {
+		variable := strings.ToUpper(name)
+		if os.Getenv(variable) != "" {
+			continue
+		}
+		path, err := build(dir, name)
+		if err := errors.Join(err, os.Setenv(variable, path)); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
 	}
 	return m.Run()
 }

@@ -5,9 +5,7 @@ package cluster
 import (
 	"errors"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -133,7 +131,7 @@ func TestSoak_PartitionEndsByItself(t *testing.T) {
 	l := NewLedger(c, 8)
 	l.During(func() {
 		cut := c.besides(c.Leader())
-		binary := ctlBinary(t)
+		binary := Ctl(t)
 		began := time.Now()
 		ctl := exec.Command(binary, "--endpoint", cut.HTTP, "partition", "--isolate", cut.Name, "--for", "3s", "--confirm="+cut.Name)
 		if err := ctl.Start(); err != nil {
@@ -166,16 +164,4 @@ func TestSoak_PartitionEndsByItself(t *testing.T) {
 	})
 	c.whole()
 	c.Audit(l)
-}
-
-// ctlBinary builds tidalctl.
-func ctlBinary(t *testing.T) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "tidalctl")
-	cmd := exec.Command("go", "build", "-o", path, "github.com/tidaldb/tidal/cmd/tidalctl")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build tidalctl: %v\n%s", err, out)
-	}
-	return path
 }

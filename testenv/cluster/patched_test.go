@@ -15,5 +15,9 @@ func patchedBinary(t testing.TB, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return build(t, "-overlay", overlay)
+	path, err := build(t.TempDir(), "tidald", "-overlay", overlay)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
 }

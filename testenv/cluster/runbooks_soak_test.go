@@ -18,7 +18,7 @@ import (
 
 // An operator follows each runbook that no command runs: what its page says is typed at a shell, step by step.
 func TestSoak_RunbooksByHand(t *testing.T) {
-	binary, bin := Binary(t), tidalctl(t)
+	binary, bin := Binary(t), filepath.Dir(Ctl(t))
 	lost := map[string][]string{"replace-a-lost-member": {"ap-south"}, "recover-a-lost-majority": {"us-west", "ap-south"}}
 	for _, b := range runbooks.Books() {
 		if b.Runs != "" || b.Name == "restore-a-backup" { // see TestSoak_RestoreABackup
@@ -59,20 +59,10 @@ func TestSoak_RunbooksByHand(t *testing.T) {
 	}
 }
 
-// tidalctl builds it and returns its directory.
-func tidalctl(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", dir+"/", "github.com/tidaldb/tidal/cmd/tidalctl").CombinedOutput(); err != nil {
-		t.Fatalf("build tidalctl: %v\n%s", err, out)
-	}
-	return dir
-}
-
 // If tidalctl is killed during a drill, the fault lasts 30 s at most, and the next drill waits for its end.
 func TestSoak_DrillAfterOneThatWasKilled(t *testing.T) {
 	c := Start(t, Binary(t), Options{})
-	o := &operator{c: c, path: tidalctl(t), endpoints: []string{c.Members[0].HTTP}}
+	o := &operator{c: c, path: filepath.Dir(Ctl(t)), endpoints: []string{c.Members[0].HTTP}}
 	o.run(`tidalctl drill run leader-loss --yes & until tidalctl faults list -o name | grep -q f-; do :; done; kill -9 $!`)
 	var left api.Faults
 	if err := c.Get(c.Members[0], "/cluster/faults", &left); err != nil || len(left.Faults) == 0 {
@@ -93,7 +83,7 @@ func TestSoak_RestoreABackup(t *testing.T) {
 	l := NewLedger(c, 4)
 	l.During(func() { l.WaitAcked(100) })
 	c.item("acknowledged")
-	o := &operator{c: c, path: tidalctl(t), endpoints: []string{c.Members[0].HTTP}}
+	o := &operator{c: c, path: filepath.Dir(Ctl(t)), endpoints: []string{c.Members[0].HTTP}}
 	store := filepath.Join(t.TempDir(), "store")
 	o.run("tidalctl backup save " + store)
 	id := c.clusterID()
@@ -122,10 +112,7 @@ func (c *Cluster) clusterID() string {
 func TestSoak_DrillOfABackup(t *testing.T) {
 	binary := Binary(t)
 	c := Start(t, binary, Options{})
-	o := &operator{c: c, path: tidalctl(t), endpoints: []string{c.Members[0].HTTP}}
-	if err := os.Symlink(binary, filepath.Join(o.path, "tidald")); err != nil {
-		t.Fatal(err)
-	}
+	o := &operator{c: c, path: filepath.Dir(Ctl(t)) + ":" + filepath.Dir(binary), endpoints: []string{c.Members[0].HTTP}}
 	o.run("tidalctl backup save store && tidalctl drill run restore --backup store")
 	o.run(`for f in store/objects/*/*; do echo damaged >> $f; done; tidalctl drill run restore --backup store; test $? = 20`)
 }

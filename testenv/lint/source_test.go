@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -46,9 +47,19 @@ func (f file) at(n ast.Node) string {
 	return f.name + ":" + strconv.Itoa(f.fset.Position(n.Pos()).Line)
 }
 
-// packages parses every package of the module, tools and test data apart.
+// packages returns every package of the module, tools and test data apart. All tests share the result.
 func packages(t *testing.T) []pkg {
 	t.Helper()
+	pkgs, err := parsed()
+	if err != nil {
+		t.Fatalf("read the source: %v", err)
+	}
+	return pkgs
+}
+
+var parsed = sync.OnceValues(parseAll)
+
+func parseAll() ([]pkg, error) {
 	var pkgs []pkg
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -69,10 +80,7 @@ func packages(t *testing.T) []pkg {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatalf("read the source: %v", err)
-	}
-	return pkgs
+	return pkgs, err
 }
 
 func parseDir(dir string) (pkg, error) {

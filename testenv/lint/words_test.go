@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,9 +13,30 @@ import (
 
 var update = flag.Bool("update", false, "write the counts of words to avoid")
 
-// avoid matches words that describe processes as people, or that have a plainer form. CONTRIBUTING.md says what to
+// avoid has words that describe processes as people, or that have a plainer form. CONTRIBUTING.md says what to
 // write instead.
-var avoid = regexp.MustCompile(`(?i)\b(nobody|anybody|somebody|everybody|whoever|anew|for ever|any more|no more|latched|hears?|heard|tells?|told|promised?|promises|born|by itself)\b`)
+const avoid = "nobody|anybody|somebody|everybody|whoever|anew|for ever|any more|no more|latched|hear|hears|heard|tell|tells|told|promise|promised|promises|born|by itself"
+
+// avoided counts the words to avoid in text. A regular expression needs many seconds for the module.
+func avoided(text string) (n int) {
+	text = " " + strings.ToLower(text) + " "
+	inWord := func(c byte) bool { return c == '_' || 'a' <= c && c <= 'z' || '0' <= c && c <= '9' }
+	for word := range strings.SplitSeq(avoid, "|") {
+		around := strings.Split(text, word)
+		for i, after := range around[1:] {
+			if before := around[i]; before != "" && after != "" && !inWord(before[len(before)-1]) && !inWord(after[0]) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func TestWords_AreCountedWhole(t *testing.T) {
+	if n := avoided("Nobody hears a heartbeat any more; stubborn, told"); n != 4 {
+		t.Errorf("%d words to avoid, want 4", n)
+	}
+}
 
 // The number of words to avoid may only fall, package by package. `go test ./testenv/lint -run Words -update` writes
 // lower counts.
@@ -32,7 +52,7 @@ func TestWords_BecomeFewer(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n := len(avoid.FindAll(text, -1)); n > 0 {
+			if n := avoided(string(text)); n > 0 {
 				now[p.path] += n
 			}
 		}
