@@ -86,8 +86,8 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 // add adds the scores of words, the rarest one first, to the sums of the items that have them.
 func (s *search) add(words []AlikeWord) error {
 	for _, w := range words {
-		scores := s.stats().Scores(uint64(w.Items), text.Full*uint64(w.Worth)/uint64(words[0].Worth))
-		if err := s.postings.Each([]byte(w.Term), w.head, func(b []byte) error { return s.sums.Add(b, &scores) }); err != nil {
+		adds := s.stats().Adds(uint64(w.Items), text.Full*uint64(w.Worth)/uint64(words[0].Worth), 0)
+		if err := s.postings.Each([]byte(w.Term), w.head, func(b []byte) error { return s.sums.Add(b, adds) }); err != nil {
 			return fmt.Errorf("postings of %q: %w", w.Term, err)
 		}
 	}

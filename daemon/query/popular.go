@@ -58,8 +58,7 @@ func (s *search) popular(candidates []candidate) ([]candidate, error) {
 	}
 	for _, number := range added {
 		if rank, ok := popular[number]; ok {
-			sum := s.sums.Get(number)
-			c := candidate{number: number, all: int(sum>>scoreBits) == len(s.words), text: sum & scoreMask}
+			c := makeCandidate(number, s.sums.Get(number), len(s.words))
 			raise(&c, rank)
 			candidates = append(candidates, c)
 		}
@@ -94,7 +93,7 @@ func (s *search) popularMatches() (popular map[uint32]entity.Mass, numbers []uin
 		if err != nil {
 			return nil, nil, err
 		}
-		if s.sums.Get(number) == 0 || !s.selects(number) {
+		if s.sums.Get(number) == 0 {
 			continue
 		}
 		rank, _, err := entity.ParseRankKey(it.Key())

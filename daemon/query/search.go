@@ -26,11 +26,6 @@ const (
 	// Popularity applies to the popularText best items by text, and to the matches among the popularItems most popular items.
 	popularText  = 200
 	popularItems = 2000
-
-	// One sum has the score of an item in its lower scoreBits, and the number of query words that it contains above.
-	scoreBits = 25
-	oneWord   = 1 << scoreBits
-	scoreMask = oneWord - 1
 )
 
 // SearchRequest asks for the items of a collection that match a text and a filter.
@@ -237,9 +232,9 @@ type queryWord struct {
 
 // match is a term that matches a word.
 type match struct {
-	term   string // of an Analyzer
-	typos  int
-	scores [256]uint32
+	term  string // of an Analyzer
+	typos int
+	adds  *[256]uint32 // to the sum of an item, by the weight of its posting
 }
 
 func (s *search) run() (out SearchResult, err error) {
@@ -260,11 +255,13 @@ func (s *search) run() (out SearchResult, err error) {
 	}
 	s.sums = text.NewSums(s.index.Next)
 	defer s.sums.Release()
-	for i := range s.words {
+	for i := range slices.Backward(s.words) { // the last word usually has several terms, which is cheaper while all sums are 0
 		if err := s.match(i); err != nil {
 			return out, err
 		}
-		if w := s.words[i]; len(w.terms) > 0 && w.terms[0].typos > 0 {
+	}
+	for _, w := range s.words {
+		if len(w.terms) > 0 && w.terms[0].typos > 0 {
 			correction, err := s.correction(w)
 			if err != nil {
 				return out, err
@@ -396,38 +393,30 @@ func (s *search) match(i int) error {
 	}
 	w := &s.words[i]
 	w.terms = w.terms[:0]
-	stats := s.stats()
-	word := s.sums
+	word, add := s.sums, s.sums.Add
 	if len(terms) > 1 { // an item that has several gets the best score of one
-		word = text.NewSums(s.index.Next)
-		defer word.Release()
+		if s.sums.Len() > 0 {
+			word = text.NewSums(s.index.Next)
+			defer word.Release()
+		}
+		add = word.Raise
 	}
 	items := uint32(0) // that have the most frequent term: otherwise "warlock" would precede "war"
 	for _, t := range terms {
 		items = max(items, t.Items)
 	}
-	for _, t := range terms {
-		m := match{term: t.Term, typos: t.Typos, scores: stats.Scores(uint64(items), t.Weight)}
-		w.terms = append(w.terms, m)
-		add := m.scores
-		for i := range add {
-			add[i] = max(add[i], 1) // to distinguish items that have the term
-			if len(terms) == 1 {
-				add[i] += oneWord
-			}
+	var adds *[256]uint32
+	for i, t := range terms {
+		if i == 0 || t.Weight != terms[i-1].Weight {
+			adds = s.stats().Adds(uint64(items), t.Weight, text.OneWord)
 		}
-		err := s.postings.Each(text.AppendWordTerm(nil, t.Term), t.head, func(b []byte) error {
-			if len(terms) > 1 {
-				return word.Raise(b, &add)
-			}
-			return word.Add(b, &add)
-		})
-		if err != nil {
+		w.terms = append(w.terms, match{term: t.Term, typos: t.Typos, adds: adds})
+		if err := s.postings.Each(text.AppendWordTerm(nil, t.Term), t.head, func(b []byte) error { return add(b, adds) }); err != nil {
 			return fmt.Errorf("postings of %q: %w", t.Term, err)
 		}
 	}
-	if len(terms) > 1 {
-		s.sums.AddSums(word, oneWord)
+	if word != s.sums {
+		s.sums.AddSums(word)
 	}
 	return nil
 }
@@ -438,6 +427,12 @@ type candidate struct {
 	all    bool // it contains all words
 	text   uint32
 	score  uint64 // with popularity
+}
+
+// makeCandidate returns an item with its sum for a text of so many words.
+func makeCandidate(number, sum uint32, words int) candidate {
+	score := sum % text.OneWord
+	return candidate{number: number, all: int(sum/text.OneWord) >= words, text: score, score: uint64(score)}
 }
 
 // compare orders candidates: those with all words first, then by falling score, then by rising number.
@@ -459,63 +454,18 @@ func (s *search) examined() int {
 	return s.r.Limit
 }
 
-// best returns the best candidates by text, in order. all and some count the items that contain all words, and any.
+// best removes the items from the sums that may not be found, and returns the best other ones by text, in order. all and some count
+// the items that contain all words, and any.
 func (s *search) best() (candidates []candidate, all, some int) {
-	limit := max(s.examined(), popularText)
-	full := uint32(len(s.words)) << scoreBits
-	filtered := s.only != nil || s.without != nil
-	var heap []uint64  // of each item the order and, inverted, the number: if it is full, the last item is at the root
-	least := uint32(0) // order of the root, if the heap is full
-	for first, page := range s.sums.Pages() {
-		for i, sum := range page {
-			number := first + uint32(i)
-			if sum == 0 || filtered && !s.selects(number) {
-				continue
-			}
-			some++
-			order := sum & scoreMask
-			if sum >= full {
-				all++
-				order |= oneWord
-			}
-			if order <= least { // numbers rise, so the root precedes it
-				continue
-			}
-			item := uint64(order)<<32 | uint64(^number)
-			if len(heap) == limit {
-				heap[0] = item
-				sinkItem(heap)
-			} else if heap = append(heap, item); len(heap) == limit {
-				slices.Sort(heap)
-			}
-			if len(heap) == limit {
-				least = uint32(heap[0] >> 32)
-			}
-		}
+	if s.only != nil || s.without != nil {
+		s.sums.Keep(s.selects)
 	}
-	slices.Sort(heap)
-	for _, item := range slices.Backward(heap) {
-		order := uint32(item >> 32)
-		candidates = append(candidates, candidate{number: ^uint32(item), all: order >= oneWord, text: order & scoreMask, score: uint64(order & scoreMask)})
+	numbers, all := s.sums.Best(len(s.words), max(s.examined(), popularText))
+	candidates = make([]candidate, len(numbers))
+	for i, number := range numbers {
+		candidates[i] = makeCandidate(number, s.sums.Get(number), len(s.words))
 	}
-	return candidates, all, some
-}
-
-// sinkItem restores a heap below its root. No number is above those below it.
-func sinkItem(heap []uint64) {
-	for i := 0; ; {
-		least := i
-		for child := 2*i + 1; child <= 2*i+2 && child < len(heap); child++ {
-			if heap[child] < heap[least] {
-				least = child
-			}
-		}
-		if least == i {
-			return
-		}
-		heap[i], heap[least] = heap[least], heap[i]
-		i = least
-	}
+	return candidates, all, s.sums.Len()
 }
 
 // matches returns the items that contain all words, or any.
@@ -524,12 +474,9 @@ func (s *search) matches(all bool) text.Set {
 		return nil
 	}
 	set := text.NewSet(s.index.Next)
-	for first, page := range s.sums.Pages() {
-		for i, sum := range page {
-			number := first + uint32(i)
-			if sum != 0 && s.selects(number) && (!all || int(sum>>scoreBits) == len(s.words)) {
-				set.Add(number)
-			}
+	for number, sum := range s.sums.All() {
+		if !all || int(sum/text.OneWord) == len(s.words) {
+			set.Add(number)
 		}
 	}
 	return set

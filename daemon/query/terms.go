@@ -233,7 +233,7 @@ func (s *search) explain(c candidate, attrs []byte) (*TextExplanation, error) {
 		best, score := match{}, uint32(0)
 		for _, m := range w.terms {
 			if weight, ok := weights[m.term]; ok {
-				if n := max(m.scores[weight], 1); n > score {
+				if n := m.adds[weight] - text.OneWord; n > score {
 					best, score = m, n
 				}
 			}

@@ -218,7 +218,7 @@ func (c *Changes) settle() {
 }
 
 func comparePostings(a, b Posting) int {
-	return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(a.Weight, b.Weight))
+	return cmp.Compare(uint64(a.Number)<<8|uint64(a.Weight), uint64(b.Number)<<8|uint64(b.Weight))
 }
 
 // compareFirst compares the first postings of two lists, of which one may be empty: it is the higher one.
@@ -269,18 +269,38 @@ func (all Runs) Find(term []byte) (c Changes, err error) {
 // runCursor is a place in a run.
 type runCursor struct {
 	runEntry
-	rest []byte
+	prefix uint64 // of the term
+	run    int
+	rest   []byte
+}
+
+// advance moves to the next entry. c.rest is not empty.
+func (c *runCursor) advance() (err error) {
+	c.runEntry, c.rest, err = cutEntry(c.rest)
+	c.prefix = Prefix(c.term)
+	return err
+}
+
+// precedes orders cursors by term, then by run. Later runs usually have higher numbers, so the postings of a term arrive sorted.
+func (c *runCursor) precedes(o *runCursor) bool {
+	if c.prefix != o.prefix {
+		return c.prefix < o.prefix
+	}
+	if order := bytes.Compare(c.term, o.term); order != 0 {
+		return order < 0
+	}
+	return c.run < o.run
 }
 
 // From returns the changes of all terms from term on, in order; none of terms that have not changed in the end. They are valid until the next ones. An error ends them.
 func (all Runs) From(term []byte) iter.Seq2[Changes, error] {
 	return func(yield func(Changes, error) bool) {
-		heap := make([]runCursor, 0, len(all)) // the lowest term is at the root
+		heap := make([]*runCursor, 0, len(all)) // the lowest term is at the root
 		for i := range all {
 			rest, err := all[i].since(term)
 			if err == nil && len(rest) > 0 {
-				c := runCursor{}
-				c.runEntry, c.rest, err = cutEntry(rest)
+				c := &runCursor{run: i, rest: rest}
+				err = c.advance()
 				heap = append(heap, c)
 			}
 			if err != nil {
@@ -295,12 +315,12 @@ func (all Runs) From(term []byte) iter.Seq2[Changes, error] {
 		for len(heap) > 0 {
 			c = Changes{heap[0].term, c.Added[:0], c.Removed[:0]}
 			for len(heap) > 0 && bytes.Equal(heap[0].term, c.Term) {
-				root := &heap[0]
+				root := heap[0]
 				err := c.add(root.runEntry)
 				if err == nil && len(root.rest) > 0 {
-					root.runEntry, root.rest, err = cutEntry(root.rest)
+					err = root.advance()
 				} else {
-					*root = heap[len(heap)-1]
+					heap[0] = heap[len(heap)-1]
 					heap = heap[:len(heap)-1]
 				}
 				if err != nil {
@@ -317,11 +337,11 @@ func (all Runs) From(term []byte) iter.Seq2[Changes, error] {
 }
 
 // sinkCursor restores the heap below i.
-func sinkCursor(heap []runCursor, i int) {
+func sinkCursor(heap []*runCursor, i int) {
 	for {
 		first := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(heap); child++ {
-			if bytes.Compare(heap[child].term, heap[first].term) < 0 {
+			if heap[child].precedes(heap[first]) {
 				first = child
 			}
 		}

@@ -67,6 +67,15 @@ func (s Stats) Scores(n, match uint64) (scores [256]uint32) {
 	return scores
 }
 
+// Adds returns Scores in the form for Sums: each is at least 1, and raised by plus.
+func (s Stats) Adds(n, match uint64, plus uint32) *[256]uint32 {
+	adds := s.Scores(n, match)
+	for i := range adds {
+		adds[i] = max(adds[i], 1) + plus
+	}
+	return &adds
+}
+
 // Log2 returns the binary logarithm of v with 16 binary places, rounded down. v is not 0.
 func Log2(v uint64) uint32 {
 	whole := uint32(bits.Len64(v) - 1)
