@@ -506,7 +506,7 @@ func TestMachine_OtherErrorsCommitNothing(t *testing.T) {
 		{"gap", entry(4, good), "apply entry 2/4: it does not follow entry 2/2"},
 		{"repeated", entry(2, good), "apply entry 2/2: it does not follow entry 2/2"},
 		{"term falls", older, "apply entry 1/3: it does not follow entry 2/2"},
-		{"bad roster", entry(3, []byte{2, 1}), "apply entry 2/3: roster record: cut short: want 1 more bytes, have 0"},
+		{"bad roster", entry(3, []byte{2, 1}), "apply entry 2/3: roster record: cut short: want 1 more byte, have 0"},
 	} {
 		g := newGroup(t)
 		err := g.m.Apply([]*Run{{Entries: []*pb.Entry{entry(2, good), tc.bad}}})

@@ -378,12 +378,19 @@ func (d *decoder) checkWrites(n int) {
 		if d.Err() != nil {
 			return
 		}
-		w.checkWrite()
-		if err := w.End(); err != nil {
+		if err := w.checkInner(); err != nil {
 			d.Failf("write %d: %w", i, err)
 		}
 		d.index = max(d.index, w.index)
 	}
+}
+
+// checkInner validates a write that is a field of an entry or of a record, and is all that d has.
+func (d *decoder) checkInner() error {
+	if d.checkWrite(); d.Len() > 0 {
+		d.Failf("%d bytes follow the last record", d.Len())
+	}
+	return d.Err()
 }
 
 func (d *decoder) checkWrite() {

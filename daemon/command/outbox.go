@@ -90,8 +90,7 @@ func (d *decoder) outbox() Outbox {
 func (d *decoder) checkOutbox() {
 	for i, op := range d.outbox().Ops {
 		inner := opDecoder(op.Write)
-		inner.checkWrite()
-		if err := inner.End(); err != nil {
+		if err := inner.checkInner(); err != nil {
 			d.Failf("operation %d: %w", i, err)
 			return
 		}

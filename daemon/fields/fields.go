@@ -50,16 +50,12 @@ func (r *Reader) Failf(format string, args ...any) {
 	}
 }
 
-func (r *Reader) failShort(want uint64) {
-	r.Failf("cut short: want %d more bytes, have %d", want, len(r.b))
-}
-
 // Take returns the next n bytes; nil if there are fewer.
 func (r *Reader) Take(n int) []byte { return r.take(uint64(n)) }
 
 func (r *Reader) take(n uint64) []byte {
 	if n > uint64(len(r.b)) {
-		r.failShort(n)
+		r.Failf("cut short: want %d more bytes, have %d", n, len(r.b))
 		return nil
 	}
 	v := r.b[:n:n]
@@ -97,7 +93,7 @@ func (r *Reader) Alias() string {
 // U8 reads one byte.
 func (r *Reader) U8() uint8 {
 	if len(r.b) < 1 {
-		r.failShort(1)
+		r.Failf("cut short: want 1 more byte, have 0")
 		return 0
 	}
 	v := r.b[0]
@@ -124,7 +120,7 @@ func (r *Reader) U32() uint32 {
 // U64 reads a number of 8 bytes.
 func (r *Reader) U64() uint64 {
 	if len(r.b) < 8 {
-		r.failShort(8)
+		r.Failf("cut short: want 8 more bytes, have %d", len(r.b))
 		return 0
 	}
 	v := binary.LittleEndian.Uint64(r.b)
@@ -184,7 +180,7 @@ func (r *Reader) Count32(size int) int { return r.count(uint64(r.U32()), size) }
 
 func (r *Reader) count(n uint64, size int) int {
 	if left := uint64(len(r.b)); n > left || n*uint64(size) > left { // the first comparison excludes an overflow
-		r.Failf("cut short: %d elements of at least %d bytes in %d bytes", n, size, left)
+		r.Failf("cut short: %d things in %d bytes", n, left)
 		return 0
 	}
 	return int(n)

@@ -46,8 +46,8 @@ var cases = []struct {
 	{"\x01ab", func(r *reader) any { return string(append(r.Bytes(), 'x')) + string(r.Rest()) }, "axb <nil>"},
 	{"a", func(r *reader) any { return r.Array16()[0] + r.Array32()[0] }, "0 cut short: want 16 more bytes, have 1"},
 	{"\x03", func(r *reader) any { return r.Version(1, 2) }, "3 version 3, this binary reads 1 to 2"},
-	{"\x02\x00\x00\x00abc", func(r *reader) any { return r.Count32(2) }, "0 cut short: 2 elements of at least 2 bytes in 3 bytes"},
-	{"\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01", func(r *reader) any { return r.Count(2) }, "0 cut short: 9223372036854775808 elements of at least 2 bytes in 0 bytes"},
+	{"\x02\x00\x00\x00abc", func(r *reader) any { return r.Count32(2) }, "0 cut short: 2 things in 3 bytes"},
+	{"\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01", func(r *reader) any { return r.Count(2) }, "0 cut short: 9223372036854775808 things in 0 bytes"},
 	{"\x02ab", func(r *reader) any { return r.AtMost(1, "names", r.Count(1)) }, "0 2 names, limit 1"},
 }
 

@@ -31,7 +31,6 @@ var exceptions = map[string]struct {
 	"daemon/apply.txn":        {60, "a small setter for each table of the state"},
 	"daemon/apply.writer":     {35, "a method for each kind of record"},
 	"daemon/bootstrap.Seeker": {31, "one search for a cluster, which ends by making one or by joining one"},
-	"daemon/command.decoder":  {40, "a method for each kind of record"},
 	"daemon/datadir.Dir":      {30, "a getter and a setter for each file of the directory"},
 	"daemon/datadir.Group":    {30, "a step for each move of a directory"},
 	"daemon/membership.View":  {36, "a method for each decision of the leader; none changes anything"},
