@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/restore"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
@@ -99,7 +100,7 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 //
 //  1. member: cluster, id, genesis
 //  2. votes: term 1, no vote, which the log of step 3 must not be ahead of
-//  3. the first generation of the data, its marker last
+//  3. the first generation of the data and the shards of a backup, the marker last
 //  4. member: the data exist; from here on their absence is a lost disk
 func (s *Seeker) makeCluster(ctx context.Context, genesis membership.Genesis, id ident.MemberID) (datadir.Member, error) {
 	if err := s.opts.Dir.Admit(genesis.ClusterID(), id, genesis.Encode()); err != nil {
@@ -129,7 +130,7 @@ func (s *Seeker) writeFirstGeneration(ctx context.Context, genesis membership.Ge
 	at := state.Position{Applied: FirstEntry, Conf: genesis.ConfState()}
 	o := state.Options{FS: s.opts.FS, Dir: stateDir, Logger: s.log, Foreground: s.opts.Foreground}
 	if s.opts.Restore != nil {
-		at, err = s.opts.Restore.Create(ctx, o, genesis)
+		at, err = s.opts.Restore.Create(ctx, o, genesis, restore.Copies{Of: s.opts.Dir.Member().ID, Dir: s.opts.Dir.ShardsDir()})
 	} else {
 		err = state.Create(o, at, func(b *state.Batch) error { return apply.Bootstrap(b, genesis.Roster()) })
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -55,25 +56,46 @@ func Open(ctx context.Context, place string) (*Backup, error) {
 // members that begin with different data do not make one.
 func (b *Backup) Topology(file [32]byte) [32]byte { return blake3.Sum256(append(file[:], b.ID...)) }
 
-// Create makes a state from the backup in o.Dir, with the members of g, and returns its position. It is durable then.
-// After an error the caller must remove the contents of o.Dir.
-func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genesis) (at state.Position, err error) {
-	if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
-		return at, err
-	}
-	if err := b.copy(ctx, o); err != nil {
-		return at, fmt.Errorf("restore backup %s: %w", b.Short(), err)
-	}
-	store, err := state.Open(o)
+// Create makes a state from the backup in o.Dir, with the members of g, and the copies of shards that c selects. It returns the
+// position of all of them, which are durable then. After an error the caller must remove the contents of o.Dir.
+func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (state.Position, error) {
+	at, err := b.create(ctx, o, g, c)
 	if err != nil {
 		return at, fmt.Errorf("restore backup %s: %w", b.Short(), err)
 	}
+	return at, nil
+}
+
+func (b *Backup) create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
+	files := b.Part(backup.PartState)
+	inParts := len(files) > 0
+	if !inParts {
+		files = b.Files
+	}
+	store, err := b.open(ctx, o, files)
+	if err != nil {
+		return at, err
+	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	was := store.Position()
+	if inParts {
+		if err := b.advance(ctx, store); err != nil {
+			return at, err
+		}
+	}
+	view := store.NewView()
+	defer func() { err = errors.Join(err, view.Close()) }()
+	was := view.Position()
 	at = state.Position{Applied: ident.EntryID{Term: 1, Index: was.Applied.Index + Gap}, Stamp: was.Stamp, Conf: g.ConfState()}
+	p, err := b.place(view, g)
+	if err != nil {
+		return at, err
+	}
+	if err := (shards{from: b, replicated: view, placement: p, at: at}).create(ctx, o, c); err != nil {
+		return at, err
+	}
 	batch := store.NewBatch()
 	defer func() { err = errors.Join(err, batch.Close()) }()
-	if at.Digest, err = replaceCluster(store, batch, g.Roster()); err != nil {
+	if at.Digest, err = replaceCluster(view, batch, g.Roster(), p); err != nil {
 		return at, err
 	}
 	if err := batch.Commit(at); err != nil {
@@ -83,11 +105,21 @@ func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genes
 	return at, err
 }
 
-// replaceCluster replaces, in batch, the roster of the former cluster by that of the new one, and removes what outboxes of
-// the former members delivered. It returns the digest of the state after that, so that no member has to read all data for it.
-func replaceCluster(store *state.Store, batch *state.Batch, r membership.Roster) (d state.Digest, err error) {
-	view := store.NewView()
-	defer func() { err = errors.Join(err, view.Close()) }()
+// open makes a store of files in o.Dir, and opens it.
+func (b *Backup) open(ctx context.Context, o state.Options, files []api.SnapshotFile) (*state.Store, error) {
+	if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := b.copy(ctx, o, files); err != nil {
+		return nil, err
+	}
+	return state.Open(o)
+}
+
+// replaceCluster replaces, in batch, the roster and the placement of the former cluster by those of the new one, and removes what
+// outboxes of the former members delivered. It returns the digest of the state after that, so that no member has to read all
+// data for it.
+func replaceCluster(view *state.View, batch *state.Batch, r membership.Roster, p shard.Placement) (d state.Digest, err error) {
 	d = view.Position().Digest
 	d.Sums = slices.Clone(d.Sums)
 	var summer state.Summer
@@ -96,16 +128,21 @@ func replaceCluster(store *state.Store, batch *state.Batch, r membership.Roster)
 			d.Sums[i] = by(d.Sums[i], summer.Pair(key, value))
 		}
 	}
-	roster := r.Encode()
-	former, ok, err := view.Get(entity.RosterKey())
+	replace := func(key, value []byte) error {
+		former, ok, err := view.Get(key)
+		if ok {
+			change(key, former, state.Sum.Minus)
+		}
+		change(key, value, state.Sum.Plus)
+		batch.Set(key, value)
+		return err
+	}
+	if err = replace(entity.RosterKey(), r.Encode()); err == nil && p.Version > 0 {
+		err = replace(entity.PlacementKey(), p.Encode())
+	}
 	if err != nil {
 		return d, err
 	}
-	if ok {
-		change(entity.RosterKey(), former, state.Sum.Minus)
-	}
-	change(entity.RosterKey(), roster, state.Sum.Plus)
-	batch.Set(entity.RosterKey(), roster)
 
 	delivered := entity.ForgottenKey()
 	end := []byte{delivered[0] + 1}
@@ -117,11 +154,11 @@ func replaceCluster(store *state.Store, batch *state.Batch, r membership.Roster)
 	return d, it.Close()
 }
 
-// copy copies the files of b to o.Dir. While the disk writes them, it compares the data with their digest: the blocks of
+// copy copies files of b to o.Dir. While the disk writes them, it compares the data with their digest: the blocks of
 // the tables were verified when the backup was saved, and the checksums of the files show that they are the same.
-func (b *Backup) copy(ctx context.Context, o state.Options) error {
+func (b *Backup) copy(ctx context.Context, o state.Options, all []api.SnapshotFile) error {
 	var syncs errgroup.Group
-	atOnce := len(b.Files)
+	atOnce := len(all)
 	if o.Foreground { // file operations have a fixed order
 		atOnce = 1
 	}
@@ -141,7 +178,7 @@ func (b *Backup) copy(ctx context.Context, o state.Options) error {
 		return nil
 	}
 	var err error
-	for files := range slices.Chunk(b.Files, atOnce) {
+	for files := range slices.Chunk(all, atOnce) {
 		if err = backup.Transfer(ctx, backup.Stored(b.from), files, put); err != nil {
 			break
 		}

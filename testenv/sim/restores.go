@@ -97,7 +97,7 @@ func (o *oracle) restoreFormer(opts state.Options, g membership.Genesis) (state.
 	if w := o.model.write(entryID(formerEntry), records); len(w.refused) > 0 {
 		return state.Position{}, fmt.Errorf("the model refuses the entry of the former cluster: %+v", w)
 	}
-	return o.c.opts.Restore.Create(context.Background(), opts, g)
+	return o.c.opts.Restore.Create(context.Background(), opts, g, restore.Copies{})
 }
 
 // cutRestore takes the power away while a member copies the backup, or soon after.
