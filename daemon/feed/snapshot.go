@@ -9,7 +9,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/query"
 )
 
 // snapshotRows is about how many rows of a snapshot one Read returns.
@@ -34,7 +33,8 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 		if c.Sharded && !slices.ContainsFunc(filters, func(f change.Filter) bool {
 			return len(f.Collections) > 0 && !slices.Contains(f.Collections, c.Name)
 		}) {
-			return nil, &query.ShardedError{Collection: c} // its items are not in this state
+			return nil, api.NewProblem(api.CodeSharded, fmt.Sprintf(
+				"collection %q is sharded, and a change feed cannot begin with its data: select replicated collections, or begin at a position", c.Name))
 		}
 	}
 	if rows, err = r.changedSchemas(log, rows, filters); err != nil {
