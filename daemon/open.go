@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/bootstrap"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/events"
@@ -313,6 +314,7 @@ func (d *Daemon) makeSurface() error {
 	d.data = data.New(data.Options{
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
 		Shards:        data.ShardOptions{Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
+		Backups:       copies.Backups{Of: d.member.Copies()},
 		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift,
 		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) },
 	})

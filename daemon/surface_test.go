@@ -29,6 +29,8 @@ type regions struct {
 	names []string
 	at    map[string]place
 	stops map[string]func() // idempotent
+
+	restore string // the backup that they begin with; empty: none
 }
 
 // place is where a member listens.
@@ -36,7 +38,12 @@ type place struct{ http, grpc string }
 
 func startRegions(t testing.TB, names ...string) *regions {
 	t.Helper()
-	r := &regions{t: t, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}}
+	return startRestored(t, "", names...)
+}
+
+func startRestored(t testing.TB, backup string, names ...string) *regions {
+	t.Helper()
+	r := &regions{t: t, restore: backup, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}}
 	for _, name := range names {
 		r.at[name] = place{freeAddr(t), freeAddr(t)}
 	}
@@ -58,7 +65,7 @@ func (r *regions) start(names ...string) {
 		r.t.Fatal(err)
 	}
 	for _, name := range names {
-		c, err := config.Load(config.Flags{Config: path, Name: name, DataDir: filepath.Join(r.dir, name)}, func(string) string { return "" })
+		c, err := config.Load(config.Flags{Config: path, Name: name, DataDir: filepath.Join(r.dir, name), Restore: r.restore}, func(string) string { return "" })
 		if err != nil {
 			r.t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
 )
 
 const (
@@ -27,12 +28,13 @@ var (
 	errSnapshotLate   = fmt.Errorf("the snapshot was not complete after %s", snapshotWithin)
 )
 
-// SnapshotReader reads the files of a snapshot that one member has made.
+// SnapshotReader reads the files of a snapshot that one member has made, or of the parts that several have made.
 type SnapshotReader struct {
 	api.Snapshot
 	c      *Client
 	member string
 	at     *url.URL
+	parts  map[string]*SnapshotReader // by name; nil: one member has all files
 }
 
 // SnapshotError reports that a file of a snapshot can no longer be read: its member offers a snapshot for some minutes, or has
@@ -59,6 +61,14 @@ func (c *Client) Snapshot(ctx context.Context) (*SnapshotReader, error) {
 		return nil, err
 	}
 	slices.SortStableFunc(places, func(a, b Place) int { return snapshotRank(s, a) - snapshotRank(s, b) })
+	if len(s.Shards) > 0 {
+		return c.snapshotInParts(ctx, places, s.Shards)
+	}
+	return c.snapshotOf(ctx, places, "")
+}
+
+// snapshotOf returns the snapshot of a part from the first member that makes it; empty: of everything.
+func (c *Client) snapshotOf(ctx context.Context, places []Place, part string) (*SnapshotReader, error) {
 	var endpoints []string
 	var failed []outcome[api.Snapshot]
 	for _, p := range places {
@@ -66,7 +76,7 @@ func (c *Client) Snapshot(ctx context.Context) (*SnapshotReader, error) {
 		// balancer does.
 		for _, at := range slices.Backward(p.endpoints) {
 			r, start := &SnapshotReader{c: c, member: p.Member, at: at}, time.Now()
-			err := r.make(ctx)
+			err := r.make(ctx, part)
 			if err == nil {
 				return r, nil
 			}
@@ -97,7 +107,7 @@ func snapshotRank(s api.Status, p Place) int {
 
 // make has the member make the snapshot. It sends nothing until it has read all of its data, so it is asked meanwhile whether it
 // still responds.
-func (r *SnapshotReader) make(ctx context.Context) error {
+func (r *SnapshotReader) make(ctx context.Context, part string) error {
 	if err := r.responds(ctx); err != nil {
 		return err
 	}
@@ -121,7 +131,11 @@ func (r *SnapshotReader) make(ctx context.Context) error {
 			}
 		}
 	})
-	body, err := r.get(ctx, r.at.JoinPath("cluster", "snapshot"), "application/json")
+	target := r.at.JoinPath("cluster", "snapshot")
+	if part != "" {
+		target.RawQuery = "of=" + part
+	}
+	body, err := r.get(ctx, target, "application/json")
 	if err == nil {
 		err = errors.Join(json.NewDecoder(body).Decode(&r.Snapshot), body.Close())
 	}
@@ -141,6 +155,9 @@ func (r *SnapshotReader) responds(ctx context.Context) error {
 
 // Open reads a file of the snapshot. The error, also that of a read, is a *SnapshotError.
 func (r *SnapshotReader) Open(ctx context.Context, f api.SnapshotFile) (io.ReadCloser, error) {
+	if part, f := backup.PartOf(f); r.parts[part] != nil {
+		return r.parts[part].Open(ctx, f)
+	}
 	ctx, end := context.WithCancelCause(ctx)
 	file := &snapshotFile{member: r.member, end: end, cause: func(err error) error { return cause(ctx, err) }}
 	file.idle = time.AfterFunc(snapshotSilence, func() { end(errSnapshotSilent) })

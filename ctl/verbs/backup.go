@@ -94,6 +94,8 @@ It contains everything that was acknowledged before the command began. The data 
 a follower, which gives way to the writes of clients. If the command is interrupted, the
 next one continues: files that were copied are not copied again.
 
+Each shard comes from a member that has a copy of it. If none responds, no backup is saved.
+
 A store is for one cluster. The command refuses a store whose newest backup is of another
 one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
 store of the old one.`,

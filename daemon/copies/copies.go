@@ -87,7 +87,10 @@ type Options struct {
 	// Fetch asks a member for a snapshot of its copy of the shard r.Group. It fills in who asks.
 	Fetch func(ctx context.Context, from ident.MemberID, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error)
 	// Reserve is the free space that a fetched copy must leave on the disk.
-	Reserve    func() uint64
+	Reserve func() uint64
+	// Rate and Load limit how fast a copy is sent, see snapshot.StagerOptions. They may be zero.
+	Rate       int64
+	Load       func() snapshot.Load
 	Now        func() time.Time
 	Beat       beat.Beat
 	Foreground bool // nothing runs beside the caller, who calls Round and Flush

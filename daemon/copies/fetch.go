@@ -270,7 +270,7 @@ func (c chunks) Next() (snapshot.Chunk, error) {
 func (o *Options) newStager(n int, store *state.Store) (*snapshot.Stager, error) {
 	return snapshot.NewStager(snapshot.StagerOptions{
 		FS: o.FS, Dir: o.FS.PathJoin(o.Dir, staging, strconv.Itoa(n)), Cluster: o.Cluster(), Group: ident.GroupID(n), Self: o.Self(),
-		Store: store, Foreground: o.Foreground, Now: o.Now, Logger: o.Logger,
+		Store: store, Rate: o.Rate, Load: o.Load, Foreground: o.Foreground, Now: o.Now, Logger: o.Logger,
 	})
 }
 

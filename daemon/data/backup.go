@@ -1,13 +1,21 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
+	"go.etcd.io/raft/v3"
+
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
@@ -15,11 +23,24 @@ import (
 // busy.
 const stagePoll = 50 * time.Millisecond
 
+// Backups offers the copies of shards on this member, and their log. copies.Backups implements it.
+type Backups interface {
+	Stage(ctx context.Context, number int, least uint64) (*snapshot.Lease, error)
+	Staged(id snapshot.ID) (*snapshot.Lease, error)
+	Replica() (copies.Replica, error)
+}
+
 // Snapshot returns the files of this member's state, with everything that was acknowledged before the call. They are
-// offered for some minutes. It returns when they are made and summed, or with ctx. Errors: those of a linearizable read.
-func (d *Data) Snapshot(ctx context.Context) (api.Snapshot, error) {
-	if err := d.Shards.absent("a backup"); err != nil {
-		return api.Snapshot{}, err
+// offered for some minutes. It returns when they are made and summed, or with ctx.
+//
+// In a cluster with shards, of must name a part: state, shard-N, or log-N for the log after index N. See backup.Join.
+//
+// Errors: *api.Problem, *api.NotFoundError, those of a linearizable read.
+func (d *Data) Snapshot(ctx context.Context, of string) (api.Snapshot, error) {
+	number, isShard := backup.NumberOf(of, backup.PartShard)
+	after, isLog := backup.NumberOf(of, backup.PartLog)
+	if of != "" && of != backup.PartState && !isShard && !isLog {
+		return api.Snapshot{}, api.BadField("of", "is %q; want state, shard-NUMBER or log-INDEX", of)
 	}
 	r, err := d.opts.Replica()
 	if err != nil {
@@ -28,11 +49,81 @@ func (d *Data) Snapshot(ctx context.Context) (api.Snapshot, error) {
 	if err := d.await(ctx, r, Read{Linearizable: true}); err != nil {
 		return api.Snapshot{}, err
 	}
-	least := r.Status().Applied
+	view := r.View()
+	at := view.Position().Applied
+	p, err := apply.Placement(view)
+	view.Close()
+	switch {
+	case err != nil:
+		return api.Snapshot{}, err
+	case of == "" && p.Version > 0:
+		return api.Snapshot{}, needsParts()
+	case of != "" && p.Version == 0, isShard && (number < 1 || number > uint64(len(p.Shards))):
+		return api.Snapshot{}, api.BadField("of", "is %q, and this cluster has %d shards", of, len(p.Shards))
+	case isLog:
+		s, _, err := d.logSnapshot(ctx, snapshot.Entries{After: after, Last: at.Index})
+		s.Term = at.Term
+		return s, cmp.Or(err, resetAfter(p, after))
+	case isShard:
+		s, err := d.stage(ctx, func() (*snapshot.Lease, error) { return d.opts.Backups.Stage(ctx, int(number), at.Index) })
+		if err != nil {
+			err = api.NewProblem(api.CodeShardUnavailable, err.Error())
+		}
+		return s, err
+	}
+	s, err := d.stage(ctx, func() (*snapshot.Lease, error) { return d.opts.Member.Stage(at.Index) })
+	if err == nil && of == "" { // the first sharded collection may be younger than the call
+		if p, err = d.Shards.placement(); p.Version > 0 {
+			err = needsParts()
+		}
+	}
+	return s, err
+}
+
+func needsParts() error {
+	return api.NewProblem(api.CodeSharded, "this cluster has shards, so its backup has several parts: save it with a tidalctl that is as new as the members")
+}
+
+// resetAfter returns an error if a shard began again after index: the log does not lead there from an earlier copy.
+func resetAfter(p shard.Placement, index uint64) error {
+	for i, s := range p.Shards {
+		if s.First.Index > index {
+			return api.NewProblem(api.CodeShardUnavailable, fmt.Sprintf("shard %d began at index %d, after the snapshot at index %d", i+1, s.First.Index, index))
+		}
+	}
+	return nil
+}
+
+// logSnapshot returns the snapshot that consists of log entries, without its term, and what writes its one file. Error:
+// *api.NotFoundError.
+func (d *Data) logSnapshot(ctx context.Context, e snapshot.Entries) (s api.Snapshot, write func(io.Writer) error, err error) {
+	r, err := d.opts.Backups.Replica()
+	if err != nil {
+		return s, nil, err
+	}
+	view := r.View()
+	applied := e.After <= e.Last && e.Last <= view.Position().Applied.Index
+	view.Close()
+	if applied {
+		s, err = e.Snapshot(ctx, r.Entries)
+	}
+	if !applied || errors.Is(err, raft.ErrCompacted) {
+		return s, nil, &api.NotFoundError{What: "log", Name: fmt.Sprintf("from index %d to %d", e.After, e.Last)}
+	}
+	m := d.opts.Member.Status()
+	s.ClusterID, s.Member, s.Version = m.Cluster.String(), m.Name, m.Version
+	return s, func(w io.Writer) error {
+		_, err := e.Write(ctx, r.Entries, w)
+		return err
+	}, err
+}
+
+// stage calls lend until that has made a snapshot, and lists its files.
+func (d *Data) stage(ctx context.Context, lend func() (*snapshot.Lease, error)) (api.Snapshot, error) {
 	poll := time.NewTicker(stagePoll)
 	defer poll.Stop()
 	for {
-		lease, err := d.opts.Member.Stage(least)
+		lease, err := lend()
 		if err == nil {
 			defer lease.Close(true)
 			s := d.opts.Member.Status()
@@ -57,10 +148,20 @@ func (d *Data) SnapshotFile(ctx context.Context, id, name string) (size int64, w
 	if err != nil || len(raw) != len(snapshot.ID{}) {
 		return 0, nil, api.BadField("id", "is %q; want 32 hex digits", id)
 	}
+	if e, ok := snapshot.ParseEntries(name); ok && d.opts.Backups != nil {
+		s, write, err := d.logSnapshot(ctx, e)
+		if err == nil && s.ID != id {
+			err = &api.NotFoundError{What: "snapshot", Name: id}
+		}
+		return s.Bytes, write, err
+	}
 	poll := time.NewTicker(stagePoll)
 	defer poll.Stop()
 	for {
 		lease, err := d.opts.Member.Staged(snapshot.ID(raw))
+		if errors.Is(err, snapshot.ErrGone) && d.opts.Backups != nil {
+			lease, err = d.opts.Backups.Staged(snapshot.ID(raw))
+		}
 		switch {
 		case errors.Is(err, snapshot.ErrGone), errors.Is(err, snapshot.ErrClosed):
 			return 0, nil, &api.NotFoundError{What: "snapshot", Name: id}

@@ -58,6 +58,8 @@ type Options struct {
 	Replica func() (Replica, error) // required; the error says why none is open
 	// Shards is what sharded collections need. Zero: there are none.
 	Shards ShardOptions
+	// Backups has the parts of a backup besides the replicated state. nil: there are no shards.
+	Backups Backups
 
 	// QuorumTimeout is how long a write may wait for its majority and a read for its index. 3 s.
 	QuorumTimeout time.Duration

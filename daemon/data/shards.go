@@ -230,15 +230,6 @@ func (s *Shards) admit(write []byte) error {
 	return nil
 }
 
-// absent returns an error if there are shards, for requests that would leave out their data.
-func (s *Shards) absent(what string) error {
-	p, err := s.placement()
-	if err == nil && p.Version > 0 {
-		err = api.NewProblem(api.CodeSharded, what+" does not contain sharded collections yet, and this cluster has some")
-	}
-	return err
-}
-
 func (s *Shards) placement() (shard.Placement, error) {
 	r, err := s.data.opts.Replica()
 	if err != nil {

@@ -7,10 +7,8 @@ import (
 )
 
 const (
-	// snapshotWithin is how long a snapshot may take to be made: its member reads every file once.
-	snapshotWithin = 30 * time.Minute
-	// fileWithin is how long one of its files may take.
-	fileWithin = time.Hour
+	snapshotWithin = 30 * time.Minute // how long a snapshot may take to be made: its member reads every file once
+	fileWithin     = time.Hour        // how long one of its files may take
 )
 
 // getSnapshot has this member make a snapshot of its state, and lists its files.
@@ -18,7 +16,7 @@ func (s *reads) getSnapshot(w http.ResponseWriter, r *request) error {
 	if err := extend(w, snapshotWithin); err != nil {
 		return err
 	}
-	out, err := s.data.Snapshot(r.Context())
+	out, err := s.data.Snapshot(r.Context(), r.URL.Query().Get("of"))
 	if err != nil {
 		return err
 	}

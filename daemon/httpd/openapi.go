@@ -140,6 +140,7 @@ func parameters() map[string]object {
 		"limit":       number("how many, at most", 0, api.MaxEventsLimit),
 		"q":           text("the words to find; the last one may be incomplete"),
 		"vector":      text("find items with similar embeddings: numbers, separated by commas"),
+		"of":          text("the part of a backup, in a cluster with shards: state, shard-NUMBER, or log-INDEX for the log after that index"),
 		"filter":      text("conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-distributor:Paramount"),
 		"facets":      text("attributes whose values are counted among all matches, separated by commas"),
 		"require":     choice("fail unless all items could be considered: they are indexed, and no shard is missing", api.RequireComplete),

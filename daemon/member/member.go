@@ -34,6 +34,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/restore"
 	"github.com/tidaldb/tidal/daemon/rollback"
+	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -213,7 +214,7 @@ func New(o Options) *Member {
 	m.copies = copies.New(copies.Options{
 		FS: o.FS, Dir: o.Dir.ShardsDir(), Self: self, Cluster: func() ident.ClusterID { return o.Dir.Member().Cluster },
 		Replica: func() (copies.Replica, error) { return m.Replica() },
-		Fetch:   m.fetchCopy, Reserve: m.space.FollowingRoom, Now: o.Now,
+		Fetch:   m.fetchCopy, Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Now: o.Now,
 		Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
 	})
 	m.changes = m.newCoordinator()
@@ -454,6 +455,20 @@ func (m *Member) connect() {
 
 // passRoom passes the free space of the disk to the replica.
 func (m *Member) passRoom() { m.setRoom(m.space.Now().Room()) }
+
+// writeLoad returns what measures the writes of clients, to which transfers of copies give way; nil where the clock is not the
+// machine's.
+func (m *Member) writeLoad() func() snapshot.Load {
+	if m.opts.Foreground {
+		return nil
+	}
+	return func() (l snapshot.Load) {
+		if r, err := m.Replica(); err == nil {
+			l.Writes, l.Took, l.Waiting = r.Load()
+		}
+		return l
+	}
+}
 
 // fetchCopy asks another member for its copy of a shard.
 func (m *Member) fetchCopy(ctx context.Context, from ident.MemberID, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
