@@ -5,7 +5,10 @@ package durabletest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -49,7 +52,16 @@ func sweep(t *testing.T, disk func() *vfs.MemFS, act func(fs vfs.FS) error, chec
 			}
 			fs.lose()
 		}
+		checked := map[string]bool{} // often all is synced, and the variants are equal
 		for i, disk := range fs.lost {
+			var content strings.Builder
+			if err := dump(&content, disk, "/"); err != nil {
+				t.Fatal(err)
+			}
+			if checked[content.String()] {
+				continue
+			}
+			checked[content.String()] = true
 			check(t, disk, done)
 			if t.Failed() {
 				t.Fatalf("power cut before change %d (%s), variant %d", cut, fs.at, i)
@@ -59,6 +71,29 @@ func sweep(t *testing.T, disk func() *vfs.MemFS, act func(fs vfs.FS) error, chec
 			return
 		}
 	}
+}
+
+// dump writes the names and the contents of all files at and below path.
+func dump(w io.Writer, fs vfs.FS, path string) error {
+	info, err := fs.Stat(path)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(w, path, info.IsDir(), info.Size())
+	if info.IsDir() {
+		names, err := fs.List(path)
+		slices.Sort(names)
+		for _, name := range names {
+			err = errors.Join(err, dump(w, fs, fs.PathJoin(path, name)))
+		}
+		return err
+	}
+	f, err := fs.Open(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyN(w, f, info.Size())
+	return errors.Join(err, f.Close())
 }
 
 // powered is an injector that lets cut changes through and then fails every call. What is under test
