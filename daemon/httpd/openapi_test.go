@@ -104,14 +104,16 @@ func TestOpenAPI_IsTheTableOfRoutes(t *testing.T) {
 			}
 		}
 	}
-	for r := range descriptions() {
-		if !routes[r] {
-			t.Errorf("%s is described and no route", r)
-		}
+	if _, err := openAPI(new(Server).routes()[1:]); err == nil {
+		t.Error("a description without its route is not noticed")
+	}
+	var codes []api.Code
+	for _, c := range api.Codes() {
+		codes = append(codes, c.Code)
 	}
 	problem := doc["components"].(map[string]any)["schemas"].(map[string]any)["Problem"].(map[string]any)
 	words := fmt.Sprint(problem["properties"].(map[string]any)["code"].(map[string]any)["enum"])
-	if want := fmt.Sprint(codeWords()); words != want || !strings.Contains(words, string(api.CodeOutcomeUnknown)) {
+	if want := fmt.Sprint(codes); words != want || !strings.Contains(words, string(api.CodeOutcomeUnknown)) {
 		t.Errorf("codes %s, want %s", words, want)
 	}
 }
@@ -130,12 +132,14 @@ func TestOpenAPI_Schemas(t *testing.T) {
 		}
 	}
 	seen := map[string]bool{}
-	for _, rt := range new(Server).routes() {
-		id := operationID(rt)
-		if seen[id] {
-			t.Errorf("two routes are called %s", id)
+	for _, methods := range doc["paths"].(map[string]any) {
+		for _, op := range methods.(map[string]any) {
+			id := op.(map[string]any)["operationId"].(string)
+			if seen[id] {
+				t.Errorf("two routes are called %s", id)
+			}
+			seen[id] = true
 		}
-		seen[id] = true
 	}
 }
 
@@ -232,7 +236,7 @@ func TestOpenAPI_TagsAndExamples(t *testing.T) {
 			}
 		}
 	}
-	if found != len(examples()) {
-		t.Errorf("%d examples are in the document, want %d", found, len(examples()))
+	if want := 9; found != want {
+		t.Errorf("%d examples are in the document, want %d", found, want)
 	}
 }

@@ -22,7 +22,7 @@ var exceptions = map[string]struct {
 }{
 	"daemon/apply":     {4000, "what each kind of log entry does to the state; the kinds share a transaction"},
 	"daemon/entity":    {3200, "the rows of all tables of the state, and their keys"},
-	"daemon/httpd":     {4400, "a short handler for each of sixty routes, and their description"},
+	"daemon/httpd":     {4100, "a short handler for each of sixty routes"},
 	"daemon/lifecycle": {2950, "the life of a replica and its data, a file for each part of it"},
 	"daemon/peer":      {3400, "one protocol: its handshake, its streams, and the faults that drills inject"},
 	"daemon/query":     {2800, "feeds and searches share filters, postings and ranking"},
