@@ -1,6 +1,7 @@
 package events
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -39,8 +40,11 @@ func (p Page) Next() string { return p.next }
 func (p Page) Rows() int { return len(p.rows) }
 
 // JSON returns the page as an api.EventsPage.
-func (p Page) JSON() []byte {
-	b := make([]byte, 0, p.size()+512)
+func (p Page) JSON() []byte { return p.AppendJSON(nil) }
+
+// AppendJSON appends JSON to b.
+func (p Page) AppendJSON(b []byte) []byte {
+	b = slices.Grow(b, p.size()+512)
 	b = append(append(b, `{"epoch":"`...), p.epoch.String()...)
 	b = strconv.AppendUint(append(b, `","snapshot":"`...), p.revision, 10)
 	b = strconv.AppendUint(append(b, `","high_watermark":`...), p.high, 10)

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"slices"
@@ -46,6 +47,8 @@ type window struct {
 	replaced     int // rows of recent that were replaced
 	// labels has the sets of labels by their encoding: many clusters have equal ones.
 	labels map[string]map[string]string
+
+	scratch []byte // of encode: a row that grew by appends would keep up to twice its size
 }
 
 // follow brings the window to the state s: by the changes since, or by all rows if these are fewer or the history does not
@@ -130,9 +133,10 @@ func (w *window) after(revision uint64, limit int) (changed []*row, more bool) {
 
 // encode makes the row of an event. It keeps nothing of r.
 func (w *window) encode(r entity.EventRow) *row {
+	w.scratch = appendRow(w.scratch[:0], r)
 	out := &row{
 		cluster: strings.Clone(r.Cluster), revision: r.Revision, id: r.ID, since: r.Since, health: r.Health, removed: r.Removed,
-		expect: time.Duration(r.Expect) * time.Millisecond, silent: r.Kind == api.SilentEvent, json: appendRow(nil, r),
+		expect: time.Duration(r.Expect) * time.Millisecond, silent: r.Kind == api.SilentEvent, json: bytes.Clone(w.scratch),
 	}
 	if r.Labels != "" {
 		labels, ok := w.labels[r.Labels]

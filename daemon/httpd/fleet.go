@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -19,6 +20,8 @@ type fleet struct {
 	*followers
 	hub    *events.Hub
 	access Access
+	// pages has buffers, *[]byte. Otherwise a client that lists a large fleet causes several garbage collections a second.
+	pages sync.Pool
 }
 
 func (s *fleet) publishEvents(w http.ResponseWriter, r *request) error {
@@ -76,7 +79,7 @@ func (s *fleet) eventsPage(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	s.sendEvents(w, p.JSON(), began)
+	s.sendPage(w, p, began)
 	return nil
 }
 
@@ -96,7 +99,7 @@ func (s *fleet) eventChanges(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if !follow {
-		s.sendEvents(w, p.JSON(), began)
+		s.sendPage(w, p, began)
 		return nil
 	}
 	done, err := s.follower()
@@ -114,6 +117,16 @@ func (s *fleet) eventChanges(w http.ResponseWriter, r *request) error {
 		}
 		return []line{{id: p.Next(), value: p}}, true
 	})
+}
+
+func (s *fleet) sendPage(w http.ResponseWriter, p events.Page, began time.Time) {
+	b, ok := s.pages.Get().(*[]byte)
+	if !ok {
+		b = new([]byte)
+	}
+	defer s.pages.Put(b)
+	*b = p.AppendJSON((*b)[:0])
+	s.sendEvents(w, *b, began)
 }
 
 func (s *fleet) sendEvents(w http.ResponseWriter, body []byte, began time.Time) {

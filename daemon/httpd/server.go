@@ -141,7 +141,7 @@ func New(opts Options) *Server {
 	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat}
 	s.commands = &commands{s.forward, opts.Ops}
 	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request}
-	s.fleet = &fleet{following, opts.Events, opts.Access}
+	s.fleet = &fleet{followers: following, hub: opts.Events, access: opts.Access}
 	s.mux = s.newMux(s.routes())
 
 	s.http = &http.Server{

@@ -171,7 +171,9 @@ func request(ctx context.Context, method, url string, body io.Reader) ([]byte, e
 		return nil, err
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
+	whole := bytes.NewBuffer(make([]byte, 0, max(resp.ContentLength, 0)+bytes.MinRead))
+	_, err = whole.ReadFrom(resp.Body)
+	answer := whole.Bytes()
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("status %d: %.300s", resp.StatusCode, answer)
 	}
