@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -66,7 +67,11 @@ func (w *writer) interact(c *entity.Collection, user string, r *cachedRow) error
 	if err != nil {
 		return err
 	}
-	if next, changed := entity.Interact(u.now, r.row.Number); changed {
+	most := entity.FormerInteractions
+	if w.m.features.Has(ident.CapInteractions) {
+		most = entity.MaxInteractions
+	}
+	if next, changed := entity.Interact(u.now, r.row.Number, most); changed {
 		w.setItems(key, userItems{was: u.was, now: next})
 	}
 	return nil

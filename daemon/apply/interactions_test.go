@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -98,11 +99,7 @@ func (g *group) interactions(t fataler) (all []string, salt entity.Salt) {
 }
 
 // numbered makes the log use numbers of items.
-func (g *group) numbered(t fataler) {
-	if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{g.next(command.EncodeFeature(ident.CapSearch))}}}); err != nil {
-		t.Fatalf("feature: %v", err)
-	}
-}
+func (g *group) numbered(t fataler) { g.activate(t, ident.CapSearch) }
 
 // Whatever the log has and however it is divided into batches, the state has each user's last items of two generations.
 func TestInteractions_MatchModel(t *testing.T) {
@@ -228,5 +225,39 @@ func TestInteractions_NeedTheFeature(t *testing.T) {
 	}
 	if sum := g.store.Position().Digest.Sums[entity.SumInteractions]; sum != (state.Sum{}) {
 		t.Errorf("digest %s, want zero", sum)
+	}
+}
+
+// activate makes the log use features.
+func (g *group) activate(t fataler, c ident.Capabilities) {
+	if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{g.next(command.EncodeFeature(c))}}}); err != nil {
+		t.Fatalf("feature: %v", err)
+	}
+}
+
+// A feed leaves out the last 512 items of a user as long as older binaries apply the log, and 2,048 afterwards.
+func TestInteractions_GrowWithTheFeature(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	defer g.close()
+	const items = 2050
+	var docs, views []command.Record
+	for i := range items {
+		seen := view(fmt.Sprint(i))
+		seen.User = "u"
+		docs, views = append(docs, doc(seen.Item, `{}`)), append(views, seen)
+	}
+	for _, tc := range []struct {
+		feature ident.Capabilities
+		want    int
+	}{{ident.CapSearch, 512}, {ident.CapInteractions, 2048}} {
+		g.activate(t, tc.feature)
+		g.write(docs...)
+		g.write(views...)
+		v := g.store.NewView()
+		feed, err := query.Feed(v, query.FeedRequest{Collection: command.DefaultCollection, Limit: items, User: "u", Unseen: true})
+		if v.Close(); err != nil || items-len(feed.Items) != tc.want {
+			t.Errorf("with %s the feed leaves out %d items, %v; want %d", tc.feature, items-len(feed.Items), err, tc.want)
+		}
 	}
 }

@@ -16,8 +16,11 @@ import (
 // before it are kept; older ones are deleted as a whole.
 const (
 	// MaxInteractions is the number of items of a user in one generation. A feed learns from the newest ones only, but leaves
-	// out all: with 64, people who watch much would get the same films again.
-	MaxInteractions     = 512
+	// out all: otherwise people who watch much would get the same films again.
+	MaxInteractions = 2048
+	// FormerInteractions is that number until the log uses the capability interactions.
+	FormerInteractions = 512
+
 	GenerationHalfLives = 8
 )
 
@@ -65,15 +68,16 @@ const (
 )
 
 // Interact returns the record b after an interaction with the item that has this number, which becomes the newest one. b
-// is not changed; nil: the user has no interactions yet. changed is false if the item is the newest one already.
-func Interact(b []byte, number uint32) (next []byte, changed bool) {
+// is not changed; nil: the user has no interactions yet. changed is false if the item is the newest one already. The
+// record keeps at most most items.
+func Interact(b []byte, number uint32, most int) (next []byte, changed bool) {
 	var item [numberBytes]byte
 	binary.LittleEndian.PutUint32(item[:], number)
 	var items []byte
 	if len(b) > 0 {
 		items = b[1:]
 	}
-	end := min(len(items), (MaxInteractions-1)*numberBytes)
+	end := min(len(items), (most-1)*numberBytes)
 	rest := items[len(items):]
 	for at := 0; at < len(items); at += numberBytes {
 		if [numberBytes]byte(items[at:]) == item {

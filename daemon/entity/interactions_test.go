@@ -13,19 +13,19 @@ func TestInteract_MatchesAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var record []byte
 		var want []uint32
-		before := rapid.SampledFrom([]int{0, MaxInteractions - 2}).Draw(t, "items before")
+		before := rapid.SampledFrom([]int{0, FormerInteractions - 2}).Draw(t, "items before")
 		for n := uint32(1000); len(want) < before; n++ {
 			want = append([]uint32{n}, want...)
-			record, _ = Interact(record, n)
+			record, _ = Interact(record, n, FormerInteractions)
 		}
 		for _, n := range rapid.SliceOfN(rapid.Uint32Range(990, 1010), 0, 20).Draw(t, "items") {
 			before := slices.Clone(record)
-			next, changed := Interact(record, n)
+			next, changed := Interact(record, n, FormerInteractions)
 			if changed != (len(want) == 0 || want[0] != n) || !slices.Equal(record, before) {
 				t.Fatalf("item %d after %v: changed %t, record %x", n, want, changed, record)
 			}
 			want = append([]uint32{n}, slices.DeleteFunc(want, func(x uint32) bool { return x == n })...)
-			want = want[:min(len(want), MaxInteractions)]
+			want = want[:min(len(want), FormerInteractions)]
 			record = next
 			if got, err := AppendInteractions(nil, record, MaxInteractions); err != nil || !slices.Equal(got, want) {
 				t.Fatalf("items %v, %v, want %v", got, err, want)

@@ -415,8 +415,8 @@ func fixtures() map[string][]fixture {
 	embedding := Embedding{Version: 300, Vector: []byte{0, 0, 0x80, 0x3f, 0, 0, 0, 0x80}}
 	hide := HardNeg{Hidden: true, Stamp: ident.MakeStamp(1_760_000_000_000) + 3, Origin: ident.Incarnation{15: 9}, Seq: 4}
 	receipt := Receipt{Body: [16]byte{1, 2, 3}, ID: ident.EntryID{Term: 3, Index: 300}, Created: true, Refused: []Refusal{{1, "unknown_signal", "x"}}}
-	interactions, _ := Interact(nil, 300)
-	interactions, _ = Interact(interactions, 7)
+	interactions, _ := Interact(nil, 300, MaxInteractions)
+	interactions, _ = Interact(interactions, 7, MaxInteractions)
 	hashed := MakeSalt([]byte("random")).User("u7")
 	eventRow := EventRow{Revision: 300, ID: 301, Seq: 71, Numbering: "7f3a91c2-0", Since: 1_760_000_000_000, Former: HealthOK, Event: Event{
 		Cluster: "pg-17", At: 1_760_000_000_000, Expect: 180_000, Health: HealthDegraded, Kind: "failover", Text: "standby missing",

@@ -21,13 +21,16 @@ const CapEvents Capabilities = 1 << 2
 // on, and only then.
 const CapShards Capabilities = 1 << 3
 
+// CapInteractions is more interactions of users: 2,048 items of each instead of 512, and those in sharded collections.
+const CapInteractions Capabilities = 1 << 4
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions
 
 // Eager is what a leader lets the log make use of as soon as every member understands it, rather than when
 // somebody first needs it: from then on no older binary can take part. A format that nobody asks for
 // by name is raised so. Nothing of the first release is.
-const Eager = CapSearch
+const Eager = CapSearch | CapInteractions
 
 // Has reports whether c holds every bit of want.
 func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
@@ -46,6 +49,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "events")
 		case b == CapShards:
 			names = append(names, "shards")
+		case b == CapInteractions:
+			names = append(names, "interactions")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}

@@ -76,7 +76,7 @@ func (w *world) view(t interface{ Fatalf(string, ...any) }, do func(*state.View)
 			for age, items := range generations {
 				var record []byte
 				for _, n := range slices.Backward(items) {
-					record, _ = entity.Interact(record, n)
+					record, _ = entity.Interact(record, n, entity.MaxInteractions)
 				}
 				if record != nil {
 					b.Set(entity.AppendInteractionsKey(nil, c.ID, 7-uint32(age), salt.User(userName(u))), record)

@@ -61,7 +61,7 @@ func openTidal() (*tidal, error) {
 	if t.m, err = apply.New(t.store); err != nil {
 		return nil, err
 	}
-	return t, t.apply(command.EncodeFeature(ident.CapSearch))
+	return t, t.apply(command.EncodeFeature(ident.Eager))
 }
 
 func (t *tidal) apply(data []byte) error {
