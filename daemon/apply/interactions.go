@@ -68,7 +68,7 @@ func (w *writer) interact(c *entity.Collection, user string, r *cachedRow) error
 		return err
 	}
 	most := entity.FormerInteractions
-	if w.m.features.Has(ident.CapInteractions) {
+	if c.Sharded || w.m.features.Has(ident.CapInteractions) { // a copy does not store the features of the log
 		most = entity.MaxInteractions
 	}
 	if next, changed := entity.Interact(u.now, r.row.Number, most); changed {
@@ -157,6 +157,11 @@ func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
 	if c.Sharded {
 		return done{}, nil
 	}
+	return w.clearUser(c, d)
+}
+
+// clearUser is deleteUser for an accepted record.
+func (w *writer) clearUser(c *entity.Collection, d command.DeleteUser) (done, error) {
 	had, err := w.deleteHardNegs(c.ID, d.User)
 	if err != nil {
 		return done{}, fmt.Errorf("delete the hard negatives of user %q: %w", d.User, err)

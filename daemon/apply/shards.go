@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -118,6 +119,9 @@ func NewCopy(store *state.Store) (*Copy, error) {
 // Apply applies the effects of all entries after the position, up to the entry at, in one batch. schemas has the
 // collections at that entry or later: what effects depend on cannot change. After an error every later call returns it.
 func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error {
+	if err := c.dropInteractions(schemas); err != nil {
+		return err
+	}
 	return c.commit(at, func(t *txn) error {
 		t.follow(schemas)
 		for i := range effects {
@@ -126,6 +130,33 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 			if err := w.effect(x.record); err != nil {
 				return fmt.Errorf("apply record %d of entry %s: %w", x.seq-1, x.id, err)
 			}
+		}
+		return nil
+	})
+}
+
+// dropInteractions deletes the interactions of collections whose personal feeds are switched off by an entry that the copy has
+// not applied yet. Until that entry, copies can differ in their interactions; from it on they are equal again.
+func (c *Copy) dropInteractions(schemas Schemas) error {
+	var dropped []entity.CollectionID
+	all := c.m.interactions.generations
+	for _, x := range schemas {
+		if x.InteractionsFrom > c.m.pos.Applied.Index && all[x.ID] != nil {
+			dropped = append(dropped, x.ID)
+		}
+	}
+	if len(dropped) == 0 {
+		return nil
+	}
+	slices.Sort(dropped)
+	return c.commit(c.m.pos.Applied, func(t *txn) error { // a batch of its own, because effects read the store
+		for _, id := range dropped {
+			g := all[id]
+			t.digest.drop(entity.SumInteractions, g.Now)
+			t.digest.drop(entity.SumInteractions, g.Earlier)
+			t.batch.DeleteRange(entity.InteractionsBounds(id, 0, g.Current+1))
+			t.delete(entity.GenerationsKey(id), g.sum)
+			delete(all, id)
 		}
 		return nil
 	})
@@ -174,11 +205,14 @@ func (c *Copy) commit(at ident.EntryID, change func(*txn) error) (err error) {
 func (t *txn) follow(schemas Schemas) {
 	for name, now := range schemas {
 		was := t.m.collections[name]
-		if !now.Sharded || was != nil && was.Version == now.Version && was.Dimension == now.Dimension {
-			continue // the first embedding sets the dimension
+		if !now.Sharded || was != nil && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom {
+			continue // the first embedding sets the dimension, the first interaction its index
 		}
 		t.m.collections[name] = now
 		t.changed(now)
+		if now.InteractionsFrom != 0 {
+			t.m.interactions.salt, t.salted = now.Salt, true
+		}
 		if was == nil {
 			continue
 		}
@@ -189,7 +223,7 @@ func (t *txn) follow(schemas Schemas) {
 }
 
 // CopySum returns the digest of what is in a copy with the digest d. Copies of a shard at the same index have the same; what
-// they derive from it, each has at its own pace.
+// they derive from it, each has at its own pace. That also holds for interactions, see Copy.dropInteractions.
 func CopySum(d state.Digest) (sum state.Sum) {
 	for _, i := range []int{entity.SumItems, entity.SumRows, entity.SumEmbeddings, entity.SumHardNegs} {
 		sum = sum.Plus(d.Sums[i])
@@ -208,7 +242,12 @@ func (w *writer) effect(r command.Records) (err error) {
 		if !ok {
 			return fmt.Errorf("collection %q has no signal %q", s.Collection, s.Type)
 		}
-		_, err = w.observe(c, typ, s)
+		row, err := w.observe(c, typ, s)
+		if err != nil || s.User == "" || c.NoInteractions || c.InteractionsFrom == 0 || w.id.Index < c.InteractionsFrom {
+			return err
+		}
+		w.pos.Stamp = max(w.pos.Stamp, w.stamp) // it determines the generation
+		return w.interact(c, s.User, row)
 	case command.RecordItem:
 		i := r.Item()
 		_, err = w.replace(schemas[i.Collection], i)
@@ -231,7 +270,7 @@ func (w *writer) effect(r command.Records) (err error) {
 		_, err = w.setTotals(c, t.Item, totals)
 	case command.RecordDeleteUser:
 		d := r.DeleteUser()
-		_, err = w.deleteHardNegs(schemas[d.Collection].ID, d.User)
+		_, err = w.clearUser(schemas[d.Collection], d)
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -224,4 +225,88 @@ func TestDeclare_KeepsWhereTheItemsAre(t *testing.T) {
 	if err := g.m.Apply([]*Run{run}); err != nil || run.Placed || !slices.Equal(run.RostersRefused, []uint64{run.Entries[0].GetIndex()}) {
 		t.Errorf("a second first placement: %v, placed %t, refused %v", err, run.Placed, run.RostersRefused)
 	}
+}
+
+// A copy stores the interactions since the log has the feature and personal feeds were last switched on, for two generations:
+// in any batches, and however far the replicated state is ahead of it.
+func TestCopy_StoresInteractionsAtAnyPace(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(rt *rapid.T) {
+		g := newGroup(t)
+		defer g.close()
+		p := g.place(1)
+		schema := entity.DefaultCollection().Schema
+		var log []*pb.Entry
+		var schemas []Schemas // after each entry
+		add := func(data []byte) {
+			log = append(log, g.next(data))
+			err := g.m.Apply([]*Run{{Entries: log[len(log)-1:]}})
+			view := g.store.NewView()
+			defer view.Close()
+			all, failed := LoadSchemas(view)
+			if err != nil || failed != nil {
+				rt.Fatal(err, failed)
+			}
+			schemas = append(schemas, all)
+		}
+		var generation int64
+		write := func(records ...command.Record) {
+			at := now + generation*entity.GenerationHalfLives*schema.HalfLife.Milliseconds()
+			add(command.EncodeWrites(ident.MakeStamp(at)+ident.Stamp(len(log)), [][]byte{command.EncodeWrite(command.Write{Records: records})}))
+		}
+		write(command.Collection{Name: "parts", Schema: schema, Sharded: true})
+		seen, items := map[string]int64{}, 0 // the generation in which the user saw each item
+		before := rapid.IntRange(0, 3).Draw(rt, "steps before the feature")
+		for i, step := range rapid.SliceOfN(rapid.IntRange(0, 9), 3, 20).Draw(rt, "steps") {
+			if i == before {
+				add(command.EncodeFeature(ident.CapInteractions))
+			}
+			switch step {
+			case 6:
+				write(command.DeleteUser{Collection: "parts", User: "u"})
+				clear(seen)
+			case 7:
+				generation++
+			case 8, 9:
+				schema.NoInteractions = !schema.NoInteractions
+				write(command.Collection{Name: "parts", Schema: schema})
+				clear(seen)
+			default:
+				id := fmt.Sprint(i)
+				write(command.Item{Collection: "parts", ID: id, Attrs: []byte(`{}`)}, command.Signal{Collection: "parts", Item: id, Type: "view", User: "u", Milli: 1000})
+				if items++; i >= before && !schema.NoInteractions {
+					seen[id] = generation
+					maps.DeleteFunc(seen, func(_ string, at int64) bool { return at < generation-1 })
+				}
+			}
+		}
+		x := newPartial(rt, p.Shards[0].First)
+		defer x.store.Close()
+		for from := 0; from < len(log); {
+			last := rapid.IntRange(from, len(log)-1).Draw(rt, "last")
+			ahead := schemas[rapid.IntRange(last, len(log)-1).Draw(rt, "ahead")] // it can fall: copies move between members
+			var effects []Effect
+			for ; from <= last; from++ {
+				if err := Effects(log[from], nil, ahead, func(_ int, e Effect) { effects = append(effects, e) }); err != nil {
+					rt.Fatal(err)
+				}
+			}
+			err := x.copy.Apply(effects, ahead, ident.EntryID{Term: log[last].GetTerm(), Index: log[last].GetIndex()})
+			if err == nil && rapid.Bool().Draw(rt, "restart") {
+				x.copy, err = NewCopy(x.store)
+			}
+			if err != nil {
+				rt.Fatal(err)
+			}
+		}
+		view := x.store.NewView()
+		defer view.Close()
+		feed, err := query.FeedOf(view, *schemas[len(log)-1]["parts"], query.FeedRequest{Limit: 100, User: "u", Unseen: true})
+		if err != nil || len(feed.Items) != items-len(seen) || slices.ContainsFunc(feed.Items, func(r query.Ranked) bool { _, ok := seen[r.ID]; return ok }) {
+			rt.Fatalf("feed %+v, %v; want %d items without %v", feed.Items, err, items, seen)
+		}
+		if err := Scrub(view, nil); err != nil {
+			rt.Fatal(err)
+		}
+	})
 }

@@ -202,6 +202,10 @@ func (w *writer) signal(s command.Signal) (done, error) {
 		w.changed(c)
 	}
 	if c.Sharded {
+		if s.User != "" && c.InteractionsFrom == 0 && !c.NoInteractions && w.m.features.Has(ident.CapInteractions) {
+			c.InteractionsFrom, c.Salt = w.id.Index, w.salt()
+			w.changed(c)
+		}
 		return done{}, nil
 	}
 	r, err := w.observe(c, typ, s)
@@ -517,6 +521,9 @@ func (w *writer) declare(d command.Collection) (done, error) {
 		}
 		if c.NoInteractions && !off {
 			w.deleteInteractions(c.ID)
+		}
+		if c.NoInteractions != off && c.InteractionsFrom != 0 {
+			c.InteractionsFrom = w.id.Index // see Copy.dropInteractions
 		}
 	}
 	return done{created: !exists, version: c.Version, void: !changed}, nil

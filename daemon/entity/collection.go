@@ -39,6 +39,10 @@ type Collection struct {
 	InUse bool
 	// Sharded reports that the items are in shards, and not in the replicated state. It never changes.
 	Sharded bool
+	// InteractionsFrom is the index of the first entry whose interactions the shards keep; 0: they keep none. They hash users
+	// with Salt, which is that of the replicated state.
+	InteractionsFrom uint64
+	Salt             Salt
 }
 
 // Schema is the declared part of a collection.
@@ -204,6 +208,10 @@ func CheckID(id string) error {
 //	| language text | popularity uvarint, thousandths | count uvarint | field … |
 //	field     | weight uvarint | text |
 //
+// With flag 8, which needs the capability interactions, two fields follow the dimension.
+//
+//	| interactions from uvarint | salt 16 bytes |
+//
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
 //
@@ -216,6 +224,7 @@ const (
 	collectionInUse          = 1
 	collectionNoInteractions = 2
 	collectionSharded        = 4
+	collectionSalted         = 8
 )
 
 // Encode returns the record of c, which must be valid.
@@ -236,8 +245,14 @@ func (c Collection) Encode() []byte {
 	if c.Sharded {
 		flags |= collectionSharded
 	}
+	if c.InteractionsFrom != 0 {
+		flags |= collectionSalted
+	}
 	b = binary.AppendUvarint(append(b, flags), c.Version)
 	b = binary.AppendUvarint(b, uint64(c.Dimension))
+	if c.InteractionsFrom != 0 {
+		b = append(binary.AppendUvarint(b, c.InteractionsFrom), c.Salt[:]...)
+	}
 	b = binary.AppendUvarint(b, uint64(len(c.Types)))
 	for _, t := range c.Types {
 		b = appendText(binary.AppendUvarint(b, t.Milli), t.Name)
@@ -263,12 +278,17 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 	}
 	if c.Version, c.InUse = 1, true; version > collectionVersion1 {
 		flags := d.U8()
-		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded) != 0 {
+		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted) != 0 {
 			d.Failf("unknown flags %#x", flags)
 		}
 		c.InUse, c.Version = flags&collectionInUse != 0, d.Uvarint()
 		c.NoInteractions, c.Sharded = flags&collectionNoInteractions != 0, flags&collectionSharded != 0
 		c.Dimension = int(min(d.Uvarint(), MaxDimension+1))
+		if flags&collectionSalted != 0 {
+			if c.InteractionsFrom, c.Salt = d.Uvarint(), d.Array16(); c.InteractionsFrom == 0 {
+				d.Failf("interactions from index 0")
+			}
+		}
 	}
 	for range d.AtMost(MaxTypes, "signal types", d.Count(1)) {
 		c.Types = append(c.Types, SignalType{Milli: d.Uvarint(), Name: d.Text()})

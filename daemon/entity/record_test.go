@@ -486,6 +486,9 @@ func fixtures() map[string][]fixture {
 			{"merging", (&Merging{First: 300, Last: 364, From: []byte("a")}).Append(nil)},
 			{"key run", AppendRunKey(nil, 1, 300)},
 		},
+		"records-interactions-v1.txt": {
+			{"collection with interactions in shards", Collection{ID: 2, Version: 7, Schema: DefaultCollection().Schema, Sharded: true, InteractionsFrom: 300, Salt: Salt{9}}.Encode()},
+		},
 		"records-events-v1.txt": {
 			{"event row", eventRow.Append(nil)},
 			{"event change", EventChange{Before: 299, Written: 70_000, At: 1_760_000_000_001, Row: eventRow}.Append(nil)},
