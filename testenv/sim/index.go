@@ -1,12 +1,15 @@
 package sim
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -40,8 +43,11 @@ func padding(write uint64, size int) string {
 // searches are compared between members: members with the same applied index return the same results.
 func searches() []query.SearchRequest {
 	hits := filter.Filter{{Attribute: "op", Values: []string{"0"}, Not: true}}
+	vector := make([]byte, 4*entity.FloatBytes)
+	binary.LittleEndian.PutUint32(vector, math.Float32bits(1))
 	return []query.SearchRequest{
 		{Text: "dark night"}, {Text: "godfahter"}, {Text: "the ru"}, {Text: "alien heat", Filter: hits}, {Text: "nihgts running", Limit: 3}, {Filter: hits, Facets: []string{"op"}},
+		{Vector: vector}, {Text: "dark night", Vector: vector, Filter: hits},
 	}
 }
 
@@ -52,6 +58,9 @@ func foldSearches(h uint64, view *state.View) (uint64, error) {
 			r.Limit = 20
 		}
 		found, err := query.Search(view, r)
+		if _, other := errors.AsType[*query.DimensionError](err); other {
+			continue // the first embedding of this run had another dimension
+		}
 		if err != nil {
 			return h, err
 		}

@@ -1,0 +1,41 @@
+package dev
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/recommend"
+)
+
+// Feeds differ visibly: similar users suggest other films to each user.
+func TestUsers_GetDifferentFilms(t *testing.T) {
+	films, err := parseFilms(movies)
+	if err != nil {
+		t.Fatal(err)
+	}
+	numbers, seen := map[string]uint32{}, map[string][]uint32{}
+	for i, f := range films {
+		numbers[f.ID] = uint32(i + 1)
+	}
+	for _, s := range drawUsers(films) {
+		if n := numbers[s.Item]; !slices.Contains(seen[s.User], n) {
+			seen[s.User] = append(seen[s.User], n)
+		}
+	}
+	suggested := map[uint32]bool{}
+	for _, user := range []string{"u1", "u2", "u3", "u4", "u5", "u6", "u7", "u8"} {
+		s := recommend.ForUser(seen[user])
+		for other, items := range seen {
+			if other != user {
+				s.Add(items)
+			}
+		}
+		unseen := slices.DeleteFunc(s.Rank().Items, func(x recommend.Scored) bool { return slices.Contains(seen[user], x.Number) })
+		for _, x := range unseen[:10] {
+			suggested[x.Number] = true
+		}
+	}
+	if len(suggested) < 40 {
+		t.Errorf("8 users get %d different films among their first 10, want at least 40", len(suggested))
+	}
+}
