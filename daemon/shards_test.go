@@ -231,3 +231,51 @@ func TestShards_AFeedDegradesHonestly(t *testing.T) {
 		t.Errorf("require=complete: %d %s", st, body)
 	}
 }
+
+// Every member returns the personal feed of a replicated collection from shards, until the user is deleted. Without some shards,
+// the feed is personal and degraded.
+func TestShards_AFeedIsPersonal(t *testing.T) {
+	r := startRegions(t, "us-east", "us-west", "ap-south")
+	first, last := r.names[0], r.names[2]
+	r.until("the log uses the capabilities of this version", func() error {
+		_, err := r.do(first, "DELETE", "/users/u0", "", nil)
+		return err
+	})
+	r.films()
+	var signals []string
+	for user := range 5 {
+		for i := range 20 {
+			for _, c := range []string{"parts", "whole"} {
+				signals = append(signals, fmt.Sprintf(`{"collection":%q,"item":"f%d","user":"u%d","signal":"view"}`, c, 4*user+i, user))
+			}
+		}
+	}
+	check := func(written http.Header, query, order string) {
+		t.Helper()
+		query += "&min_index=" + written.Get(api.HeaderIndex)
+		for _, name := range r.names {
+			var parts api.FeedAnswer
+			r.until("all shards respond", func() error {
+				_, err := r.do(name, "GET", "/feed?limit=100&require=complete&collection=parts&"+query, "", &parts)
+				return err
+			})
+			if whole := r.feedOf(name, "collection=whole&"+query); parts.Order != order || len(parts.Results) == 0 || !slices.Equal(ids(parts), ids(whole)) {
+				t.Errorf("%s on %s: %s %v, want %s %v", query, name, parts.Order, ids(parts), order, ids(whole))
+			}
+		}
+	}
+	h := r.must(first, "POST", "/signals", "["+strings.Join(signals, ",")+"]", nil)
+	check(h, "user=u0", "personal")
+	check(h, "user=u0&like=f12", "like")
+	r.must(first, "DELETE", "/users/u0?collection=whole", "", nil)
+	check(r.must(first, "DELETE", "/users/u0?collection=parts", "", nil), "user=u0", "score")
+	r.stops[first]()
+	r.stops[r.names[1]]()
+	r.until("the other shards give a personal feed", func() error {
+		f := r.feedOf(last, "collection=parts&user=u1&explain=true")
+		if !f.Degraded || len(f.UnavailableShards) == 0 || f.Order != "personal" || len(f.Results) == 0 || len(f.Results[0].Explanation.Because) == 0 {
+			return fmt.Errorf("the feed is %+v", f)
+		}
+		return nil
+	})
+}

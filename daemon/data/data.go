@@ -354,6 +354,11 @@ func readFeed(out *api.FeedAnswer, view *state.View, req FeedRequest, now int64,
 	if err != nil {
 		return err
 	}
+	fillFeed(out, feed)
+	return nil
+}
+
+func fillFeed(out *api.FeedAnswer, feed query.Ranking) {
 	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {
@@ -367,7 +372,6 @@ func readFeed(out *api.FeedAnswer, view *state.View, req FeedRequest, now int64,
 			}
 		}
 	}
-	return nil
 }
 
 // Collection returns a collection. Errors: *query.NoCollectionError, those of a read.
@@ -388,7 +392,7 @@ func (d *Data) Collection(ctx context.Context, name string, read Read) (api.Coll
 func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 	out := api.CollectionAnswer{
 		Name: c.Name, Version: c.Version, HalfLife: c.HalfLife.String(), HalfLifeMS: c.HalfLife.Milliseconds(), InUse: c.InUse, Sharded: c.Sharded,
-		PersonalFeeds: !c.NoInteractions && !c.Sharded,
+		PersonalFeeds: !c.NoInteractions,
 		Signals:       make(map[string]api.SignalType, len(c.Types)),
 		Attributes:    make(map[string]string, len(c.Attributes)),
 		Search:        searchSettings(c.Searched()),

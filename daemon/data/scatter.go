@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
@@ -158,24 +159,83 @@ func (s *Shards) feed(ctx context.Context, c entity.Collection, req FeedRequest,
 	}
 	ctx, cancel := context.WithTimeout(ctx, shardDeadline)
 	defer cancel()
-	x, q := s.over(ctx, p), s.query(c, req.Read, ref)
-	if len(req.Like) > 0 {
-		return s.like(x, q, p, req, ref)
+	x := s.over(ctx, p)
+	ranking, err := feedShards(x, s.query(c, req.Read, ref), p, c, req)
+	if err != nil {
+		return out, ref, err
 	}
-	ranking := rankShards(x, q, req)
-	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete)
-	out.Reflects, out.Order, out.DiversityExhausted, out.Degraded = ref.Reflects, string(ranking.Order), ranking.Exhausted, len(out.UnavailableShards) > 0 || x.unindexed() > 0
-	for _, r := range ranking.Items {
-		out.Results = append(out.Results, api.FeedItem{ID: r.ID, Score: c.Score(r.Mass, q.Now), Attrs: r.Attrs})
-	}
+	fillFeed(&out, ranking)
+	// Without the given items nothing is like them.
+	unknown := slices.ContainsFunc(req.Like, func(id string) bool { return x.missing[p.Of(shard.SlotOf(c.Name, id))] })
+	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete || unknown)
+	out.Reflects, out.Degraded = ref.Reflects, len(out.UnavailableShards) > 0 || x.unindexed() > 0
 	return out, ref, err
 }
 
-// rankShards returns the feed over all shards.
-func rankShards(x *scatter, q ShardQuery, req FeedRequest) (out query.Ranking) {
-	q.Feed = &query.FeedRequest{User: req.User, Filter: req.Filter}
+// feedShards returns the feed over all shards, in the order that req asks for. Error: *query.NoItemError.
+func feedShards(x *scatter, q ShardQuery, p shard.Placement, c entity.Collection, req FeedRequest) (query.Ranking, error) {
+	interactions := c.InteractionsFrom != 0 && !c.NoInteractions // then no member is too old for ShardQuery.Overlap
+	if len(req.Like) > 0 {
+		return likeShards(x, q, p, req, interactions)
+	}
+	if interactions && req.User != "" && !req.ByScore {
+		if out, ok := recommendShards(x, q, req, byRating); ok {
+			return out, nil
+		}
+	}
+	out := rankShards(x, q, req)
+	for i := range out.Items {
+		out.Items[i].Score = c.Score(out.Items[i].Mass, q.Now)
+	}
+	return out, nil
+}
+
+// rankShards returns the feed over all shards by signals.
+func rankShards(x *scatter, q ShardQuery, req FeedRequest) query.Ranking {
+	q.Feed = &query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}
+	return feedList(x, q, req, bySignals)
+}
+
+// recommendShards ranks the items of all shards by similar users, in the three rounds of package recommend; false: the user has
+// interacted with too few items.
+func recommendShards(x *scatter, q ShardQuery, req FeedRequest, order func(a, b hit) int) (query.Ranking, bool) {
+	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain}
+	first := q
+	first.Overlap = &r
+	var common query.Common
+	overlaps, items := make([]recommend.Overlap, x.shards), 0
+	got := x.ask(first, x.all(0))
+	for i := range overlaps {
+		if o := got[i+1].Overlap; o != nil {
+			overlaps[i], items = o.Overlap, items+len(o.Items)
+			if o.Most.Compare(common.Most) > 0 {
+				common.Most = o.Most
+			}
+		}
+	}
+	if len(req.Like) == 0 && items < query.MinInteractions {
+		return query.Ranking{}, false
+	}
+	common.Neighbours = recommend.Combine(overlaps)
+	q.Feed, r.Common = &r, &common
+	for _, part := range x.ask(q, x.all(0)) {
+		common.Best = max(common.Best, part.Feed.Best)
+	}
+	r.Unseen, r.Filter = !req.Seen, req.Filter
+	out := feedList(x, q, req, order)
+	out.Order = query.ByUser
+	for _, item := range out.Items {
+		if e := item.Explanation; e != nil {
+			e.Because = common.Because(item.ID, e.Users)
+		}
+	}
+	return out, true
+}
+
+// feedList returns what all shards return for q.Feed in one order, with the limit and diversity of req.
+func feedList(x *scatter, q ShardQuery, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
 	exhausted := false
-	front(x, q, req.Limit, bySignals, func(part ShardPart) []query.Hit {
+	front(x, q, req.Limit, order, func(part ShardPart) []query.Hit {
 		exhausted = exhausted || part.Feed.Exhausted
 		hits := make([]query.Hit, len(part.Feed.Items))
 		for i, r := range part.Feed.Items {
@@ -183,43 +243,24 @@ func rankShards(x *scatter, q ShardQuery, req FeedRequest) (out query.Ranking) {
 		}
 		return hits
 	}, func(items []query.Hit, ended bool) (need int) {
-		ranked := make([]query.Ranked, len(items))
-		for i := range items {
-			ranked[i] = items[i].Ranked
-		}
-		out, need = query.Select(ranked, ended, req.Limit, req.Diversity)
+		out, need = query.Select(itemsOf(items), ended, req.Limit, req.Diversity)
 		return need
 	})
 	out.Exhausted = out.Exhausted || exhausted && len(out.Items) < req.Limit
 	return out
 }
 
-// like is feed for items like others.
-func (s *Shards) like(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest, ref Reflected) (api.FeedAnswer, Reflected, error) {
-	out := api.FeedAnswer{Results: []api.FeedItem{}, Order: string(query.ByLikeness), UnavailableShards: []api.UnavailableShard{}}
-	hits, exhausted, err := likeShards(x, q, p, req)
-	if err != nil {
-		return out, ref, err
+func itemsOf(hits []query.Hit) []query.Ranked {
+	items := make([]query.Ranked, len(hits))
+	for i := range hits {
+		items[i] = hits[i].Ranked
 	}
-	// Without the given items nothing is like them.
-	unknown := slices.ContainsFunc(req.Like, func(id string) bool { return x.missing[p.Of(shard.SlotOf(q.Collection, id))] })
-	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete || unknown)
-	out.Reflects, out.DiversityExhausted, out.Degraded = ref.Reflects, exhausted, len(out.UnavailableShards) > 0 || x.unindexed() > 0
-	for _, h := range hits {
-		item := api.FeedItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs}
-		if req.Explain {
-			item.Explanation = &api.FeedExplanation{
-				Because: []string{}, Personal: h.Score, Rank: &api.FeedRanks{Vector: h.Explanation.Vector, Text: h.Explanation.Text},
-			}
-		}
-		out.Results = append(out.Results, item)
-	}
-	return out, ref, err
+	return items
 }
 
-// likeShards returns the items of all shards whose texts and embeddings are most similar to those of given items. Shards do not
-// store what users have interacted with. Error: *query.NoItemError.
-func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest) (hits []query.Hit, exhausted bool, err error) {
+// likeShards returns the items of all shards that are most similar to given items: by their texts, by their embeddings and, if
+// the shards store interactions, by their users. Error: *query.NoItemError.
+func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest, interactions bool) (out query.Ranking, err error) {
 	var tops []ShardTop
 	for _, id := range req.Like {
 		if top := (ShardTop{Shard: p.Of(shard.SlotOf(q.Collection, id))}); !slices.Contains(tops, top) {
@@ -233,11 +274,11 @@ func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest) (h
 		parts = append(parts, *part.Traits)
 	}
 	if len(x.missing) > 0 || x.refused != nil {
-		return nil, false, nil
+		return out, nil
 	}
 	words, vectors, err := query.Given(req.Like, parts)
 	if err != nil {
-		return nil, false, err
+		return out, err
 	}
 	var common query.Statistics
 	if len(words) > 0 {
@@ -250,7 +291,7 @@ func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest) (h
 	for i, n := range common.Counts {
 		words[i].Items = n
 	}
-	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: req.Like, Common: &common}
+	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: req.Like, Unseen: !req.Seen, Common: &common}
 	var texts, near []query.Hit
 	if r.Alike = query.Rarest(words, common.Stats); len(r.Alike) > 0 {
 		texts = searchList(x, q, r, byText).Hits
@@ -259,8 +300,20 @@ func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest) (h
 		r.Vector = vector.Mean(vectors)
 		near = searchList(x, q, r, byVector).Hits
 	}
-	hits, exhausted, _ = pick(query.Fuse(texts, near, true), true, req.Limit, req.Diversity)
-	return hits, exhausted, nil
+	var users query.Ranking
+	if interactions {
+		all := req
+		all.Limit, all.Diversity = query.FusedItems, query.Diversity{}
+		users, _ = recommendShards(x, q, all, byText) // by score, then by age
+	}
+	out, _ = query.Select(query.FuseLike(users.Items, itemsOf(texts), itemsOf(near)), true, req.Limit, req.Diversity)
+	out.Order = query.ByLikeness
+	if !req.Explain {
+		for i := range out.Items {
+			out.Items[i].Explanation = nil
+		}
+	}
+	return out, nil
 }
 
 // statistics returns those of all shards together.
@@ -304,6 +357,10 @@ func byText(a, b hit) int {
 }
 
 func byVector(a, b hit) int { return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID)) }
+
+func byRating(a, b hit) int {
+	return cmp.Or(cmp.Compare(b.Score, a.Score), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
+}
 
 func bySignals(a, b hit) int { return query.Precedence(a.Ranked, b.Ranked) }
 
@@ -364,11 +421,7 @@ func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked []
 	if limit == 0 {
 		return nil, false, 0
 	}
-	ranked := make([]query.Ranked, len(hits))
-	for i := range hits {
-		ranked[i] = hits[i].Ranked
-	}
-	ranking, need := query.Select(ranked, ended, limit, d)
+	ranking, need := query.Select(itemsOf(hits), ended, limit, d)
 	for _, r := range ranking.Items {
 		for hits[0].ID != r.ID {
 			hits = hits[1:]

@@ -260,7 +260,8 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			}
 			like := FeedRequest{Like: []string{"m1", "m2"}[:rapid.IntRange(1, 2).Draw(t, "like")], Limit: max(r.Limit, 1), User: r.User, Filter: r.Filter, Diversity: r.Diversity}
 			feed, err := query.Feed(whole, query.FeedRequest{Collection: "whole", Now: noon, Like: like.Like, Limit: like.Limit, User: r.User, Filter: r.Filter, Diversity: r.Diversity})
-			hits, _, failed := likeShards(newScatter(len(parts), read), ShardQuery{Collection: "parts"}, x.p, like)
+			similar, failed := feedShards(newScatter(len(parts), read), ShardQuery{Collection: "parts"}, x.p, c, like)
+			hits := similar.Items
 			if (failed == nil) != (err == nil) || len(hits) != len(feed.Items) {
 				t.Fatalf("%d items are like %v, %v; want %d, %v", len(hits), like.Like, failed, len(feed.Items), err)
 			}

@@ -97,6 +97,8 @@ type ShardQuery struct {
 	Terms  []string             `json:"terms,omitempty"`  // of the index: likewise
 	Traits []string             `json:"traits,omitempty"` // items that others are to be like
 	Search *query.SearchRequest `json:"search,omitempty"`
+
+	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
 }
 
 // ShardTop asks for the first items of a shard, at most Limit after the first Skip.
@@ -121,12 +123,13 @@ type ShardPart struct {
 	Statistics *query.Statistics   `json:"statistics,omitempty"`
 	Traits     *query.Traits       `json:"traits,omitempty"`
 	Found      *query.SearchResult `json:"found,omitempty"`
+	Overlap    *query.Overlap      `json:"overlap,omitempty"`
 }
 
 // answers reports whether p has what q asks for: an older binary may not know that.
 func (p *ShardPart) answers(q ShardQuery) bool {
 	return (q.Feed == nil || p.Feed != nil) && (q.Words == nil && q.Terms == nil || p.Statistics != nil) &&
-		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil)
+		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil)
 }
 
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
@@ -300,6 +303,9 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Feed = new(query.Ranking)
 		*out.Feed, err = query.FeedOf(view, c, r)
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, func(r query.Ranked) []byte { return r.Attrs })
+	case q.Overlap != nil:
+		out.Overlap = new(query.Overlap)
+		*out.Overlap, err = query.OverlapOf(view, c, *q.Overlap)
 	case q.Words != nil:
 		out.Statistics = new(query.Statistics)
 		*out.Statistics, err = query.StatisticsOf(view, c, *q.Words)

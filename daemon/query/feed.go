@@ -32,6 +32,8 @@ type FeedRequest struct {
 	Explain bool // set Ranked.Explanation, if the order is not that of the signals
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
 	Complete bool
+	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.
+	Common *Common `json:",omitempty"`
 }
 
 // Order is what the order of a feed depends on.
@@ -61,6 +63,7 @@ type Ranked struct {
 	ID      string
 	Score   float64
 	Version uint64 // index of the entry that wrote the item
+	Created uint64 // index of the entry that created it
 	Attrs   []byte // a JSON object
 	// Mass determines the order: merge feeds by it, not by Score.
 	Mass entity.Mass
@@ -80,6 +83,8 @@ type Ranking struct {
 	Exhausted bool
 	// Unindexed is about how many items a Filter or Like may miss because they are not indexed yet.
 	Unindexed uint64
+	// Best is the part of a shard in Common.Best.
+	Best uint64 `json:",omitempty"`
 }
 
 // Feed returns the first items of a collection, at most Limit, without those that the user hides and those that
@@ -128,6 +133,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	}
 	out.Unindexed = unindexed
 	if out.Order = f.order(); out.Order != ByScore {
+		out.Best = f.personal.ranking.Best
 		return out, f.explain(out.Items, r.Explain)
 	}
 	for i := range out.Items {
@@ -255,7 +261,7 @@ func (f *feed) document(r *Ranked) error {
 	if err == nil && !ok {
 		err = fmt.Errorf("rank of an item %q that is not there", r.ID)
 	}
-	r.Version, r.Attrs = doc.Version, doc.Attrs
+	r.Version, r.Created, r.Attrs = doc.Version, doc.Created, doc.Attrs
 	return err
 }
 

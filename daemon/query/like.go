@@ -166,7 +166,7 @@ func TraitsOf(view *state.View, c entity.Collection, ids []string) (out Traits, 
 	f := feed{view: view, c: c.ID, schema: &c}
 	var numbers []uint32
 	for _, id := range ids {
-		n, err := f.numbers([]string{id})
+		n, err := f.numbers([]string{id}, false)
 		if _, missing := errors.AsType[*NoItemError](err); missing {
 			continue
 		}

@@ -2,19 +2,21 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// minInteractions is the number of items that a user must have interacted with to get a personal feed.
-const minInteractions = 3
+// MinInteractions is the number of items that a user must have interacted with to get a personal feed.
+const MinInteractions = 3
 
 // minUsers is the number of users who must have interacted with both an item and the given ones, for it to be in a feed of
 // items like these.
@@ -29,6 +31,8 @@ type Explanation struct {
 	// Ranks has the item's ranks, from 1, in the lists that a feed of items like others is fused from; 0: it is not in a
 	// list.
 	Ranks Ranks
+	// Users is what a shard returns instead of Because, for recommend.Neighbours.Because.
+	Users []int `json:",omitempty"`
 }
 
 // Ranks are the ranks of an item in several lists.
@@ -49,7 +53,6 @@ type personal struct {
 	places  map[uint32]int // in ranking.Items, by number
 	most    entity.Mass    // of the most popular item
 	fused   []Ranked       // of a feed of items like others: all of it
-	ranks   map[string]Ranks
 }
 
 // order returns what the order of the feed depends on.
@@ -65,19 +68,19 @@ func (f *feed) recommend(r FeedRequest) error {
 	if len(r.Like) == 0 && (r.User == "" || !r.Personal && !r.Unseen) {
 		return nil
 	}
-	p, err := f.readPanel(r.User)
+	p, err := panel.Read(f.view, f.c, r.User)
 	if err != nil {
 		return err
 	}
 	f.seen = map[uint32]bool{}
 	if r.Unseen {
-		for _, n := range p.items {
+		for _, n := range p.Items {
 			f.seen[n] = true
 		}
 	}
 	switch {
 	case len(r.Like) > 0:
-		like, err := f.numbers(r.Like)
+		like, err := f.numbers(r.Like, r.Common != nil)
 		if err != nil {
 			return err
 		}
@@ -85,88 +88,73 @@ func (f *feed) recommend(r FeedRequest) error {
 			f.seen[n] = true
 		}
 		f.personal = &personal{order: ByLikeness}
-		if err := f.sample(p, recommend.ForItems(like)); err != nil {
+		p.Like(like)
+		if err := f.sample(p, r.Common); err != nil {
 			return err
 		}
 		return f.fuseLike(r, like)
-	case r.Personal && len(p.items) >= minInteractions:
+	case r.Common != nil:
+		f.personal = &personal{order: ByUser, most: r.Common.Most}
+		return f.sample(p, r.Common)
+	case r.Personal && len(p.Items) >= MinInteractions:
 		f.personal = &personal{order: ByUser}
-		most, err := (&feed{view: f.view, c: f.c, schema: f.schema}).best(1)
-		if err != nil {
+		if f.personal.most, err = highestMass(f.view, f.schema); err != nil {
 			return err
 		}
-		if len(most) > 0 {
-			f.personal.most = most[0].Mass
-		}
-		return f.sample(p, recommend.ForUser(p.items))
+		return f.sample(p, nil)
 	}
 	return nil
 }
 
-// panel is what a collection stores about interactions.
-type panel struct {
-	generations []uint32 // current one first
-	user        entity.User
-	items       []uint32 // numbers of the user's items, newest first
+// highestMass returns the mass of the most popular item.
+func highestMass(view *state.View, c *entity.Collection) (entity.Mass, error) {
+	most, err := (&feed{view: view, c: c.ID, schema: c}).best(1)
+	if len(most) == 0 {
+		return entity.Mass{}, err
+	}
+	return most[0].Mass, err
 }
 
-func (f *feed) readPanel(user string) (p panel, err error) {
-	record, ok, err := f.view.Get(entity.GenerationsKey(f.c))
-	if err != nil || !ok {
-		return p, err
-	}
-	g, err := entity.DecodeGenerations(record)
+// Common is what all shards rank a personal feed with, or one of items like others.
+type Common struct {
+	recommend.Neighbours
+	Most entity.Mass // of the most popular item
+}
+
+// Overlap is the part of one shard in Common.
+type Overlap struct {
+	recommend.Overlap
+	Most entity.Mass
+}
+
+// OverlapOf compares the users in a copy of a shard with r.Like or, without it, with r.User.
+func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overlap, err error) {
+	f := feed{view: view, c: c.ID, schema: &c}
+	p, err := panel.Read(view, c.ID, r.User)
 	if err != nil {
-		return p, err
+		return out, err
 	}
-	p.generations = g.Stored()
-	if user == "" {
-		return p, nil
-	}
-	if record, ok, err = f.view.Get(entity.SaltKey()); err != nil || !ok {
-		return p, err
-	}
-	salt, err := entity.DecodeSalt(record)
-	if err != nil {
-		return p, err
-	}
-	p.user = salt.User(user)
-	for _, generation := range p.generations {
-		f.key = entity.AppendInteractionsKey(f.key[:0], f.c, generation, p.user)
-		record, ok, err := f.view.Get(f.key)
-		if err == nil && ok {
-			p.items, err = appendItems(p.items, record, 2*entity.MaxInteractions)
-		}
+	if len(r.Like) > 0 {
+		like, err := f.numbers(r.Like, true)
 		if err != nil {
-			return p, fmt.Errorf("read the interactions of the user: %w", err)
+			return out, err
+		}
+		p.Like(like)
+	}
+	if out.Overlap, err = p.Overlap(); err != nil {
+		return out, err
+	}
+	for i := 0; r.Explain && i < len(out.Items); i++ {
+		if out.Items[i], _, err = f.itemOf(p.Items[i]); err != nil {
+			return out, err
 		}
 	}
-	return p, nil
+	out.Most, err = highestMass(view, &c)
+	return out, err
 }
 
-// appendItems appends the numbers in a record of interactions that items does not have, up to limit.
-func appendItems(items []uint32, record []byte, limit int) ([]uint32, error) {
-	known := len(items)
-	items, err := entity.AppendInteractions(items, record, limit)
-	if known == 0 || err != nil {
-		return items, err
-	}
-	var filter [64]uint64 // has bit n%4096 for each known n: most searches are not necessary
-	for _, n := range items[:known] {
-		filter[n>>6&63] |= 1 << (n & 63)
-	}
-	end := known
-	for _, n := range items[known:] {
-		if end < limit && (filter[n>>6&63]>>(n&63)&1 == 0 || !slices.Contains(items[:known], n)) {
-			items[end] = n
-			end++
-		}
-	}
-	return items[:min(end, limit)], nil
-}
-
-// numbers returns the numbers of items, which must exist.
-func (f *feed) numbers(ids []string) (numbers []uint32, err error) {
+// numbers returns the numbers of items, which must exist unless skipMissing is set.
+func (f *feed) numbers(ids []string, skipMissing bool) (numbers []uint32, err error) {
 	var row entity.Row
 	for _, id := range ids {
 		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
@@ -178,6 +166,9 @@ func (f *feed) numbers(ids []string) (numbers []uint32, err error) {
 			return nil, fmt.Errorf("read row of item %q: %w", id, err)
 		}
 		if !ok || !row.Exists {
+			if skipMissing {
+				continue
+			}
 			return nil, &NoItemError{ID: id}
 		}
 		if row.Number != 0 && !slices.Contains(numbers, row.Number) {
@@ -187,54 +178,16 @@ func (f *feed) numbers(ids []string) (numbers []uint32, err error) {
 	return numbers, nil
 }
 
-// sample reads the first users of the panel and ranks their items; a user's own feed is ranked without them. Users are ordered by a
-// salted hash, so the first ones are a random sample.
-func (f *feed) sample(p panel, s *recommend.Sample) (err error) {
-	type generation struct {
-		it *state.Iter
-		ok bool
+// sample ranks the items of similar users.
+func (f *feed) sample(p *panel.Panel, common *Common) (err error) {
+	if common != nil {
+		f.personal.ranking, err = p.RankShard(&common.Neighbours)
+	} else {
+		f.personal.ranking, err = p.Rank()
 	}
-	var all []generation
-	defer func() {
-		for _, g := range all {
-			err = errors.Join(err, g.it.Close())
-		}
-	}()
-	for _, n := range p.generations {
-		it := f.view.Iter(entity.InteractionsBounds(f.c, n, n+1))
-		all = append(all, generation{it, it.First()})
+	if err != nil {
+		return err
 	}
-	var items []uint32
-	for users := 0; users < recommend.MaxUsers; {
-		var user entity.User
-		found := false
-		for _, g := range all {
-			if g.ok {
-				if u := entity.InteractionsUser(g.it.Key()); !found || bytes.Compare(u[:], user[:]) < 0 {
-					user, found = u, true
-				}
-			}
-		}
-		if !found {
-			break
-		}
-		items = items[:0]
-		for i := range all {
-			g := &all[i]
-			if !g.ok || entity.InteractionsUser(g.it.Key()) != user {
-				continue
-			}
-			if items, err = appendItems(items, g.it.Value(), recommend.MaxItems); err != nil {
-				return fmt.Errorf("read the interactions of a user: %w", err)
-			}
-			g.ok = g.it.Next()
-		}
-		if user != p.user || f.personal.order == ByLikeness {
-			s.Add(items)
-			users++
-		}
-	}
-	f.personal.ranking = s.Rank()
 	f.personal.places = make(map[uint32]int, len(f.personal.ranking.Items))
 	for i, x := range f.personal.ranking.Items {
 		f.personal.places[x.Number] = i
@@ -245,10 +198,9 @@ func (f *feed) sample(p panel, s *recommend.Sample) (err error) {
 // fuseLike fuses the items that users interacted with besides the given ones, those with the most similar embeddings, and those
 // with the most similar texts. given has the numbers of the items in r.Like.
 func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
-	var users, vectors []string
-	numbers := map[string]uint32{}
+	var users, vectors []Ranked
 	for _, x := range f.personal.ranking.Items {
-		if len(users) == FusedItems {
+		if len(users) == FusedItems || r.Common != nil && len(users) >= r.Limit {
 			break
 		}
 		if x.Users < minUsers {
@@ -261,7 +213,7 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 		if !ok {
 			continue
 		}
-		item := Ranked{ID: id, number: x.Number}
+		item := Ranked{ID: id, number: x.Number, rating: x.Score}
 		excluded, err := f.excluded(item)
 		if err == nil && !excluded && f.keeps != nil {
 			err = f.document(&item)
@@ -271,8 +223,12 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 			return err
 		}
 		if !excluded {
-			users, numbers[id] = append(users, id), x.Number
+			users = append(users, item)
 		}
+	}
+	if r.Common != nil { // the lists of all shards are merged before they are fused
+		f.personal.fused = users
+		return nil
 	}
 	directions, err := f.directions(r.Like)
 	if err != nil {
@@ -284,33 +240,43 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 			return err
 		}
 		for _, x := range all {
-			vectors, numbers[x.id] = append(vectors, x.id), x.number
+			vectors = append(vectors, Ranked{ID: x.id, number: x.number})
 		}
 	}
-	similar, err := f.alike(r, given)
+	texts, err := f.alike(r, given)
 	if err != nil {
 		return fmt.Errorf("find similar texts: %w", err)
 	}
-	var texts []string
-	for _, x := range similar {
-		texts, numbers[x.ID] = append(texts, x.ID), x.number
-	}
-	ids, scores := fuse(users, texts, vectors)
-	f.personal.ranks = map[string]Ranks{}
-	rank := func(ids []string, set func(*Ranks, int)) {
-		for i, id := range ids {
-			ranks := f.personal.ranks[id]
-			set(&ranks, i+1)
-			f.personal.ranks[id] = ranks
-		}
-	}
-	rank(users, func(r *Ranks, at int) { r.Users = at })
-	rank(vectors, func(r *Ranks, at int) { r.Vector = at })
-	rank(texts, func(r *Ranks, at int) { r.Text = at })
-	for _, id := range ids {
-		f.personal.fused = append(f.personal.fused, Ranked{ID: id, number: numbers[id], rating: scores[id]})
-	}
+	f.personal.fused = FuseLike(users, texts, vectors)
 	return nil
+}
+
+// FuseLike fuses the lists of a feed of items like others. Each item has an explanation with its ranks.
+func FuseLike(users, texts, vectors []Ranked) (fused []Ranked) {
+	all := map[string]Ranked{}
+	list := func(items []Ranked, set func(*Ranks, int)) (ids []string) {
+		for i, r := range items {
+			if _, ok := all[r.ID]; !ok {
+				r.Explanation = cmp.Or(r.Explanation, &Explanation{})
+				all[r.ID] = r
+			}
+			set(&all[r.ID].Explanation.Ranks, i+1)
+			ids = append(ids, r.ID)
+		}
+		return ids
+	}
+	ids, scores := fuse(
+		list(users, func(r *Ranks, at int) { r.Users = at }),
+		list(texts, func(r *Ranks, at int) { r.Text = at }),
+		list(vectors, func(r *Ranks, at int) { r.Vector = at }),
+	)
+	for _, id := range ids {
+		r := all[id]
+		r.rating, r.Score = scores[id], float64(scores[id])/fusedOne
+		r.Explanation.Personal = r.Score
+		fused = append(fused, r)
+	}
+	return fused
 }
 
 // directions returns the embeddings of items that have one.
@@ -441,15 +407,20 @@ func (f *feed) explain(items []Ranked, detailed bool) error {
 		r := &items[i]
 		r.Score = float64(r.rating) / recommend.One
 		if !detailed {
+			r.Explanation = nil
 			continue
 		}
 		similarity := r.rating
 		if f.personal.order == ByUser {
 			similarity = f.personal.similarity(r.number)
 		}
-		e := &Explanation{Ranks: f.personal.ranks[r.ID], Personal: float64(similarity) / recommend.One, Popularity: float64(r.rating-similarity) / recommend.One}
+		e := cmp.Or(r.Explanation, &Explanation{})
+		e.Personal, e.Popularity = float64(similarity)/recommend.One, float64(r.rating-similarity)/recommend.One
 		if place, ok := f.personal.places[r.number]; ok {
 			e.Neighbours = f.personal.ranking.Items[place].Users
+			if f.schema.Sharded {
+				e.Users = f.personal.ranking.UsersOf(r.number)
+			}
 			for _, number := range f.personal.ranking.Because(r.number) {
 				id, exists, err := f.itemOf(number)
 				if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/postings"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -49,6 +50,7 @@ type SearchRequest struct {
 	// In a shard, Alike are words by which items are found instead of a text, and Without are items to leave out.
 	Alike   []AlikeWord
 	Without []string
+	Unseen  bool `json:",omitempty"` // also leave out the items that User has interacted with
 }
 
 // SearchResult is the result of Search.
@@ -72,9 +74,8 @@ type SearchResult struct {
 type Hit struct {
 	Ranked
 	Explanation *TextExplanation // nil: not requested, or there is no text
-	// In a search by text, Full reports that the item contains all words, and Created is the entry that created it.
-	Full    bool
-	Created uint64
+	// In a search by text, Full reports that the item contains all words.
+	Full bool
 }
 
 // TextExplanation has the parts of a score, which add up to it.
@@ -345,8 +346,19 @@ func (s *search) exclude(items text.Set) {
 	}
 }
 
-// hide excludes the items that the user hides, and those in SearchRequest.Without.
+// hide excludes the items that the user hides, and those of SearchRequest.Without and Unseen.
 func (s *search) hide() error {
+	if s.r.Unseen {
+		p, err := panel.Read(s.view, s.c.ID, s.r.User)
+		if err != nil {
+			return err
+		}
+		seen := text.NewSet(s.index.Next)
+		for _, n := range p.Items {
+			seen.Add(n)
+		}
+		s.exclude(seen)
+	}
 	ids := slices.Clip(s.r.Without)
 	if s.r.User != "" {
 		f := feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending}

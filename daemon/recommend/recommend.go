@@ -6,7 +6,7 @@
 // their similarity to the score of each of their items. Only integers are used, so every member computes the same
 // scores from the same state, in whatever order the sample is read.
 //
-// The package is pure: no clock, no I/O, no goroutine. Callers: query.
+// The package is pure: no clock, no I/O, no goroutine. Callers: panel, query, data.
 package recommend
 
 import (
@@ -77,7 +77,13 @@ func ForItems(items []uint32) *Sample {
 // Add adds a user other than the requesting one, with the numbers of their last items, each once, at most MaxItems. The
 // sample copies items.
 func (s *Sample) Add(items []uint32) {
-	var shared uint64
+	if shared := s.count(items); shared != 0 || s.like { // discount counts the users of each item
+		s.users = append(s.users, sampled{items: s.copy(items), shared: shared})
+	}
+}
+
+// count counts a sampled user for the items that they have in common with the requesting one, and returns these as bits.
+func (s *Sample) count(items []uint32) (shared uint64) {
 	for _, n := range items {
 		for at := hash(n); s.place[at] != 0; at++ {
 			if i := s.place[at] - 1; s.items[i] == n {
@@ -87,9 +93,7 @@ func (s *Sample) Add(items []uint32) {
 			}
 		}
 	}
-	if shared != 0 || s.like { // discount counts the users of each item
-		s.users = append(s.users, sampled{items: s.copy(items), shared: shared})
-	}
+	return shared
 }
 
 // copy is slices.Clone with fewer allocations.
@@ -107,6 +111,8 @@ type Ranking struct {
 	// Items has every item of a similar user, also those that the requesting user interacted with, by descending score,
 	// then by ascending number.
 	Items []Scored
+	// Best is the highest score before scores are scaled.
+	Best uint64
 
 	items   []uint32 // of the requesting user
 	similar []sampled
@@ -127,6 +133,13 @@ func (s *Sample) Rank() Ranking {
 		r.rarity[i] = rarity(s.with[i])
 	}
 	r.similar = s.mostSimilar(&r.rarity)
+	s.score(&r)
+	r.scale(r.Best)
+	return r
+}
+
+// score sets r.Items and r.Best from the similar users.
+func (s *Sample) score(r *Ranking) {
 	at := map[uint32]int{}
 	for _, u := range r.similar {
 		for _, n := range u.items {
@@ -143,8 +156,9 @@ func (s *Sample) Rank() Ranking {
 	if s.like {
 		s.discount(r.Items, at)
 	}
-	r.scale()
-	return r
+	for _, x := range r.Items {
+		r.Best = max(r.Best, x.Score)
+	}
 }
 
 // mostSimilar returns the users with an item in common, the most similar ones first.
@@ -158,7 +172,7 @@ func (s *Sample) mostSimilar(rarity *[MaxItems]uint64) []sampled {
 		for rest := u.shared; rest != 0; rest &= rest - 1 {
 			sum += rarity[bits.TrailingZeros64(rest)]
 		}
-		u.similarity = sum * sum << 8 / uint64(len(u.items)) // sum is at most 64 · 2^12
+		u.similarity = similarity(sum, len(u.items))
 		similar = append(similar, u)
 	}
 	slices.SortFunc(similar, func(a, b sampled) int {
@@ -166,6 +180,10 @@ func (s *Sample) mostSimilar(rarity *[MaxItems]uint64) []sampled {
 	})
 	return similar[:min(len(similar), MaxSimilar)]
 }
+
+// similarity returns that of a sampled user with so many items. sum adds up the rarities of the items in common: it is at most
+// 2^12 for each of 64 items in each of 64 shards.
+func similarity(sum uint64, items int) uint64 { return sum * sum << 8 / uint64(items) }
 
 // fewUsers is added to the number of users who interacted with an item. Otherwise items of a single user would come first.
 const fewUsers = 10
@@ -186,15 +204,12 @@ func (s *Sample) discount(items []Scored, at map[uint32]int) {
 	}
 }
 
-// scale scales the scores so that the best item has One, and orders the items.
-func (r *Ranking) scale() {
-	var best uint64
-	for _, x := range r.Items {
-		best = max(best, x.Score)
-	}
+// scale scales the scores so that best, and any higher score, becomes One, and orders the items.
+func (r *Ranking) scale(best uint64) {
+	best = max(best, 1)
 	for i := range r.Items {
-		high, low := bits.Mul64(r.Items[i].Score, One)
-		r.Items[i].Score, _ = bits.Div64(high, low, best) // best is above high, because Score is at most best
+		high, low := bits.Mul64(min(r.Items[i].Score, best), One)
+		r.Items[i].Score, _ = bits.Div64(high, low, best) // best is above high
 	}
 	slices.SortFunc(r.Items, func(a, b Scored) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Number, b.Number))
@@ -211,22 +226,27 @@ func (r *Ranking) Because(n uint32) []uint32 {
 			continue
 		}
 		for rest := u.shared; rest != 0; rest &= rest - 1 {
-			i := bits.TrailingZeros64(rest)
-			share[i] += u.similarity * r.rarity[i] >> 12
+			if i := bits.TrailingZeros64(rest); r.items[i] != n {
+				share[i] += u.similarity * r.rarity[i] >> 12
+			}
 		}
 	}
-	var reasons []int
-	for i, own := range r.items {
-		if share[i] > 0 && own != n {
-			reasons = append(reasons, i)
-		}
-	}
-	slices.SortFunc(reasons, func(a, b int) int { return cmp.Or(cmp.Compare(share[b], share[a]), cmp.Compare(a, b)) })
 	var numbers []uint32
-	for _, i := range reasons[:min(len(reasons), MaxReasons)] {
+	for _, i := range reasons(share[:]) {
 		numbers = append(numbers, r.items[i])
 	}
 	return numbers
+}
+
+// reasons returns the places of the highest shares above 0, at most MaxReasons.
+func reasons(share []uint64) (places []int) {
+	for i := range share {
+		if share[i] > 0 {
+			places = append(places, i)
+		}
+	}
+	slices.SortFunc(places, func(a, b int) int { return cmp.Or(cmp.Compare(share[b], share[a]), cmp.Compare(a, b)) })
+	return places[:min(len(places), MaxReasons)]
 }
 
 // rarity returns 2^12 / log₂(2 + users): how much an item counts that so many sampled users interacted with.

@@ -188,3 +188,16 @@ func BenchmarkRank(b *testing.B) {
 		})
 	}
 }
+
+// No message of another member causes a panic, or a score above One.
+func TestShards_AcceptAnyMessage(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		n := Combine([]Overlap{{}, {Items: make([]string, rapid.IntRange(0, 99).Draw(t, "items")), Users: rapid.SliceOfN(rapid.Byte(), 15, 60).Draw(t, "users")}})
+		n.Because("a", rapid.SliceOf(rapid.Int()).Draw(t, "places"))
+		n = Neighbours{Users: []Neighbour{{Similarity: rapid.Uint64().Draw(t, "similarity")}}, Best: rapid.Uint64().Draw(t, "best")}
+		if r := ForUser(nil).RankShard(&n, [][]uint32{{1}}); r.Items[0].Score > One {
+			t.Fatalf("score %d", r.Items[0].Score)
+		}
+	})
+}

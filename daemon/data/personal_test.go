@@ -1,0 +1,156 @@
+package data
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// A sharded collection has the personal feeds of a replicated one, and the same items like others: order, scores and explanations.
+// If a shard does not respond, they are those of a collection that never had its items. docs/limits.md lists where the two may
+// differ: the test stays below 64 items of a user and 100 users, in one generation, and creates each item in its own entry.
+func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		x := newTwins(t, rapid.IntRange(1, 4).Draw(t, "shards"))
+		defer x.close()
+		var down []int
+		if len(x.parts) > 1 && rapid.IntRange(0, 3).Draw(t, "down") == 3 {
+			down = []int{2}
+		}
+		lost := func(id string) bool { return slices.Contains(down, x.p.Of(shard.SlotOf("parts", id))) }
+		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)) // evenly, so that users have items in common
+		deleted := x.interact(rng, rapid.IntRange(5, 30).Draw(t, "writes"), lost)
+		whole, parts, done := x.views()
+		defer done()
+		c := *x.schemas(whole)["parts"]
+		for range 6 {
+			req := FeedRequest{
+				Collection: "whole", User: someUser(rng), Limit: []int{1, 3, 100}[rng.IntN(3)],
+				Seen: rng.IntN(3) == 0, ByScore: rng.IntN(6) == 0, Explain: rng.IntN(4) > 0,
+			}
+			if rng.IntN(3) == 0 {
+				req.Like = slices.DeleteFunc([]string{someItem(rng), someItem(rng)}[rng.IntN(2):], lost)
+			}
+			if rng.IntN(4) == 0 {
+				req.Diversity = query.Diversity{Attribute: "year", Most: 1}
+			}
+			var err error
+			if req.Filter, err = filter.Parse([]string{"", "", "-title:dark", "year:2.."}[rng.IntN(4)]); err != nil {
+				t.Fatal(err)
+			}
+			s := newScatter(len(parts), func(q ShardQuery) map[int]ShardPart {
+				q.Tops = slices.DeleteFunc(slices.Clone(q.Tops), func(top ShardTop) bool { return slices.Contains(down, top.Shard) })
+				return readAll(t, parts, c, q)
+			})
+			var got, want api.FeedAnswer
+			ranking, failed := feedShards(s, ShardQuery{Collection: "parts", Now: noon}, x.p, c, req)
+			if err := readFeed(&want, whole, req, noon, query.Pending{}); err != nil || failed != nil {
+				if err == nil || failed == nil || api.ProblemOf(failed).Code != api.CodeNotFound {
+					t.Fatalf("feed %+v: %v, want %v", req, failed, err)
+				}
+				continue
+			}
+			fillFeed(&got, ranking)
+			if got, want := compared(t, got, deleted), compared(t, want, deleted); got != want || !slices.Equal(s.unavailable(), down) {
+				t.Fatalf("feed %+v without shards %v is\n%s\nwant, without %v\n%s", req, s.unavailable(), got, down, want)
+			}
+		}
+	})
+}
+
+const someItems = 14
+
+func someItem(rng *rand.Rand) string { return fmt.Sprint("m", rng.IntN(someItems)) }
+func someUser(rng *rand.Rand) string { return fmt.Sprint("u", rng.IntN(8)) }
+
+// interact writes items and what users do with them, and reports whether it has deleted an item. The replicated collection does not get the lost items.
+func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) (deleted bool) {
+	x.entry(command.EncodeFeature(ident.CapInteractions))
+	declare := func(off bool) {
+		schema := entity.DefaultCollection().Schema
+		schema.NoInteractions = off
+		x.write(func(c string) command.Record {
+			return command.Collection{Name: c, Schema: schema, Sharded: c == "parts"}
+		})
+	}
+	create := func(id string) {
+		attrs := fmt.Appendf(nil, `{"title":%q,"year":%d}`, []string{"dark", "night", "heat"}[rng.IntN(3)], rng.IntN(6))
+		x.write(func(c string) command.Record {
+			if c == "whole" && lost(id) {
+				return command.Delete{Collection: c, ID: id}
+			}
+			return command.Item{Collection: c, ID: id, Attrs: attrs}
+		})
+	}
+	declare(false)
+	for i := range someItems {
+		create(fmt.Sprint("m", i))
+	}
+	for range writes {
+		id, user := someItem(rng), someUser(rng)
+		switch rng.IntN(24) {
+		case 0:
+			deleted = true
+			x.write(func(c string) command.Record { return command.Delete{Collection: c, ID: id} })
+		case 1:
+			create(id)
+		case 2, 3:
+			x.write(func(c string) command.Record { return command.HardNeg{Collection: c, Item: id, User: user, Hide: true} })
+		case 4, 5:
+			x.write(func(c string) command.Record { return command.DeleteUser{Collection: c, User: user} })
+		case 6:
+			declare(true)
+			declare(rng.IntN(4) == 0)
+		case 7, 8, 9, 10:
+			v := floats(float32(rng.IntN(5)), 1)
+			x.write(func(c string) command.Record { return command.Embedding{Collection: c, Item: id, Vector: v} })
+		default:
+			var w command.Write
+			for range 6 {
+				id, user := someItem(rng), someUser(rng)
+				for _, c := range []string{"whole", "parts"} {
+					w.Records = append(w.Records, command.Signal{Collection: c, Item: id, User: user, Type: "view", Milli: 1000})
+				}
+			}
+			x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
+		}
+	}
+	return deleted
+}
+
+// compared returns a feed without what may differ in its explanations. Equally strong reasons have another order, so a full list
+// of reasons, which can include deleted items, may have other ones; package panel compares such lists.
+func compared(t *rapid.T, f api.FeedAnswer, deleted bool) string {
+	for _, r := range f.Results {
+		switch e := r.Explanation; {
+		case e == nil:
+		case e.Rank != nil && e.Rank.Users == 0: // users add nothing to the score
+			e.Because, e.Neighbours = nil, 0
+		case deleted && e.Rank == nil:
+			e.Because = nil
+		case len(e.Because) == recommend.MaxReasons:
+			clear(e.Because)
+		default:
+			slices.Sort(e.Because)
+		}
+	}
+	b, err := json.Marshal(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
