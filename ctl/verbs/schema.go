@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/bench"
 	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/schema"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/schema"
 	"github.com/tidaldb/tidal/runbooks"
 )
 

@@ -17,18 +17,16 @@ type described struct {
 	lines   bool        // the answer is one JSON object a line
 }
 
-// anyItem is an item as it is written: an id, a collection, and attributes of any name.
-type anyItem struct {
-	ID         string   `json:"id" minLength:"1" maxLength:"256"`
-	Collection string   `json:"collection,omitempty" minLength:"1" maxLength:"256"`
-	_          struct{} `additionalProperties:"true"`
+// item is an item as it is written: an id, a collection, and attributes of any name.
+type item struct {
+	ID         string `json:"id" minLength:"1" maxLength:"256"`
+	Collection string `json:"collection,omitempty" minLength:"1" maxLength:"256"`
 }
 
-// anyLine is a line of a stream of records: a record, and its kind.
-type anyLine struct {
-	Kind string   `json:"kind" enum:"signal,item,embedding,hardneg"`
-	Key  string   `json:"key,omitempty" minLength:"1" maxLength:"256"`
-	_    struct{} `additionalProperties:"true"`
+// line is a line of a stream of records: a record, and its kind.
+type line struct {
+	Kind string `json:"kind" enum:"signal,item,embedding,hardneg"`
+	Key  string `json:"key,omitempty" minLength:"1" maxLength:"256"`
 }
 
 // aFile is a body of any bytes.
@@ -49,14 +47,14 @@ func descriptions() map[string]described {
 		return all
 	}
 	return map[string]described{
-		"POST /items":                       {"Write items, each whole", anyItem{}, true, written(http.StatusCreated, api.Written{}), false},
+		"POST /items":                       {"Write items, each whole", item{}, true, written(http.StatusCreated, api.Written{}), false},
 		"GET /items/{id}":                   {"Read an item with its totals", nil, false, map[int]any{200: api.ItemAnswer{}}, false},
 		"DELETE /users/{id}":                {"Delete what a collection stores about a user: interactions and hidden items", nil, false, map[int]any{204: nil}, false},
 		"DELETE /items/{id}":                {"Delete an item with its totals and its embedding", nil, false, map[int]any{204: nil, 202: nil}, false},
 		"POST /signals":                     {"Count signals", api.Signal{}, true, orTaken(http.StatusNoContent, nil), false},
 		"POST /embeddings":                  {"Write embeddings", api.Embedding{}, true, written(http.StatusNoContent, nil), false},
 		"POST /hardnegs":                    {"Hide items from a user, or show them again", api.HardNeg{}, true, orTaken(http.StatusNoContent, nil), false},
-		"POST /ingest":                      {"Write records, one a line, and receive an acknowledgement for each", anyLine{}, false, map[int]any{200: oneOf{api.Ack{}, api.StreamEnd{}}}, true},
+		"POST /ingest":                      {"Write records, one a line, and receive an acknowledgement for each", line{}, false, map[int]any{200: oneOf{api.Ack{}, api.StreamEnd{}}}, true},
 		"PUT /collections/{name}":           {"Declare a collection", api.Schema{}, false, map[int]any{200: api.Declared{}, 201: api.Declared{}, 202: api.Declared{}}, false},
 		"GET /collections/{name}":           {"Read the schema of a collection", nil, false, map[int]any{200: api.CollectionAnswer{}}, false},
 		"GET /feed":                         {"Read the best ranked items", nil, false, map[int]any{200: api.FeedAnswer{}}, false},

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/danielgtaylor/huma/v2"
+	"github.com/tidaldb/tidal/daemon/schema"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -33,8 +33,7 @@ type Route struct {
 // Document returns the document as JSON. maxTimeout is the largest value of api.HeaderTimeout. It fails if a route or a parameter
 // has no description, and if a description or an example has no route.
 func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
-	const prefix = "#/components/schemas/"
-	reg := huma.NewMapRegistry(prefix, schemaName)
+	components := schema.Components{}
 	described, params := descriptions(), parameters()
 	for name := range described {
 		if !slices.ContainsFunc(routes, func(rt Route) bool { return rt.Method+" "+rt.Path == name }) {
@@ -60,17 +59,16 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 			path = object{}
 			paths[rt.Path] = path
 		}
-		op, err := operationOf(reg, rt, d, params)
+		op, err := operationOf(components, rt, d, params)
 		if err != nil {
 			return nil, err
 		}
 		path[strings.ToLower(rt.Method)] = op
 	}
-	problem := reg.Schema(reflect.TypeFor[api.Problem](), true, "")
-	schemas := reg.Map()
-	schemas["Problem"].Properties["code"].Enum = codeWords()
-	for name, s := range schemas {
-		finish(s, reg.TypeFromRef(prefix+name))
+	problem := components.Of(api.Problem{})
+	schemas, err := byName(components)
+	if err != nil {
+		return nil, err
 	}
 	header := func(description string) object {
 		return object{"description": description, "schema": object{"type": "string"}}
@@ -110,7 +108,7 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 var pathParameter = regexp.MustCompile(`\{(\w+)\}`)
 
 // operationOf describes one route.
-func operationOf(reg huma.Registry, rt Route, d described, known map[string]object) (object, error) {
+func operationOf(components schema.Components, rt Route, d described, known map[string]object) (object, error) {
 	op := object{"summary": d.summary, "operationId": operationID(rt), "tags": []string{tagOf(rt)}}
 	list := []object{}
 	for _, m := range pathParameter.FindAllStringSubmatch(rt.Path, -1) {
@@ -130,15 +128,15 @@ func operationOf(reg huma.Registry, rt Route, d described, known map[string]obje
 		op["parameters"] = list
 	}
 	if d.body != nil {
-		schema := any(reg.Schema(reflect.TypeOf(d.body), true, ""))
+		body := any(components.Of(d.body))
 		if d.array {
-			schema = object{"oneOf": []any{schema, object{"type": "array", "minItems": 1, "maxItems": api.MaxRecords, "items": schema}}}
+			body = object{"oneOf": []any{body, object{"type": "array", "minItems": 1, "maxItems": api.MaxRecords, "items": body}}}
 		}
 		media := "application/json"
 		if rt.Stream {
 			media = api.NDJSONType
 		}
-		content := object{"schema": schema}
+		content := object{"schema": body}
 		if example, ok := examples()[rt.Method+" "+rt.Path]; ok {
 			content["example"] = json.RawMessage(example)
 		}
@@ -159,7 +157,7 @@ func operationOf(reg huma.Registry, rt Route, d described, known map[string]obje
 			if d.lines {
 				media = api.NDJSONType
 			}
-			a["content"] = object{media: object{"schema": schemaOf(reg, value)}}
+			a["content"] = object{media: object{"schema": schemaOf(components, value)}}
 			if value == (aFile{}) {
 				a["content"] = object{"application/octet-stream": object{}}
 			}
@@ -170,14 +168,14 @@ func operationOf(reg huma.Registry, rt Route, d described, known map[string]obje
 	return op, nil
 }
 
-func schemaOf(reg huma.Registry, value any) any {
+func schemaOf(components schema.Components, value any) any {
 	shapes, ok := value.(oneOf)
 	if !ok {
-		return reg.Schema(reflect.TypeOf(value), true, "")
+		return components.Of(value)
 	}
 	var all []any
 	for _, shape := range shapes {
-		all = append(all, reg.Schema(reflect.TypeOf(shape), true, ""))
+		all = append(all, components.Of(shape))
 	}
 	return object{"oneOf": all}
 }
@@ -192,41 +190,25 @@ func operationID(rt Route) string {
 	return id
 }
 
-// schemaName gives the types of this package a name for readers.
-func schemaName(t reflect.Type, hint string) string {
-	switch t {
-	case reflect.TypeFor[anyItem]():
-		return "Item"
-	case reflect.TypeFor[anyLine]():
-		return "Line"
-	}
-	return huma.DefaultSchemaNamer(t, hint)
-}
-
-func codeWords() []any {
-	var words []any
-	for _, c := range api.Codes() {
-		words = append(words, string(c.Code))
-	}
-	return words
-}
-
-// finish says of a schema what the registry does not know: answers may get more fields, and a part that
-// is a pointer may be null.
-func finish(s *huma.Schema, t reflect.Type) {
-	if !requestOf(t) {
-		s.AdditionalProperties = nil
-	}
-	if t == nil || t.Kind() != reflect.Struct {
-		return
-	}
-	for _, f := range reflect.VisibleFields(t) {
-		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		p := s.Properties[name]
-		if p != nil && p.Ref != "" && f.Type.Kind() == reflect.Pointer && !strings.Contains(options, "omitempty") {
-			s.Properties[name] = &huma.Schema{AnyOf: []*huma.Schema{{Ref: p.Ref}, {Type: "null"}}}
+// byName completes the schemas of structs, and returns them by name. Responses may get more fields; requests have no others.
+func byName(components schema.Components) (map[string]*schema.Schema, error) {
+	all := map[string]*schema.Schema{}
+	for t, s := range components {
+		if all[schema.Name(t)] != nil {
+			return nil, fmt.Errorf("two types have the name %s", schema.Name(t))
+		}
+		if all[schema.Name(t)] = s; requestOf(t) {
+			s.Values = t == reflect.TypeFor[item]() || t == reflect.TypeFor[line]()
 		}
 	}
+	for _, p := range *all["Problem"].Properties {
+		if p.Name == "code" {
+			for _, c := range api.Codes() {
+				p.Schema.Enum = append(p.Schema.Enum, string(c.Code))
+			}
+		}
+	}
+	return all, nil
 }
 
 // requestOf reports whether t is sent to a member, which takes no field that it does not know.

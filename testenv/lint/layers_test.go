@@ -8,7 +8,7 @@ import (
 // layers is the import table: a package imports only packages of lower layers. A package that is not
 // in it may not exist.
 var layers = map[string]int{
-	"daemon/ident": 0, "daemon/fields": 0, "daemon/api": 0, "daemon/durable": 0, "daemon/beat": 0, "daemon/nice": 0, "daemon/reach": 0, "daemon/text": 0, "daemon/accept": 1,
+	"daemon/ident": 0, "daemon/fields": 0, "daemon/schema": 0, "daemon/api": 0, "daemon/durable": 0, "daemon/beat": 0, "daemon/nice": 0, "daemon/reach": 0, "daemon/text": 0, "daemon/accept": 1,
 	"daemon/config": 1, "daemon/backup": 1, "daemon/backup/s3": 2, "daemon/auth": 1, "daemon/entity": 1, "daemon/membership": 1, "daemon/datadir": 1, "daemon/wal": 1, "daemon/state": 1, "daemon/recommend": 1, "daemon/vector": 1, "daemon/journal": 1, "daemon/logtime": 1, "daemon/space": 1,
 	"daemon/command": 2, "daemon/record": 3, "daemon/peer": 2, "daemon/peer/peerpb": 1, "daemon/proxy": 5, "daemon/proxy/proxypb": 1, "daemon/snapshot": 2, "daemon/postings": 2, "daemon/filter": 2, "daemon/panel": 2, "daemon/query": 3,
 	"daemon/apply": 3, "daemon/consensus": 3, "daemon/rollback": 3, "daemon/outbox": 4, "daemon/shard": 2, "daemon/change": 3,
@@ -22,7 +22,7 @@ var layers = map[string]int{
 	"daemon":       11, "daemon/dev": 11,
 	"cmd/tidald": 12,
 
-	"ctl/iostreams": 1, "ctl/output": 2, "ctl/client": 2, "ctl/bench": 2, "ctl/schema": 2, "ctl/doctor": 2, "ctl/recovery": 2, "ctl/forward": 3,
+	"ctl/iostreams": 1, "ctl/output": 2, "ctl/client": 2, "ctl/bench": 2, "ctl/doctor": 2, "ctl/recovery": 2, "ctl/forward": 3,
 	"tui/words": 0, "tui/silence": 0, "tui/theme": 1, "tui/viewmodel": 2, "tui/viewmodel/scenes": 3, "tui/view": 3, "tui": 4,
 	"ctl": 5, "runbooks": 6, "ctl/verbs": 7, "completions": 8, "completions/gen": 9,
 	"cmd/tidalctl": 9,
@@ -79,7 +79,7 @@ func TestImports_TidalctlReachesOnlyTheWire(t *testing.T) {
 	}
 	walk("cmd/tidalctl")
 	for path := range seen {
-		if strings.HasPrefix(path, "daemon") && path != "daemon/api" && path != "daemon/reach" && !strings.HasPrefix(path, "daemon/backup") {
+		if strings.HasPrefix(path, "daemon") && path != "daemon/api" && path != "daemon/reach" && path != "daemon/schema" && !strings.HasPrefix(path, "daemon/backup") {
 			t.Errorf("cmd/tidalctl reaches %s", path)
 		}
 	}

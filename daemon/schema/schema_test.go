@@ -2,10 +2,11 @@ package schema_test
 
 import (
 	"encoding/json"
+	"reflect"
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/schema"
+	"github.com/tidaldb/tidal/daemon/schema"
 )
 
 type embedded struct {
@@ -75,4 +76,24 @@ func TestDocument_RefusesWhatIsNoData(t *testing.T) {
 		}
 	}()
 	schema.Document("t.bad/v1", "", struct{ C chan int }{})
+}
+
+func TestComponents_ReferToStructs(t *testing.T) {
+	t.Parallel()
+	type fault struct {
+		Way   string `json:"way,omitempty" enum:"in,out"`
+		Delay int64  `json:"delay,omitempty" minimum:"1" maximum:"60"`
+		Next  *fault `json:"next"`
+	}
+	c := schema.Components{}
+	list := c.Of([]fault{})
+	got, err := json.Marshal([]any{list, c[reflect.TypeFor[fault]()]})
+	const ref = `{"$ref":"#/components/schemas/Fault"}`
+	const want = `[{"type":"array","items":` + ref + `},{"type":"object","properties":{` +
+		`"way":{"type":"string","enum":["in","out"]},` +
+		`"delay":{"type":"integer","format":"int64","minimum":1,"maximum":60},` +
+		`"next":{"anyOf":[` + ref + `,{"type":"null"}]}},"required":["next"]}]`
+	if err != nil || string(got) != want {
+		t.Errorf("%s, %v\nwant\n%s", got, err, want)
+	}
 }
