@@ -27,9 +27,8 @@ const CapInteractions Capabilities = 1 << 4
 // Supported is what this binary understands.
 const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions
 
-// Eager is what a leader lets the log make use of as soon as every member understands it, rather than when
-// somebody first needs it: from then on no older binary can take part. A format that nobody asks for
-// by name is raised so. Nothing of the first release is.
+// Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
+// for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions
 
 // Has reports whether c holds every bit of want.

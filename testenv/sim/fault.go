@@ -72,7 +72,7 @@ var withoutShards = map[string]bool{
 	"old copy put back": true, "live copy": true, "altered row": true,
 }
 
-// ruins are the kinds that make much of a run in which so much is damaged that nobody may lead.
+// ruins are the kinds that make much of a run in which so much is damaged that no member may lead.
 var ruins = map[string]bool{"rot in the log": true, "rot elsewhere": true, "wiped disk": true}
 
 // fault makes one thing go wrong, and plans the next.

@@ -55,7 +55,7 @@ type Options struct {
 	// Restore is the backup with which the cluster begins, see SaveFormer; nil: it begins without data.
 	Restore *restore.Backup
 	// Each is called after every event with the hash of what happened so far, in the calls of every file
-	// system too; nil: nobody is.
+	// system too; it may be nil.
 	Each func(hash uint64)
 	// Trace gets every line of what happens; nil: only the newest lines are kept, for a failure.
 	Trace io.Writer

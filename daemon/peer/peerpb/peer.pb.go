@@ -31,14 +31,14 @@ type Frame struct {
 	Batches []*Batch               `protobuf:"bytes,2,rep,name=batches,proto3" json:"batches,omitempty"`
 	Ping    uint64                 `protobuf:"varint,3,opt,name=ping,proto3" json:"ping,omitempty"` // not 0: answered with the same number as pong
 	Pong    uint64                 `protobuf:"varint,4,opt,name=pong,proto3" json:"pong,omitempty"`
-	// opened: the caller's replicas of these groups were opened anew, at these positions.
+	// opened: the caller has opened its replica again, at this position.
 	Opened []*GroupPosition `protobuf:"bytes,5,rep,name=opened,proto3" json:"opened,omitempty"`
-	// pins come with a ping: from which index on the caller, who leads these groups, keeps its log.
+	// pins come with a ping of the leader: the index from which on it keeps its log.
 	Pins []*Pin `protobuf:"bytes,6,rep,name=pins,proto3" json:"pins,omitempty"`
-	// reports say how far the caller's replicas are. With every ping, and at once when that may be what
-	// a change of the membership waits for.
+	// reports have the progress of the caller's replica. They come with every ping, and immediately if
+	// a reconfiguration may depend on them.
 	Reports []*Report `protobuf:"bytes,7,rep,name=reports,proto3" json:"reports,omitempty"`
-	// digests come with a ping: what the caller's states added up to after the last checks.
+	// digests come with a ping: those of the caller's state at the last checks.
 	Digests []*DigestReport `protobuf:"bytes,8,rep,name=digests,proto3" json:"digests,omitempty"`
 	// at comes with a ping: how far the caller's replicas are durable.
 	At []*GroupPosition `protobuf:"bytes,9,rep,name=at,proto3" json:"at,omitempty"`
@@ -245,7 +245,7 @@ type Report struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
 	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`                            // what the state reflects
-	Committed     uint64                 `protobuf:"varint,3,opt,name=committed,proto3" json:"committed,omitempty"`                        // up to where the disk knows the log to be committed
+	Committed     uint64                 `protobuf:"varint,3,opt,name=committed,proto3" json:"committed,omitempty"`                        // the commit index that is on disk
 	AppliedTerm   uint64                 `protobuf:"varint,4,opt,name=applied_term,json=appliedTerm,proto3" json:"applied_term,omitempty"` // of entry applied; 0: an older binary
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -646,8 +646,8 @@ func (x *Hello) GetBooted() []*GroupPosition {
 	return nil
 }
 
-// History tells one life of a cluster from another: it is raised where a majority was lost for good
-// and the cluster goes on from what is left.
+// History changes when a cluster has lost its majority permanently, and continues with
+// the remaining members.
 type History struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -841,9 +841,9 @@ type ProbeReply struct {
 	Version        string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	Leader         uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"` // 0: none known
 	Term           uint64                 `protobuf:"varint,11,opt,name=term,proto3" json:"term,omitempty"`
-	DiskFull       bool                   `protobuf:"varint,12,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"` // client writes are refused for want of room
+	DiskFull       bool                   `protobuf:"varint,12,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"` // client writes are refused for lack of space
 	Quarantined    bool                   `protobuf:"varint,16,opt,name=quarantined,proto3" json:"quarantined,omitempty"`           // the replica of group 0 is in quarantine
-	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                   // the replica of group 0 waits to be installed again
+	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                   // the replica of group 0 has a pending reseed
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1424,9 +1424,9 @@ func (x *BarrierReply) GetIndex() uint64 {
 type FarewellRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cluster       []byte                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`                                   // 16 bytes
-	Member        uint64                 `protobuf:"varint,2,opt,name=member,proto3" json:"member,omitempty"`                                    // who is told
+	Member        uint64                 `protobuf:"varint,2,opt,name=member,proto3" json:"member,omitempty"`                                    // that was removed
 	Incarnation   []byte                 `protobuf:"bytes,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                           // 16 bytes
-	Expired       bool                   `protobuf:"varint,4,opt,name=expired,proto3" json:"expired,omitempty"`                                  // it was never heard of, and may join again
+	Expired       bool                   `protobuf:"varint,4,opt,name=expired,proto3" json:"expired,omitempty"`                                  // it never had contact with the leader, and may join again
 	RosterVersion uint64                 `protobuf:"varint,5,opt,name=roster_version,json=rosterVersion,proto3" json:"roster_version,omitempty"` // of the caller, which does not name it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

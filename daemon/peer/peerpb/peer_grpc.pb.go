@@ -35,26 +35,26 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type PeerClient interface {
-	// Probe asks a member who it is. It precedes any stream, and works before birth.
+	// Probe returns the identity of a member. It precedes any stream, and works before the cluster is initialized.
 	Probe(ctx context.Context, in *ProbeRequest, opts ...grpc.CallOption) (*ProbeReply, error)
-	// Stream carries the messages of the caller. The first frame each way is a hello, or the answer is
+	// Stream carries the messages of the caller. The first frame each way is a Hello, or the response is
 	// a refusal in the trailer tidal-refusal; then the caller sends batches and pings, the callee pongs.
-	// The callee pings where another process of the caller's identity wants to open a stream.
+	// The callee sends a ping if another process with the caller's identity opens a stream.
 	Stream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[Frame, Frame], error)
 	// FetchSnapshot sends an artifact of a group: a header, then chunks in order. It has a connection of
-	// its own, so that it never holds up heartbeats. While an artifact is being staged the answer is
-	// UNAVAILABLE: ask again.
+	// its own, so that it never delays heartbeats. While an artifact is being staged, the response is
+	// UNAVAILABLE, and the caller repeats the request.
 	FetchSnapshot(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SnapshotFrame], error)
-	// Barrier tells a replica that is closed, and whose log cannot say what it acknowledged, from which
-	// index on an artifact holds all of it.
+	// Barrier is for a closed replica whose log no longer shows what it acknowledged. It returns the
+	// index from which on an artifact contains all of that.
 	Barrier(ctx context.Context, in *BarrierRequest, opts ...grpc.CallOption) (*BarrierReply, error)
-	// Farewell tells a member that it belongs to the cluster no more. It answers once that is durable.
+	// Farewell notifies a member of its removal. The member responds once that is durable.
 	Farewell(ctx context.Context, in *FarewellRequest, opts ...grpc.CallOption) (*FarewellReply, error)
 	// Permit asks the leader of a group whether the caller, a voter, may close its replica to have its
 	// data replaced. A refusal is a reply, not an error.
 	Permit(ctx context.Context, in *PermitRequest, opts ...grpc.CallOption) (*PermitReply, error)
-	// TakeOutbox hands operations of an outbox to the leader of a group. The answer says no more than that
-	// it will propose them.
+	// TakeOutbox sends operations of an outbox to the leader. The response only means that
+	// the leader will propose them.
 	TakeOutbox(ctx context.Context, in *OutboxRequest, opts ...grpc.CallOption) (*OutboxReply, error)
 }
 
@@ -152,26 +152,26 @@ func (c *peerClient) TakeOutbox(ctx context.Context, in *OutboxRequest, opts ...
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
 type PeerServer interface {
-	// Probe asks a member who it is. It precedes any stream, and works before birth.
+	// Probe returns the identity of a member. It precedes any stream, and works before the cluster is initialized.
 	Probe(context.Context, *ProbeRequest) (*ProbeReply, error)
-	// Stream carries the messages of the caller. The first frame each way is a hello, or the answer is
+	// Stream carries the messages of the caller. The first frame each way is a Hello, or the response is
 	// a refusal in the trailer tidal-refusal; then the caller sends batches and pings, the callee pongs.
-	// The callee pings where another process of the caller's identity wants to open a stream.
+	// The callee sends a ping if another process with the caller's identity opens a stream.
 	Stream(grpc.BidiStreamingServer[Frame, Frame]) error
 	// FetchSnapshot sends an artifact of a group: a header, then chunks in order. It has a connection of
-	// its own, so that it never holds up heartbeats. While an artifact is being staged the answer is
-	// UNAVAILABLE: ask again.
+	// its own, so that it never delays heartbeats. While an artifact is being staged, the response is
+	// UNAVAILABLE, and the caller repeats the request.
 	FetchSnapshot(*SnapshotRequest, grpc.ServerStreamingServer[SnapshotFrame]) error
-	// Barrier tells a replica that is closed, and whose log cannot say what it acknowledged, from which
-	// index on an artifact holds all of it.
+	// Barrier is for a closed replica whose log no longer shows what it acknowledged. It returns the
+	// index from which on an artifact contains all of that.
 	Barrier(context.Context, *BarrierRequest) (*BarrierReply, error)
-	// Farewell tells a member that it belongs to the cluster no more. It answers once that is durable.
+	// Farewell notifies a member of its removal. The member responds once that is durable.
 	Farewell(context.Context, *FarewellRequest) (*FarewellReply, error)
 	// Permit asks the leader of a group whether the caller, a voter, may close its replica to have its
 	// data replaced. A refusal is a reply, not an error.
 	Permit(context.Context, *PermitRequest) (*PermitReply, error)
-	// TakeOutbox hands operations of an outbox to the leader of a group. The answer says no more than that
-	// it will propose them.
+	// TakeOutbox sends operations of an outbox to the leader. The response only means that
+	// the leader will propose them.
 	TakeOutbox(context.Context, *OutboxRequest) (*OutboxReply, error)
 	mustEmbedUnimplementedPeerServer()
 }
