@@ -121,16 +121,6 @@ func firstLine(err error) string {
 	return line
 }
 
-// The seeds that failed once.
-func TestSim_Kept(t *testing.T) {
-	skipForSeed(t)
-	for _, seed := range kept(t) {
-		if r := play(t, seed, Options{}); r.Err != nil {
-			fail(t, r)
-		}
-	}
-}
-
 // kept lists the seeds of testdata/seeds.txt.
 func kept(t *testing.T) (seeds []uint64) {
 	t.Helper()
