@@ -191,7 +191,7 @@ func (d *Daemon) makeMember() error {
 			Round:      time.Duration(c.Election.ElectionTicks) * c.Election.Tick,
 			LearnerTTL: c.Membership.LearnerTTL, ReplaceGrace: c.Membership.ReplaceGrace,
 			ReplaceManual: c.Membership.ReplaceLost == "manual", RemovalGiveup: c.Membership.RemovalGiveup,
-			RecopyAfter: membership.DefaultPolicy().RecopyAfter,
+			RecopyAfter: c.Shards.RecopyAfter, ShardCopies: c.Shards.Copies,
 		},
 		Scrub:        scrub(c.Replication),
 		ManualReseed: c.Replication.Reseed == "manual", ReseedWindow: c.Replication.ReseedWindow,
@@ -308,12 +308,12 @@ func (d *Daemon) makeSurface() error {
 	c := d.opts.Config
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
-		Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
+		ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
 	d.data = data.New(data.Options{
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
-		Shards:        data.ShardOptions{Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
+		Shards:        data.ShardOptions{Count: c.Shards.Count, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
 		Backups:       copies.Backups{Of: d.member.Copies()},
 		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift,
 		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) },

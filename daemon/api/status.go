@@ -247,6 +247,8 @@ type LocalStatus struct {
 	// the names are known.
 	Shards []Shard `json:"shards,omitempty"`
 	Placed uint64  `json:"placed,omitempty"`
+	// ShardCopies is the setting shards.copies of this member.
+	ShardCopies int `json:"shard_copies,omitempty"`
 }
 
 // Clock is the clock of another member, as the last ping found it.

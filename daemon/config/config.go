@@ -79,6 +79,7 @@ type Config struct {
 
 	Replication Replication
 	Membership  Membership
+	Shards      Shards
 	Election    Election
 	Forward     Forward
 	Status      Status
@@ -128,6 +129,13 @@ type Membership struct {
 	ReplaceLost   string        // auto: a member with an empty disk replaces its old self; manual: when an operator says so
 	ReplaceGrace  time.Duration // a member only counts as lost after this time without contact
 	RemovalGiveup time.Duration // how long to try to notify a removed member
+}
+
+// Shards says how sharded collections are stored. The settings of the leader count.
+type Shards struct {
+	Count       int           // fixed when the first sharded collection is created
+	Copies      int           // of each shard; 0: it depends on the number of voters
+	RecopyAfter time.Duration // without contact, until other members get copies of a member's shards
 }
 
 // Election is raft's clock.
@@ -276,6 +284,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		DataDir:     cmp.Or(flags.DataDir, getenv("TIDAL_DATA_DIR"), defaultDataDir),
 		Replication: doc.replication(ps),
 		Membership:  doc.membership(ps),
+		Shards:      doc.shards(ps),
 		Election:    doc.election(ps),
 		Forward:     doc.forward(ps),
 		Status:      Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},

@@ -59,6 +59,7 @@ func TestParse_Defaults(t *testing.T) {
 		Membership: Membership{
 			JoinWait: 4 * time.Second, LearnerTTL: 15 * time.Minute, ReplaceLost: "auto", ReplaceGrace: 10 * time.Second, RemovalGiveup: 10 * time.Minute,
 		},
+		Shards:   Shards{Count: 8, RecopyAfter: 10 * time.Minute},
 		Election: Election{Tick: 100 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 10},
 		Forward:  Forward{Connect: time.Second, Request: 5 * time.Second, FanOut: 2 * time.Second},
 		Status:   Status{Member: 500 * time.Millisecond},
@@ -84,6 +85,7 @@ replication:
   {ack: leader, quorum_timeout: 1s, log_keep: 1MiB, pin_cap: 3GiB, pin_age: 1m, artifact_ttl: 2m, snapshot_rate: 64 KiB, log_segment: 8MiB,
    learner_promote_lag: 10, learner_promote_rounds: 5, reseed: manual, reseed_window: 1m, scrub_every: 1h, scrub_rate: 0}
 membership: {join_wait: 2s, learner_ttl: 1h, replace_lost: manual, replace_grace: 20s, removal_giveup: 1m}
+shards: {count: 16, copies: 3, recopy_after: 1h}
 election: {tick: 20ms, heartbeat_ticks: 2, election_ticks: 15}
 forward: {connect: 2s, request: 3s, fan_out: 4s}
 status: {member: 1s}
@@ -110,6 +112,7 @@ metrics: {bind: "127.0.0.1:5"}
 			Reseed: "manual", ReseedWindow: time.Minute, ScrubEvery: time.Hour,
 		},
 		Membership: Membership{JoinWait: 2 * time.Second, LearnerTTL: time.Hour, ReplaceLost: "manual", ReplaceGrace: 20 * time.Second, RemovalGiveup: time.Minute},
+		Shards:     Shards{Count: 16, Copies: 3, RecopyAfter: time.Hour},
 		Election:   Election{Tick: 20 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 15},
 		Forward:    Forward{Connect: 2 * time.Second, Request: 3 * time.Second, FanOut: 4 * time.Second},
 		Status:     Status{Member: time.Second},
@@ -195,10 +198,10 @@ func TestParse_Refuses(t *testing.T) {
 		{"which", three, Flags{}, none, []string{"--name: is required: which member of t.yaml is this? It has us-east, us-west, ap-south"}},
 		{"unknown name that is near none", three, Flags{Name: "mars"}, none, []string{`--name: t.yaml declares no member "mars". It has us-east, us-west, ap-south. A further member joins with --seed, --advertise-grpc and --advertise-http`}},
 		{"unknown name", three, Flags{Name: "us-eats"}, none, []string{`--name: t.yaml declares no member "us-eats": is "us-east" meant? It has us-east, us-west, ap-south. A further member joins with --seed, --advertise-grpc and --advertise-http`}},
-		{"unknown keys", named("elections: {}\nelection:\n  tik: 1s\nshards: {}\n"), Flags{Name: "us-east"}, none, []string{
+		{"unknown keys", named("elections: {}\nelection:\n  tik: 1s\nzzzzzz: {}\n"), Flags{Name: "us-east"}, none, []string{
 			`t.yaml:9: unknown key "elections": is "election" meant?`,
 			`t.yaml:11: unknown key "tik": is "tick" meant?`,
-			`t.yaml:12: unknown key "shards"`,
+			`t.yaml:12: unknown key "zzzzzz"`,
 		}},
 		{"key twice", named("drills: {enabled: true}\ndrills: {enabled: false}\n"), Flags{Name: "us-east"}, none, []string{`t.yaml:10: mapping key "drills" already defined at line 9`}},
 		{"types", named("election: {tick: 20, heartbeat_ticks: x}\nclock: {max_drift: 1s5}\nforward: []\n"), Flags{Name: "us-east"}, none, []string{

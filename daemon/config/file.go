@@ -41,6 +41,11 @@ type document struct {
 		ReplaceGrace  setting[time.Duration] `yaml:"replace_grace"`
 		RemovalGiveup setting[time.Duration] `yaml:"removal_giveup"`
 	} `yaml:"membership"`
+	Shards struct {
+		Count       setting[int]           `yaml:"count"`
+		Copies      setting[int]           `yaml:"copies"`
+		RecopyAfter setting[time.Duration] `yaml:"recopy_after"`
+	} `yaml:"shards"`
 	Election struct {
 		Tick           setting[time.Duration] `yaml:"tick"`
 		HeartbeatTicks setting[int]           `yaml:"heartbeat_ticks"`
@@ -253,6 +258,7 @@ func keys() []string {
 		"learner_promote_lag", "learner_promote_rounds",
 		"membership", "join_wait", "learner_ttl", "replace_lost", "replace_grace", "removal_giveup",
 		"reseed", "reseed_window", "scrub_every", "scrub_rate",
+		"shards", "count", "copies", "recopy_after",
 		"election", "tick", "heartbeat_ticks", "election_ticks",
 		"forward", "connect", "request", "fan_out",
 		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "events", "cluster", "labels", "publish", "retain",
@@ -302,6 +308,15 @@ func (d *document) membership(ps *problems) Membership {
 		ReplaceLost:   lost,
 		ReplaceGrace:  m.ReplaceGrace.within(ps, "membership.replace_grace", 10*time.Second, time.Second, time.Hour),
 		RemovalGiveup: m.RemovalGiveup.within(ps, "membership.removal_giveup", 10*time.Minute, time.Second, 30*24*time.Hour),
+	}
+}
+
+func (d *document) shards(ps *problems) Shards {
+	s := d.Shards
+	return Shards{
+		Count:       s.Count.within(ps, "shards.count", 8, 1, 64),
+		Copies:      s.Copies.within(ps, "shards.copies", 0, 0, 7),
+		RecopyAfter: s.RecopyAfter.within(ps, "shards.recopy_after", 10*time.Minute, time.Second, 30*24*time.Hour),
 	}
 }
 

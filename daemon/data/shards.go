@@ -28,8 +28,6 @@ const (
 	// PathShards is where a member reads the shards of another one.
 	PathShards = "/internal/shards"
 
-	// shardCount is the number of shards of a cluster.
-	shardCount = 8
 	// shardDeadline is how long a read waits for all shards. After a quarter of it, other copies are asked, too.
 	shardDeadline = time.Second
 	// shardsReady is how long the first sharded collection waits for copies of all shards.
@@ -49,6 +47,7 @@ type Copies interface {
 
 // ShardOptions is what sharded collections need.
 type ShardOptions struct {
+	Count  int // of the shards that Make makes
 	Copies Copies
 	// Place makes the shards of the cluster, on the leader, unless there are some.
 	Place  func(context.Context, reconfig.ShardOptions) error
@@ -135,7 +134,7 @@ func (p *ShardPart) answers(q ShardQuery) bool {
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
 // a copy, so that the first reads find them: the members create their stores at the same time, which can take seconds.
 func (s *Shards) Make(ctx context.Context) error {
-	if err := s.Place(ctx, reconfig.ShardOptions{Count: shardCount}); err != nil {
+	if err := s.Place(ctx, reconfig.ShardOptions{Count: s.Count}); err != nil {
 		return err
 	}
 	p, err := s.placement()

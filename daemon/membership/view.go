@@ -80,6 +80,7 @@ type Policy struct {
 	ReplaceManual bool          // a lost member is replaced only when an operator asks for it
 	RemovalGiveup time.Duration // how long to try to notify a removed member
 	RecopyAfter   time.Duration // without contact, until other members get copies of a member's shards
+	ShardCopies   int           // of each shard; 0: it depends on the number of voters
 }
 
 // The limit of replacements: if a member loses its disk repeatedly, an operator has to look.

@@ -109,18 +109,22 @@ func (s *shards) follow(p shard.Placement, applied uint64) {
 }
 
 // mayHold returns the members that should hold copies of shards, and how many copies each shard should have. They are
-// the voters, but for those that are about to be removed, or did not respond for long.
+// the voters, but for those that are about to be removed, or did not respond for long. If too few are left, the latter
+// stay: otherwise copies would be given up that nothing replaces.
 func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number int) {
-	stay := 0
+	var away []ident.MemberID
 	for _, m := range v.Roster.Members {
 		if m.Role != membership.RoleVoter || v.Now.Before(s.leaving[m.ID]) {
 			continue
 		}
-		if stay++; !v.Away(m.ID) {
+		if v.Away(m.ID) {
+			away = append(away, m.ID)
+		} else {
 			members = append(members, m.ID)
 		}
 	}
-	return members, shard.DefaultCopies(stay)
+	number = shard.Wanted(v.Policy.ShardCopies, len(members)+len(away))
+	return append(members, away[:max(0, number-len(members))]...), number
 }
 
 // next returns the record by which the copies get closer to where they should be, or an empty one. It depends only on the

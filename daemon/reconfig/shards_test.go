@@ -1,6 +1,7 @@
 package reconfig
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -51,6 +52,35 @@ func TestShards_GiveUpACopyForAnotherOne(t *testing.T) {
 		record := s.next(v, 5_000)
 		if moves := record.Placement != nil; moves != tc.moves {
 			t.Errorf("%s: the shard gives up a copy: %t, want %t", tc.name, moves, tc.moves)
+		}
+	}
+}
+
+func TestShards_HaveEnoughMembersForTheirCopies(t *testing.T) {
+	now := time.Unix(1_765_000_000, 0)
+	for _, tc := range []struct {
+		name          string
+		setting       int
+		leaving, away ident.MemberID
+		members       []ident.MemberID
+		number        int
+	}{
+		{"the default", 0, 0, 0, []ident.MemberID{1, 2, 3}, 2},
+		{"one copy", 1, 0, 0, []ident.MemberID{1, 2, 3}, 1},
+		{"more copies than voters", 5, 0, 0, []ident.MemberID{1, 2, 3}, 3},
+		{"one is away", 0, 0, 3, []ident.MemberID{1, 2}, 2},
+		{"one is away while another leaves", 0, 2, 3, []ident.MemberID{1, 3}, 2},
+	} {
+		v := membership.View{Now: now, Self: 1, Seen: map[ident.MemberID]membership.Seen{}, Policy: membership.DefaultPolicy()}
+		v.Policy.ShardCopies = tc.setting
+		for id := ident.MemberID(1); id <= 3; id++ {
+			v.Roster.Members = append(v.Roster.Members, membership.Member{ID: id, Role: membership.RoleVoter})
+			v.Seen[id] = membership.Seen{Active: true, LastContact: now, Since: now}
+		}
+		delete(v.Seen, tc.away)
+		s := shards{leaving: map[ident.MemberID]time.Time{tc.leaving: now.Add(time.Hour)}}
+		if members, number := s.mayHold(v); !slices.Equal(members, tc.members) || number != tc.number {
+			t.Errorf("%s: %d copies on %v, want %d on %v", tc.name, number, members, tc.number, tc.members)
 		}
 	}
 }

@@ -13,6 +13,11 @@ func DefaultCopies(voters int) int {
 	return max(2, min((voters-1)/2+1, 3))
 }
 
+// Wanted returns how many copies each shard should have. setting is what an operator has chosen; 0: nothing.
+func Wanted(setting, voters int) int {
+	return min(cmp.Or(setting, DefaultCopies(voters)), max(voters, 1))
+}
+
 // Place returns the members that should hold each shard, given those that do. Each shard gets the given number of
 // copies, or one on each member if there are fewer; the numbers of copies on any two members differ by at most one.
 // Copies that exist stay as far as that allows.

@@ -181,7 +181,7 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 	s.Views, s.Consistent = v.views()
 	q := v.quorum()
 	s.Shards = v.shards()
-	lost, short, spare := judgeShards(s.Shards, q.Voters)
+	lost, short, spare := judgeShards(s.Shards, v.copiesWanted(q.Voters))
 	q.Spare = min(q.Spare, spare)
 	s.Quorum = api.Quorum{Voters: q.Voters, Up: q.Up, Needed: q.Needed, Spare: q.Spare}
 	s.Health = v.health(q, s.Consistent, s.Regions, lost, short)

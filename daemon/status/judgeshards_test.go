@@ -41,7 +41,7 @@ func TestShards_AreCountedHonestly(t *testing.T) {
 			"", "these shards have fewer copies than they should: 1 (1 of 2)", 0},
 	} {
 		v := newView(tc.rows)
-		if lost, short, spare := judgeShards(v.shards(), 3); lost != tc.lost || short != tc.short || spare != tc.spare {
+		if lost, short, spare := judgeShards(v.shards(), v.copiesWanted(3)); lost != tc.lost || short != tc.short || spare != tc.spare {
 			t.Errorf("%s: %q, %q, can lose %d; want %q, %q, %d", tc.name, lost, short, spare, tc.lost, tc.short, tc.spare)
 		}
 	}

@@ -51,7 +51,7 @@ func (s *Self) Local() api.LocalStatus {
 	}
 	if s.opts.Copies != nil {
 		p, own := copies.Status(s.opts.Copies)
-		out.Placed, out.Shards = p.Version, shardsOf(p, own, m)
+		out.Placed, out.Shards, out.ShardCopies = p.Version, shardsOf(p, own, m), s.opts.ShardCopies
 	}
 	if d := m.Disk; d.TotalBytes != 0 {
 		out.Disk = &api.Disk{TotalBytes: d.TotalBytes, FreeBytes: d.FreeBytes, ReserveBytes: d.ReserveBytes, Full: d.Full, Exhausted: d.Exhausted}

@@ -58,10 +58,12 @@ type Options struct {
 	Changes Changes                  // required
 	Peers   func() []peer.PeerStatus // the connections to the other members; nil: there are none
 	Copies  *copies.Manager          // of shards; nil: there are no sharded collections
-	Faults  *peer.Faults             // that this member applies; nil: there are no drills
-	Journal *journal.Journal         // what this member has recorded; nil: nothing ever
-	Now     func() time.Time         // wall time; nil: time.Now
-	Metrics prometheus.Registerer    // nil: none are exported
+	// ShardCopies is the setting shards.copies.
+	ShardCopies int
+	Faults      *peer.Faults          // that this member applies; nil: there are no drills
+	Journal     *journal.Journal      // what this member has recorded; nil: nothing ever
+	Now         func() time.Time      // wall time; nil: time.Now
+	Metrics     prometheus.Registerer // nil: none are exported
 }
 
 // Self answers for this member. No method blocks. It is safe for concurrent use.

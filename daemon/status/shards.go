@@ -86,12 +86,25 @@ func (v *view) copy(number int, name string) (api.ShardCopy, bool) {
 	return api.ShardCopy{Member: name, State: api.CopyMissing}, true // it does not know the placement yet
 }
 
-// judgeShards says which shards have no copy, and which fewer than they should have in a cluster with so many voters;
+// copiesWanted returns how many copies each shard should have, by the setting of the leader or else of any member.
+func (v *view) copiesWanted(voters int) int {
+	setting := 0
+	for _, r := range v.rows {
+		if r.Local == nil {
+			continue
+		}
+		if setting = r.Local.ShardCopies; r.Member.ID == v.leader {
+			break
+		}
+	}
+	return shard.Wanted(setting, voters)
+}
+
+// judgeShards says which shards have no copy, and which fewer than want;
 // empty: none. spare is how many members may be lost until a shard has no copy.
-func judgeShards(all []api.Shard, voters int) (lost, short string, spare int) {
+func judgeShards(all []api.Shard, want int) (lost, short string, spare int) {
 	var without, few []string
 	spare = math.MaxInt
-	want := min(shard.DefaultCopies(voters), max(voters, 1))
 	for _, s := range all {
 		ready := 0
 		names := make([]string, 0, len(s.Copies))
