@@ -111,7 +111,9 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 	case VerbPromote:
 		c, err = o.opts.Changes.Promote(ctx, req.Name, req.DryRun)
 	case VerbRemove:
-		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{DryRun: req.DryRun, Override: override})
+		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{
+			DryRun: req.DryRun, Override: override, LoseShards: slices.Contains(req.Override, reconfig.GateLastCopy),
+		})
 	default:
 		c, err = o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{DryRun: req.DryRun, Override: override})
 	}

@@ -43,6 +43,8 @@ type Change struct {
 type RemoveOptions struct {
 	DryRun   bool // check the rules and change nothing
 	Override bool // ignore the rules that may be overridden
+	// LoseShards lets Override include GateLastCopy. That check can begin to fail while a removal waits for copies to move.
+	LoseShards bool
 	// Until is how long a removal waits for the member's copies of shards to move to other members. Remove sets it.
 	Until time.Time
 }
@@ -219,6 +221,9 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 		case bad:
 			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: failed, Checks: out.Checks}
 		}
+		if len(last) > 0 && !o.LoseShards {
+			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: lastCopy(move, last), Checks: out.Checks}
+		}
 		if leads {
 			return membership.Record{}, errMustHandOver
 		}
@@ -248,6 +253,9 @@ func (c *Coordinator) BeginReplace(name string, o ReplaceOptions) (*Request, err
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
 		}
 		out.Member, out.Checks = who, v.Replacement(who)
+		if last := c.leader.shards.onlyOn(v, who.ID); len(last) > 0 {
+			out.Checks = append(out.Checks, lastCopy(nil, last))
+		}
 		failed, bad := membership.Failed(out.Checks, o.Override)
 		switch {
 		case o.DryRun:

@@ -175,6 +175,13 @@ func (s *shards) of(v membership.View, ids []ident.MemberID) (move, last []int) 
 	return move, last
 }
 
+// onlyOn returns the shards of a member of which no copy on another member responds.
+func (s *shards) onlyOn(v membership.View, id ident.MemberID) []int {
+	return slices.DeleteFunc(s.placement.HeldBy(id), func(n int) bool {
+		return slices.ContainsFunc(s.respond(v, n), func(h copies.Holder) bool { return h.Member != id })
+	})
+}
+
 // lastCopy is the check that the copies of a member can move.
 func lastCopy(move, last []int) membership.Check {
 	c := membership.Check{
@@ -182,7 +189,7 @@ func lastCopy(move, last []int) membership.Check {
 		Detail: fmt.Sprintf("copies of shards that move to other members first: %d", len(move)),
 	}
 	if !c.OK {
-		c.Detail = fmt.Sprintf("no copy responds of %s: their items would be lost", shardsText(last))
+		c.Detail = fmt.Sprintf("no other copy of %s responds: the items would be lost", shardsText(last))
 	}
 	return c
 }
