@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
@@ -165,6 +166,9 @@ func (s *supplier) shardsNeed(o *Opening, now replica.Status) (need shard.Need) 
 			s.released.Set(now.Term, index)
 		} else if s.released.Stuck(s.opts.Now()) {
 			need.Lost = without
+		}
+		if membership.QuorumOf(now.Conf, responds).Reached() {
+			need.Silent = without
 		}
 	}
 	need.Index = s.released.In(now.Term) + 1

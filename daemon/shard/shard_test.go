@@ -361,6 +361,8 @@ func TestNeed_RefusesSnapshots(t *testing.T) {
 		{"copies have stored what the snapshot reflects", shard.Need{Index: 11, Placement: p}, 2, false, nil},
 		{"copies have not", shard.Need{Index: 10, Placement: p}, 2, false, &shard.BehindError{Index: 10, Need: 10}},
 		{"a voter that cannot continue otherwise", shard.Need{Index: 10, Placement: p}, 2, true, nil},
+		{"that voter may have the last copy", shard.Need{Index: 10, Silent: []int{2}, Placement: p}, 2, true, &shard.LastCopyError{Shard: 2}},
+		{"that voter holds other shards", shard.Need{Index: 10, Silent: []int{1}, Placement: p}, 2, true, nil},
 		{"a shard is lost elsewhere", shard.Need{Index: 10, Lost: []int{1}, Placement: p}, 2, false, nil},
 		{"the member may have the last copy", shard.Need{Index: 10, Lost: []int{1, 2}, Placement: p}, 2, false, &shard.LastCopyError{Shard: 2}},
 	} {
