@@ -19,6 +19,7 @@ import (
 func newReseedCmd(f *ctl.Factory) *cobra.Command {
 	o := changing{f: f}
 	var from string
+	var number int
 	var stall time.Duration
 	cmd := &cobra.Command{
 		Use:   "reseed NAME",
@@ -31,6 +32,9 @@ which its state is replaced. A leader transfers leadership first. No acknowledge
 is lost. The reseed is stored on the member's disk, so it continues after a restart or
 an interrupted transfer.
 
+Its copies of shards stay. --shard replaces one of them instead; a restart of the member
+ends that attempt.
+
 If the whole data directory is lost, a reseed does not help; see "tidalctl members
 replace".
 
@@ -38,19 +42,26 @@ There is no time limit unless --timeout is given. Without progress for --stall-t
 the command ends with exit code 124, and the reseed remains pending.`,
 		Example: `  tidalctl reseed us-west
   tidalctl reseed us-west --from ap-south --confirm=us-west
+  tidalctl reseed us-west --shard 5
   tidalctl reseed us-west --dry-run`,
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeMembers(f),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
+			if cmd.Flags().Changed("shard") && number < 1 {
+				return badArgument(fmt.Sprintf("--shard %d: shards are numbered from 1", number), "tidalctl shards")
+			}
 			return perform(cmd, &o, name+" was not reseeded", func(c *client.Client, operation string) change[api.Reseeded] {
-				req := api.ReseedRequest{Region: name, From: from, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds()}
+				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds()}
 				return change[api.Reseeded]{
 					Doubt:   "it is unknown whether " + name + " was reseeded",
 					Timeout: promoteTimeout, // of the request; the transfer has no limit but stall and --timeout
 					Target:  name,
 					Summary: func(context.Context, *api.Status) []string {
+						if number != 0 {
+							return []string{fmt.Sprintf("The copy of shard %d on %s will be replaced with that of another member.", number, name)}
+						}
 						return []string{fmt.Sprintf("The data of %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader"))}
 					},
 					Do:    func(ctx context.Context) (api.Reseeded, client.Source, error) { return c.Reseed(ctx, req) },
@@ -65,6 +76,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "the `member` to copy from (default: the leader)")
+	cmd.Flags().IntVar(&number, "shard", 0, "replace only its copy of the shard with this `number`")
 	o.flags(cmd)
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
 	return cmd
@@ -154,7 +166,11 @@ func reseedDocument(r api.Reseeded, source client.Source, s *api.Status) output.
 		if r.DryRun {
 			v.Notes = append(v.Notes, dryRun("reseed", r.OK))
 		} else {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s has new data up to index %s: %s in %s", r.Region, words.Count(r.Index), words.Bytes(r.Bytes),
+			what := "new data"
+			if r.Shard != 0 {
+				what = fmt.Sprintf("a new copy of shard %d", r.Shard)
+			}
+			v.Notes = append(v.Notes, fmt.Sprintf("%s has %s up to index %s: %s in %s", r.Region, what, words.Count(r.Index), words.Bytes(r.Bytes),
 				(time.Duration(r.TookMS)*time.Millisecond).Round(100*time.Millisecond)))
 		}
 		v.Sections = checksTable(r.Checks)

@@ -62,8 +62,9 @@ const (
 
 // ReseedRequest is the body of POST /cluster/reseed.
 type ReseedRequest struct {
-	Region string `json:"region"`         // name of the member whose data is replaced
-	From   string `json:"from,omitempty"` // name of the member to take it from; default: the leader
+	Region string `json:"region"`          // name of the member whose data is replaced
+	From   string `json:"from,omitempty"`  // name of the member to take it from; default: the leader
+	Shard  int    `json:"shard,omitempty"` // only its copy of this shard is replaced; default: the replicated data
 	// StallTimeoutMS is how long there may be no progress before the response says that the reseed has stalled; 1000
 	// to 3600000, default 300000. The reseed remains pending and continues to try.
 	StallTimeoutMS int64  `json:"stall_timeout_ms,omitempty"`
@@ -78,6 +79,7 @@ type Reseeded struct {
 	DryRun bool    `json:"dry_run,omitempty"`
 	Op     string  `json:"op"`
 	Region string  `json:"region"`
+	Shard  int     `json:"shard,omitempty"`
 	Checks []Check `json:"checks"`
 	Index  uint64  `json:"index"` // applied when the replica was open again; 0 in a dry run
 	Bytes  int64   `json:"bytes"` // of the artifact

@@ -71,6 +71,8 @@ type ShardCopy struct {
 	DurableIndex uint64  `json:"durable_index"` // up to where it is on the disk
 	LagEvents    *uint64 `json:"lag_events"`    // behind the leader's log; null: not known
 	Error        string  `json:"error,omitempty"`
+	DiskBytes    int64   `json:"disk_bytes,omitempty"`
+	Differs      bool    `json:"differs,omitempty"` // from another copy, at the last check
 	// Bytes have arrived of Total, while it is fetched.
 	Bytes int64 `json:"bytes,omitempty"`
 	Total int64 `json:"total,omitempty"`

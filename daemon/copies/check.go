@@ -95,11 +95,23 @@ func (k *known) Compared(index uint64) (all []Compared) {
 	return all
 }
 
+// differs reports whether another member has reported another digest than that of h at its last check.
+func (k *known) differs(h *held) bool {
+	if own := h.checked.Load(); own != nil {
+		for _, sum := range k.compared(h.number, own.Checked) {
+			if sum != own.Sum {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // compare takes the copies of this member out of service that are known to be wrong. They are fetched again.
 func (m *Manager) compare() {
 	for _, h := range m.all() {
 		own := h.checked.Load()
-		if own == nil || !h.alive() {
+		if own == nil || !h.alive() || h.number > len(m.Placement().Shards) {
 			continue
 		}
 		reports := m.compared(h.number, own.Checked)

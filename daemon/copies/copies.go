@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,6 +38,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
@@ -91,6 +93,7 @@ type Options struct {
 	// Rate and Load limit how fast a copy is sent, see snapshot.StagerOptions. They may be zero.
 	Rate       int64
 	Load       func() snapshot.Load
+	Scrub      integrity.Pace // may be zero
 	Now        func() time.Time
 	Beat       beat.Beat
 	Foreground bool // nothing runs beside the caller, who calls Round and Flush
@@ -100,6 +103,7 @@ type Options struct {
 // Manager keeps the copies of this member, and knows those of the others. It is safe for concurrent use.
 type Manager struct {
 	known
+	repairs
 	opts Options
 	wake chan struct{} // capacity 1
 
@@ -136,6 +140,11 @@ type held struct {
 	effects []apply.Effect // of the present batch
 	failed  atomic.Pointer[error]
 	checked atomic.Pointer[checked] // the last one; nil: none since it was opened
+	bytes   atomic.Int64            // of its files, at the last flush
+	refetch atomic.Bool             // an operator has asked to replace it
+
+	open    context.Context // ends when the copy is to be closed
+	closing context.CancelFunc
 
 	mu struct {
 		sync.Mutex
@@ -147,7 +156,9 @@ type held struct {
 var errBehind = errors.New("the log no longer contains the next entry for this copy")
 
 // useless reports whether a copy with this error cannot be used again, although it can be read.
-func useless(err error) bool { return errors.Is(err, errBehind) || errors.Is(err, errDiffers) }
+func useless(err error) bool {
+	return errors.Is(err, errBehind) || errors.Is(err, errDiffers) || errors.Is(err, errDamaged)
+}
 
 // NoCopyError reports that this member cannot read a shard.
 type NoCopyError struct {
@@ -168,6 +179,7 @@ func (e *NoCopyError) Unwrap() error { return e.Err }
 // New returns a Manager. It opens nothing.
 func New(o Options) *Manager {
 	m := &Manager{opts: o, wake: make(chan struct{}, 1)}
+	m.repairs = repairs{m}
 	m.self, m.now, m.own = o.Self, o.Now, m.Reports
 	m.known.mu.peers = map[ident.MemberID]reported{}
 	m.fetches.m, m.fetches.mu.all = m, map[int]*fetch{}
@@ -193,6 +205,7 @@ func (m *Manager) Run(ctx context.Context) {
 			if !began {
 				others.Go(func() { every(ctx, m.opts.Beat.Every(flushEvery), m.Flush) })
 				others.Go(func() { every(ctx, m.opts.Beat.Every(fetchEvery), func() { m.fetches.round(ctx) }) })
+				others.Go(func() { m.scrubAgain(ctx) })
 				began = true
 			}
 			if err = r.WaitApplied(ctx, next); err == nil {
@@ -242,6 +255,7 @@ func (m *Manager) Flush() {
 		}
 		if h.store.FlushedIndex() < h.applied() {
 			_, _ = h.store.Flush() // an error fails the store, see open
+			h.bytes.Store(m.opts.size(h.number))
 		}
 		h.stager.Pinned(snapshot.Following{}) // removes what no member has fetched for long
 	}
@@ -262,6 +276,7 @@ func (m *Manager) Close() error {
 
 // close closes the store. The error of one that has failed is known.
 func (h *held) close() error {
+	h.closing()
 	if h.stager != nil {
 		h.stager.Close()
 	}
@@ -333,11 +348,8 @@ func (m *Manager) step() (r Replica, next uint64, more bool, err error) {
 
 // follow opens, creates and deletes copies as the placement p in view says. first is the first index of the log.
 func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) error {
-	if !m.loaded {
-		if err := m.load(); err != nil {
-			return err
-		}
-		m.loaded = true
+	if err := m.load(); err != nil {
+		return err
 	}
 	was := m.Placement()
 	if was.Version == p.Version && !m.leftover {
@@ -351,6 +363,9 @@ func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) erro
 	wanted, all := p.HeldBy(m.opts.Self()), m.all()
 	defer func() { m.keep(all) }() // also after an error: some may be closed
 	for _, h := range slices.Clone(all) {
+		if h.number > len(p.Shards) {
+			continue // a directory that this cluster has not made
+		}
 		began := p.Shards[h.number-1].First
 		again := was.Version > 0 && was.Shards[h.number-1].First != began // also without what cannot be read
 		if h.store == nil && !again || h.store != nil && slices.Contains(wanted, h.number) && h.applied() >= began.Index {
@@ -393,11 +408,27 @@ func (m *Manager) keep(all []*held) {
 // dir is the directory of a copy.
 func (o *Options) dir(number int) string { return o.FS.PathJoin(o.Dir, strconv.Itoa(number)) }
 
-// load opens the copies on the disk. Fetched copies that are complete take their place; what is not is removed.
-func (m *Manager) load() error {
+// size returns about how many bytes the files of a copy have: they come and go meanwhile.
+func (o *Options) size(number int) (bytes int64) {
+	names, _ := o.FS.List(o.dir(number))
+	slices.Sort(names) // a simulation repeats its calls
+	for _, name := range names {
+		if info, err := o.FS.Stat(o.FS.PathJoin(o.dir(number), name)); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
+// load opens the copies on the disk, once. Fetched copies that are complete take their place; what is not is removed.
+func (m *Manager) load() (err error) {
+	if m.loaded {
+		return nil
+	}
+	defer func() { m.loaded = err == nil }()
 	names, err := m.opts.FS.List(m.opts.Dir)
 	if err != nil {
-		if _, missing := m.opts.FS.Stat(m.opts.Dir); missing != nil {
+		if _, missing := m.opts.FS.Stat(m.opts.Dir); errors.Is(missing, os.ErrNotExist) {
 			return nil // there was never a copy
 		}
 		return err
@@ -453,12 +484,14 @@ func (o *Options) store(dir string) state.Options {
 // open opens a copy. One that does not open is held as failed: its data stays for an operator.
 func (m *Manager) open(n int) *held {
 	h := &held{number: n}
+	h.open, h.closing = context.WithCancel(context.Background())
 	h.mu.advanced = make(chan struct{})
 	o := m.opts.store(m.opts.dir(n))
 	o.OnFatal = func(err error) { m.fail(h, err) }
 	store, err := state.Open(o)
 	if err == nil {
 		h.store = store
+		h.bytes.Store(m.opts.size(n))
 		h.copy, err = apply.NewCopy(store)
 	}
 	if err == nil {
@@ -480,6 +513,7 @@ func (m *Manager) reopen() {
 		}
 		_ = h.close()
 		all[i] = m.open(h.number)
+		all[i].refetch.Store(h.refetch.Load())
 	}
 	m.keep(all)
 }
@@ -654,6 +688,8 @@ func (m *Manager) at(ctx context.Context, number int, least uint64) (*held, erro
 		}
 		select {
 		case <-advanced:
+		case <-h.open.Done():
+			return nil, &NoCopyError{Shard: number}
 		case <-ctx.Done():
 			return nil, fmt.Errorf("wait for the copy of shard %d to apply index %d: %w", number, least, context.Cause(ctx))
 		}

@@ -89,7 +89,7 @@ func (f *fetches) round(ctx context.Context) {
 	all := m.all()
 	lacking := slices.DeleteFunc(m.Placement().HeldBy(m.opts.Self()), func(n int) bool {
 		h := find(all, n)
-		return h != nil && !h.lost()
+		return h != nil && !h.lost() && !h.refetch.Load()
 	})
 	f.keepOnly(lacking)
 	var failed error
@@ -134,7 +134,8 @@ func (f *fetches) replace(ctx context.Context, r Replica, n int) error {
 	if _, err := m.opts.FS.Stat(m.opts.dir(n) + received); err != nil {
 		var from Holder
 		for _, h := range m.Holders(m.Placement(), n) {
-			if h.Member != m.opts.Self() && h.Applied > from.Applied && m.mayBeRight(find(m.all(), n), h) {
+			better := from.Member == 0 || from.Late && !h.Late || from.Late == h.Late && h.Applied > from.Applied
+			if h.Member != m.opts.Self() && better && m.mayBeRight(find(m.all(), n), h) {
 				from = h
 			}
 		}
@@ -215,7 +216,7 @@ func (f *fetches) install(n int) error {
 	defer m.turn.Unlock()
 	all := m.all()
 	if old := find(all, n); old != nil {
-		_ = old.close() // it is lost
+		_ = old.close() // it is replaced
 		all = slices.DeleteFunc(all, func(h *held) bool { return h == old })
 		m.keep(slices.Clone(all))
 	}

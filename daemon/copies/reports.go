@@ -96,6 +96,8 @@ type Own struct {
 	Shard            int
 	Ready            bool // it serves reads
 	Applied, Durable uint64
+	Differs          bool // from another copy, at the last check
+	DiskBytes        int64
 	Received, Total  int64 // bytes; Total is 0 while nothing arrives
 	Err              error // why it is not ready, if that is known
 }
@@ -110,6 +112,7 @@ func Status(m *Manager) (shard.Placement, []Own) {
 		if h := find(all, n); h != nil && h.store != nil {
 			x.Applied, x.Durable = h.applied(), h.store.FlushedIndex()
 			x.Ready = closed == nil && h.alive()
+			x.Differs, x.DiskBytes = m.differs(h), h.bytes.Load()
 		}
 		if h := find(all, n); h != nil && x.Err == nil && !h.alive() {
 			x.Err = *h.failed.Load()
@@ -134,6 +137,9 @@ type Holder struct {
 
 // Holders returns the members that have reported a healthy copy of a shard, this one included.
 func (k *known) Holders(p shard.Placement, number int) (all []Holder) {
+	if number > len(p.Shards) {
+		return nil
+	}
 	own, self := k.own(), k.self()
 	k.mu.RLock()
 	defer k.mu.RUnlock()

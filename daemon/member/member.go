@@ -214,7 +214,7 @@ func New(o Options) *Member {
 	m.copies = copies.New(copies.Options{
 		FS: o.FS, Dir: o.Dir.ShardsDir(), Self: self, Cluster: func() ident.ClusterID { return o.Dir.Member().Cluster },
 		Replica: func() (copies.Replica, error) { return m.Replica() },
-		Fetch:   m.fetchCopy, Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Now: o.Now,
+		Fetch:   m.fetchCopy, Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
 		Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
 	})
 	m.changes = m.newCoordinator()

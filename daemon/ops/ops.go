@@ -77,9 +77,10 @@ type Options struct {
 	Replica func() (Replica, error) // required; the error says why none is open
 	Remote  Remote                  // required
 
-	// Copies compares the copies of shards; nil: there are none.
+	// Copies compares and replaces the copies of shards; nil: there are none.
 	Copies interface {
 		Compared(index uint64) []copies.Compared
+		Refetch(number int) (done func() bool)
 	}
 	// Disk says what is lost of the data directory of a replica that runs; a nil error, or nil: nothing.
 	Disk func() error

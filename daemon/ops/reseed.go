@@ -29,6 +29,9 @@ type Repair struct{ *shared }
 // operation. The reseed stays pending whatever the outcome of the operation is. Errors: *api.NotFoundError,
 // *api.Problem, of an operation's id.
 func (o Repair) Reseed(ctx context.Context, req api.ReseedRequest) (*Started, error) {
+	if req.Shard != 0 {
+		return o.reseedCopy(ctx, req)
+	}
 	var from ident.MemberID
 	if req.From != "" {
 		m, ok := o.opts.Member.Roster().Named(req.From)

@@ -31,12 +31,15 @@ func shardsOf(p shard.Placement, own []copies.Own, m member.Status) []api.Shard 
 }
 
 func copyOf(name string, o copies.Own) api.ShardCopy {
-	c := api.ShardCopy{Member: name, State: api.CopyMissing, AppliedIndex: o.Applied, DurableIndex: o.Durable}
+	c := api.ShardCopy{
+		Member: name, State: api.CopyMissing, AppliedIndex: o.Applied, DurableIndex: o.Durable,
+		DiskBytes: o.DiskBytes, Differs: o.Differs, Bytes: o.Received, Total: o.Total,
+	}
 	switch {
 	case o.Ready:
 		c.State = api.CopyReady
 	case o.Total > 0:
-		c.State, c.Bytes, c.Total = api.CopyFetching, o.Received, o.Total
+		c.State = api.CopyFetching
 	case o.Err != nil:
 		c.State, c.Error = api.CopyFailed, o.Err.Error()
 	}

@@ -1,0 +1,104 @@
+package copies
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/integrity"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// errDamaged: a scrub has found that a copy is no longer as it was written.
+var errDamaged = errors.New("its data is damaged")
+
+// repairs finds damaged copies, and changes copies at the request of an operator.
+type repairs struct{ m *Manager }
+
+// scrubAgain scrubs the copies again and again, until ctx ends.
+func (r repairs) scrubAgain(ctx context.Context) {
+	pace := r.m.opts.Scrub.WithDefaults()
+	if pace.Every < 0 {
+		return
+	}
+	const turns = 7 // members that start together do not scrub together
+	for wait := pace.First(int(r.m.opts.Self()%turns), turns); ; wait = pace.Every {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+			r.Scrub(ctx, pace.Rate)
+		}
+	}
+}
+
+// Scrub reads the copies back from the disk, one after the other, at most rate bytes per second; below 1: no limit. A
+// damaged copy serves nothing, and stays on the disk until one of another member has arrived.
+func (r repairs) Scrub(ctx context.Context, rate int64) {
+	for _, h := range r.m.all() {
+		if !h.alive() {
+			continue
+		}
+		pass, cancel := context.WithCancel(h.open) // its view would keep the copy from being closed
+		stop := context.AfterFunc(ctx, cancel)
+		err := new(integrity.Scrubber).Scrub(pass, h.store, rate, r.m.opts.Now, func(int) {})
+		if err != nil && pass.Err() == nil {
+			r.m.fail(h, fmt.Errorf("%w: %w", errDamaged, err))
+		}
+		stop()
+		cancel()
+	}
+}
+
+// Refetch has this member's copy of a shard replaced by that of another member. It serves until that has arrived, which
+// done reports. A restart ends the attempt.
+func (r repairs) Refetch(number int) (done func() bool) {
+	old := find(r.m.all(), number)
+	if old != nil {
+		old.refetch.Store(true)
+	}
+	return func() bool {
+		h := find(r.m.all(), number)
+		return h != nil && h != old && h.alive() && !h.refetch.Load()
+	}
+}
+
+// Newest returns the highest index that a copy on this disk reflects; 0: there is none. The replica may be closed.
+func (r repairs) Newest() (index uint64, err error) {
+	r.m.turn.Lock()
+	defer r.m.turn.Unlock()
+	if err := r.m.load(); err != nil {
+		return 0, err
+	}
+	for _, h := range r.m.all() {
+		if h.store != nil {
+			index = max(index, h.applied())
+		}
+	}
+	return index, nil
+}
+
+// Skip lets copies continue after the entry to, although they lack entries before it: a recovery has found that the log is
+// lost up to there. Copies of shards that one of the other members holds stay as they are, and are fetched from there.
+// REQUIRES: Newest has succeeded, and the replica is closed.
+func (r repairs) Skip(to ident.EntryID, p shard.Placement, others []ident.MemberID) (err error) {
+	r.m.turn.Lock()
+	defer r.m.turn.Unlock()
+	for i, s := range p.Shards {
+		h := find(r.m.all(), i+1)
+		if h == nil || !h.alive() || h.applied() < s.First.Index {
+			continue
+		}
+		elsewhere := slices.ContainsFunc(s.Members, func(m ident.MemberID) bool { return slices.Contains(others, m) })
+		if h.applied() < to.Index && !elsewhere {
+			err = cmp.Or(err, h.copy.Apply(nil, nil, to))
+		}
+		_, failed := h.store.Flush()
+		err = cmp.Or(err, failed)
+	}
+	return err
+}
