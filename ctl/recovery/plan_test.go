@@ -123,3 +123,18 @@ func namesOf(members []api.RecoverMember) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+func TestPlan_NamesTheShardsThatAreLost(t *testing.T) {
+	t.Parallel()
+	views := []api.RecoverView{lostCluster(5, 1, 5, 10), lostCluster(5, 2, 5, 9), quarantined(lostCluster(5, 3, 5, 8), "amnesia")}
+	for i := range views {
+		views[i].Shards, views[i].Copies = 4, []int{i + 1}
+	}
+	if p, err := Plan(views, 7, time.Time{}); err != nil || !strings.HasPrefix(p.MayLose[0], "All items in 2 of 4 shards (3, 4)") {
+		t.Errorf("%q, %v", p.MayLose, err)
+	}
+	views[1].Copies = []int{2, 3, 4}
+	if p, err := Plan(views, 7, time.Time{}); err != nil || strings.Contains(p.MayLose[0], "shard") {
+		t.Errorf("with a copy of each shard: %q, %v", p.MayLose, err)
+	}
+}

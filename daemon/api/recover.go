@@ -32,6 +32,9 @@ type RecoverView struct {
 	// Roster is the membership at the end of the log, committed or not.
 	Roster     Roster      `json:"roster"`
 	Quarantine *Quarantine `json:"quarantine"` // of the replica; null: it is sound, or the member is stopped
+	// Shards is how many the cluster has, and Copies are those that this member holds.
+	Shards int   `json:"shards,omitempty"`
+	Copies []int `json:"copies,omitempty"`
 }
 
 // RecoverMember is a member in a plan.

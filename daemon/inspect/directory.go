@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
@@ -43,6 +44,8 @@ type Directory struct {
 	// than 0 have no roster.
 	Roster membership.Roster
 	Conf   *pb.ConfState
+	// Placement of the shards, at Applied.
+	Placement shard.Placement
 }
 
 // Finding is one thing that is wrong. Codes are those of tidalctl explain.
@@ -128,7 +131,9 @@ func (d *Directory) readState(fs vfs.FS, dir string) error {
 	return state.Inspect(fs, dir, func(v *state.View) (err error) {
 		pos := v.Position()
 		d.Applied, d.Digest, d.Conf = pos.Applied, pos.Digest, pos.Conf
-		d.Roster, err = apply.Roster(v)
+		if d.Roster, err = apply.Roster(v); err == nil {
+			d.Placement, err = apply.Placement(v)
+		}
 		return err
 	})
 }

@@ -206,16 +206,16 @@ func New(o Options) *Member {
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
 	})
 	m.indexer = &indexer{leads: m.leadership.Leads, log: m.log}
-	m.Recoverer = recovery.New(recovery.Options{
-		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer,
-		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.members,
-		Now: o.Now, Logger: m.log, Journal: o.Journal,
-	})
 	m.copies = copies.New(copies.Options{
 		FS: o.FS, Dir: o.Dir.ShardsDir(), Self: self, Cluster: func() ident.ClusterID { return o.Dir.Member().Cluster },
 		Replica: func() (copies.Replica, error) { return m.Replica() },
 		Fetch:   m.fetchCopy, Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
 		Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
+	})
+	m.Recoverer = recovery.New(recovery.Options{
+		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
+		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.members,
+		Now: o.Now, Logger: m.log, Journal: o.Journal,
 	})
 	m.changes = m.newCoordinator()
 	m.handler = &Handler{

@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -32,6 +33,8 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 	v := status.DiskOf(s)
 	v.Running = true
 	if r, err := o.opts.Replica(); err == nil {
+		local := o.opts.Self.Local()
+		v.Copies = slices.DeleteFunc(v.Copies, func(n int) bool { c, _ := copyIn(local, n); return c.State != api.CopyReady })
 		rs := r.Status()
 		v.CommitIndex = rs.Commit
 		v.LeaderLast, _ = status.LastContact(rs, o.opts.Now())

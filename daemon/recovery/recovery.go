@@ -23,6 +23,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/inspect"
@@ -31,6 +32,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
@@ -111,6 +113,8 @@ type Extent struct {
 	// Roster and Conf are those at the end of the log, committed or not.
 	Roster membership.Roster
 	Conf   *pb.ConfState
+	// Placement of the shards, at Applied.
+	Placement shard.Placement
 	// Quarantine of the replica; nil: it is sound.
 	Quarantine *lifecycle.Quarantine
 }
@@ -123,6 +127,7 @@ type Options struct {
 
 	Replica    func() (*replica.Replica, error) // or why there is none
 	Maintainer func() *lifecycle.Maintainer     // of this member's data; nil: it has no id in its cluster
+	Copies     *copies.Manager                  // of shards
 	// Located returns a roster with the latest addresses of its members, and Probe asks some of them what they are.
 	Located func(membership.Roster) membership.Roster
 	Probe   func(ctx context.Context, roster membership.Roster, ids []ident.MemberID) map[ident.MemberID]peer.ProbeReply
@@ -167,7 +172,7 @@ func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, er
 	}
 	s := Extent{
 		Identity: r.opts.Dir.Member(), Term: max(d.Term, d.Vote.Term, d.Applied.Term), Last: d.Last, Applied: d.Applied.Index, Commit: max(d.Commit, d.Applied.Index),
-		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Quarantine: &q.Quarantine,
+		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Quarantine: &q.Quarantine,
 	}
 	if !d.Log || d.Last.Index < d.Applied.Index {
 		s.Last, s.Commit = d.Applied, d.Applied.Index
@@ -193,6 +198,9 @@ func (r *Recoverer) extent(o lifecycle.Opening) (Extent, error) {
 	view := o.Store.NewView()
 	defer view.Close()
 	roster, err := apply.Roster(view)
+	if err == nil {
+		s.Placement, err = apply.Placement(view)
+	}
 	if err != nil {
 		return s, err
 	}
@@ -378,8 +386,13 @@ func (r *Recoverer) release(p Plan) (Result, *continuation, error) {
 	if err := p.fits(now); err != nil {
 		return Result{}, nil, err
 	}
+	newest, err := r.opts.Copies.Newest()
+	if err != nil {
+		return Result{}, nil, fmt.Errorf("open the copies of shards: %w", err)
+	}
 	frame, err := r.vote(p, now)
-	return Result{History: p.History, Last: now.Last, Index: frame.HardState.GetCommit()}, &continuation{term: now.Term, last: now.Last, frame: frame}, err
+	c := &continuation{term: now.Term, last: now.Last, frame: frame, end: max(frame.HardState.GetCommit(), newest), keeps: p.Keeps}
+	return Result{History: p.History, Last: now.Last, Index: c.end}, c, err
 }
 
 // vote stores this member's vote for the term in which p is carried out, and returns the frame that does it.
