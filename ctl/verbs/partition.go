@@ -89,7 +89,7 @@ may remain.`,
 	flags.Lookup("one-way").NoOptDefVal = api.DirectionOut
 	flags.DurationVar(&k.Delay, "delay", 0, "delay messages by this `duration` instead of dropping them")
 	flags.DurationVar(&k.For, "for", 0, "`duration` of the faults (required)")
-	flags.BoolVar(&k.KeepQuorum, "keep-quorum", false, "refuse if no side would keep a majority of the voters")
+	flags.BoolVar(&k.KeepQuorum, "keep-quorum", false, "refuse if no side would keep a majority of the voters and all shards")
 	flags.StringVar(&o.Confirmed, "confirm", "", "confirm with the isolated `name`, or the sides of the split, instead of typing it")
 	flags.BoolVar(&o.DryRun, "dry-run", false, usageDryRun)
 	completeFlag(cmd, "isolate", completeMembers(f))

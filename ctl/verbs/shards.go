@@ -130,20 +130,25 @@ func shardsDocument(s api.Status, source client.Source) output.Document {
 			return v
 		}
 		v.Notes = append(v.Notes, shardsNote(a.Shards))
-		t := table("shard>", "slots", "ready>", "lag>", "copies")
+		t := table("shard>", "slots", "ready>", "lag>", "size>", "copies")
 		for _, x := range a.Shards {
-			ready, lag := 0, uint64(0)
+			ready, lag, size := 0, uint64(0), int64(0)
 			copies := make([]string, len(x.Copies))
 			for i, c := range x.Copies {
 				if copies[i] = copyText(c); c.State == api.CopyReady {
 					ready++
 				}
+				size = max(size, c.DiskBytes)
 				if c.LagEvents != nil {
 					lag = max(lag, *c.LagEvents)
 				}
 			}
+			behind, bytes := words.Count(lag), words.Bytes(size)
+			if ready == 0 {
+				behind, bytes = words.Unknown, words.Unknown
+			}
 			t.Rows = append(t.Rows, []string{
-				fmt.Sprint(x.Shard), fmt.Sprintf("%d-%d", x.Slots[0], x.Slots[1]), fmt.Sprintf("%d of %d", ready, len(x.Copies)), words.Count(lag), strings.Join(copies, ", "),
+				fmt.Sprint(x.Shard), fmt.Sprintf("%d-%d", x.Slots[0], x.Slots[1]), fmt.Sprintf("%d of %d", ready, len(x.Copies)), behind, bytes, strings.Join(copies, ", "),
 			})
 		}
 		v.Sections = []output.Section{t}
@@ -154,6 +159,8 @@ func shardsDocument(s api.Status, source client.Source) output.Document {
 // copyText is the name of a member, and what is wrong with its copy.
 func copyText(c api.ShardCopy) string {
 	switch {
+	case c.State == api.CopyReady && c.Differs:
+		return c.Member + " (differs)"
 	case c.State == api.CopyReady:
 		return c.Member
 	case c.Total > 0:

@@ -95,7 +95,9 @@ func healthExplanations() []Explanation {
 		{"fault_injected", nil, "A drill disturbs the connections of a member", "The fault ends automatically at its set time.",
 			[]string{"tidalctl faults list", "tidalctl heal --all"}},
 		{"member_not_ready", nil, "A member cannot serve requests yet", "It has started a moment ago, gets new data, or waits for a leader.", []string{why}},
-		{"shard_short", nil, "A shard has fewer copies than it should", "Other members get copies automatically, at the latest ten minutes after a member has stopped. Until then, fewer members may fail.",
+		{"shard_differs", nil, "The copies of a shard differ", "A copy that differs from a majority is replaced automatically. Of two copies, an operator has to choose one.",
+			[]string{"tidalctl shards", "replace the wrong one: tidalctl reseed NAME --shard NUMBER"}},
+		{"shard_short", nil, "A shard has fewer copies than it should", "Other members get copies automatically, by default ten minutes after a member has stopped. Until then, fewer members may fail.",
 			[]string{"tidalctl shards"}},
 		{"member_behind", nil, "A member is far behind the leader", "Reads from it are old. Usually it catches up automatically.", []string{why}},
 	}

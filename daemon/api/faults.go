@@ -65,6 +65,7 @@ type Partitioned struct {
 // The checks of partition.
 const (
 	CheckQuorum = "quorum" // a side keeps a majority of the voters
+	CheckShards = "shards" // that side keeps a copy of each shard
 	CheckTakes  = "takes"  // every member concerned takes its faults
 )
 

@@ -133,6 +133,7 @@ const (
 	WhyReady  = "ready"  // why does it take no traffic?
 	WhyVoter  = "voter"  // why is it no voter?
 	WhyLeader = "leader" // why could it not lead?
+	WhyShards = "shards" // only if it holds copies of shards
 	WhyRemove = "remove" // why could it not be removed?
 )
 

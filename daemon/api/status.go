@@ -93,7 +93,7 @@ type Health struct {
 
 // Reason is one finding. Codes, worst first: no_leader, no_quorum, shard_unavailable, member_quarantined, member_unreachable,
 // member_partitioned, divergence_unresolved, disk_full, leaders_disagree, fault_injected, clock_skew, member_not_ready,
-// shard_short, member_behind.
+// shard_differs, shard_short, member_behind.
 type Reason struct {
 	Code   string `json:"code"`
 	Member string `json:"member,omitempty"`

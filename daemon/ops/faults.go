@@ -85,14 +85,36 @@ func cutOf(req api.PartitionRequest, delay time.Duration, i, j int) (c cut, ok b
 	return cut{direction: peer.Both}, first || len(req.Split) > 0
 }
 
-// quorumCheck reports whether a side of the cuts keeps a majority of the voters. reports are what the members responded
-// to this very check: a voter that is down, or that another fault cuts off, is on no side.
-func quorumCheck(reports []status.Report, cuts []cut, forbidden bool) api.Check {
-	q := status.LargestSide(reports, func(a, b string) bool {
+// apartBy returns whether cuts separate two members.
+func apartBy(cuts []cut) func(a, b string) bool {
+	return func(a, b string) bool {
 		return slices.ContainsFunc(cuts, func(c cut) bool {
 			return c.delay == 0 && (c.holder == a && c.peer == b || c.holder == b && c.peer == a)
 		})
-	})
+	}
+}
+
+// shardsCheck reports whether the largest side of the cuts keeps a copy of each shard; nil: there are no shards.
+func shardsCheck(reports []status.Report, cuts []cut, forbidden bool) []api.Check {
+	without, count := status.ShardsApart(reports, apartBy(cuts))
+	if count == 0 {
+		return nil
+	}
+	c := api.Check{
+		Code: api.CheckShards, OK: len(without) == 0 || !forbidden, Overridable: true,
+		Measured: new(float64(count - len(without))), Threshold: new(float64(count)), Unit: "shards",
+		Detail: fmt.Sprintf("the largest side has copies of %d of %d shards", count-len(without), count),
+	}
+	if len(without) > 0 {
+		c.Detail += fmt.Sprintf(", so it cannot read the shards %v until the faults end", without)
+	}
+	return []api.Check{c}
+}
+
+// quorumCheck reports whether a side of the cuts keeps a majority of the voters. reports are what the members responded
+// to this very check: a voter that is down, or that another fault cuts off, is on no side.
+func quorumCheck(reports []status.Report, cuts []cut, forbidden bool) api.Check {
+	q := status.LargestSide(reports, apartBy(cuts))
 	c := api.Check{
 		Code: api.CheckQuorum, OK: q.Reached() || !forbidden, Overridable: true,
 		Measured: new(float64(q.Up)), Threshold: new(float64(q.Needed)), Unit: "voters",
@@ -166,11 +188,13 @@ func (o Drills) partitionCuts(req api.PartitionRequest) ([]cut, error) {
 func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []cut) (any, error) {
 	members := o.opts.Self.Known()
 	out := api.Partitioned{DryRun: req.DryRun, ID: req.OperationID, Op: req.OperationID}
-	quorum := quorumCheck(o.opts.Cluster.Reports(ctx), cuts, req.QuorumLoss == api.QuorumLossForbid)
-	out.Checks = []api.Check{quorum}
-	if !quorum.OK && !req.DryRun {
-		p := api.NewProblem(api.CodeQuorumAtStake, quorum.Detail)
-		p.Measured, p.Threshold, p.Unit, p.Checks = quorum.Measured, quorum.Threshold, quorum.Unit, out.Checks
+	reports, forbidden := o.opts.Cluster.Reports(ctx), req.QuorumLoss == api.QuorumLossForbid
+	out.Checks = append([]api.Check{quorumCheck(reports, cuts, forbidden)}, shardsCheck(reports, cuts, forbidden)...)
+	failed := slices.IndexFunc(out.Checks, func(c api.Check) bool { return !c.OK })
+	if failed >= 0 && !req.DryRun {
+		c := out.Checks[failed]
+		p := api.NewProblem(api.CodeQuorumAtStake, c.Detail)
+		p.Measured, p.Threshold, p.Unit, p.Checks = c.Measured, c.Threshold, c.Unit, out.Checks
 		return nil, p
 	}
 	holders := slices.DeleteFunc(slices.Clone(members), func(m membership.Member) bool {
@@ -189,7 +213,7 @@ func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []
 		Code: api.CheckTakes, OK: len(out.Failed) == 0, Measured: new(float64(len(out.Acked))), Threshold: new(float64(len(holders))), Unit: "members",
 		Detail: fmt.Sprintf("%d of %d members can apply their faults", len(out.Acked), len(holders)),
 	})
-	out.OK = quorum.OK && len(out.Failed) == 0
+	out.OK = failed < 0 && len(out.Failed) == 0
 	held := len(out.Acked) > 0 || slices.ContainsFunc(out.Errors, func(e api.MemberError) bool { return e.Effect != api.EffectNone })
 	switch {
 	case req.DryRun:

@@ -116,3 +116,33 @@ func TestQuorumCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestShardsCheck(t *testing.T) {
+	names := []string{"a", "b", "c", "d", "e"}
+	for _, tc := range []struct {
+		isolated string
+		onB      string // a and b hold the only shard
+		ok       bool
+	}{
+		{"a c", api.CopyReady, true},
+		{"a b", api.CopyReady, false},
+		{"a b c", api.CopyReady, true},
+		{"a", api.CopyFetching, false},
+	} {
+		cuts, err := planCuts(names, api.PartitionRequest{Members: strings.Fields(tc.isolated)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var reports []status.Report
+		for i, name := range names {
+			id := strconv.Itoa(i + 1)
+			reports = append(reports, status.Report{Member: api.Member{ID: id, Name: name, Role: api.RoleVoter}, Local: &api.LocalStatus{
+				Name: name, ID: id, Groups: []api.GroupStatus{{Group: api.LogGroup, Leader: new("1"), Term: 7, LeaderAgeMS: new(int64(0))}},
+				Placed: 1, Shards: []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "a", State: api.CopyReady}, {Member: "b", State: tc.onB}}}},
+			}})
+		}
+		if c := shardsCheck(reports, cuts, true)[0]; c.OK != tc.ok || !shardsCheck(reports, cuts, false)[0].OK {
+			t.Errorf("%s isolated: %+v, want ok %t", tc.isolated, c, tc.ok)
+		}
+	}
+}

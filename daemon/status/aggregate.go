@@ -43,6 +43,7 @@ const (
 	reasonClockSkew   = "clock_skew"
 	reasonNotReady    = "member_not_ready"
 	reasonFewCopies   = "shard_short"
+	reasonCopyDiffers = "shard_differs"
 	reasonBehind      = "member_behind"
 )
 
@@ -395,28 +396,30 @@ func (v *view) quorum() membership.Quorum {
 	if v.leader != "" {
 		return v.side(v.leading(), together)
 	}
-	return v.largestSide(together)
+	q, _ := v.largestSide(together)
+	return q
 }
 
-// largestSide counts the voters that can take part with the voter that most of them reach. apart names pairs
+// largestSide counts the voters that can take part with the voter that most of them reach, the pivot. apart names pairs
 // that do not reach each other, beside those that a fault separates already.
-func (v *view) largestSide(apart func(a, b *Report) bool) membership.Quorum {
-	best := membership.QuorumOf(v.voters(), func(ident.MemberID) bool { return false })
+func (v *view) largestSide(apart func(a, b *Report) bool) (best membership.Quorum, pivot *Report) {
+	best = membership.QuorumOf(v.voters(), func(ident.MemberID) bool { return false })
 	for _, pos := range v.voters().Voters {
 		if r := &v.rows[pos-1]; v.takesPart(r, nil) {
 			if q := v.side(r, apart); q.Up > best.Up {
-				best = q
+				best, pivot = q, r
 			}
 		}
 	}
-	return best
+	return best, pivot
 }
 
 // LargestSide counts the voters of the largest part of a cluster whose members reach each other. apart names pairs that
 // do not, beside those that a fault separates already.
 func LargestSide(reports []Report, apart func(a, b string) bool) membership.Quorum {
 	v := newView(reports)
-	return v.largestSide(func(a, b *Report) bool { return apart(a.Member.Name, b.Member.Name) })
+	q, _ := v.largestSide(func(a, b *Report) bool { return apart(a.Member.Name, b.Member.Name) })
+	return q
 }
 
 // side counts the voters that can take part together with pivot. A quarantined voter may vote, but it does not serve,
@@ -544,6 +547,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 	members(reasonNotReady, func(r *api.Region) (string, bool) {
 		return "", r.Ready != nil && !*r.Ready && r.Quarantine == nil
 	})
+	if numbers := differing(v.shards()); numbers != "" {
+		find(api.HealthDegraded, api.Reason{Code: reasonCopyDiffers, Detail: "the copies of these shards differ: " + numbers})
+	}
 	if short != "" {
 		find(api.HealthDegraded, api.Reason{Code: reasonFewCopies, Detail: short})
 	}

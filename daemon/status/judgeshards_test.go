@@ -2,7 +2,9 @@ package status
 
 import (
 	"math"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -44,5 +46,18 @@ func TestShards_AreCountedHonestly(t *testing.T) {
 		if lost, short, spare := judgeShards(v.shards(), v.copiesWanted(3)); lost != tc.lost || short != tc.short || spare != tc.spare {
 			t.Errorf("%s: %q, %q, can lose %d; want %q, %q, %d", tc.name, lost, short, spare, tc.lost, tc.short, tc.spare)
 		}
+	}
+}
+
+func TestShards_CopiesThatDifferAreReported(t *testing.T) {
+	local := api.LocalStatus{Name: "a", Placed: 1, Shards: []api.Shard{{Shard: 1, Copies: []api.ShardCopy{
+		{Member: "a", State: api.CopyReady, Differs: true}, {Member: "b", State: api.CopyUnreachable},
+	}}}}
+	s := aggregate("a", []Report{{Member: api.Member{Name: "a"}, Local: &local}}, time.Time{})
+	if !slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Code == reasonCopyDiffers }) {
+		t.Errorf("the health is %+v", s.Health)
+	}
+	if q := whyCopies(local); len(q) != 1 || q[0].OK || len(q[0].Checks) != 1 {
+		t.Errorf("why says %+v", q)
 	}
 }

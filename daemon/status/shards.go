@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -64,6 +65,8 @@ func (v *view) shards() []api.Shard {
 			c := &all[i].Copies[j]
 			if own, ok := v.copy(all[i].Shard, c.Member); ok {
 				*c = own
+			} else {
+				*c = api.ShardCopy{Member: c.Member, State: api.CopyUnreachable}
 			}
 			if v.last != nil && c.AppliedIndex > 0 {
 				c.LagEvents = new(*v.last - min(*v.last, c.AppliedIndex))
@@ -73,10 +76,10 @@ func (v *view) shards() []api.Shard {
 	return all
 }
 
-// copy returns what a member reports of its copy of a shard; false if it does not respond.
+// copy returns what a member reports of its copy of a shard; false if it does not respond, or is cut off from the leader.
 func (v *view) copy(number int, name string) (api.ShardCopy, bool) {
 	i := slices.IndexFunc(v.rows, func(r Report) bool { return r.Member.Name == name && r.Local != nil })
-	if i < 0 {
+	if i < 0 || v.leader != "" && v.rows[i].cutOff() {
 		return api.ShardCopy{}, false
 	}
 	for _, s := range v.rows[i].Local.Shards {
@@ -132,4 +135,57 @@ func judgeShards(all []api.Shard, want int) (lost, short string, spare int) {
 		short = "these shards have fewer copies than they should: " + strings.Join(few, ", ")
 	}
 	return lost, short, spare
+}
+
+// differing names the shards whose copies differ; empty: none does.
+func differing(all []api.Shard) string {
+	var numbers []string
+	for _, s := range all {
+		if slices.ContainsFunc(s.Copies, func(c api.ShardCopy) bool { return c.Differs }) {
+			numbers = append(numbers, fmt.Sprint(s.Shard))
+		}
+	}
+	return strings.Join(numbers, ", ")
+}
+
+// ShardsApart returns the shards of which no copy is ready on the side that LargestSide counts, and the number of all shards.
+func ShardsApart(reports []Report, apart func(a, b string) bool) (without []int, count int) {
+	v := newView(reports)
+	_, pivot := v.largestSide(func(a, b *Report) bool { return apart(a.Member.Name, b.Member.Name) })
+	reached := map[string]bool{}
+	for i := range v.rows {
+		if r := &v.rows[i]; pivot != nil && v.takesPart(r, pivot) && !apart(r.Member.Name, pivot.Member.Name) {
+			reached[r.Member.Name] = true
+		}
+	}
+	all := v.shards()
+	for _, s := range all {
+		if !slices.ContainsFunc(s.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady && reached[c.Member] }) {
+			without = append(without, s.Shard)
+		}
+	}
+	return without, len(all)
+}
+
+// whyCopies says which copies of a member are not in order; nil: it holds none.
+func whyCopies(local api.LocalStatus) []api.Question {
+	q := api.Question{Question: api.WhyShards, OK: true, Detail: "its copies are ready"}
+	for _, s := range local.Shards {
+		for _, c := range s.Copies {
+			if c.State == api.CopyUnreachable { // that of another member
+				continue
+			}
+			check := api.Check{Code: "copy", OK: c.State == api.CopyReady && !c.Differs, Detail: fmt.Sprintf("shard %d: %s", s.Shard, cmp.Or(c.Error, c.State))}
+			if c.Differs && c.Error == "" {
+				check.Detail += ", and differs from another copy"
+			}
+			if q.Checks = append(q.Checks, check); !check.OK {
+				q.OK, q.Detail = false, "some of its copies are not in order"
+			}
+		}
+	}
+	if len(q.Checks) == 0 {
+		return nil
+	}
+	return []api.Question{q}
 }

@@ -104,7 +104,7 @@ func (c *Cluster) whyReady(ctx context.Context, name string, m membership.Member
 	for _, g := range local.Groups {
 		q.Checks = append(q.Checks, damage(g, func(id string) string { return nameOfText(c.self.opts.Member.Roster(), id) })...)
 	}
-	return api.Why{Reachable: true, Questions: []api.Question{q}}
+	return api.Why{Reachable: true, Questions: append([]api.Question{q}, whyCopies(local)...)}
 }
 
 // damage says what is wrong with the data of a replica, what shows it, and how far the way out of it is.
@@ -175,7 +175,7 @@ func (c *Cluster) whyLed(ctx context.Context, name string, m membership.Member, 
 	} else if w = c.whoLeads(ctx, name); w.Leader == nil {
 		return unknown("no member that responds is the leader")
 	}
-	w.Questions = slices.DeleteFunc(w.Questions, func(q api.Question) bool { return q.Question == api.WhyReady })
+	w.Questions = slices.DeleteFunc(w.Questions, func(q api.Question) bool { return q.Question == api.WhyReady || q.Question == api.WhyShards })
 	w.Unknown = nil
 	return w
 }

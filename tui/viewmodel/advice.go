@@ -42,6 +42,8 @@ func (b *builder) advice() Advice {
 			return Advice{text, "tidalctl wait --for=leader --timeout 2m"}
 		case "shard_unavailable":
 			return Advice{"Start tidald on the members that hold the missing shards:", "tidalctl shards"}
+		case "shard_differs":
+			return Advice{"Choose the copy to replace:", "tidalctl explain shard_differs"}
 		case "shard_short":
 			return Advice{"Other members get the missing copies automatically. How far they are:", "tidalctl shards"}
 		case "member_quarantined":

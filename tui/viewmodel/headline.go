@@ -110,9 +110,17 @@ func shardsTrouble(st *api.Status) string {
 		switch r.Code {
 		case "shard_unavailable":
 			return fmt.Sprintf("%d of %d shards are missing.", missing, len(st.Shards))
+		case "shard_differs":
+			return "Copies of a shard differ."
 		case "shard_short":
 			return fmt.Sprintf("%d of %d shards lack a copy.", short, len(st.Shards))
 		}
+	}
+	switch n := len(st.Shards); {
+	case n > 0 && short > 0: // they have enough copies, and get another one
+		return fmt.Sprintf("All is well: shards %d of %d, %d moving.", n-missing, n, short)
+	case n > 0:
+		return fmt.Sprintf("All is well: shards %d of %d.", n-missing, n)
 	}
 	return "All is well."
 }
@@ -134,6 +142,8 @@ func (b *builder) outlook() string {
 		return "Writes have stopped."
 	case st.Quorum.Voters == 1:
 		return "It has one voter, so any failure stops writes."
+	case st.Quorum.Spare == 0 && len(st.Shards) > 0 && st.Quorum.Up > st.Quorum.Needed:
+		return "One " + more + "failure can cost a shard."
 	case st.Quorum.Spare == 0:
 		return "One " + more + "failure stops writes."
 	case st.Quorum.Spare == 1:

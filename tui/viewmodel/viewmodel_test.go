@@ -80,6 +80,10 @@ func TestBuild_Headline(t *testing.T) {
 			scenes.Because(s, api.HealthDegraded, "shard_short", "", "")
 			s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{State: api.CopyReady}, {State: api.CopyFetching}}}}
 		}, "1 of 1 shards lack a copy. One member can fail."},
+		{3, func(s *api.Status) {
+			s.Quorum.Spare = 0
+			s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{State: api.CopyReady}, {State: api.CopyFetching}}}}
+		}, "All is well: shards 1 of 1, 1 moving. One failure can cost a shard."},
 		{3, func(s *api.Status) { s.Quorum = api.Quorum{} }, "The cluster has not been initialized yet."},
 	} {
 		s := scenes.Status(scenes.Members(tc.members), 0)
