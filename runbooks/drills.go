@@ -46,6 +46,32 @@ func Restore() Runbook {
 	}
 }
 
+// Scale is the drill of a cluster that grows and shrinks. It needs two more members, so `drill run all` leaves it out.
+func Scale() Runbook {
+	return Runbook{
+		Name: "scale-3-5-3", Goal: "Show that shards move while two members join and two of the first three leave",
+		Runs: "tidalctl drill run scale-3-5-3 --local", Drill: true, Sharded: true,
+		Plan: func(s api.Status, a Args) (steps []Step, err error) {
+			leader, followers, err := roster(s)
+			if err != nil {
+				return nil, err
+			}
+			for _, name := range a.New[:2] {
+				step := add(s, a, name)
+				step.Name, step.Writes, step.Within = "add "+name, enough, 2*time.Minute
+				steps = append(steps, step)
+			}
+			for _, m := range []api.Region{followers[0], leader} {
+				steps = append(steps, Step{
+					Name: "remove " + m.Name, Command: fmt.Sprintf("tidalctl members remove %s --confirm=%[1]s --timeout 1m", m.Name),
+					Until: []string{"member=" + m.Name + ":removed", "healthy"}, Writes: enough, Within: 2 * time.Minute,
+				})
+			}
+			return append(steps, Step{Name: "all copies are equal", Command: "tidalctl verify --timeout 30s", Within: time.Minute}), nil
+		},
+	}
+}
+
 // Script is a drill of the operator's own: one command, during which clients write. It may cause any fault.
 func Script(name, command string) Runbook {
 	return Runbook{
@@ -128,6 +154,8 @@ func roster(s api.Status) (leader api.Region, followers []api.Region, err error)
 	switch {
 	case leader.Name == "":
 		return leader, nil, errors.New("the cluster has no leader")
+	case s.Quorum.Spare < 1 && s.Quorum.Voters >= 3 && len(s.Shards) > 0:
+		return leader, nil, errors.New("a shard has only one copy, and a drill needs 2")
 	case s.Quorum.Spare < 1:
 		return leader, nil, fmt.Errorf("the cluster has %d voters, and a drill needs 3: the loss of one must not stop writes", s.Quorum.Voters)
 	}

@@ -26,6 +26,8 @@ type Runbook struct {
 
 	// Drill: clients write during the steps, and every member must count what was acknowledged.
 	Drill bool
+	// Sharded: they also write to a sharded collection if the cluster has no shards yet.
+	Sharded bool
 	// Fault is how long a fault of the steps can last if no command ends it. 0: they cause none.
 	Fault time.Duration
 

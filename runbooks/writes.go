@@ -53,6 +53,10 @@ const (
 	collection = "drills"
 	signal     = "write"
 
+	// shardedCollection is where more clients write if there are shards: enough of them to reach most shards.
+	shardedCollection = "drills-sharded"
+	shardedClients    = 16
+
 	clients = 4
 	// patience is how long a client waits for a response, and rest how long between two writes.
 	patience = time.Second
@@ -81,13 +85,15 @@ type ledger struct {
 
 // writer is one client. Only its goroutine changes it.
 type writer struct {
-	item                  string
-	place                 int // in ledger.places: where it writes until a write fails there
+	collection, item      string
+	rest                  time.Duration // between two writes
+	place                 int           // in ledger.places: where it writes until a write fails there
 	acknowledged, unknown uint64
 }
 
-// StartWrites starts clients that write to the members that can be reached from here.
-func StartWrites(ctx context.Context, c *client.Client) (Writes, error) {
+// StartWrites starts clients that write to the members that can be reached from here. Some write to a sharded
+// collection if the cluster has shards, or if sharded is set.
+func StartWrites(ctx context.Context, c *client.Client, sharded bool) (Writes, error) {
 	l := &ledger{client: c}
 	places, err := c.Places(ctx)
 	if err != nil {
@@ -102,10 +108,24 @@ func StartWrites(ctx context.Context, c *client.Client) (Writes, error) {
 	if len(l.places) == 0 {
 		return nil, fmt.Errorf("make the collection %s: %w", collection, err)
 	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	count := clients
+	if schema.Sharded = sharded || len(s.Shards) > 0; schema.Sharded {
+		if _, err := c.WriteAt(ctx, l.places[0], http.MethodPut, "collections/"+shardedCollection, schema); err != nil {
+			return nil, fmt.Errorf("make the collection %s: %w", shardedCollection, err)
+		}
+		count += shardedClients
+	}
 	run := client.NewOperationID()
-	for i := range clients {
-		w := &writer{item: fmt.Sprintf("%s-%d", run, i), place: i % len(l.places)}
-		if _, err := l.write(ctx, l.places[w.place], http.MethodPost, "items", map[string]string{"collection": collection, "id": w.item}); err != nil {
+	for i := range count {
+		w := &writer{collection: collection, item: fmt.Sprintf("%s-%d", run, i), rest: rest, place: i % len(l.places)}
+		if i >= clients {
+			w.collection, w.rest = shardedCollection, rest*shardedClients/clients
+		}
+		if _, err := l.write(ctx, l.places[w.place], http.MethodPost, "items", map[string]string{"collection": w.collection, "id": w.item}); err != nil {
 			return nil, fmt.Errorf("make the item of a client: %w", err)
 		}
 		l.writers = append(l.writers, w)
@@ -127,7 +147,7 @@ func (l *ledger) write(ctx context.Context, at client.Place, method, path string
 // run writes until ctx ends, one write at a time.
 func (l *ledger) run(ctx context.Context, w *writer) {
 	for ctx.Err() == nil {
-		index, err := l.write(ctx, l.places[w.place], http.MethodPost, "signals", api.Signal{Collection: collection, Item: w.item, Signal: signal})
+		index, err := l.write(ctx, l.places[w.place], http.MethodPost, "signals", api.Signal{Collection: w.collection, Item: w.item, Signal: signal})
 		if err == nil {
 			w.acknowledged++
 			l.acknowledge(index)
@@ -139,7 +159,7 @@ func (l *ledger) run(ctx context.Context, w *writer) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(rest):
+		case <-time.After(w.rest):
 		}
 	}
 }
@@ -190,7 +210,7 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 	}
 	for _, w := range l.writers {
 		// An item that stays is a few bytes that no application reads.
-		_, _ = l.write(ctx, l.places[w.place], http.MethodDelete, "items/"+w.item+"?collection="+collection, nil)
+		_, _ = l.write(ctx, l.places[w.place], http.MethodDelete, "items/"+w.item+"?collection="+w.collection, nil)
 	}
 	return count, nil
 }
@@ -198,7 +218,7 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 // counted reads what a member has of a client's writes, once it has applied all that were acknowledged.
 func (l *ledger) counted(ctx context.Context, w *writer, member string) (uint64, error) {
 	for {
-		item, _, err := l.client.Item(ctx, collection, w.item, member, l.mu.index)
+		item, _, err := l.client.Item(ctx, w.collection, w.item, member, l.mu.index)
 		if err == nil {
 			return item.Signals[signal].Count, nil
 		}

@@ -36,6 +36,8 @@ func (c *counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/cluster/members":
 		respond(api.Members{Roster: api.Roster{Members: []api.Member{{Name: "a"}, {Name: "b"}}}})
+	case r.URL.Path == "/cluster/status":
+		respond(api.Status{Leader: new("a"), Consistent: true})
 	case r.URL.Path == "/signals":
 		var s api.Signal
 		if err := json.NewDecoder(r.Body).Decode(&s); err != nil || s.Collection != collection {
@@ -85,7 +87,7 @@ func TestWrites_FindWhatIsLostAndWhatIsTooMuch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w, err := StartWrites(t.Context(), c)
+		w, err := StartWrites(t.Context(), c, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -44,7 +44,7 @@ func newDrillRunCmd(f *ctl.Factory) *cobra.Command {
 	o := &drillOptions{f: f}
 	var list strings.Builder
 	names := []cobra.Completion{cobra.CompletionWithDesc("all", "All of them, one after the other")}
-	for _, d := range append(runbooks.Drills(), runbooks.Restore()) {
+	for _, d := range append(runbooks.Drills(), runbooks.Scale(), runbooks.Restore()) {
 		fmt.Fprintf(&list, "  %-16s %s\n", d.Name, strings.TrimPrefix(d.Goal, "Show that "))
 		names = append(names, cobra.CompletionWithDesc(d.Name, d.Goal))
 	}
@@ -54,8 +54,11 @@ func newDrillRunCmd(f *ctl.Factory) *cobra.Command {
 		Long: `Run drills, or a command of your own, while clients write. Each drill shows that:
 
 ` + list.String() + `
-A drill starts when the cluster is healthy. Clients then write to the collection "drills".
+A drill starts when the cluster is healthy. Clients then write to the collection "drills"
+and, if there are shards, to "drills-sharded".
 In the end, all faults are ended, and every member must have each acknowledged write.
+
+scale-3-5-3 is not one of all: it needs --local, and starts two more members.
 
 restore is not one of all: it starts a member on this machine, in $TMPDIR, with the newest
 backup of --backup or of the context. The member compares every file and the digest of its
@@ -97,8 +100,8 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 // chooseDrills returns the drills that the arguments name. dash is the number of arguments before "--"; -1: there is
 // no "--".
 func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
-	drills, restore := runbooks.Drills(), runbooks.Restore()
-	names := []string{"all", restore.Name}
+	drills, restore, scale := runbooks.Drills(), runbooks.Restore(), runbooks.Scale()
+	names := []string{"all", restore.Name, scale.Name}
 	for _, d := range drills {
 		names = append(names, d.Name)
 	}
@@ -111,6 +114,10 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 		return drills, nil
 	case slices.Equal(args, []string{restore.Name}):
 		return []runbooks.Runbook{restore}, nil
+	case slices.Equal(args, []string{scale.Name}):
+		return []runbooks.Runbook{scale}, nil
+	case slices.Contains(args, scale.Name):
+		return nil, badArgument(scale.Name+" changes the members: run it alone", scale.Runs)
 	case slices.Contains(args, restore.Name):
 		return nil, badArgument("restore starts a cluster of its own: run it alone", "tidalctl drill run restore")
 	}
@@ -156,6 +163,10 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 		return ctl.Failed(notDone, err)
 	}
 	args := runbooks.Args{Restart: fillIn(o.Restart)}
+	scales := o.Drills[0].Runs == runbooks.Scale().Runs
+	if scales && !o.Local {
+		return ctl.Failed(notDone, badArgument("scale-3-5-3 starts and removes members, so it needs --local", runbooks.Scale().Runs))
+	}
 	if o.Local {
 		members, stop, err := startLocal(ctx, o.f.Env, localNodes, localStart)
 		if err != nil {
@@ -165,6 +176,19 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 		endpoints = nil
 		for _, m := range members {
 			endpoints = append(endpoints, m.HTTP)
+		}
+		if scales {
+			args.New = []string{"eu-west", "eu-north"}
+			urls := map[string]string{}
+			for _, name := range args.New {
+				url, stop, err := startSpare(ctx, filepath.Dir(members[0].Dir), name)
+				if err != nil {
+					return ctl.Failed(notDone, err)
+				}
+				defer stop()
+				urls[name] = url
+			}
+			args.Start = func(name, flags string) string { return "tidalctl --endpoint " + urls[name] + " join --yes " + flags }
 		}
 		if o.Restart == "" { // tidald dev starts a member that has ended again
 			args.Restart = func(m api.Region) string {

@@ -85,6 +85,52 @@ func startLocal(ctx context.Context, getenv func(string) string, nodes int, with
 	return nil, nil, err
 }
 
+// startSpare starts a member beside the local cluster in dir, and returns its URL once it listens for `tidalctl join`. stop
+// ends it.
+func startSpare(ctx context.Context, dir, name string) (url string, stop func(), err error) {
+	exe, err := findTidald()
+	if err != nil {
+		return "", nil, err
+	}
+	base, err := freePorts(2)
+	if err != nil {
+		return "", nil, err
+	}
+	addr := fmt.Sprintf("127.0.0.1:%d", base+1)
+	life, kill := context.WithCancel(context.WithoutCancel(ctx)) // a drill that is stopped still audits its members
+	cmd := exec.CommandContext(life, exe, "serve", "--config", filepath.Join(dir, "tidal.yaml"), "--name", name, "--data-dir", filepath.Join(dir, name),
+		"--advertise-http", addr, "--advertise-grpc", fmt.Sprintf("127.0.0.1:%d", base+2), "--await-join")
+	said := &tail{}
+	cmd.SysProcAttr, cmd.Env, cmd.Stderr = localAttr(), []string{}, said
+	ended := make(chan error, 1)
+	go func() { // ends with the member
+		defer close(ended)
+		runtime.LockOSThread() // see startLocal
+		ended <- cmd.Run()
+	}()
+	stop = func() {
+		kill()
+		<-ended
+	}
+	ctx, cancel := context.WithTimeout(ctx, localStart)
+	defer cancel()
+	for {
+		if conn, err := net.Dial("tcp", addr); err == nil {
+			_ = conn.Close()
+			return "http://" + addr, stop, nil
+		}
+		select {
+		case err = <-ended:
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		case <-time.After(20 * time.Millisecond):
+			continue
+		}
+		stop()
+		return "", nil, fmt.Errorf("%s did not start: %v: %s", name, err, said)
+	}
+}
+
 // localNodes is the number of members of a local cluster.
 const localNodes = 3
 

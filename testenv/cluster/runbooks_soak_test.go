@@ -117,6 +117,16 @@ func TestSoak_DrillOfABackup(t *testing.T) {
 	o.run(`for f in store/objects/*/*; do echo damaged >> $f; done; tidalctl drill run restore --backup store; test $? = 20`)
 }
 
+// A cluster with shards grows to five members and loses two of the first three, and no acknowledged write is lost.
+func TestSoak_DrillScaleWithShards(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), Ctl(t), "drill", "run", "scale-3-5-3", "--local")
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary(t))+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s", out); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // operator types commands.
 type operator struct {
 	c            *Cluster
