@@ -279,3 +279,23 @@ func TestShards_AFeedIsPersonal(t *testing.T) {
 		return nil
 	})
 }
+
+// An operator has one copy replaced, and it is equal to the other one afterwards.
+func TestShards_OneCopyIsReseeded(t *testing.T) {
+	r := startRegions(t, "us-east", "us-west")
+	r.must("us-east", "POST", "/sharded/items", `{"id":"a"}`, nil)
+	r.agree()
+	if _, err := r.do("us-east", "POST", "/cluster/reseed", `{"region":"us-west","shard":9}`, nil); err == nil {
+		t.Error("a shard that does not exist was reseeded")
+	}
+	n := shard.New(8, nil, 0).Of(shard.SlotOf(api.ShardedCollection, "a"))
+	var done api.Reseeded
+	r.must("us-east", "POST", "/cluster/reseed", fmt.Sprintf(`{"region":"us-west","shard":%d}`, n), &done)
+	if !done.OK || done.Shard != n || done.Index == 0 {
+		t.Errorf("reseed: %+v", done)
+	}
+	var v api.Verified
+	if r.must("us-east", "POST", "/cluster/verify", `{"timeout_ms":20000}`, &v); !v.OK || len(v.Shards) != 8 {
+		t.Errorf("verify: %+v", v)
+	}
+}

@@ -306,6 +306,7 @@ func (l *lab) step() {
 				n.keeping = false
 			}
 			n.report = true
+			n.reportCopies()
 			if n.m.Participating() != n.replica {
 				n.open()
 			}
