@@ -96,3 +96,19 @@ func TestGather_AsksAnotherCopy(t *testing.T) {
 		})
 	}
 }
+
+// A response that is needed for one shard does not replace what another member has returned of another shard.
+func TestGather_DiscardsALateResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Shards{ShardOptions: ShardOptions{Copies: noCopies{}, Remote: holders{"a": {after: 400 * time.Millisecond}, "b": {}}}}
+		s.data = &Data{Shards: s, opts: Options{Member: viewer{}}, name: "viewer"}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		p := shard.New(2, []ident.MemberID{1, 2}, 2)
+		p.Shards[1].Members = []ident.MemberID{1}
+		got := s.gather(ctx, p, ShardQuery{Feed: &query.FeedRequest{}, Tops: []ShardTop{{Shard: 1}, {Shard: 2}}})
+		if got[1].Applied != 'b' || got[2].Applied != 'a' {
+			t.Errorf("the shards are those of %c and %c, want b and a", got[1].Applied, got[2].Applied)
+		}
+	})
+}

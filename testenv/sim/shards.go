@@ -358,17 +358,24 @@ func (s *shards) mayLoseCopy(m *member, number int) bool {
 
 func copyDir(number int) string { return fmt.Sprintf("%s/shards/%d", dataDir, number) }
 
-// loseCopy ends the process of m, and deletes one of its copies, unless something is stored there alone.
+// loseCopy ends the process of m, and deletes or damages one of its copies, unless something is stored there alone.
 func (s *shards) loseCopy(m *member) {
 	d, n := s.disks[m.id], 1+s.rng.IntN(len(s.refs))
 	if d == nil || d.copies[n] == 0 || !m.serving() || m.damaged || m.trouble != nil || s.c.divergence() || !s.mayLoseCopy(m, n) {
 		return
 	}
+	// Only a deleted copy is built again from a log that still has everything.
+	damages := d.copies[n]%2 == 0 && d.first > s.placement.Shards[n-1].First.Index+1
 	delete(d.copies, n)
 	s.c.note(m.id, "copy lost", uint64(n))
 	s.c.sometimes("copy lost")
 	disk := m.disk.Kill()
-	if err := errors.Join(disk.RemoveAll(copyDir(n)), files.SyncDir(disk, dataDir+"/shards")); err != nil {
+	if damages {
+		s.c.sometimes("copy damaged")
+		for _, f := range disk.Files(copyDir(n)) {
+			_ = disk.Flip(f, 0, 0) // it fails for empty files
+		}
+	} else if err := errors.Join(disk.RemoveAll(copyDir(n)), files.SyncDir(disk, dataDir+"/shards")); err != nil {
 		s.c.violated("delete a copy: %w", err)
 	}
 	m.end(disk)

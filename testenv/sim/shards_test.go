@@ -16,6 +16,7 @@ func TestSim_Shards(t *testing.T) {
 			seen[what] += n
 		}
 	}
+	t.Logf("copies: %d lost, %d of them damaged, %d fetched", seen["copy lost"], seen["copy damaged"], seen["copy fetched"])
 	for _, what := range []string{"copy compared", "shard complete", "log compacted with shards", "copy lost", "copy fetched", "copy given up"} {
 		if seen[what] == 0 {
 			t.Errorf("never reached: %s", what)
