@@ -48,6 +48,9 @@ import (
 const (
 	// readBytes is about how much of the log the copies apply in one batch.
 	readBytes = 4 << 20
+	// gatherFor is how long entries are collected for one batch while no read waits for them. Each copy commits each batch,
+	// however few of its records are in it.
+	gatherFor = 25 * time.Millisecond
 	// flushEvery is how often copies make durable what they have applied. The log keeps it until then.
 	flushEvery = 5 * time.Second
 	// againAfter is when copies are updated again after an error.
@@ -55,8 +58,8 @@ const (
 	// hopeFor is how long a read waits for entries that the copy need not reflect. Then it gets what there is: while more is
 	// written than copies can follow, readers would get nothing otherwise.
 	hopeFor = 150 * time.Millisecond
-	// cacheBytes is the size of a copy's cache for blocks and memtables.
-	cacheBytes = 8 << 20
+	// cacheBytes is the size of a copy's cache for blocks and memtables. Under load, two memtables take 16 MiB of it.
+	cacheBytes = 24 << 20
 
 	// The suffixes of directories beside those of the copies: a copy is created in the first one, received in the
 	// second, and complete in the third, which then takes the place of the copy.
@@ -106,6 +109,8 @@ type Manager struct {
 	repairs
 	opts Options
 	wake chan struct{} // capacity 1
+	// waiting counts the reads that wait for a copy to advance.
+	waiting atomic.Int32
 
 	// turn is held by what changes the list of copies, or has them apply entries. It guards the fields up to failures.
 	// Lock order: turn -> mu.
@@ -209,6 +214,9 @@ func (m *Manager) Run(ctx context.Context) {
 				began = true
 			}
 			if err = r.WaitApplied(ctx, next); err == nil {
+				if m.waiting.Load() == 0 {
+					pause(ctx, m.wake, time.After(gatherFor))
+				}
 				continue
 			}
 		}
@@ -216,11 +224,15 @@ func (m *Manager) Run(ctx context.Context) {
 		if err != nil { // the disk may be full, or the replica have too many callers
 			again = time.After(againAfter)
 		}
-		select { // the replica is closed, or there are no shards
-		case <-ctx.Done():
-		case <-m.wake:
-		case <-again:
-		}
+		pause(ctx, m.wake, again) // the replica is closed, or there are no shards
+	}
+}
+
+func pause(ctx context.Context, wake <-chan struct{}, end <-chan time.Time) {
+	select {
+	case <-ctx.Done():
+	case <-wake:
+	case <-end:
 	}
 }
 
@@ -675,6 +687,11 @@ func (m *Manager) at(ctx context.Context, number int, least uint64) (*held, erro
 	h := find(m.all(), number)
 	if h == nil {
 		return nil, &NoCopyError{Shard: number}
+	}
+	if h.alive() && h.applied() < least {
+		m.waiting.Add(1)
+		defer m.waiting.Add(-1)
+		m.Poke()
 	}
 	for {
 		h.mu.Lock()
