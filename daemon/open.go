@@ -180,8 +180,8 @@ func (d *Daemon) makeMember() error {
 		Join: member.JoinOptions{Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, Remote: bootstrap.NewRemote(d.proxy)},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		OnFatal:      func(err error) { d.fail("member", err) },
-		SegmentBytes: c.Replication.LogSegment,
-		OutboxBytes:  c.Outbox.MaxBytes, OutboxRetention: c.Outbox.Retention,
+		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache,
+		OutboxBytes: c.Outbox.MaxBytes, OutboxRetention: c.Outbox.Retention,
 		Retention: lifecycle.Retention{
 			LogBytes: c.Replication.LogKeep, PinBytes: c.Replication.PinCap, PinAge: c.Replication.PinAge, FeedBytes: c.Feeds.RetainBytes,
 			ArtifactTTL: c.Replication.ArtifactTTL, Rate: c.Replication.SnapshotRate,

@@ -80,6 +80,7 @@ type Config struct {
 	Replication Replication
 	Membership  Membership
 	Shards      Shards
+	State       State
 	Election    Election
 	Forward     Forward
 	Status      Status
@@ -136,6 +137,11 @@ type Shards struct {
 	Count       int           // fixed when the first sharded collection is created
 	Copies      int           // of each shard; 0: it depends on the number of voters
 	RecopyAfter time.Duration // without contact, until other members get copies of a member's shards
+}
+
+// State configures the store of the replicated state.
+type State struct {
+	Cache int64 // bytes of memory for its blocks and memtables
 }
 
 // Election is raft's clock.
@@ -285,6 +291,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		Replication: doc.replication(ps),
 		Membership:  doc.membership(ps),
 		Shards:      doc.shards(ps),
+		State:       State{Cache: int64(doc.State.Cache.within(ps, "state.cache", 32<<20, 32<<20, 1<<40))},
 		Election:    doc.election(ps),
 		Forward:     doc.forward(ps),
 		Status:      Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},

@@ -46,6 +46,9 @@ type document struct {
 		Copies      setting[int]           `yaml:"copies"`
 		RecopyAfter setting[time.Duration] `yaml:"recopy_after"`
 	} `yaml:"shards"`
+	State struct {
+		Cache setting[size] `yaml:"cache"`
+	} `yaml:"state"`
 	Election struct {
 		Tick           setting[time.Duration] `yaml:"tick"`
 		HeartbeatTicks setting[int]           `yaml:"heartbeat_ticks"`
@@ -258,7 +261,7 @@ func keys() []string {
 		"learner_promote_lag", "learner_promote_rounds",
 		"membership", "join_wait", "learner_ttl", "replace_lost", "replace_grace", "removal_giveup",
 		"reseed", "reseed_window", "scrub_every", "scrub_rate",
-		"shards", "count", "copies", "recopy_after",
+		"shards", "count", "copies", "recopy_after", "state", "cache",
 		"election", "tick", "heartbeat_ticks", "election_ticks",
 		"forward", "connect", "request", "fan_out",
 		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "events", "cluster", "labels", "publish", "retain",

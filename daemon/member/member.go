@@ -92,6 +92,7 @@ type Options struct {
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
 	SegmentBytes, FirstSegmentBytes int64
+	CacheBytes                      int64 // see state.Options
 
 	Retention lifecycle.Retention // may be zero
 	Scrub     integrity.Pace      // may be zero
@@ -300,7 +301,8 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 	k := lifecycle.New(lifecycle.Options{
 		Dir: o.Dir, FS: o.FS, Network: m.net, Cluster: others{m.AddressBook, m.prober, m}, Name: o.Name, GRPCAddr: o.GRPCAddr, Self: id.ID, ClusterID: id.Cluster,
 		Tick: o.Tick, Beat: o.Beat, HeartbeatTicks: o.HeartbeatTicks, ElectionTicks: o.ElectionTicks, Limits: o.Limits,
-		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, Retention: o.Retention, Scrub: o.Scrub,
+		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes,
+		Retention: o.Retention, Scrub: o.Scrub,
 		ManualReseed: o.ManualReseed, ReseedWindow: o.ReseedWindow,
 		OnOpen: m.opened, Copies: m.copies,
 		Observe: replica.Observer{
