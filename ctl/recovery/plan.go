@@ -177,7 +177,8 @@ func lostShards(survivor api.RecoverView, held []int) (lines []string) {
 			len(lost), survivor.Shards, strings.Join(lost, ", ")))
 	}
 	if survivor.Shards > 0 && survivor.Quarantine != nil {
-		lines = append(lines, fmt.Sprintf("If the log of %s is damaged, the writes to sharded collections that its copies have not stored: usually those of the last five seconds.", survivor.Name))
+		lines = append(lines, fmt.Sprintf("If the log of %s is damaged, the writes to sharded collections that its copies have not stored: usually those of the last five seconds.", survivor.Name),
+			fmt.Sprintf("In that case also all items in the shards of which %s has no sound copy: the copies of other members need its log. It was given the shards %v of %d.", survivor.Name, survivor.Copies, survivor.Shards))
 	}
 	return lines
 }

@@ -138,3 +138,14 @@ func TestPlan_NamesTheShardsThatAreLost(t *testing.T) {
 		t.Errorf("with a copy of each shard: %q, %v", p.MayLose, err)
 	}
 }
+
+func TestPlan_SaysWhichShardsDependOnADamagedLog(t *testing.T) {
+	t.Parallel()
+	views := []api.RecoverView{quarantined(lostCluster(5, 1, 5, 10), "amnesia"), lostCluster(5, 2, 5, 9)}
+	for i := range views {
+		views[i].Shards, views[i].Copies = 2, []int{i + 1}
+	}
+	if p, err := Plan(views, 7, time.Time{}); err != nil || !strings.Contains(strings.Join(p.MayLose, " "), "the shards [1] of 2") {
+		t.Errorf("%q, %v", p.MayLose, err)
+	}
+}

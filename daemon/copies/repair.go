@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -83,9 +82,9 @@ func (r repairs) Newest() (index uint64, err error) {
 }
 
 // Skip lets copies continue after the entry to, although they lack entries before it: a recovery has found that the log is
-// lost up to there. Copies of shards that one of the other members holds stay as they are, and are fetched from there.
+// lost up to there. Other members cannot help: their logs end earlier, so their copies cannot continue either.
 // REQUIRES: Newest has succeeded, and the replica is closed.
-func (r repairs) Skip(to ident.EntryID, p shard.Placement, others []ident.MemberID) (err error) {
+func (r repairs) Skip(to ident.EntryID, p shard.Placement) (err error) {
 	r.m.turn.Lock()
 	defer r.m.turn.Unlock()
 	for i, s := range p.Shards {
@@ -93,8 +92,7 @@ func (r repairs) Skip(to ident.EntryID, p shard.Placement, others []ident.Member
 		if h == nil || !h.alive() || h.applied() < s.First.Index {
 			continue
 		}
-		elsewhere := slices.ContainsFunc(s.Members, func(m ident.MemberID) bool { return slices.Contains(others, m) })
-		if h.applied() < to.Index && !elsewhere {
+		if h.applied() < to.Index {
 			err = cmp.Or(err, h.copy.Apply(nil, nil, to))
 		}
 		_, failed := h.store.Flush()

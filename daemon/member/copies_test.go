@@ -118,6 +118,35 @@ func TestCopies_ContinueAfterARecovery(t *testing.T) {
 	}
 }
 
+// The survivor has lost its log, and the other member that stays is behind.
+func TestCopies_ContinueAfterARecoveryThatKeepsAnotherHolder(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "n1", "n2", "n3", "n4", "n5")
+	holders := l.shard()
+	x, kept := holders[0], holders[1]
+	kept.stop()
+	l.run(5 * time.Second)
+	l.clip("last")
+	l.run(2 * time.Second)
+	x.flush()
+	x.m.maintainer().Quarantine(x.m.sound(), lifecycle.CauseCommittedMissing, "what was found", nil)
+	for _, n := range l.nodes {
+		if n != kept {
+			n.losePower()
+		}
+	}
+	x.damage("/data/groups/0/log-000001", "")
+	x.start()
+	kept.start()
+	if _, err := x.m.Recover(t.Context(), x.plan(kept)); err != nil {
+		t.Fatal(err)
+	}
+	x.open()
+	l.run(10 * time.Second)
+	l.clip("new")
+	l.until("both copies to have the items", func() bool { return x.hasClips("old", "new") && kept.hasClips("old", "new") })
+}
+
 // damage flips a bit near the start of the files in dir that have this suffix.
 func (n *node) damage(dir, suffix string) {
 	n.lab.t.Helper()

@@ -3,7 +3,6 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -26,16 +25,15 @@ type continuation struct {
 	frame wal.Frame     // follows that entry
 	// end is the last index of the new log. A copy of a shard may reflect entries that the old log has lost. It would leave out
 	// new writes with their indexes, so empty entries take these.
-	end   uint64
-	keeps []ident.MemberID // the other members that stay
+	end uint64
 }
 
 // replaceLog gives generation gen of the data of m a log that continues as c says. It returns the new generation.
 //
 //  1. verify the state, which stays
 //  2. build a new log: the entries that the state or copies of shards lack, then the frame
-//  3. make that log the current one: the one commit point
-//  4. if the old log is lost, let copies of shards continue without it
+//  3. if the old log is lost, let copies of shards continue without it
+//  4. make the new log the current one: the one commit point
 func (r *Recoverer) replaceLog(m *lifecycle.Maintainer, c continuation, gen datadir.Generation) (datadir.Generation, error) {
 	files := r.opts.Dir.Group(0)
 	var applied ident.EntryID
@@ -56,7 +54,7 @@ func (r *Recoverer) replaceLog(m *lifecycle.Maintainer, c continuation, gen data
 			return gen, err
 		}
 	}
-	gen, err := files.ReplaceLog(func(dir string) error {
+	return files.ReplaceLog(func(dir string) error {
 		options := m.LogOptions(dir)
 		if err := wal.Create(options, base, &pb.HardState{Term: new(c.term), Commit: new(base.Index)}); err != nil {
 			return err
@@ -74,14 +72,11 @@ func (r *Recoverer) replaceLog(m *lifecycle.Maintainer, c continuation, gen data
 		if err == nil {
 			err = pad(log, c.frame.HardState, c.end)
 		}
+		if err == nil && base == applied {
+			err = r.opts.Copies.Skip(applied, placement)
+		}
 		return errors.Join(err, log.Close())
 	})
-	if err == nil && base == applied {
-		if err := r.opts.Copies.Skip(applied, placement, c.keeps); err != nil { // the cluster is recovered, and its status names the copy
-			r.opts.Logger.Error("copy of a shard not recovered", slog.Any("err", err))
-		}
-	}
-	return gen, err
 }
 
 // baseOf returns the entry after which a log begins; applied if the log is lost, damaged, or does not contain that.

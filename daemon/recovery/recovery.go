@@ -391,7 +391,7 @@ func (r *Recoverer) release(p Plan) (Result, *continuation, error) {
 		return Result{}, nil, fmt.Errorf("open the copies of shards: %w", err)
 	}
 	frame, err := r.vote(p, now)
-	c := &continuation{term: now.Term, last: now.Last, frame: frame, end: max(frame.HardState.GetCommit(), newest), keeps: p.Keeps}
+	c := &continuation{term: now.Term, last: now.Last, frame: frame, end: max(frame.HardState.GetCommit(), newest)}
 	return Result{History: p.History, Last: now.Last, Index: c.end}, c, err
 }
 
