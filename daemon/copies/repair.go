@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -45,7 +47,12 @@ func (r repairs) Scrub(ctx context.Context, rate int64) {
 		pass, cancel := context.WithCancel(h.open) // its view would keep the copy from being closed
 		stop := context.AfterFunc(ctx, cancel)
 		err := new(integrity.Scrubber).Scrub(pass, h.store, rate, r.m.opts.Now, func(int) {})
-		if err != nil && pass.Err() == nil {
+		switch _, ofCall := errors.AsType[syscall.Errno](err); {
+		case err == nil, pass.Err() != nil:
+		case ofCall: // the data may be sound, and the last that there is
+			r.m.opts.Logger.Error("copy of a shard not scrubbed; it serves until another one has arrived", slog.Int("shard", h.number), slog.Any("err", err))
+			h.refetch.Store(true)
+		default:
 			r.m.fail(h, fmt.Errorf("%w: %w", errDamaged, err))
 		}
 		stop()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
 // reportCopies reports to the other members how far the copies of n are.
@@ -175,6 +177,22 @@ func TestCopies_ThatAScrubFindsDamagedAreFetchedAgain(t *testing.T) {
 	}
 	l.clip("new")
 	l.until("a sound copy", func() bool { return x.hasClips("old", "new") && sound() })
+}
+
+func TestCopies_ServeAfterAScrubThatCouldNotOpenAFile(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "n1")
+	x, failed := l.shard()[0], false
+	x.fs.SetFault(func(op simfs.Op) (f simfs.Fault) {
+		if op.Kind == simfs.OpOpen && strings.HasSuffix(op.Path, ".sst") {
+			f.Err, failed = syscall.EMFILE, true
+		}
+		return f
+	})
+	x.m.Copies().Scrub(t.Context(), 0)
+	x.fs.SetFault(nil)
+	l.clip("new")
+	l.until("the copy to have all items", func() bool { return failed && x.hasClips("old", "new") })
 }
 
 func TestCopies_ServeUntilTheyAreFetchedAgain(t *testing.T) {
