@@ -158,6 +158,7 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 	if err != nil {
 		return nil, &RestoreError{Place: place, Err: err}
 	}
+	b.ShardCopies = d.opts.Config.Shards.Copies
 	return b, nil
 }
 

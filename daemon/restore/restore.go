@@ -35,6 +35,9 @@ const Gap = 1_000_000_000
 // Backup is the backup that a cluster begins with.
 type Backup struct {
 	backup.Backup
+	// ShardCopies is the setting shards.copies; 0: its default.
+	ShardCopies int
+
 	from backup.Store
 }
 
@@ -53,8 +56,14 @@ func Open(ctx context.Context, place string) (*Backup, error) {
 }
 
 // Topology returns the digest of a topology file and of this backup. It is in the record by which a cluster is made, so
-// members that begin with different data do not make one.
-func (b *Backup) Topology(file [32]byte) [32]byte { return blake3.Sum256(append(file[:], b.ID...)) }
+// members that begin with different data, or would place its shards differently, do not make one.
+func (b *Backup) Topology(file [32]byte) [32]byte {
+	all := append(file[:], b.ID...)
+	if len(b.Part(backup.PartState)) > 0 {
+		all = append(all, byte(b.ShardCopies))
+	}
+	return blake3.Sum256(all)
+}
 
 // Create makes a state from the backup in o.Dir, with the members of g, and the copies of shards that c selects. It returns the
 // position of all of them, which are durable then. After an error the caller must remove the contents of o.Dir.

@@ -78,7 +78,7 @@ func (b *Backup) place(view *state.View, g membership.Genesis) (shard.Placement,
 		members = append(members, m.ID)
 	}
 	p.Version++
-	for i, s := range shard.New(len(p.Shards), members, shard.DefaultCopies(len(members))).Shards {
+	for i, s := range shard.New(len(p.Shards), members, shard.Wanted(b.ShardCopies, len(members))).Shards {
 		if len(b.Part(shardPart(i+1))) == 0 {
 			return p, fmt.Errorf("it lacks shard %d of %d", i+1, len(p.Shards))
 		}

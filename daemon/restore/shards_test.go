@@ -228,6 +228,20 @@ func TestShards_AreRestoredAtOneIndexOnAnyNumberOfMembers(t *testing.T) {
 	}
 }
 
+func TestShards_AreRestoredWithTheConfiguredCopies(t *testing.T) {
+	t.Parallel()
+	f, fs := newFormer(t), simfs.New()
+	byDefault := f.backup.Topology([32]byte{})
+	f.backup.ShardCopies = 1
+	f.must(f.restore(fs, 2, 1))
+	if copies, _ := f.compare(fs, 1); copies != 1 {
+		t.Errorf("one of two members has %d of two shards, want 1", copies)
+	}
+	if f.backup.Topology([32]byte{}) == byDefault {
+		t.Error("members with different settings would make one cluster")
+	}
+}
+
 func TestShards_ARestoreBeginsAgainAfterAPowerLoss(t *testing.T) {
 	t.Parallel()
 	f, whole := newFormer(t), simfs.New()
