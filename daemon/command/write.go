@@ -190,13 +190,6 @@ func EncodeSignal(s Signal) []byte {
 	return b.Bytes()
 }
 
-// EncodeItem is EncodeWrite of a single item.
-func EncodeItem(i Item) []byte {
-	var b Builder
-	b.Item(i)
-	return b.Bytes()
-}
-
 func (s Signal) append(b []byte) []byte {
 	b = appendCollection(append(b, byte(RecordSignal)), s.Collection)
 	b = appendText(b, s.Item)

@@ -216,7 +216,7 @@ func New(o Options) *Member {
 	m.Recoverer = recovery.New(recovery.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
 		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.members,
-		Now: o.Now, Logger: m.log, Journal: o.Journal,
+		Now: o.Now, Journal: o.Journal,
 	})
 	m.changes = m.newCoordinator()
 	m.handler = &Handler{

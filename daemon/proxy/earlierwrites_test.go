@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "write the fixture")
 func wireWrites() []Write {
 	return []Write{
 		{Data: command.EncodeSignal(command.Signal{Item: "a", Type: "view", Milli: 1000}), Ack: api.AckQuorum},
-		{Data: command.EncodeItem(command.Item{ID: "a", Attrs: []byte(`{}`)}), Ack: api.AckLeader},
+		{Data: command.EncodeWrite(command.Write{Records: []command.Record{command.Item{ID: "a", Attrs: []byte(`{}`)}}}), Ack: api.AckLeader},
 	}
 }
 

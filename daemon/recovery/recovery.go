@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 	"time"
@@ -133,7 +132,6 @@ type Options struct {
 	Probe   func(ctx context.Context, roster membership.Roster, ids []ident.MemberID) map[ident.MemberID]peer.ProbeReply
 
 	Now     func() time.Time
-	Logger  *slog.Logger
 	Journal *journal.Journal
 }
 

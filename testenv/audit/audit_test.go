@@ -145,7 +145,7 @@ func ids(from, to int) (all []string) {
 // a that was never committed. The states are at different indexes.
 func history(t *testing.T) *disks {
 	d := newDisks(t)
-	film := entry(2, 3, command.EncodeWrites(ident.MakeStamp(1000), [][]byte{command.EncodeItem(command.Item{Collection: "default", ID: "film", Attrs: []byte("{}")})}))
+	film := entry(2, 3, command.EncodeWrites(ident.MakeStamp(1000), [][]byte{command.EncodeWrite(command.Write{Records: []command.Record{command.Item{Collection: "default", ID: "film", Attrs: []byte("{}")}}})}))
 	first := []*pb.Entry{entry(2, 2, nil), film, signals(2, 4, ids(0, 3)...)}
 	second := []*pb.Entry{entry(3, 5, nil), signals(3, 6, ids(3, 6)...), signals(3, 7, ids(6, 9)...)}
 	byA, byB := datadir.Vote{Term: 2, Vote: 1}, datadir.Vote{Term: 3, Vote: 2}
