@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the figures of docs/performance.md in its order. It takes about 15 minutes on an idle machine with 2 cores and
+# Prints the figures of docs/performance.md in its order. It takes about 25 minutes on an idle machine with 2 cores and
 # needs 6 GB of disk. TIDAL_RANKING names a directory with judged data for the quality of search and feeds.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -12,7 +12,7 @@ figures() { # figures TITLE COMMAND...
 cluster() { figures "$1" go test -tags soak -count=1 -timeout 20m ./testenv/cluster "${@:2}"; }
 
 uptime
-figures 'Writes, beside etcd' go -C testenv/duel run . -writes -rounds 5 -for 1s
+figures 'Writes, beside etcd' go -C testenv/duel run . -writes
 figures 'Change feeds, beside etcd and NATS' go -C testenv/duel run . -rounds 3 -for 1s
 cluster 'Failures' -v -run 'Soak_FailsOver|Cluster_PromotesUnderLoad'
 cluster 'Resources' -run none -bench CostOfIdling -benchtime 1x
@@ -20,5 +20,6 @@ cluster 'The gates of the prototype, and joining' -v -run Soak_Gate -figures
 cluster 'Backups' -run none -bench 'CostOfBackups|CostOfRestores' -benchtime 1x -figures
 figures 'Clusters of a fleet, beside etcd' go -C testenv/duel run . -fleet 100000 -for 10s
 figures 'Search and feeds' go -C testenv/rank run . "${TIDAL_RANKING:-no data}"
+cluster 'Forwarding, the cost of the search, shards' -v -run none -bench 'CostOf(Forwarding|Search|Sharding)' -benchtime 1x
 uptime
 exit $failed

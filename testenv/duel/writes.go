@@ -19,7 +19,8 @@ import (
 
 const (
 	keys        = 100_000
-	connections = 16 // of all clients of etcd together
+	connections = 16  // of all clients of etcd together
+	streamLines = 256 // that `tidalctl bench` has in flight on one stream
 )
 
 // rate is what came of one load.
@@ -65,12 +66,14 @@ func writes(ctx context.Context, bin string, rounds int, load time.Duration) err
 		}
 		return r.Rows[len(r.Rows)-1], nil
 	}
-	fmt.Print("| clients | one signal per request | p99 | `/ingest` | p99 |\n|---:|---|---:|---|---:|\n")
-	for _, clients := range []int{1, 64, 256, 1000} {
+	fmt.Print("| writes in flight | one signal per request | p99 | `/ingest` | p99 |\n|---:|---|---:|---|---:|\n")
+	for _, clients := range []int{1, 64, 256, 1024} {
 		loads := []func() (rate, error){
 			func() (rate, error) { return putAll(ctx, theirs.leader, clients, load) },
 			func() (rate, error) { return bench("signals", clients) },
-			func() (rate, error) { return bench("ingest", clients) },
+		}
+		if streams := clients / streamLines; streams > 0 { // as many writes are in flight as with the others
+			loads = append(loads, func() (rate, error) { return bench("ingest", streams) })
 		}
 		measured := make([][]rate, len(loads))
 		for round := range rounds + 1 { // the first one makes the keys
