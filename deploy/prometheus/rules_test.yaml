@@ -48,15 +48,15 @@ tests:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "No member of any cluster responds to Prometheus.", command: tidalctl status}
 
-  - name: of two jobs that save backups, one has succeeded after an hour and then fails, the other has never succeeded
+  - name: of two jobs for backups that were created a day ago, one has succeeded after an hour and then fails, the other has never succeeded
     interval: 1h
     input_series:
-      - {series: 'kube_cronjob_created{namespace="fails", cronjob="tidal-backup"}', values: '0x40'}
-      - {series: 'kube_cronjob_status_last_successful_time{namespace="fails", cronjob="tidal-backup"}', values: '_ 3600x39'}
-      - {series: 'kube_cronjob_created{namespace="never", cronjob="tidal-backup"}', values: '0x40'}
+      - {series: 'kube_cronjob_created{namespace="fails", cronjob="tidal-backup"}', values: '-86400x4'}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="fails", cronjob="tidal-backup"}', values: '_ -82800x3'}
+      - {series: 'kube_cronjob_created{namespace="never", cronjob="tidal-backup"}', values: '-86400x4'}
     alert_rule_test:
-      - {eval_time: 26h, alertname: TidalBackupAge}
-      - eval_time: 27h
+      - {eval_time: 2h, alertname: TidalBackupAge}
+      - eval_time: 3h
         alertname: TidalBackupAge
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: never, cronjob: tidal-backup}
