@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
@@ -169,6 +170,7 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 		}
 		return nil
 	})
+	r.untilGauge("tidal_shard_unavailable", 1)
 	r.until("the shard to be reset", func() error {
 		if st, body := reset(3); st != http.StatusOK {
 			return fmt.Errorf("%d %s", st, body)
@@ -197,6 +199,11 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 			return nil
 		})
 	}
+	r.untilGauge("tidal_shard_unavailable", 0)
+	r.untilGauge("tidal_shard_short", 0)
+	_, held := copies.Status(r.running[r.names[0]].member.Copies())
+	r.stops[r.names[0]]()
+	r.untilGauge("tidal_shard_short", len(held))
 }
 
 // A feed of a sharded collection stays complete when a member stops, because another one holds each of its shards. When

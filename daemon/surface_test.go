@@ -24,11 +24,12 @@ import (
 
 // regions are the members of a cluster, in this process, on real ports.
 type regions struct {
-	t     testing.TB
-	dir   string
-	names []string
-	at    map[string]place
-	stops map[string]func() // idempotent
+	t       testing.TB
+	dir     string
+	names   []string
+	at      map[string]place
+	stops   map[string]func() // idempotent
+	running map[string]*Daemon
 
 	restore string // the backup that they begin with; empty: none
 }
@@ -43,7 +44,7 @@ func startRegions(t testing.TB, names ...string) *regions {
 
 func startRestored(t testing.TB, backup string, names ...string) *regions {
 	t.Helper()
-	r := &regions{t: t, restore: backup, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}}
+	r := &regions{t: t, restore: backup, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}, running: map[string]*Daemon{}}
 	for _, name := range names {
 		r.at[name] = place{freeAddr(t), freeAddr(t)}
 	}
@@ -76,12 +77,14 @@ func (r *regions) start(names ...string) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
+		r.running[name] = d
 		stopped := false
 		r.stops[name] = func() {
 			if stopped {
 				return
 			}
 			stopped = true
+			delete(r.running, name)
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
 			if err := d.Stop(ctx); err != nil {
@@ -90,6 +93,29 @@ func (r *regions) start(names ...string) {
 		}
 		r.t.Cleanup(r.stops[name])
 	}
+}
+
+// untilGauge waits until the largest value of a gauge on the running members is want, as an alert would see it.
+func (r *regions) untilGauge(name string, want int) {
+	r.t.Helper()
+	r.until(fmt.Sprint(name, " to be ", want), func() error {
+		most := -1
+		for _, d := range r.running {
+			families, err := d.registry.Gather()
+			if err != nil {
+				return err
+			}
+			for _, f := range families {
+				if f.GetName() == name {
+					most = max(most, int(f.GetMetric()[0].GetGauge().GetValue()))
+				}
+			}
+		}
+		if most != want {
+			return fmt.Errorf("it is %d", most)
+		}
+		return nil
+	})
 }
 
 // agree waits until every member reports the same leader, and that all is well.

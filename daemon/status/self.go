@@ -85,7 +85,7 @@ func NewSelf(o Options) *Self {
 	}
 	s := &Self{opts: o, name: o.Member.Status().Name}
 	if o.Metrics != nil {
-		o.Metrics.MustRegister(s.spareGauge())
+		o.Metrics.MustRegister(append(s.shardGauges(), s.spareGauge())...)
 	}
 	return s
 }

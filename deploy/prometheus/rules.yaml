@@ -39,6 +39,30 @@ groups:
           summary: "One more failure stops the writes of {{ $labels.job }}."
           command: tidalctl status
 
+      - alert: TidalShardUnavailable
+        expr: max by (job) (tidal_shard_unavailable) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No copy of some shards of {{ $labels.job }} responds: feeds and searches lack their items."
+          command: tidalctl shards
+
+      - alert: TidalShardShort
+        expr: max by (job) (tidal_shard_short) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Some shards of {{ $labels.job }} have fewer copies than they should."
+          command: tidalctl shards
+
+      - alert: TidalShardDiffers
+        expr: max by (job) (tidal_shard_differs) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Copies of a shard of {{ $labels.job }} differ."
+          command: tidalctl verify
+
       - alert: TidalUnreachable
         expr: max by (job, peer) (tidal_peer_connected) == 0
         for: 10m

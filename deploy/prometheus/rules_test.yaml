@@ -133,3 +133,28 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: b}
             exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl status}
+
+  - name: shards are in trouble; only one member reports it
+    interval: 1m
+    input_series:
+      - {series: 'tidal_shard_unavailable{job="tidal", instance="b"}', values: '0x20'}
+      - {series: 'tidal_shard_unavailable{job="tidal", instance="a"}', values: '1x20'}
+      - {series: 'tidal_shard_short{job="tidal", instance="a"}', values: '1x20'}
+      - {series: 'tidal_shard_differs{job="tidal", instance="a"}', values: '1x20'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: TidalShardShort}   # other members get copies after ten minutes
+      - eval_time: 1m
+        alertname: TidalShardUnavailable
+        exp_alerts:
+          - exp_labels: {severity: page, job: tidal}
+            exp_annotations: {summary: "No copy of some shards of tidal responds: feeds and searches lack their items.", command: tidalctl shards}
+      - eval_time: 15m
+        alertname: TidalShardShort
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal}
+            exp_annotations: {summary: "Some shards of tidal have fewer copies than they should.", command: tidalctl shards}
+      - eval_time: 10m
+        alertname: TidalShardDiffers
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal}
+            exp_annotations: {summary: "Copies of a shard of tidal differ.", command: tidalctl verify}

@@ -120,7 +120,8 @@ func TestAlerts_NameCommands(t *testing.T) {
 		if err == nil {
 			err = cmd.ValidateArgs(cmd.Flags().Args())
 		}
-		if name != "tidalctl" || err != nil || !cmd.HasParent() || cmd.HasSubCommands() {
+		onlyGroups := cmd.HasSubCommands() && !strings.Contains(cmd.Example, command+"\n") // `shards` also runs alone
+		if name != "tidalctl" || err != nil || !cmd.HasParent() || onlyGroups {
 			t.Errorf("%s: %q is no command: %v", where, command, err)
 		}
 	}
