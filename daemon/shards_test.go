@@ -150,7 +150,7 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 	reset := func(number int) (int, string) {
 		return request(t, "POST", "http://"+r.at[r.names[1]].http+"/cluster/shards/reset", fmt.Sprintf(`{"shard":%d}`, number))
 	}
-	if st, body := reset(3); st != http.StatusConflict {
+	if st, body := reset(3); st != http.StatusConflict { // also by a leader that is too new to conclude that there is none
 		t.Errorf("a shard with copies is given up: %d %s", st, body)
 	}
 	for _, name := range r.names {

@@ -60,12 +60,12 @@ func (c *Coordinator) ResetShard(ctx context.Context, number int, dryRun bool) (
 			if number < 1 || number > len(p.Shards) {
 				return membership.Record{}, &api.NotFoundError{What: "shard", Name: fmt.Sprint(number)}
 			}
-			if v.Now.Sub(v.Led) < reportsWithin {
-				return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to report their copies"}
-			}
 			if held := c.leader.shards.respond(v, number); len(held) > 0 {
 				m, _ := v.Roster.Member(held[0].Member)
 				return membership.Record{}, &ShardRespondsError{Shard: number, Member: m.Name}
+			}
+			if v.Now.Sub(v.Led) < reportsWithin {
+				return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to report their copies"}
 			}
 			if dryRun {
 				return membership.Record{}, errDryRun
