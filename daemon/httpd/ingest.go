@@ -82,7 +82,8 @@ type streamBody struct {
 
 	mu struct {
 		sync.Mutex
-		cause error // why reading ended; nil: it did not
+		cause    error     // why reading ended; nil: it did not
+		deadline time.Time // of the last read
 	}
 }
 
@@ -97,10 +98,20 @@ func (b *streamBody) Read(p []byte) (int, error) {
 	}
 	n, err := b.src.Read(p)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		b.interrupt(api.NewProblem(api.CodeIdle, "nothing came for "+b.idle.String()))
-		err = b.cause()
+		err = b.expired()
 	}
 	return n, err
+}
+
+// expired returns why a read has passed its deadline. net/http cancels the request after every failed read, so a cancellation
+// can arrive before the read returns, and is not its cause.
+func (b *streamBody) expired() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.mu.cause == nil || errors.Is(b.mu.cause, context.Canceled) && !time.Now().Before(b.mu.deadline) {
+		b.mu.cause = api.NewProblem(api.CodeIdle, "nothing came for "+b.idle.String())
+	}
+	return b.mu.cause
 }
 
 // arm gives the next read its time.
@@ -110,7 +121,8 @@ func (b *streamBody) arm() error {
 	if b.mu.cause != nil {
 		return b.mu.cause
 	}
-	return b.control.SetReadDeadline(time.Now().Add(b.idle))
+	b.mu.deadline = time.Now().Add(b.idle)
+	return b.control.SetReadDeadline(b.mu.deadline)
 }
 
 // interrupt ends reading, a read under way included. The first cause counts.
