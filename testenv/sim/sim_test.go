@@ -56,7 +56,7 @@ func TestSim_Seeds(t *testing.T) {
 	if *seedFlag != 0 {
 		first, n = *seedFlag, 1
 	}
-	sum := newTotals()
+	sum, before := newTotals(), allocations()
 	until := time.Now().Add(*partFlag)
 	for seed := first; *partFlag > 0 && time.Now().Before(until) || *partFlag == 0 && seed < first+n; seed++ {
 		r := play(t, seed, Options{Trace: traceFile(t)})
@@ -69,6 +69,7 @@ func TestSim_Seeds(t *testing.T) {
 			t.Logf("seed %d: hash %016x after %d events and %s\n%s", seed, r.Hash, r.Events, r.Simulated, strings.Join(r.FaultList, "\n"))
 		}
 	}
+	sum.Allocations = allocations() - before
 	t.Log(sum)
 	if *reportFlag != "" {
 		b, err := json.Marshal(sum)
@@ -79,6 +80,13 @@ func TestSim_Seeds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// allocations returns how many objects this process has allocated.
+func allocations() uint64 {
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return m.Mallocs
 }
 
 // traceFile makes the file that -trace names.
@@ -214,10 +222,13 @@ func onEveryProcessor(t *testing.T, args func(i uint64) []string, done func(*exe
 
 // floors are what a soak must reach: 400 seeds of it, or five minutes on two processors.
 var floors = struct {
-	seeds                        int
-	markers                      int
-	hours, faultsPerMinute, pace float64 // faults a CPU minute; simulated seconds a CPU second
-}{300, 60, 10, 1500, 100}
+	seeds, markers       int
+	hours, faultsPerHour float64 // simulated
+}{300, 60, 10, 900}
+
+// maxCost keeps the simulator fast, see totals.cost. It counts allocations, because the processor time of the same seeds differs
+// by a factor of three between virtual machines.
+const maxCost = 25_000
 
 // TestSim_Soak plays new seeds in one process for each processor: for the time in -soak with seeds from the clock, or
 // the number in -fresh from the seed in -first on, which can be repeated.
@@ -276,22 +287,25 @@ func TestSim_Soak(t *testing.T) {
 	if missing = reachMissing(t, missing); len(missing) > 0 {
 		t.Errorf("never reached, by kept seeds either: %q", missing)
 	}
-	minutes := sum.CPU.Minutes()
-	if sum.Seeds < floors.seeds || len(Markers()) < floors.markers || sum.Simulated.Hours() < floors.hours || float64(sum.faults()) < floors.faultsPerMinute*minutes ||
-		sum.Simulated.Minutes() < floors.pace*minutes {
+	hours := sum.Simulated.Hours()
+	if sum.Seeds < floors.seeds || len(Markers()) < floors.markers || hours < floors.hours || float64(sum.faults()) < floors.faultsPerHour*hours {
 		t.Errorf("%s, want %+v", sum, floors)
+	}
+	if sum.cost() > maxCost {
+		t.Errorf("%.0f allocations a simulated second, limit %d", sum.cost(), maxCost)
 	}
 }
 
 // totals is what many runs came to.
 type totals struct {
-	Seeds     int
-	Even      int // with an even number of members
-	Events    uint64
-	Simulated time.Duration
-	CPU       time.Duration
-	Faults    map[string]int
-	Seen      map[string]int
+	Seeds       int
+	Even        int // with an even number of members
+	Events      uint64
+	Simulated   time.Duration
+	CPU         time.Duration
+	Allocations uint64
+	Faults      map[string]int
+	Seen        map[string]int
 }
 
 func newTotals() *totals { return &totals{Faults: map[string]int{}, Seen: map[string]int{}} }
@@ -308,6 +322,7 @@ func (s *totals) join(o *totals) {
 	s.Seeds += o.Seeds
 	s.Even += o.Even
 	s.Events += o.Events
+	s.Allocations += o.Allocations
 	s.Simulated += o.Simulated
 	for what, n := range o.Faults {
 		s.Faults[what] += n
@@ -324,9 +339,13 @@ func (s *totals) faults() (n int) {
 	return n
 }
 
+// cost returns the allocations per simulated second.
+func (s *totals) cost() float64 { return float64(s.Allocations) / s.Simulated.Seconds() }
+
 // String is the closing line.
 func (s *totals) String() string {
 	line := fmt.Sprintf("%d seeds (%d of even size), %.1f simulated hours, %d events, %d faults", s.Seeds, s.Even, s.Simulated.Hours(), s.Events, s.faults())
+	line += fmt.Sprintf(", %.0f allocations a simulated second", s.cost())
 	if s.CPU > 0 {
 		line += fmt.Sprintf(", %.0f simulated seconds a CPU second, %.0f faults a CPU minute", s.Simulated.Seconds()/s.CPU.Seconds(), float64(s.faults())/s.CPU.Minutes())
 	}
