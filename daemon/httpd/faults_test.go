@@ -160,7 +160,7 @@ func TestPartition_Problems(t *testing.T) {
 // fault.
 func TestFaults_CutRequestsBetweenMembers(t *testing.T) {
 	t.Parallel()
-	nodes := start(t, options{drills: true, leaderWait: 50 * time.Millisecond, request: 300 * time.Millisecond}, "a", "b", "c")
+	nodes := start(t, options{drills: true, leaderWait: 50 * time.Millisecond}, "a", "b", "c")
 	a, b := nodes[0], nodes[1]
 	for _, path := range []string{"/items/x?region=b", "/feed?region=b"} {
 		if g := a.get(path); g.header.Get(api.HeaderMember) != "b" {
