@@ -105,7 +105,8 @@ func TestCopy_HasWhatAReplicatedCollectionHas(t *testing.T) {
 				}
 				writes = append(writes, w)
 			}
-			e := g.next(payload(writes...))
+			// Stamps rise, as in every real log. They order the hides of different entries.
+			e := g.next(payloadAt(stamp+ident.Stamp(len(log)), writes...))
 			if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{e}}}); err != nil {
 				rt.Fatalf("apply: %v", err)
 			}
@@ -166,6 +167,7 @@ func TestCopy_HasWhatAReplicatedCollectionHas(t *testing.T) {
 				rt.Fatal(err)
 			}
 			part := copies[p.Of(shard.SlotOf("parts", id))-1].store.NewView()
+			defer part.Close() // also after a failure: closing the store waits for it
 			got, found, err := query.ItemOf(part, *schemas["parts"], id, now, query.Pending{})
 			if err != nil {
 				rt.Fatal(err)
@@ -185,7 +187,6 @@ func TestCopy_HasWhatAReplicatedCollectionHas(t *testing.T) {
 					rt.Fatalf("item %s is missing in the feed of %s: %t, replicated %t", id, user, got, want)
 				}
 			}
-			part.Close()
 		}
 		// The replicated state has nothing of the sharded items.
 		if feed, err := query.FeedOf(view, *schemas["parts"], query.FeedRequest{Limit: 10, Now: now}); err != nil || len(feed.Items) > 0 {
