@@ -490,7 +490,7 @@ func (o *Options) create(n int, at state.Position) error {
 }
 
 func (o *Options) store(dir string) state.Options {
-	return state.Options{FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Foreground: o.Foreground}
+	return state.Options{FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Bulky: entity.BulkyTables(), Foreground: o.Foreground}
 }
 
 // open opens a copy. One that does not open is held as failed: its data stays for an operator.

@@ -42,6 +42,9 @@ const (
 // tablePlacement is the table of the placement of shards.
 const tablePlacement = 0x28
 
+// BulkyTables returns the tables with large values that signals do not change, ascending.
+func BulkyTables() []byte { return []byte{tableItem, tableEmbedding, tableTerms} }
+
 // PlacementKey returns the one key of the placement of shards.
 func PlacementKey() []byte { return []byte{tablePlacement} }
 

@@ -100,7 +100,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	if err := b.b.Set(positionKey, EncodePosition(pos), nil); err != nil {
 		return err
 	}
-	size := b.Len()
+	size, pairs := b.Len(), int(b.b.Count())
 	if err := s.db.Apply(b.b, pebble.NoSync); err != nil {
 		s.fuse.blow(err)
 	}
@@ -109,7 +109,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	}
 	s.position.Store(&pos)
 	s.metrics.committed.Add(float64(size))
-	if s.write.unflushed += size; s.write.unflushed >= flushBytes {
+	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushBytes {
 		return s.startFlushLocked()
 	}
 	return s.noteFlushLocked()

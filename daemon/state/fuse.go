@@ -90,7 +90,7 @@ const (
 
 // pause delays work that Pebble repeats immediately after a failure, such as a flush, or reading the
 // statistics of its tables. Otherwise a failed store that was not closed yet would use a whole core. Before
-// the fuse is armed, nothing is repeated: see change.
+// the fuse is armed, nothing is repeated: see change. The pauses of background.paced use it too.
 func (f *fuse) pause(d time.Duration) {
 	if !f.armed.Load() {
 		return
@@ -176,7 +176,8 @@ type fusedFS struct {
 	dir    string                  // of the store
 	copies *atomic.Pointer[string] // directory of the checkpoints
 	// obsolete records the files to remove. nil: they are removed at once.
-	obsolete *obsolete
+	obsolete   *obsolete
+	background *background
 }
 
 // ofCopy reports whether name is a checkpoint, one of its files, or the parent directory of checkpoints.
@@ -200,7 +201,11 @@ func (fs *fusedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error
 	if err := fs.beforeMarker(name); err != nil {
 		return nil, err
 	}
-	return fs.open(func() (vfs.File, error) { return fs.FS.Create(name, c) })
+	f, err := fs.open(func() (vfs.File, error) { return fs.FS.Create(name, c) })
+	if err == nil && strings.HasSuffix(name, TableSuffix) {
+		f = fs.background.paced(f, c, fs.fuse.pause)
+	}
+	return f, err
 }
 
 // beforeMarker syncs the directory of name, if name is a marker.

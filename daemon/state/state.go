@@ -40,7 +40,9 @@ const (
 	// full memtable. One flush runs at a time, so about three memtables bound the data that is not on
 	// disk yet.
 	memtableBytes = 8 << 20
-	flushBytes    = 6 << 20
+	flushBytes    = 7 << 20
+	// pairBytes is about what a pair needs in a memtable besides its key and its value.
+	pairBytes = 48
 
 	// defaultCacheBytes is the size of the cache for blocks and memtables.
 	defaultCacheBytes = 32 << 20
@@ -64,6 +66,8 @@ type Options struct {
 	Metrics prometheus.Registerer
 	// CacheBytes is the memory for blocks and memtables. 0: 32 MiB.
 	CacheBytes int64
+	// Bulky are the tables with large values that rarely change, ascending. See background.span.
+	Bulky []byte
 	// Foreground makes Open and Flush do what Pebble otherwise does in the background, so that file
 	// operations have a fixed order. For the simulator and for tests.
 	Foreground bool
@@ -105,14 +109,13 @@ type Store struct {
 	// copies is the directory of the checkpoints; nil: none was made yet.
 	copies atomic.Pointer[string]
 
-	position atomic.Pointer[Position]
-	flushed  atomic.Uint64
+	position   atomic.Pointer[Position]
+	flushed    atomic.Uint64
+	background background
 
 	// write is held during a commit or a flush.
 	write struct {
 		sync.Mutex
-		// unflushed is the number of bytes committed since the last flush began.
-		unflushed int
 		// flush is the flush that began last. nil: none since Open.
 		flush *flush
 	}
@@ -224,6 +227,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, fuse: newFuse(), compacted: make(chan struct{}, 1)}
+	s.background.bulky = o.Bulky
 	if o.Foreground {
 		s.obsolete = &obsolete{}
 	}
@@ -241,7 +245,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		ErrorIfNotExists:   !fresh,
 		EventListener:      s.listener(),
 		FormatMajorVersion: formatMajorVersion,
-		FS:                 &fusedFS{FS: o.FS, fuse: s.fuse, dir: o.Dir, copies: &s.copies, obsolete: s.obsolete},
+		FS:                 &fusedFS{FS: o.FS, fuse: s.fuse, dir: o.Dir, copies: &s.copies, obsolete: s.obsolete, background: &s.background},
 		Logger:             logger{log: o.Logger, fuse: s.fuse},
 		MemTableSize:       memtableBytes,
 		// Pebble's own stalls wait for flushes and compactions forever, and would block Close when those
@@ -254,6 +258,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	// One compaction runs at a time, and its end starts the next. Pebble's other scheduler polls ten
 	// times a second for permission to start more, which wakes an idle member.
 	opts.Experimental.CompactionScheduler = scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), s.fuse}
+	opts.Experimental.SpanPolicyFunc = s.background.span
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = filter
 	}
@@ -319,6 +324,7 @@ func (s *Store) Flush() (uint64, error) {
 }
 
 func (s *Store) flush() error {
+	defer s.background.hurry()()
 	begun, err := s.beginFlush()
 	if err != nil {
 		return err
@@ -348,6 +354,7 @@ func (s *Store) beginFlush() (*flush, error) {
 
 // flushLocked flushes while no commit can run. REQUIRES: write held.
 func (s *Store) flushLocked() error {
+	defer s.background.hurry()()
 	if err := s.startFlushLocked(); err != nil {
 		return err
 	}
@@ -357,16 +364,20 @@ func (s *Store) flushLocked() error {
 // startFlushLocked begins a flush once the previous one has ended and compactions keep up. This is the
 // only place where commits wait for the disk. REQUIRES: write held.
 func (s *Store) startFlushLocked() error {
+	defer s.background.hurry()()
 	if err := s.awaitFlushLocked(); err != nil {
 		return err
 	}
-	for s.sublevels() > maxSublevels {
+	m := s.db.Metrics()
+	for ; m.Levels[0].Sublevels > maxSublevels; m = s.db.Metrics() {
 		select {
 		case <-s.compacted:
 		case <-s.fuse.blown:
 			return s.fuse.error()
 		}
 	}
+	s.background.sublevels.Store(m.Levels[0].Sublevels)
+	s.background.large.Store(m.Total().TablesSize+s.background.unflushed.Load() >= flushBytes)
 	index := s.Position().Applied.Index
 	done, err := s.db.AsyncFlush()
 	if err != nil {
@@ -374,7 +385,7 @@ func (s *Store) startFlushLocked() error {
 		return s.fuse.error()
 	}
 	s.write.flush = &flush{done: done, index: index}
-	s.write.unflushed = 0
+	s.background.unflushed.Store(0)
 	return nil
 }
 
@@ -434,6 +445,7 @@ func (s *Store) Close() error {
 	}
 	s.users.closed = true
 	s.users.Unlock()
+	defer s.background.hurry()()
 	s.users.Wait()
 	s.write.Lock()
 	defer s.write.Unlock()

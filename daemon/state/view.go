@@ -186,6 +186,18 @@ func (i *Iter) Prev() bool { return i.it != nil && i.it.Prev() }
 // SeekGE moves to the first key at or after key.
 func (i *Iter) SeekGE(key []byte) bool { return i.it != nil && i.it.SeekGE(key) }
 
+// Get returns the value under key, valid until the iterator moves; ok is false if the key does not exist. For keys that are
+// near each other, and above all ascending ones, it is several times as fast as View.Get. Next and Prev must not follow it.
+func (i *Iter) Get(key []byte) (value []byte, ok bool, err error) {
+	if ok = i.it != nil && i.it.SeekPrefixGE(key); ok { // the prefix of a key is the whole key
+		value = i.Value()
+	}
+	if err := i.Error(); err != nil {
+		return nil, false, fmt.Errorf("get key %x: %w", key, err)
+	}
+	return value, ok, nil
+}
+
 // SeekLT moves to the last key before key.
 func (i *Iter) SeekLT(key []byte) bool { return i.it != nil && i.it.SeekLT(key) }
 

@@ -1,0 +1,120 @@
+package state
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+const (
+	// Unless a flush or a compaction is urgent, it pauses after each paceBytes of its output: pauseFactor times as long as it has
+	// worked, and at most maxPause.
+	paceBytes   = 64 << 10
+	pauseFactor = 4
+	maxPause    = 20 * time.Millisecond
+
+	// urgentSublevels is the number of overlapping layers of new tables from which on compactions do not pause. Each layer slows reads.
+	urgentSublevels = 6
+
+	// compactionCategory is what Pebble passes to the file system for the output of a compaction.
+	compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
+)
+
+// background decides how flushes and compactions write their files. It leaves a small store to Pebble's defaults: there, the
+// work takes milliseconds, and more files would cost more than they save.
+type background struct {
+	bulky []byte // see Options
+
+	large     atomic.Bool  // the store had at least flushBytes when the last flush began
+	waiting   atomic.Int32 // calls that wait for a flush, or for all background work
+	unflushed atomic.Int64 // bytes of the memtable that were committed since the last flush began
+	sublevels atomic.Int32 // when the last flush began
+}
+
+// span returns how to write a file that begins at the key first, and the key before which the file must end; nil: anywhere.
+//
+// A compaction rewrites everything between the first and the last key of a new file, and every flush has keys in low and in high
+// tables. So a file ends before each bulky table: the next file begins at the first key that has changed, and the values before
+// that key stay where they are.
+func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	if !bg.large.Load() {
+		return policy, nil, nil
+	}
+	policy.PreferFastCompression = true
+	for _, table := range bg.bulky {
+		if end := []byte{table}; bytes.Compare(first, end) < 0 {
+			return policy, end, nil
+		}
+	}
+	return policy, nil, nil
+}
+
+// hurry makes all background work urgent until done is called.
+func (bg *background) hurry() (done func()) {
+	bg.waiting.Add(1)
+	return func() { bg.waiting.Add(-1) }
+}
+
+// pause returns how long a compaction or a flush pauses after it has worked for some time.
+func (bg *background) pause(compaction bool, worked time.Duration) time.Duration {
+	behind := bg.unflushed.Load() >= flushBytes/4 // commits would soon wait for the flush
+	if compaction {
+		behind = bg.sublevels.Load() >= urgentSublevels
+	}
+	if behind || bg.waiting.Load() > 0 {
+		return 0
+	}
+	return min(pauseFactor*worked, maxPause)
+}
+
+// paced returns f, a new table, with pauses in its writes. Otherwise a flush and a compaction occupy two processors for a second,
+// and on all members at once, because members apply the same entries. A compaction that begins later also merges more layers in one pass.
+func (bg *background) paced(f vfs.File, c vfs.DiskWriteCategory, sleep func(time.Duration)) vfs.File {
+	if !bg.large.Load() {
+		return f
+	}
+	w := &pausingWriter{to: f, since: time.Now(), pause: func(worked time.Duration) {
+		if d := bg.pause(c == compactionCategory, worked); d > 0 {
+			sleep(d)
+		}
+	}}
+	return &bufferedFile{File: f, buffer: bufio.NewWriterSize(w, paceBytes)}
+}
+
+// pausingWriter pauses after each write.
+type pausingWriter struct {
+	to    io.Writer
+	pause func(worked time.Duration)
+	since time.Time // the end of the last pause
+}
+
+func (w *pausingWriter) Write(b []byte) (int, error) {
+	n, err := w.to.Write(b)
+	w.pause(time.Since(w.since))
+	w.since = time.Now()
+	return n, err
+}
+
+// bufferedFile is a file that is written from its beginning to its end, and not read before it is synced.
+type bufferedFile struct {
+	vfs.File
+	buffer *bufio.Writer
+}
+
+func (f *bufferedFile) Write(b []byte) (int, error) { return f.buffer.Write(b) }
+func (f *bufferedFile) Sync() error                 { return errors.Join(f.buffer.Flush(), f.File.Sync()) }
+func (f *bufferedFile) SyncData() error             { return errors.Join(f.buffer.Flush(), f.File.SyncData()) }
+func (f *bufferedFile) Close() error                { return errors.Join(f.buffer.Flush(), f.File.Close()) }
+
+func (f *bufferedFile) SyncTo(n int64) (full bool, err error) {
+	if err := f.buffer.Flush(); err != nil {
+		return false, err
+	}
+	return f.File.SyncTo(n)
+}

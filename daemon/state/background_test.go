@@ -1,0 +1,29 @@
+package state
+
+import (
+	"testing"
+	"time"
+)
+
+func TestBackground_PausesUnlessWorkIsUrgent(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name                      string
+		situation                 func(*background)
+		worked, flush, compaction time.Duration
+	}{
+		{"nothing is urgent", func(*background) {}, ms, 4 * ms, 4 * ms},
+		{"the process was stopped", func(*background) {}, time.Hour, maxPause, maxPause},
+		{"a call waits", func(bg *background) { bg.hurry() }, ms, 0, 0},
+		{"a call has waited", func(bg *background) { bg.hurry()() }, ms, 4 * ms, 4 * ms},
+		{"the next memtable fills", func(bg *background) { bg.unflushed.Store(flushBytes / 2) }, ms, 0, 4 * ms},
+		{"many layers", func(bg *background) { bg.sublevels.Store(urgentSublevels) }, ms, 4 * ms, 0},
+	} {
+		var bg background
+		c.situation(&bg)
+		if flush, compaction := bg.pause(false, c.worked), bg.pause(true, c.worked); flush != c.flush || compaction != c.compaction {
+			t.Errorf("%s: a flush pauses for %s and a compaction for %s, want %s and %s", c.name, flush, compaction, c.flush, c.compaction)
+		}
+	}
+}
