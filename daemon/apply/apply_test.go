@@ -258,7 +258,7 @@ func drawLog(t *rapid.T) []*pb.Entry {
 		case 3:
 			e.Data = command.EncodeCheck(ident.MemberID(rapid.IntRange(0, 1).Draw(t, "trusted")))
 		case 4:
-			e.Data = command.EncodeFeature(ident.CapSearch)
+			e.Data = command.EncodeFeature(rapid.SampledFrom([]ident.Capabilities{ident.CapSearch | ident.CapBulk, ident.CapSearch}).Draw(t, "features"))
 		default:
 			at += rapid.Int64Range(0, 2).Draw(t, "step") * entity.KeyPeriod.Milliseconds() / 4
 			e.Data = payloadAt(ident.MakeStamp(at), rapid.SliceOfN(write, 1, 4).Draw(t, "writes")...)

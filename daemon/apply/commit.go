@@ -52,9 +52,18 @@ func (t *txn) commit() error {
 
 // commitItems writes the changed rows with what belongs to them, and the hard negatives.
 func (t *txn) commitItems() error {
+	// One table after the other: the store inserts a key much faster next to the key before it.
 	for _, r := range t.dirty {
-		if err := t.commitRow(r); err != nil {
-			return fmt.Errorf("item %q: %w", r.key.id, err)
+		t.commitRow(r)
+	}
+	for _, r := range t.dirty {
+		r.renumber(t.batch)
+	}
+	for _, commit := range []func(*cachedRow) error{t.commitItem, t.commitRest} {
+		for _, r := range t.dirty {
+			if err := commit(r); err != nil {
+				return fmt.Errorf("item %q: %w", r.key.id, err)
+			}
 		}
 	}
 	t.commitCodes()
@@ -69,9 +78,8 @@ func (t *txn) commitItems() error {
 	return nil
 }
 
-// commitRow writes a row, what is derived from it, and its item and embedding.
-func (t *txn) commitRow(r *cachedRow) error {
-	number := r.number // in the store
+// commitRow writes a row.
+func (t *txn) commitRow(r *cachedRow) {
 	t.key = entity.AppendRowKey(t.key[:0], r.key.collection, r.key.id)
 	if said := r.row.Exists || len(r.row.Totals) > 0; said {
 		t.value = r.row.Append(t.value[:0])
@@ -81,25 +89,33 @@ func (t *txn) commitRow(r *cachedRow) error {
 		t.delete(t.key, r.sum)
 		r.stored, r.sum = false, state.Sum{}
 	}
-	existed := r.ranked
-	t.rerank(r)
-	if r.item != nil || r.cleared {
-		t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
-		var was state.Sum
-		var err error
-		if existed {
-			was, err = t.stored(t.key)
-		}
-		if err != nil {
+}
+
+// commitItem writes the item of r, if it has changed. REQUIRES: rerank was not called yet.
+func (t *txn) commitItem(r *cachedRow) (err error) {
+	if r.item == nil && !r.cleared {
+		return nil
+	}
+	t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
+	var was state.Sum
+	if r.ranked { // the store has the item
+		if was, err = t.stored(t.key); err != nil {
 			return err
 		}
-		if r.item != nil {
-			t.value = r.item.Append(t.value[:0])
-			t.put(t.key, t.value, was)
-		} else {
-			t.delete(t.key, was)
-		}
 	}
+	if r.item != nil {
+		t.value = r.item.Append(t.value[:0])
+		t.put(t.key, t.value, was)
+	} else {
+		t.delete(t.key, was)
+	}
+	return nil
+}
+
+// commitRest writes the rank and the embedding of r, which is not dirty then.
+func (t *txn) commitRest(r *cachedRow) error {
+	number := r.number // in the store
+	t.rerank(r)
 	if r.embedding != nil || r.cleared {
 		t.key = entity.AppendEmbeddingKey(t.key[:0], r.key.collection, r.key.id)
 		was, err := t.stored(t.key)
@@ -124,16 +140,13 @@ func (t *txn) commitRow(r *cachedRow) error {
 	return nil
 }
 
-// rerank moves the rank key of r to the rank of its row, and updates the key of its number, unless they are right
-// already. Both are derived from rows, so they are not written by put. GET /feed reads the rank keys: once the batch is committed, the
+// rerank moves the rank key of r to the rank of its row, unless it is right
+// already. Ranks are derived from rows, so they are not written by put. GET /feed reads the rank keys: once the batch is committed, the
 // item is in the feed.
 func (t *txn) rerank(r *cachedRow) {
 	rank := r.row.Rank()
 	if r.ranked == r.row.Exists && r.number == r.row.Number && (!r.ranked || r.rank == rank) {
 		return
-	}
-	if r.number != r.row.Number {
-		t.renumber(r)
 	}
 	if r.ranked {
 		t.key = entity.AppendRankKey(t.key[:0], r.key.collection, r.rank, r.key.id)
@@ -144,18 +157,19 @@ func (t *txn) rerank(r *cachedRow) {
 		t.value = entity.AppendRankValue(t.value[:0], r.row.Number)
 		t.batch.Set(t.key, t.value)
 	}
-	r.rank, r.ranked = rank, r.row.Exists
+	r.rank, r.ranked, r.number = rank, r.row.Exists, r.row.Number
 }
 
-func (t *txn) renumber(r *cachedRow) {
+// renumber updates the key of the number of r, which is derived like its rank. REQUIRES: rerank was not called yet.
+func (r *cachedRow) renumber(b *state.Batch) {
+	if r.number == r.row.Number {
+		return
+	}
+	key := make([]byte, 0, 16)
 	if r.number != 0 {
-		t.key = entity.AppendNumberKey(t.key[:0], r.key.collection, r.number)
-		t.batch.Delete(t.key)
+		b.Delete(entity.AppendNumberKey(key, r.key.collection, r.number))
 	}
 	if r.row.Number != 0 {
-		t.key = entity.AppendNumberKey(t.key[:0], r.key.collection, r.row.Number)
-		t.value = append(t.value[:0], r.key.id...)
-		t.batch.Set(t.key, t.value)
+		b.Set(entity.AppendNumberKey(key, r.key.collection, r.row.Number), []byte(r.key.id))
 	}
-	r.number = r.row.Number
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/postings"
@@ -19,8 +20,10 @@ const (
 	entryItems = 1024
 	entryBytes = 16 << 10
 
-	// fewRuns is the number of runs for which no index record is appended.
-	fewRuns = 16
+	// StepItems is the number of items that an index record should have while no client waits: 10 to 30 ms of work. The record ends
+	// earlier if the attributes have more than itemBytes on average.
+	StepItems = 256
+	itemBytes = 512
 )
 
 // Unindexed returns about how many items of a group are not indexed yet.
@@ -39,8 +42,8 @@ func Behind(view *state.View) (bool, error) {
 	if err != nil || items > 0 {
 		return true, err
 	}
-	runs, err := postings.Runs(view)
-	return runs >= fewRuns, err
+	backlog, err := postings.LargestBacklog(view)
+	return backlog >= postings.BacklogDue, err
 }
 
 // index is the search index of a collection.
@@ -122,53 +125,32 @@ func (a *allowance) took(bytes int) {
 
 func (a *allowance) ended() bool { return a.items == 0 || a.bytes == 0 }
 
+// covers reports whether a suffices for the items among the current record, which was not read yet, and the later ones.
+func (a allowance) covers(records command.Records) bool {
+	for ok := true; ok; ok = records.Next() {
+		if records.Kind() == command.RecordItem && !a.take(len(records.Item().Attrs)) {
+			return false
+		}
+	}
+	return true
+}
+
+// stepOf returns the allowance of an index record for so many items.
+func (m *Machine) stepOf(items uint64) allowance {
+	if !m.features.Has(ident.CapBulk) {
+		return allowance{items, entryBytes}
+	}
+	return allowance{items, min(items, entryItems) * itemBytes}
+}
+
 // reindex updates the index after an item was written or, with nil attributes, deleted. The item becomes pending if the
-// entry has indexed enough others. created says that the item is new.
+// entry has indexed enough others, or in a bulk write. created says that the item is new.
 func (t *txn) reindex(c *entity.Collection, number uint32, attrs []byte, created bool) error {
-	now := t.allowance.take(len(attrs))
-	item := numbered{c.ID, number}
-	if err := t.pend(item, !now, created); err != nil {
+	now := !t.bulk && t.allowance.take(len(attrs))
+	if err := t.pend(numbered{c.ID, number}, !now, created); err != nil || !now {
 		return err
 	}
-	if now {
-		return t.setTerms(c, number, attrs, created)
-	}
-	if t.m.waiting.remove(item) || created {
-		t.m.waiting.put(item, attrs)
-	}
-	return nil
-}
-
-// waitingBytes bounds the attributes in waiting.
-const waitingBytes = 4 << 20
-
-// waiting has attributes of pending items that have never been in the index. Most items that are loaded in bulk are indexed from here,
-// without reading the store. It may lack some.
-type waiting struct {
-	attrs map[numbered][]byte
-	bytes int
-}
-
-// put adds an item that is not in w. It copies attrs.
-func (w *waiting) put(item numbered, attrs []byte) {
-	if w.bytes+len(attrs) > waitingBytes {
-		return
-	}
-	if w.attrs == nil {
-		w.attrs = map[numbered][]byte{}
-	}
-	w.attrs[item] = bytes.Clone(attrs)
-	w.bytes += len(attrs)
-}
-
-// remove removes an item from w, and reports whether it was there.
-func (w *waiting) remove(item numbered) bool {
-	attrs, ok := w.attrs[item]
-	if ok {
-		delete(w.attrs, item)
-		w.bytes -= len(attrs)
-	}
-	return ok
+	return t.setTerms(c, number, attrs, created)
 }
 
 // pending says whether an item is pending, in the store and after the batch.
@@ -234,14 +216,18 @@ type step struct {
 	*txn
 	view *state.View // of the store, which has all changes so far
 	left allowance
+
+	// A step reads neighbouring keys of these tables.
+	numbers, items, indexed *state.Iter
 }
 
-// indexPending indexes at most most items: those that are pending, and the next ones of walks. REQUIRES: the batch has no
+// indexPending indexes as many items as most allows: those that are pending, and the next ones of walks. REQUIRES: the batch has no
 // other changes.
-func (t *txn) indexPending(most uint64) error {
+func (t *txn) indexPending(most allowance) (err error) {
 	t.merges = true
-	s := step{txn: t, view: t.m.store.NewView(), left: allowance{most, entryBytes}}
-	defer s.view.Close()
+	s := step{txn: t, view: t.m.store.NewView(), left: most}
+	s.numbers, s.items, s.indexed = s.view.Iter(nil, nil), s.view.Iter(nil, nil), s.view.Iter(entity.TermsBounds())
+	defer func() { err = errors.Join(err, s.numbers.Close(), s.items.Close(), s.indexed.Close(), s.view.Close()) }()
 	collections := map[entity.CollectionID]*entity.Collection{}
 	for _, c := range t.m.collections {
 		collections[c.ID] = c
@@ -270,21 +256,20 @@ func (s *step) pendingItems(c *entity.Collection) (err error) {
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok && !s.left.ended(); ok = it.Next() {
 		item := numbered{c.ID, entity.NumberIn(it.Key())}
-		attrs, known := s.m.waiting.attrs[item]
-		if !known {
-			id, exists, err := s.view.Get(entity.AppendNumberKey(nil, c.ID, item.number))
-			if err == nil && exists {
-				attrs, err = s.attrs(c.ID, string(id))
-			}
-			if err != nil {
-				return err
-			}
+		s.key = entity.AppendNumberKey(s.key[:0], c.ID, item.number)
+		var attrs []byte
+		id, exists, err := s.numbers.Get(s.key)
+		if err == nil && exists {
+			attrs, err = s.attrs(c.ID, string(id))
+		}
+		if err != nil {
+			return err
 		}
 		s.pending.set(item, pending{was: true, is: true})
 		if err := s.pend(item, false, false); err != nil {
 			return err
 		}
-		if err := s.setTerms(c, item.number, attrs, false); err != nil {
+		if err := s.replaceTerms(c, item.number, attrs); err != nil {
 			return err
 		}
 		s.left.took(len(attrs))
@@ -293,9 +278,10 @@ func (s *step) pendingItems(c *entity.Collection) (err error) {
 	return nil
 }
 
-// attrs returns the attributes of an item that exists.
+// attrs returns the attributes of an item that exists. They are valid until the next call.
 func (s *step) attrs(c entity.CollectionID, id string) ([]byte, error) {
-	record, ok, err := s.view.Get(entity.AppendItemKey(nil, c, id))
+	s.key = entity.AppendItemKey(s.key[:0], c, id)
+	record, ok, err := s.items.Get(s.key)
 	if err == nil && !ok {
 		err = errors.New("its row says that it exists")
 	}
@@ -343,8 +329,7 @@ func (s *step) walk(c *entity.Collection) (err error) {
 
 // visit indexes an item, and gives it a number if it has none.
 func (s *step) visit(c *entity.Collection, id string, number uint32, attrs []byte) error {
-	created := number == 0
-	if created {
+	if number == 0 {
 		r, err := s.row(c.ID, id)
 		if err != nil {
 			return err
@@ -354,7 +339,21 @@ func (s *step) visit(c *entity.Collection, id string, number uint32, attrs []byt
 			return nil // none is left
 		}
 	}
-	return s.setTerms(c, number, attrs, created)
+	return s.replaceTerms(c, number, attrs)
+}
+
+// replaceTerms is setTerms with a faster way to read the former terms.
+func (s *step) replaceTerms(c *entity.Collection, number uint32, attrs []byte) error {
+	if item := (numbered{c.ID, number}); !s.terms.has(item) {
+		s.key = entity.AppendTermsKey(s.key[:0], c.ID, number)
+		record, _, err := s.indexed.Get(s.key)
+		if err != nil {
+			return fmt.Errorf("read the terms of item number %d: %w", number, err)
+		}
+		record = bytes.Clone(record)
+		s.terms.set(item, indexed{was: record, is: record})
+	}
+	return s.setTerms(c, number, attrs, false)
 }
 
 // commitIndexes writes the indexes that changed, and which items are pending.

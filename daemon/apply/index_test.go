@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -69,5 +70,36 @@ func TestIndexing_ContinuesFromAnyState(t *testing.T) {
 			t.Errorf("from entry %d on\n%s\nthe others\n%s", from.log, got, want)
 		}
 		c.close()
+	}
+}
+
+// Which items are pending is a part of the state, so these numbers must never change.
+func TestIndexing_OfABulkWrite(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		features ident.Capabilities
+		want     [3]uint64 // pending items after the entry, after a small step, and after a large one
+	}{
+		{ident.CapSearch, [3]uint64{185, 169, 153}},
+		{ident.CapSearch | ident.CapBulk, [3]uint64{200, 192, 64}}, // the single item beside the bulk write is indexed
+	} {
+		g := newGroup(t)
+		g.activate(t, c.features)
+		var bulk command.Write
+		for i := range 200 {
+			bulk.Records = append(bulk.Records, doc(fmt.Sprint(i), fmt.Sprintf(`{"a":"%1016d"}`, i))) // 1 KB
+		}
+		e := g.next(payload(bulk, command.Write{Records: []command.Record{doc("single", `{}`)}}))
+		if err := g.m.Apply([]*Run{{Entries: []*pb.Entry{e}}}); err != nil {
+			t.Fatal(err)
+		}
+		got := [3]uint64{g.unindexed()}
+		for i, most := range []uint64{16, 256} {
+			g.write(command.Index{Most: most})
+			got[i+1] = g.unindexed()
+		}
+		if g.close(); got != c.want {
+			t.Errorf("with %s, %v items are pending, want %v", c.features, got, c.want)
+		}
 	}
 }

@@ -80,7 +80,6 @@ type Machine struct {
 	receipts    entity.Receipts
 	outboxes    outboxes
 	indexes     map[entity.CollectionID]*index
-	waiting     waiting
 	documents   documents
 	// allowance is what one entry may index. Only tests change it.
 	allowance allowance
@@ -279,6 +278,9 @@ type txn struct {
 	pending overlay[numbered, pending]
 	// allowance is what the current entry may still index.
 	allowance allowance
+	// bulk reports that the allowance does not cover the items of the current write. They all become pending: the index would be
+	// incomplete anyway, and so the other writes of the entry keep the allowance and do not wait.
+	bulk bool
 	// schemas are the changed collections, in the order of their first change.
 	schemas []*entity.Collection
 

@@ -30,12 +30,14 @@ type model struct {
 	maxKeys        int
 	maxCollections int
 
-	search  bool // the log uses the capability
-	indexes map[entity.CollectionID]*entity.Index
-	terms   map[numbered][]byte // encoded
-	pending map[numbered]bool
-	most    int // items that one entry may index
-	left    int // of most, for the current entry
+	features ident.Capabilities
+	bulk     bool // the current write leaves its items pending
+	search   bool // the log uses the capability
+	indexes  map[entity.CollectionID]*entity.Index
+	terms    map[numbered][]byte // encoded
+	pending  map[numbered]bool
+	most     int // items that one entry may index
+	left     int // of most, for the current entry
 
 	voids   map[uint64]entity.Void // by index of the entry
 	effects []bool                 // of the changes of the current entry
@@ -73,6 +75,7 @@ func (m *model) apply(t fataler, e *pb.Entry) []command.Outcome {
 		t.Fatalf("decode: %v", err)
 	}
 	if m.effects = nil; entry.Kind != command.KindWrites {
+		m.features |= entry.Features
 		if entry.Features.Has(ident.CapSearch) && !m.search {
 			m.search = true
 			for k, r := range m.rows {
@@ -151,7 +154,17 @@ func (m *model) once(key command.Key, keyed bool, now at, do func(*entity.Receip
 
 func (m *model) write(records command.Records, now *at) (out command.Outcome) {
 	single := records.Len() == 1
+	items := 0
+	for all := records; all.Next(); {
+		if all.Kind() == command.RecordItem {
+			items++
+		}
+	}
+	m.bulk = false
 	for n := 0; records.Next(); n++ {
+		if items > 0 && records.Kind() == command.RecordItem { // the first one
+			m.bulk, items = items > m.left && m.features.Has(ident.CapBulk), 0
+		}
 		key, keyed := records.Key()
 		r := records.Record()
 		m.once(key, keyed, *now, func(before *entity.Receipt, denied *command.Refusal) (bool, []command.Refusal) {
@@ -215,7 +228,7 @@ func (m *model) reindex(k numbered) {
 	if k.number == 0 {
 		return
 	}
-	now := m.left > 0
+	now := m.left > 0 && !m.bulk
 	if now {
 		m.left--
 		m.setTerms(k)
@@ -466,7 +479,7 @@ func (m *model) dump() string {
 		pair(entity.IndexKey(c), x.Append(nil))
 	}
 	if m.search {
-		pair(entity.FeaturesKey(), entity.EncodeFeatures(ident.CapSearch))
+		pair(entity.FeaturesKey(), entity.EncodeFeatures(m.features))
 	}
 	for k, i := range m.items {
 		pair(entity.AppendItemKey(nil, k.c, k.id), i.Append(nil))

@@ -21,8 +21,8 @@ func (g *group) settle() {
 	for some := true; some; {
 		g.write(command.Index{Most: 256})
 		view := g.store.NewView()
-		runs, err := postings.Runs(view)
-		some = runs > 0 || g.unindexed() > 0
+		backlog, err := postings.LargestBacklog(view)
+		some = backlog > postings.BacklogNone || g.unindexed() > 0
 		if err := errors.Join(err, view.Close()); err != nil {
 			g.t.Fatalf("read the runs: %v", err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/postings"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -166,14 +167,14 @@ func (c *Copy) dropInteractions(schemas Schemas) error {
 // changed, and merges postings. It reports whether there was anything to do.
 func (c *Copy) Index(schemas Schemas) (some bool, err error) {
 	for _, x := range c.m.indexes {
-		some = some || x.Unindexed() > 0 || x.postings.Runs() >= fewRuns
+		some = some || x.Unindexed() > 0 || x.postings.Backlog() >= postings.BacklogDue
 	}
 	if !some {
 		return false, nil
 	}
 	return true, c.commit(c.m.pos.Applied, func(t *txn) error {
 		t.follow(schemas)
-		return t.indexPending(entryItems)
+		return t.indexPending(allowance{entryItems, entryBytes})
 	})
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/postings"
@@ -18,16 +17,8 @@ type documents struct {
 	analyzers map[string]*text.Analyzer // by language
 
 	// Scratch.
-	words  []word
-	terms  []text.Term
-	bytes  []byte // of the texts of terms
-	deltas text.Deltas
-}
-
-type word struct {
-	term   string
-	prefix uint64 // see text.Prefix
-	count  uint64
+	document text.Document
+	deltas   text.Deltas
 }
 
 // of returns the encoded terms of an item with these attributes.
@@ -38,52 +29,22 @@ func (d *documents) of(c *entity.Collection, attrs []byte) []byte {
 		a = text.NewAnalyzer(settings.Language)
 		d.analyzers[settings.Language] = a
 	}
-	d.words, d.terms, d.bytes = d.words[:0], d.terms[:0], d.bytes[:0]
-	length := uint64(0)
 	for name, value := range entity.Members(attrs) {
-		count := uint64(settings.Weight(name))
+		weight := settings.Weight(name)
 		for v := range entity.Elements(value) {
 			s, isText, ok := entity.Value(v)
 			if !ok {
 				continue
 			}
-			if isText && count > 0 {
-				for _, term := range a.Terms(entity.Unescaped(s)) {
-					d.words = append(d.words, word{term, text.Prefix(term), count})
-					length += count
-				}
+			if isText && weight > 0 {
+				d.document.AddText(a, entity.Unescaped(s), weight)
 			}
 			if len(s) <= entity.MaxValueBytes && len(name) <= entity.MaxIDBytes { // a name is in the term of each value
-				start := len(d.bytes)
-				d.bytes = text.AppendValueTerm(d.bytes, name, s)
-				d.terms = append(d.terms, text.Term{Text: d.bytes[start:]})
+				d.document.AddValue(name, s)
 			}
 		}
 	}
-	values := len(d.terms)
-	start := len(d.bytes)
-	d.bytes = append(d.bytes, text.ItemTerm()...)
-	d.terms = append(d.terms, text.Term{Text: d.bytes[start:], Weight: text.MakeWeight(1, length)})
-	slices.SortFunc(d.words, func(x, y word) int {
-		if x.prefix != y.prefix {
-			return cmp.Compare(x.prefix, y.prefix)
-		}
-		return strings.Compare(x.term, y.term)
-	})
-	for i := 0; i < len(d.words); {
-		term, count := d.words[i].term, uint64(0)
-		for ; i < len(d.words) && d.words[i].term == term; i++ {
-			count += d.words[i].count
-		}
-		start := len(d.bytes)
-		d.bytes = text.AppendWordTerm(d.bytes, term)
-		d.terms = append(d.terms, text.Term{Text: d.bytes[start:], Weight: text.MakeWeight(count, length)})
-	}
-	// The item's own term and its words sort before values. An array may contain a value twice.
-	slices.SortFunc(d.terms[:values], func(x, y text.Term) int { return bytes.Compare(x.Text, y.Text) })
-	distinct := slices.CompactFunc(d.terms[:values], func(x, y text.Term) bool { return bytes.Equal(x.Text, y.Text) })
-	encoded := text.AppendTerms(make([]byte, 0, len(d.bytes)+2*len(d.terms)), d.terms[values:])
-	return text.AppendTerms(encoded, distinct)
+	return d.document.Encode()
 }
 
 // numbered identifies an item by its number.
@@ -103,7 +64,6 @@ type indexed struct{ was, is []byte }
 // has never been in the index.
 func (t *txn) setTerms(c *entity.Collection, number uint32, attrs []byte, created bool) error {
 	item := numbered{c.ID, number}
-	created = t.m.waiting.remove(item) || created
 	e, ok := t.terms.get(item)
 	if !ok && !created {
 		t.key = entity.AppendTermsKey(t.key[:0], c.ID, number)
@@ -162,14 +122,14 @@ func (t *txn) commitTerms() error {
 // mergePostings merges newest postings with older ones: after an index record, if there are many runs or nothing else is left to do; after other
 // entries only if there are so many that index records do not keep up.
 func (t *txn) mergePostings() error {
-	collections, least := t.indexes, 3*postings.FullRuns
+	collections, least := t.indexes, postings.BacklogOverfull
 	if t.merges {
-		collections, least = slices.Sorted(maps.Keys(t.m.indexes)), postings.FullRuns
+		collections, least = slices.Sorted(maps.Keys(t.m.indexes)), postings.BacklogFull
 	}
 	for _, c := range collections {
 		x, least := t.m.indexes[c], least
 		if t.merges && x.Unindexed() == 0 {
-			least = 1
+			least = postings.BacklogSmall
 		}
 		if err := x.postings.Merge(t.m.store, t.batch, least); err != nil {
 			return fmt.Errorf("postings of collection %d: %w", c, err)

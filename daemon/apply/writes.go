@@ -32,7 +32,7 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 	t.changes, t.void = 0, t.void[:0]
 	t.allowance = t.m.allowance
 	if entry.Index != 0 {
-		if err := t.indexPending(entry.Index); err != nil {
+		if err := t.indexPending(t.m.stepOf(entry.Index)); err != nil {
 			return nil, err
 		}
 	}
@@ -76,7 +76,12 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 
 func (w *writer) write(records command.Records) (out command.Outcome, err error) {
 	single := records.Len() == 1
+	decided := single || !w.m.features.Has(ident.CapBulk) // whether it is a bulk write
+	w.bulk = false
 	for n := 0; records.Next(); n++ {
+		if !decided && records.Kind() == command.RecordItem {
+			w.bulk, decided = !w.allowance.covers(records), true
+		}
 		var done done
 		if key, ok := records.Key(); ok {
 			done, err = w.keyedRecord(key, &records)

@@ -103,11 +103,14 @@ func ParseRankValue(value []byte) (uint32, error) {
 	return 0, &FormatError{Record: "rank", Detail: fmt.Sprintf("%d bytes, want 0 or 4", len(value))}
 }
 
-// AppendTermsKey appends the key of the terms of an item, see text.AppendTerms.
+// AppendTermsKey appends the key of the terms of an item, see text.Document.
 func AppendTermsKey(b []byte, c CollectionID, number uint32) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, tableTerms), uint32(c))
 	return binary.BigEndian.AppendUint32(b, number)
 }
+
+// TermsBounds returns the half-open range of the keys of the terms of all items.
+func TermsBounds() (lower, upper []byte) { return []byte{tableTerms}, []byte{tableTerms + 1} }
 
 // AppendPostingKey appends the key of the postings of a term, see text.Head. Keys sort by term.
 func AppendPostingKey[T string | []byte](b []byte, c CollectionID, term T) []byte {

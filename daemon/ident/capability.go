@@ -24,12 +24,16 @@ const CapShards Capabilities = 1 << 3
 // CapInteractions is more interactions of users: 2,048 items of each instead of 512, and those in sharded collections.
 const CapInteractions Capabilities = 1 << 4
 
+// CapBulk is how bulk loads are indexed: a write whose items cannot all be indexed at once leaves all of them pending, and the
+// leader chooses how large the steps of indexing are.
+const CapBulk Capabilities = 1 << 5
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions
+const Eager = CapSearch | CapInteractions | CapBulk
 
 // Has reports whether c holds every bit of want.
 func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
@@ -50,6 +54,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "shards")
 		case b == CapInteractions:
 			names = append(names, "interactions")
+		case b == CapBulk:
+			names = append(names, "bulk")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}

@@ -51,20 +51,20 @@ func eachRun(view *state.View, c entity.CollectionID, do func(number uint64, rec
 	return m, err
 }
 
-// Runs returns how many runs the collection has that has most.
-func Runs(view *state.View) (most int, err error) {
+// LargestBacklog returns the largest backlog of all collections.
+func LargestBacklog(view *state.View) (most Backlog, err error) {
 	it := view.Iter(entity.AllRunBounds())
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok && err == nil; {
 		_, c, _ := entity.ParseIndexKey(it.Key())
-		n := 0
+		runs, size := 0, 0
 		for _, ok, err = begin(it, c); ok && err == nil; ok = it.Next() {
 			if _, other, _ := entity.ParseIndexKey(it.Key()); other != c {
 				break
 			}
-			n++
+			runs, size = runs+1, size+len(it.Value())
 		}
-		most = max(most, n)
+		most = max(most, backlogOf(runs, size))
 	}
 	return most, err
 }

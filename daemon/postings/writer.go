@@ -2,7 +2,6 @@ package postings
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -14,12 +13,38 @@ import (
 )
 
 const (
-	// FullRuns is the number of runs from which on they should be merged while there is other work. Merging takes about as long for many runs
-	// as for a few, because most of their terms are the same. But every search reads all that are not merged.
-	FullRuns = 64
 	// mergeTerms is the least number of terms that are merged together, in a millisecond or two.
 	mergeTerms = 256
+	// mergeCalls is the number of calls of Merge after which a backlog of any size is merged.
+	mergeCalls = 128
 )
+
+// Backlog is how urgent it is to merge the runs of a collection. Merging takes about as long for many runs as for a few, because
+// most of their terms are the same. But every search reads all runs.
+type Backlog int
+
+// The backlogs, ascending.
+const (
+	BacklogNone     Backlog = iota
+	BacklogSmall            // searches hardly notice it
+	BacklogDue              // to be merged if there is no other work
+	BacklogFull             // to be merged beside other work
+	BacklogOverfull         // to be merged even if writes wait for it
+)
+
+func backlogOf(runs, bytes int) Backlog {
+	switch {
+	case runs >= 192 || bytes >= 6<<20:
+		return BacklogOverfull
+	case runs >= 64 || bytes >= 2<<20:
+		return BacklogFull
+	case runs >= 16 || bytes >= 64<<10:
+		return BacklogDue
+	case runs > 0:
+		return BacklogSmall
+	}
+	return BacklogNone
+}
 
 // Writer changes the postings of one collection. It is owned by one goroutine.
 type Writer struct {
@@ -47,8 +72,14 @@ func LoadWriter(view *state.View, c entity.CollectionID) (*Writer, error) {
 	return w, err
 }
 
-// Runs returns how many runs are not merged.
-func (w *Writer) Runs() int { return len(w.runs) }
+// Backlog returns the backlog of the collection.
+func (w *Writer) Backlog() Backlog {
+	bytes := 0
+	for i := range w.runs {
+		bytes += w.runs[i].Size()
+	}
+	return backlogOf(len(w.runs), bytes)
+}
 
 // Append writes a run with the changes in d, which is empty then.
 func (w *Writer) Append(b *state.Batch, d *text.Deltas) error {
@@ -62,18 +93,17 @@ func (w *Writer) Append(b *state.Batch, d *text.Deltas) error {
 	return nil
 }
 
-// Merge merges the next terms of runs, if there are at least so many runs. After the last term it deletes them. store is in the state before b,
+// Merge merges the next terms of runs, unless the backlog is below least. After the last term it deletes them. store is in the state before b,
 // and Merge is called only once for a batch.
-func (w *Writer) Merge(store *state.Store, b *state.Batch, least int) (err error) {
-	if len(w.runs) < max(least, 1) {
+func (w *Writer) Merge(store *state.Store, b *state.Batch, least Backlog) (err error) {
+	if w.Backlog() < max(least, BacklogSmall) {
 		return nil
 	}
 	if w.merging.Last == 0 {
 		w.merging.Last = w.merging.First + uint64(len(w.runs)) - 1
 	}
 	merged := int(w.merging.Last + 1 - w.merging.First)
-	// The runs have at most as many terms as entries: all are merged after 2 * FullRuns calls.
-	left := mergeTerms + w.runs[:merged].Entries()/FullRuns/2
+	left := mergeTerms + w.runs[:merged].Entries()/mergeCalls // the runs have at most as many terms as entries
 	m := merger{store: store, batch: b, collection: w.collection}
 	defer func() { err = errors.Join(err, m.close()) }()
 	for changes, err := range w.runs[:merged].From(w.merging.From) {
@@ -162,7 +192,7 @@ func (m *merger) change(c text.Changes) error {
 		return err
 	}
 	items := int64(head.Items) - int64(len(m.old)) // in blocks
-	slices.SortFunc(m.old, func(a, b text.Posting) int { return cmp.Compare(a.Number, b.Number) })
+	text.SortPostings(m.old)
 	old := m.old
 	m.late = m.late[:0]
 	for len(old) > 0 && old[0].Number <= head.Upto { // items that were indexed after newer ones

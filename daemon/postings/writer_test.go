@@ -20,3 +20,21 @@ func TestAppends_EndsForAllDistances(t *testing.T) {
 		}
 	}
 }
+
+// A few large runs cost a search as much as many small ones.
+func TestBacklog_CountsRunsAndBytes(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		runs, bytes int
+		want        Backlog
+	}{
+		{0, 0, BacklogNone}, {15, 10_000, BacklogSmall},
+		{16, 1000, BacklogDue}, {1, 100_000, BacklogDue},
+		{64, 5000, BacklogFull}, {2, 3 << 20, BacklogFull},
+		{192, 9000, BacklogOverfull}, {2, 6 << 20, BacklogOverfull},
+	} {
+		if got := backlogOf(c.runs, c.bytes); got != c.want {
+			t.Errorf("%d runs of %d bytes have the backlog %d, want %d", c.runs, c.bytes, got, c.want)
+		}
+	}
+}

@@ -249,15 +249,9 @@ func Word(term []byte) ([]byte, bool) {
 	return term[1:], true
 }
 
-// AppendTerms appends the encoding of the terms of an item, which ascend.
-//
-//	term | length uvarint | text | weight u8 |
-func AppendTerms(b []byte, terms []Term) []byte {
-	for _, t := range terms {
-		b = append(binary.AppendUvarint(b, uint64(len(t.Text))), t.Text...)
-		b = append(b, byte(t.Weight))
-	}
-	return b
+// appendTerm appends a term of an item, see Document.Encode.
+func appendTerm(b, term []byte, w Weight) []byte {
+	return append(append(binary.AppendUvarint(b, uint64(len(term))), term...), byte(w))
 }
 
 // LengthOf returns the length of an item with these encoded terms, of which ItemTerm is the first.
@@ -271,7 +265,7 @@ func DecodeTerms(to []Term, b []byte) ([]Term, error) {
 			return to, errors.New("text: malformed terms")
 		}
 		end := n + int(size)
-		to = append(to, Term{b[n:end:end], Weight(b[end])})
+		to = append(to, Term{b[n:end], Weight(b[end])})
 		b = b[end+1:]
 	}
 	return to, nil

@@ -20,8 +20,8 @@ const runStep = 16
 
 // Deltas collects what a run will have. The zero Deltas is empty.
 type Deltas struct {
-	all   []delta
-	order []deltaRef
+	all    []delta
+	sorter sorter
 
 	added, removed []Posting // scratch
 	encoded        []byte
@@ -33,13 +33,7 @@ type delta struct {
 	removed bool
 }
 
-// deltaRef stands for a delta while they are sorted. The first bytes of their terms distinguish most.
-type deltaRef struct {
-	prefix uint64
-	at     int
-}
-
-// Add adds a posting to a term. The bytes of the term must not change until Append has returned.
+// Add adds a posting to a term. Postings take the least space if their numbers ascend. The bytes of the term must not change until Append has returned.
 func (d *Deltas) Add(term []byte, p Posting) { d.all = append(d.all, delta{term, p, false}) }
 
 // Remove removes a posting from a term, see Add.
@@ -50,26 +44,17 @@ func (d *Deltas) Len() int { return len(d.all) }
 
 // Append appends a run with everything in d to b. d is empty then.
 func (d *Deltas) Append(b []byte) []byte {
-	d.order = d.order[:0]
-	for i := range d.all {
-		d.order = append(d.order, deltaRef{Prefix(d.all[i].term), i})
-	}
-	slices.SortFunc(d.order, func(x, y deltaRef) int {
-		if x.prefix != y.prefix {
-			return cmp.Compare(x.prefix, y.prefix)
-		}
-		return cmp.Or(bytes.Compare(d.all[x.at].term, d.all[y.at].term), cmp.Compare(d.all[x.at].Number, d.all[y.at].Number))
-	})
+	order := d.sorter.sort(len(d.all), func(place uint64) []byte { return d.all[place].term })
 	start := len(b)
 	var offsets []byte
-	for entry, rest := 0, d.order; len(rest) > 0; entry++ {
+	for entry, rest := 0, order; len(rest) > 0; entry++ {
 		if entry%runStep == 0 {
 			offsets = binary.LittleEndian.AppendUint32(offsets, uint32(len(b)-start))
 		}
-		term := d.all[rest[0].at].term
+		term := d.all[rest[0]].term
 		d.added, d.removed = d.added[:0], d.removed[:0]
-		for len(rest) > 0 && bytes.Equal(d.all[rest[0].at].term, term) {
-			if x := &d.all[rest[0].at]; x.removed {
+		for len(rest) > 0 && bytes.Equal(d.all[rest[0]].term, term) {
+			if x := &d.all[rest[0]]; x.removed {
 				d.removed = append(d.removed, x.Posting)
 			} else {
 				d.added = append(d.added, x.Posting)
@@ -93,14 +78,6 @@ func (d *Deltas) Append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(append(b, offsets...), uint32(len(offsets)/4))
 }
 
-// Prefix returns the first eight bytes of s as a number that sorts like them.
-func Prefix[S string | []byte](s S) (p uint64) {
-	for i := range min(len(s), 8) {
-		p |= uint64(s[i]) << (56 - 8*i)
-	}
-	return p
-}
-
 // Run is an encoded run that is open for reading.
 type Run struct {
 	entries, offsets []byte
@@ -119,6 +96,9 @@ func OpenRun(b, from []byte) (Run, error) {
 	}
 	return Run{b[:entries], b[entries:offsets], from}, nil
 }
+
+// Size returns the number of bytes of the encoded run.
+func (r *Run) Size() int { return len(r.entries) + len(r.offsets) + 4 }
 
 // runEntry is what a run does to the postings of one term.
 type runEntry struct{ term, added, removed []byte }
@@ -144,7 +124,7 @@ func cutBytes(b []byte, n int, size uint64) (part, rest []byte, err error) {
 		return nil, nil, ErrPostings
 	}
 	end := n + int(size)
-	return b[n:end:end], b[end:], nil
+	return b[n:end], b[end:], nil
 }
 
 // since returns the entries of a run from the one of term on, or from the one after it.
@@ -197,11 +177,11 @@ func (c *Changes) add(e runEntry) (err error) {
 
 // settle sorts the lists, and drops postings that were added and removed again, or removed and added again.
 func (c *Changes) settle() {
-	slices.SortFunc(c.Added, comparePostings)
+	SortPostings(c.Added)
 	if len(c.Removed) == 0 {
 		return
 	}
-	slices.SortFunc(c.Removed, comparePostings)
+	SortPostings(c.Removed)
 	added, removed := c.Added[:0], c.Removed[:0]
 	a, r := c.Added, c.Removed
 	for len(a)+len(r) > 0 {
@@ -215,6 +195,16 @@ func (c *Changes) settle() {
 		}
 	}
 	c.Added, c.Removed = added, removed
+}
+
+// SortPostings sorts postings by number, then by weight. Usually they are sorted already.
+func SortPostings(all []Posting) {
+	for i := 1; i < len(all); i++ {
+		if all[i-1].Number >= all[i].Number {
+			slices.SortFunc(all, comparePostings)
+			return
+		}
+	}
 }
 
 func comparePostings(a, b Posting) int {
@@ -277,7 +267,7 @@ type runCursor struct {
 // advance moves to the next entry. c.rest is not empty.
 func (c *runCursor) advance() (err error) {
 	c.runEntry, c.rest, err = cutEntry(c.rest)
-	c.prefix = Prefix(c.term)
+	c.prefix = prefix(c.term)
 	return err
 }
 

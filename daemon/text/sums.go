@@ -190,10 +190,18 @@ func (s *Sums) Best(words, limit int) (numbers []uint32, all int) {
 //
 //go:noinline
 func (p *page) find(at int, least, full uint32) int {
-	for i, sum := range p[at:] {
-		if sum&scoreMask > least || sum >= full {
-			return at + i
+	for at < pageItems {
+		group := (*[8]uint32)(p[at&^7:])
+		end := at&^7 + len(group)
+		// No sum is above the union of their bits, and most groups have only low sums.
+		if union := group[0] | group[1] | group[2] | group[3] | group[4] | group[5] | group[6] | group[7]; union&scoreMask > least || union >= full {
+			for i, sum := range p[at:end] {
+				if sum&scoreMask > least || sum >= full {
+					return at + i
+				}
+			}
 		}
+		at = end
 	}
 	return pageItems
 }

@@ -14,7 +14,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/blevesearch/snowballstem"
@@ -37,12 +36,8 @@ const DefaultLanguage = "english"
 // NoLanguage is a language without a stemmer: words are found only as they are written.
 const NoLanguage = "none"
 
-const (
-	// maxWordBytes bounds a term. The rest of a longer word is ignored.
-	maxWordBytes = 64
-	// maxKnown bounds each half of the words whose terms an Analyzer remembers: about 2 MB.
-	maxKnown = 1 << 14
-)
+// maxWordBytes bounds a term. The rest of a longer word is ignored.
+const maxWordBytes = 64
 
 // Languages returns the languages that an Analyzer supports, sorted.
 func Languages() []string {
@@ -80,22 +75,31 @@ func stemmer(language string) func(*snowballstem.Env) bool {
 
 // Analyzer finds the terms in texts of one language. It remembers the terms of frequent words. It is owned by one goroutine.
 type Analyzer struct {
-	stem func(*snowballstem.Env) bool
-	env  *snowballstem.Env
-	fold []byte // scratch
-
-	// known and older have the terms of words as written. When known is full, it replaces older. So frequent words stay.
-	known, older map[string]string
+	stem  func(*snowballstem.Env) bool
+	env   *snowballstem.Env
+	known known
+	fold  []byte // scratch
 }
 
 // NewAnalyzer returns an Analyzer for a language, one of Languages.
 func NewAnalyzer(language string) *Analyzer {
-	return &Analyzer{stem: stemmer(language), env: snowballstem.NewEnv(""), known: map[string]string{}}
+	return &Analyzer{stem: stemmer(language), env: snowballstem.NewEnv("")}
 }
 
 // Terms returns the words of s as they are written, but composed, each with its term. s is valid UTF-8.
 func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 	return func(yield func(word, term string) bool) {
+		for word, term := range a.terms(s) {
+			if !yield(word, string(term)) {
+				return
+			}
+		}
+	}
+}
+
+// terms is Terms with terms that are valid until the next one.
+func (a *Analyzer) terms(s string) iter.Seq2[string, []byte] {
+	return func(yield func(word string, term []byte) bool) {
 		for word, pairs := range words(composed(s)) {
 			if !pairs {
 				if !yield(word, a.term(word)) {
@@ -111,13 +115,13 @@ func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 				}
 				if last >= 0 {
 					single = false
-					if pair := word[last : i+utf8.RuneLen(r)]; !yield(pair, Fold(pair)) {
+					if pair := word[last : i+utf8.RuneLen(r)]; !yield(pair, a.folded(pair)) {
 						return
 					}
 				}
 				last = i
 			}
-			if single && !yield(word, Fold(word)) {
+			if single && !yield(word, a.folded(word)) {
 				return
 			}
 		}
@@ -126,6 +130,9 @@ func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 
 // composed returns s with each letter in one piece. Some systems write it as two characters: "й" as "и" and a mark.
 func composed(s string) string {
+	if isASCII(s) {
+		return s
+	}
 	var letters []rune // nil: s does not differ so far
 	last := rune(0)
 	for i, r := range s {
@@ -150,6 +157,17 @@ func composed(s string) string {
 	return string(letters)
 }
 
+func isASCII(s string) bool {
+	var all byte
+	for ; len(s) >= 4; s = s[4:] {
+		all |= s[0] | s[1] | s[2] | s[3]
+	}
+	for i := range len(s) {
+		all |= s[i]
+	}
+	return all < utf8.RuneSelf
+}
+
 // compose returns the letter that is written as two characters. false: they are none, and it returns the second one.
 func compose(first, second rune) (whole rune, ok bool) {
 	const lead, vowel, trail, syllable = 0x1100, 0x1161, 0x11a7, 0xac00 // of Korean
@@ -168,32 +186,23 @@ func compose(first, second rune) (whole rune, ok bool) {
 	return compositions[i].whole, true
 }
 
-func (a *Analyzer) term(word string) string {
-	if t, ok := a.known[word]; ok {
-		return t
+func (a *Analyzer) term(word string) []byte {
+	if a.stem == nil {
+		return a.folded(word)
 	}
-	if t, ok := a.older[word]; ok {
-		a.remember(word, t)
-		return t
+	if term, ok := a.known.get(word); ok {
+		return term
 	}
-	a.fold = appendFolded(a.fold[:0], word)
-	term := string(a.fold)
-	if a.stem != nil {
-		a.env.SetCurrent(term)
-		a.stem(a.env)
-		term = strings.Clone(a.env.Current())
-	}
-	if len(word) <= maxWordBytes { // otherwise the memory would have no bound
-		a.remember(word, term)
-	}
-	return term
+	a.env.SetCurrent(string(a.folded(word)))
+	a.stem(a.env)
+	a.known.add(word, a.env.Current())
+	a.fold = append(a.fold[:0], a.env.Current()...)
+	return a.fold
 }
 
-func (a *Analyzer) remember(word, term string) {
-	if len(a.known) >= maxKnown {
-		a.known, a.older = map[string]string{}, a.known
-	}
-	a.known[strings.Clone(word)] = term
+func (a *Analyzer) folded(word string) []byte {
+	a.fold = appendFolded(a.fold[:0], word)
+	return a.fold
 }
 
 // Fold returns word in lower case and without accents, cut to the length of the longest term.

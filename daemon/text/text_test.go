@@ -282,7 +282,7 @@ func FuzzDecode(f *testing.F) {
 	d.Remove([]byte("b"), Posting{3, 4})
 	f.Add(d.Append(nil))
 	f.Add(AppendPostings(nil, []Posting{{1, 2}, {300, 4}}))
-	f.Add(AppendTerms(nil, []Term{{[]byte("ab"), 3}}))
+	f.Add(appendTerm(nil, []byte("ab"), 3))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if got, err := DecodePostings(nil, b); err == nil {
 			if _, err := DecodePostings(nil, AppendPostings(nil, got)); err != nil {
@@ -299,7 +299,11 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 		if got, err := DecodeTerms(nil, b); err == nil {
-			if again, err := DecodeTerms(nil, AppendTerms(nil, got)); err != nil || !reflect.DeepEqual(again, got) {
+			var encoded []byte
+			for _, term := range got {
+				encoded = appendTerm(encoded, term.Text, term.Weight)
+			}
+			if again, err := DecodeTerms(nil, encoded); err != nil || !reflect.DeepEqual(again, got) {
 				t.Errorf("%v becomes %v, %v", got, again, err)
 			}
 		}
