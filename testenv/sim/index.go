@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
@@ -21,7 +20,7 @@ const indexEvery = 500 * time.Millisecond
 // index has a member that leads append the next index record, if one is due.
 func (m *member) index() {
 	m.after(m.c.around(indexEvery), m.index)
-	if m.drive.Index() {
+	if m.drive.Index(m.c.catalogue.step()) {
 		m.c.sometimes("pending items indexed")
 	}
 	if !m.dark() {
@@ -51,10 +50,10 @@ func searches() []query.SearchRequest {
 	}
 }
 
-// foldSearches adds the results of all searches in view to the hash h.
-func foldSearches(h uint64, view *state.View) (uint64, error) {
+// foldSearches adds the results of all searches of a collection to the hash h.
+func foldSearches(h uint64, view *state.View, collection string) (uint64, error) {
 	for _, r := range searches() {
-		if r.Collection = command.DefaultCollection; r.Limit == 0 {
+		if r.Collection = collection; r.Limit == 0 {
 			r.Limit = 20
 		}
 		found, err := query.Search(view, r)

@@ -232,7 +232,7 @@ func (o *oracle) choose(e *pb.Entry) {
 	run := &apply.Run{Entries: []*pb.Entry{e}}
 	err := o.machine.Apply([]*apply.Run{run})
 	var h uint64
-	if err == nil && e.GetIndex()%hashEvery == 0 {
+	if err == nil && (e.GetIndex()%hashEvery == 0 || o.c.opts.Catalogue && e.GetIndex()%(hashEvery/4) == 0) {
 		h, err = hashState(o.store.NewView())
 	}
 	if err != nil {
@@ -286,7 +286,7 @@ func (o *oracle) write(id ident.EntryID, records command.Records, outcome comman
 			return
 		}
 	}
-	if o.c.shards.owns(records) {
+	if !modelled(records) {
 		return
 	}
 	w := o.model.write(id, records)
@@ -337,6 +337,7 @@ func (o *oracle) stands(m *member) {
 		err = view.Close()
 	} else {
 		h, err = hashState(view)
+		o.c.catalogue.mark("results compared", m.replica.View)
 	}
 	switch {
 	case sums.Version != 0 && o.chosen[i].sums.Version != 0 && !sums.Equal(o.chosen[i].sums):
@@ -348,4 +349,13 @@ func (o *oracle) stands(m *member) {
 	case h != o.chosen[i].state: // both 0: compared by the digest alone
 		o.c.violated("member %d has another state at %s", m.id, m.applied)
 	}
+}
+
+// modelled reports whether the model follows a write. Shards and the catalogue are compared with the reference alone.
+func modelled(records command.Records) bool {
+	if !records.Next() {
+		return true
+	}
+	c := collectionOf(records.Record())
+	return c != clips && c != catalogueName
 }

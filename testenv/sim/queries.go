@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"math"
 
@@ -31,6 +32,15 @@ func hashResults(h uint64, v *state.View) (uint64, error) {
 		own.User, own.Personal = fmt.Sprintf("%s%d", writePrefix, v.Position().Applied.Index/2+n), true
 		all = append(all, own)
 	}
+	if _, err = query.Collection(v, catalogueName); err == nil {
+		for user := range catalogueUsers {
+			all = append(all, personalFeed(user))
+		}
+		h, err = foldSearches(h, v, catalogueName)
+	}
+	if _, none := errors.AsType[*query.NoCollectionError](err); err != nil && !none {
+		return 0, err
+	}
 	for _, r := range all {
 		feed, err := query.Feed(v, r)
 		if err != nil {
@@ -41,5 +51,5 @@ func hashResults(h uint64, v *state.View) (uint64, error) {
 			h = fold(foldBytes(h, []byte(item.ID)), math.Float64bits(item.Score))
 		}
 	}
-	return foldSearches(h, v)
+	return foldSearches(h, v, command.DefaultCollection)
 }

@@ -141,14 +141,6 @@ func (s *shards) place(m *member) {
 	m.reconcile()
 }
 
-// owns reports whether a write is one of those above, which the model of replicated data does not know.
-func (s *shards) owns(records command.Records) bool {
-	if !records.Next() {
-		return false
-	}
-	return collectionOf(records.Record()) == clips
-}
-
 // take has the reference apply an entry that the oracle's replicated state has just applied.
 func (s *shards) take(e *pb.Entry) error {
 	if !s.c.opts.Shards {

@@ -52,6 +52,8 @@ type Options struct {
 	Skip map[int]bool
 	// Shards adds a sharded collection, and leaves out the faults after which a disk has less than before.
 	Shards bool
+	// Catalogue adds a collection with bulk loads, changing search settings and personal feeds.
+	Catalogue bool
 	// Restore is the backup with which the cluster begins, see SaveFormer; nil: it begins without data.
 	Restore *restore.Backup
 	// Each is called after every event with the hash of what happened so far, in the calls of every file
@@ -169,6 +171,7 @@ type cluster struct {
 	outboxes  outboxes
 	consumers consumers
 	shards    shards
+	catalogue *catalogue
 	oracle    oracle
 	healed    bool
 	done      bool
@@ -238,7 +241,7 @@ func newCluster(seed uint64, opts Options) *cluster {
 	c.clients = newClients(c)
 	c.outboxes = newOutboxes(c)
 	c.consumers = newConsumers(c)
-	c.shards = newShards(c)
+	c.shards, c.catalogue = newShards(c), newCatalogue(c)
 	c.after(c.around(c.plan.faultEvery), c.fault)
 	c.after(c.plan.phase, c.heal)
 	return c

@@ -255,6 +255,7 @@ func (m *member) noteGeneration(r *replica.Replica) {
 	}
 	m.c.note(m.id, "installed", gen.Log, gen.State)
 	m.c.sometimes("artifact installed")
+	m.c.catalogue.mark("installed", r.View)
 	if barred {
 		m.c.sometimes("artifact installed under a barrier")
 	}
