@@ -52,7 +52,7 @@ func BenchmarkCostOfAge(b *testing.B) {
 	young := start()
 	defer young.Stop()
 	applicationLoad(young, r, 5*time.Second)
-	indexed(young)
+	settle(b, young)
 	for _, op := range []bench.Op{bench.OpFeed, bench.OpSignals} {
 		load := bench.Options{Op: op, Clients: 64, Ack: "quorum", Keys: "uniform", Space: agedItems, For: time.Second}
 		var ratios []float64

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
@@ -49,7 +50,7 @@ func openTidal() (*tidal, error) {
 		return nil, err
 	}
 	t := &tidal{dir: dir, next: 2}
-	o := state.Options{FS: vfs.Default, Dir: filepath.Join(dir, "state")}
+	o := state.Options{FS: vfs.Default, Dir: filepath.Join(dir, "state"), Bulky: entity.BulkyTables()}
 	g := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	first := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: g.ConfState()}
 	if err := state.Create(o, first, func(b *state.Batch) error { return apply.Bootstrap(b, g.Roster()) }); err != nil {
@@ -87,7 +88,7 @@ func (t *tidal) writeAll(records []command.Record) error {
 		if err := errors.Join(err, view.Close()); err != nil || !behind {
 			return err
 		}
-		if err := t.write(command.Index{Most: batch}); err != nil {
+		if err := t.write(command.Index{Most: apply.StepItems}); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -76,12 +77,17 @@ func (t *table) quality(what string, target, tidal float64, other string) {
 	}
 }
 
-// both calls do with each engine in turn.
-func both(do func(engine) error) error {
-	for _, open := range []func() (engine, error){
+// openers returns what opens Tidal, and bleve.
+func openers() [2]func() (engine, error) {
+	return [2]func() (engine, error){
 		func() (engine, error) { return openTidal() },
 		func() (engine, error) { return openBleve() },
-	} {
+	}
+}
+
+// both calls do with each engine in turn.
+func both(do func(engine) error) error {
+	for _, open := range openers() {
 		e, err := open()
 		if err != nil {
 			return err
@@ -172,35 +178,38 @@ func (t *table) vectors(target float64) error {
 
 // speed measures processor time of all threads: with others at work on the machine, elapsed time says little.
 func (t *table) speed(abstracts []document, claims []question) error {
-	const documents, rounds = 100_000, 10
+	const documents, loads, rounds = 100_000, 3, 10
 	catalogue := synthetic(abstracts, documents)
 	searches := [2][]string{titles(catalogue, 400), long(claims)}
-	var engines []engine
-	var indexed []float64
-	for _, open := range []func() (engine, error){
-		func() (engine, error) { return openTidal() },
-		func() (engine, error) { return openBleve() },
-	} {
-		e, err := open()
-		if err != nil {
-			return err
+	var engines [2]engine
+	var indexed [2][]float64
+	for load := range loads {
+		for which, open := range openers() {
+			e, err := open()
+			if err != nil {
+				return err
+			}
+			start := cpuWhenIdle()
+			err = e.add(catalogue)
+			indexed[which] = append(indexed[which], documents/(cpuWhenIdle()-start).Seconds())
+			if load == loads-1 {
+				engines[which] = e
+				defer e.close()
+			} else {
+				err = errors.Join(err, e.close())
+			}
+			if err != nil {
+				return err
+			}
 		}
-		defer e.close()
-		start := cpu()
-		if err := e.add(catalogue); err != nil {
-			return err
-		}
-		indexed, engines = append(indexed, documents/(cpu()-start).Seconds()), append(engines, e)
 	}
-	row := func(what string, tidal, bleve float64, format, target string) {
-		fmt.Printf("| %s | "+format+" | bleve "+format+" (%.2f×) | %s |\n", what, tidal, bleve, tidal/bleve, target)
-	}
-	row("items stored and indexed per CPU second, 100,000 items", indexed[0], indexed[1], "%.0f", "≥ 1.5×")
+	printPairs("items stored and indexed per CPU second, 100,000 items", indexed, "%.0f", "≥ 1.5×")
 	for i, texts := range searches {
 		var took [2][]float64
 		for round := range rounds + 1 { // the first one fills caches
 			for turn := range engines {
 				which := (turn + round) % 2
+				runtime.GC() // otherwise one engine pays for the garbage of the other
 				start := cpu()
 				for at := round % 4; at < len(texts); at += 4 {
 					if _, err := engines[which].search(texts[at], false); err != nil {
@@ -216,9 +225,19 @@ func (t *table) speed(abstracts []document, claims []question) error {
 		if i == 1 {
 			what, target = "CPU time of a search with 10 words or more, ms", "≤ 0.3×"
 		}
-		row(what, median(took[0]), median(took[1]), "%.2f", target)
+		printPairs(what, took, "%.2f", target)
 	}
 	return nil
+}
+
+// printPairs prints a row with the medians of Tidal's and of bleve's measurements, and the median and the range of their ratios.
+func printPairs(what string, all [2][]float64, format, target string) {
+	var ratios []float64
+	for i := range all[0] {
+		ratios = append(ratios, all[0][i]/all[1][i])
+	}
+	fmt.Printf("| %s | "+format+" | bleve "+format+": %.2f× [%.2f–%.2f] | %s |\n", what, median(all[0]), median(all[1]),
+		median(ratios), slices.Min(ratios), slices.Max(ratios), target)
 }
 
 func median(all []float64) float64 {
@@ -231,4 +250,15 @@ func cpu() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // never fails for this process
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// cpuWhenIdle waits until this process is idle, and returns its CPU time. Both engines merge files after they have returned.
+func cpuWhenIdle() time.Duration {
+	for {
+		before := cpu()
+		time.Sleep(time.Second / 2)
+		if now := cpu(); now-before < 10*time.Millisecond {
+			return now
+		}
+	}
 }
