@@ -150,7 +150,7 @@ func (h *history) hello() peer.Hello {
 // start is a start of the process on what the disk has.
 func (h *history) start() {
 	h.durable.epoch++
-	h.life = rapid.Uint64Min(1).Draw(h.t, "life")
+	h.life++ // real ones have 64 random bits, so no two are equal
 	h.memory = h.durable.clone()
 }
 
