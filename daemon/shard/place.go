@@ -73,7 +73,12 @@ func Place(now [][]ident.MemberID, members []ident.MemberID, copies int) [][]ide
 			}
 			// All members with room hold this shard already. One of them takes a shard of another member, which takes
 			// this one. There is such a shard, because the member with room has at most as many copies.
-			swap(held, i, members, free, remove, add)
+			// A copy that is only planned moves at no cost.
+			planned := func(shard int, m ident.MemberID) bool { return !slices.Contains(now[shard], m) }
+			other, from, to := swap(held, i, members, free, planned)
+			remove(other, from)
+			add(other, to)
+			add(i, from)
 		}
 	}
 	for i := range held {
@@ -82,26 +87,26 @@ func Place(now [][]ident.MemberID, members []ident.MemberID, copies int) [][]ide
 	return held
 }
 
-// swap moves a copy from a member that does not hold the shard to a member with room, and gives the shard to the former.
-func swap(held [][]ident.MemberID, shard int, members []ident.MemberID, free func(ident.MemberID) bool, remove, add func(int, ident.MemberID)) {
-	for _, to := range members {
-		if !free(to) {
-			continue
-		}
-		for _, from := range members {
-			if slices.Contains(held[shard], from) {
+// swap returns another shard whose copy can move from a member that does not hold shard to a member with room. It prefers
+// planned copies.
+func swap(held [][]ident.MemberID, shard int, members []ident.MemberID, free func(ident.MemberID) bool, planned func(int, ident.MemberID) bool) (other int, from, to ident.MemberID) {
+	for _, taker := range members {
+		for _, giver := range members {
+			if !free(taker) || slices.Contains(held[shard], giver) {
 				continue
 			}
-			for other := range held {
-				if slices.Contains(held[other], from) && !slices.Contains(held[other], to) {
-					remove(other, from)
-					add(other, to)
-					add(shard, from)
-					return
+			for i := range held {
+				switch {
+				case !slices.Contains(held[i], giver) || slices.Contains(held[i], taker):
+				case planned(i, giver):
+					return i, giver, taker
+				case from == 0:
+					other, from, to = i, giver, taker
 				}
 			}
 		}
 	}
+	return other, from, to
 }
 
 // Next returns the placement after p on the way to target, the members that should hold each shard; false: there is

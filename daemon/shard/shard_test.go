@@ -371,3 +371,11 @@ func TestNeed_RefusesSnapshots(t *testing.T) {
 		}
 	}
 }
+
+// Member 3 has room and holds the last shard already. It takes a copy that was planned for another member, not one that exists.
+func TestPlace_MovesPlannedCopiesFirst(t *testing.T) {
+	now := [][]ident.MemberID{{1, 2}, {9}, {9}}
+	if target := shard.Place(now, []ident.MemberID{1, 2, 3}, 2); !slices.Equal(target[0], now[0]) {
+		t.Errorf("%v becomes %v: the first shard moves without a reason", now, target)
+	}
+}
