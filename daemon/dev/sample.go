@@ -101,6 +101,9 @@ func loadSample(ctx context.Context, c *client, words io.Writer, mark string) er
 	if err := c.sendVectors(ctx, url, films); err != nil {
 		return err
 	}
+	if err := c.repeatWhile(ctx, api.CodeIndexBehind, http.MethodGet, url+"/search?require=complete"); err != nil {
+		return fmt.Errorf("wait for the search index: %w", err)
+	}
 	fmt.Fprintf(words, "loaded %d films and %d users in %s\n", len(films), users, time.Since(start).Round(time.Millisecond))
 	return os.WriteFile(mark, []byte("loaded\n"), 0o600)
 }

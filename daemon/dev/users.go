@@ -76,11 +76,16 @@ func (c *client) sendUsers(ctx context.Context, url string, films []film) error 
 // waitUsers returns once the cluster stores what users have interacted with: soon after its first start, when every member
 // has reported that it can.
 func (c *client) waitUsers(ctx context.Context, url string) error {
+	return c.repeatWhile(ctx, api.CodeCapabilityMissing, http.MethodDelete, url+"/users/none")
+}
+
+// repeatWhile repeats a request while it is refused with code, for at most readyWithin.
+func (c *client) repeatWhile(ctx context.Context, code api.Code, method, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
 	for {
-		err := c.do(ctx, http.MethodDelete, url+"/users/none", nil, nil)
-		if p, refused := errors.AsType[*api.Problem](err); !refused || p.Code != api.CodeCapabilityMissing {
+		err := c.do(ctx, method, url, nil, nil)
+		if p, refused := errors.AsType[*api.Problem](err); !refused || p.Code != code {
 			return err
 		}
 		select {
