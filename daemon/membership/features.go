@@ -16,6 +16,9 @@ type CapabilityMissingError struct {
 }
 
 func (e *CapabilityMissingError) Error() string {
+	if len(e.Members) == 0 {
+		return fmt.Sprintf("all members have capability %s, but the leader has not activated it yet; try again in a moment", e.Capabilities)
+	}
 	return fmt.Sprintf("capability %s is missing on %s", e.Capabilities, strings.Join(e.Members, ", "))
 }
 
