@@ -16,7 +16,7 @@ import (
 
 const (
 	// An entry indexes its items until their attributes have entryBytes, and at most entryItems; the others become pending. So
-	// entries behind it wait for some milliseconds only.
+	// entries behind it wait for some milliseconds only. See also txn.bulk.
 	entryItems = 1024
 	entryBytes = 16 << 10
 
@@ -24,6 +24,8 @@ const (
 	// earlier if the attributes have more than itemBytes on average.
 	StepItems = 256
 	itemBytes = 512
+	// rowBytes is what a walk counts for a row that has signals and no item.
+	rowBytes = 8
 )
 
 // Unindexed returns about how many items of a group are not indexed yet.
@@ -35,7 +37,7 @@ func Unindexed(view *state.View) (items uint64, err error) {
 	return items, err
 }
 
-// Behind reports whether the indexes of a group have work for index records: items are not indexed yet, or many runs are not merged.
+// Behind reports whether the indexes of a group have work for index records: items are not indexed yet, or runs are due to be merged.
 // While they have, the leader appends such records.
 func Behind(view *state.View) (bool, error) {
 	items, err := Unindexed(view)
@@ -125,10 +127,15 @@ func (a *allowance) took(bytes int) {
 
 func (a *allowance) ended() bool { return a.items == 0 || a.bytes == 0 }
 
-// covers reports whether a suffices for the items among the current record, which was not read yet, and the later ones.
-func (a allowance) covers(records command.Records) bool {
+// covers reports whether a suffices for the items among the current record, which was not read yet, and the later ones. Items of
+// sharded collections do not count, because copies index them.
+func (a allowance) covers(records command.Records, schemas Schemas) bool {
 	for ok := true; ok; ok = records.Next() {
-		if records.Kind() == command.RecordItem && !a.take(len(records.Item().Attrs)) {
+		if records.Kind() != command.RecordItem {
+			continue
+		}
+		item := records.Item()
+		if c := schemas[item.Collection]; (c == nil || !c.Sharded) && !a.take(len(item.Attrs)) {
 			return false
 		}
 	}
@@ -308,6 +315,10 @@ func (s *step) walk(c *entity.Collection) (err error) {
 			return fmt.Errorf("read row of item %q: %w", id, err)
 		}
 		x.After = id
+		if !row.Exists && s.m.features.Has(ident.CapBulk) {
+			s.left.bytes -= min(s.left.bytes, rowBytes)
+			continue
+		}
 		size := 0
 		if row.Exists {
 			attrs, err := s.attrs(c.ID, id)

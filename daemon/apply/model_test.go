@@ -274,7 +274,9 @@ func (m *model) walk(c entity.CollectionID, most *uint64) {
 		if *most == 0 {
 			return
 		}
-		*most--
+		if m.rows[itemKey{c, id}].Exists || !m.features.Has(ident.CapBulk) {
+			*most--
+		}
 		x.After = id
 		if k := (itemKey{c, id}); m.rows[k].Exists {
 			x.Left = max(x.Left-1, 1)

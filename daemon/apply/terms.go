@@ -119,8 +119,8 @@ func (t *txn) commitTerms() error {
 	return t.mergePostings()
 }
 
-// mergePostings merges newest postings with older ones: after an index record, if there are many runs or nothing else is left to do; after other
-// entries only if there are so many that index records do not keep up.
+// mergePostings merges newest postings with older ones: after an index record, if the backlog is full or nothing else is left to do; after other
+// entries only if index records do not keep up.
 func (t *txn) mergePostings() error {
 	collections, least := t.indexes, postings.BacklogOverfull
 	if t.merges {

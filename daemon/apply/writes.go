@@ -80,7 +80,7 @@ func (w *writer) write(records command.Records) (out command.Outcome, err error)
 	w.bulk = false
 	for n := 0; records.Next(); n++ {
 		if !decided && records.Kind() == command.RecordItem {
-			w.bulk, decided = !w.allowance.covers(records), true
+			w.bulk, decided = !w.allowance.covers(records, w.m.collections), true
 		}
 		var done done
 		if key, ok := records.Key(); ok {

@@ -59,7 +59,10 @@ func (d *Driver) Deliver() { d.m.delivery.send(context.Background()) }
 
 // Index appends a record by which all members index at most so many items, if this member leads and items are pending for the
 // search index. It reports whether it did.
-func (d *Driver) Index(items uint64) bool { return d.m.indexer.next(items) != nil }
+func (d *Driver) Index(items uint64) bool {
+	applied, _ := d.m.indexer.next(items)
+	return applied != nil
+}
 
 // Transfer transfers the leadership if this member leads and should not. It reports whether there was a reason.
 func (d *Driver) Transfer() (reason bool) {

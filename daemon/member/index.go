@@ -21,15 +21,39 @@ const (
 	// for each indexItemTime of it. So the index grows by about 1,000 items per second or more, up to commits of 128 ms.
 	indexFew      = 16
 	indexItemTime = 500 * time.Microsecond
+	// indexPatience is how long items may arrive faster than they are indexed. Then the steps become twice as large.
+	indexPatience = 5 * time.Minute
 )
 
-// indexStep returns the number of items for the next index record. No client has written for the time quiet, and an index
-// record takes the time commit until it is applied.
-func indexStep(quiet, commit time.Duration) uint64 {
+// indexPace chooses the sizes of index records, from the first one until nothing is left. The zero indexPace is at the first one.
+type indexPace struct {
+	commits [2]time.Duration // of the last two records, because one may have waited for a large write
+	doubled uint             // how often patience has ended
+
+	// So many items were left at the time since.
+	left  uint64
+	since time.Time
+}
+
+// applied notes a record that took the time commit until it was applied, and how many items were left before it.
+func (p *indexPace) applied(now time.Time, commit time.Duration, left uint64) {
+	p.commits = [2]time.Duration{commit, p.commits[0]}
+	if now.Sub(p.since) < indexPatience {
+		return
+	}
+	if !p.since.IsZero() && left > p.left && indexFew<<p.doubled < apply.StepItems {
+		p.doubled++
+	}
+	p.left, p.since = left, now
+}
+
+// step returns the number of items for the next record. No client has written for the time quiet.
+func (p *indexPace) step(quiet time.Duration) uint64 {
 	if quiet >= indexQuiet {
 		return apply.StepItems
 	}
-	return uint64(min(max(commit/indexItemTime, indexFew), apply.StepItems))
+	few := max(uint64(min(p.commits[0], p.commits[1])/indexItemTime), indexFew)
+	return min(few<<p.doubled, apply.StepItems)
 }
 
 // indexer has all members do what is left for the search indexes, while this member leads.
@@ -53,18 +77,19 @@ func (x *indexer) run(ctx context.Context, b beat.Beat) {
 		case <-pulse.C:
 			pulse.Took()
 		}
-		var last, before time.Duration // of two records, because one may have waited for a large write
+		var pace indexPace
 		for {
-			applied := x.next(indexStep(x.quiet(), min(last, before)))
+			applied, left := x.next(pace.step(x.quiet()))
 			start := time.Now()
 			if applied == nil || applied(ctx) != nil {
 				break // nothing is left, or this member does not lead, or it stops
 			}
-			last, before = time.Since(start), last
+			commit := time.Since(start)
+			pace.applied(start, commit, left)
 			select { // half of the time is for other writes, and for members that are behind
 			case <-ctx.Done():
 				return
-			case <-time.After(last):
+			case <-time.After(commit):
 			}
 		}
 	}
@@ -81,24 +106,28 @@ func (x *indexer) quiet() time.Duration {
 }
 
 // next appends a record that makes all members index at most so many items, and merge postings. applied waits until this member has applied it;
-// nil: there was nothing to append.
-func (x *indexer) next(items uint64) (applied func(context.Context) error) {
+// nil: there was nothing to append. left is about how many items are not indexed yet.
+func (x *indexer) next(items uint64) (applied func(context.Context) error, left uint64) {
 	o := x.leads()
 	if o == nil || o.Quarantine != nil {
-		return nil
+		return nil, 0
 	}
 	view := o.Replica.View()
 	defer view.Close()
-	if behind, err := apply.Behind(view); err != nil || !behind {
-		return nil // an error stops the replica too, and is reported there
+	behind, err := apply.Behind(view)
+	if err == nil && behind {
+		left, err = apply.Unindexed(view)
+	}
+	if err != nil || !behind {
+		return nil, 0 // an error stops the replica too, and is reported there
 	}
 	wait, err := o.Replica.Begin(command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: items}}}), consensus.AckQuorum)
 	if err != nil {
 		x.log.Debug("index record not appended", slog.Any("err", err))
-		return nil
+		return nil, 0
 	}
 	return func(ctx context.Context) error {
 		_, err := wait(ctx)
 		return err
-	}
+	}, left
 }
