@@ -179,6 +179,7 @@ func TestDeleteUser(t *testing.T) {
 	hides := func() (keys []string) {
 		for _, user := range []string{"u", "ux"} {
 			view := g.store.NewView()
+			defer view.Close() // also after a failure: closing the store waits for it
 			prefix := entity.AppendHardNegPrefix(nil, 1, user)
 			it := view.Iter(prefix, append(slices.Clone(prefix), 0xff))
 			for ok := it.First(); ok; ok = it.Next() {

@@ -21,6 +21,7 @@ func (g *group) settle() {
 	for some := true; some; {
 		g.write(command.Index{Most: 256})
 		view := g.store.NewView()
+		defer view.Close() // also after a failure: closing the store waits for it
 		backlog, err := postings.LargestBacklog(view)
 		some = backlog > postings.BacklogNone || g.unindexed() > 0
 		if err := errors.Join(err, view.Close()); err != nil {

@@ -134,6 +134,7 @@ func (x *twins) write(record func(collection string) command.Record) {
 func (x *twins) index() {
 	for {
 		view := x.store.NewView()
+		defer view.Close() // also after a failure: closing the store waits for it
 		left, err := apply.Unindexed(view)
 		schemas := x.schemas(view)
 		if view.Close(); err != nil {

@@ -262,6 +262,7 @@ func TestScrub_ReadsEveryBlock(t *testing.T) {
 	dir := l.dir.Group(0).StateDir(gen)
 	var tables []string
 	view := store.NewView()
+	defer view.Close() // also after a failure: closing the store waits for it
 	for name, size := range l.files(dir) {
 		if !strings.HasSuffix(name, state.TableSuffix) {
 			continue

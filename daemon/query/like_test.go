@@ -39,6 +39,7 @@ func TestFeed_LikeByText(t *testing.T) {
 			t.Fatal(err)
 		}
 		view := g.store.NewView()
+		defer view.Close() // also after a failure: closing the store waits for it
 		r := query.FeedRequest{Collection: "default", Like: strings.Split(tc.like, ","), Filter: filter, User: "u", Limit: 10, Now: now, Explain: true}
 		feed, err := query.Feed(view, r)
 		if err != nil {

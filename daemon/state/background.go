@@ -46,7 +46,7 @@ func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, 
 	if !bg.large.Load() {
 		return policy, nil, nil
 	}
-	policy.PreferFastCompression = true
+	policy.PreferFastCompression = true // MinLZ instead of Snappy, except on arm64; every version of Tidal reads both
 	for _, table := range bg.bulky {
 		if end := []byte{table}; bytes.Compare(first, end) < 0 {
 			return policy, end, nil

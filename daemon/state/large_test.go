@@ -25,7 +25,7 @@ func commitAround(s *state.Store, index, values uint64) error {
 	b.Set([]byte{bulky + 1}, number(index))
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
 	for n := range values {
-		_, _ = random.Read(value) // it never fails
+		_, _ = random.Read(value[:len(value)*3/4]) // it never fails; the rest can be compressed
 		b.Set(bulkyKey(index<<32|n), value)
 	}
 	err := errors.Join(b.Commit(at(index)), b.Close())
@@ -53,7 +53,7 @@ func TestStore_LargeOneKeepsWhatWasFlushed(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := openBulky(t, base)
-	if err := errors.Join(commitAround(s, 2, 500), s.Close()); err != nil {
+	if err := errors.Join(commitAround(s, 2, 640), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 	for failing, failed := int64(1), true; failed; failing++ {

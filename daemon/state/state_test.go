@@ -145,6 +145,7 @@ func TestView_IsOneMoment(t *testing.T) {
 			t.Fatal(err)
 		}
 		views = append(views, s.NewView())
+		defer views[len(views)-1].Close() // also after a failure: closing the store waits for it
 	}
 	for i, v := range views {
 		if got, want := v.Position().Applied.Index, uint64(i+2); got != want {
