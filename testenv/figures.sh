@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the figures of docs/performance.md in its order. It takes about 25 minutes on an idle machine with 2 cores and
+# Prints the figures of docs/performance.md in its order. It takes about 40 minutes on an idle machine with 2 cores and
 # needs 6 GB of disk. TIDAL_RANKING names a directory with judged data for the quality of search and feeds.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -9,7 +9,7 @@ figures() { # figures TITLE COMMAND...
   printf '\n== %s\n   %s\n' "$1" "${*:2}"
   "${@:2}" 2>&1 | grep -v '^=== \|^time=\|^{' || { failed=1; echo "FAILED: $1"; }
 }
-cluster() { figures "$1" go test -tags soak -count=1 -timeout 20m ./testenv/cluster "${@:2}"; }
+cluster() { figures "$1" go test -tags soak -count=1 -timeout 30m ./testenv/cluster "${@:2}"; }
 
 uptime
 figures 'Writes, beside etcd' go -C testenv/duel run . -writes
@@ -20,6 +20,6 @@ cluster 'The gates of the prototype, and joining' -v -run Soak_Gate -figures
 cluster 'Backups' -run none -bench 'CostOfBackups|CostOfRestores' -benchtime 1x -figures
 figures 'Clusters of a fleet, beside etcd' go -C testenv/duel run . -fleet 100000 -for 10s
 figures 'Search and feeds' go -C testenv/rank run . "${TIDAL_RANKING:-no data}"
-cluster 'Forwarding, the cost of the search, shards' -v -run none -bench 'CostOf(Forwarding|Search|Sharding)' -benchtime 1x
+cluster 'Forwarding, the cost of the search, shards' -v -run none -bench 'CostOf(Forwarding|Search|Settings|Sharding)' -benchtime 1x
 uptime
 exit $failed
