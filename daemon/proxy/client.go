@@ -252,6 +252,9 @@ func failed(ctx context.Context, addr string, conn *peer.Conn, call grpc.ClientS
 
 // why returns the cause of err, the error of a call; call is nil if there was none.
 func why(ctx context.Context, conn *peer.Conn, call grpc.ClientStream, err error) error {
+	if at, ok := ctx.Deadline(); ok && !time.Now().Before(at) {
+		<-ctx.Done() // gRPC can notice the deadline before the timer of ctx has fired
+	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)

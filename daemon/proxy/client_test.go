@@ -57,6 +57,17 @@ func TestClient_CarriesRequestAndResponse(t *testing.T) {
 	}
 }
 
+// lateTimer is a context that ends some time after its deadline, as on a busy machine. The other member then ends the call first.
+type lateTimer struct {
+	context.Context
+	by time.Duration
+}
+
+func (c lateTimer) Deadline() (time.Time, bool) {
+	at, ok := c.Context.Deadline()
+	return at.Add(-c.by), ok
+}
+
 // An error says whether the request may have run.
 func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 	t.Parallel()
@@ -94,8 +105,12 @@ func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-			defer cancel()
+			ctx := t.Context()
+			if errors.Is(tc.is, context.DeadlineExceeded) {
+				ending, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
+				defer cancel()
+				ctx = lateTimer{ending, 100 * time.Millisecond}
+			}
 			got, err := newClient(t).Do(ctx, tc.addr, aWrite)
 			_, lost := errors.AsType[*proxy.LostError](err)
 			_, unreached := errors.AsType[*proxy.UnreachedError](err)

@@ -95,6 +95,9 @@ func (s *Server) run(in *proxypb.Request, call sender, body io.ReadCloser, lengt
 	if err := s.opts.Handler(w, r); err != nil {
 		return peer.Refuse(call, peer.ReasonNotServing, err.Error())
 	}
+	if w.status == 0 && ctx.Err() != nil { // the handler has given up, which must not look like 200 OK
+		return status.FromContextError(ctx.Err()).Err()
+	}
 	return w.end()
 }
 
