@@ -45,11 +45,11 @@ func TestEvents_OfABoot(t *testing.T) {
 	}
 	var got []string
 	var last api.Event
-	eventually(t, "the roster with what the member says of itself, its last event", func() bool {
+	eventually(t, "the roster with what the member says of itself, and the features that follow from it", func() bool {
 		_, body := request(t, "GET", url, "")
 		got, last = kinds(t, body)
 		rosters := slices.DeleteFunc(slices.Clone(got), func(kind string) bool { return kind != "roster_applied" })
-		return len(rosters) == 2
+		return len(rosters) == 2 && slices.Contains(got, "feature_activated")
 	})
 	if want := []string{"started", "born", "roster_applied"}; !slices.Equal(got[:min(3, len(got))], want) || !slices.Contains(got, "leader_elected") || !slices.Contains(got, "state_changed") {
 		t.Errorf("events %v", got)
