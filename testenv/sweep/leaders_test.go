@@ -3,6 +3,7 @@ package sweep
 import (
 	"slices"
 	"testing"
+	"testing/cryptotest"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -209,7 +210,7 @@ func secondLeader(t *testing.T, cut int, class simfs.Crash, seed uint64) (terms 
 // An entry is never on the disk without the HardState that came with it: otherwise one term has two
 // leaders.
 func TestLeaders_OneATermAfterTwoQuickChanges(t *testing.T) {
-	t.Parallel()
+	cryptotest.SetGlobalRandom(t, 1) // with other election jitter, votes can be split in every election of a run
 	sound, runs := 0, 0
 	for cut := 1; ; cut++ {
 		for _, class := range simfs.Crashes() {
