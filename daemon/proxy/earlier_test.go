@@ -24,6 +24,7 @@ func TestEarlier_GetsRequestsOverHTTP(t *testing.T) {
 	var requests atomic.Int32
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
+		w.Header().Set("Connection", "close") // on an idle connection, the last request below could be sent, and would be lost
 		for name, want := range map[string]string{api.HeaderInternal: "1", api.HeaderPeerKey: "key", api.HeaderFrom: "a"} {
 			if got := r.Header.Get(name); got != want {
 				t.Errorf("%s %s has the header %s: %q, want %q", r.Method, r.URL, name, got, want)
