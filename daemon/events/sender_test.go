@@ -10,30 +10,68 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/events"
 )
 
-// remote is another hub, as an HTTP client reaches it. While away is set, it does not respond.
-type remote struct {
-	*lone
-	away bool
-	keys []string // that requests have shown
+// pair is a hub that sends its events to another one. The clocks of both run.
+type pair struct {
+	from, to *lone
+	term     atomic.Uint64 // in which the sender leads
+	away     atomic.Bool   // the receiver does not respond
+	keys     []string      // that requests have shown; read after the sender has stopped
 }
 
-func (r *remote) RoundTrip(req *http.Request) (*http.Response, error) {
-	r.keys = append(r.keys, req.Header.Get("Authorization"))
+func newPair(key func() (string, error)) *pair {
+	p := &pair{to: newLone()}
+	p.term.Store(1)
+	p.from = newLone(func(o *events.Options) {
+		o.Publish, o.HTTP = []events.Target{{URL: "http://hub", Key: key}}, &http.Client{Transport: p}
+		o.Term = p.term.Load
+		// A running hub reads and writes in several goroutines. A reader gets a snapshot, as it does from the real store.
+		var mu sync.Mutex
+		o.State = func() (events.State, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			return p.from.state.Clone(), nil
+		}
+		o.Write = func(_ context.Context, write []byte) ([]command.Refusal, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			return p.from.state.Write(write, time.Now())
+		}
+	})
+	p.from.now, p.to.now = time.Time{}, time.Time{}
+	return p
+}
+
+// run runs the sending hub until stop is called.
+func (p *pair) run(t *testing.T) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { p.from.Run(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// RoundTrip is the receiver, as an HTTP client reaches it.
+func (p *pair) RoundTrip(req *http.Request) (*http.Response, error) {
+	p.keys = append(p.keys, req.Header.Get("Authorization"))
 	body, err := io.ReadAll(req.Body)
-	if r.away || err != nil {
+	if p.away.Load() || err != nil {
 		return nil, errors.Join(errors.New("connection refused"), err)
 	}
 	status := http.StatusOK
-	out, err := r.Publish(req.Context(), body, anyCluster)
+	out, err := p.to.Publish(req.Context(), body, anyCluster)
 	answer, _ := json.Marshal(out)
 	if err != nil {
 		answer, _ = json.Marshal(problemOf(err))
@@ -46,36 +84,26 @@ func (r *remote) RoundTrip(req *http.Request) (*http.Response, error) {
 // has changed.
 func TestSender_HubAwayForAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		to := &remote{lone: newLone()}
-		from := newLone(func(o *events.Options) {
-			o.Publish, o.HTTP = []events.Target{{URL: "http://hub"}}, &http.Client{Transport: to}
-		})
-		to.now, from.now = time.Time{}, time.Time{}
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			from.Run(ctx)
-		}()
+		p := newPair(nil)
+		stop := p.run(t)
 		publish := func(n int) {
-			from.publish(t, fmt.Sprintf(`{"cluster":"a","kind":"k","health":"ok","text":"%d","expect":"2h"}`, n))
+			p.from.publish(t, fmt.Sprintf(`{"cluster":"a","kind":"k","health":"ok","text":"%d","expect":"2h"}`, n))
 		}
 		time.Sleep(500 * time.Millisecond) // the hub's own timers run at whole seconds
 		publish(0)
 		time.Sleep(10 * time.Second)
-		to.away = true
+		p.away.Store(true)
 		for n := 1; n <= 60; n++ {
 			publish(n)
 			time.Sleep(time.Minute)
 			if n == 30 {
-				from.term++
+				p.term.Add(1)
 			}
 		}
-		to.away = false
+		p.away.Store(false)
 		time.Sleep(2 * time.Minute)
-		cancel()
-		<-done
-		h, err := to.History("a", 0, 100)
+		stop()
+		h, err := p.to.History("a", 0, 100)
 		if err != nil || len(h.Events) != 61 {
 			t.Fatalf("the hub has %d events, %v, want 61", len(h.Events), err)
 		}
@@ -94,35 +122,24 @@ func TestSender_HubAwayForAnHour(t *testing.T) {
 // replaced without a restart.
 func TestSender_NewLeaderAndNewKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		to := &remote{lone: newLone()}
 		var key atomic.Value
 		key.Store("old")
-		from := newLone(func(o *events.Options) {
-			o.Publish = []events.Target{{URL: "http://hub", Key: func() (string, error) { return key.Load().(string), nil }}}
-			o.HTTP = &http.Client{Transport: to}
-		})
-		to.now, from.now = time.Time{}, time.Time{}
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			from.Run(ctx)
-		}()
+		p := newPair(func() (string, error) { return key.Load().(string), nil })
+		stop := p.run(t)
 		time.Sleep(500 * time.Millisecond) // the hub's own timers run at whole seconds
-		from.publish(t, `{"cluster":"lost","kind":"k","health":"ok","expect":"1m"}`)
-		from.publish(t, `{"cluster":"live","kind":"k","health":"ok","expect":"2h"}`)
+		p.from.publish(t, `{"cluster":"lost","kind":"k","health":"ok","expect":"1m"}`)
+		p.from.publish(t, `{"cluster":"live","kind":"k","health":"ok","expect":"2h"}`)
 		time.Sleep(5 * time.Minute)
 		key.Store("new")
-		from.term++
+		p.term.Add(1)
 		time.Sleep(5 * time.Minute)
-		cancel()
-		<-done
-		h, err := to.History("lost", 0, 100)
+		stop()
+		h, err := p.to.History("lost", 0, 100)
 		if err != nil || len(h.Events) != 2 || h.Events[0].Kind != api.SilentEvent {
 			t.Errorf("the other hub has %+v of a silent cluster, %v; want its event and its silence", h.Events, err)
 		}
-		if to.keys[0] != "Bearer old" || to.keys[len(to.keys)-1] != "Bearer new" {
-			t.Errorf("the requests have shown %q", slices.Compact(to.keys))
+		if p.keys[0] != "Bearer old" || p.keys[len(p.keys)-1] != "Bearer new" {
+			t.Errorf("the requests have shown %q", slices.Compact(p.keys))
 		}
 	})
 }
@@ -130,28 +147,18 @@ func TestSender_NewLeaderAndNewKey(t *testing.T) {
 // A copy is larger than its event. One that the other hub refuses is left out, and the others arrive.
 func TestSender_LargeEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		to := &remote{lone: newLone()}
-		from := newLone(func(o *events.Options) {
-			o.Publish, o.HTTP = []events.Target{{URL: "http://hub"}}, &http.Client{Transport: to}
-		})
-		to.now, from.now = time.Time{}, time.Time{}
+		p := newPair(nil)
 		event := func(cluster, text string) string {
 			return fmt.Sprintf(`{"cluster":"%s","kind":"k","health":"ok","text":"%s"}`, cluster, text)
 		}
-		from.publish(t, event("first", ""))
-		from.publish(t, event("large", strings.Repeat("<", 16<<10-len(event("large", "")))))
-		from.publish(t, event("refused", strings.Repeat("\u2028", 5000))) // a copy has \\u2028, which is twice as long
-		from.publish(t, event("last", ""))
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			from.Run(ctx)
-		}()
+		p.from.publish(t, event("first", ""))
+		p.from.publish(t, event("large", strings.Repeat("<", 16<<10-len(event("large", "")))))
+		p.from.publish(t, event("refused", strings.Repeat("\u2028", 5000))) // a copy has \\u2028, which is twice as long
+		p.from.publish(t, event("last", ""))
+		stop := p.run(t)
 		time.Sleep(time.Minute)
-		cancel()
-		<-done
-		s, err := to.Status(events.StatusQuery{Limit: 9})
+		stop()
+		s, err := p.to.Status(events.StatusQuery{Limit: 9})
 		var got []string
 		for _, r := range s.Rows {
 			got = append(got, r.Cluster)

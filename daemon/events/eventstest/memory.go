@@ -16,6 +16,7 @@ import (
 const maxWrite = 1 << 20
 
 // Memory is the state of a hub in maps. It does with a record what package apply does, and implements events.State.
+// It is not safe for concurrent use.
 type Memory struct {
 	Life     int // of the log
 	Head     entity.Hub
@@ -28,6 +29,13 @@ type Memory struct {
 // New returns an empty hub.
 func New(life int) *Memory {
 	return &Memory{Life: life, Clusters: map[string]entity.EventRow{}, Changes: map[uint64]entity.EventChange{}, Limit: entity.MaxHubClusters}
+}
+
+// Clone returns a copy that later writes do not change.
+func (m *Memory) Clone() *Memory {
+	c := *m
+	c.Clusters, c.Changes = maps.Clone(m.Clusters), maps.Clone(m.Changes)
+	return &c
 }
 
 func (m *Memory) Epoch() events.Epoch {
