@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // What serve refuses, config check refuses, too: both apply the rules of config.Load and of Check. Each row has one
@@ -40,7 +41,7 @@ func TestCheck_IsWhatNewRefuses(t *testing.T) {
 	}
 	put("home/letter.txt", "", 0o600)
 
-	http, grpc := freeAddr(t), freeAddr(t)
+	http, grpc := ports.Addr(t), ports.Addr(t)
 	members := "members:\n  - {name: a, http_addr: \"" + http + "\", grpc_addr: \"" + grpc + "\"}\n  - {name: b, http_addr: \"127.0.0.1:1\", grpc_addr: \"127.0.0.1:2\"}\n"
 	const (
 		keys   = "auth: {peer_key_file: peer.key, key_file: api.keys}\n"

@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -27,35 +25,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // load returns the configuration of a member alone on free ports.
 func load(t *testing.T, dir, name string) *config.Config {
 	t.Helper()
-	c, err := config.Load(config.Flags{DataDir: dir, Name: name, HTTP: freeAddr(t), GRPC: freeAddr(t), Metrics: freeAddr(t)}, func(string) string { return "" })
+	c, err := config.Load(config.Flags{DataDir: dir, Name: name, HTTP: ports.Addr(t), GRPC: ports.Addr(t), Metrics: ports.Addr(t)}, func(string) string { return "" })
 	if err != nil {
 		t.Fatalf("config.Load: %v", err)
 	}
 	return c
-}
-
-// lastPort begins anywhere and counts up: one process takes no port twice, also if nothing listens there yet.
-var lastPort = func() *atomic.Uint32 {
-	var p atomic.Uint32
-	p.Store(rand.Uint32N(20000))
-	return &p
-}()
-
-// freeAddr returns an address at which no process listens. Its port is below the range that the system uses for
-// outgoing connections: such a port could be taken before the member listens.
-func freeAddr(t testing.TB) string {
-	t.Helper()
-	for range 100 {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10000+lastPort.Add(1)%20000))
-		if err != nil {
-			continue
-		}
-		addr := l.Addr().String()
-		_ = l.Close()
-		return addr
-	}
-	t.Fatal("found no free port")
-	return ""
 }
 
 // run starts a member and returns how to stop it.

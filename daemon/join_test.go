@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // joiner returns the configuration of a member that no file declares.
@@ -23,7 +24,7 @@ func joiner(t *testing.T, dir, name string, flags config.Flags) *config.Config {
 		t.Fatal(err)
 	}
 	flags.Config, flags.Name, flags.DataDir = file, name, dir
-	flags.AdvertiseGRPC, flags.AdvertiseHTTP = freeAddr(t), freeAddr(t)
+	flags.AdvertiseGRPC, flags.AdvertiseHTTP = ports.Addr(t), ports.Addr(t)
 	c, err := config.Load(flags, func(string) string { return "" })
 	if err != nil {
 		t.Fatalf("config.Load: %v", err)
@@ -73,7 +74,7 @@ func TestDaemon_JoinsByAnySeed(t *testing.T) {
 	page := httptest.NewServer(http.NotFoundHandler())
 	defer page.Close()
 	dir := filepath.Join(t.TempDir(), "data")
-	second := joiner(t, dir, "second", config.Flags{Seeds: []string{"http://" + freeAddr(t), page.URL, "http://" + first.HTTPBind}})
+	second := joiner(t, dir, "second", config.Flags{Seeds: []string{"http://" + ports.Addr(t), page.URL, "http://" + first.HTTPBind}})
 	stop := run(t, second)
 	soon(t, "a vote of the joiner", votes(t, second))
 	s := statusOf(t, second)
@@ -103,7 +104,7 @@ func TestDaemon_SaysWhatAJoinWaitsFor(t *testing.T) {
 	defer stopFirst()
 	page := httptest.NewServer(http.NotFoundHandler())
 	defer page.Close()
-	dead := "http://" + freeAddr(t)
+	dead := "http://" + ports.Addr(t)
 	second := joiner(t, filepath.Join(t.TempDir(), "data"), "second", config.Flags{Seeds: []string{dead, page.URL}})
 	stop := run(t, second)
 	url := "http://" + second.HTTPBind
@@ -141,7 +142,7 @@ func TestDaemon_AwaitsAJoin(t *testing.T) {
 	}
 
 	// A seed that was named once is asked again by later starts.
-	dead := "http://" + freeAddr(t)
+	dead := "http://" + ports.Addr(t)
 	waits := func() bool {
 		_, b := request(t, "GET", "http://"+c.HTTPBind+"/readyz", "")
 		return strings.Contains(b, "waits for "+dead)

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/testenv/golden"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 var update = flag.Bool("update", false, "write the table into METRICS.md")
@@ -105,7 +106,7 @@ func started(t *testing.T) *Daemon {
 	if err := os.WriteFile(password, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c.Events.MySQL.Addr, c.Events.MySQL.PasswordFile = freeAddr(t), password
+	c.Events.MySQL.Addr, c.Events.MySQL.PasswordFile = ports.Addr(t), password
 	d, err := New(Options{Config: c, Version: "test"})
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // three starts a cluster in this process and returns its configurations and how to stop each member.
@@ -29,7 +30,7 @@ func threeBy(t *testing.T, clock func(int) func() time.Time) (cs []*config.Confi
 	text := "members:\n"
 	names := []string{"a", "b", "c"}
 	for _, name := range names {
-		text += fmt.Sprintf("  - {name: %s, grpc_addr: '%s', http_addr: '%s'}\n", name, freeAddr(t), freeAddr(t))
+		text += fmt.Sprintf("  - {name: %s, grpc_addr: '%s', http_addr: '%s'}\n", name, ports.Addr(t), ports.Addr(t))
 	}
 	text += "election: {tick: 20ms, heartbeat_ticks: 1, election_ticks: 15}\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // The behaviours of one surface over several members, under the names that they had before: a forwarded
@@ -46,7 +47,7 @@ func startRestored(t testing.TB, backup string, names ...string) *regions {
 	t.Helper()
 	r := &regions{t: t, restore: backup, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}, running: map[string]*Daemon{}}
 	for _, name := range names {
-		r.at[name] = place{freeAddr(t), freeAddr(t)}
+		r.at[name] = place{ports.Addr(t), ports.Addr(t)}
 	}
 	r.start(names...)
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)

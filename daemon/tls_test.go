@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // secure is a cluster of three in this process, with certificates of its own for members and clients.
@@ -43,7 +44,7 @@ func startSecure(t *testing.T, auth, extra string) *secure {
 	var text strings.Builder
 	text.WriteString("members:\n")
 	for _, name := range []string{"a", "b", "c"} {
-		http, grpc := freeAddr(t), freeAddr(t)
+		http, grpc := ports.Addr(t), ports.Addr(t)
 		s.addrs = append(s.addrs, http)
 		fmt.Fprintf(&text, "  - {name: %s, http_addr: %q, grpc_addr: %q, http_bind: %q, grpc_bind: %q}\n", name,
 			strings.Replace(http, "127.0.0.1", "localhost", 1), strings.Replace(grpc, "127.0.0.1", "localhost", 1), http, grpc)

@@ -28,6 +28,7 @@ import (
 	"github.com/creack/pty"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/ports"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -295,12 +296,7 @@ func (m *member) die() {
 // refused is an endpoint at which nothing listens.
 func refused(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	return "http://" + ports.Addr(t)
 }
 
 func TestPty_BeginsWithEveryEndpointDead(t *testing.T) {
@@ -331,7 +327,7 @@ func TestPty_BeginsWithEveryEndpointDead(t *testing.T) {
 
 func TestPty_GoesOnWhenMembersDie(t *testing.T) {
 	t.Parallel()
-	east, west := serve(t, "us-east", ""), serve(t, "us-west", "")
+	east, west := serve(t, "us-east", ports.Addr(t)), serve(t, "us-west", ports.Addr(t))
 	w := top(t, east.URL, west.URL)
 	w.await("OK", "can lose 1", "from us-east", "ap-south")
 	east.die()

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -85,12 +86,7 @@ func refusing(t *testing.T, code api.Code) string {
 // dead is an endpoint at which nothing listens.
 func dead(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
+	return "http://" + ports.Addr(t)
 }
 
 // silent is an endpoint that takes connections and never answers.

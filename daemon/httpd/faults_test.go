@@ -2,13 +2,13 @@ package httpd_test
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // A partition is asked for anywhere, held where it is enforced, and seen everywhere; so is its end.
@@ -91,14 +91,7 @@ func TestPartition_AMemberThatDoesNotAnswer(t *testing.T) {
 // addGone adds a member to the roster at whose address nothing listens, and returns its name.
 func addGone(t *testing.T, nodes []*node) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	gone := ports.Addr(t)
 	for _, n := range nodes {
 		m := n.member.Genesis.Members[1]
 		m.ID, m.Name = 3, "gone"

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // requests are what the table of routes is tried with, where an empty body is refused before it is known
@@ -209,12 +210,8 @@ func TestForwarding_RelaysAnswersUnchanged(t *testing.T) {
 func TestForwarding_ARegionThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	nodes := start(t, options{}, "a", "b")
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
-	moveTo(&nodes[0].member.Genesis.Members[1], gone.Addr().String())
+	gone := ports.Addr(t)
+	moveTo(&nodes[0].member.Genesis.Members[1], gone)
 	if p := wantProblem(t, nodes[0].get("/feed?region=b"), api.CodeMemberUnreached); !strings.Contains(p.Detail, "b was not reached") || !strings.HasSuffix(p.Detail, ": no process is listening there") {
 		t.Errorf("a port that refuses: %q", p.Detail)
 	}

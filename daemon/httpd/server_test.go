@@ -33,6 +33,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/space"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // node is one member with its surface on a real port.
@@ -539,15 +540,11 @@ func TestServer_NoLeader(t *testing.T) {
 	}
 
 	// A leader that is not there: its name and the error of the connection.
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
-	moveTo(&b.member.Genesis.Members[0], gone.Addr().String())
+	gone := ports.Addr(t)
+	moveTo(&b.member.Genesis.Members[0], gone)
 	b.member.Lead(4, 1)
 	p := wantProblem(t, b.do("POST", "/signals", view), api.CodeLeaderUnreached)
-	if p.Leader != "a" || !strings.Contains(p.Detail, gone.Addr().String()) || !strings.HasSuffix(p.Detail, ": no process is listening there") {
+	if p.Leader != "a" || !strings.Contains(p.Detail, gone) || !strings.HasSuffix(p.Detail, ": no process is listening there") {
 		t.Errorf("problem = %+v, want a, its address and why", p)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -73,6 +74,9 @@ func (m *member) self() Hello {
 // startMember listens on addr and serves; change edits the options.
 func startMember(t testing.TB, id ident.MemberID, addr string, change ...func(*Options)) *member {
 	t.Helper()
+	if addr == anyPort {
+		addr = ports.Addr(t) // tests use the address after the member has stopped
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 var aWrite = &proxy.Request{Method: http.MethodPost, URI: "/signals?ack=quorum", Body: []byte(`{"item":"a"}`)}
@@ -71,11 +72,7 @@ func (c lateTimer) Deadline() (time.Time, bool) {
 // An error says whether the request may have run.
 func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 	t.Parallel()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
+	closed := ports.Addr(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // connects, and never reads
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +92,7 @@ func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 		ran  bool
 		is   error
 	}{
-		{"a closed port", closed.Addr().String(), false, syscall.ECONNREFUSED},
+		{"a closed port", closed, false, syscall.ECONNREFUSED},
 		{"a port that is silent", silent.Addr().String(), false, context.DeadlineExceeded},
 		{"one that is stopping", serve(t, peer.Options{}, func(http.ResponseWriter, *http.Request) error { return errors.New("stopping") }).addr(), false, nil},
 		{"an earlier version", serve(t, peer.Options{}, nil).addr(), false, proxy.ErrEarlier},

@@ -14,8 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -32,6 +30,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/audit"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // Budget is how long a wait for convergence may take. TIDAL_TEST_BUDGET sets another one on a slow
@@ -77,7 +76,7 @@ func build(dir, name string, flags ...string) (path string, err error) {
 
 // Options configures Start. The zero value is three members in a fresh directory.
 type Options struct {
-	Nodes int    // 0: 3
+	Nodes int    // at most 7; 0: 3
 	Dir   string // empty: a temporary one, which outlives the cluster until the test ends
 	Args  []string
 }
@@ -103,7 +102,7 @@ func Start(t testing.TB, binary string, o Options) *Cluster {
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
 	}
-	base := freePorts(t, 2*(o.Nodes+1))
+	base := ports.Reserve(t, 2*(o.Nodes+1))
 	args := append([]string{"dev", "--nodes", strconv.Itoa(o.Nodes), "--http-base", strconv.Itoa(base), "--grpc-base", strconv.Itoa(base + o.Nodes + 1),
 		"--dir", o.Dir, "--empty", "-o", "json"}, o.Args...)
 	c := &Cluster{Dir: o.Dir, t: t, cmd: exec.Command(binary, args...), words: &lockedBuffer{}, ended: make(chan struct{}),
@@ -338,31 +337,6 @@ func do(client *http.Client, method string, m api.DevMember, path string, body, 
 		return resp.Header, nil
 	}
 	return resp.Header, json.Unmarshal(raw, into)
-}
-
-// freePorts returns b such that the n ports from b+1 on are free. They are below the range that the system uses for
-// outgoing connections: such a port could be taken before the member listens, or while it is down.
-func freePorts(t testing.TB, n int) int {
-	t.Helper()
-	for range 100 {
-		base := 10000 + rand.IntN(22000)
-		if portsFree(base+1, n) {
-			return base
-		}
-	}
-	t.Fatalf("found no %d free ports in a row", n)
-	return 0
-}
-
-func portsFree(from, n int) bool {
-	for p := from; p < from+n; p++ {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(p))
-		if err != nil {
-			return false
-		}
-		_ = l.Close()
-	}
-	return true
 }
 
 type lockedBuffer struct {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // smallLog keeps the log of a member on a small disk.
@@ -114,10 +115,10 @@ func TestSoak_TwoLiveCopiesOfADisk(t *testing.T) {
 	twin.mount()
 	t.Cleanup(twin.unmount)
 
-	ports := freePorts(t, 2)
-	twinAt := api.DevMember{Name: "us-east", HTTP: "http://127.0.0.1:" + strconv.Itoa(ports+1), Dir: twin.at}
+	base := ports.Reserve(t, 2)
+	twinAt := api.DevMember{Name: "us-east", HTTP: "http://127.0.0.1:" + strconv.Itoa(base+1), Dir: twin.at}
 	a.start("us-east", "us-west", "ap-south")
-	a.run("twin", "us-east", "--data-dir", twin.at, "--http", "127.0.0.1:"+strconv.Itoa(ports+1), "--grpc", "127.0.0.1:"+strconv.Itoa(ports+2))
+	a.run("twin", "us-east", "--data-dir", twin.at, "--http", "127.0.0.1:"+strconv.Itoa(base+1), "--grpc", "127.0.0.1:"+strconv.Itoa(base+2))
 	a.quarantined("us-east", "duplicate_identity")
 	a.Until("the twin is quarantined", func() error {
 		var local api.LocalStatus

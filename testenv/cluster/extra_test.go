@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // Extra is a member beside those of dev: a process that the test starts, and ends, itself.
@@ -30,7 +31,7 @@ type Extra struct {
 // are more flags of serve.
 func (c *Cluster) Extra(binary, name string, args ...string) *Extra {
 	c.t.Helper()
-	base := freePorts(c.t, 2)
+	base := ports.Reserve(c.t, 2)
 	return c.extraAt(binary, name, filepath.Join(c.Dir, name), base+1, base+2, args...)
 }
 

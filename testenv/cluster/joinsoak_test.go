@@ -23,6 +23,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // One becomes two becomes three: with every step the cluster takes writes and can be read everywhere.
@@ -217,7 +218,7 @@ func TestSoak_JoinByHostNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	base := freePorts(t, 6)
+	base := ports.Reserve(t, 6)
 	text := "members:\n"
 	for i := range 3 {
 		text += fmt.Sprintf("  - {name: host-%d, grpc_addr: \"localhost:%d\", http_addr: \"localhost:%d\", grpc_bind: \"127.0.0.1:%[2]d\", http_bind: \"127.0.0.1:%[3]d\"}\n", i, base+1+i, base+4+i)
@@ -238,7 +239,7 @@ func TestSoak_JoinByHostNames(t *testing.T) {
 	}
 	named.item("i")
 	named.view(named.Members[2])
-	port := freePorts(t, 2)
+	port := ports.Reserve(t, 2)
 	e := named.extraAt(binary, "host-3", filepath.Join(dir, "host-3"), port+1, port+2, "--seed", strings.Replace(named.Members[1].HTTP, "127.0.0.1", "localhost", 1))
 	e.Start("--advertise-http", fmt.Sprintf("localhost:%d", port+1), "--advertise-grpc", fmt.Sprintf("localhost:%d", port+2),
 		"--http", fmt.Sprintf("127.0.0.1:%d", port+1), "--grpc", fmt.Sprintf("127.0.0.1:%d", port+2))

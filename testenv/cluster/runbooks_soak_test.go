@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // An operator follows each runbook that no command runs: what its page says is typed at a shell, step by step.
@@ -148,7 +149,7 @@ func (o *operator) run(line string) {
 
 // start returns the command that starts a member on another machine: with its own directory and ports.
 func (o *operator) start(name, flags string) string {
-	base := freePorts(o.c.t, 2)
+	base := ports.Reserve(o.c.t, 2)
 	http := fmt.Sprintf("127.0.0.1:%d", base+1)
 	o.endpoints = append(o.endpoints, "http://"+http)
 	o.c.t.Cleanup(func() { o.run(o.stop(name) + " 2> /dev/null || true") })
