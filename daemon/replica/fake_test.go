@@ -59,6 +59,7 @@ func (g *gate) pass() {
 // disk is a log, its votes and a state, in memory, of one member.
 type disk struct {
 	appends, applies *gate
+	latency          time.Duration // of an append
 
 	mu      sync.Mutex
 	hs      *pb.HardState
@@ -118,6 +119,7 @@ func (d *disk) Entries(lo, hi, _ uint64) ([]*pb.Entry, error) {
 
 func (d *disk) Append(frames []wal.Frame, sync bool) error {
 	d.appends.pass()
+	<-time.After(d.latency)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.appendErr != nil {
@@ -242,7 +244,8 @@ func (d *disk) with(f func()) {
 
 // network joins the replicas of one process. Messages travel as bytes.
 type network struct {
-	t testing.TB
+	t     testing.TB
+	sends *gate
 
 	mu       sync.Mutex
 	replicas map[ident.MemberID]*replica.Replica
@@ -253,6 +256,7 @@ type network struct {
 func newNetwork(t testing.TB) *network {
 	return &network{
 		t:        t,
+		sends:    newGate(),
 		replicas: map[ident.MemberID]*replica.Replica{},
 		disks:    map[ident.MemberID]*disk{},
 		cut:      map[ident.MemberID]bool{},
@@ -261,6 +265,7 @@ func newNetwork(t testing.TB) *network {
 
 func (n *network) Send(_ ident.GroupID, msgs []*pb.Message) {
 	for _, m := range msgs {
+		n.sends.pass()
 		from, to := ident.MemberID(m.GetFrom()), ident.MemberID(m.GetTo())
 		n.mu.Lock()
 		d, dest, lost := n.disks[from], n.replicas[to], n.cut[from] || n.cut[to]

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -24,15 +25,23 @@ type group struct {
 	replicas []*replica.Replica
 }
 
-func three(t *testing.T) *group {
-	g := &group{net: newNetwork(t), disks: map[ident.MemberID]*disk{}}
-	for id := range ident.MemberID(3) {
-		id++
+// three starts a group whose disks take some time for each append.
+func three(t *testing.T, latency time.Duration) *group {
+	g := &group{net: newNetwork(t)}
+	g.disks = g.net.disks
+	for id := ident.MemberID(1); id <= 3; id++ {
 		g.disks[id] = newDisk(1, 2, 3)
-		g.net.disks[id] = g.disks[id]
+		g.disks[id].latency = latency
+	}
+	for id := ident.MemberID(1); id <= 3; id++ {
 		g.replicas = append(g.replicas, start(t, g.net, options(id, g.disks[id], g.net)))
 	}
 	return g
+}
+
+// withGroup runs a test in fake time, in which a busy machine causes no election.
+func withGroup(t *testing.T, test func(*testing.T, *group)) {
+	synctest.Test(t, func(t *testing.T) { test(t, three(t, time.Millisecond)) })
 }
 
 func (g *group) others(r *replica.Replica) []*replica.Replica {
@@ -40,148 +49,155 @@ func (g *group) others(r *replica.Replica) []*replica.Replica {
 }
 
 func TestGroup_FollowersRefuseWritesAndNameTheLeader(t *testing.T) {
-	g := three(t)
-	leader := leads(t, g.replicas...)
-	id := leader.Status().Leader
-	for _, f := range g.others(leader) {
-		eventually(t, "follower", func() bool { return f.Status().Leader == id })
-		_, err := f.Write(t.Context(), signal("a"))
-		if e, ok := errors.AsType[*replica.NotLeaderError](err); !ok || e.Leader != id || e.Term == 0 {
-			t.Errorf("Write on a follower = %v", err)
+	withGroup(t, func(t *testing.T, g *group) {
+		leader := leads(t, g.replicas...)
+		id := leader.Status().Leader
+		for _, f := range g.others(leader) {
+			eventually(t, "follower", func() bool { return f.Status().Leader == id })
+			_, err := f.Write(t.Context(), signal("a"))
+			if e, ok := errors.AsType[*replica.NotLeaderError](err); !ok || e.Leader != id || e.Term == 0 {
+				t.Errorf("Write on a follower = %v", err)
+			}
 		}
-	}
+	})
 }
 
 func TestGroup_AWriteSaysWhoHoldsIt(t *testing.T) {
-	g := three(t)
-	leader := leads(t, g.replicas...)
-	res, err := leader.Write(deadline(t), signal("a"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(res.Replicated) == 0 || slices.Contains(res.Replicated, leader.Status().Leader) {
-		t.Errorf("Replicated = %v, want at least one other member", res.Replicated)
-	}
-	for _, id := range res.Replicated {
-		if last := g.disks[id].LastIndex(); last < res.ID.Index {
-			t.Errorf("member %s is said to hold entry %s, its log ends at %d", id, res.ID, last)
+	withGroup(t, func(t *testing.T, g *group) {
+		leader := leads(t, g.replicas...)
+		res, err := leader.Write(deadline(t), signal("a"))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		if len(res.Replicated) == 0 || slices.Contains(res.Replicated, leader.Status().Leader) {
+			t.Errorf("Replicated = %v, want at least one other member", res.Replicated)
+		}
+		for _, id := range res.Replicated {
+			if last := g.disks[id].LastIndex(); last < res.ID.Index {
+				t.Errorf("member %s is said to hold entry %s, its log ends at %d", id, res.ID, last)
+			}
+		}
+	})
 }
 
 // Transfers give way to writes of clients, and not to entries that members append on their own. On a follower, clients
 // wait for the disk.
 func TestGroup_OnlyWritesOfClientsAreLoad(t *testing.T) {
-	g := three(t)
-	leader := leads(t, g.replicas...)
-	indexing := command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 1}}})
-	for range 10 {
-		if _, err := leader.Write(deadline(t), indexing); err != nil {
+	withGroup(t, func(t *testing.T, g *group) {
+		leader := leads(t, g.replicas...)
+		indexing := command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 1}}})
+		for range 10 {
+			if _, err := leader.Write(deadline(t), indexing); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := leader.Propose(deadline(t), command.EncodeCheck(0), nil); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if _, err := leader.Propose(deadline(t), command.EncodeCheck(0), nil); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := leader.Write(deadline(t), signal("a")); err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range g.replicas {
-		eventually(t, "load", func() bool { writes, took, _ := r.Load(); return writes > 0 && took > 0 })
-		if writes, _, waiting := r.Load(); writes != 1 || waiting != 0 {
-			t.Errorf("member %s counts %d writes, %d waiting, after one write of a client", r.Status().Leader, writes, waiting)
+		if _, err := leader.Write(deadline(t), signal("a")); err != nil {
+			t.Fatal(err)
 		}
-	}
+		for _, r := range g.replicas {
+			eventually(t, "load", func() bool { writes, took, _ := r.Load(); return writes > 0 && took > 0 })
+			if writes, _, waiting := r.Load(); writes != 1 || waiting != 0 {
+				t.Errorf("member %s counts %d writes, %d waiting, after one write of a client", r.Status().Leader, writes, waiting)
+			}
+		}
+	})
 }
 
 func TestGroup_FollowersKnowHowFarTheLeaderIs(t *testing.T) {
-	g := three(t)
-	leader := leads(t, g.replicas...)
-	res, err := leader.Write(deadline(t), signal("a"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range g.others(leader) {
-		eventually(t, "word of the leader", func() bool {
-			s := f.Status()
-			return s.LeaderLast >= res.ID.Index && !s.LeaderContact.IsZero() && s.Durable >= res.ID.Index && s.DurableTerm == res.ID.Term
-		})
-	}
-	s := leader.Status()
-	if s.LeaderLast != s.Last || s.LeaderContact.IsZero() || len(s.Progress) != 2 {
-		t.Errorf("Status of the leader = %+v", s)
-	}
+	withGroup(t, func(t *testing.T, g *group) {
+		leader := leads(t, g.replicas...)
+		res, err := leader.Write(deadline(t), signal("a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range g.others(leader) {
+			eventually(t, "word of the leader", func() bool {
+				s := f.Status()
+				return s.LeaderLast >= res.ID.Index && !s.LeaderContact.IsZero() && s.Durable >= res.ID.Index && s.DurableTerm == res.ID.Term
+			})
+		}
+		s := leader.Status()
+		if s.LeaderLast != s.Last || s.LeaderContact.IsZero() || len(s.Progress) != 2 {
+			t.Errorf("Status of the leader = %+v", s)
+		}
+	})
 }
 
 // A leader that is cut off acknowledges no write and no linearizable read, and the others continue with a new leader.
 func TestGroup_AnIsolatedLeaderAcknowledgesNothing(t *testing.T) {
-	g := three(t)
-	old := leads(t, g.replicas...)
-	id := old.Status().Leader
-	g.net.isolate(id, true)
-	ctx, cancel := context.WithCancel(t.Context())
-	lost := write(ctx, old, "lost")
-	reads := make(chan error, 1)
-	go func() {
-		_, err := old.ReadIndex(ctx)
-		reads <- err
-	}()
-	now := leads(t, g.others(old)...)
-	if _, err := now.Write(deadline(t), signal("kept")); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case err := <-reads:
-		t.Errorf("an isolated leader answered a read index: %v", err)
-	default:
-	}
-	g.net.isolate(id, false)
-	got := <-lost
-	_, refused := errors.AsType[*replica.NotLeaderError](got.err) // it noticed before it proposed
-	if !refused && got.err != replica.ErrLost {
-		t.Errorf("a write of the isolated leader ended with %v, want ErrLost", got.err)
-	}
-	if err := <-reads; err != nil {
-		t.Errorf("the read that waited ended with %v", err)
-	}
-	cancel()
-	for id, d := range g.disks {
-		eventually(t, "agreement", func() bool { return d.count("kept") == 1 })
-		if d.count("lost") != 0 {
-			t.Errorf("member %s applied a write that was answered with: nothing happened", id)
+	withGroup(t, func(t *testing.T, g *group) {
+		old := leads(t, g.replicas...)
+		id := old.Status().Leader
+		g.net.isolate(id, true)
+		ctx, cancel := context.WithCancel(t.Context())
+		lost := write(ctx, old, "lost")
+		reads := make(chan error, 1)
+		go func() {
+			_, err := old.ReadIndex(ctx)
+			reads <- err
+		}()
+		now := leads(t, g.others(old)...)
+		if _, err := now.Write(deadline(t), signal("kept")); err != nil {
+			t.Fatal(err)
 		}
-	}
+		select {
+		case err := <-reads:
+			t.Errorf("an isolated leader answered a read index: %v", err)
+		default:
+		}
+		g.net.isolate(id, false)
+		got := <-lost
+		_, refused := errors.AsType[*replica.NotLeaderError](got.err) // it noticed before it proposed
+		if !refused && got.err != replica.ErrLost {
+			t.Errorf("a write of the isolated leader ended with %v, want ErrLost", got.err)
+		}
+		if err := <-reads; err != nil {
+			t.Errorf("the read that waited ended with %v", err)
+		}
+		cancel()
+		for id, d := range g.disks {
+			eventually(t, "agreement", func() bool { return d.count("kept") == 1 })
+			if d.count("lost") != 0 {
+				t.Errorf("member %s applied a write that was answered with: nothing happened", id)
+			}
+		}
+	})
 }
 
 // A leader that steps down had contact with a leader until then: itself.
 func TestGroup_AFormerLeaderHadContact(t *testing.T) {
-	g := three(t)
-	old := leads(t, g.replicas...)
-	began := time.Now()
-	g.net.isolate(old.Status().Leader, true)
-	eventually(t, "the leader to step down", func() bool { return old.Status().State != raft.StateLeader })
-	if s := old.Status(); s.LeaderContact.Before(began) || s.LeaderLast != s.Last {
-		t.Errorf("last contact at %s, with a leader at %d; want one after %s, at %d", s.LeaderContact, s.LeaderLast, began, s.Last)
-	}
+	withGroup(t, func(t *testing.T, g *group) {
+		old := leads(t, g.replicas...)
+		began := time.Now()
+		g.net.isolate(old.Status().Leader, true)
+		eventually(t, "the leader to step down", func() bool { return old.Status().State != raft.StateLeader })
+		if s := old.Status(); s.LeaderContact.Before(began) || s.LeaderLast != s.Last {
+			t.Errorf("last contact at %s, with a leader at %d; want one after %s, at %d", s.LeaderContact, s.LeaderLast, began, s.Last)
+		}
+	})
 }
 
 func TestGroup_TransfersLeadership(t *testing.T) {
-	g := three(t)
-	old := leads(t, g.replicas...)
-	to := ident.MemberID(1)
-	if old.Status().Leader == to {
-		to = 2
-	}
-	old.Transfer(to)
-	next := g.replicas[to-1]
-	eventually(t, "transfer", func() bool { return next.Status().State == raft.StateLeader })
+	withGroup(t, func(t *testing.T, g *group) {
+		old := leads(t, g.replicas...)
+		to := ident.MemberID(1)
+		if old.Status().Leader == to {
+			to = 2
+		}
+		old.Transfer(to)
+		next := g.replicas[to-1]
+		eventually(t, "transfer", func() bool { return next.Status().State == raft.StateLeader })
+	})
 }
 
 // Whatever is cut off and whenever: what was acknowledged is on every member exactly once, what was
 // refused is nowhere, what is unknown is there at most once; and a linearizable read that began
 // after an acknowledgement sees the write, wherever it is asked.
 func TestGroup_AcknowledgedWritesSurvive(t *testing.T) {
-	g := three(t)
+	g := three(t, 0) // in real time, because the writers never wait
 	leads(t, g.replicas...)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -234,7 +250,7 @@ func TestGroup_AcknowledgedWritesSurvive(t *testing.T) {
 	for round := range 6 {
 		target := acked.Load() + 50
 		eventually(t, "progress", func() bool { return acked.Load() >= target })
-		victim := leads(t, g.replicas...).Status().Leader
+		victim := ident.MemberID(slices.Index(g.replicas, leads(t, g.replicas...)) + 1)
 		if round%2 == 1 {
 			victim = victim%3 + 1 // a follower
 		}
@@ -248,12 +264,9 @@ func TestGroup_AcknowledgedWritesSurvive(t *testing.T) {
 	}
 	close(done)
 	wg.Wait()
-	leader := leads(t, g.replicas...)
-	if _, err := leader.Write(ctx, signal("last")); err != nil {
-		t.Fatal(err)
-	}
+	last := writeLast(t, g.replicas...)
 	for id, d := range g.disks {
-		eventually(t, "agreement", func() bool { return d.count("last") == 1 })
+		eventually(t, "agreement", func() bool { return d.Position().Applied.Index >= last.Index })
 		for item, fate := range fates {
 			switch n := d.count(item); {
 			case fate == "done" && n != 1, fate == "none" && n != 0, fate == "unknown" && n > 1:
@@ -262,4 +275,15 @@ func TestGroup_AcknowledgedWritesSurvive(t *testing.T) {
 		}
 	}
 	t.Logf("%d acknowledged", acked.Load())
+}
+
+// writeLast commits an entry after all earlier ones. In real time, the leader can change at any moment.
+func writeLast(t *testing.T, rs ...*replica.Replica) (id ident.EntryID) {
+	t.Helper()
+	eventually(t, "last write", func() bool {
+		res, err := leads(t, rs...).Write(deadline(t), signal("last"))
+		id = res.ID
+		return err == nil
+	})
+	return id
 }

@@ -254,13 +254,9 @@ func TestReal_AcknowledgedWritesSurvivePowerLossOfAll(t *testing.T) {
 				m.boot(t, n)
 				defer m.shut(t)
 			}
-			leader := leads(t, members[0].Replica, members[1].Replica, members[2].Replica)
-			last, err := leader.Write(deadline(t), signal("last"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			last := writeLast(t, members[0].Replica, members[1].Replica, members[2].Replica)
 			for _, m := range members {
-				if err := m.WaitApplied(deadline(t), last.ID.Index); err != nil {
+				if err := m.WaitApplied(deadline(t), last.Index); err != nil {
 					t.Fatal(err)
 				}
 				for item, fate := range fates {

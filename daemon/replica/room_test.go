@@ -3,6 +3,7 @@ package replica_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -52,33 +53,35 @@ func TestReplica_FullDiskRefusesWrites(t *testing.T) {
 // A follower without room falls behind, without disturbing the leader, and catches up when there is room again.
 func TestReplica_ExhaustedFollowerFallsBehind(t *testing.T) {
 	t.Parallel()
-	n := newNetwork(t)
-	replicas := map[ident.MemberID]*replica.Replica{}
-	var all []*replica.Replica
-	for id := ident.MemberID(1); id <= 3; id++ {
-		replicas[id] = start(t, n, options(id, newDisk(1, 2, 3), n))
-		all = append(all, replicas[id])
-	}
-	leader := leads(t, all...)
-	was := leader.Status()
-	follower := replicas[was.Leader%3+1]
-	eventually(t, "follower in step", func() bool { return follower.Status().Applied == leader.Status().Applied })
-
-	room := full
-	room.Exhausted = true
-	follower.SetRoom(room)
-	at := follower.Status().Last
-	for range 20 {
-		if _, err := leader.Write(deadline(t), signal("a")); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		replicas := map[ident.MemberID]*replica.Replica{}
+		var all []*replica.Replica
+		for id := ident.MemberID(1); id <= 3; id++ {
+			replicas[id] = start(t, n, options(id, newDisk(1, 2, 3), n))
+			all = append(all, replicas[id])
 		}
-	}
-	if s := follower.Status(); s.Last != at || s.Failed != nil {
-		t.Errorf("the follower without room went from %d to %d, failed: %v", at, s.Last, s.Failed)
-	}
-	follower.SetRoom(space.Room{})
-	eventually(t, "follower that caught up", func() bool { return follower.Status().Applied == leader.Status().Applied })
-	if s := leader.Status(); s.Term != was.Term {
-		t.Errorf("the term went from %d to %d", was.Term, s.Term)
-	}
+		leader := leads(t, all...)
+		was := leader.Status()
+		follower := replicas[was.Leader%3+1]
+		eventually(t, "follower in step", func() bool { return follower.Status().Applied == leader.Status().Applied })
+
+		room := full
+		room.Exhausted = true
+		follower.SetRoom(room)
+		at := follower.Status().Last
+		for range 20 {
+			if _, err := leader.Write(deadline(t), signal("a")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if s := follower.Status(); s.Last != at || s.Failed != nil {
+			t.Errorf("the follower without room went from %d to %d, failed: %v", at, s.Last, s.Failed)
+		}
+		follower.SetRoom(space.Room{})
+		eventually(t, "follower that caught up", func() bool { return follower.Status().Applied == leader.Status().Applied })
+		if s := leader.Status(); s.Term != was.Term {
+			t.Errorf("the term went from %d to %d", was.Term, s.Term)
+		}
+	})
 }
