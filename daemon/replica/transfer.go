@@ -148,6 +148,7 @@ func (l *loop) watchTransfer() {
 	case role.Leader == t.to:
 		l.transfer = nil
 		t.handover = Transferred{Term: role.Term, Pause: t.held}
+		l.publish() // the caller may read the status before this turn ends
 		t.settle(nil)
 	case role.Leader != 0:
 		l.endTransfer(t, errors.New("another member leads"))
@@ -167,5 +168,6 @@ func (l *loop) endTransfer(t *transfer, cause error) {
 		t.held = time.Since(t.began)
 	}
 	role := l.role.Load()
+	l.publish() // the caller may read the status before this turn ends
 	t.settle(&TransferError{To: t.to, Leader: role.Leader, Term: role.Term, Asked: t.asked, Pause: t.held, Cause: cause})
 }

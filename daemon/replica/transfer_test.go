@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -151,5 +152,33 @@ func TestTransferLeader_EndsWithItsCaller(t *testing.T) {
 		if _, err := old.Write(deadline(t), signal("after")); err != nil {
 			t.Errorf("write after a transfer that was called off: %v", err)
 		}
+	})
+}
+
+// A caller that sees the end of its transfer may begin the next one, whose checks read the status.
+func TestTransferLeader_ReturnsAfterTheStatusShowsItsEnd(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		old := leads(t, g.replicas...)
+		to := another(g, old)
+		g.stall(t, to)
+		if _, err := old.Write(deadline(t), signal("before")); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		after := make(chan ident.MemberID)
+		go func() {
+			_, _ = old.TransferLeader(ctx, to)
+			after <- old.Status().Transferee
+		}()
+		synctest.Wait()
+		held := write(t.Context(), old, "held")
+		synctest.Wait()
+		g.net.sends.shut() // the turn that ends the transfer stops where it sends the held write
+		cancel()
+		if got := <-after; got != 0 {
+			t.Errorf("after the transfer has ended, the status shows one to member %s", got)
+		}
+		g.net.sends.open()
+		<-held
 	})
 }
