@@ -290,13 +290,14 @@ func (l *link) read(stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame])
 			signal(l.wake)
 		}
 		if pong := f.GetPong(); pong != 0 && pong == uint64(l.pinged.Load()) {
+			now := l.net.opts.Now() // first, so that a stall between the two readings counts as error, not as skew
 			rtt := l.net.elapsed() - time.Duration(pong)
 			l.net.metrics.rtt.WithLabelValues(l.label).Set(rtt.Seconds())
 			l.mu.Lock()
 			l.mu.status.RTT = rtt
 			l.mu.Unlock()
 			if read := f.GetClock(); read != 0 { // an older binary does not say
-				c := clockOf(read, l.net.opts.Now(), rtt)
+				c := clockOf(read, now, rtt)
 				l.net.metrics.skew.WithLabelValues(l.label).Set(c.Skew.Seconds())
 				l.net.opts.OnClock(l.peer.ID, c)
 			}

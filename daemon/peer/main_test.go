@@ -114,6 +114,14 @@ func startMember(t testing.TB, id ident.MemberID, addr string, change ...func(*O
 
 const anyPort = "127.0.0.1:0"
 
+// offer sends v unless c is full. It is for what comes with every ping, of which a test reads only some.
+func offer[T any](c chan<- T, v T) {
+	select {
+	case c <- v:
+	default:
+	}
+}
+
 // receive returns the next value of c.
 func receive[T any](t testing.TB, c <-chan T, what string) T {
 	t.Helper()

@@ -427,3 +427,20 @@ func TestNetwork_Probe(t *testing.T) {
 		}
 	}
 }
+
+// Both members have the same clock, and one of them stalls whenever it reads it.
+func TestNetwork_AStallIsNoClockSkew(t *testing.T) {
+	measured := make(chan Clock, 1)
+	a := startMember(t, 1, anyPort, func(o *Options) {
+		o.PingEvery = 100 * time.Millisecond
+		o.Now = func() time.Time {
+			<-time.After(20 * time.Millisecond)
+			return time.Now()
+		}
+		o.OnClock = func(_ ident.MemberID, c Clock) { offer(measured, c) }
+	})
+	a.SetPeers([]Peer{{ID: 2, Addr: startMember(t, 2, anyPort).addr}})
+	if c := receive(t, measured, "a measurement"); c.Skew.Abs() > c.Error {
+		t.Errorf("the skew is %s, give or take %s; want that to include 0", c.Skew, c.Error)
+	}
+}
