@@ -235,12 +235,16 @@ func TestNetwork_AFaultSilencesStreams(t *testing.T) {
 			receive(t, time.After(time.Millisecond), "a tick")
 		}
 	}
-	silent := func(m *member) { // nothing arrives for the time of two pings
+	// silent checks that no pings or pongs arrive. Those from before the fault can be late, once on each of the two streams.
+	silent := func(m *member) {
 		t.Helper()
-		contact := m.Peers()[0].LastContact
-		receive(t, time.After(25*time.Millisecond), "a tick")
-		if again := m.Peers()[0].LastContact; again.After(contact.Add(10 * time.Millisecond)) {
-			t.Errorf("member %d received from its peer through a fault", m.id)
+		contacts := map[time.Time]bool{}
+		for range 10 {
+			contacts[m.Peers()[0].LastContact] = true
+			receive(t, time.After(12*time.Millisecond), "the time of a ping")
+		}
+		if later := len(contacts) - 1; later > 2 {
+			t.Errorf("member %d received from its peer %d times through a fault", m.id, later)
 		}
 	}
 

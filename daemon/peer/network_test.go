@@ -60,6 +60,10 @@ func TestNetwork_DeliversInOrderBothWays(t *testing.T) {
 	if frames := count(t, a.metrics.sentFrames); frames > n/2 {
 		t.Errorf("%d messages took %v frames: nothing was coalesced", n, frames)
 	}
+	// A sender releases the bytes of a frame after it has sent them.
+	for limit := testContext(t); a.Peers()[0].QueueBytes+b.Peers()[0].QueueBytes > 0 && limit.Err() == nil; {
+		receive(t, time.After(time.Millisecond), "a tick")
+	}
 	for _, s := range append(a.Peers(), b.Peers()...) {
 		if !s.Connected || s.QueueBytes != 0 || s.LastContact.IsZero() {
 			t.Errorf("status %+v: want connected, nothing queued, recent contact", s)
@@ -419,9 +423,13 @@ func TestNetwork_Probe(t *testing.T) {
 		{"no port", FailureUnresolved},
 		{silent.Addr().String(), FailureTimeout},
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		ctx := testContext(t)
+		if tc.want != FailureRefused { // a name server can be silent, too
+			short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+			defer cancel()
+			ctx = short
+		}
 		_, err := a.Probe(ctx, tc.addr, request)
-		cancel()
 		if e, ok := errors.AsType[*ConnectError](err); !ok || e.Failure != tc.want {
 			t.Errorf("Probe of %s: %v, want %s", tc.addr, err, tc.want)
 		}

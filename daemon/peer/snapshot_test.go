@@ -52,17 +52,12 @@ func (s *shelf) Permit(_ context.Context, r PermitRequest) (PermitReply, error) 
 
 func (s *shelf) Copied(ident.MemberID, []CopyReport) {}
 
-func (s *shelf) Digested(_ ident.MemberID, d []DigestReport) {
-	select {
-	case s.reported <- d:
-	default: // with every ping, and not every test looks
-	}
-}
+func (s *shelf) Digested(_ ident.MemberID, d []DigestReport) { offer(s.reported, d) }
 
 func (s *shelf) Opened(_ ident.MemberID, g []GroupPosition) { s.opened <- g }
 func (s *shelf) Durable(ident.MemberID, []GroupPosition)    {}
 
-func (s *shelf) Pinned(_ ident.MemberID, p []Pin) { s.pinned <- p }
+func (s *shelf) Pinned(_ ident.MemberID, p []Pin) { offer(s.pinned, p) }
 
 // An artifact arrives as it was sent, on its own connection. A refusal arrives as a refusal, and any other error as
 // one after which the caller may try again.
