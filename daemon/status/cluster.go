@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -58,7 +59,13 @@ func (c *Cluster) Reports(ctx context.Context) []Report {
 
 // Ask asks the member that its peers reach at addr for its own view.
 func (c *Cluster) Ask(ctx context.Context, addr string) (api.LocalStatus, error) {
-	return proxy.Ask[api.LocalStatus](ctx, c.opts.Remote, addr, proxy.Get("/cluster/status/local"))
+	request := proxy.Get("/cluster/status/local")
+	local, err := proxy.Ask[api.LocalStatus](ctx, c.opts.Remote, addr, request)
+	if _, lost := errors.AsType[*proxy.LostError](err); lost && ctx.Err() == nil {
+		// The connection may be that of a process that has ended. Only a new one shows whether the member is gone or has restarted.
+		return proxy.Ask[api.LocalStatus](ctx, c.opts.Remote, addr, request)
+	}
+	return local, err
 }
 
 // askAll asks every member, this one included, all at once, until ctx ends.
