@@ -294,6 +294,16 @@ func writeConfig(dir, path string, members []api.DevMember, settings map[string]
 
 // announce prints what there is and what to do with it.
 func (o Options) announce(ctx context.Context, c *client, dir string, members []api.DevMember) error {
+	// All requests come first: a script may kill a member as soon as it has read the first line.
+	var report bytes.Buffer
+	if !o.Empty {
+		if err := c.printFeed(ctx, &report); err != nil {
+			return err
+		}
+	}
+	if err := c.printStatus(ctx, &report); err != nil {
+		return err
+	}
 	w := o.Out
 	if o.JSON {
 		line, err := json.Marshal(api.DevReady{Ready: true, Dir: dir, Members: members})
@@ -305,16 +315,8 @@ func (o Options) announce(ctx context.Context, c *client, dir string, members []
 		}
 		w = o.Err
 	}
-	if !o.Empty {
-		if err := c.printFeed(ctx, w); err != nil {
-			return err
-		}
-	}
-	if err := c.printStatus(ctx, w); err != nil {
-		return err
-	}
 	ctl := o.ctl()
-	_, err := fmt.Fprintf(w, `
+	fmt.Fprintf(&report, `
 Try, in another terminal:
   curl -s '%[1]s/feed?limit=5'
   curl -s -X POST %[1]s/signals -d '{"item":"m0001","signal":"view"}'
@@ -324,6 +326,7 @@ One member more, which is yours to stop:
 %[8]s
 Ctrl-C stops everything else. Logs are in %[6]s.
 `, members[0].HTTP, members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members))
+	_, err := report.WriteTo(w)
 	return err
 }
 

@@ -2,14 +2,18 @@ package dev
 
 import (
 	"encoding/binary"
+	"io"
 	"maps"
 	"math"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
@@ -162,5 +166,25 @@ func TestWriteConfig_RefusesWrongSettings(t *testing.T) {
 	o.Set = append(o.Set, "events.nope=1")
 	if _, ok := write().(*UsageError); !ok {
 		t.Errorf("with an unknown setting: %v, want a usage error", write())
+	}
+}
+
+// onOutput is a writer that calls a function.
+type onOutput func()
+
+func (f onOutput) Write(b []byte) (int, error) {
+	f()
+	return len(b), nil
+}
+
+// An error of announce would stop the whole cluster.
+func TestAnnounce_NeedsNoMemberAfterItsFirstLine(t *testing.T) {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
+	defer member.Close()
+	members := []api.DevMember{{Name: "a", HTTP: member.URL}}
+	var words strings.Builder
+	o := Options{JSON: true, Out: onOutput(member.Close), Err: &words}
+	if err := o.announce(t.Context(), newClient(members, ""), t.TempDir(), members); err != nil || !strings.Contains(words.String(), "voters up") {
+		t.Errorf("announce = %v, and has printed %q", err, words.String())
 	}
 }
