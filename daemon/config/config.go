@@ -132,11 +132,12 @@ type Membership struct {
 	RemovalGiveup time.Duration // how long to try to notify a removed member
 }
 
-// Shards says how sharded collections are stored. The settings of the leader count.
+// Shards says how sharded collections are stored and read. The settings of the leader count, except for Deadline.
 type Shards struct {
 	Count       int           // fixed when the first sharded collection is created
 	Copies      int           // of each shard; 0: it depends on the number of voters
 	RecopyAfter time.Duration // without contact, until other members get copies of a member's shards
+	Deadline    time.Duration // the limit of a read
 }
 
 // State configures the store of the replicated state.

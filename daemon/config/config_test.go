@@ -59,7 +59,7 @@ func TestParse_Defaults(t *testing.T) {
 		Membership: Membership{
 			JoinWait: 4 * time.Second, LearnerTTL: 15 * time.Minute, ReplaceLost: "auto", ReplaceGrace: 10 * time.Second, RemovalGiveup: 10 * time.Minute,
 		},
-		Shards:   Shards{Count: 8, RecopyAfter: 10 * time.Minute},
+		Shards:   Shards{Count: 8, RecopyAfter: 10 * time.Minute, Deadline: time.Second},
 		State:    State{Cache: 32 << 20},
 		Election: Election{Tick: 100 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 10},
 		Forward:  Forward{Connect: time.Second, Request: 5 * time.Second, FanOut: 2 * time.Second},
@@ -86,7 +86,7 @@ replication:
   {ack: leader, quorum_timeout: 1s, log_keep: 1MiB, pin_cap: 3GiB, pin_age: 1m, artifact_ttl: 2m, snapshot_rate: 64 KiB, log_segment: 8MiB,
    learner_promote_lag: 10, learner_promote_rounds: 5, reseed: manual, reseed_window: 1m, scrub_every: 1h, scrub_rate: 0}
 membership: {join_wait: 2s, learner_ttl: 1h, replace_lost: manual, replace_grace: 20s, removal_giveup: 1m}
-shards: {count: 16, copies: 3, recopy_after: 1h}
+shards: {count: 16, copies: 3, recopy_after: 1h, deadline: 2s}
 state: {cache: 1GiB}
 election: {tick: 20ms, heartbeat_ticks: 2, election_ticks: 15}
 forward: {connect: 2s, request: 3s, fan_out: 4s}
@@ -114,7 +114,7 @@ metrics: {bind: "127.0.0.1:5"}
 			Reseed: "manual", ReseedWindow: time.Minute, ScrubEvery: time.Hour,
 		},
 		Membership: Membership{JoinWait: 2 * time.Second, LearnerTTL: time.Hour, ReplaceLost: "manual", ReplaceGrace: 20 * time.Second, RemovalGiveup: time.Minute},
-		Shards:     Shards{Count: 16, Copies: 3, RecopyAfter: time.Hour},
+		Shards:     Shards{Count: 16, Copies: 3, RecopyAfter: time.Hour, Deadline: 2 * time.Second},
 		State:      State{Cache: 1 << 30},
 		Election:   Election{Tick: 20 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 15},
 		Forward:    Forward{Connect: 2 * time.Second, Request: 3 * time.Second, FanOut: 4 * time.Second},

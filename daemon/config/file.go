@@ -45,6 +45,7 @@ type document struct {
 		Count       setting[int]           `yaml:"count"`
 		Copies      setting[int]           `yaml:"copies"`
 		RecopyAfter setting[time.Duration] `yaml:"recopy_after"`
+		Deadline    setting[time.Duration] `yaml:"deadline"`
 	} `yaml:"shards"`
 	State struct {
 		Cache setting[size] `yaml:"cache"`
@@ -261,7 +262,7 @@ func keys() []string {
 		"learner_promote_lag", "learner_promote_rounds",
 		"membership", "join_wait", "learner_ttl", "replace_lost", "replace_grace", "removal_giveup",
 		"reseed", "reseed_window", "scrub_every", "scrub_rate",
-		"shards", "count", "copies", "recopy_after", "state", "cache",
+		"shards", "count", "copies", "recopy_after", "deadline", "state", "cache",
 		"election", "tick", "heartbeat_ticks", "election_ticks",
 		"forward", "connect", "request", "fan_out",
 		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "events", "cluster", "labels", "publish", "retain",
@@ -320,6 +321,7 @@ func (d *document) shards(ps *problems) Shards {
 		Count:       s.Count.within(ps, "shards.count", 8, 1, 64),
 		Copies:      s.Copies.within(ps, "shards.copies", 0, 0, 7),
 		RecopyAfter: s.RecopyAfter.within(ps, "shards.recopy_after", 10*time.Minute, time.Second, 30*24*time.Hour),
+		Deadline:    s.Deadline.within(ps, "shards.deadline", time.Second, 10*time.Millisecond, 10*time.Second),
 	}
 }
 

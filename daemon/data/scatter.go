@@ -157,7 +157,7 @@ func (s *Shards) feed(ctx context.Context, c entity.Collection, req FeedRequest,
 	if err != nil {
 		return out, ref, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, shardDeadline)
+	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
 	defer cancel()
 	x := s.over(ctx, p)
 	ranking, err := feedShards(x, s.query(c, req.Read, ref), p, c, req)
@@ -333,7 +333,7 @@ func (s *Shards) search(ctx context.Context, c entity.Collection, req SearchRequ
 	if err != nil {
 		return out, ref, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, shardDeadline)
+	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
 	defer cancel()
 	x, q := s.over(ctx, p), s.query(c, req.Read, ref)
 	r := req.SearchRequest

@@ -28,8 +28,6 @@ const (
 	// PathShards is where a member reads the shards of another one.
 	PathShards = "/internal/shards"
 
-	// shardDeadline is how long a read waits for all shards. After a quarter of it, other copies are asked, too.
-	shardDeadline = time.Second
 	// shardsReady is how long the first sharded collection waits for copies of all shards.
 	shardsReady = 3 * time.Second
 	// partBytes bounds the attributes in the response of a member, which must not have more than 8 MiB in total.
@@ -47,8 +45,10 @@ type Copies interface {
 
 // ShardOptions is what sharded collections need.
 type ShardOptions struct {
-	Count  int // of the shards that Make makes
-	Copies Copies
+	Count int // of the shards that Make makes
+	// Deadline limits a read. After a quarter of it, other copies are asked, too; after three quarters, a shard is missing.
+	Deadline time.Duration
+	Copies   Copies
 	// Place makes the shards of the cluster, on the leader, unless there are some.
 	Place  func(context.Context, reconfig.ShardOptions) error
 	Remote proxy.Doer // runs reads on the members that hold a shard
@@ -472,7 +472,7 @@ func (s *Shards) item(ctx context.Context, c entity.Collection, id string, read 
 	if err != nil {
 		return api.ItemAnswer{}, ref, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, shardDeadline)
+	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
 	defer cancel()
 	n := p.Of(shard.SlotOf(c.Name, id))
 	q := s.query(c, read, ref)
