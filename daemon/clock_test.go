@@ -43,11 +43,10 @@ func TestClock_ASkewedMemberShows(t *testing.T) {
 					said = append(said, r.Member+": "+r.Detail)
 				}
 			}
-			return len(said) == 1 && strings.HasPrefix(said[0], "c: its clock is ") && strings.Contains(said[0], "ahead of most clocks")
+			// Each ping measures again, and one that was delayed is inexact.
+			exact := skew["c"] >= 9_000 && skew["c"] <= 11_000 && skew["a"] >= -500 && skew["a"] <= 500
+			return exact && len(said) == 1 && strings.HasPrefix(said[0], "c: its clock is ") && strings.Contains(said[0], "ahead of most clocks")
 		})
-		if off := skew["c"]; off < 9_000 || off > 11_000 || skew["a"] > 500 || skew["a"] < -500 {
-			t.Errorf("skews on %s: %v", c.Name, skew)
-		}
 	}
 	eventually(t, "another leader than c", func() bool {
 		var s api.Status

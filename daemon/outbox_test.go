@@ -68,7 +68,10 @@ func TestOutbox_DeliversAfterASplit(t *testing.T) {
 	local(t, cs[0], "led", func(g api.GroupStatus) bool { return g.Leader != nil })
 	ask(t, cs[0], "POST", "/items", `[{"id":"a"},{"id":"b"}]`, http.StatusOK, nil)
 	for _, c := range cs[1:] {
-		local(t, c, "caught up", func(g api.GroupStatus) bool { return g.AppliedIndex >= 2 })
+		eventually(t, "the items on "+c.Name, func() bool {
+			st, _ := request(t, "GET", "http://"+c.HTTPBind+"/items/b", "")
+			return st == http.StatusOK
+		})
 	}
 
 	// Member 2 is alone, and ends and starts again.

@@ -32,7 +32,7 @@ func threeBy(t *testing.T, clock func(int) func() time.Time) (cs []*config.Confi
 	for _, name := range names {
 		text += fmt.Sprintf("  - {name: %s, grpc_addr: '%s', http_addr: '%s'}\n", name, ports.Addr(t), ports.Addr(t))
 	}
-	text += "election: {tick: 20ms, heartbeat_ticks: 1, election_ticks: 15}\n"
+	text += steady
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -33,6 +33,7 @@ func (r *regions) feedOf(name, query string) (f api.FeedAnswer) {
 func (r *regions) films() (index uint64) {
 	r.t.Helper()
 	r.must(r.names[1], "PUT", "/collections/parts", `{"sharded":true}`, nil)
+	r.untilCopies(0)
 	r.must(r.names[1], "PUT", "/collections/whole", `{"half_life":"168h","signals":{"view":{"weight":1}}}`, nil)
 	for i := range 40 {
 		at := r.names[i%len(r.names)]
@@ -43,6 +44,26 @@ func (r *regions) films() (index uint64) {
 		}
 	}
 	return index
+}
+
+// untilCopies waits until every member knows of two copies of each shard that are ready, and have applied an index.
+func (r *regions) untilCopies(index uint64) {
+	r.t.Helper()
+	behind := func(c api.ShardCopy) bool { return c.State != api.CopyReady || c.AppliedIndex < index }
+	for _, name := range r.names {
+		r.until("two copies of each shard", func() error {
+			shards := r.status(name).Shards
+			if len(shards) == 0 {
+				return errors.New("there are no shards")
+			}
+			for _, s := range shards {
+				if len(s.Copies) != 2 || slices.ContainsFunc(s.Copies, behind) {
+					return fmt.Errorf("shard %d: %+v", s.Shard, s.Copies)
+				}
+			}
+			return nil
+		})
+	}
 }
 
 func ids(f api.FeedAnswer) (all []string) {
@@ -106,7 +127,7 @@ func TestShards_ASearchFindsWhatAReplicatedOneFinds(t *testing.T) {
 		}
 		var parts, whole api.FeedAnswer
 		for c, f := range map[string]*api.FeedAnswer{"parts": &parts, "whole": &whole} {
-			*f = r.feedOf(name, "like=f1&order=score&collection="+c)
+			*f = r.feedOf(name, fmt.Sprintf("like=f1&order=score&collection=%s&min_index=%d", c, index))
 		}
 		if len(parts.Results) == 0 || !reflect.DeepEqual(ids(parts), ids(whole)) {
 			t.Errorf("on %s, %v are like f1 in shards, replicated %v", name, ids(parts), ids(whole))
@@ -145,7 +166,7 @@ func TestShards_TheirRoutesNeedNoCollection(t *testing.T) {
 // A shard whose copies are all lost begins again when an operator says so, and not before.
 func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 	r := startRegions(t, "us-east", "us-west", "ap-south")
-	r.films()
+	r.untilCopies(r.films())
 	before := ids(r.feedOf(r.names[0], "collection=parts"))
 	reset := func(number int) (int, string) {
 		return request(t, "POST", "http://"+r.at[r.names[1]].http+"/cluster/shards/reset", fmt.Sprintf(`{"shard":%d}`, number))
@@ -189,16 +210,7 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 	if f := r.feedOf(r.names[0], "collection=parts&min_index="+h.Get(api.HeaderIndex)); f.Degraded || !slices.Equal(ids(f), append(left, "new")) {
 		t.Errorf("after the reset the feed has %v, want %v and a new item", ids(f), left)
 	}
-	for _, name := range r.names {
-		r.until("two copies of each shard", func() error {
-			for _, s := range r.status(name).Shards {
-				if len(s.Copies) != 2 || slices.ContainsFunc(s.Copies, func(c api.ShardCopy) bool { return c.State != api.CopyReady }) {
-					return fmt.Errorf("shard %d: %+v", s.Shard, s.Copies)
-				}
-			}
-			return nil
-		})
-	}
+	r.untilCopies(0)
 	r.untilGauge("tidal_shard_unavailable", 0)
 	r.untilGauge("tidal_shard_short", 0)
 	_, held := copies.Status(r.running[r.names[0]].member.Copies())
@@ -213,7 +225,7 @@ func TestShards_AFeedDegradesHonestly(t *testing.T) {
 	index := r.films()
 	want := ids(r.feedOf(r.names[0], fmt.Sprintf("collection=parts&min_index=%d", index)))
 	last := r.names[2]
-	r.feedOf(last, fmt.Sprintf("collection=parts&min_index=%d", index))
+	r.untilCopies(index)
 	r.stops[r.names[0]]()
 	if f := r.feedOf(last, "collection=parts"); f.Degraded || !slices.Equal(ids(f), want) {
 		t.Errorf("with one member stopped, the feed is %v, %+v missing, want %v", ids(f), f.UnavailableShards, want)
@@ -291,7 +303,7 @@ func TestShards_AFeedIsPersonal(t *testing.T) {
 func TestShards_OneCopyIsReseeded(t *testing.T) {
 	r := startRegions(t, "us-east", "us-west")
 	r.must("us-east", "POST", "/sharded/items", `{"id":"a"}`, nil)
-	r.agree()
+	r.untilCopies(0)
 	if _, err := r.do("us-east", "POST", "/cluster/reseed", `{"region":"us-west","shard":9}`, nil); err == nil {
 		t.Error("a shard that does not exist was reseeded")
 	}

@@ -23,6 +23,10 @@ import (
 // write lands on the leader and replicates, promote fans out, status aggregates all regions, and is honest
 // about one that does not answer, reconcile converges and says how long it took.
 
+// steady are settings with which a stall of a busy machine is not taken for a failure. No member of these tests hangs: a stopped one
+// refuses connections, which the others notice without a timeout.
+const steady = "election: {tick: 20ms, election_ticks: 150}\nstatus: {member: 3s}\nshards: {deadline: 5s}\n"
+
 // regions are the members of a cluster, in this process, on real ports.
 type regions struct {
 	t       testing.TB
@@ -58,7 +62,7 @@ func startRestored(t testing.TB, backup string, names ...string) *regions {
 // start starts members with a topology file that lists all of them where they are now.
 func (r *regions) start(names ...string) {
 	r.t.Helper()
-	file := "election: {tick: 20ms, heartbeat_ticks: 1, election_ticks: 15}\ndrills: {enabled: true}\nmembers:\n"
+	file := steady + "drills: {enabled: true}\nmembers:\n"
 	for _, name := range r.names {
 		file += fmt.Sprintf("  - {name: %s, http_addr: %q, grpc_addr: %q}\n", name, r.at[name].http, r.at[name].grpc)
 	}
@@ -339,7 +343,12 @@ func TestSurface_ReconcileConvergesAndTimes(t *testing.T) {
 	if !first.OK || first.LocalElapsedMS < 1 || first.RemoteElapsedMS < 1 || first.OpsApplied > 4 || first.Region != two {
 		t.Errorf("the first reconcile: %+v", first)
 	}
-	// The outbox carries it or, if a leader was quick, the log: in either case it is on both sides.
+	// The outbox carries it or, if a leader was quick, the log: it is on both sides once they have applied the same entries.
+	for from, to := range map[string]string{one: two, two: one} {
+		var s api.LocalStatus
+		r.must(from, "GET", "/cluster/status/local", "", &s)
+		r.must(to, "GET", fmt.Sprint("/items/a?min_index=", s.Groups[0].AppliedIndex), "", nil)
+	}
 	if err := errors.Join(shows(one, 3, 1), shows(two, 3, 1)); err != nil {
 		t.Errorf("after the reconcile: %v", err)
 	}

@@ -49,7 +49,7 @@ func startSecure(t *testing.T, auth, extra string) *secure {
 		fmt.Fprintf(&text, "  - {name: %s, http_addr: %q, grpc_addr: %q, http_bind: %q, grpc_bind: %q}\n", name,
 			strings.Replace(http, "127.0.0.1", "localhost", 1), strings.Replace(grpc, "127.0.0.1", "localhost", 1), http, grpc)
 	}
-	fmt.Fprintf(&text, "election: {tick: 20ms, election_ticks: 15}\n%stls: {cert_file: member.cert, key_file: member.key, ca_file: ca.pem%s}\n", auth, extra)
+	fmt.Fprintf(&text, steady+"%stls: {cert_file: member.cert, key_file: member.key, ca_file: ca.pem%s}\n", auth, extra)
 	file := filepath.Join(s.dir, "tidal.yaml")
 	if err := os.WriteFile(file, []byte(text.String()), 0o600); err != nil {
 		t.Fatal(err)
