@@ -73,17 +73,22 @@ func TestCluster_PausedLeaderTakesTheTimeout(t *testing.T) {
 // SIGTERM does not cause an election: the leader transfers its leadership before it stops, and writes through any
 // member continue.
 func TestCluster_SIGTERMHandsOver(t *testing.T) {
-	c := Start(t, Binary(t), Options{})
+	c := Start(t, Binary(t), Options{Args: steady()})
 	c.item("i")
 	leader := c.Leader()
 	asked := c.besides(leader)
 	c.Signal(leader, syscall.SIGTERM)
 	var slowest time.Duration
-	for end := time.Now().Add(time.Second); time.Now().Before(end); {
+	c.Until(leader+" to end", func() error {
 		start := time.Now()
 		c.view(asked)
 		slowest = max(slowest, time.Since(start))
-	}
+		if !strings.Contains(c.Words(), leader+" ended") {
+			return errors.New("its process still runs")
+		}
+		return nil
+	})
+	c.view(asked)
 	t.Logf("slowest write around a SIGTERM of the leader: %s", slowest)
 	log, err := os.ReadFile(filepath.Join(c.Dir, leader+".log"))
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,6 +14,25 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
+
+// steady has dev take no stall of a busy machine for a failure. It is for tests that need their leader to stay, and in which no
+// election waits for a timeout.
+func steady() []string {
+	return []string{"--set", "election.election_ticks=150", "--set", "status.member=2s"}
+}
+
+// shortenElections gives the members of a steady cluster that start from now on an election timeout of 100 ms.
+func shortenElections(c *Cluster) {
+	path := filepath.Join(c.Dir, "tidal.yaml")
+	settings, err := os.ReadFile(path)
+	before, after, ok := strings.Cut(string(settings), "election_ticks: 150")
+	if err != nil || !ok {
+		c.t.Fatalf("%s does not have the steady settings: %v", path, err)
+	}
+	if err := os.WriteFile(path, []byte(before+"election_ticks: 5"+after), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+}
 
 // compacting has dev keep so little of the log that a joiner can never replay it.
 func compacting() []string {
@@ -24,7 +44,7 @@ func compacting() []string {
 // notified, reports that it is not ready, and disturbs no other member.
 func TestJoin_BySeedThenRemoved(t *testing.T) {
 	binary := Binary(t)
-	c := Start(t, binary, Options{Args: compacting()})
+	c := Start(t, binary, Options{Args: append(compacting(), steady()...)})
 	l := NewLedger(c, 8)
 	l.During(func() { l.WaitAcked(100) })
 	compactPastTheFirst(c)
@@ -73,7 +93,8 @@ func TestJoin_BySeedThenRemoved(t *testing.T) {
 		return nil
 	})
 	e.Kill()
-	e.Start() // it has stored its membership, and needs no seed
+	shortenElections(c) // if it campaigned, it would do so during the next writes
+	e.Start()           // it has stored its membership, and needs no seed
 	c.Members = c.Members[:3]
 	l.During(func() { l.WaitAcked(200) })
 	if now := termOf(c); now != term {
@@ -92,10 +113,11 @@ func TestJoin_LostDiskComesBack(t *testing.T) {
 	before := c.WaitRole(victim, api.RoleVoter).ID
 	pid := c.pid(victim)
 	start := time.Now()
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+	c.Pause(victim) // so neither this process nor the next one writes to the directory while it is deleted
+	if err := os.RemoveAll(c.Member(victim).Dir); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.RemoveAll(c.Member(victim).Dir); err != nil { // dev starts it again in 2 s
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil { // dev starts it again
 		t.Fatal(err)
 	}
 	l.During(func() {

@@ -95,7 +95,7 @@ func names(members []api.DevMember) (all []string) {
 // The leader is cut off under load: the others continue with a new one, the old one accepts nothing, and afterwards
 // no acknowledged write is missing on any member.
 func TestPartition_IsolatesTheLeader(t *testing.T) {
-	c := Start(t, Binary(t), Options{})
+	c := Start(t, Binary(t), Options{Args: []string{"--set", "status.member=2s"}}) // every member responds, on a busy machine late
 	isolateLeader(c, NewLedger(c, 8), 2)
 }
 

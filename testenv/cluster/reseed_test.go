@@ -16,16 +16,14 @@ import (
 // A member that was down while the others dropped the log it needs comes back by one install, in the
 // process that it started as, and then follows the log.
 func TestReseed_AfterTheLogWasCompacted(t *testing.T) {
-	c := Start(t, Binary(t), Options{Args: []string{
-		"--set", "replication.log_keep=128KiB", "--set", "replication.log_segment=64KiB", "--set", "replication.pin_cap=64MiB",
-	}})
+	c := Start(t, Binary(t), Options{Args: append(compacting(), steady()...)})
 	l := NewLedger(c, 16)
 	l.During(func() { l.WaitAcked(200) })
 	name := follower(c)
 	was := group(c, name)
 	pid := c.pid(name)
-	c.Pause(name)
 	leader := c.Member(c.Leader())
+	c.Pause(name)
 	c.Until("the leader has dropped what "+name+" needs", func() error {
 		fill(c, leader, 16)
 		if first := group(c, leader.Name).FirstIndex; first <= was.LastIndex+1 {

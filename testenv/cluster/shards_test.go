@@ -59,7 +59,7 @@ func (c *Cluster) shards(m api.DevMember, copies int) (all []api.Shard) {
 // A sharded write lands on its owner, wherever it was sent: only the members that hold a shard have it on their disks,
 // and every member finds the item.
 func TestShards_AShardedWriteLandsOnItsOwnerWhereverItWasSent(t *testing.T) {
-	c := Start(t, Binary(t), Options{})
+	c := Start(t, Binary(t), Options{Args: append(steady(), "--set", "shards.deadline=4s")})
 	const items = 30
 	index := clips(c, items)
 	held := map[string][]string{}
@@ -91,7 +91,7 @@ func TestShards_AShardedWriteLandsOnItsOwnerWhereverItWasSent(t *testing.T) {
 // A sharded feed degrades honestly when members stop: it is the same while a copy of each shard responds, then it names
 // the missing shards, and it is complete again once they run.
 func TestShards_AShardedFeedDegradesHonestlyWhenMembersStop(t *testing.T) {
-	c := Start(t, Binary(t), Options{Nodes: 5})
+	c := Start(t, Binary(t), Options{Nodes: 5, Args: append(steady(), "--set", "shards.deadline=4s")})
 	index := clips(c, 60)
 	lost := c.shards(c.Members[0], 3)[0]
 	var holders []string
@@ -114,7 +114,7 @@ func TestShards_AShardedFeedDegradesHonestlyWhenMembersStop(t *testing.T) {
 		t.Fatalf("the feed has %d of 60 items, degraded %t", len(want), f.Degraded)
 	}
 	resume := []func(){c.Pause(holders[0])}
-	if f, ids := feed(""); f.Degraded || !slices.Equal(ids, want) {
+	if f, ids := feed(fmt.Sprintf("&min_index=%d", index)); f.Degraded || !slices.Equal(ids, want) {
 		t.Errorf("without %s the feed is %v, degraded %t, want %v", holders[0], ids, f.Degraded, want)
 	}
 	resume = append(resume, c.Pause(holders[1]), c.Pause(holders[2]))
