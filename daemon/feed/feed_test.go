@@ -89,17 +89,19 @@ func (r *replica) Entries(lo, hi, maxBytes uint64) ([]*pb.Entry, error) {
 }
 
 func (r *replica) WaitApplied(ctx context.Context, index uint64) error {
-	for r.store.Position().Applied.Index < index {
+	for {
 		r.mu.Lock()
-		applied := r.applied
+		applied := r.applied // before the position is read, so that no later entry is missed
 		r.mu.Unlock()
+		if r.store.Position().Applied.Index >= index {
+			return nil
+		}
 		select {
 		case <-applied:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
-	return nil
 }
 
 // write applies an entry of several writes.
@@ -354,6 +356,7 @@ func TestOpen_WaitsForAPositionAhead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait() // Open has only waited for a
 		if lines, err := reader.Next(t.Context()); err != nil || lines[0].Item != "b" {
 			t.Errorf("%v, %v", lines, err)
 		}
