@@ -88,7 +88,7 @@ func manySubscriptions(t *testing.T, expect string) {
 	if expect != "" {
 		req.Header.Set("Expect", expect)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := n.http.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestFeeds_LimitOfStreams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := n.http.Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}

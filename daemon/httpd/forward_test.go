@@ -119,23 +119,25 @@ func TestForwarding_CarriesTheTimeThatIsLeft(t *testing.T) {
 	})
 	for _, tc := range []struct {
 		name, method, path, body, gives string
-		least, most                     int
+		most                            int
 	}{
-		{"a read of another member", "GET", "/items/i?region=a", "", "", 4500, 4500},
-		{"a read of another member, with a time", "GET", "/items/i?region=a", "", "2000", 1000, 2000},
-		{"with more time than there is", "GET", "/items/i?region=a", "", "60000", 4500, 4500},
-		{"a verb that waits", "POST", "/cluster/verify", `{"timeout_ms":10000}`, "", 12500, 12500},
-		{"a verb that waits, with a time", "POST", "/cluster/verify", `{"timeout_ms":10000}`, "3000", 2000, 3000},
-		{"a write that is gathered", "POST", "/items", `{"id":"i"}`, "", 4500, 4500},
-		{"what the members ask each other", "GET", "/cluster/status", "", "", 1, 500},
+		{"a read of another member", "GET", "/items/i?region=a", "", "", 4500},
+		{"a read of another member, with a time", "GET", "/items/i?region=a", "", "2000", 2000},
+		{"with more time than there is", "GET", "/items/i?region=a", "", "60000", 4500},
+		{"a verb that waits", "POST", "/cluster/verify", `{"timeout_ms":10000}`, "", 12500},
+		{"a verb that waits, with a time", "POST", "/cluster/verify", `{"timeout_ms":10000}`, "3000", 3000},
+		{"a write that is gathered", "POST", "/items", `{"id":"i"}`, "", 4500},
+		{"what the members ask each other", "GET", "/cluster/status", "", "", 3000},
 	} {
 		var header []string
 		if tc.gives != "" {
 			header = []string{api.HeaderTimeout, tc.gives}
 		}
+		began := time.Now()
 		nodes[1].do(tc.method, tc.path, tc.body, header...)
-		if ms, err := strconv.Atoi(<-given); err != nil || ms < tc.least || ms > tc.most {
-			t.Errorf("%s: the other member is given %d ms, %v; want %d to %d", tc.name, ms, err, tc.least, tc.most)
+		least := tc.most - int(time.Since(began).Milliseconds()) - 2 // both times are rounded
+		if ms, err := strconv.Atoi(<-given); err != nil || ms < least || ms > tc.most {
+			t.Errorf("%s: the other member is given %d ms, %v; want %d to %d", tc.name, ms, err, least, tc.most)
 		}
 	}
 }
@@ -258,10 +260,11 @@ func TestForwarding_DoesNotWaitForALeaderThatLeadsNoMore(t *testing.T) {
 			t.Parallel()
 			nodes := start(t, options{request: 20 * time.Second, leaderWait: 10 * time.Millisecond}, "a", "b", "c")
 			b := nodes[1]
-			serveAs(t, &b.member.Genesis.Members[0], func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+			serveAs(t, &b.member.Genesis.Members[0], func(_ http.ResponseWriter, r *http.Request) {
+				b.member.Lead(3, ident.MemberID(3))
+				<-r.Context().Done()
+			})
 			began := time.Now()
-			moved := time.AfterFunc(300*time.Millisecond, func() { b.member.Lead(3, ident.MemberID(3)) })
-			defer moved.Stop()
 			g := b.do(tc.method, tc.path, tc.body)
 			p := decode[api.Problem](t, g)
 			if took := time.Since(began); took > 10*time.Second {

@@ -217,6 +217,7 @@ func TestServer_CutsOffTheSlow(t *testing.T) {
 		{"half a header", "GET /feed HTTP/1.1\r\nHost: x\r\nX-", readHeaderTimeout, ""},
 		{"half a body", "POST /signals HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{", readTimeout, "400 Bad Request"},
 		{"half a chunk", "POST /signals HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n64\r\n{", readTimeout, "400 Bad Request"},
+		{"stops after a line of a stream", "POST /ingest HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n19\r\n{\"kind\":\"item\",\"id\":\"a\"}\n\r\n", 2 * time.Minute, `"done":false,"acked":1,`},
 		{"goes idle", "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n", idleTimeout, "200 OK"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

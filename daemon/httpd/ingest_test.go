@@ -42,7 +42,7 @@ func (n *node) ingest(query string, header ...string) *stream {
 		// The header comes before any line is sent, but net/http sends its own with the first one.
 		go io.WriteString(to, `{"kind":"item","id":"first"}`+"\n")
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := n.http.Do(req)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -366,12 +366,13 @@ func TestIngest_StopsReadingAtItsBound(t *testing.T) {
 	}
 }
 
+// No line is sent, because it could arrive after the limit. TestServer_CutsOffTheSlow sends one, in fake time.
 func TestIngest_EndsAnIdleStream(t *testing.T) {
 	t.Parallel()
 	onEach(t, options{idle: 50 * time.Millisecond}, func(t *testing.T, _, n *node) {
-		s := n.ingest("")
-		if e := s.end(); e.Done || e.Acked != 1 || e.Problem == nil || e.Problem.Code != api.CodeIdle || e.Problem.Effect != api.EffectNone {
-			t.Errorf("end %+v, problem %+v, want idle after 1 line", e, e.Problem)
+		s := n.ingest("", "Expect", "100-continue")
+		if e := s.end(); e.Done || e.Acked != 0 || e.Problem == nil || e.Problem.Code != api.CodeIdle || e.Problem.Effect != api.EffectNone {
+			t.Errorf("end %+v, problem %+v, want idle", e, e.Problem)
 		}
 	})
 }

@@ -235,7 +235,7 @@ func TestVerbs_UnreachedIsNamed(t *testing.T) {
 	moveTo(&g.Members[1], "127.0.0.1:1")
 	moveTo(&g.Members[2], blackhole(t))
 	patient := serve(t, options{}, opstest.New(t, g, "a"), listen(t, &g.Members[0]))
-	hasty := serve(t, options{request: 50 * time.Millisecond}, opstest.New(t, g, "a"), listen(t, &g.Members[0]))
+	hasty := serve(t, options{request: 50 * time.Millisecond, status: 50 * time.Millisecond}, opstest.New(t, g, "a"), listen(t, &g.Members[0]))
 	for _, tc := range []struct {
 		a                    *node
 		path, body, who, why string

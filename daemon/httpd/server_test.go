@@ -2,6 +2,7 @@ package httpd_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -42,6 +43,7 @@ type node struct {
 	member *opstest.Member
 	server *httpd.Server
 	addr   string
+	http   *http.Client // not shared: closing idle connections can break a request of a parallel test
 	reg    *prometheus.Registry
 	faults *peer.Faults // nil: without options.drills
 }
@@ -51,6 +53,7 @@ type options struct {
 	keys       map[string]auth.Principal // by secret; nil: there are none
 	leaderWait time.Duration
 	quorum     time.Duration
+	status     time.Duration // for the status of another member; a test with a silent one sets it
 	journal    *journal.Journal
 	heartbeat  time.Duration
 	ack        string
@@ -131,7 +134,7 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 		peerKeys = auth.NewPeerKeys(string(o.peerKey))
 	}
 	client := newProxy(m.Status().Name, peerKeys, faults, m)
-	parts := m.Parts(t, opstest.Options{Remote: client, Faults: faults, Journal: o.journal, QuorumTimeout: o.quorum})
+	parts := m.Parts(t, opstest.Options{Remote: client, Faults: faults, Journal: o.journal, QuorumTimeout: o.quorum, StatusTimeout: cmp.Or(o.status, 3*time.Second)})
 	reg := prometheus.NewRegistry()
 	var key func(string) (auth.Principal, bool)
 	if o.keys != nil {
@@ -164,14 +167,15 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln.http) }()
 	serveMembers(t, ln.grpc, peer.Options{Keys: peerKeys, Faults: faults}, proxy.ServerOptions{Handler: s.ServeMember, Write: s.WriteForMember})
+	web := &http.Client{Transport: &http.Transport{}}
 	t.Cleanup(func() {
 		if err := errors.Join(s.Stop(context.WithoutCancel(t.Context())), <-served); err != nil {
 			t.Error(err)
 		}
 		client.Close()
-		http.DefaultClient.CloseIdleConnections()
+		web.CloseIdleConnections()
 	})
-	return &node{t: t, member: m, server: s, addr: ln.http.Addr().String(), reg: reg, faults: faults}
+	return &node{t: t, member: m, server: s, addr: ln.http.Addr().String(), http: web, reg: reg, faults: faults}
 }
 
 // metric returns the value of a counter or a gauge, or how often a histogram was observed.
@@ -223,7 +227,7 @@ func serveAs(t *testing.T, m *membership.Member, h http.HandlerFunc) {
 		Write: func(ctx context.Context, _ string, _ []proxy.Write) ([]proxy.Result, error) {
 			until, _ := ctx.Deadline()
 			r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/writes", nil)
-			r.Header.Set(api.HeaderTimeout, strconv.FormatInt(time.Until(until).Round(10*time.Millisecond).Milliseconds(), 10))
+			r.Header.Set(api.HeaderTimeout, strconv.FormatInt(time.Until(until).Milliseconds(), 10))
 			h(httptest.NewRecorder(), r)
 			return nil, nil
 		},
@@ -249,7 +253,7 @@ func (n *node) do(method, path, body string, header ...string) got {
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := n.http.Do(req)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -430,7 +434,7 @@ func TestServer_BoundsAStreamedBody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := n.http.Do(req)
 	if err != nil {
 		t.Skipf("the connection was closed before the answer was read: %v", err)
 	}
@@ -708,7 +712,7 @@ func TestServer_Stop(t *testing.T) {
 		close(ended)
 		return &replica.UnknownOutcomeError{Cause: context.Cause(ctx)}
 	})
-	go http.Post("http://"+n.addr+"/signals", "application/json", strings.NewReader(view))
+	go n.http.Post("http://"+n.addr+"/signals", "application/json", strings.NewReader(view))
 	<-entered
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
@@ -736,7 +740,7 @@ func TestMetricsHandler(t *testing.T) {
 	done := make(chan struct{})
 	go func() { srv.Serve(ln); close(done) }()
 	defer func() { srv.Close(); <-done }()
-	g := (&node{t: t, addr: ln.Addr().String()}).get("/metrics")
+	g := (&node{t: t, addr: ln.Addr().String(), http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}).get("/metrics")
 	for _, line := range []string{
 		`tidal_httpd_requests_total{route="GET /feed",status="200"} 1`,
 		`tidal_httpd_requests_total{route="none",status="404"} 1`,

@@ -2,7 +2,6 @@ package httpd_test
 
 import (
 	"io"
-	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -11,14 +10,14 @@ import (
 // BenchmarkStatus_FiveMembersTwoSilent asks for the status of five members of which two take connections
 // and never answer: 500 ms each, at once.
 func BenchmarkStatus_FiveMembersTwoSilent(b *testing.B) {
-	nodes := start(b, options{}, "a", "b", "c", "d", "e")
+	nodes := start(b, options{status: 500 * time.Millisecond}, "a", "b", "c", "d", "e")
 	n := nodes[0]
 	moveTo(&n.member.Genesis.Members[3], blackhole(b))
 	moveTo(&n.member.Genesis.Members[4], blackhole(b))
 	var took []time.Duration
 	for b.Loop() {
 		began := time.Now()
-		resp, err := http.Get("http://" + n.addr + "/cluster/status")
+		resp, err := n.http.Get("http://" + n.addr + "/cluster/status")
 		if err == nil {
 			_, err = io.Copy(io.Discard, resp.Body)
 			resp.Body.Close()
