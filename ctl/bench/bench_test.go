@@ -40,13 +40,23 @@ func TestHistogram_QuantilesAreWithinABucket(t *testing.T) {
 	}
 }
 
-func run(t *testing.T, o Options, handler http.HandlerFunc) Report {
+// run puts load on a handler until it has called served 50 times. By then a client has counted a response.
+func run(t *testing.T, o Options, handler func(w http.ResponseWriter, r *http.Request, served func())) Report {
 	t.Helper()
-	s := httptest.NewServer(handler)
+	ctx, enough := context.WithCancel(t.Context())
+	defer enough()
+	var calls atomic.Int64
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler(w, r, func() {
+			if calls.Add(1) == 50 {
+				enough()
+			}
+		})
+	}))
 	defer s.Close()
 	o.Endpoints = []string{s.URL, s.URL + "/"}
-	o.Clients, o.For, o.Ack, o.Space = 4, 200*time.Millisecond, "quorum", 10
-	r, err := Run(t.Context(), o)
+	o.Clients, o.For, o.Ack, o.Space = 4, time.Minute, "quorum", 10
+	r, err := Run(ctx, o)
 	if err != nil {
 		t.Fatalf("Run = %v", err)
 	}
@@ -57,23 +67,25 @@ func run(t *testing.T, o Options, handler http.HandlerFunc) Report {
 }
 
 func TestRun_CountsWhatWasAnswered(t *testing.T) {
-	var served atomic.Uint64
-	r := run(t, Options{Op: OpSignals, Keys: "zipf", Size: 16}, func(w http.ResponseWriter, r *http.Request) {
+	var signals atomic.Uint64
+	r := run(t, Options{Op: OpSignals, Keys: "zipf", Size: 16}, func(w http.ResponseWriter, r *http.Request, served func()) {
 		var s api.Signal
 		if err := json.NewDecoder(r.Body).Decode(&s); err != nil || s.Signal != "view" || len(s.User) != 16 {
 			t.Errorf("got %+v, %v", s, err)
 		}
-		served.Add(1)
+		signals.Add(1)
+		served()
 		w.WriteHeader(http.StatusNoContent)
 	})
 	all := r.Rows[2]
-	if all.Operations == 0 || all.Operations > served.Load() || all.Errors != 0 || all.P99MS < all.P50MS {
-		t.Errorf("row = %+v of %d served", all, served.Load())
+	if all.Operations == 0 || all.Operations > signals.Load() || all.Errors != 0 || all.P99MS < all.P50MS {
+		t.Errorf("row = %+v of %d served", all, signals.Load())
 	}
 }
 
 func TestRun_CountsProblemsByCode(t *testing.T) {
-	r := run(t, Options{Op: OpItems, Keys: "uniform"}, func(w http.ResponseWriter, _ *http.Request) {
+	r := run(t, Options{Op: OpItems, Keys: "uniform"}, func(w http.ResponseWriter, _ *http.Request, served func()) {
+		served()
 		w.WriteHeader(http.StatusTooManyRequests)
 		_ = json.NewEncoder(w).Encode(api.NewProblem(api.CodeOverloaded, "full"))
 	})
@@ -83,13 +95,16 @@ func TestRun_CountsProblemsByCode(t *testing.T) {
 }
 
 func TestRun_FollowsCumulativeAcknowledgements(t *testing.T) {
-	r := run(t, Options{Op: OpIngest, Keys: "uniform", Size: 8}, func(w http.ResponseWriter, r *http.Request) {
+	r := run(t, Options{Op: OpIngest, Keys: "uniform", Size: 8}, func(w http.ResponseWriter, r *http.Request, served func()) {
 		rc := http.NewResponseController(w)
 		if err := rc.EnableFullDuplex(); err != nil {
 			t.Error(err)
 		}
 		sc := bufio.NewScanner(r.Body)
 		for n := 1; sc.Scan(); n++ {
+			if n > 2*window { // the client has taken acknowledgements, or it would not send this line
+				served()
+			}
 			if n%10 == 0 {
 				fmt.Fprintf(w, `{"acked":%d,"index":%d}`+"\n", n, n)
 				_ = rc.Flush()

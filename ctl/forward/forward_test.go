@@ -81,6 +81,7 @@ func TestForward_ToAWebhook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	to.(*webhook).http = s.Client() // a parallel test closes the connections of the default transport
 	all, reported := someChanges(250), 0
 	f := Forwarder{Report: func(string, error) { reported++ }, Feed: "search", Target: to, Pause: time.Microsecond}
 	if err := f.Run(t.Context(), all); err != nil {
@@ -164,7 +165,10 @@ func TestForward_RefusesTargets(t *testing.T) {
 // The URL of a webhook can contain a password, and often contains a secret. No error repeats it.
 func TestForward_HidesTheURL(t *testing.T) {
 	t.Parallel()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Connection", "close") // the next request must connect again
+		w.WriteHeader(http.StatusForbidden)
+	}))
 	host := strings.TrimPrefix(s.URL, "http://")
 	file := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(file, []byte("0123456789abcdef01234567"), 0o600); err != nil {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
-	"net/http/httptest"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -15,25 +17,33 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 )
 
+// accepting is a transport that acknowledges every write after a millisecond.
+type accepting struct{}
+
+func (accepting) RoundTrip(*http.Request) (*http.Response, error) {
+	<-time.After(time.Millisecond)
+	return &http.Response{StatusCode: http.StatusNoContent, Body: io.NopCloser(strings.NewReader(""))}, nil
+}
+
 func TestBench_PrintsARowAnEndpoint(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
-	defer s.Close()
-	io, out, _ := iostreams.Test()
-	o := &benchOptions{
-		Target: func() ([]string, string, error) { return []string{s.URL}, "", nil },
-		IO:     io, Out: &output.Printer{Out: io.Out, Format: output.Format{Name: output.JSON}},
-		Load: bench.Options{Op: bench.OpSignals, Clients: 2, For: 100 * time.Millisecond, Ack: "quorum", Keys: "uniform", Space: 3},
-	}
-	if err := runBench(t.Context(), o); err != nil {
-		t.Fatalf("runBench = %v", err)
-	}
-	var doc struct {
-		Schema string      `json:"schema"`
-		Rows   []bench.Row `json:"rows"`
-	}
-	if err := json.Unmarshal(out.Bytes(), &doc); err != nil || doc.Schema != "tidalctl.bench/v1" || len(doc.Rows) != 1 || doc.Rows[0].Operations == 0 {
-		t.Errorf("printed %s, %v", out, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		io, out, _ := iostreams.Test()
+		o := &benchOptions{
+			Target: func() ([]string, string, error) { return []string{"http://127.0.0.1:9501"}, "", nil },
+			IO:     io, Out: &output.Printer{Out: io.Out, Format: output.Format{Name: output.JSON}},
+			Load: bench.Options{Op: bench.OpSignals, Clients: 2, For: 100 * time.Millisecond, Ack: "quorum", Keys: "uniform", Space: 3, Transport: accepting{}},
+		}
+		if err := runBench(t.Context(), o); err != nil {
+			t.Fatalf("runBench = %v", err)
+		}
+		var doc struct {
+			Schema string      `json:"schema"`
+			Rows   []bench.Row `json:"rows"`
+		}
+		if err := json.Unmarshal(out.Bytes(), &doc); err != nil || doc.Schema != "tidalctl.bench/v1" || len(doc.Rows) != 1 || doc.Rows[0].Operations == 0 {
+			t.Errorf("printed %s, %v", out, err)
+		}
+	})
 }
 
 // If no write succeeds, there is no measurement, and the exit code says so.

@@ -11,9 +11,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// hub is an event hub with three clusters, as they are at a time.
-func hub(t *testing.T, at time.Time) string {
-	t.Helper()
+// hub is an event hub with three clusters.
+func hub(t *testing.T) string {
+	s := httptest.NewServer(http.HandlerFunc(serveHub))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func serveHub(w http.ResponseWriter, r *http.Request) {
+	at := time.Now()
 	pg := api.ClusterEvent{ID: 7, Cluster: "pg-17", At: at.Add(-3 * time.Minute), Kind: "failover", Health: "critical", Since: at.Add(-190 * time.Second), Text: "no primary", Labels: map[string]string{"version": "16.3", "region": "eu"}}
 	history := api.ClusterHistory{Cluster: "pg-17", Events: []api.ClusterEvent{pg}, Next: "3"}
 	mux := http.NewServeMux()
@@ -34,15 +40,12 @@ func hub(t *testing.T, at time.Time) string {
 			_ = json.NewEncoder(w).Encode(value)
 		})
 	}
-	s := httptest.NewServer(mux)
-	t.Cleanup(s.Close)
-	return s.URL
+	mux.ServeHTTP(w, r)
 }
 
 func TestFleet(t *testing.T) {
 	t.Parallel()
-	at := hub(t, time.Now())
-	exit, out, errs := run(t, []string{at}, "fleet", "status", "--by", "region", "--exit-code")
+	exit, out, errs, _ := runInFakeTime(t, http.HandlerFunc(serveHub), "fleet", "status", "--by", "region", "--exit-code")
 	const want = `critical  1,201 clusters: 1 critical, 1,200 ok
   1,199 more clusters are not shown; --limit shows more
 
@@ -59,7 +62,7 @@ pg-1     ok         1h0m  -       -        started
 	if exit != 11 || out != want {
 		t.Errorf("exit %d %s\n%swant\n%s", exit, errs, out, want)
 	}
-	if exit, out, errs = run(t, []string{at}, "fleet", "events", "pg-17"); exit != 0 || !strings.Contains(out, "critical  pg-17\n  there are older events: --after 3\n") || !strings.Contains(out, "  failover  critical  no primary") {
+	if exit, out, errs = run(t, []string{hub(t)}, "fleet", "events", "pg-17"); exit != 0 || !strings.Contains(out, "critical  pg-17\n  there are older events: --after 3\n") || !strings.Contains(out, "  failover  critical  no primary") {
 		t.Errorf("exit %d %s\n%s", exit, errs, out)
 	}
 	if exit, _, _ = run(t, []string{dead(t)}, "fleet", "status", "--exit-code"); exit != 11 {

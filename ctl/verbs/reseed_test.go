@@ -26,6 +26,12 @@ type mending struct {
 }
 
 func (m *mending) start(t *testing.T) string {
+	s := httptest.NewServer(m.routes(t))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func (m *mending) routes(t *testing.T) http.Handler {
 	reply := func(w http.ResponseWriter, status int, v any) {
 		w.Header().Set(api.HeaderMember, "us-west")
 		w.WriteHeader(status)
@@ -94,9 +100,7 @@ func (m *mending) start(t *testing.T) string {
 		reply(w, http.StatusOK, s)
 	})
 	mux.HandleFunc("GET /cluster/members", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, api.Members{}) })
-	s := httptest.NewServer(mux)
-	t.Cleanup(s.Close)
-	return s.URL
+	return mux
 }
 
 // A reseed shows each step once, with bytes, rate and remaining time, and at the end what was done.
@@ -143,7 +147,7 @@ func TestReseed_TimeoutEndsTheWatching(t *testing.T) {
 		for range 100 {
 			m.progress = append(m.progress, &api.Progress{Phase: "fetch", Step: 2, Of: 4})
 		}
-		exit, _, errs := run(t, []string{m.start(t)}, strings.Fields(line)...)
+		exit, _, errs, _ := runInFakeTime(t, m.routes(t), strings.Fields(line)...)
 		if exit != 124 || !strings.Contains(errs, "state  unknown") || !strings.Contains(errs, "phase 2 of 4: fetch") || !strings.Contains(errs, "tidalctl ops ") {
 			t.Errorf("%s: exit %d, %s", line, exit, errs)
 		}

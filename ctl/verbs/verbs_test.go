@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,20 @@ func runContext(ctx context.Context, t *testing.T, endpoints []string, args ...s
 	f := newFactory(t, io, endpoints)
 	exit = ctl.Run(ctx, f, verbs.All, args)
 	return exit, stdout.String(), stderr.String()
+}
+
+// runInFakeTime is run against one endpoint, which h serves. A busy machine has no effect on its timeouts.
+func runInFakeTime(t *testing.T, h http.Handler, args ...string) (exit int, out, errs string, took time.Duration) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		io, stdout, stderr := iostreams.Test()
+		f := newFactory(t, io, []string{"http://127.0.0.1:9501"})
+		f.Transport = hosts{"127.0.0.1:9501": h.ServeHTTP}
+		start := time.Now()
+		exit = ctl.Run(t.Context(), f, verbs.All, args)
+		out, errs, took = stdout.String(), stderr.String(), time.Since(start)
+	})
+	return exit, out, errs, took
 }
 
 func newFactory(t *testing.T, io *iostreams.Streams, endpoints []string) *ctl.Factory {
@@ -312,14 +327,11 @@ func TestErrors_AsJSON(t *testing.T) {
 // An endpoint that hangs costs two seconds, whatever is asked.
 func TestStatus_HangingEndpointIsBounded(t *testing.T) {
 	t.Parallel()
-	start := time.Now()
-	exit, _, errs := run(t, []string{silent(t)}, "status")
-	if took := time.Since(start); exit != 7 || took > 4*time.Second || !strings.Contains(errs, "timeout: no response in 2") {
+	hang := http.HandlerFunc(hung)
+	if exit, _, errs, took := runInFakeTime(t, hang, "status"); exit != 7 || took != 2*time.Second || !strings.Contains(errs, "timeout: no response in 2") {
 		t.Errorf("exit %d after %v: %s", exit, took, errs)
 	}
-	start = time.Now()
-	exit, _, _ = run(t, []string{silent(t)}, "status", "--timeout=100ms")
-	if took := time.Since(start); exit != 7 || took > time.Second {
+	if exit, _, _, took := runInFakeTime(t, hang, "status", "--timeout=100ms"); exit != 7 || took != 100*time.Millisecond {
 		t.Errorf("with --timeout=100ms: exit %d after %v", exit, took)
 	}
 }
