@@ -51,7 +51,7 @@ cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return show(cmd, f, fleetNotRead, func(c *client.Client, ctx context.Context) (output.Document, error) {
 				s, _, err := c.FleetStatus(ctx, q)
-				d := fleetDocument(s, time.Now())
+				d := fleetDocument(s, q.Match != "", time.Now())
 				if exitCode {
 					d.Exit, err = healthExit(s.Health), unknownHealth(fleetNotRead, err)
 				}
@@ -67,8 +67,8 @@ cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.`,
 	return cmd
 }
 
-// fleetDocument shows the fleet as it was at a time.
-func fleetDocument(s api.FleetStatus, at time.Time) output.Document {
+// fleetDocument shows the fleet, or a filtered part of it, as it was at a time.
+func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Document {
 	return output.Document{Kind: "fleet", Value: s, Names: namesOf(s.Rows, func(r api.ClusterEvent) string { return r.Cluster }), View: func(wide bool) output.View {
 		v := output.View{Level: s.Health, Headline: fleetHeadline(s.Counts)}
 		if len(s.Groups) > 0 {
@@ -92,6 +92,9 @@ func fleetDocument(s api.FleetStatus, at time.Time) output.Document {
 		}
 		if len(s.Rows) > 0 {
 			v.Sections = append(v.Sections, t)
+		}
+		if len(s.Rows) == 0 && s.More == 0 && !filtered {
+			v.Notes = append(v.Notes, "a cluster appears with its first event; tidalctl fleet --help shows one")
 		}
 		if s.More > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s more clusters are not shown; --limit shows more", words.Count(uint64(s.More))))

@@ -69,3 +69,17 @@ pg-1     ok         1h0m  -       -        started
 		t.Errorf("without a hub: exit %d, want 11", exit)
 	}
 }
+
+func TestFleet_WithoutClustersSaysHowToBegin(t *testing.T) {
+	t.Parallel()
+	empty := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(api.HeaderMember, "us-east")
+		answerJSON(t, w, http.StatusOK, api.FleetStatus{Health: api.HealthOK})
+	})
+	if exit, out, errs, _ := runInFakeTime(t, empty, "fleet", "status"); exit != 0 || !strings.Contains(out, "no clusters\n  a cluster appears") {
+		t.Errorf("exit %d %s\n%s", exit, errs, out)
+	}
+	if _, out, _, _ := runInFakeTime(t, empty, "fleet", "status", "--match", "typo"); strings.Contains(out, "a cluster appears") {
+		t.Errorf("with a filter that matches nothing:\n%s", out)
+	}
+}
