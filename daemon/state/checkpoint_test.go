@@ -65,7 +65,8 @@ func TestCheckpoint_FailsAlone(t *testing.T) {
 		mem := vfs.NewMem()
 		left, armed := n, false
 		fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
-			if !armed || op.Kind.ReadOrWrite() == errorfs.OpIsRead || !strings.HasPrefix(op.Path, copies) {
+			// Pebble's goroutines get here, too. They write no copies, so they never read armed.
+			if op.Kind.ReadOrWrite() == errorfs.OpIsRead || !strings.HasPrefix(op.Path, copies) || !armed {
 				return nil
 			}
 			if left--; left == -1 {
