@@ -448,3 +448,18 @@ func TestSurface_MembersThatChangePlaces(t *testing.T) {
 		}
 	}
 }
+
+// A leader that stops right after one of its followers transfers the leadership to the other one, whichever it would have preferred.
+func TestSurface_AStoppingLeaderSkipsASuccessorThatIsGone(t *testing.T) {
+	for gone := range 2 {
+		t.Run(fmt.Sprint("follower ", gone), func(t *testing.T) {
+			r := startRegions(t, "us-east", "us-west", "ap-south")
+			leader, others := r.leader()
+			r.stops[others[gone]]()
+			r.running[leader].member.Leadership().Resign(t.Context())
+			if now := r.status(leader).Leader; now == nil || *now != others[1-gone] {
+				t.Errorf("%s has not transferred its leadership to %s", leader, others[1-gone])
+			}
+		})
+	}
+}

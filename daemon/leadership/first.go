@@ -19,7 +19,7 @@ func (l *Leadership) First() {
 // CampaignFirst campaigns if this member may campaign first and a majority is connected. It is called whenever a peer was
 // connected, and not after a failure: a campaign sends messages, which can fail again.
 func (l *Leadership) CampaignFirst() {
-	enough := l.opts.Connected()+1 >= membership.Majority(len(l.opts.Roster().Members))
+	enough := len(l.opts.Connected())+1 >= membership.Majority(len(l.opts.Roster().Members))
 	if o := l.opts.Participating(); enough && l.mayCampaignFirst() && o != nil && o.Replica.Status().State != raft.StateCandidate {
 		o.Replica.Campaign()
 	}

@@ -9,6 +9,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,8 +42,8 @@ type Options struct {
 	// Probe asks members what they are; a member that does not respond is absent.
 	Probe func(context.Context, membership.Roster, []ident.MemberID) map[ident.MemberID]peer.ProbeReply
 	Space *space.Space
-	// Connected returns the number of peers that are connected.
-	Connected func() int
+	// Connected returns the peers that are connected, in any order.
+	Connected func() []ident.MemberID
 
 	Tick          time.Duration // of the raft clock
 	ElectionTicks int
@@ -182,16 +184,38 @@ func (l *Leadership) Resign(ctx context.Context) {
 		return
 	}
 	for _, to := range l.Successors(o.Replica.Status()) {
-		h, err := o.Replica.TransferLeader(ctx, to)
+		h, err := l.transferWhileConnected(ctx, o.Replica, to)
 		if err == nil {
 			l.opts.Logger.Info("leadership transferred", slog.Any("to", to), slog.Duration("pause", h.Pause))
 			return
 		}
 		l.opts.Logger.Warn("leadership not transferred", slog.Any("to", to), slog.Any("err", err))
-		if e, ok := errors.AsType[*replica.TransferError](err); !ok || e.Asked || ctx.Err() != nil {
+		if e, ok := errors.AsType[*replica.TransferError](err); !ok || e.Asked && !errors.Is(err, errDisconnected) || ctx.Err() != nil {
 			return
 		}
 	}
+}
+
+var errDisconnected = errors.New("the member is not connected")
+
+// transferWhileConnected is TransferLeader, but ends with errDisconnected if the target is gone. Raft counts a member as active
+// for up to two election timeouts after its end, and would wait for it to campaign.
+func (l *Leadership) transferWhileConnected(ctx context.Context, r *replica.Replica, to ident.MemberID) (replica.Transferred, error) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watching.Go(func() {
+		for slices.Contains(l.opts.Connected(), to) {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(l.opts.Tick):
+			}
+		}
+		cancel(errDisconnected)
+	})
+	return r.TransferLeader(ctx, to)
 }
 
 // PeerGone reports that the process of a peer is gone: its stream broke, and then its port refused the connection. If

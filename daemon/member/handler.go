@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -286,8 +287,8 @@ func (c *connected) follow(r membership.Roster) {
 	maps.DeleteFunc(c.peers, func(id ident.MemberID, _ bool) bool { return r.Removed(id) })
 }
 
-func (c *connected) count() int {
+func (c *connected) all() []ident.MemberID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.peers)
+	return slices.Collect(maps.Keys(c.peers))
 }

@@ -202,7 +202,7 @@ func New(o Options) *Member {
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
 	m.leadership = leadership.New(leadership.Options{
-		Self: self, Roster: m.Roster, Participating: m.participating, Connected: func() int { return m.handler.connected.count() },
+		Self: self, Roster: m.Roster, Participating: m.participating, Connected: func() []ident.MemberID { return m.handler.connected.all() },
 		Clocks: func() leadership.Clocks { return m.voters() }, Probe: m.prober.members, Space: m.space,
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
 	})
