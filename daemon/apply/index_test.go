@@ -103,3 +103,21 @@ func TestIndexing_OfABulkWrite(t *testing.T) {
 		}
 	}
 }
+
+// Copies index the items of sharded collections, so those do not make a write a bulk write.
+func TestIndexing_BesideManyShardedItems(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	defer g.close()
+	g.activate(t, ident.CapSearch|ident.CapBulk)
+	g.place(1)
+	g.write(command.Collection{Name: "parts", Schema: films().Schema, Sharded: true})
+	records := []command.Record{doc("replicated", `{"a":"b"}`)}
+	for i := range 200 {
+		records = append(records, command.Item{Collection: "parts", ID: fmt.Sprint(i), Attrs: fmt.Appendf(nil, `{"a":"%1016d"}`, i)})
+	}
+	g.write(records...)
+	if n := g.unindexed(); n != 0 {
+		t.Errorf("%d items are pending, want none", n)
+	}
+}
