@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -82,7 +83,8 @@ func (s *Store) copyTo(dir string) (err error) {
 	}()
 	root := s.fs.PathDir(dir)
 	s.copies.Store(&root)
-	return s.db.Checkpoint(dir)
+	err = s.db.Checkpoint(dir)
+	return cmp.Or(s.fuse.error(), err) // the manifest of a failed store may name other tables than Pebble has linked
 }
 
 // readCopy calls read with a view of the store in dir, without changing anything.

@@ -2,8 +2,10 @@ package state_test
 
 import (
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -71,4 +73,59 @@ func TestStore_ReadersDoNotWaitForAFailedDisk(t *testing.T) {
 			t.Fatalf("with errors from change %d on: %v", from, err)
 		}
 	}
+}
+
+// heldCompactions is a file system on which compactions begin to write only after proceed was closed.
+type heldCompactions struct {
+	vfs.FS
+	began   atomic.Bool
+	proceed chan struct{}
+}
+
+func (fs *heldCompactions) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if c == "pebble-compaction" {
+		fs.began.Store(true)
+		<-fs.proceed
+	}
+	return fs.FS.Create(name, c)
+}
+
+// The manifest fails at the end of a compaction, during which more tables were flushed. With -race, Pebble checks that its
+// index of those tables is still consistent.
+func TestStore_ManifestFailsAfterACompaction(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mem, broken := vfs.NewMem(), errors.New("no space left")
+		var failing atomic.Bool
+		fs := &heldCompactions{proceed: make(chan struct{}), FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if failing.Load() && strings.Contains(op.Path, "MANIFEST") && op.Kind == errorfs.OpFileWrite {
+				return broken
+			}
+			return nil
+		}))}
+		s := mustCreate(t, fs)
+		for during := 0; during < 3; synctest.Wait() {
+			if fs.began.Load() {
+				during++
+			}
+			b, index := s.NewBatch(), s.Position().Applied.Index+1
+			apply(b, index)
+			b.Delete([]byte{3, byte(index)}) // each table ends at another key
+			if err := errors.Join(b.Commit(at(index)), b.Close()); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Flush(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		failing.Store(true)
+		close(fs.proceed)
+		synctest.Wait()
+		if err := s.Close(); !errors.Is(err, broken) {
+			t.Errorf("Close = %v, want the error of the manifest", err)
+		}
+		if err := reopen(mem, s.FlushedIndex()); err != nil {
+			t.Error(err)
+		}
+	})
 }

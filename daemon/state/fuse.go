@@ -202,10 +202,15 @@ func (fs *fusedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error
 		return nil, err
 	}
 	f, err := fs.open(func() (vfs.File, error) { return fs.FS.Create(name, c) })
-	if err == nil && strings.HasSuffix(name, TableSuffix) {
-		f = fs.background.paced(f, c, fs.fuse.pause)
+	switch {
+	case err != nil:
+		return nil, err
+	case strings.HasSuffix(name, TableSuffix):
+		return fs.background.paced(f, c, fs.fuse.pause), nil
+	case strings.HasPrefix(fs.PathBase(name), "MANIFEST-"):
+		return manifestFile{f}, nil
 	}
-	return f, err
+	return f, nil
 }
 
 // beforeMarker syncs the directory of name, if name is a marker.
@@ -324,6 +329,22 @@ type fusedDir struct {
 
 func (d *fusedDir) Sync() error {
 	_ = d.fuse.change(d.File.Sync)
+	return nil
+}
+
+// manifestFile is a fusedFile whose errors blow the fuse and are not reported to Pebble. Pebble changes its index of new tables
+// before it writes the manifest, and does not undo that after an error. So it completes the change in memory, while the fuse
+// keeps the tables that the manifest on the disk names. Pebble still sees the errors of a marker, which it writes when it
+// replaces a manifest of 128 MB.
+type manifestFile struct{ vfs.File }
+
+func (f manifestFile) Write(b []byte) (int, error) {
+	_, _ = f.File.Write(b)
+	return len(b), nil
+}
+
+func (f manifestFile) Sync() error {
+	_ = f.File.Sync()
 	return nil
 }
 

@@ -130,7 +130,7 @@ type Store struct {
 
 // flush is one flush of the memtables.
 type flush struct {
-	done  <-chan struct{} // closed when the flush is durable; never, if the store fails before
+	done  <-chan struct{} // closed if Pebble ends the flush, which is durable only if the fuse is intact afterwards
 	index uint64          // applied index that is then durable
 }
 
