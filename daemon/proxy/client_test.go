@@ -85,7 +85,11 @@ func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 			}
 		}
 	}
-	wait := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	wait := func(_ http.ResponseWriter, r *http.Request) {
+		if r.Method == aWrite.Method {
+			<-r.Context().Done()
+		}
+	}
 	for _, tc := range []struct {
 		name string
 		addr string
@@ -102,13 +106,18 @@ func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			ctx := t.Context()
+			ctx, c := t.Context(), newClient(t)
 			if errors.Is(tc.is, context.DeadlineExceeded) {
+				if tc.ran { // the time is for the response, so the connection is made before
+					if _, err := c.Do(ctx, tc.addr, proxy.Get("/healthz")); err != nil {
+						t.Fatal(err)
+					}
+				}
 				ending, cancel := context.WithTimeout(ctx, 600*time.Millisecond)
 				defer cancel()
 				ctx = lateTimer{ending, 100 * time.Millisecond}
 			}
-			got, err := newClient(t).Do(ctx, tc.addr, aWrite)
+			got, err := c.Do(ctx, tc.addr, aWrite)
 			_, lost := errors.AsType[*proxy.LostError](err)
 			_, unreached := errors.AsType[*proxy.UnreachedError](err)
 			if tc.is == proxy.ErrEarlier { //nolint:errorlint // a row
