@@ -20,6 +20,7 @@ import (
 
 	"github.com/tidaldb/tidal/completions"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // tidalctl is the directory with the binary, built once. The binary may take a minute to complete a word: how long a
@@ -37,7 +38,7 @@ var tidalctl = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return dir, fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	return dir, nil
+	return dir, testenv.DependOnSources("..")
 })
 
 // patient writes an overlay for the go command, with which a completion may take a minute.

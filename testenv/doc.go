@@ -7,6 +7,7 @@
 //   - mutants: known bugs, kept as patches, that the tests must find
 //   - cluster: clusters of real processes, killed, paused, short of disk
 //   - audit: compares the disks of a stopped cluster with the results that its clients got
+//   - ports: loopback ports that tests reserve against each other
 //
 // `go test ./...` runs all of this in a few minutes, without root, and with no network but loopback.
 //

@@ -28,6 +28,7 @@ import (
 	"github.com/creack/pty"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -42,7 +43,7 @@ var tidalctl = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("build tidalctl: %w\n%s", err, out)
 	}
-	return path, nil
+	return path, testenv.DependOnSources("..")
 })
 
 // terminal is a program under a pty, and an emulator of what its user sees.

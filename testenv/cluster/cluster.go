@@ -29,6 +29,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/audit"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
@@ -53,6 +54,9 @@ func Ctl(t testing.TB) string { return program(t, "tidalctl") }
 
 func program(t testing.TB, name string) string {
 	t.Helper()
+	if err := testenv.DependOnSources("../.."); err != nil {
+		t.Fatal(err)
+	}
 	if path := os.Getenv(strings.ToUpper(name)); path != "" {
 		return path
 	}
