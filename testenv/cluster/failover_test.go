@@ -48,6 +48,9 @@ func TestCluster_PausedLeaderTakesTheTimeout(t *testing.T) {
 	leader := c.Leader()
 	asked := c.besides(leader)
 	start := time.Now()
+	for _, m := range c.others(leader) { // the timeout counts from the last message of the leader, which is now after start
+		c.Until("a linearizable read on "+m.Name, func() error { return c.Get(m, "/items/i?consistency=linearizable", nil) })
+	}
 	resume := c.Pause(leader)
 	defer resume()
 	c.Until("another leader", func() error {
