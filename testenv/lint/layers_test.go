@@ -1,12 +1,13 @@
 package lint
 
 import (
+	"path"
 	"strings"
 	"testing"
 )
 
-// layers is the import table: a package imports only packages of lower layers. A package that is not
-// in it may not exist.
+// layers is the import table: a package imports only packages of lower layers. A child package that has no row is in
+// the layer of its parent (see layerOf). Any other package needs a row.
 var layers = map[string]int{
 	"daemon/ident": 0, "daemon/fields": 0, "daemon/schema": 0, "daemon/api": 0, "daemon/durable": 0, "daemon/beat": 0, "daemon/nice": 0, "daemon/reach": 0, "daemon/text": 0, "daemon/accept": 1,
 	"daemon/config": 1, "daemon/backup": 1, "daemon/backup/s3": 2, "daemon/auth": 1, "daemon/entity": 1, "daemon/membership": 1, "daemon/datadir": 1, "daemon/wal": 1, "daemon/state": 1, "daemon/recommend": 1, "daemon/vector": 1, "daemon/journal": 1, "daemon/logtime": 1, "daemon/space": 1,
@@ -28,12 +29,51 @@ var layers = map[string]int{
 	"cmd/tidalctl": 9,
 }
 
+// layerOf returns the layer of a package and the row of the table that decides it: the package's own, or that of its
+// nearest ancestor. A top-level directory is no such ancestor, so a new daemon/x needs a row and daemon/x/y does not.
+func layerOf(pkg string) (layer int, row string, known bool) {
+	for row = pkg; ; row = path.Dir(row) {
+		if layer, known = layers[row]; known || strings.Count(row, "/") < 2 {
+			return layer, row, known
+		}
+	}
+}
+
+// mayImport reports whether the layers allow an import. Packages that share a row may import each other, as far as
+// the compiler finds no cycle.
+func mayImport(from, to string) bool {
+	fromLayer, fromRow, _ := layerOf(from)
+	toLayer, toRow, known := layerOf(to)
+	return known && (toLayer < fromLayer || toRow == fromRow)
+}
+
+func TestLayers_AChildIsInTheLayerOfItsParent(t *testing.T) {
+	for _, c := range []struct {
+		from, to string
+		want     bool
+	}{
+		{"daemon/query", "daemon/query/rank", true},
+		{"daemon/query/rank", "daemon/query", true},
+		{"daemon/query/rank", "daemon/state", true},
+		{"daemon/httpd", "daemon/query/rank", true},
+		{"daemon/query/rank", "daemon/httpd", false},
+		{"daemon/state", "daemon/query/rank", false},
+		{"daemon/apply", "daemon/query/rank", false},
+		{"daemon/backup", "daemon/backup/s3", false}, // The child has a row of its own.
+		{"cmd/tidald", "daemon/unlisted", false},
+	} {
+		if got := mayImport(c.from, c.to); got != c.want {
+			t.Errorf("mayImport(%s, %s) = %v, want %v", c.from, c.to, got, c.want)
+		}
+	}
+}
+
 func TestImports_FollowTheLayers(t *testing.T) {
 	for _, p := range packages(t) {
 		if strings.HasPrefix(p.path, "testenv") || testOnly(p.path) {
 			continue
 		}
-		layer, known := layers[p.path]
+		layer, _, known := layerOf(p.path)
 		if !known {
 			t.Errorf("%s is not in the table of layers", p.path)
 			continue
@@ -45,7 +85,7 @@ func TestImports_FollowTheLayers(t *testing.T) {
 				}
 				if strings.HasPrefix(imp, "testenv") || testOnly(imp) {
 					t.Errorf("%s imports %s: only tests may", f.name, imp)
-				} else if other, ok := layers[imp]; !ok || other >= layer {
+				} else if other, _, _ := layerOf(imp); !mayImport(p.path, imp) {
 					t.Errorf("%s (layer %d) imports %s (layer %d)", f.name, layer, imp, other)
 				}
 			}

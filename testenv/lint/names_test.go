@@ -69,3 +69,22 @@ func TestArchitecture_NamesFunctionsThatExist(t *testing.T) {
 		}
 	}
 }
+
+// receiver returns the name of the type of a method.
+func receiver(fn *ast.FuncDecl) string {
+	typ := fn.Recv.List[0].Type
+	for {
+		switch x := typ.(type) {
+		case *ast.StarExpr:
+			typ = x.X
+		case *ast.IndexExpr:
+			typ = x.X
+		case *ast.IndexListExpr:
+			typ = x.X
+		case *ast.Ident:
+			return x.Name
+		default:
+			return ""
+		}
+	}
+}
