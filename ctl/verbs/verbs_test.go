@@ -438,6 +438,9 @@ func TestDocuments_HaveCommandsThatCanBeTyped(t *testing.T) {
 	}
 	found := 0
 	for _, page := range append(append(pages, runbooks...), "../../README.md") {
+		if filepath.Base(page) == "tidalctl.md" {
+			continue // It is generated from the examples of the help, which have their own test.
+		}
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

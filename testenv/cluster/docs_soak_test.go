@@ -6,25 +6,33 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-// What README.md and docs/api.md print can be pasted, from the first line to the last, into a new cluster of `tidald dev`.
+// The requests on each page can be pasted, from the first line to the last, into a new cluster of `tidald dev`.
 func TestSoak_DocumentedRequests(t *testing.T) {
 	binary := Binary(t)
-	for _, page := range []string{"README.md", "docs/api.md"} {
-		t.Run(page, func(t *testing.T) {
+	pages, err := filepath.Glob("../../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := 0
+	for _, page := range append(pages, "../../README.md") {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		requests := documented(string(text))
+		// The requests of deployment.md go to the clusters that it deploys.
+		if len(requests) == 0 || filepath.Base(page) == "deployment.md" {
+			continue
+		}
+		found += len(requests)
+		t.Run(filepath.Base(page), func(t *testing.T) {
 			c := Start(t, binary, Options{Args: []string{"--empty=false"}})
-			text, err := os.ReadFile("../../" + page)
-			if err != nil {
-				t.Fatal(err)
-			}
-			requests := documented(string(text))
-			if len(requests) < 5 {
-				t.Fatalf("%d requests were found", len(requests))
-			}
 			for _, r := range requests {
 				line := r.line
 				for i, m := range c.Members {
@@ -36,6 +44,9 @@ func TestSoak_DocumentedRequests(t *testing.T) {
 				}
 			}
 		})
+	}
+	if found < 30 {
+		t.Errorf("%d requests were found, want at least 30", found)
 	}
 }
 
