@@ -125,8 +125,9 @@ func (s *Seeker) join(ctx context.Context, known []string) (serves bool, err err
 	if !ok {
 		return false, err
 	}
-	leader, waits := s.admittedBy(in), func(err error) {
-		s.setWaiting([]membership.Waiting{{Name: in.Leader.Name, Reason: err.Error()}})
+	leader := s.admittedBy(in)
+	waits := func(err error) {
+		s.setWaiting([]membership.Waiting{{Name: in.Roster.NameOf(leader.ID), Reason: err.Error()}})
 	}
 	// Who cannot be asked this will not send an artifact either; a wrong key shows here.
 	reply, err := s.opts.Probe(ctx, leader.Addr)
@@ -134,6 +135,7 @@ func (s *Seeker) join(ctx context.Context, known []string) (serves bool, err err
 		err = fmt.Errorf("a member of cluster %s responds at %s, not one of cluster %s", reply.Cluster, leader.Addr, in.Cluster)
 	}
 	if err != nil {
+		s.stuck++ // the source may be gone permanently
 		waits(err)
 		return false, nil
 	}
@@ -144,7 +146,9 @@ func (s *Seeker) join(ctx context.Context, known []string) (serves bool, err err
 	k := s.opts.Maintainer()
 	s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: fmt.Sprintf("it receives its first data from member %s at %s", leader.ID, leader.Addr)}})
 	a, err := k.Receive(ctx, leader, FirstEntry.Index)
-	s.stuck = k.Stuck()
+	if s.stuck++; k.Stuck() == 0 {
+		s.stuck = 0
+	}
 	if err == nil {
 		err = k.InstallFirst(a, in.Term)
 	}
