@@ -48,15 +48,17 @@ func newShardsResetCmd(f *ctl.Factory) *cobra.Command {
 	o := changing{f: f, within: promoteTimeout}
 	cmd := &cobra.Command{
 		Use:   "reset NUMBER",
-		Short: "Give up the items of a shard that has lost all its copies",
-		Long: `Give up the items of a shard that has lost all its copies, so that it stores new ones.
+		Short: "Let a shard without copies begin again with what the logs still have",
+		Long: `Let a shard that has lost all its copies begin again. It keeps the writes that the
+longest log in the cluster still has, and gives up the earlier ones.
 
-Until then, feeds and searches name the shard as unavailable, and the log grows, because
-nothing else contains the shard's latest writes. If a member that has a copy may come
-back, start it instead: all items are there again.
+This is the last resort. If a member that has a copy may come back, start it instead: all
+items are there again. If a log has all writes of the shard, the cluster rebuilds the shard
+automatically. Until the reset, feeds and searches name the shard as unavailable, and the
+log grows, because nothing else contains the shard's latest writes.
 
-The command is refused while a copy of the shard responds. Copies on members that do not
-respond are deleted when they come back.`,
+The command is refused while a copy of the shard responds. Members that still have an old
+copy move it to shards/kept in their data directory, where it stays until you delete it.`,
 		Example:     "  tidalctl shards reset 5\n  tidalctl shards reset 5 --confirm=5",
 		Annotations: ctl.ImpactDestroy.Annotation(),
 		Args:        cobra.ExactArgs(1),
@@ -70,7 +72,7 @@ respond are deleted when they come back.`,
 					Doubt:  "it is unknown whether shard " + args[0] + " was reset",
 					Target: fmt.Sprint(number),
 					Summary: func(_ context.Context, s *api.Status) []string {
-						return []string{"All items of shard " + args[0] + " are lost permanently" + heldBy(s, number) + "."}
+						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + "."}
 					},
 					Do: func(ctx context.Context) (api.ShardReset, client.Source, error) {
 						return c.ResetShard(ctx, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation})
@@ -81,7 +83,7 @@ respond are deleted when they come back.`,
 		},
 	}
 	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", "confirm with the `number` of the shard instead of typing it")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no copy responds")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no copy responds, and show which writes would be kept")
 	return cmd
 }
 
@@ -106,7 +108,10 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 		if r.DryRun {
 			v.Notes = append(v.Notes, fmt.Sprintf("dry run: no copy of shard %d responds, so it can be reset", r.Shard))
 		} else {
-			v.Notes = append(v.Notes, fmt.Sprintf("shard %d stores writes again, from index %d on; write its items again", r.Shard, r.Index))
+			v.Notes = append(v.Notes, fmt.Sprintf("shard %d stores writes again, from index %d on", r.Shard, r.Index))
+		}
+		if r.KeptAfter > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
 		}
 		return v
 	}}

@@ -169,4 +169,6 @@ type ShardReset struct {
 	Op     string `json:"op"`
 	Shard  int    `json:"shard"`
 	Index  uint64 `json:"index"` // from which on the shard stores writes again; 0 in a dry run
+	// KeptAfter is the log index after which the shard keeps its writes. If it is absent, the logs had all of them.
+	KeptAfter uint64 `json:"kept_after,omitempty"`
 }

@@ -136,6 +136,24 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 	})
 }
 
+// Replay applies the records of shard number in entries, which follow the position of the copy. voids has their void records
+// by index, and schemas the collections at the last entry or later.
+func (c *Copy) Replay(entries []*pb.Entry, voids map[uint64]entity.Void, schemas Schemas, p shard.Placement, number int) error {
+	var effects []Effect
+	for _, e := range entries {
+		err := Effects(e, voids[e.GetIndex()], schemas, func(slot int, x Effect) {
+			if slot == AllSlots || p.Of(byte(slot)) == number {
+				effects = append(effects, x)
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	last := entries[len(entries)-1]
+	return c.Apply(effects, schemas, ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()})
+}
+
 // dropInteractions deletes the interactions of collections whose personal feeds are switched off by an entry that the copy has
 // not applied yet. Until that entry, copies can differ in their interactions; from it on they are equal again.
 func (c *Copy) dropInteractions(schemas Schemas) error {

@@ -3,14 +3,15 @@
 // A copy is a store in DIR/N, fed from the replicated log. One reader reads the entries that the replica has applied, in
 // order, and the copies apply the records of their slots. Each copy has an index of its own, up to which it has applied
 // the log, and one up to which its effects are on the disk. Members report both to each other, and the leader computes
-// from them which log entries may be dropped (shard.Release).
+// from them which log entries may be dropped (shard.Retain).
 //
-// A copy begins without data where its shard began if the log still has everything since then. Otherwise this member
-// fetches a snapshot of another member's copy, see fetch.go, and goes on from there with its own log.
+// The copies of a new shard begin without data. Later, a member fetches a snapshot of another member's copy (fetch.go), and goes
+// on from there with its own log. If that log begins too late, or no copy is left to fetch, it replays the logs of other
+// members (replay.go). Meanwhile it is not ready (ready.go).
 //
 // What it guarantees: a copy reflects exactly one index of the log. A copy that cannot continue, or that is damaged,
-// serves nothing, and its data is replaced only by a complete copy of another member. A copy is deleted only when a
-// placement that is newer than the copy gives the shard to others.
+// serves nothing, and its data is replaced only by a complete copy. A copy is deleted only when a placement that is newer
+// than the copy gives the shard to others. If the shard was reset, the copy is moved to DIR/kept instead.
 //
 // Callers: member (runs the Manager), lifecycle (the retention of the log), ops (reads).
 package copies
@@ -21,21 +22,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
@@ -61,13 +58,8 @@ const (
 	// cacheBytes is the size of a copy's cache for blocks and memtables. Under load, two memtables take 16 MiB of it.
 	cacheBytes = 24 << 20
 
-	// The suffixes of directories beside those of the copies: a copy is created in the first one, received in the
-	// second, and complete in the third, which then takes the place of the copy.
-	beginning = ".new"
-	receiving = ".incoming"
-	received  = ".next"
-	// staging is the directory of what other members fetch.
-	staging = "staged"
+	// youngShard is how many entries may follow the beginning of a shard for a copy to begin without data and serve at once.
+	youngShard = 1024
 )
 
 // Replica is the replica whose log the copies follow. *replica.Replica implements it.
@@ -91,6 +83,10 @@ type Options struct {
 	Replica func() (Replica, error)
 	// Fetch asks a member for a snapshot of its copy of the shard r.Group. It fills in who asks.
 	Fetch func(ctx context.Context, from ident.MemberID, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error)
+	// Members returns the members whose logs can be read, this one first.
+	Members func() []ident.MemberID
+	// ReadLog reads the log of one of them. It fills in who asks.
+	ReadLog func(ctx context.Context, from ident.MemberID, r peer.LogRequest) (peer.LogReply, error)
 	// Reserve is the free space that a fetched copy must leave on the disk.
 	Reserve func() uint64
 	// Rate and Load limit how fast a copy is sent, see snapshot.StagerOptions. They may be zero.
@@ -130,6 +126,8 @@ type Manager struct {
 	sending sync.Mutex
 	fetches fetches
 
+	newcomer newcomer
+
 	mu struct {
 		sync.RWMutex
 		held []*held // by number
@@ -160,9 +158,9 @@ type held struct {
 // errBehind: the log does not have what a copy needs next.
 var errBehind = errors.New("the log no longer contains the next entry for this copy")
 
-// useless reports whether a copy with this error cannot be used again, although it can be read.
+// useless reports whether a copy with this error is no better after it was opened again.
 func useless(err error) bool {
-	return errors.Is(err, errBehind) || errors.Is(err, errDiffers) || errors.Is(err, errDamaged)
+	return errors.Is(err, errBehind) || errors.Is(err, errDiffers) || errors.Is(err, errDamaged) || pebble.IsCorruptionError(err)
 }
 
 // NoCopyError reports that this member cannot read a shard.
@@ -187,7 +185,7 @@ func New(o Options) *Manager {
 	m.repairs = repairs{m}
 	m.self, m.now, m.own = o.Self, o.Now, m.Reports
 	m.known.mu.peers = map[ident.MemberID]reported{}
-	m.fetches.m, m.fetches.mu.all = m, map[int]*fetch{}
+	m.fetches.m, m.fetches.stuck, m.fetches.mu.all = m, map[int]int{}, map[int]*fetch{}
 	return m
 }
 
@@ -344,6 +342,9 @@ func (m *Manager) step() (r Replica, next uint64, more bool, err error) {
 	if err != nil || p.Version == 0 {
 		return nil, 0, false, err
 	}
+	if err := m.settle(view, p); err != nil {
+		return nil, 0, false, err
+	}
 	if err := m.follow(view, p, r.FirstIndex()); err != nil {
 		return nil, 0, false, err
 	}
@@ -388,7 +389,11 @@ func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) erro
 			continue
 		}
 		all = slices.DeleteFunc(all, func(x *held) bool { return x == h })
-		if err := errors.Join(h.close(), m.opts.FS.RemoveAll(m.opts.dir(h.number))); err != nil {
+		if h.store == nil || h.applied() < began.Index {
+			if err := errors.Join(h.close(), m.opts.moveAside(h.number, began.Index)); err != nil {
+				return fmt.Errorf("move the former copy of shard %d aside: %w", h.number, err)
+			}
+		} else if err := errors.Join(h.close(), m.opts.discard(h.number)); err != nil {
 			return fmt.Errorf("delete the copy of shard %d: %w", h.number, err)
 		}
 	}
@@ -396,9 +401,9 @@ func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) erro
 		if slices.ContainsFunc(all, func(h *held) bool { return h.number == n }) {
 			continue
 		}
-		begin := p.Shards[n-1].First
-		if at := begin.Index; first > at+1 || span.After > at {
-			continue // it is fetched
+		begin := p.Shards[n-1].Begin()
+		if at := begin.Index; begin != p.Shards[n-1].First || first > at+1 || span.After > at || span.Upto > at+youngShard {
+			continue // it is fetched or rebuilt
 		}
 		if err := m.opts.create(n, state.Position{Applied: begin, Conf: view.Position().Conf}); err != nil {
 			return fmt.Errorf("create a copy of shard %d: %w", n, err)
@@ -415,82 +420,6 @@ func (m *Manager) keep(all []*held) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.held = all
-}
-
-// dir is the directory of a copy.
-func (o *Options) dir(number int) string { return o.FS.PathJoin(o.Dir, strconv.Itoa(number)) }
-
-// size returns about how many bytes the files of a copy have: they come and go meanwhile.
-func (o *Options) size(number int) (bytes int64) {
-	names, _ := o.FS.List(o.dir(number))
-	slices.Sort(names) // a simulation repeats its calls
-	for _, name := range names {
-		if info, err := o.FS.Stat(o.FS.PathJoin(o.dir(number), name)); err == nil {
-			bytes += info.Size()
-		}
-	}
-	return bytes
-}
-
-// load opens the copies on the disk, once. Fetched copies that are complete take their place; what is not is removed.
-func (m *Manager) load() (err error) {
-	if m.loaded {
-		return nil
-	}
-	defer func() { m.loaded = err == nil }()
-	names, err := m.opts.FS.List(m.opts.Dir)
-	if err != nil {
-		if _, missing := m.opts.FS.Stat(m.opts.Dir); errors.Is(missing, os.ErrNotExist) {
-			return nil // there was never a copy
-		}
-		return err
-	}
-	numbers := map[int]bool{}
-	slices.Sort(names)
-	for _, name := range names {
-		number, complete := strings.CutSuffix(name, received)
-		n, err := strconv.Atoi(number)
-		switch {
-		case err != nil:
-			err = m.opts.FS.RemoveAll(m.opts.FS.PathJoin(m.opts.Dir, name))
-		case complete:
-			err = m.opts.adopt(n)
-		}
-		if err != nil {
-			return err
-		}
-		if n > 0 {
-			numbers[n] = true
-		}
-	}
-	var all []*held
-	for _, n := range slices.Sorted(maps.Keys(numbers)) {
-		all = append(all, m.open(n))
-	}
-	m.keep(all)
-	return nil
-}
-
-// create makes an empty copy. Its directory has its name only once it is complete.
-func (o *Options) create(n int, at state.Position) error {
-	fs, temp := o.FS, o.dir(n)+beginning
-	if err := durable.MkdirAll(fs, o.Dir, 0o700); err != nil {
-		return err
-	}
-	if err := fs.RemoveAll(temp); err != nil {
-		return err
-	}
-	if err := state.Create(o.store(temp), at, func(*state.Batch) error { return nil }); err != nil {
-		return err
-	}
-	if err := fs.Rename(temp, o.dir(n)); err != nil {
-		return err
-	}
-	return durable.SyncDir(fs, o.Dir)
-}
-
-func (o *Options) store(dir string) state.Options {
-	return state.Options{FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Bulky: entity.BulkyTables(), Foreground: o.Foreground}
 }
 
 // open opens a copy. One that does not open is held as failed: its data stays for an operator.

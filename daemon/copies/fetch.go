@@ -1,7 +1,9 @@
 package copies
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -9,8 +11,6 @@ import (
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -28,6 +28,8 @@ const (
 	fetchEvery = time.Second
 	// sourcePatience is how long the source of a copy waits until that has applied what the caller needs.
 	sourcePatience = 10 * time.Second
+	// attemptsPerSource is how many attempts in a row may bring nothing before a copy is taken from somewhere else.
+	attemptsPerSource = 3
 )
 
 // fetch is a copy on its way to this member.
@@ -42,7 +44,8 @@ type fetch struct {
 // fetches receives the copies that this member lacks. One goroutine calls round.
 type fetches struct {
 	m          *Manager
-	complained string // the last failure that was logged
+	complained string      // the last failure that was logged
+	stuck      map[int]int // attempts in a row that brought nothing, by shard
 	mu         struct {
 		sync.Mutex
 		all map[int]*fetch // by shard
@@ -72,7 +75,7 @@ func (m *Manager) Need() (index uint64) {
 // lost reports whether a copy cannot be used again: the log does not have its next entry, or its data is damaged.
 func (h *held) lost() bool {
 	err := h.failed.Load()
-	return err != nil && (useless(*err) || h.copy == nil || pebble.IsCorruptionError(*err))
+	return err != nil && (useless(*err) || h.copy == nil)
 }
 
 // round opens copies again that have failed, and fetches those that this member should hold and does not, or that are lost.
@@ -92,6 +95,7 @@ func (f *fetches) round(ctx context.Context) {
 		return h != nil && !h.lost() && !h.refetch.Load()
 	})
 	f.keepOnly(lacking)
+	maps.DeleteFunc(f.stuck, func(n, _ int) bool { return !slices.Contains(lacking, n) })
 	var failed error
 	for _, n := range lacking {
 		if err := f.replace(ctx, r, n); err != nil {
@@ -122,44 +126,68 @@ func (f *fetches) end(n int) {
 	x := f.mu.all[n]
 	delete(f.mu.all, n)
 	f.mu.Unlock()
+	if x == nil {
+		return
+	}
 	if err := x.fetcher.Discard(); err != nil {
 		f.m.opts.Logger.Warn("received part of a copy not deleted", slog.Int("shard", n), slog.Any("err", err))
 	}
 }
 
-// replace fetches a copy from the member whose copy is most advanced, unless it has arrived already, and puts it in its
-// place. It does nothing if no member responds that has one.
+// replace gives this member a sound copy of a shard. A copy that is only behind continues from another log. Otherwise a new
+// one is obtained, unless it has arrived already, and takes its place.
 func (f *fetches) replace(ctx context.Context, r Replica, n int) error {
 	m := f.m
 	if _, err := m.opts.FS.Stat(m.opts.dir(n) + received); err != nil {
-		var from Holder
-		for _, h := range m.Holders(m.Placement(), n) {
-			better := from.Member == 0 || from.Late && !h.Late || from.Late == h.Late && h.Applied > from.Applied
-			if h.Member != m.opts.Self() && better && m.mayBeRight(find(m.all(), n), h) {
-				from = h
+		old := find(m.all(), n)
+		if old != nil && old.behind() && !old.refetch.Load() {
+			if err := m.catchUp(ctx, old); !errors.Is(err, errNoLog) {
+				_, _, _ = m.advance(ctx)
+				return err
 			}
 		}
-		if from.Member == 0 {
-			return nil
-		}
-		if ready, err := f.fetch(ctx, r, n, from.Member); err != nil || !ready {
+		if arrived, err := f.obtain(ctx, r, n, old); err != nil || !arrived {
 			return err
 		}
 	}
 	if err := f.install(n); err != nil {
 		return err
 	}
-	f.mu.Lock()
-	delete(f.mu.all, n)
-	f.mu.Unlock()
+	f.end(n)
 	f.complained = ""
 	_, _, _ = m.advance(ctx)
 	return nil
 }
 
-// fetch fetches a copy, or continues where the last attempt has ended. The copy is ready once the replica here is as far.
-// Otherwise the log might be dropped up to where this copy is, and the replica could only continue with a snapshot, for
-// which members wait until every shard has a copy that is as far.
+// obtain makes one attempt to get a complete copy of a shard beside old, which may be nil. The members with a copy take turns,
+// the most advanced one first. After them, or without any, it is the turn of the logs.
+func (f *fetches) obtain(ctx context.Context, r Replica, n int, old *held) (arrived bool, err error) {
+	m := f.m
+	sources := slices.DeleteFunc(m.Holders(m.Placement(), n), func(h Holder) bool { return h.Member == m.opts.Self() || !m.mayBeRight(old, h) })
+	slices.SortStableFunc(sources, func(a, b Holder) int {
+		switch {
+		case a.Late == b.Late:
+			return cmp.Compare(b.Applied, a.Applied)
+		case a.Late:
+			return 1
+		}
+		return -1
+	})
+	if turn := f.stuck[n] / attemptsPerSource % (len(sources) + 1); turn < len(sources) {
+		return f.fetch(ctx, r, n, sources[turn].Member)
+	}
+	delete(f.stuck, n)
+	if old != nil && !old.lost() {
+		return false, nil // an operator has asked for the copy of another member
+	}
+	if err = m.rebuild(ctx, r, n); errors.Is(err, errNoLog) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// fetch fetches a copy, or continues where the last attempt has ended. The copy is ready once the replica here is as far, because
+// a read of the copy needs the schemas of everything in it.
 func (f *fetches) fetch(ctx context.Context, r Replica, n int, from ident.MemberID) (ready bool, err error) {
 	o := &f.m.opts
 	f.mu.Lock()
@@ -182,7 +210,11 @@ func (f *fetches) fetch(ctx context.Context, r Replica, n int, from ident.Member
 		if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
 			return false, err
 		}
+		before, _ := x.fetcher.Progress()
 		a, err := x.fetcher.Fetch(ctx, source{o, from}, snapshot.Request{Group: ident.GroupID(n), Always: true, Least: x.least})
+		if after, _ := x.fetcher.Progress(); err != nil && after <= before {
+			f.stuck[n]++
+		}
 		if err != nil {
 			return false, err
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/shard"
 )
@@ -42,8 +43,8 @@ type known struct {
 	own  func() []peer.CopyReport
 	now  func() time.Time
 
-	applied atomic.Uint64 // what the replica had applied when the copies were last updated
-	refused atomic.Pointer[map[int]shard.Pace]
+	applied atomic.Uint64                 // what the replica had applied when the copies were last updated
+	verdict atomic.Pointer[shard.Verdict] // of the last call of Retain
 
 	mu struct {
 		sync.RWMutex
@@ -157,51 +158,42 @@ func (k *known) Holders(p shard.Placement, number int) (all []Holder) {
 	return all
 }
 
-// Release returns the last log entry that no copy needs the log for, see shard.Release, or else the shards without a copy
-// whose member responds. responds reports whether a member is in contact with this one, the leader, and receives the log.
-func (k *known) Release(p shard.Placement, responds func(ident.MemberID) bool, from uint64) (index uint64, without []int) {
-	// A copy that does not reflect the placement in force may be deleted already, although its member will hold the shard again.
+// Retain decides how much of the log the shards need and which of them take writes, see shard.Retain, and returns the release
+// index. Only the leader calls it. responds reports whether a member receives the log. Retain sets log.Placed.
+func (k *known) Retain(p shard.Placement, roster membership.Roster, responds func(ident.MemberID) bool, wanted int, log shard.Log) uint64 {
 	k.mu.RLock()
-	since := k.mu.since
-	if k.mu.placement.Version != p.Version {
-		since = math.MaxUint64
+	if log.Placed = k.mu.since; k.mu.placement.Version != p.Version {
+		log.Placed = math.MaxUint64
 	}
 	k.mu.RUnlock()
-	durable := k.responding(p, responds, since, func(r peer.CopyReport) uint64 { return r.Durable })
-	if index, ok := shard.Release(durable, from); ok {
-		return index, nil
-	}
-	for i, copies := range durable {
-		if len(copies) == 0 {
-			without = append(without, i+1)
+	shards := make([][]shard.Progress, len(p.Shards))
+	for i, s := range p.Shards {
+		holders := k.Holders(p, i+1)
+		for _, id := range s.Members {
+			c := shard.Progress{Member: id, Removed: roster.Removed(id), Responds: responds(id)}
+			if at := slices.IndexFunc(holders, func(h Holder) bool { return h.Member == id }); at >= 0 {
+				c.Reported, c.Applied, c.Durable = true, holders[at].Applied, holders[at].Durable
+			}
+			shards[i] = append(shards[i], c)
 		}
 	}
-	return 0, without
+	v := shard.Retain(shards, wanted, log)
+	k.verdict.Store(&v)
+	return v.Release
 }
 
-// Pace decides which shards take writes, see shard.Paces. Only the leader calls it.
-func (k *known) Pace(p shard.Placement, responds func(ident.MemberID) bool, from uint64, full bool) {
-	refused := shard.Paces(k.responding(p, responds, 0, func(r peer.CopyReport) uint64 { return r.Applied }), from, full)
-	k.refused.Store(&refused)
-}
-
-// Refused returns the shards that take no writes, as the last call of Pace found them; usually nil.
+// Refused returns the shards that take no writes, as the last call of Retain found them; usually nil.
 func (k *known) Refused() map[int]shard.Pace {
-	if refused := k.refused.Load(); refused != nil {
-		return *refused
+	if v := k.verdict.Load(); v != nil {
+		return v.Refused
 	}
 	return nil
 }
 
-// responding returns for each shard what its healthy copies have reported whose members respond, and that reflect entry since.
-func (k *known) responding(p shard.Placement, responds func(ident.MemberID) bool, since uint64, what func(peer.CopyReport) uint64) [][]uint64 {
-	all := make([][]uint64, len(p.Shards))
-	for i := range all {
-		for _, h := range k.Holders(p, i+1) {
-			if h.Applied >= since && responds(h.Member) {
-				all[i] = append(all[i], what(h.CopyReport))
-			}
-		}
+// Laggards returns the members whose copies hold the log back for too long, as the last call of Retain found them.
+func (k *known) Laggards() []ident.MemberID {
+	if v := k.verdict.Load(); v != nil {
+		return v.Laggards
 	}
-	return all
+	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -306,6 +307,8 @@ type paced struct {
 }
 
 func (p paced) Refused() map[int]shard.Pace { return p.refused }
+
+func (paced) Holders(shard.Placement, int) []copies.Holder { return nil }
 
 // A shard that takes no writes refuses its own alone: not those of other shards, or of replicated collections.
 func TestAdmit_RefusesWritesToASlowShard(t *testing.T) {

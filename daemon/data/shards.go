@@ -191,7 +191,7 @@ func (s *Shards) query(c entity.Collection, read Read, ref Reflected) ShardQuery
 	return q
 }
 
-// admit refuses a write to a shard that takes none, see shard.Pace. Errors: *ShardUnavailableError, *api.Problem.
+// admit refuses a write to a shard that takes none, see shard.Pace. Error: *api.Problem.
 func (s *Shards) admit(write []byte) error {
 	if s.Copies == nil {
 		return nil
@@ -223,13 +223,35 @@ func (s *Shards) admit(write []byte) error {
 			continue // the state machine refuses a collection that does not exist
 		}
 		if refused[n] == shard.Lost {
-			return &ShardUnavailableError{s.unavailable(p, n)}
+			return s.tooFewCopies(p, n)
 		}
 		behind := api.NewProblem(api.CodeShardBehind, fmt.Sprintf("all copies of shard %d are far behind the log; write more slowly", n))
 		behind.RetryAfterMS = time.Second.Milliseconds()
 		return behind
 	}
 	return nil
+}
+
+// tooFewCopies refuses a write to a shard that cannot store it on enough disks, and names the members whose copies are missing.
+func (s *Shards) tooFewCopies(p shard.Placement, number int) *api.Problem {
+	roster, holders := s.data.opts.Member.Roster(), s.Copies.Holders(p, number)
+	var missing []string
+	for _, id := range p.Members(number) {
+		m, ok := roster.Member(id)
+		if ok && !slices.ContainsFunc(holders, func(h copies.Holder) bool { return h.Member == id && !h.Late }) {
+			missing = append(missing, m.Name)
+		}
+	}
+	detail, try := "it has too few copies", "tidalctl shards"
+	switch {
+	case !slices.ContainsFunc(p.Members(number), func(id ident.MemberID) bool { return !roster.Removed(id) }):
+		detail, try = "all members that had a copy were removed", fmt.Sprintf("tidalctl shards reset %d --dry-run", number)
+	case len(missing) > 0:
+		detail = fmt.Sprintf("the log has grown by replication.pin_cap without a response from its copy on %s", strings.Join(missing, " and "))
+	}
+	problem := api.NewProblem(api.CodeShardUnavailable, fmt.Sprintf("shard %d takes no writes: %s", number, detail))
+	problem.Try = try
+	return problem
 }
 
 func (s *Shards) placement() (shard.Placement, error) {

@@ -28,8 +28,12 @@ const CapInteractions Capabilities = 1 << 4
 // leader chooses how large the steps of indexing are.
 const CapBulk Capabilities = 1 << 5
 
+// CapReset is a placement in which a shard that was reset begins with the writes that the logs still had. The log has it
+// from the first reset on.
+const CapReset Capabilities = 1 << 8
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapReset
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -56,6 +60,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "interactions")
 		case b == CapBulk:
 			names = append(names, "bulk")
+		case b == CapReset:
+			names = append(names, "reset")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}

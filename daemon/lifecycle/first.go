@@ -37,7 +37,7 @@ func (m *Maintainer) Stuck() int { return m.reseeder.stuck }
 // part in no older one. Only this first install needs no barrier: the member has never acknowledged anything.
 func (m *Maintainer) InstallFirst(a *snapshot.Artifact, term uint64) error {
 	log := m.LogOptions("")
-	_, err := snapshot.Install{Files: m.files, Votes: m.opts.Dir, Artifact: a, Term: term, NewLog: &log}.Run()
+	_, err := snapshot.Install{Files: m.files, Votes: m.opts.Dir, Artifact: a, Term: term, NewLog: &log, Tail: m.reseeder.tailOf(a)}.Run()
 	m.reseeder.endFetch()
 	if err != nil {
 		return fmt.Errorf("install artifact %s: %w", a.ID, err)

@@ -44,6 +44,8 @@ type Network interface {
 	Barrier(ctx context.Context, addr string, r peer.BarrierRequest) (peer.BarrierReply, error)
 	// Permit asks the leader at addr whether a voter may close its replica to have its data replaced.
 	Permit(ctx context.Context, addr string, r peer.PermitRequest) (peer.PermitReply, error)
+	// ReadLog asks the member at addr for applied entries of its log.
+	ReadLog(ctx context.Context, addr string, r peer.LogRequest) (peer.LogReply, error)
 	// Opened notifies a peer that the replica was opened again. It does not block.
 	Opened(to ident.MemberID, groups []peer.GroupPosition)
 }
@@ -83,6 +85,8 @@ type Options struct {
 
 	Space  *space.Space // the free space of the disk
 	Copies Copies       // of shards
+	// ShardCopies is the setting shards.copies; 0: its default.
+	ShardCopies int
 	// Sizes of the log's segments. 0: by the size of the disk, and the default of package wal.
 	SegmentBytes, FirstSegmentBytes int64
 	CacheBytes                      int64          // see state.Options

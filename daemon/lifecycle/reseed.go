@@ -72,6 +72,8 @@ type reseeder struct {
 	// away; unfit the snapshots in a row that were installed and did not open. Each attempt is one of them at most:
 	// counted twice, the turn would pass over every other member.
 	stuck, unfit int
+	// tail is fetched after a snapshot that replaces the log.
+	tail tail
 	// failed: the last attempt did, since the last round.
 	failed bool
 	// opened is when the data was last opened again.
@@ -310,8 +312,12 @@ func (r *reseeder) raiseBarrier(ctx context.Context, src source) error {
 func (r *reseeder) fetch(ctx context.Context, from source, q snapshot.Request) (*snapshot.Artifact, error) {
 	f := r.startFetch()
 	before, _ := f.Progress()
+	logged := r.tail
 	a, err := f.Fetch(ctx, from, q)
-	if after, _ := f.Progress(); err == nil || after > before {
+	if err == nil && a != nil {
+		err = r.fetchTail(ctx, from, a)
+	}
+	if after, _ := f.Progress(); err == nil || after > before || r.tail.last > logged.last {
 		r.stuck = 0
 	} else {
 		r.stuck++
@@ -346,7 +352,7 @@ func (r *reseeder) endFetch() {
 	if f == nil {
 		return
 	}
-	if err := f.Discard(); err != nil {
+	if err := errors.Join(f.Discard(), r.dropTail()); err != nil {
 		r.m.log.Warn("snapshot not deleted", slog.Any("err", err))
 	}
 }
@@ -411,7 +417,7 @@ func (r *reseeder) replace(a *snapshot.Artifact) error {
 	}
 	if !keepLog {
 		o := r.m.LogOptions("")
-		i.NewLog = &o
+		i.NewLog, i.Tail = &o, r.tailOf(a)
 	}
 	_, err = i.Run()
 	return err

@@ -122,13 +122,9 @@ func (s *supplier) feedsNeed(o *Opening) uint64 {
 
 // Copies knows how far the copies of shards are, on all members. *copies.Manager implements it.
 type Copies interface {
-	// Release returns the last log entry that no copy needs the log for or, if the index must not increase, the shards
-	// without a copy that responds. responds reports whether a member is in contact with this one, the leader, and receives
-	// the log. Copies that need entries below from are too far behind to keep the log for.
-	Release(p shard.Placement, responds func(ident.MemberID) bool, from uint64) (index uint64, without []int)
-	// Pace decides which shards take writes: not those whose copies all need entries below from nor, with full, those without
-	// a copy that responds.
-	Pace(p shard.Placement, responds func(ident.MemberID) bool, from uint64, full bool)
+	// Retain decides on the leader how much of the log the shards need and which of them take writes, see shard.Retain. It
+	// returns the release index. responds reports whether a member receives the log.
+	Retain(p shard.Placement, roster membership.Roster, responds func(ident.MemberID) bool, wanted int, log shard.Log) uint64
 	// Need returns the first log entry that a copy on this member needs; 0: none does.
 	Need() uint64
 	// Distrust replaces the copies of this member by those of others, if there are some: its state was divergent, and said which
@@ -139,40 +135,34 @@ type Copies interface {
 // paceBytes is how much log the most advanced copy of a shard may be behind the leader before the shard takes no writes.
 const paceBytes = 64 << 20
 
-// shardsNeed returns what the copies of shards need. The leader decides it: a member that does not know its decision keeps
-// the whole log.
-func (s *supplier) shardsNeed(o *Opening, now replica.Status) (need shard.Need) {
+// shardsNeed returns the first log entry that the shards need; 0: there are none. The leader decides it: a member that has
+// not received its decision keeps the whole log.
+func (s *supplier) shardsNeed(o *Opening, now replica.Status) uint64 {
 	view := o.Store.NewView()
 	defer view.Close()
 	p, err := apply.Placement(view)
 	if err != nil {
 		s.opts.Logger.Error("the placement of shards was not read", slog.Any("err", err))
-		return shard.Need{Index: 1}
+		return 1
 	}
 	if p.Version == 0 {
-		return shard.Need{}
+		return 0
 	}
-	need.Placement = p
 	if now.State == raft.StateLeader {
 		responds := func(id ident.MemberID) bool {
 			return id == s.opts.Self || slices.ContainsFunc(now.Progress, func(p consensus.Progress) bool {
 				return p.ID == id && p.Active && p.State != tracker.StateSnapshot
 			})
 		}
-		longest := o.Log.KeepFrom(s.opts.Retention.PinBytes)
-		s.opts.Copies.Pace(p, responds, o.Log.KeepFrom(paceBytes), longest > o.Log.FirstIndex())
-		index, without := s.opts.Copies.Release(p, responds, longest)
-		if len(without) == 0 {
-			s.released.Set(now.Term, index)
-		} else if s.released.Stuck(s.opts.Now()) {
-			need.Lost = without
+		longest := s.opts.Retention.PinBytes
+		log := shard.Log{
+			First: o.Log.FirstIndex(), Applied: view.Position().Applied.Index, Released: s.released.In(now.Term),
+			Pace: o.Log.KeepFrom(paceBytes), Half: o.Log.KeepFrom(longest / 2), Full: o.Log.KeepFrom(longest),
 		}
-		if membership.QuorumOf(now.Conf, responds).Reached() {
-			need.Silent = without
-		}
+		wanted := shard.Wanted(s.opts.ShardCopies, len(now.Conf.GetVoters()))
+		s.released.Set(now.Term, s.opts.Copies.Retain(p, s.opts.Cluster.Roster(), responds, wanted, log))
 	}
-	need.Index = s.released.In(now.Term) + 1
-	return need
+	return max(s.released.In(now.Term), p.Begin().Index) + 1
 }
 
 // keepLog drops the head of the log as far as it may.
@@ -189,7 +179,7 @@ func (s *supplier) keepLog() {
 		Cap:     o.Log.KeepFrom(s.opts.Retention.PinBytes),
 		Feeds:   s.feedsNeed(o),
 	}
-	r.Shards = s.shardsNeed(o, now).Index
+	r.Shards = s.shardsNeed(o, now)
 	if r.Shards > 0 {
 		r.Copies = s.opts.Copies.Need()
 	}

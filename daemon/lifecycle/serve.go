@@ -3,12 +3,9 @@ package lifecycle
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/tracker"
 
-	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/snapshot"
@@ -40,21 +37,13 @@ func (s *supplier) FetchSnapshot(ctx context.Context, r peer.SnapshotRequest, to
 	if err != nil {
 		return err
 	}
-	now := o.Replica.Status()
-	starved := slices.ContainsFunc(now.Progress, func(p consensus.Progress) bool {
-		return p.ID == r.Hello.Member && !p.Learner && p.State == tracker.StateSnapshot
-	})
-	if err := s.shardsNeed(o, now).Refuses(lease.Index(), r.Hello.Member, starved); err != nil {
-		lease.Close(false)
-		return err
-	}
 	err = s.send(ctx, o, lease, term, r, to)
 	lease.Close(err == nil)
 	return err
 }
 
 func (s *supplier) send(ctx context.Context, o *Opening, lease *snapshot.Lease, term uint64, r peer.SnapshotRequest, to peer.SnapshotSender) error {
-	h := peer.SnapshotHeader{Needed: true, Term: term, Manifest: lease.Manifest()}
+	h := peer.SnapshotHeader{Needed: true, Term: term, Manifest: lease.Manifest(), LogFrom: s.shardsNeed(o, o.Replica.Status())}
 	if snapshot.ID(r.Have) == lease.ID() {
 		h.From = r.Resume
 	}

@@ -128,7 +128,7 @@ func (s source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, 
 	if err != nil {
 		return snapshot.Header{}, nil, err
 	}
-	out := snapshot.Header{Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From)}
+	out := snapshot.Header{Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From), LogFrom: h.LogFrom}
 	if stream == nil {
 		return out, nil, nil
 	}

@@ -248,22 +248,16 @@ func TestCopies_TheLastOneKeepsItsMember(t *testing.T) {
 	}
 }
 
-// While the last copy is away, a member joins by a snapshot and becomes the leader. Its log lacks what the copy needs.
-func TestCopies_TheLastOneWaitsForALeaderWithItsEntries(t *testing.T) {
+// While the last copy is away, a member joins by a snapshot and becomes the leader. Its log has what the copy needs.
+func TestCopies_TheLastOneContinuesUnderALeaderThatJoinedMeanwhile(t *testing.T) {
 	t.Parallel()
 	l, x := lonelyCopy(t)
 	l.clip("new")
-	l.now = l.now.Add(11 * time.Minute)
-	long, short := l.leader(), l.machine("n4")
+	short := l.machine("n4")
 	l.join(short, membership.Candidate{})
 	l.voters("n1", "n2", "n3", "n4")
-	transfer := func(to *node) {
-		l.leader().replica.Transfer(to.id())
-		l.until("another leader", func() bool { return l.leading() == to })
-	}
-	transfer(short)
+	l.leader().replica.Transfer(short.id())
+	l.until("another leader", func() bool { return l.leading() == short })
 	x.start()
-	l.run(10 * time.Second)
-	transfer(long)
 	l.until("the copy to have all items", func() bool { return x.hasClips("old", "new") })
 }

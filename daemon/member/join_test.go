@@ -91,3 +91,17 @@ func TestNewMaintainer_FollowsTheID(t *testing.T) {
 		t.Errorf("the maintainer is that of member %s", now.Self())
 	}
 }
+
+// The leader cannot send a snapshot, and the next member in turn is gone.
+func TestJoin_PassesOverASourceThatIsGone(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "n1", "n2", "n3")
+	leader := l.leader()
+	l.other(leader).stop()
+	leader.noSnapshots = true
+	n := l.machine("n4")
+	l.nodes = append(l.nodes, n)
+	n.joins, n.seeks, n.seeds = true, true, []string{leader.name + ":2"}
+	n.start()
+	l.until("the new member to have its data", func() bool { return n.replica != nil })
+}

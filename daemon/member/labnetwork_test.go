@@ -214,7 +214,7 @@ func (p labPort) Probe(_ context.Context, addr string, r peer.ProbeRequest) (pee
 
 func (p labPort) FetchSnapshot(ctx context.Context, addr string, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
 	o := p.n.lab.at(addr)
-	if o == nil || !p.n.lab.open(p.n, o) {
+	if o == nil || !p.n.lab.open(p.n, o) || o.noSnapshots {
 		return peer.SnapshotHeader{}, nil, errors.New("no answer")
 	}
 	var t labTransfer
@@ -240,6 +240,14 @@ func (p labPort) FetchSnapshot(ctx context.Context, addr string, r peer.Snapshot
 		t.chunks = t.chunks[1:]
 		return x, nil
 	}), nil
+}
+
+func (p labPort) ReadLog(ctx context.Context, addr string, r peer.LogRequest) (peer.LogReply, error) {
+	o := p.n.lab.at(addr)
+	if o == nil || !p.n.lab.open(p.n, o) {
+		return peer.LogReply{}, errors.New("no answer")
+	}
+	return o.m.handler.ReadLog(ctx, r)
 }
 
 // labTransfer gathers what a source sends.

@@ -34,7 +34,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/restore"
 	"github.com/tidaldb/tidal/daemon/rollback"
-	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -207,12 +206,7 @@ func New(o Options) *Member {
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
 	})
 	m.indexer = &indexer{leads: m.leadership.Leads, log: m.log}
-	m.copies = copies.New(copies.Options{
-		FS: o.FS, Dir: o.Dir.ShardsDir(), Self: self, Cluster: func() ident.ClusterID { return o.Dir.Member().Cluster },
-		Replica: func() (copies.Replica, error) { return m.Replica() },
-		Fetch:   m.fetchCopy, Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
-		Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
-	})
+	m.copies = m.newCopies()
 	m.Recoverer = recovery.New(recovery.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
 		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.members,
@@ -270,7 +264,7 @@ func (m *Member) newCoordinator() *reconfig.Coordinator {
 	}
 	return reconfig.New(reconfig.Options{
 		Contacts: m.contacts, Self: o.Dir.Member, Said: m.said, Applied: m.appliedRoster, Replica: m.serving,
-		Followers: m.prober.Followers, Successors: m.leadership.Successors, Unverified: m.unverified, Copies: m.copies.Holders,
+		Followers: m.prober.Followers, Successors: m.leadership.Successors, Unverified: m.unverified, Copies: m.copies,
 		NotifyRemoval: func(ctx context.Context, addr string, r peer.RemovalNotice) error {
 			return m.net.NotifyRemoval(ctx, addr, r)
 		},
@@ -304,13 +298,13 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes,
 		Retention: o.Retention, Scrub: o.Scrub,
 		ManualReseed: o.ManualReseed, ReseedWindow: o.ReseedWindow,
-		OnOpen: m.opened, Copies: m.copies,
+		OnOpen: m.opened, Copies: m.copies, ShardCopies: o.Policy.ShardCopies,
 		Observe: replica.Observer{
 			OnRole: func(r consensus.Role) {
 				roles(r)
 				m.copies.Poke() // a replica was opened
 			},
-			OnRoster: m.applyRoster, OnDeliver: m.delivery.applied, OnPlacement: m.copies.Poke,
+			OnRoster: m.applyRoster, OnDeliver: m.delivery.applied, OnPlacement: m.copies.Expect,
 			OnConf: func() {
 				m.net.Report()
 				m.changes.Poke()
@@ -409,6 +403,13 @@ func (m *Member) opened(store *state.Store) error {
 	if err != nil {
 		return err
 	}
+	placement, err := apply.Placement(view)
+	if err != nil {
+		return err
+	}
+	if placement.Version > 0 {
+		m.copies.Expect()
+	}
 	m.applyRoster(store.Position().Applied.Index, roster)
 	return m.delivery.opened(view)
 }
@@ -457,27 +458,3 @@ func (m *Member) connect() {
 
 // passRoom passes the free space of the disk to the replica.
 func (m *Member) passRoom() { m.setRoom(m.space.Now().Room()) }
-
-// writeLoad returns what measures the writes of clients, to which transfers of copies give way; nil where the clock is not the
-// machine's.
-func (m *Member) writeLoad() func() snapshot.Load {
-	if m.opts.Foreground {
-		return nil
-	}
-	return func() (l snapshot.Load) {
-		if r, err := m.Replica(); err == nil {
-			l.Writes, l.Took, l.Waiting = r.Load()
-		}
-		return l
-	}
-}
-
-// fetchCopy asks another member for its copy of a shard.
-func (m *Member) fetchCopy(ctx context.Context, from ident.MemberID, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
-	x, ok := m.Roster().Member(from)
-	if !ok {
-		return peer.SnapshotHeader{}, nil, &membership.UnknownMemberError{Name: from.String()}
-	}
-	r.Hello = m.handler.SelfHello()
-	return m.net.FetchSnapshot(ctx, x.GRPCAddr, r)
-}

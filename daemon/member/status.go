@@ -60,7 +60,7 @@ func (m *Member) Status() Status {
 	if m.delivery != nil {
 		s.Outbox = m.delivery.box.Status()
 	}
-	s.NotReady = notReady(s)
+	s.NotReady = append(notReady(s), m.copiesNotReady(s)...)
 	if s.Ready = len(s.NotReady) == 0; s.Ready {
 		m.ready.Store(true)
 	}

@@ -300,7 +300,7 @@ func (o Repair) ClearKept(ctx context.Context, req api.ClearRequest) (*Started, 
 // resetWithin is how long the reset of a shard may take.
 const resetWithin = 20 * time.Second
 
-// ResetShard lets a shard begin again without items, from here, the leader. Errors: as of reconfig.Coordinator, and of an
+// ResetShard lets a shard begin again with what the logs still have, from here, the leader. Errors: as of reconfig.Coordinator, and of an
 // operation's id.
 func (o Repair) ResetShard(ctx context.Context, req api.ShardResetRequest) (*Started, error) {
 	about := fmt.Sprint(req.Shard)
@@ -312,6 +312,6 @@ func (o Repair) ResetShard(ctx context.Context, req api.ShardResetRequest) (*Sta
 		if err != nil {
 			return nil, err
 		}
-		return api.ShardReset{OK: true, DryRun: req.DryRun, Op: op.id, Shard: req.Shard, Index: c.Index}, nil
+		return api.ShardReset{OK: true, DryRun: req.DryRun, Op: op.id, Shard: req.Shard, Index: c.Index, KeptAfter: c.KeptAfter}, nil
 	})
 }

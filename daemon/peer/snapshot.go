@@ -28,6 +28,9 @@ type Snapshots interface {
 	// Permit answers r. Errors as of FetchSnapshot.
 	Permit(ctx context.Context, r PermitRequest) (PermitReply, error)
 
+	// ReadLog answers r. Errors as of FetchSnapshot.
+	ReadLog(ctx context.Context, r LogRequest) (LogReply, error)
+
 	// Opened gets the positions of replicas that a peer has opened again. It must not block.
 	Opened(from ident.MemberID, groups []GroupPosition)
 
@@ -86,6 +89,7 @@ type SnapshotHeader struct {
 	Term     uint64
 	Manifest []byte
 	From     SnapshotCursor
+	LogFrom  uint64 // see snapshot.Header
 }
 
 // SnapshotChunk is a piece of an artifact.
@@ -185,7 +189,7 @@ func (s *SnapshotStream) open(ctx context.Context, r SnapshotRequest) (SnapshotH
 	if h == nil {
 		return SnapshotHeader{}, s.broken("the first frame is no header")
 	}
-	return SnapshotHeader{Needed: h.GetNeeded(), Term: h.GetTerm(), Manifest: h.GetManifest(), From: decodeCursor(h.GetFrom())}, nil
+	return SnapshotHeader{Needed: h.GetNeeded(), Term: h.GetTerm(), Manifest: h.GetManifest(), From: decodeCursor(h.GetFrom()), LogFrom: h.GetLogFrom()}, nil
 }
 
 // Next returns the next chunk, whose data is valid until it is called again, or io.EOF after the last one.
@@ -330,7 +334,7 @@ type snapshotSender struct {
 
 func (s snapshotSender) Header(h SnapshotHeader) error {
 	return s.stream.Send(&peerpb.SnapshotFrame{Header: &peerpb.SnapshotHeader{
-		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: encodeCursor(h.From),
+		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: encodeCursor(h.From), LogFrom: h.LogFrom,
 	}})
 }
 

@@ -50,6 +50,8 @@ func (s *shelf) Permit(_ context.Context, r PermitRequest) (PermitReply, error) 
 	return PermitReply{Granted: r.Group == 3, Refused: "one at a time", Term: 9, Window: time.Second}, s.err
 }
 
+func (s *shelf) ReadLog(context.Context, LogRequest) (LogReply, error) { return LogReply{}, s.err }
+
 func (s *shelf) Copied(ident.MemberID, []CopyReport) {}
 
 func (s *shelf) Digested(_ ident.MemberID, d []DigestReport) { offer(s.reported, d) }

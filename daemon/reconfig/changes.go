@@ -37,6 +37,8 @@ type Change struct {
 	Member  membership.Member  // the member that was changed; after a removal, as it was before
 	Checks  []membership.Check // the rules that were checked, in order
 	Settled bool               // a majority of the voters has it on disk; false for a dry run
+	// KeptAfter is the index after which a reset shard keeps its writes; 0: it keeps all of them.
+	KeptAfter uint64
 }
 
 // RemoveOptions varies Remove.

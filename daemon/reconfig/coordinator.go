@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -26,7 +25,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/replica"
-	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 const (
@@ -51,8 +49,7 @@ type Options struct {
 	Successors func(replica.Status) []ident.MemberID
 	// Unverified returns why the state of a member is not verified; empty: it is.
 	Unverified func(ident.MemberID) string
-	// Copies returns the members that have reported a healthy copy of a shard, and how far it is.
-	Copies func(p shard.Placement, number int) []copies.Holder
+	Copies     Copies // of shards
 	// NotifyRemoval notifies the member at addr of its removal, and returns nil once that member has stored it.
 	NotifyRemoval func(ctx context.Context, addr string, r peer.RemovalNotice) error
 	// BeforeReconcile is called first by each Reconcile.
@@ -98,7 +95,7 @@ func New(opts Options) *Coordinator {
 	c.observer = observer{opts: &c.opts, approved: &c.approved, pending: m.pending, seen: map[ident.MemberID]sighting{}}
 	c.leader = leader{
 		opts: &c.opts, requests: &c.requests, approved: &c.approved, observer: &c.observer, removals: &c.removals,
-		refused: m.refusedRosters, confirmed: c.confirmed, shards: shards{copies: opts.Copies, leaving: map[ident.MemberID]time.Time{}},
+		refused: m.refusedRosters, confirmed: c.confirmed, shards: shards{copies: opts.Copies.Holders, laggards: opts.Copies.Laggards, leaving: map[ident.MemberID]time.Time{}},
 	}
 	return c
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -24,6 +23,16 @@ const (
 	// leavingFor is how long the copies of a member move away after the last request to remove it.
 	leavingFor = time.Hour
 )
+
+// Copies has the state of the copies of shards on all members. *copies.Manager implements it.
+type Copies interface {
+	// Holders returns the members that have reported a healthy copy of a shard, and how far it is.
+	Holders(p shard.Placement, number int) []copies.Holder
+	// Laggards returns the members whose copies hold the log back for too long.
+	Laggards() []ident.MemberID
+	// LongestLog returns the earliest entry after which the log of a member that responds begins.
+	LongestLog(ctx context.Context) (ident.EntryID, error)
+}
 
 // ShardOptions say how the shards of a cluster are made.
 type ShardOptions struct {
@@ -51,28 +60,46 @@ func (c *Coordinator) BeginPlace(o ShardOptions) (*Request, error) {
 	}})
 }
 
-// ResetShard lets a shard begin again without items, because all its copies are lost. dryRun: it only checks that. Errors:
-// *api.NotFoundError, *ShardRespondsError.
+// ResetShard lets a shard begin again with the writes that the logs still have, because all its copies are lost. dryRun: it only
+// checks that. Errors: *api.NotFoundError, *ShardRespondsError, *membership.CapabilityMissingError.
 func (c *Coordinator) ResetShard(ctx context.Context, number int, dryRun bool) (Change, error) {
-	return c.do(ctx, func() (*Request, error) {
-		return c.ask(&Request{patient: true, decide: func(v membership.View, _ *Change) (membership.Record, error) {
-			p := c.leader.shards.placement
-			if number < 1 || number > len(p.Shards) {
-				return membership.Record{}, &api.NotFoundError{What: "shard", Name: fmt.Sprint(number)}
-			}
-			if held := c.leader.shards.respond(v, number); len(held) > 0 {
-				m, _ := v.Roster.Member(held[0].Member)
-				return membership.Record{}, &ShardRespondsError{Shard: number, Member: m.Name}
-			}
-			if v.Now.Sub(v.Led) < reportsWithin {
-				return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to report their copies"}
-			}
-			if dryRun {
-				return membership.Record{}, errDryRun
-			}
-			return membership.Record{Placement: p.Reset(number, v.Self).Encode(), Does: fmt.Sprintf("shard %d begins again", number)}, nil
-		}})
-	})
+	base, err := c.opts.Copies.LongestLog(ctx)
+	if err != nil {
+		return Change{}, err
+	}
+	// The checks come first, so that a refused reset does not activate the capability.
+	checked, err := c.do(ctx, func() (*Request, error) { return c.BeginReset(number, base, true) })
+	if err != nil || dryRun {
+		return checked, err
+	}
+	if err := c.Activate(ctx, ident.CapReset); err != nil {
+		return Change{}, err
+	}
+	return c.do(ctx, func() (*Request, error) { return c.BeginReset(number, base, false) })
+}
+
+// BeginReset begins the second half of ResetShard: the longest log begins after base, and the capability is active.
+func (c *Coordinator) BeginReset(number int, base ident.EntryID, dryRun bool) (*Request, error) {
+	return c.ask(&Request{patient: true, decide: func(v membership.View, out *Change) (membership.Record, error) {
+		p := c.leader.shards.placement
+		if number < 1 || number > len(p.Shards) {
+			return membership.Record{}, &api.NotFoundError{What: "shard", Name: fmt.Sprint(number)}
+		}
+		if held := c.leader.shards.respond(v, number); len(held) > 0 {
+			m, _ := v.Roster.Member(held[0].Member)
+			return membership.Record{}, &ShardRespondsError{Shard: number, Member: m.Name}
+		}
+		if v.Now.Sub(v.Led) < reportsWithin {
+			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to report their copies"}
+		}
+		if base.Index > p.Shards[number-1].Begin().Index {
+			out.KeptAfter = base.Index
+		}
+		if dryRun {
+			return membership.Record{}, errDryRun
+		}
+		return membership.Record{Placement: p.Reset(number, v.Self, base).Encode(), Does: fmt.Sprintf("shard %d begins again", number)}, nil
+	}})
 }
 
 // ShardRespondsError refuses to give up the items of a shard that has a copy.
@@ -97,6 +124,7 @@ type shards struct {
 	placement shard.Placement // in force; zero: there are no shards
 	since     uint64          // the last entry that this member had applied when it found the placement
 	copies    func(p shard.Placement, number int) []copies.Holder
+	laggards  func() []ident.MemberID
 	// leaving are the members that are to be removed. Until then, their copies move to others.
 	leaving map[ident.MemberID]time.Time
 }
@@ -109,7 +137,7 @@ func (s *shards) follow(p shard.Placement, applied uint64) {
 }
 
 // mayHold returns the members that should hold copies of shards, and how many copies each shard should have. They are
-// the voters, but for those that are about to be removed, or did not respond for long. If too few are left, the latter
+// the voters, but for those that are about to be removed, or are away. If too few are left, the latter
 // stay: otherwise copies would be given up that nothing replaces.
 func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number int) {
 	var away []ident.MemberID
@@ -117,7 +145,7 @@ func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number in
 		if m.Role != membership.RoleVoter || v.Now.Before(s.leaving[m.ID]) {
 			continue
 		}
-		if v.Away(m.ID) {
+		if s.away(v, m.ID) {
 			away = append(away, m.ID)
 		} else {
 			members = append(members, m.ID)
@@ -125,6 +153,18 @@ func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number in
 	}
 	number = shard.Wanted(v.Policy.ShardCopies, len(members)+len(away))
 	return append(members, away[:max(0, number-len(members))]...), number
+}
+
+// away reports whether other members should hold the copies of a member: it has not responded for long, or holds the log back
+// for too long. A member that does not respond and has no copies gets none, because they would hold the log back again.
+func (s *shards) away(v membership.View, id ident.MemberID) bool {
+	if v.Away(id) {
+		return true
+	}
+	if s.placement.Version == 0 {
+		return false
+	}
+	return slices.Contains(s.laggards(), id) || id != v.Self && !v.Seen[id].Active && len(s.placement.HeldBy(id)) == 0
 }
 
 // next returns the record by which the copies get closer to where they should be, or an empty one. It depends only on the
@@ -146,9 +186,13 @@ func (s *shards) next(v membership.View, first uint64) membership.Record {
 			}
 		}
 	}
-	next, changed := s.placement.Next(shard.Place(held, members, number), func(n int, m ident.MemberID) bool {
-		return slices.Contains(ready[n-1], m)
-	})
+	target := shard.Place(held, members, number)
+	next, changed := s.placement.Next(target, func(n int, m ident.MemberID) bool { return slices.Contains(ready[n-1], m) })
+	if !changed && v.Now.Sub(v.Led) >= reportsWithin {
+		next, changed = s.placement.Rebuild(target, func(n int) bool {
+			return len(s.respond(v, n)) == 0 && first <= s.placement.Shards[n-1].Begin().Index+1
+		})
+	}
 	if !changed {
 		return membership.Record{}
 	}
@@ -189,7 +233,7 @@ func lastCopy(move, last []int) membership.Check {
 		Detail: fmt.Sprintf("copies of shards that move to other members first: %d", len(move)),
 	}
 	if !c.OK {
-		c.Detail = fmt.Sprintf("no other copy of %s responds: the items would be lost", shardsText(last))
+		c.Detail = fmt.Sprintf("no other copy of %s responds: the items would be lost", shard.Names(last))
 	}
 	return c
 }
@@ -201,7 +245,7 @@ type ShardsMovingError struct {
 }
 
 func (e *ShardsMovingError) Error() string {
-	return fmt.Sprintf("%s still holds copies of %s, which move to other members first; repeat the command to continue", e.Name, shardsText(e.Shards))
+	return fmt.Sprintf("%s still holds copies of %s, which move to other members first; repeat the command to continue", e.Name, shard.Names(e.Shards))
 }
 
 // Problem implements api.ClientError.
@@ -209,15 +253,4 @@ func (e *ShardsMovingError) Problem() *api.Problem {
 	p := api.NewProblem(api.CodeShardsMoving, e.Error())
 	p.Try = "tidalctl shards"
 	return p
-}
-
-func shardsText(numbers []int) string {
-	if len(numbers) == 1 {
-		return fmt.Sprintf("shard %d", numbers[0])
-	}
-	all := make([]string, len(numbers))
-	for i, n := range numbers {
-		all[i] = fmt.Sprint(n)
-	}
-	return "the shards " + strings.Join(all, ", ")
 }

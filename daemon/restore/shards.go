@@ -146,17 +146,6 @@ func (s shards) advance(ctx context.Context, store *state.Store, number int) err
 		if err != nil {
 			return err
 		}
-		var effects []apply.Effect
-		for _, e := range entries {
-			err := apply.Effects(e, voids[e.GetIndex()], schemas, func(slot int, x apply.Effect) {
-				if slot == apply.AllSlots || s.placement.Of(byte(slot)) == number {
-					effects = append(effects, x)
-				}
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return c.Apply(effects, schemas, ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()})
+		return c.Replay(entries, voids, schemas, s.placement, number)
 	})
 }

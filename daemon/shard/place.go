@@ -159,3 +159,19 @@ func (p Placement) Next(target [][]ident.MemberID, ready func(number int, m iden
 	}
 	return next, changed
 }
+
+// Rebuild returns the placement after p in which each shard for which lost is true gets a member of its target, unless it has
+// one already; false: there is nothing to change. The member makes its copy from the log.
+func (p Placement) Rebuild(target [][]ident.MemberID, lost func(number int) bool) (Placement, bool) {
+	next := p
+	next.Version++
+	next.Shards = slices.Clone(p.Shards)
+	changed := false
+	for i, s := range p.Shards {
+		if lost(i+1) && !slices.ContainsFunc(target[i], func(m ident.MemberID) bool { return slices.Contains(s.Members, m) }) {
+			next.Shards[i].Members = slices.Sorted(slices.Values(append(slices.Clip(s.Members), target[i][0])))
+			changed = true
+		}
+	}
+	return next, changed
+}

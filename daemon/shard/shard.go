@@ -9,8 +9,11 @@
 package shard
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/zeebo/blake3"
 
@@ -49,10 +52,19 @@ type Placement struct {
 type Shard struct {
 	Last    byte             // the last slot; the first one follows that of the shard before
 	Members []ident.MemberID // that hold a copy; ascending, at least one
-	// First is the entry of the placement with which the shard began, without items. No earlier entry concerns it, so a
-	// copy can begin there without data, and one that has not applied it is of no use. Zero: this placement, which is not in
-	// force yet.
+	// First is the entry of the placement with which the shard began, or began again. A copy that has not applied it is of no
+	// use. Zero: this placement, which is not in force yet.
 	First ident.EntryID
+	// From is an earlier entry after which the writes of the log count for a shard that was reset; zero: they count after First.
+	From ident.EntryID
+}
+
+// Begin returns the entry at which a copy of the shard has no data. The log after it has all writes of the shard.
+func (s Shard) Begin() ident.EntryID { return cmp.Or(s.From, s.First) }
+
+// Begin returns the earliest entry at which a shard begins. There must be shards.
+func (p Placement) Begin() ident.EntryID {
+	return slices.MinFunc(p.Shards, func(a, b Shard) int { return cmp.Compare(a.Begin().Index, b.Begin().Index) }).Begin()
 }
 
 // New returns the first placement: count shards of equal size, with copies on the given members. count is 1 to MaxCount,
@@ -65,12 +77,16 @@ func New(count int, members []ident.MemberID, copies int) Placement {
 	return p
 }
 
-// Reset returns the placement after p in which a shard begins again on one member, without the items that it had: all its
-// copies are lost.
-func (p Placement) Reset(number int, on ident.MemberID) Placement {
+// Reset returns the placement after p in which a shard begins again on one member, because all its copies are lost. It keeps
+// the writes that follow the entry base, after which the longest log begins.
+func (p Placement) Reset(number int, on ident.MemberID, base ident.EntryID) Placement {
 	p.Version++
 	p.Shards = slices.Clone(p.Shards)
-	p.Shards[number-1].Members, p.Shards[number-1].First = []ident.MemberID{on}, ident.EntryID{}
+	s := &p.Shards[number-1]
+	if base.Index < s.Begin().Index {
+		base = s.Begin()
+	}
+	s.Members, s.First, s.From = []ident.MemberID{on}, ident.EntryID{}, base
 	return p
 }
 
@@ -101,6 +117,18 @@ func (p Placement) HeldBy(m ident.MemberID) (numbers []int) {
 	return numbers
 }
 
+// Names names shards in a sentence: "shard 3", or "the shards 3, 5".
+func Names(numbers []int) string {
+	all := make([]string, len(numbers))
+	for i, n := range numbers {
+		all[i] = strconv.Itoa(n)
+	}
+	if len(all) == 1 {
+		return "shard " + all[0]
+	}
+	return "the shards " + strings.Join(all, ", ")
+}
+
 // The record of a placement. uvarint is that of encoding/binary in its shortest form.
 //
 //	| 1 u8 | version uvarint | first | count uvarint | shard … |
@@ -110,16 +138,25 @@ func (p Placement) HeldBy(m ident.MemberID) (numbers []int) {
 // Version 2 is written if shards have begun with different entries: each shard has its own first, at its end.
 //
 //	| 2 u8 | version uvarint | count uvarint | shard first … |
+//
+// Version 3 is written if a shard has a From, which follows its first in the same form. It needs ident.CapReset.
+//
+//	| 3 u8 | version uvarint | count uvarint | shard first from … |
 const (
 	recordVersion  = 1
 	recordVersions = 2
+	recordFrom     = 3
 )
 
 // Encode returns the record of p, which must be valid.
 func (p Placement) Encode() []byte {
 	first := p.Shards[0].First
-	same := !slices.ContainsFunc(p.Shards, func(s Shard) bool { return s.First != first })
+	from := p.hasFrom()
+	same := !from && !slices.ContainsFunc(p.Shards, func(s Shard) bool { return s.First != first })
 	b := binary.AppendUvarint([]byte{recordVersions}, p.Version)
+	if from {
+		b[0] = recordFrom
+	}
 	if same {
 		b[0] = recordVersion
 		b = appendEntry(b, first)
@@ -133,8 +170,15 @@ func (p Placement) Encode() []byte {
 		if !same {
 			b = appendEntry(b, s.First)
 		}
+		if from {
+			b = appendEntry(b, s.From)
+		}
 	}
 	return b
+}
+
+func (p Placement) hasFrom() bool {
+	return slices.ContainsFunc(p.Shards, func(s Shard) bool { return s.From != ident.EntryID{} })
 }
 
 func appendEntry(b []byte, id ident.EntryID) []byte {
@@ -144,7 +188,8 @@ func appendEntry(b []byte, id ident.EntryID) []byte {
 // Decode decodes what Encode wrote. Other bytes give an *entity.FormatError.
 func Decode(b []byte) (Placement, error) {
 	d := fields.MakeReader(b)
-	same := d.Version(recordVersion, recordVersions) == recordVersion
+	version := d.Version(recordVersion, recordFrom)
+	same := version == recordVersion
 	p := Placement{Version: d.Uvarint()}
 	var first ident.EntryID
 	if same {
@@ -155,6 +200,9 @@ func Decode(b []byte) (Placement, error) {
 		s := Shard{Last: d.U8(), Members: readMembers(&d), First: first}
 		if !same {
 			s.First = readEntry(&d)
+		}
+		if version == recordFrom {
+			s.From = readEntry(&d)
 		}
 		if int(s.Last) <= last {
 			d.Failf("shard %d ends with slot %d, the one before it with slot %d", n+1, s.Last, last)
@@ -167,7 +215,9 @@ func Decode(b []byte) (Placement, error) {
 		d.Failf("placement number 0")
 	case last != slots-1:
 		d.Failf("the last slot is %d, want %d", last, slots-1)
-	case !same && !differ:
+	case version == recordFrom && !p.hasFrom():
+		d.Failf("version %d, although no shard was reset", recordFrom)
+	case version == recordVersions && !differ:
 		d.Failf("version %d, although all shards begin at one entry", recordVersions)
 	}
 	if err := d.End(); err != nil {

@@ -3,9 +3,7 @@ package shard_test
 import (
 	"cmp"
 	"encoding/hex"
-	"maps"
 	"math"
-	"reflect"
 	"slices"
 	"testing"
 
@@ -43,8 +41,17 @@ func TestPlacement_MatchesItsFixture(t *testing.T) {
 		t.Errorf("the record is %s, want %s", got, fixture)
 	}
 	const again = "0202027f020102039003ff01020000"
-	if got := hex.EncodeToString(p.Reset(2, 2).Encode()); got != again {
+	emptied := p.Reset(2, 2, ident.EntryID{})
+	emptied.Shards[1].From = ident.EntryID{}
+	if got := hex.EncodeToString(emptied.Encode()); got != again {
 		t.Errorf("with a shard that begins again, the record is %s, want %s", got, again)
+	}
+	const keeping = "0302027f0201020390030000ff0102000004f403"
+	if got := hex.EncodeToString(p.Reset(2, 2, ident.EntryID{Term: 4, Index: 500}).Encode()); got != keeping {
+		t.Errorf("with a shard that keeps the writes of the log, the record is %s, want %s", got, keeping)
+	}
+	if got := p.Reset(2, 2, ident.EntryID{Term: 1, Index: 1}).Shards[1].Begin(); got != p.Shards[1].First {
+		t.Errorf("with a log that has everything, the shard begins at %s, want %s", got, p.Shards[1].First)
 	}
 }
 
@@ -64,7 +71,7 @@ func TestPlacement_HasEachSlotOnce(t *testing.T) {
 		p := shard.New(rapid.IntRange(1, shard.MaxCount).Draw(t, "count"), drawMembers(t, 1), rapid.IntRange(1, 4).Draw(t, "copies"))
 		begin(p, ident.EntryID{Term: rapid.Uint64().Draw(t, "term"), Index: rapid.Uint64().Draw(t, "index")})
 		if n := rapid.IntRange(0, len(p.Shards)).Draw(t, "reset"); n > 0 {
-			p = p.Reset(n, 7)
+			p = p.Reset(n, 7, ident.EntryID{Term: 1, Index: rapid.Uint64().Draw(t, "base")})
 		}
 		next := 0
 		for n := range p.Shards {
@@ -81,7 +88,7 @@ func TestPlacement_HasEachSlotOnce(t *testing.T) {
 		}
 		back, err := shard.Decode(p.Encode())
 		if err != nil || back.Version != p.Version || !slices.EqualFunc(back.Shards, p.Shards, func(a, b shard.Shard) bool {
-			return a.Last == b.Last && a.First == b.First && slices.Equal(a.Members, b.Members)
+			return a.Last == b.Last && a.First == b.First && a.From == b.From && slices.Equal(a.Members, b.Members)
 		}) {
 			t.Fatalf("Decode(Encode(%+v)) = %+v, %v", p, back, err)
 		}
@@ -92,7 +99,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(shard.New(8, []ident.MemberID{1, 2, 3}, 2).Encode())
 	begun := shard.New(8, []ident.MemberID{1, 2, 3}, 2)
 	begin(begun, ident.EntryID{Term: 1, Index: 9})
-	f.Add(begun.Reset(3, 1).Encode())
+	f.Add(begun.Reset(3, 1, ident.EntryID{Term: 2, Index: 20}).Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p, err := shard.Decode(b); err == nil && !slices.Equal(p.Encode(), b) {
 			t.Errorf("%x decodes to %+v, which is encoded as %x", b, p, p.Encode())
@@ -263,46 +270,6 @@ func TestDefaultCopies(t *testing.T) {
 	}
 }
 
-func TestRelease(t *testing.T) {
-	for _, tc := range []struct {
-		name    string
-		durable [][]uint64
-		from    uint64
-		want    uint64
-		ok      bool
-	}{
-		{name: "the copy that is behind counts", durable: [][]uint64{{50, 40}, {60}}, want: 40, ok: true},
-		{name: "a shard without a copy holds everything", durable: [][]uint64{{50, 40}, {}}},
-		{name: "the log is not kept for a copy that is too far behind", durable: [][]uint64{{50, 10}, {60}}, from: 12, want: 50, ok: true},
-		{name: "it is kept for the next entry exactly", durable: [][]uint64{{50, 11}, {60}}, from: 12, want: 11, ok: true},
-		{name: "it is kept for the most advanced copy of a shard", durable: [][]uint64{{50}, {5, 3}}, from: 12, want: 5, ok: true},
-		{name: "no shards"},
-	} {
-		if got, ok := shard.Release(tc.durable, tc.from); ok != tc.ok || ok && got != tc.want {
-			t.Errorf("%s: Release = %d, %t, want %d, %t", tc.name, got, ok, tc.want, tc.ok)
-		}
-	}
-}
-
-// One slow copy holds back nothing; a shard holds back its writes alone.
-func TestPaces(t *testing.T) {
-	copies := [][]uint64{{90, 10}, {10, 5}, {}, {49}, {48}}
-	for _, tc := range []struct {
-		full bool
-		want map[int]shard.Pace
-	}{
-		{false, map[int]shard.Pace{2: shard.Behind, 5: shard.Behind}},
-		{true, map[int]shard.Pace{2: shard.Behind, 3: shard.Lost, 5: shard.Behind}},
-	} {
-		if got := shard.Paces(copies, 50, tc.full); !maps.Equal(got, tc.want) {
-			t.Errorf("Paces(full %t) = %v, want %v", tc.full, got, tc.want)
-		}
-	}
-	if got := shard.Paces(copies[:1], 50, true); got != nil {
-		t.Errorf("if all is well, Paces = %v, want nil", got)
-	}
-}
-
 // Merging parts of shards, and asking for more as long as Merge wants more, gives the front of a sort of everything. It
 // never asks a shard whose last item cannot be part of the result.
 func TestMerge_IsTheFrontOfAFullSort(t *testing.T) {
@@ -344,32 +311,6 @@ func TestMerge_IsTheFrontOfAFullSort(t *testing.T) {
 			}
 		}
 	})
-}
-
-// A snapshot that has nothing of the shards must not replace a log that a copy needs.
-func TestNeed_RefusesSnapshots(t *testing.T) {
-	t.Parallel()
-	p := shard.New(2, []ident.MemberID{1, 2}, 1) // shard 1 is on member 1, shard 2 on member 2
-	for _, tc := range []struct {
-		name    string
-		need    shard.Need
-		to      ident.MemberID
-		starved bool
-		want    error
-	}{
-		{"no shards", shard.Need{}, 2, false, nil},
-		{"copies have stored what the snapshot reflects", shard.Need{Index: 11, Placement: p}, 2, false, nil},
-		{"copies have not", shard.Need{Index: 10, Placement: p}, 2, false, &shard.BehindError{Index: 10, Need: 10}},
-		{"a voter that cannot continue otherwise", shard.Need{Index: 10, Placement: p}, 2, true, nil},
-		{"that voter may have the last copy", shard.Need{Index: 10, Silent: []int{2}, Placement: p}, 2, true, &shard.LastCopyError{Shard: 2}},
-		{"that voter holds other shards", shard.Need{Index: 10, Silent: []int{1}, Placement: p}, 2, true, nil},
-		{"a shard is lost elsewhere", shard.Need{Index: 10, Lost: []int{1}, Placement: p}, 2, false, nil},
-		{"the member may have the last copy", shard.Need{Index: 10, Lost: []int{1, 2}, Placement: p}, 2, false, &shard.LastCopyError{Shard: 2}},
-	} {
-		if got := tc.need.Refuses(10, tc.to, tc.starved); !reflect.DeepEqual(got, tc.want) {
-			t.Errorf("%s: %v, want %v", tc.name, got, tc.want)
-		}
-	}
 }
 
 // Member 3 has room and holds the last shard already. It takes a copy that was planned for another member, not one that exists.

@@ -53,6 +53,9 @@ type Header struct {
 	// Manifest is encoded; nil if no artifact is needed. From is the position of the first chunk.
 	Manifest []byte
 	From     Cursor
+	// LogFrom is the first log entry that shards need; 0: there are no shards. A log that replaces the consumer's log must
+	// reach back to it.
+	LogFrom uint64
 }
 
 // Cursor is a position in an artifact: the index of a file in the manifest, and an offset in it.
@@ -120,6 +123,7 @@ type Artifact struct {
 	ID       ID
 	Term     uint64 // of the source when the transfer began
 	Manifest *Manifest
+	LogFrom  uint64 // see Header
 }
 
 // Fetch requests an artifact from src and receives it. It returns nil and no error if the source's log has the
@@ -165,7 +169,7 @@ func (f *Fetcher) fetch(ctx context.Context, src Source, r Request) (*Artifact, 
 	if err != nil {
 		return nil, fmt.Errorf("fetch artifact %s of group %s: %w", f.in.id, r.Group, err)
 	}
-	return &Artifact{ID: f.in.id, Term: h.Term, Manifest: f.in.manifest}, nil
+	return &Artifact{ID: f.in.id, Term: h.Term, Manifest: f.in.manifest, LogFrom: h.LogFrom}, nil
 }
 
 // Needed asks src whether an artifact is needed, without receiving it.

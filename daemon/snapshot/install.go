@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
@@ -51,6 +52,9 @@ type Install struct {
 	Term uint64
 	// NewLog replaces the log by a new one that begins after the artifact; nil: the log stays. Its Dir is ignored.
 	NewLog *wal.Options
+	// Tail is the directory of a durable, closed log that ends with the entry of the artifact. If it is set, the new log
+	// begins with its entries.
+	Tail string
 }
 
 // Run makes the artifact the current generation of a group whose replica is closed. It raises the stored vote
@@ -69,10 +73,31 @@ func (i Install) Run() (datadir.Generation, error) {
 		newLog = func(dir string) error {
 			o := *i.NewLog
 			o.Dir = dir
-			return wal.Create(o, at, &pb.HardState{Term: new(vote.Term), Vote: new(vote.Vote), Commit: new(at.Index)})
+			hs := &pb.HardState{Term: new(vote.Term), Vote: new(vote.Vote), Commit: new(at.Index)}
+			if i.Tail != "" {
+				return adopt(i.Tail, o, at, hs)
+			}
+			return wal.Create(o, at, hs)
 		}
 	}
 	return i.Files.Install(i.Artifact.ID.String(), newLog)
+}
+
+// adopt moves the log in the directory tail, which must end with the entry at, to o.Dir and gives it the hard state hs.
+func adopt(tail string, o wal.Options, at ident.EntryID, hs *pb.HardState) error {
+	if err := durable.Rename(o.FS, tail, o.Dir); err != nil {
+		return err
+	}
+	log, recovered, err := wal.Open(o)
+	if err != nil {
+		return err
+	}
+	if recovered.Last != at {
+		err = fmt.Errorf("the fetched log ends with entry %s, and the artifact with %s", recovered.Last, at)
+	} else {
+		err = log.Append([]wal.Frame{{HardState: hs}}, true)
+	}
+	return errors.Join(err, log.Close())
 }
 
 // Verify returns an error unless p is the position of the state that the artifact describes.

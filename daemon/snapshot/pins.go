@@ -148,8 +148,8 @@ type Retention struct {
 	// Shards is the first entry that a copy of a shard needs; 0: there are no shards. Like those that are not flushed,
 	// the entries from there on may exist only in logs.
 	Shards uint64
-	// Copies is the first entry that a copy on this member needs; 0: none does. Without it the copy has to be fetched
-	// again.
+	// Copies is the first entry that a copy on this member needs; 0: none does. The cap does not apply, because the
+	// leader counts such a copy as soon as it has applied the entries, before it has stored them.
 	Copies uint64
 	// Live has the match indexes of the followers that are in contact with this leader. After a lost or late
 	// message raft sends entries again from right after the match index, and without them would require an
@@ -170,7 +170,7 @@ func (r Retention) Keep() uint64 {
 		}
 	}
 	if r.Copies > 0 {
-		others = min(others, r.Copies)
+		keep = min(keep, r.Copies)
 	}
 	if r.Shards > 0 {
 		keep = min(keep, r.Shards)

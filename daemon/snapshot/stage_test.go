@@ -372,7 +372,7 @@ func TestRetention(t *testing.T) {
 		{"a feed that is up to date", Retention{First: 10, Flushed: 900, Size: 500, Pinned: Unpinned, Feeds: 901}, 500},
 		{"not beyond what is flushed", Retention{First: 10, Flushed: 300, Size: 500, Pinned: Unpinned}, 301},
 		{"not beyond what a copy of a shard needs", Retention{First: 10, Flushed: 900, Size: 500, Cap: 400, Pinned: Unpinned, Shards: 120, Copies: 300}, 120},
-		{"nor one on this member, up to the cap", Retention{First: 10, Flushed: 900, Size: 500, Cap: 200, Pinned: Unpinned, Shards: 450, Copies: 300}, 300},
+		{"nor one on this member, whatever the cap", Retention{First: 10, Flushed: 900, Size: 500, Cap: 400, Pinned: Unpinned, Shards: 450, Copies: 300}, 300},
 		{"not beyond a pin", Retention{First: 10, Flushed: 900, Size: 500, Pinned: 200}, 200},
 		{"a pin beyond the size", Retention{First: 10, Flushed: 900, Size: 500, Pinned: 700}, 500},
 		{"not beyond a live follower", Retention{First: 10, Flushed: 900, Size: 500, Pinned: Unpinned, Live: []uint64{800, 250}}, 251},

@@ -97,6 +97,26 @@ func (p port) FetchSnapshot(ctx context.Context, addr string, r peer.SnapshotReq
 	return *t.header, peer.NewSnapshotStream(next), nil
 }
 
+// ReadLog is answered at once or not at all. A reply may have only the first entries, so that callers need several.
+func (p port) ReadLog(ctx context.Context, addr string, r peer.LogRequest) (peer.LogReply, error) {
+	c := p.m.c
+	o, err := p.reach(addr)
+	if err != nil {
+		return peer.LogReply{}, err
+	}
+	if c.chance(0.1) {
+		return peer.LogReply{}, errBroken
+	}
+	reply, err := o.process.Handler().ReadLog(ctx, r)
+	if n := len(reply.Entries); n > 0 {
+		c.sometimes("log of another member read")
+		if c.chance(0.5) {
+			reply.Entries = reply.Entries[:1+c.rng.IntN(n)]
+		}
+	}
+	return reply, err
+}
+
 var errBroken = errors.New("the connection broke")
 
 // transfer gathers what a source sends, until the connection breaks.

@@ -128,6 +128,10 @@ func (n *node) Permit(context.Context, string, peer.PermitRequest) (peer.PermitR
 	return peer.PermitReply{}, errors.ErrUnsupported
 }
 
+func (n *node) ReadLog(context.Context, string, peer.LogRequest) (peer.LogReply, error) {
+	return peer.LogReply{}, errors.ErrUnsupported
+}
+
 // SendOutbox hands a delivery on as a call.
 func (n *node) SendOutbox(ctx context.Context, addr string, r peer.OutboxRequest) error {
 	n.room.mu.Lock()

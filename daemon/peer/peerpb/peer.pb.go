@@ -1179,6 +1179,7 @@ type SnapshotHeader struct {
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`        // of the callee; every chunk has the same
 	Manifest      []byte                 `protobuf:"bytes,3,opt,name=manifest,proto3" json:"manifest,omitempty"` // package snapshot
 	From          *SnapshotCursor        `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	LogFrom       uint64                 `protobuf:"varint,5,opt,name=log_from,json=logFrom,proto3" json:"log_from,omitempty"` // the first log entry that shards need; 0: there are none, or an older binary
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1239,6 +1240,13 @@ func (x *SnapshotHeader) GetFrom() *SnapshotCursor {
 		return x.From
 	}
 	return nil
+}
+
+func (x *SnapshotHeader) GetLogFrom() uint64 {
+	if x != nil {
+		return x.LogFrom
+	}
+	return 0
 }
 
 type SnapshotChunk struct {
@@ -1749,6 +1757,187 @@ func (*OutboxReply) Descriptor() ([]byte, []int) {
 	return file_peer_proto_rawDescGZIP(), []int{23}
 }
 
+// LogRequest asks for the entries in (after, upto].
+type LogRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Upto          uint64                 `protobuf:"varint,3,opt,name=upto,proto3" json:"upto,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogRequest) Reset() {
+	*x = LogRequest{}
+	mi := &file_peer_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogRequest) ProtoMessage() {}
+
+func (x *LogRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
+func (*LogRequest) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *LogRequest) GetHello() *Hello {
+	if x != nil {
+		return x.Hello
+	}
+	return nil
+}
+
+func (x *LogRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *LogRequest) GetUpto() uint64 {
+	if x != nil {
+		return x.Upto
+	}
+	return 0
+}
+
+type LogReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PrevTerm      uint64                 `protobuf:"varint,1,opt,name=prev_term,json=prevTerm,proto3" json:"prev_term,omitempty"`
+	PrevIndex     uint64                 `protobuf:"varint,2,opt,name=prev_index,json=prevIndex,proto3" json:"prev_index,omitempty"` // of the entry before entries; above after if the log begins later
+	Entries       []*raftpb.Entry        `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
+	Voids         []*VoidRecord          `protobuf:"bytes,4,rep,name=voids,proto3" json:"voids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogReply) Reset() {
+	*x = LogReply{}
+	mi := &file_peer_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogReply) ProtoMessage() {}
+
+func (x *LogReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogReply.ProtoReflect.Descriptor instead.
+func (*LogReply) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *LogReply) GetPrevTerm() uint64 {
+	if x != nil {
+		return x.PrevTerm
+	}
+	return 0
+}
+
+func (x *LogReply) GetPrevIndex() uint64 {
+	if x != nil {
+		return x.PrevIndex
+	}
+	return 0
+}
+
+func (x *LogReply) GetEntries() []*raftpb.Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *LogReply) GetVoids() []*VoidRecord {
+	if x != nil {
+		return x.Voids
+	}
+	return nil
+}
+
+type VoidRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Record        []byte                 `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"` // package entity
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VoidRecord) Reset() {
+	*x = VoidRecord{}
+	mi := &file_peer_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VoidRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VoidRecord) ProtoMessage() {}
+
+func (x *VoidRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VoidRecord.ProtoReflect.Descriptor instead.
+func (*VoidRecord) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *VoidRecord) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *VoidRecord) GetRecord() []byte {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
 var File_peer_proto protoreflect.FileDescriptor
 
 const file_peer_proto_rawDesc = "" +
@@ -1856,12 +2045,13 @@ const file_peer_proto_rawDesc = "" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\"z\n" +
 	"\rSnapshotFrame\x125\n" +
 	"\x06header\x18\x01 \x01(\v2\x1d.tidal.peer.v1.SnapshotHeaderR\x06header\x122\n" +
-	"\x05chunk\x18\x02 \x01(\v2\x1c.tidal.peer.v1.SnapshotChunkR\x05chunk\"\x8b\x01\n" +
+	"\x05chunk\x18\x02 \x01(\v2\x1c.tidal.peer.v1.SnapshotChunkR\x05chunk\"\xa6\x01\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06needed\x18\x01 \x01(\bR\x06needed\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x1a\n" +
 	"\bmanifest\x18\x03 \x01(\fR\bmanifest\x121\n" +
-	"\x04from\x18\x04 \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x04from\"\x82\x01\n" +
+	"\x04from\x18\x04 \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x04from\x12\x19\n" +
+	"\blog_from\x18\x05 \x01(\x04R\alogFrom\"\x82\x01\n" +
 	"\rSnapshotChunk\x12-\n" +
 	"\x02at\x18\x01 \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x02at\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x1a\n" +
@@ -1893,7 +2083,22 @@ const file_peer_proto_rawDesc = "" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x14\n" +
 	"\x05write\x18\x03 \x01(\fR\x05write\"\r\n" +
-	"\vOutboxReply2\xef\x03\n" +
+	"\vOutboxReply\"b\n" +
+	"\n" +
+	"LogRequest\x12*\n" +
+	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x12\n" +
+	"\x04upto\x18\x03 \x01(\x04R\x04upto\"\xa0\x01\n" +
+	"\bLogReply\x12\x1b\n" +
+	"\tprev_term\x18\x01 \x01(\x04R\bprevTerm\x12\x1d\n" +
+	"\n" +
+	"prev_index\x18\x02 \x01(\x04R\tprevIndex\x12'\n" +
+	"\aentries\x18\x03 \x03(\v2\r.raftpb.EntryR\aentries\x12/\n" +
+	"\x05voids\x18\x04 \x03(\v2\x19.tidal.peer.v1.VoidRecordR\x05voids\":\n" +
+	"\n" +
+	"VoidRecord\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
+	"\x06record\x18\x02 \x01(\fR\x06record2\xae\x04\n" +
 	"\x04Peer\x12?\n" +
 	"\x05Probe\x12\x1b.tidal.peer.v1.ProbeRequest\x1a\x19.tidal.peer.v1.ProbeReply\x128\n" +
 	"\x06Stream\x12\x14.tidal.peer.v1.Frame\x1a\x14.tidal.peer.v1.Frame(\x010\x01\x12O\n" +
@@ -1902,7 +2107,8 @@ const file_peer_proto_rawDesc = "" +
 	"\bFarewell\x12\x1e.tidal.peer.v1.FarewellRequest\x1a\x1c.tidal.peer.v1.FarewellReply\x12B\n" +
 	"\x06Permit\x12\x1c.tidal.peer.v1.PermitRequest\x1a\x1a.tidal.peer.v1.PermitReply\x12F\n" +
 	"\n" +
-	"TakeOutbox\x12\x1c.tidal.peer.v1.OutboxRequest\x1a\x1a.tidal.peer.v1.OutboxReplyB-Z+github.com/tidaldb/tidal/daemon/peer/peerpbb\x06proto3"
+	"TakeOutbox\x12\x1c.tidal.peer.v1.OutboxRequest\x1a\x1a.tidal.peer.v1.OutboxReply\x12=\n" +
+	"\aReadLog\x12\x19.tidal.peer.v1.LogRequest\x1a\x17.tidal.peer.v1.LogReplyB-Z+github.com/tidaldb/tidal/daemon/peer/peerpbb\x06proto3"
 
 var (
 	file_peer_proto_rawDescOnce sync.Once
@@ -1916,7 +2122,7 @@ func file_peer_proto_rawDescGZIP() []byte {
 	return file_peer_proto_rawDescData
 }
 
-var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_peer_proto_goTypes = []any{
 	(*Frame)(nil),           // 0: tidal.peer.v1.Frame
 	(*CopyReport)(nil),      // 1: tidal.peer.v1.CopyReport
@@ -1942,7 +2148,11 @@ var file_peer_proto_goTypes = []any{
 	(*PermitReply)(nil),     // 21: tidal.peer.v1.PermitReply
 	(*OutboxRequest)(nil),   // 22: tidal.peer.v1.OutboxRequest
 	(*OutboxReply)(nil),     // 23: tidal.peer.v1.OutboxReply
-	(*raftpb.Message)(nil),  // 24: raftpb.Message
+	(*LogRequest)(nil),      // 24: tidal.peer.v1.LogRequest
+	(*LogReply)(nil),        // 25: tidal.peer.v1.LogReply
+	(*VoidRecord)(nil),      // 26: tidal.peer.v1.VoidRecord
+	(*raftpb.Message)(nil),  // 27: raftpb.Message
+	(*raftpb.Entry)(nil),    // 28: raftpb.Entry
 }
 var file_peer_proto_depIdxs = []int32{
 	6,  // 0: tidal.peer.v1.Frame.hello:type_name -> tidal.peer.v1.Hello
@@ -1953,7 +2163,7 @@ var file_peer_proto_depIdxs = []int32{
 	3,  // 5: tidal.peer.v1.Frame.digests:type_name -> tidal.peer.v1.DigestReport
 	8,  // 6: tidal.peer.v1.Frame.at:type_name -> tidal.peer.v1.GroupPosition
 	1,  // 7: tidal.peer.v1.Frame.copies:type_name -> tidal.peer.v1.CopyReport
-	24, // 8: tidal.peer.v1.Batch.messages:type_name -> raftpb.Message
+	27, // 8: tidal.peer.v1.Batch.messages:type_name -> raftpb.Message
 	8,  // 9: tidal.peer.v1.Hello.groups:type_name -> tidal.peer.v1.GroupPosition
 	7,  // 10: tidal.peer.v1.Hello.history:type_name -> tidal.peer.v1.History
 	8,  // 11: tidal.peer.v1.Hello.booted:type_name -> tidal.peer.v1.GroupPosition
@@ -1966,25 +2176,30 @@ var file_peer_proto_depIdxs = []int32{
 	6,  // 18: tidal.peer.v1.BarrierRequest.hello:type_name -> tidal.peer.v1.Hello
 	6,  // 19: tidal.peer.v1.PermitRequest.hello:type_name -> tidal.peer.v1.Hello
 	6,  // 20: tidal.peer.v1.OutboxRequest.hello:type_name -> tidal.peer.v1.Hello
-	9,  // 21: tidal.peer.v1.Peer.Probe:input_type -> tidal.peer.v1.ProbeRequest
-	0,  // 22: tidal.peer.v1.Peer.Stream:input_type -> tidal.peer.v1.Frame
-	11, // 23: tidal.peer.v1.Peer.FetchSnapshot:input_type -> tidal.peer.v1.SnapshotRequest
-	16, // 24: tidal.peer.v1.Peer.Barrier:input_type -> tidal.peer.v1.BarrierRequest
-	18, // 25: tidal.peer.v1.Peer.Farewell:input_type -> tidal.peer.v1.FarewellRequest
-	20, // 26: tidal.peer.v1.Peer.Permit:input_type -> tidal.peer.v1.PermitRequest
-	22, // 27: tidal.peer.v1.Peer.TakeOutbox:input_type -> tidal.peer.v1.OutboxRequest
-	10, // 28: tidal.peer.v1.Peer.Probe:output_type -> tidal.peer.v1.ProbeReply
-	0,  // 29: tidal.peer.v1.Peer.Stream:output_type -> tidal.peer.v1.Frame
-	13, // 30: tidal.peer.v1.Peer.FetchSnapshot:output_type -> tidal.peer.v1.SnapshotFrame
-	17, // 31: tidal.peer.v1.Peer.Barrier:output_type -> tidal.peer.v1.BarrierReply
-	19, // 32: tidal.peer.v1.Peer.Farewell:output_type -> tidal.peer.v1.FarewellReply
-	21, // 33: tidal.peer.v1.Peer.Permit:output_type -> tidal.peer.v1.PermitReply
-	23, // 34: tidal.peer.v1.Peer.TakeOutbox:output_type -> tidal.peer.v1.OutboxReply
-	28, // [28:35] is the sub-list for method output_type
-	21, // [21:28] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	6,  // 21: tidal.peer.v1.LogRequest.hello:type_name -> tidal.peer.v1.Hello
+	28, // 22: tidal.peer.v1.LogReply.entries:type_name -> raftpb.Entry
+	26, // 23: tidal.peer.v1.LogReply.voids:type_name -> tidal.peer.v1.VoidRecord
+	9,  // 24: tidal.peer.v1.Peer.Probe:input_type -> tidal.peer.v1.ProbeRequest
+	0,  // 25: tidal.peer.v1.Peer.Stream:input_type -> tidal.peer.v1.Frame
+	11, // 26: tidal.peer.v1.Peer.FetchSnapshot:input_type -> tidal.peer.v1.SnapshotRequest
+	16, // 27: tidal.peer.v1.Peer.Barrier:input_type -> tidal.peer.v1.BarrierRequest
+	18, // 28: tidal.peer.v1.Peer.Farewell:input_type -> tidal.peer.v1.FarewellRequest
+	20, // 29: tidal.peer.v1.Peer.Permit:input_type -> tidal.peer.v1.PermitRequest
+	22, // 30: tidal.peer.v1.Peer.TakeOutbox:input_type -> tidal.peer.v1.OutboxRequest
+	24, // 31: tidal.peer.v1.Peer.ReadLog:input_type -> tidal.peer.v1.LogRequest
+	10, // 32: tidal.peer.v1.Peer.Probe:output_type -> tidal.peer.v1.ProbeReply
+	0,  // 33: tidal.peer.v1.Peer.Stream:output_type -> tidal.peer.v1.Frame
+	13, // 34: tidal.peer.v1.Peer.FetchSnapshot:output_type -> tidal.peer.v1.SnapshotFrame
+	17, // 35: tidal.peer.v1.Peer.Barrier:output_type -> tidal.peer.v1.BarrierReply
+	19, // 36: tidal.peer.v1.Peer.Farewell:output_type -> tidal.peer.v1.FarewellReply
+	21, // 37: tidal.peer.v1.Peer.Permit:output_type -> tidal.peer.v1.PermitReply
+	23, // 38: tidal.peer.v1.Peer.TakeOutbox:output_type -> tidal.peer.v1.OutboxReply
+	25, // 39: tidal.peer.v1.Peer.ReadLog:output_type -> tidal.peer.v1.LogReply
+	32, // [32:40] is the sub-list for method output_type
+	24, // [24:32] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_peer_proto_init() }
@@ -1998,7 +2213,7 @@ func file_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_proto_rawDesc), len(file_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -29,6 +29,7 @@ const (
 	Peer_Farewell_FullMethodName      = "/tidal.peer.v1.Peer/Farewell"
 	Peer_Permit_FullMethodName        = "/tidal.peer.v1.Peer/Permit"
 	Peer_TakeOutbox_FullMethodName    = "/tidal.peer.v1.Peer/TakeOutbox"
+	Peer_ReadLog_FullMethodName       = "/tidal.peer.v1.Peer/ReadLog"
 )
 
 // PeerClient is the client API for Peer service.
@@ -56,6 +57,9 @@ type PeerClient interface {
 	// TakeOutbox sends operations of an outbox to the leader. The response only means that
 	// the leader will propose them.
 	TakeOutbox(ctx context.Context, in *OutboxRequest, opts ...grpc.CallOption) (*OutboxReply, error)
+	// ReadLog returns applied entries of the callee's log with their void records, for the copies of
+	// shards and for a log that is to lead up to an artifact.
+	ReadLog(ctx context.Context, in *LogRequest, opts ...grpc.CallOption) (*LogReply, error)
 }
 
 type peerClient struct {
@@ -148,6 +152,16 @@ func (c *peerClient) TakeOutbox(ctx context.Context, in *OutboxRequest, opts ...
 	return out, nil
 }
 
+func (c *peerClient) ReadLog(ctx context.Context, in *LogRequest, opts ...grpc.CallOption) (*LogReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LogReply)
+	err := c.cc.Invoke(ctx, Peer_ReadLog_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServer is the server API for Peer service.
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
@@ -173,6 +187,9 @@ type PeerServer interface {
 	// TakeOutbox sends operations of an outbox to the leader. The response only means that
 	// the leader will propose them.
 	TakeOutbox(context.Context, *OutboxRequest) (*OutboxReply, error)
+	// ReadLog returns applied entries of the callee's log with their void records, for the copies of
+	// shards and for a log that is to lead up to an artifact.
+	ReadLog(context.Context, *LogRequest) (*LogReply, error)
 	mustEmbedUnimplementedPeerServer()
 }
 
@@ -203,6 +220,9 @@ func (UnimplementedPeerServer) Permit(context.Context, *PermitRequest) (*PermitR
 }
 func (UnimplementedPeerServer) TakeOutbox(context.Context, *OutboxRequest) (*OutboxReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method TakeOutbox not implemented")
+}
+func (UnimplementedPeerServer) ReadLog(context.Context, *LogRequest) (*LogReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadLog not implemented")
 }
 func (UnimplementedPeerServer) mustEmbedUnimplementedPeerServer() {}
 func (UnimplementedPeerServer) testEmbeddedByValue()              {}
@@ -333,6 +353,24 @@ func _Peer_TakeOutbox_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_ReadLog_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LogRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).ReadLog(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_ReadLog_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).ReadLog(ctx, req.(*LogRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peer_ServiceDesc is the grpc.ServiceDesc for Peer service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -359,6 +397,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TakeOutbox",
 			Handler:    _Peer_TakeOutbox_Handler,
+		},
+		{
+			MethodName: "ReadLog",
+			Handler:    _Peer_ReadLog_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

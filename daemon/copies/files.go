@@ -1,0 +1,143 @@
+package copies
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+const (
+	// The suffixes of directories beside those of the copies: a copy is created, rebuilt or received in one of the first three,
+	// and complete in the fourth, which then takes the place of the copy.
+	beginning = ".new"
+	replaying = ".replaying"
+	receiving = ".incoming"
+	received  = ".next"
+	// staging is the directory of what other members fetch.
+	staging = "staged"
+	// kept is the directory of copies from before a reset. Only an operator deletes them.
+	kept = "kept"
+)
+
+// dir is the directory of a copy.
+func (o *Options) dir(number int) string { return o.FS.PathJoin(o.Dir, strconv.Itoa(number)) }
+
+// size returns about how many bytes the files of a copy have: they come and go meanwhile.
+func (o *Options) size(number int) (bytes int64) {
+	names, _ := o.FS.List(o.dir(number))
+	slices.Sort(names) // a simulation repeats its calls
+	for _, name := range names {
+		if info, err := o.FS.Stat(o.FS.PathJoin(o.dir(number), name)); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
+// load opens the copies on the disk, once. Fetched copies that are complete take their place; what is not is removed.
+func (m *Manager) load() (err error) {
+	if m.loaded {
+		return nil
+	}
+	defer func() { m.loaded = err == nil }()
+	names, err := m.opts.FS.List(m.opts.Dir)
+	if err != nil {
+		if _, missing := m.opts.FS.Stat(m.opts.Dir); errors.Is(missing, os.ErrNotExist) {
+			return nil // there was never a copy
+		}
+		return err
+	}
+	numbers := map[int]bool{}
+	slices.Sort(names)
+	for _, name := range names {
+		if name == kept || name == settledName {
+			continue
+		}
+		number, complete := strings.CutSuffix(name, received)
+		n, err := strconv.Atoi(number)
+		switch {
+		case err != nil:
+			err = m.opts.FS.RemoveAll(m.opts.FS.PathJoin(m.opts.Dir, name))
+		case complete:
+			err = m.opts.adopt(n)
+		}
+		if err != nil {
+			return err
+		}
+		if n > 0 {
+			numbers[n] = true
+		}
+	}
+	var all []*held
+	for _, n := range slices.Sorted(maps.Keys(numbers)) {
+		all = append(all, m.open(n))
+	}
+	m.keep(all)
+	return nil
+}
+
+// create makes an empty copy. Its directory has its name only once it is complete.
+func (o *Options) create(n int, at state.Position) error {
+	temp := o.dir(n) + beginning
+	if err := o.createIn(temp, at); err != nil {
+		return err
+	}
+	if err := o.FS.Rename(temp, o.dir(n)); err != nil {
+		return err
+	}
+	return durable.SyncDir(o.FS, o.Dir)
+}
+
+// createIn makes an empty store in dir, in place of what an earlier attempt has left.
+func (o *Options) createIn(dir string, at state.Position) error {
+	if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
+		return err
+	}
+	if err := o.FS.RemoveAll(dir); err != nil {
+		return err
+	}
+	return state.Create(o.store(dir), at, func(*state.Batch) error { return nil })
+}
+
+// discard deletes the closed copy of shard n. It renames the directory first, because load would take a half-deleted copy
+// for a damaged one.
+func (o *Options) discard(n int) error {
+	temp := o.dir(n) + beginning
+	if err := o.FS.RemoveAll(temp); err != nil {
+		return err
+	}
+	if err := durable.Rename(o.FS, o.dir(n), temp); err != nil {
+		return err
+	}
+	return o.FS.RemoveAll(temp)
+}
+
+// moveAside keeps the closed copy of shard n from before the reset at the given index.
+func (o *Options) moveAside(n int, reset uint64) error {
+	dir := o.FS.PathJoin(o.Dir, kept)
+	if err := durable.MkdirAll(o.FS, dir, 0o700); err != nil {
+		return err
+	}
+	to := o.FS.PathJoin(dir, fmt.Sprintf("%d-before-%d", n, reset))
+	if _, err := o.FS.Stat(to); err == nil { // a copy that was on its way has arrived after the reset
+		return o.discard(n)
+	}
+	if err := durable.Rename(o.FS, o.dir(n), to); err != nil {
+		return err
+	}
+	o.Logger.Warn("copy of a shard moved aside after a reset", slog.Int("shard", n), slog.String("dir", to))
+	return nil
+}
+
+func (o *Options) store(dir string) state.Options {
+	return state.Options{FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Bulky: entity.BulkyTables(), Foreground: o.Foreground}
+}

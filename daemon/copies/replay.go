@@ -1,0 +1,177 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// A copy does not depend on the log of its own member. Members drop their logs at different times, so another one may still have
+// the entries that an old copy lacks, or even all entries since a shard began.
+
+// errNoLog reports that no member that responds has the next entry for a copy.
+var errNoLog = errors.New("no log reaches back to the copy")
+
+// LongestLog returns the earliest entry after which the log of a member that responds begins.
+func (m *Manager) LongestLog(ctx context.Context) (base ident.EntryID, err error) {
+	var errs []error
+	for _, id := range m.opts.Members() {
+		reply, err := m.opts.ReadLog(ctx, id, peer.LogRequest{})
+		if err != nil {
+			errs = append(errs, err)
+		} else if base.Index == 0 || reply.Prev.Index < base.Index {
+			base = reply.Prev
+		}
+	}
+	if base.Index == 0 {
+		return base, fmt.Errorf("find the longest log: %w", errors.Join(errs...))
+	}
+	return base, nil
+}
+
+// replay calls each with the entries in (after, upto] and their void records, in order, from whichever logs have them. Errors:
+// errNoLog, the cause of ctx, those of each.
+func (o *Options) replay(ctx context.Context, after, upto uint64, each func([]*pb.Entry, map[uint64]entity.Void) error) error {
+	read := func(from ident.MemberID, upto uint64) (peer.LogReply, bool) {
+		reply, err := o.ReadLog(ctx, from, peer.LogRequest{After: after, Upto: upto})
+		return reply, err == nil && reply.Prev.Index == after && len(reply.Entries) > 0
+	}
+	var source ident.MemberID
+	for after < upto {
+		var reply peer.LogReply
+		found := false
+		if source != 0 {
+			reply, found = read(source, upto)
+		}
+		for members := o.Members(); !found && len(members) > 0; members = members[1:] {
+			source = members[0]
+			reply, found = read(source, after+1) // a log that begins later sends nothing for this range
+		}
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		if !found {
+			return errNoLog
+		}
+		voids := make(map[uint64]entity.Void, len(reply.Voids))
+		for index, record := range reply.Voids {
+			void, err := entity.DecodeVoid(record)
+			if err != nil {
+				return fmt.Errorf("read the log of member %s: %w", source, err)
+			}
+			voids[index] = void
+		}
+		if err := each(reply.Entries, voids); err != nil {
+			return err
+		}
+		after += uint64(len(reply.Entries))
+	}
+	return nil
+}
+
+// behind reports whether the copy is sound, but the log of this member no longer has its next entry.
+func (h *held) behind() bool {
+	err := h.failed.Load()
+	return err != nil && errors.Is(*err, errBehind)
+}
+
+// catchUp brings a copy that is behind up to date from the logs of other members, and puts it back in service. Progress survives
+// an error. Errors: as of replay.
+func (m *Manager) catchUp(ctx context.Context, h *held) error {
+	was := h.applied()
+	// The copy must not pass an entry whose placement was not compared with it yet, because that one may reset its shard.
+	err := m.opts.replay(ctx, was, m.applied.Load(), func(entries []*pb.Entry, voids map[uint64]entity.Void) error {
+		return m.whileHeld(h, func() error { return h.copy.Replay(entries, voids, m.schemas, m.Placement(), h.number) })
+	})
+	if err != nil {
+		return err
+	}
+	return m.whileHeld(h, func() error {
+		if _, err := h.store.Flush(); err != nil { // after a crash, no log on this disk could bring it here again
+			return err
+		}
+		h.failed.Store(nil)
+		m.opts.Logger.Info("copy of a shard caught up from another log", slog.Int("shard", h.number), slog.Uint64("first", was+1), slog.Uint64("index", h.applied()))
+		return nil
+	})
+}
+
+// whileHeld calls change with the present schemas loaded, unless the copy was closed. An error of change fails the copy.
+func (m *Manager) whileHeld(h *held, change func() error) error {
+	m.turn.Lock()
+	defer m.turn.Unlock()
+	r, err := m.opts.Replica()
+	if err = errors.Join(err, h.open.Err()); err != nil {
+		return err
+	}
+	view := r.View()
+	if err := errors.Join(m.loadSchemas(view), view.Close()); err != nil {
+		return err
+	}
+	if err = change(); err != nil {
+		h.failed.Store(&err)
+	}
+	return err
+}
+
+// rebuild makes a copy of shard n from the logs alone, and leaves it where a fetched copy arrives. Errors: as of replay.
+func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
+	view := r.View()
+	now := view.Position()
+	p, err := apply.Placement(view)
+	var schemas apply.Schemas
+	if err == nil {
+		schemas, err = apply.LoadSchemas(view)
+	}
+	if err := errors.Join(err, view.Close()); err != nil {
+		return err
+	}
+	if n > len(p.Shards) {
+		return errNoLog // the state was replaced by an older one
+	}
+	o, begin := &m.opts, p.Shards[n-1].Begin()
+	dir := o.dir(n) + replaying
+	var store *state.Store
+	var c *apply.Copy
+	open := func() (err error) { // only once a log was found, because this is tried every second for a shard that is lost
+		if store != nil {
+			return nil
+		}
+		if err := o.createIn(dir, state.Position{Applied: begin, Conf: now.Conf}); err != nil {
+			return err
+		}
+		if store, err = state.Open(o.store(dir)); err == nil {
+			c, err = apply.NewCopy(store)
+		}
+		return err
+	}
+	err = o.replay(ctx, begin.Index, now.Applied.Index, func(entries []*pb.Entry, voids map[uint64]entity.Void) error {
+		if err := open(); err != nil {
+			return err
+		}
+		return c.Replay(entries, voids, schemas, p, n)
+	})
+	if err == nil {
+		err = open()
+	}
+	if store == nil {
+		return err
+	}
+	if err == nil {
+		_, err = store.Flush()
+	}
+	if err = errors.Join(err, store.Close()); err != nil {
+		return errors.Join(err, o.FS.RemoveAll(dir))
+	}
+	o.Logger.Info("copy of a shard rebuilt from the log", slog.Int("shard", n), slog.Uint64("first", begin.Index+1), slog.Uint64("index", now.Applied.Index))
+	return o.FS.Rename(dir, o.dir(n)+received)
+}

@@ -1,0 +1,101 @@
+package member
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/snapshot"
+)
+
+// newCopies makes the manager of this member's copies of shards.
+func (m *Member) newCopies() *copies.Manager {
+	o := m.opts
+	return copies.New(copies.Options{
+		FS: o.FS, Dir: o.Dir.ShardsDir(), Self: func() ident.MemberID { return o.Dir.Member().ID },
+		Cluster: func() ident.ClusterID { return o.Dir.Member().Cluster },
+		Replica: func() (copies.Replica, error) { return m.Replica() },
+		Fetch:   m.fetchCopy, Members: m.inContact, ReadLog: m.readLog,
+		Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
+		Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
+	})
+}
+
+// inContact returns this member, and then the peers to which it is connected.
+func (m *Member) inContact() []ident.MemberID {
+	peers := m.handler.connected.all()
+	slices.Sort(peers)
+	return append([]ident.MemberID{m.opts.Dir.Member().ID}, peers...)
+}
+
+// readLog reads the log of a member, which may be this one.
+func (m *Member) readLog(ctx context.Context, from ident.MemberID, r peer.LogRequest) (peer.LogReply, error) {
+	if from == m.opts.Dir.Member().ID {
+		k := m.maintainer()
+		if k == nil {
+			return peer.LogReply{}, lifecycle.ErrNoData
+		}
+		return k.ReadLog(r)
+	}
+	addr, err := m.addrOf(from)
+	if err != nil {
+		return peer.LogReply{}, err
+	}
+	r.Hello = m.handler.SelfHello()
+	return m.net.ReadLog(ctx, addr, r)
+}
+
+// fetchCopy asks another member for its copy of a shard.
+func (m *Member) fetchCopy(ctx context.Context, from ident.MemberID, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
+	addr, err := m.addrOf(from)
+	if err != nil {
+		return peer.SnapshotHeader{}, nil, err
+	}
+	r.Hello = m.handler.SelfHello()
+	return m.net.FetchSnapshot(ctx, addr, r)
+}
+
+// addrOf returns the address of a member's peer port.
+func (m *Member) addrOf(id ident.MemberID) (string, error) {
+	x, ok := m.Roster().Member(id)
+	if !ok {
+		return "", &membership.UnknownMemberError{Name: id.String()}
+	}
+	return x.GRPCAddr, nil
+}
+
+// copiesNotReady returns why the copies of shards keep a member from being ready. s.Ready is whether it was ready before.
+func (m *Member) copiesNotReady(s Status) []string {
+	if s.Phase != PhaseServing || s.Data == nil {
+		return nil
+	}
+	return m.copies.NotReady(shard.Wanted(m.opts.Policy.ShardCopies, len(s.Data.Replica.Conf.GetVoters())), s.Ready)
+}
+
+// ReadLog serves entries of this member's log to a member of the cluster.
+func (s *Handler) ReadLog(_ context.Context, r peer.LogRequest) (peer.LogReply, error) {
+	k, err := s.from(r.Hello)
+	if err != nil {
+		return peer.LogReply{}, err
+	}
+	return k.ReadLog(r)
+}
+
+// writeLoad returns what measures the writes of clients, to which transfers of copies give way; nil where the clock is not the
+// machine's.
+func (m *Member) writeLoad() func() snapshot.Load {
+	if m.opts.Foreground {
+		return nil
+	}
+	return func() (l snapshot.Load) {
+		if r, err := m.Replica(); err == nil {
+			l.Writes, l.Took, l.Waiting = r.Load()
+		}
+		return l
+	}
+}

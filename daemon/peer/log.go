@@ -1,0 +1,94 @@
+package peer
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+)
+
+const (
+	// LogReplyBytes is about how much of a log one LogReply carries. A single larger entry is sent whole.
+	LogReplyBytes = 4 << 20
+	// readLogTimeout lets a reply pass a link of 1 Mbit/s.
+	readLogTimeout = time.Minute
+)
+
+// LogRequest asks a member for the applied entries of its log in (After, Upto]. The zero range asks where the log begins.
+type LogRequest struct {
+	Hello       Hello
+	After, Upto uint64
+}
+
+// LogReply has the first of the requested entries.
+type LogReply struct {
+	// Prev is the entry before Entries. Its index is above LogRequest.After if the log begins later.
+	Prev ident.EntryID
+	// Entries is empty if the member has applied no entry of the range after Prev.
+	Entries []*pb.Entry
+	// Voids has the encoded void records of Entries, by index.
+	Voids map[uint64][]byte
+}
+
+// ReadLog asks the member at addr for entries of its log. Errors are *ConnectError, also from a binary without this call.
+func (n *Network) ReadLog(ctx context.Context, addr string, r LogRequest) (LogReply, error) {
+	c, failed := n.dialer.connect(ctx, addr)
+	if failed != nil {
+		return LogReply{}, failed
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, readLogTimeout)
+	defer cancel()
+	var trailer metadata.MD
+	request := &peerpb.LogRequest{Hello: encodeHello(r.Hello), After: r.After, Upto: r.Upto}
+	p, err := peerpb.NewPeerClient(c).ReadLog(n.dialer.Outgoing(ctx), request, grpc.Trailer(&trailer), grpc.MaxCallRecvMsgSize(maxFrameBytes))
+	if err != nil {
+		return LogReply{}, c.Explain(ctx, err, trailer)
+	}
+	if v := n.opts.Faults.Judge(Party{Addr: addr}, Both); v.Drop {
+		return LogReply{}, &ConnectError{Addr: addr, Failure: FailureFault, Err: &CutError{v.Lease, time.Until(v.Until)}}
+	}
+	reply := LogReply{Prev: ident.EntryID{Term: p.GetPrevTerm(), Index: p.GetPrevIndex()}, Entries: p.GetEntries(), Voids: map[uint64][]byte{}}
+	for _, v := range p.GetVoids() {
+		reply.Voids[v.GetIndex()] = v.GetRecord()
+	}
+	return reply, nil
+}
+
+// ReadLog passes a request of a peer to Options.Snapshots.
+func (s *server) ReadLog(ctx context.Context, p *peerpb.LogRequest) (*peerpb.LogReply, error) {
+	hello, err := decodeHello(p.GetHello())
+	if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	if err := identify(ctx, hello); err != nil {
+		return nil, err
+	}
+	if s.net.opts.Snapshots == nil {
+		return nil, status.Error(codes.Unimplemented, "this member serves no log")
+	}
+	if v := s.net.opts.Faults.Judge(Party{ID: hello.Member, Name: hello.Name}, Both); v.Drop {
+		return nil, status.Error(codes.Unavailable, (&CutError{v.Lease, time.Until(v.Until)}).Error())
+	}
+	reply, err := s.net.opts.Snapshots.ReadLog(ctx, LogRequest{Hello: hello, After: p.GetAfter(), Upto: p.GetUpto()})
+	if err != nil {
+		return nil, explainAnswer(err, func(refusal *Refusal) error {
+			_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // the status has the reason too
+			return status.Error(codes.FailedPrecondition, refusal.Detail)
+		})
+	}
+	out := &peerpb.LogReply{PrevTerm: reply.Prev.Term, PrevIndex: reply.Prev.Index, Entries: reply.Entries}
+	for _, index := range slices.Sorted(maps.Keys(reply.Voids)) {
+		out.Voids = append(out.Voids, &peerpb.VoidRecord{Index: index, Record: reply.Voids[index]})
+	}
+	return out, nil
+}
