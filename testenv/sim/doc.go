@@ -34,6 +34,7 @@
 //     stop
 //   - members.go: a completed change of the membership survives a power failure of all members; a removed member
 //     stops; a member that lost its disk never gets its old id again
+//   - guarantee.go: every write to a shard is on as many disks as the shard has copies, less those that were lost
 //   - address.go: after members moved, or exchanged addresses, all of them and the log agree on the new addresses
 //
 // Logs are kept short. So members that were away fetch artifacts, over connections that break, and install them, as

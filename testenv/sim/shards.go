@@ -25,13 +25,15 @@ import (
 // reportDelay is how old a report of copies can be when it arrives.
 const reportDelay = time.Second
 
+// maxShards is the largest number of shards in a run.
+const maxShards = 4
+
 // clips is the sharded collection of a run.
 const clips = "clips"
 
 // shards writes to a sharded collection, if Options.Shards is set, and knows what each copy must contain.
 //
-// An entry is in the logs of a majority until a copy of its shard has stored it; copies of a shard at the same
-// index have the same digest, which is that of the reference.
+// Copies of a shard at the same index have the same digest, which is that of the reference. guarantee.go checks where the entries are.
 type shards struct {
 	c   *cluster
 	rng *rand.Rand // its own, so that runs without shards stay what they were
@@ -44,6 +46,8 @@ type shards struct {
 	life      uint64
 
 	disks map[uint64]*sharded // by machine
+	guarantee
+	ends []uint64 // reused by check
 }
 
 // reference is a copy of a shard on a disk without faults.
@@ -61,12 +65,19 @@ type sumAt struct {
 
 // sharded is what the disk of a machine is known to have.
 type sharded struct {
-	first  uint64         // of the log
-	copies map[int]uint64 // up to which index each shard is stored
+	first, last uint64                // of the log
+	copies      [maxShards + 1]uint64 // up to which index each shard is stored, by number; 0: there is no copy
+}
+
+func (s *shards) diskOf(m *member) *sharded {
+	if s.disks[m.id] == nil {
+		s.disks[m.id] = &sharded{}
+	}
+	return s.disks[m.id]
 }
 
 func newShards(c *cluster) shards {
-	s := shards{c: c, rng: rand.New(rand.NewPCG(c.number, 2)), disks: map[uint64]*sharded{}}
+	s := shards{c: c, rng: rand.New(rand.NewPCG(c.number, 2)), disks: map[uint64]*sharded{}, guarantee: guarantee{lost: map[uint64]ident.MemberID{}}}
 	if c.opts.Shards {
 		c.after(c.plan.election(), func() { c.shards.think() })
 	}
@@ -77,8 +88,8 @@ func newShards(c *cluster) shards {
 func (s *shards) think() {
 	c := s.c
 	c.after(c.plan.opEvery/2+time.Duration(s.rng.Int64N(int64(c.plan.opEvery))), s.think)
-	if !c.healed && s.placement.Version > 0 && s.rng.IntN(60) == 0 {
-		s.loseCopy(c.members[s.rng.IntN(len(c.members))])
+	if !c.healed && s.placement.Version > 0 {
+		s.fault(c.members[s.rng.IntN(len(c.members))])
 	}
 	m := c.leader()
 	if m == nil || c.healed || c.now < m.pausedUntil || m.refuses() || len(c.oracle.chosen) == 0 {
@@ -99,6 +110,24 @@ func (s *shards) think() {
 		c.note(m.id, "sharded write", uint64(len(w.Records)))
 	}
 	m.look()
+}
+
+// fault adds to the faults of all runs those that lose writes of shards in combination: absences during which logs could be
+// compacted, lost copies and lost disks.
+func (s *shards) fault(m *member) {
+	c := s.c
+	switch s.rng.IntN(150) {
+	case 0, 1:
+		s.loseCopy(m)
+	case 2:
+		if c.kill(m, time.Duration(5+s.rng.IntN(20))*c.plan.election()) {
+			c.sometimes("long absence")
+		}
+	case 3, 4:
+		if c.wipe(m, c.plan.election()) && slices.ContainsFunc(c.members, func(o *member) bool { return o != m && c.belongs(o) && !o.up() }) {
+			c.sometimes("disk lost during an absence")
+		}
+	}
 }
 
 func (s *shards) record() command.Record {
@@ -131,7 +160,7 @@ func (s *shards) place(m *member) {
 	}
 	changes := m.process.Changes()
 	if features.Has(ident.CapShards) {
-		s.asked, err = changes.BeginPlace(reconfig.ShardOptions{Count: 1 + s.rng.IntN(4)})
+		s.asked, err = changes.BeginPlace(reconfig.ShardOptions{Count: 1 + s.rng.IntN(maxShards)})
 	} else {
 		s.asked, err = changes.BeginActivate(ident.CapShards)
 	}
@@ -225,28 +254,23 @@ func (s *shards) looked(m *member) {
 	if s.placement.Version == 0 || !m.serving() || m.bereft != nil {
 		return
 	}
-	d := s.disks[m.id]
-	if d == nil {
-		d = &sharded{copies: map[int]uint64{}}
-		s.disks[m.id] = d
-	}
-	if first := m.replica.FirstIndex(); d.first > s.placement.Shards[0].First.Index && first > d.first {
+	d := s.diskOf(m)
+	if m.replica.FirstIndex() > s.placement.Shards[0].First.Index+1 {
 		s.c.sometimes("log compacted with shards")
 	}
-	d.first = m.replica.FirstIndex()
 	copies := m.process.Copies()
 	for n := range s.refs {
-		if _, stored := d.copies[n+1]; !stored {
+		if d.copies[n+1] == 0 {
 			continue
 		}
 		_, gone := m.disk.Stat(copyDir(n + 1))
 		if _, err := m.disk.Stat(copyDir(n+1) + ".next"); gone != nil && err != nil {
-			delete(d.copies, n+1)
+			d.copies[n+1] = 0
 			s.c.sometimes("copy given up")
 		}
 	}
 	for _, x := range copies.Reports() {
-		if _, stored := d.copies[x.Shard]; !stored && x.Durable > s.placement.Shards[x.Shard-1].First.Index {
+		if d.copies[x.Shard] == 0 && x.Durable > s.placement.Shards[x.Shard-1].First.Index {
 			s.c.sometimes("copy fetched")
 		}
 		d.copies[x.Shard] = x.Durable
@@ -265,100 +289,22 @@ func (s *shards) looked(m *member) {
 		}
 		s.c.sometimes("copy compared")
 	}
-	if n, what := s.unsafe(nil); n > 0 {
-		s.c.violated("shard %d: %s", n, what)
-	}
-}
-
-// unsafe returns a shard of which an entry is neither stored by a copy nor in the logs of a majority, counting those that
-// are damaged or without as lost minorities; 0: there is none.
-func (s *shards) unsafe(without *member) (number int, what string) {
-	c := s.c
-	newest := c.oracle.newest().id.Index
-	// An entry was committed by the voters that its leader knew, which may be those of an earlier configuration.
-	confs := [][]uint64{c.oracle.newest().conf.GetVoters()}
-	for _, m := range c.members {
-		if m.applied.Index >= firstIndex {
-			confs = append(confs, c.oracle.at(m.applied.Index).conf.GetVoters())
-		}
-	}
-	sound := func(m *member) bool { return m != nil && m != without && !m.damaged && m.forgot == nil }
-	missing := func(i uint64, voters []uint64) (have, need int) {
-		need = len(voters)/2 + 1
-		for _, id := range voters {
-			m := c.byID(ident.MemberID(id))
-			if !sound(m) {
-				need--
-			} else if d := s.disks[m.id]; d == nil || d.first <= i && i <= m.known.last.Index {
-				have++
-			}
-		}
-		return have, max(need, 1)
-	}
-	for n := range s.refs {
-		stored := s.placement.Shards[n].First.Index
-		for _, m := range c.members {
-			if d := s.disks[m.id]; d != nil && m != without && !m.gone { // what is damaged is elsewhere, see rotElsewhere
-				stored = max(stored, d.copies[n+1])
-			}
-		}
-		points := []uint64{stored + 1} // logs can end at others
-		for _, m := range c.members {
-			points = append(points, m.known.last.Index+1)
-		}
-		for _, i := range points {
-			if i <= stored || i > newest {
-				continue
-			}
-			if !slices.ContainsFunc(confs, func(voters []uint64) bool { have, need := missing(i, voters); return have >= need }) {
-				have, need := missing(i, confs[0])
-				what := fmt.Sprintf("entry %d is in %d logs, want %d, and copies have stored the entries up to %d;", i, have, need, stored)
-				for _, m := range c.members {
-					if d := s.disks[m.id]; d != nil {
-						what += fmt.Sprintf(" member %d: entries %d to %d, stored %v;", m.id, d.first, m.known.last.Index, d.copies)
-					}
-				}
-				return n + 1, what
-			}
-		}
-	}
-	return 0, ""
-}
-
-// mayLose reports whether everything is still there if the disk of m is lost.
-func (s *shards) mayLose(m *member) bool {
-	for n := range s.refs {
-		if !s.mayLoseCopy(m, n+1) {
-			return false
-		}
-	}
-	n, _ := s.unsafe(m)
-	return n == 0
-}
-
-// mayLoseCopy reports whether another sound member has stored as much of a shard as m. Otherwise only m may have what the
-// members drop from their logs, now or soon.
-func (s *shards) mayLoseCopy(m *member, number int) bool {
-	if s.disks[m.id] == nil {
-		return true
-	}
-	stored, ok := s.disks[m.id].copies[number]
-	return !ok || slices.ContainsFunc(s.c.members, func(o *member) bool {
-		return o != m && !o.damaged && !o.gone && s.disks[o.id] != nil && s.disks[o.id].copies[number] >= stored
-	})
+	s.repairs(m)
 }
 
 func copyDir(number int) string { return fmt.Sprintf("%s/shards/%d", dataDir, number) }
 
-// loseCopy ends the process of m, and deletes or damages one of its copies, unless something is stored there alone.
+// loseCopy ends the process of m, and deletes or damages one of its copies, if the guarantee covers that.
 func (s *shards) loseCopy(m *member) {
 	d, n := s.disks[m.id], 1+s.rng.IntN(len(s.refs))
-	if d == nil || d.copies[n] == 0 || !m.serving() || m.damaged || m.trouble != nil || s.c.divergence() || !s.mayLoseCopy(m, n) {
+	if d == nil || d.copies[n] == 0 || !m.serving() || m.damaged || m.trouble != nil || s.c.divergence() || !s.mayLose(m) {
 		return
 	}
-	// Only a deleted copy is built again from a log that still has everything.
-	damages := d.copies[n]%2 == 0 && d.first > s.placement.Shards[n-1].First.Index+1
-	delete(d.copies, n)
+	damages := d.copies[n]%2 == 0
+	d.copies[n] = 0
+	if _, already := s.lost[m.id]; !already {
+		s.lost[m.id] = 0
+	}
 	s.c.note(m.id, "copy lost", uint64(n))
 	s.c.sometimes("copy lost")
 	disk := m.disk.Kill()
@@ -387,9 +333,6 @@ func (s *shards) repaired(core []*member) bool {
 	}
 	return true
 }
-
-// lose takes note of an empty disk.
-func (s *shards) lose(m *member) { delete(s.disks, m.id) }
 
 // finish: at the end, each shard has a copy with all writes.
 func (s *shards) finish(core []*member) {

@@ -16,8 +16,10 @@ func TestSim_Shards(t *testing.T) {
 			seen[what] += n
 		}
 	}
-	t.Logf("copies: %d lost, %d of them damaged, %d fetched", seen["copy lost"], seen["copy damaged"], seen["copy fetched"])
-	for _, what := range []string{"copy compared", "shard complete", "log compacted with shards", "copy lost", "copy fetched", "copy given up"} {
+	t.Logf("copies: %d lost, %d of them damaged, %d fetched; disks: %d replaced, %d lost during an absence",
+		seen["copy lost"], seen["copy damaged"], seen["copy fetched"], seen["lost disk replaced"], seen["disk lost during an absence"])
+	for _, what := range []string{"copy compared", "shard complete", "log compacted with shards", "copy lost", "copy fetched", "copy given up",
+		"long absence", "lost disk replaced", "log of another member read"} {
 		if seen[what] == 0 {
 			t.Errorf("never reached: %s", what)
 		}

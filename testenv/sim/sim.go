@@ -185,6 +185,7 @@ func Run(seed uint64, opts Options) Result {
 		e := heap.Pop(&c.agenda).(event)
 		c.now = e.at
 		e.do()
+		c.shards.check()
 		if opts.Each != nil {
 			opts.Each(c.hash())
 		}

@@ -1,0 +1,153 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// guarantee is the oracle for the promise that a shard survives the loss of any copies-1 disks: every committed entry is on
+// that many disks more than one, in a log or as its effects in a copy. Members that are away count as disks.
+//
+// The faults spend this allowance without looking at the disks. A lost disk or copy counts until its member reports that it is
+// ready, as it does for a scheduler, or until the cluster has replaced it elsewhere.
+type guarantee struct {
+	// level is the number of copies that the cluster has achieved. It falls at once when the cluster shrinks, and rises when
+	// enough copies have stored the entry grownAt.
+	level   int
+	grownAt uint64
+	// lost has the machines whose loss is not repaired yet, with the id that they had then, or 0 if only a copy was lost.
+	lost map[uint64]ident.MemberID
+}
+
+// named reports whether the roster or the placement still has a member.
+func (s *shards) named(id ident.MemberID) bool {
+	_, member := s.c.oracle.newest().roster.Member(id)
+	return member || len(s.placement.HeldBy(id)) > 0
+}
+
+// losses counts the machines other than except whose disks lack something that the cluster relied on.
+func (s *shards) losses(except *member) (n int) {
+	for _, m := range s.c.members {
+		if _, lost := s.lost[m.id]; m != except && (lost || m.damaged && s.named(m.as)) {
+			n++
+		}
+	}
+	return n
+}
+
+// mayLose reports whether the guarantee covers the loss of the disk of m.
+func (s *shards) mayLose(m *member) bool {
+	return s.placement.Version == 0 || s.losses(m)+1 < s.level
+}
+
+// lose takes note of an empty disk.
+func (s *shards) lose(m *member) {
+	delete(s.disks, m.id)
+	if m.as != 0 && !m.gone && s.c.opts.Shards {
+		s.lost[m.id] = m.as
+	}
+}
+
+// repairs ends the loss of a member that reports that it is ready.
+func (s *shards) repairs(m *member) {
+	if _, lost := s.lost[m.id]; lost && !m.damaged && m.process.Status().Ready {
+		delete(s.lost, m.id)
+	}
+}
+
+// check checks the guarantee. It is called after every event.
+func (s *shards) check() {
+	if s.placement.Version == 0 {
+		return
+	}
+	for machine, id := range s.lost {
+		if id != 0 && !s.named(id) {
+			delete(s.lost, machine)
+			s.c.sometimes("lost disk replaced")
+		}
+	}
+	var sound []*sharded
+	for _, m := range s.c.members {
+		if m.damaged || !s.c.belongs(m) && !s.leaves(m) {
+			continue
+		}
+		d := s.diskOf(m)
+		if d.last = m.known.last.Index; m.serving() {
+			d.first = m.replica.FirstIndex()
+		}
+		sound = append(sound, d)
+	}
+	s.adjustLevel(sound)
+	need, newest := max(s.level-s.losses(nil), 1), s.c.oracle.newest().id.Index
+	for i, x := range s.placement.Shards {
+		has := func(index uint64) (disks int) {
+			for _, d := range sound {
+				if index <= d.copies[i+1] || d.first <= index && index <= d.last {
+					disks++
+				}
+			}
+			return disks
+		}
+		// The number of disks can only fall after the beginning, a copy, or a log.
+		s.ends = append(s.ends[:0], x.First.Index)
+		for _, d := range sound {
+			s.ends = append(s.ends, d.copies[i+1], d.last)
+		}
+		for _, end := range s.ends {
+			if end >= x.First.Index && end < newest && has(end+1) < need {
+				s.c.violated("shard %d: entry %d is on %d disks, want %d (%d copies, lost: %v);%s", i+1, end+1, has(end+1), need, s.level, s.lost, s.describe())
+				return
+			}
+		}
+	}
+}
+
+// leaves reports whether m has a removed member whose removal is not settled: a majority of the other voters has not stored it.
+func (s *shards) leaves(m *member) bool {
+	c := s.c
+	if m.as == 0 || !c.oracle.newest().roster.Removed(m.as) {
+		return false
+	}
+	var stored []ident.MemberID
+	for _, o := range c.members {
+		if last := min(o.known.last.Index, c.oracle.newest().id.Index); last >= c.oracle.first && c.oracle.at(last).roster.Removed(m.as) {
+			stored = append(stored, o.as)
+		}
+	}
+	return !majority(stored, c.oracle.newest().conf.GetVoters())
+}
+
+// adjustLevel follows the number of copies that the cluster should have.
+func (s *shards) adjustLevel(sound []*sharded) {
+	now := s.c.oracle.newest()
+	wanted := shard.Wanted(0, len(now.conf.GetVoters()))
+	for _, x := range s.placement.Shards {
+		wanted = min(wanted, len(x.Members)) // a member that is about to be removed is not counted any longer
+	}
+	if s.level == 0 || wanted <= s.level {
+		s.level, s.grownAt = wanted, 0
+		return
+	}
+	if s.grownAt == 0 {
+		s.grownAt = now.id.Index
+	}
+	for i := range s.placement.Shards {
+		if len(slices.DeleteFunc(slices.Clone(sound), func(d *sharded) bool { return d.copies[i+1] <= s.grownAt })) < wanted {
+			return
+		}
+	}
+	s.level, s.grownAt = wanted, 0
+}
+
+// describe lists what the disks have.
+func (s *shards) describe() (text string) {
+	for _, m := range s.c.members {
+		if d := s.disks[m.id]; d != nil {
+			text += fmt.Sprintf(" machine %d as %s: entries %d to %d, copies %v;", m.id, m.as, d.first, d.last, d.copies[1:1+len(s.refs)])
+		}
+	}
+	return text + fmt.Sprintf(" placement %v", s.placement)
+}
