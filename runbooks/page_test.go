@@ -66,6 +66,9 @@ func onPage(book string) api.Status {
 	s.Leader = &s.Regions[0].Name
 	s.Regions[2].Reachable = book != "replace-a-lost-member" && book != "recover-a-lost-majority"
 	s.Regions[1].Reachable = book != "recover-a-lost-majority"
+	if book == "recover-a-lost-majority" {
+		s.Shards = []api.Shard{{Shard: 5, Copies: []api.ShardCopy{{Member: "us-west", State: api.CopyUnreachable}, {Member: "ap-south", State: api.CopyUnreachable}}}}
+	}
 	return s
 }
 
@@ -106,7 +109,14 @@ healthy again, and every member has each acknowledged write.
 		}
 		text += "```\n"
 	}
-	return text
+	disks := ReplaceDisks()
+	return text + fmt.Sprintf("\n## %s\n\n%s:\n\n```\n%s\n```\n", disks.Name, disks.Goal, disks.Runs) + fmt.Sprintf(`
+The drill writes %d items to a sharded collection, and waits until the logs have dropped the first of them. Then, while
+clients write, it kills each member in turn, empties its data directory and starts it again. Between two disks it waits only for
+the member's /readyz, as Kubernetes does when it upgrades nodes. A missing item, or a shard that stays unavailable, counts as lost
+writes. The drill is not one of "all", and only runs on a cluster that it starts itself: it deletes nothing outside a new
+directory in $TMPDIR.
+`, disks.Items)
 }
 
 func TestPages_AreCurrent(t *testing.T) {

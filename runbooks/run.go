@@ -154,6 +154,8 @@ const (
 	steadyWithin = 45 * time.Second
 	cleanWithin  = 15 * time.Second
 	auditWithin  = 15 * time.Second
+	// perItem is the additional time to write, or to audit, each of Runbook.Items.
+	perItem = 250 * time.Millisecond
 )
 
 // Do carries the runbook out, if the cluster is healthy. Whatever happens, and also when ctx ends, it ends the faults
@@ -201,7 +203,7 @@ func (r *Run) limited(s Step) Step {
 
 // plan reads the status, makes the steps of it and starts the clients.
 func (r *Run) plan(ctx context.Context) ([]Step, error) {
-	ctx, cancel := context.WithTimeout(ctx, cleanWithin)
+	ctx, cancel := context.WithTimeout(ctx, cleanWithin+time.Duration(r.Book.Items)*perItem)
 	defer cancel()
 	s, err := r.Status(ctx)
 	if err != nil {
@@ -228,10 +230,11 @@ func (r *Run) settle(ctx context.Context) {
 		r.end(r.try(ctx, healthyWithin("the cluster is healthy again", steadyWithin)))
 	}
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, auditWithin)
+	within := auditWithin + time.Duration(r.Book.Items)*perItem
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	count, err := r.clients.Audit(ctx)
-	result := Result{Name: "no acknowledged write is lost", Verdict: count.verdict(), Detail: count.String(), TookMS: time.Since(start).Milliseconds(), LimitMS: auditWithin.Milliseconds()}
+	result := Result{Name: "no acknowledged write is lost", Verdict: count.verdict(), Detail: count.String(), TookMS: time.Since(start).Milliseconds(), LimitMS: within.Milliseconds()}
 	if err != nil {
 		result.Verdict, result.Detail = Inconclusive, err.Error()
 	}
@@ -249,8 +252,14 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	limited, cancel := context.WithTimeout(ctx, s.Within)
 	defer cancel()
 	result := Result{Name: s.Name, Command: s.Command, Verdict: Pass, LimitMS: s.Within.Milliseconds()}
-	if s.Command != "" {
-		result.Verdict, result.Detail = r.act(limited, s.Command)
+	switch {
+	case s.Do != nil:
+		err := s.Do(limited)
+		if result.Verdict, result.Detail = r.judge(limited, err); errors.Is(err, context.DeadlineExceeded) {
+			result.Detail = err.Error() // it says what it waited for
+		}
+	case s.Command != "":
+		result.Verdict, result.Detail = r.judge(limited, r.Command(limited, s.Command))
 	}
 	if result.Verdict == Pass {
 		result.Verdict, result.Detail = r.wait(limited, s)
@@ -262,8 +271,8 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	return result
 }
 
-func (r *Run) act(ctx context.Context, line string) (Verdict, string) {
-	err := r.Command(ctx, line)
+// judge returns the verdict on the action of a step, which has returned err.
+func (r *Run) judge(ctx context.Context, err error) (Verdict, string) {
 	failed, ok := errors.AsType[*CommandError](err)
 	switch {
 	case err == nil:

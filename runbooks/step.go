@@ -1,6 +1,7 @@
 package runbooks
 
 import (
+	"context"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -13,6 +14,9 @@ type Step struct {
 	Until   []string // conditions, which must hold at the same time
 	Writes  uint64   // so many more writes of clients must then be acknowledged
 	Within  time.Duration
+
+	// Do is an action that has no command line; nil: there is none. Its errors are those of Run.Command.
+	Do func(context.Context) error
 }
 
 // Runbook is a procedure.
@@ -28,6 +32,10 @@ type Runbook struct {
 	Drill bool
 	// Sharded: they also write to a sharded collection if the cluster has no shards yet.
 	Sharded bool
+	// Items is how many items are written to the sharded collection before the steps. They are audited like the clients' writes.
+	Items int
+	// DeletesData: the steps delete copies of shards, so a shard that is unavailable in the end has lost its writes.
+	DeletesData bool
 	// Fault is how long a fault of the steps can last if no command ends it. 0: they cause none.
 	Fault time.Duration
 
@@ -42,6 +50,7 @@ type Args struct {
 	Version string // that members must run after it; empty: any
 
 	Index uint64 // of the backup that the cluster began with, for the drill restore
+	Disks Disks  // of the cluster, for the drill replace-disks
 
 	// What follows is for runbooks that no command runs: Start and Stop return what starts and stops tidald on the machine
 	// of a member, New names members to add.

@@ -2,9 +2,12 @@ package runbooks
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,6 +60,10 @@ const (
 	shardedCollection = "drills-sharded"
 	shardedClients    = 16
 
+	// itemBytes is the size of the random text in an item that is written before a drill. Such items fill several log segments
+	// of a local cluster.
+	itemBytes = 4 << 10
+
 	clients = 4
 	// patience is how long a client waits for a response, and rest how long between two writes.
 	patience = time.Second
@@ -69,6 +76,9 @@ type ledger struct {
 	client  *client.Client
 	places  []client.Place
 	writers []*writer
+	earlier []*writer // each has written its item and one signal before the drill, and does not run
+
+	deletesData bool // see Runbook.DeletesData
 
 	acknowledged atomic.Uint64
 
@@ -94,7 +104,12 @@ type writer struct {
 // StartWrites starts clients that write to the members that can be reached from here. Some write to a sharded
 // collection if the cluster has shards, or if sharded is set.
 func StartWrites(ctx context.Context, c *client.Client, sharded bool) (Writes, error) {
-	l := &ledger{client: c}
+	return StartWritesOf(ctx, c, Runbook{Sharded: sharded})
+}
+
+// StartWritesOf is StartWrites for the clients that a drill asks for. It first writes the items of the drill.
+func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, error) {
+	l := &ledger{client: c, deletesData: b.DeletesData}
 	places, err := c.Places(ctx)
 	if err != nil {
 		return nil, err
@@ -113,7 +128,7 @@ func StartWrites(ctx context.Context, c *client.Client, sharded bool) (Writes, e
 		return nil, err
 	}
 	count := clients
-	if schema.Sharded = sharded || len(s.Shards) > 0; schema.Sharded {
+	if schema.Sharded = b.Sharded || b.Items > 0 || len(s.Shards) > 0; schema.Sharded {
 		if _, err := c.WriteAt(ctx, l.places[0], http.MethodPut, "collections/"+shardedCollection, schema); err != nil {
 			return nil, fmt.Errorf("make the collection %s: %w", shardedCollection, err)
 		}
@@ -130,12 +145,35 @@ func StartWrites(ctx context.Context, c *client.Client, sharded bool) (Writes, e
 		}
 		l.writers = append(l.writers, w)
 	}
+	for i := range b.Items {
+		if err := l.writeEarlier(ctx, fmt.Sprintf("%s-earlier-%d", run, i)); err != nil {
+			return nil, fmt.Errorf("write an item before the drill: %w", err)
+		}
+	}
 	l.mu.last = time.Now()
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx)) // they write until the audit, whatever ends before
 	for _, w := range l.writers {
 		l.running.Go(func() { l.run(ctx, w) })
 	}
 	return l, nil
+}
+
+// writeEarlier writes an item to the sharded collection, and one signal for it.
+func (l *ledger) writeEarlier(ctx context.Context, id string) error {
+	text := make([]byte, base64.RawURLEncoding.DecodedLen(itemBytes))
+	_, _ = rand.Read(text) // never fails
+	item := map[string]string{"collection": shardedCollection, "id": id, "text": base64.RawURLEncoding.EncodeToString(text)}
+	if _, err := l.client.WriteAt(ctx, l.places[0], http.MethodPost, "items", item); err != nil {
+		return err
+	}
+	index, err := l.client.WriteAt(ctx, l.places[0], http.MethodPost, "signals", api.Signal{Collection: shardedCollection, Item: id, Signal: signal})
+	if err != nil {
+		return err
+	}
+	l.earlier = append(l.earlier, &writer{collection: shardedCollection, item: id, acknowledged: 1})
+	l.acknowledged.Add(1)
+	l.mu.index = max(l.mu.index, index) // no client runs yet
+	return nil
 }
 
 func (l *ledger) write(ctx context.Context, at client.Place, method, path string, record any) (index uint64, err error) {
@@ -195,11 +233,13 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 	if err != nil {
 		return count, err
 	}
-	for _, w := range l.writers {
+	all := slices.Concat(l.writers, l.earlier)
+	waitUntil := time.Now().Add(shardWithin)
+	for _, w := range all {
 		count.Unknown += w.unknown
 		var counted []uint64
 		for _, m := range members.Roster.Members {
-			n, err := l.counted(ctx, w, m.Name)
+			n, err := l.counted(ctx, w, m.Name, waitUntil)
 			if err != nil {
 				return count, fmt.Errorf("%s did not say what it has: %w", m.Name, err)
 			}
@@ -208,19 +248,31 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 		lost, extra := compare(counted, w.acknowledged, w.unknown)
 		count.Lost, count.Extra = count.Lost+lost, count.Extra+extra
 	}
-	for _, w := range l.writers {
+	if l.deletesData { // the cluster was started for the drill, and ends with it
+		return count, nil
+	}
+	for _, w := range all {
 		// An item that stays is a few bytes that no application reads.
 		_, _ = l.write(ctx, l.places[w.place], http.MethodDelete, "items/"+w.item+"?collection="+w.collection, nil)
 	}
 	return count, nil
 }
 
-// counted reads what a member has of a client's writes, once it has applied all that were acknowledged.
-func (l *ledger) counted(ctx context.Context, w *writer, member string) (uint64, error) {
+// shardWithin is how long an audit waits for a shard whose copies the drill may have deleted.
+const shardWithin = 10 * time.Second
+
+// counted reads what a member has of a client's writes, once it has applied all that were acknowledged. It has none if the item
+// is missing, or if the drill deletes data and the item's shard is still unavailable at waitUntil.
+func (l *ledger) counted(ctx context.Context, w *writer, member string, waitUntil time.Time) (uint64, error) {
 	for {
 		item, _, err := l.client.Item(ctx, w.collection, w.item, member, l.mu.index)
 		if err == nil {
 			return item.Signals[signal].Count, nil
+		}
+		if p, ok := errors.AsType[*api.Problem](err); ok {
+			if p.Code == api.CodeNotFound || p.Code == api.CodeShardUnavailable && l.deletesData && time.Now().After(waitUntil) {
+				return 0, nil
+			}
 		}
 		if !client.Transient(err) || ctx.Err() != nil {
 			return 0, err

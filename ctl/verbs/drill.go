@@ -44,7 +44,7 @@ func newDrillRunCmd(f *ctl.Factory) *cobra.Command {
 	o := &drillOptions{f: f}
 	var list strings.Builder
 	names := []cobra.Completion{cobra.CompletionWithDesc("all", "All of them, one after the other")}
-	for _, d := range append(runbooks.Drills(), runbooks.Scale(), runbooks.Restore()) {
+	for _, d := range append(runbooks.Drills(), runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore()) {
 		fmt.Fprintf(&list, "  %-16s %s\n", d.Name, strings.TrimPrefix(d.Goal, "Show that "))
 		names = append(names, cobra.CompletionWithDesc(d.Name, d.Goal))
 	}
@@ -59,6 +59,10 @@ and, if there are shards, to "drills-sharded".
 In the end, all faults are ended, and every member must have each acknowledged write.
 
 scale-3-5-3 is not one of all: it needs --local, and starts two more members.
+
+replace-disks is not one of all: it needs --local. It kills each member in turn, empties
+its data directory, starts it again, and waits for its /readyz alone, as Kubernetes does.
+It deletes nothing but the directories of the cluster that it has started, in $TMPDIR.
 
 restore is not one of all: it starts a member on this machine, in $TMPDIR, with the newest
 backup of --backup or of the context. The member compares every file and the digest of its
@@ -76,6 +80,7 @@ Exit 0: passed. 20: failed. 21: it could not be judged, for example because the 
 was not healthy. 22: stopped. 23: faults may remain; the message says until when.`,
 		Example: `  tidalctl drill run all --local --junit out/
   tidalctl drill run leader-loss
+  tidalctl drill run replace-disks --local
   tidalctl drill run restore --backup /backups/orders
   tidalctl drill run --local -- ./pull-the-plug.sh`,
 		Annotations:       ctl.ImpactFault.Annotation(),
@@ -100,8 +105,8 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 // chooseDrills returns the drills that the arguments name. dash is the number of arguments before "--"; -1: there is
 // no "--".
 func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
-	drills, restore, scale := runbooks.Drills(), runbooks.Restore(), runbooks.Scale()
-	names := []string{"all", restore.Name, scale.Name}
+	drills, restore, scale, disks := runbooks.Drills(), runbooks.Restore(), runbooks.Scale(), runbooks.ReplaceDisks()
+	names := []string{"all", restore.Name, scale.Name, disks.Name}
 	for _, d := range drills {
 		names = append(names, d.Name)
 	}
@@ -116,6 +121,10 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 		return []runbooks.Runbook{restore}, nil
 	case slices.Equal(args, []string{scale.Name}):
 		return []runbooks.Runbook{scale}, nil
+	case slices.Equal(args, []string{disks.Name}):
+		return []runbooks.Runbook{disks}, nil
+	case slices.Contains(args, disks.Name):
+		return nil, badArgument(disks.Name+" replaces the members: run it alone", disks.Runs)
 	case slices.Contains(args, scale.Name):
 		return nil, badArgument(scale.Name+" changes the members: run it alone", scale.Runs)
 	case slices.Contains(args, restore.Name):
@@ -167,8 +176,17 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 	if scales && !o.Local {
 		return ctl.Failed(notDone, badArgument("scale-3-5-3 starts and removes members, so it needs --local", runbooks.Scale().Runs))
 	}
+	if d := o.Drills[0]; d.DeletesData && !o.Local {
+		return ctl.Failed(notDone, badArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs))
+	}
 	if o.Local {
-		members, stop, err := startLocal(ctx, o.f.Env, localNodes, localStart)
+		var members []api.DevMember
+		var stop func()
+		if o.Drills[0].DeletesData {
+			args.Disks, members, stop, err = startLocalDisks(ctx, o.f)
+		} else {
+			members, stop, err = startLocal(ctx, o.f.Env, localNodes, localStart)
+		}
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}

@@ -37,7 +37,7 @@ func newRun(f *ctl.Factory, endpoints []string, c *client.Client, book runbooks.
 	return &runbooks.Run{
 		Book: book, Args: args, Limit: f.Timeout(0), Command: shell{f, endpoints}.run,
 		Status: statusOf(c),
-		Write:  func(ctx context.Context) (runbooks.Writes, error) { return runbooks.StartWrites(ctx, c, book.Sharded) },
+		Write:  func(ctx context.Context) (runbooks.Writes, error) { return runbooks.StartWritesOf(ctx, c, book) },
 		See: func(s runbooks.Step, seen string) {
 			if p == nil {
 				p = &progress{io: f.IO, prefix: "      " + s.Name, start: time.Now()}

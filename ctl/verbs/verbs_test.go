@@ -285,6 +285,8 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"drill with a backup that does not exist", dead, "drill run restore --backup /nonexistent", 1, "no drill was run"},
 		{"drill that runs alone", dead, "drill run reseed restore --yes", 64, "run it alone"},
 		{"drill that needs its own cluster", dead, "drill run scale-3-5-3 --yes", 64, "needs --local"},
+		{"drill that deletes data", dead, "drill run replace-disks --yes", 64, "deletes the data of members, so it needs --local"},
+		{"drill that deletes data, with others", dead, "drill run reseed replace-disks --local", 64, "run it alone"},
 		{"drill that needs a command", dead, "drill run all --yes", 64, "rolling-restart needs --exec"},
 		{"restart without a command", dead, "rolling restart --yes", 64, "--exec is required"},
 		{"restart of an unhealthy cluster", fixture("degraded"), "rolling restart --yes --exec true --timeout 10ms", 6, "not_healthy"},

@@ -119,13 +119,34 @@ func TestSoak_DrillOfABackup(t *testing.T) {
 }
 
 // A cluster with shards grows to five members and loses two of the first three, and no acknowledged write is lost.
-func TestSoak_DrillScaleWithShards(t *testing.T) {
-	cmd := exec.CommandContext(t.Context(), Ctl(t), "drill", "run", "scale-3-5-3", "--local")
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary(t))+":"+os.Getenv("PATH"))
+func TestSoak_DrillScaleWithShards(t *testing.T) { localDrill(t, "scale-3-5-3", t.TempDir()) }
+
+// Each disk is replaced as soon as the last member is ready, and no acknowledged write is lost. The drill removes its own
+// directory and no other.
+func TestSoak_DrillReplaceDisks(t *testing.T) {
+	tmp := t.TempDir()
+	if err := os.MkdirAll(filepath.Join(tmp, "us-east"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	out := localDrill(t, "replace-disks", tmp)
+	if strings.Count(out, "ok    replace the disk of") != 3 || !strings.Contains(out, " acknowledged, 0 lost") {
+		t.Error("the drill did not replace three disks and count the writes")
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) != 1 || left[0].Name() != "us-east" {
+		t.Errorf("the directory for temporary files contains %v (%v), want only what was there before", left, err)
+	}
+}
+
+// localDrill runs a drill that must pass, with tmp as its directory for temporary files, and returns its output.
+func localDrill(t *testing.T, name, tmp string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), Ctl(t), "drill", "run", name, "--local")
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary(t))+":"+os.Getenv("PATH"), "TMPDIR="+tmp)
 	out, err := cmd.CombinedOutput()
 	if t.Logf("%s", out); err != nil {
 		t.Fatal(err)
 	}
+	return string(out)
 }
 
 // operator types commands.
@@ -135,16 +156,19 @@ type operator struct {
 	endpoints    []string
 }
 
-func (o *operator) run(line string) {
+// run runs a command line that must succeed, and returns its output.
+func (o *operator) run(line string) string {
 	o.c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*Budget()) // not that of the test, which ends before its clean-up
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", line)
 	cmd.Dir = o.c.Dir
 	cmd.Env = append(os.Environ(), "PATH="+o.path+":"+os.Getenv("PATH"), "TIDALCTL_ENDPOINTS="+strings.Join(o.endpoints, ","))
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		o.c.t.Fatalf("%s: %v\n%s", line, err, out)
 	}
+	return string(out)
 }
 
 // start returns the command that starts a member on another machine: with its own directory and ports.
