@@ -151,11 +151,12 @@ func roster(s api.Status) (leader api.Region, followers []api.Region, err error)
 			followers = append(followers, m)
 		}
 	}
+	copies, byCopies := s.LimitingCopies()
 	switch {
 	case leader.Name == "":
 		return leader, nil, errors.New("the cluster has no leader")
-	case s.Quorum.Spare < 1 && s.Quorum.Voters >= 3 && len(s.Shards) > 0:
-		return leader, nil, errors.New("a shard has only one copy, and a drill needs 2")
+	case s.Quorum.Spare < 1 && byCopies:
+		return leader, nil, fmt.Errorf("%s, and a drill needs 2: see shards.copies", words.ShardCopies(copies))
 	case s.Quorum.Spare < 1:
 		return leader, nil, fmt.Errorf("the cluster has %d voters, and a drill needs 3: the loss of one must not stop writes", s.Quorum.Voters)
 	}

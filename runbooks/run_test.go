@@ -3,6 +3,7 @@ package runbooks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -230,6 +231,23 @@ func TestReport_JUnit(t *testing.T) {
 	} {
 		if !strings.Contains(string(got), want) {
 			t.Errorf("there is no %s in\n%s", want, got)
+		}
+	}
+}
+
+// The drill cuts off as many followers as the cluster can lose, which the copies of shards may limit.
+func TestMinorityCut_KeepsACopyOfEachShard(t *testing.T) {
+	for copies, want := range map[int]string{0: "--isolate b,c,d ", 1: "a shard has 1 copy", 2: "--isolate b ", 3: "--isolate b,c ", 4: "--isolate b,c,d "} {
+		s := sample()
+		for _, name := range []string{"d", "e", "f", "g"} {
+			s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter})
+		}
+		if copies > 0 {
+			s.Shards = []api.Shard{{Shard: 1, Copies: slices.Repeat([]api.ShardCopy{{State: api.CopyReady}}, copies)}}
+		}
+		s.Quorum = api.Quorum{Voters: 7, Up: 7, Needed: 4, Spare: api.CanLose(3, api.ReadyCopies(s.Shards))}
+		if steps, err := minorityCut(s, Args{}); !strings.Contains(fmt.Sprint(steps, err), want) {
+			t.Errorf("with %d copies: %v, %v; want %q", copies, steps, err, want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // Severities, with the meaning that they have in alerts.
 const (
-	Page   = "page"   // writes have stopped, or one more failure stops them
+	Page   = "page"   // writes have stopped, or one more failure stops them or costs a shard
 	Ticket = "ticket" // it can wait until the morning
 )
 
@@ -147,10 +147,14 @@ func leaders(s Input) measured {
 	return measured{value: new(int64(1)), members: []string{*s.Leader}}
 }
 
-// spare counts the voters that can fail before writes stop.
+// spare counts the voters that can fail before writes stop or a shard has no copy.
 func spare(s Input) measured {
 	q := s.Quorum
-	return measured{value: new(int64(q.Spare)), detail: fmt.Sprintf("%d of %d voters up, need %d", q.Up, q.Voters, q.Needed)}
+	detail := fmt.Sprintf("%d of %d voters up, need %d", q.Up, q.Voters, q.Needed)
+	if copies, limits := s.LimitingCopies(); limits {
+		detail += "; " + words.ShardCopies(copies)
+	}
+	return measured{value: new(int64(q.Spare)), detail: detail}
 }
 
 // reasons counts what the members themselves found, and gave as a reason for the cluster's health.

@@ -34,7 +34,8 @@ func newStatusCmd(f *ctl.Factory) *cobra.Command {
 		Short:      "Show the health of the cluster and how many voters it can lose",
 		Long: `Show the health of the cluster and how many more voters it can lose.
 
-The first line shows the health, and how many more voters can fail before writes stop.
+The first line shows the health, and how many more voters can fail before writes stop
+or a shard has no copy: seven voters with three copies of each shard can lose two.
 Every known member has a row, whether it responded or not. "?" is an unknown value, and
 "<=125" means that at most 125 entries are missing on that member. CONTACT is the time
 since the member's last contact with the leader.

@@ -35,6 +35,9 @@ func statusView(s api.Status, wide bool) output.View {
 	if len(s.Shards) > 0 {
 		v.Notes = append(v.Notes, shardsNote(s.Shards))
 	}
+	if copies, limits := s.LimitingCopies(); limits {
+		v.Notes = append(v.Notes, fmt.Sprintf("can lose %d: the log can lose %d, but %s", s.Quorum.Spare, s.Quorum.Up-s.Quorum.Needed, words.ShardCopies(copies)))
+	}
 	for _, t := range s.Tombstones {
 		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t)))
 	}

@@ -100,7 +100,7 @@ type Reason struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// Quorum counts voters. Spare is how many more may be lost before writes stop, or a shard has no copy; never negative.
+// Quorum counts voters. Spare is how many more may be lost before writes stop, or a shard has no copy; see CanLose.
 type Quorum struct {
 	Voters int `json:"voters"`
 	Up     int `json:"up"`

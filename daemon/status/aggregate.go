@@ -182,8 +182,8 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 	s.Views, s.Consistent = v.views()
 	q := v.quorum()
 	s.Shards = v.shards()
-	lost, short, spare := judgeShards(s.Shards, v.copiesWanted(q.Voters))
-	q.Spare = min(q.Spare, spare)
+	lost, short := judgeShards(s.Shards, v.copiesWanted(q.Voters))
+	q.Spare = api.CanLose(q.Spare, api.ReadyCopies(s.Shards))
 	s.Quorum = api.Quorum{Voters: q.Voters, Up: q.Up, Needed: q.Needed, Spare: q.Spare}
 	s.Health = v.health(q, s.Consistent, s.Regions, lost, short)
 	return s

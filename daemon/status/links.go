@@ -61,16 +61,16 @@ func spareVoters(conf *pb.ConfState, self ident.MemberID, progress []consensus.P
 	}).Spare
 }
 
-// spareGauge exports spareVoters. Alerts take the largest value of a cluster, which is that of its leader.
+// spareGauge exports the "can lose" of the status. Alerts take the largest value of a cluster, which is that of its leader.
 func (s *Self) spareGauge() prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "tidal_membership_spare_voters", Help: "Voters that can fail before writes stop, on the leader; 0 on the others.",
+		Name: "tidal_membership_spare_voters", Help: "Members that can fail before writes stop or a shard has no copy, on the leader; 0 on the others.",
 	}, func() float64 {
 		r, err := s.opts.Replica()
 		if err != nil {
 			return 0
 		}
 		now := r.Status()
-		return float64(spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress))
+		return float64(api.CanLose(spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress), s.reportedCopies()))
 	})
 }

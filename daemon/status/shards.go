@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -109,21 +108,15 @@ func (v *view) copiesWanted(voters int) int {
 	return shard.Wanted(setting, voters)
 }
 
-// judgeShards says which shards have no copy, and which fewer than want;
-// empty: none. spare is how many members may be lost until a shard has no copy.
-func judgeShards(all []api.Shard, want int) (lost, short string, spare int) {
+// judgeShards says which shards have no copy, and which fewer than want; empty: none.
+func judgeShards(all []api.Shard, want int) (lost, short string) {
 	var without, few []string
-	spare = math.MaxInt
-	for _, s := range all {
-		ready := 0
+	for i, ready := range api.ReadyCopies(all) {
+		s := all[i]
 		names := make([]string, 0, len(s.Copies))
 		for _, c := range s.Copies {
 			names = append(names, c.Member)
-			if c.State == api.CopyReady {
-				ready++
-			}
 		}
-		spare = min(spare, max(ready-1, 0))
 		switch {
 		case ready == 0:
 			without = append(without, fmt.Sprintf("%d (%s)", s.Shard, strings.Join(names, ", ")))
@@ -137,7 +130,7 @@ func judgeShards(all []api.Shard, want int) (lost, short string, spare int) {
 	if len(few) > 0 {
 		short = "these shards have fewer copies than they should: " + strings.Join(few, ", ")
 	}
-	return lost, short, spare
+	return lost, short
 }
 
 // differing names the shards whose copies differ; empty: none does.
@@ -225,17 +218,30 @@ func (s *Self) countShards() (unavailable, short int) {
 	if err != nil {
 		return 0, 0
 	}
-	now, p := r.Status(), s.opts.Copies.Placement()
+	now := r.Status()
 	if now.State != raft.StateLeader {
 		return 0, 0
 	}
-	for i := range p.Shards {
-		switch ready := slices.DeleteFunc(s.opts.Copies.Holders(p, i+1), func(h copies.Holder) bool { return h.Late }); {
-		case len(ready) == 0:
+	for _, ready := range s.reportedCopies() {
+		switch {
+		case ready == 0:
 			unavailable++
-		case len(ready) < shard.Wanted(s.opts.ShardCopies, len(now.Conf.GetVoters())):
+		case ready < shard.Wanted(s.opts.ShardCopies, len(now.Conf.GetVoters())):
 			short++
 		}
 	}
 	return unavailable, short
+}
+
+// reportedCopies returns for each shard the number of healthy copies that members have recently reported to this one.
+func (s *Self) reportedCopies() []int {
+	if s.opts.Copies == nil {
+		return nil
+	}
+	p := s.opts.Copies.Placement()
+	ready := make([]int, len(p.Shards))
+	for i := range ready {
+		ready[i] = len(slices.DeleteFunc(s.opts.Copies.Holders(p, i+1), func(h copies.Holder) bool { return h.Late }))
+	}
+	return ready
 }

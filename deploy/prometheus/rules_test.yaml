@@ -76,7 +76,7 @@ tests:
         alertname: TidalNoneToSpare
         exp_alerts:
           - exp_labels: {severity: page, job: five}
-            exp_annotations: {summary: "One more failure stops the writes of five.", command: tidalctl status}
+            exp_annotations: {summary: "One more failure stops the writes of five, or leaves a shard without a copy.", command: tidalctl status}
       - eval_time: 22m
         alertname: TidalUnreachable
         exp_alerts:

@@ -10,7 +10,7 @@ import (
 )
 
 // voters draws the quorum: the voters that are up come first, and a bar marks the majority. The number of voters
-// after the bar is how many more may fail. Names that do not fit are left out.
+// after the bar is how many more the log can lose. Names that do not fit are left out.
 func (f *frame) voters(width int) string {
 	picture := f.cells(func(v viewmodel.Voter) string {
 		if v.Leads {
@@ -47,12 +47,18 @@ func (f *frame) cells(text func(viewmodel.Voter) string) string {
 	return strings.Join(parts, " ")
 }
 
+// limitFrom is the width from which there is room for Quorum.Limit beside the voters.
+const limitFrom = 100
+
 // arithmetic is the same in numbers.
 func (f *frame) arithmetic() string {
 	q := f.Quorum
 	spare := "can lose " + q.Spare
 	if q.Severity != viewmodel.Info {
 		spare = f.severity(q.Severity).Render(spare)
+	}
+	if q.Limit != "" && f.width >= limitFrom {
+		spare += " (" + q.Limit + ")"
 	}
 	return q.Up + " of " + q.Voters + " voters up" + f.Dot + "need " + q.Needed + f.Dot + spare
 }

@@ -119,6 +119,9 @@ func (b *builder) quorum() {
 	}
 	q.Up, q.Voters, q.Needed, q.Spare = fmt.Sprint(st.Quorum.Up), fmt.Sprint(st.Quorum.Voters), fmt.Sprint(st.Quorum.Needed), fmt.Sprint(st.Quorum.Spare)
 	q.Majority = st.Quorum.Needed
+	if copies, limits := st.LimitingCopies(); limits {
+		q.Limit = words.ShardCopies(copies)
+	}
 	switch {
 	case st.Quorum.Up < st.Quorum.Needed:
 		q.Severity = Crit

@@ -125,7 +125,7 @@ func shardsTrouble(st *api.Status) string {
 	return "All is well."
 }
 
-// outlook says how many more members can fail before writes stop.
+// outlook says how many more members can fail before writes stop or a shard has no copy.
 func (b *builder) outlook() string {
 	st := b.good.Status
 	more := "more "
@@ -135,6 +135,7 @@ func (b *builder) outlook() string {
 	found := func(code, member string) bool {
 		return slices.ContainsFunc(st.Health.Reasons, func(r api.Reason) bool { return r.Code == code && r.Member == member })
 	}
+	_, byCopies := st.LimitingCopies()
 	switch {
 	case st.Health.Level == api.HealthCritical && found("shard_unavailable", "") && !found("disk_full", *st.Leader):
 		return "Some items cannot be read."
@@ -142,7 +143,7 @@ func (b *builder) outlook() string {
 		return "Writes have stopped."
 	case st.Quorum.Voters == 1:
 		return "It has one voter, so any failure stops writes."
-	case st.Quorum.Spare == 0 && len(st.Shards) > 0 && st.Quorum.Up > st.Quorum.Needed:
+	case st.Quorum.Spare == 0 && byCopies:
 		return "One " + more + "failure can cost a shard."
 	case st.Quorum.Spare == 0:
 		return "One " + more + "failure stops writes."

@@ -98,8 +98,10 @@ const (
 type Quorum struct {
 	Up, Voters, Needed, Spare string
 	Severity                  Severity
-	// Cells are the voters, those that are up first. The majority is reached after Majority of them: as many
-	// can be lost as are up beyond.
+	// Limit says why Spare is less than the number of voters beyond the majority; empty: shards do not limit it.
+	Limit string
+	// Cells are the voters, those that are up first. The majority is reached after Majority of them: the log
+	// can lose as many as are up beyond.
 	Cells    []Voter
 	Majority int
 }
