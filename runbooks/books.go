@@ -74,7 +74,7 @@ func growAndShrink() Runbook {
 	return Runbook{
 		Name: "grow-and-shrink",
 		Goal: "Grow from three members to five, of which two can fail, and back.",
-		When: "Keep the number of members odd: with one more, no further member can fail.",
+		When: "Keep the number of members odd: with one more, no further member can fail. With sharded collections, a cluster can lose at most one member less than a shard has copies. By default there are 3 copies from five members on, so seven members can lose three only with `shards.copies: 4`.",
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, add(s, a, name))
@@ -108,7 +108,10 @@ func recoverMajority() Runbook {
 	return Runbook{
 		Name: "recover-a-lost-majority",
 		Goal: "Continue with the members that are left after the data of a majority is lost.",
-		When: "Only if the other members cannot be started: writes that are on their disks alone are lost. Make sure that their old processes stay off.",
+		When: "Only if the other members cannot be started: writes that are on their disks alone are lost. Make sure that their old processes stay off.\n\n" +
+			"A shard of which no remaining member has a copy is rebuilt automatically if a log still reaches back to its beginning. " +
+			"Otherwise it refuses writes with 503 `shard_unavailable` until it is reset, and keeps only the writes that the logs still have. " +
+			"The plan names both kinds. If it names shards to reset, [restoring a backup](restore-a-backup.md) may lose less.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			i := slices.IndexFunc(s.Regions, func(m api.Region) bool { return m.Reachable })
 			if i < 0 {
@@ -118,6 +121,14 @@ func recoverMajority() Runbook {
 			steps := []Step{
 				{Name: "write a plan, which says what can be lost", Command: "tidalctl recover plan --out plan.json", Within: time.Minute},
 				{Name: "apply it", Command: "tidalctl recover apply plan.json --confirm=" + survivor, Until: []string{"leader=" + survivor}, Within: time.Minute},
+			}
+			for i, ready := range api.ReadyCopies(s.Shards) {
+				if n := s.Shards[i].Shard; ready == 0 {
+					steps = append(steps, Step{
+						Name:    fmt.Sprintf("if the plan names shards to reset, reset each of them, here shard %d; later, write its older items again", n),
+						Command: fmt.Sprintf("tidalctl shards reset %d --confirm=%[1]d", n), Within: time.Minute,
+					})
+				}
 			}
 			for _, name := range a.New[:2] {
 				steps = append(steps, add(s, a, name))

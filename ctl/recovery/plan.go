@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -50,7 +49,7 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 		p.Quarantine = best.Quarantine.Cause
 	}
 	voters, answer := 0, 0
-	held := slices.Clone(best.Copies) // the shards of the members that stay
+	stay := []api.RecoverView{best}
 	for _, m := range best.Roster.Members {
 		x := api.RecoverMember{Name: m.Name, ID: m.ID, Incarnation: m.Incarnation, Role: m.Role, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr}
 		v, found := viewOf(views, m)
@@ -73,7 +72,7 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 			p.GivesUp = append(p.GivesUp, x)
 		case found:
 			x.Why = fmt.Sprintf("its log ends at index %d in term %d; it will follow the survivor", v.Last.Index, v.Last.Term)
-			p.Keeps, held = append(p.Keeps, x), append(held, v.Copies...)
+			p.Keeps, stay = append(p.Keeps, x), append(stay, v)
 			p.AboveTerm = max(p.AboveTerm, v.Term)
 		default:
 			x.Why = "it does not respond, and there is no inspection of its disk"
@@ -89,7 +88,8 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 	case len(p.GivesUp) == 0 && p.Quarantine == "":
 		return api.RecoverPlan{}, errors.New("no member is lost")
 	}
-	p.MayLose = append(lostShards(best, held), mayLose(best, voters)...)
+	p.ShardsFromLog, p.ShardsToReset = shardsWithoutCopy(best.Shards, stay)
+	p.MayLose = append(lostShards(best, p.ShardsToReset), mayLose(best, voters)...)
 	return p, nil
 }
 
@@ -162,25 +162,6 @@ func nextHistory(history string, nonce uint64) (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("%d.%016x", epoch+1, nonce), nil
-}
-
-// lostShards says to people what is lost of sharded collections, if only copies of the held shards are left.
-func lostShards(survivor api.RecoverView, held []int) (lines []string) {
-	var lost []string
-	for n := 1; n <= survivor.Shards; n++ {
-		if !slices.Contains(held, n) {
-			lost = append(lost, fmt.Sprint(n))
-		}
-	}
-	if len(lost) > 0 {
-		lines = append(lines, fmt.Sprintf("All items in %d of %d shards (%s): no member that stays has a copy. After the recovery, run tidalctl shards reset for each before you add members; or restore a backup instead.",
-			len(lost), survivor.Shards, strings.Join(lost, ", ")))
-	}
-	if survivor.Shards > 0 && survivor.Quarantine != nil {
-		lines = append(lines, fmt.Sprintf("If the log of %s is damaged, the writes to sharded collections that its copies have not stored: usually those of the last five seconds.", survivor.Name),
-			fmt.Sprintf("In that case also all items in the shards of which %s has no sound copy: the copies of other members need its log. It was given the shards %v of %d.", survivor.Name, survivor.Copies, survivor.Shards))
-	}
-	return lines
 }
 
 // mayLose says to people what is not on the survivor's disk.

@@ -130,8 +130,14 @@ func TestPlan_NamesTheShardsThatAreLost(t *testing.T) {
 	for i := range views {
 		views[i].Shards, views[i].Copies = 4, []int{i + 1}
 	}
-	if p, err := Plan(views, 7, time.Time{}); err != nil || !strings.HasPrefix(p.MayLose[0], "All items in 2 of 4 shards (3, 4)") {
+	if p, err := Plan(views, 7, time.Time{}); err != nil || !strings.HasPrefix(p.MayLose[0], "The items in 2 of 4 shards (3, 4)") {
 		t.Errorf("%q, %v", p.MayLose, err)
+	}
+	// The log of the survivor counts, and that of a member that is given up does not.
+	views[0].InLog, views[2].InLog = []int{1, 3}, []int{4}
+	p, err := Plan(views, 7, time.Time{})
+	if err != nil || !slices.Equal(p.ShardsFromLog, []int{3}) || !slices.Equal(p.ShardsToReset, []int{4}) || !strings.HasPrefix(p.MayLose[0], "The items in 1 of 4 shards (4)") {
+		t.Errorf("from the log: %v, to reset: %v, %q, %v", p.ShardsFromLog, p.ShardsToReset, p.MayLose, err)
 	}
 	views[1].Copies = []int{2, 3, 4}
 	if p, err := Plan(views, 7, time.Time{}); err != nil || strings.Contains(p.MayLose[0], "shard") {

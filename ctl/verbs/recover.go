@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -61,6 +62,10 @@ are kept, and those that are given up because there is neither a response nor an
 inspection. The survivor can be a quarantined member. Then the plan says which entries
 may be missing, and the recovery ends the quarantine.
 
+The plan also names the shards of which no member that stays has a copy. Such a shard is
+rebuilt automatically if a log still reaches back to its beginning. Otherwise it refuses
+writes until "tidalctl shards reset", and keeps only the writes that the logs still have.
+
 Exit 0: the plan was written. 6: there is nothing to recover, or nothing to recover
 from.`,
 		Example: `  tidalctl recover plan --out plan.json
@@ -88,7 +93,8 @@ become committed, and the members that are given up are removed. This cannot be 
 
 The command refuses and changes nothing if a member that the plan gives up responds, if
 any member has a leader, or if the cluster has changed since the plan was made. Applying
-the same plan again changes nothing. Afterwards, add members with "tidalctl join".
+the same plan again changes nothing. Afterwards, run "tidalctl shards reset" for each
+shard that the command names, and add members with "tidalctl join".
 
 A member that was given up stops as soon as it has contact with the recovered cluster.
 If a majority of the old cluster is started without such a contact, it can elect a
@@ -211,7 +217,7 @@ func runRecoverApply(ctx context.Context, f *ctl.Factory, file, confirmed string
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	return f.Printer().Print(recoveredDocument(answer))
+	return f.Printer().Print(recoveredDocument(answer, p))
 }
 
 // readPlan reads a plan as strictly as the survivor does, which has the last word.
@@ -264,8 +270,8 @@ func planDocument(p api.RecoverPlan) output.Document {
 		for _, m := range p.GivesUp {
 			row(m, "given up")
 		}
-		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: append([]string{
-			"If enough of the members that are given up can be started again, start them instead: then nothing is lost.", mayBeLost}, p.MayLose...)}
+		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
+			"If enough of the members that are given up can be started again, start them instead: then nothing is lost.", mayBeLost}, p.MayLose, recovery.ShardNotes(p))}
 	}}
 }
 
@@ -274,7 +280,7 @@ type planAnswer struct {
 	Plan api.RecoverPlan `json:"plan"`
 }
 
-func recoveredDocument(a api.RecoverAnswer) output.Document {
+func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 	return output.Document{Kind: "recovered", Value: a, Names: []string{a.Member}, View: func(bool) output.View {
 		t := table("what", "value")
 		t.Rows = [][]string{
@@ -286,9 +292,10 @@ func recoveredDocument(a api.RecoverAnswer) output.Document {
 		if a.Already {
 			t.Rows = append(t.Rows, []string{"note", "the plan had been applied before"})
 		}
-		return output.View{Notes: []string{
-			"next: wait until it leads, and then start new members with --seed, each with an empty data directory:",
-			"tidalctl wait --for=leader=" + a.Member,
-		}, Sections: []output.Section{t}}
+		return output.View{Notes: slices.Concat(
+			[]string{"next: wait until it leads:", "tidalctl wait --for=leader=" + a.Member},
+			recovery.ShardNotes(p),
+			[]string{"then start new members with --seed, each with an empty data directory"},
+		), Sections: []output.Section{t}}
 	}}
 }

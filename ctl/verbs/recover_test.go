@@ -45,6 +45,7 @@ func survivor(t *testing.T) *lastOne {
 		answer(w, api.RecoverView{
 			Name: "us-west", ID: "2", ClusterID: "c0ffee", Incarnation: "us-west", Group: "0", Running: true, Term: 7, Last: api.EntryRef{Term: 7, Index: 90},
 			CommitIndex: 88, AppliedIndex: 88, LeaderLast: new(uint64(95)), History: "0", Roster: r,
+			Shards: 3, Copies: []int{1}, InLog: []int{2},
 		})
 	})
 	mux.HandleFunc("POST /cluster/recover", func(w http.ResponseWriter, r *http.Request) {
@@ -97,6 +98,12 @@ func TestRecover(t *testing.T) {
 	if exit != 0 || !strings.Contains(out, "us-west") || !strings.Contains(out, "given up") || !strings.Contains(out, "At least 5 entries") || !strings.Contains(errs, "recover apply "+file) {
 		t.Fatalf("recover plan: exit %d\n%s%s", exit, out, errs)
 	}
+	namesShards := func(out string) bool {
+		return strings.Contains(out, "automatically: 2.") && strings.Contains(out, "tidalctl shards reset 3") && strings.Count(out, "shards reset") == 1
+	}
+	if !namesShards(out) {
+		t.Errorf("recover plan does not say what happens to the shards 2 and 3:\n%s", out)
+	}
 	if exit, _, errs := run(t, []string{s.url}, "recover", "plan", "--out", file); exit != 1 || !strings.Contains(errs, "exists") {
 		t.Errorf("a plan over another one: exit %d\n%s", exit, errs)
 	}
@@ -115,8 +122,11 @@ func TestRecover(t *testing.T) {
 			t.Errorf("%s: exit %d, want %d and %q; %d plans sent\n%s", tc.name, exit, tc.exit, tc.says, len(s.got), errs)
 		}
 	}
-	if exit, out, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 0 || !strings.Contains(out, "1.") || len(s.got) != 1 {
-		t.Errorf("recover apply: exit %d, %d plans sent\n%s%s", exit, len(s.got), out, errs)
+	if exit, out, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 0 || !strings.Contains(out, "1.") || !namesShards(out) || len(s.got) != 1 {
+		t.Fatalf("recover apply: exit %d, %d plans sent\n%s%s", exit, len(s.got), out, errs)
+	}
+	if p := s.got[0]; p.ShardsFromLog != nil || p.ShardsToReset != nil {
+		t.Errorf("the survivor received fields that earlier releases refuse: %+v", p)
 	}
 	s.refuse = api.CodeStillAnswers
 	if exit, _, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 6 || !strings.Contains(errs, "still_answers") {

@@ -35,6 +35,8 @@ type RecoverView struct {
 	// Shards is how many the cluster has, and Copies are those that this member holds.
 	Shards int   `json:"shards,omitempty"`
 	Copies []int `json:"copies,omitempty"`
+	// InLog are the shards to whose beginning the log of this member reaches back. Only a running member reports them.
+	InLog []int `json:"in_log,omitempty"`
 }
 
 // RecoverMember is a member in a plan.
@@ -72,6 +74,11 @@ type RecoverPlan struct {
 	Keeps   []RecoverMember `json:"keeps"` // beside the survivor
 	GivesUp []RecoverMember `json:"gives_up"`
 	MayLose []string        `json:"may_lose"` // for people
+
+	// ShardsFromLog and ShardsToReset are the shards of which no member that stays has a copy. The former are rebuilt from a log
+	// automatically. The latter refuse writes until an operator resets them. The survivor ignores both.
+	ShardsFromLog []int `json:"shards_from_log,omitempty"`
+	ShardsToReset []int `json:"shards_to_reset,omitempty"`
 }
 
 // RecoverPlanSchema is what a plan of this version says it is.

@@ -36,6 +36,11 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 		local := o.opts.Self.Local()
 		v.Copies = slices.DeleteFunc(v.Copies, func(n int) bool { c, _ := copyIn(local, n); return c.State != api.CopyReady })
 		rs := r.Status()
+		for i, x := range s.Placement.Shards {
+			if rs.First <= x.First.Index+1 && s.Quarantine == nil {
+				v.InLog = append(v.InLog, i+1)
+			}
+		}
 		v.CommitIndex = rs.Commit
 		v.LeaderLast, _ = status.LastContact(rs, o.opts.Now())
 	}
