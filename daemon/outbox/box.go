@@ -171,7 +171,6 @@ type Box struct {
 	opts    Options
 	log     *slog.Logger
 	metrics *metrics
-	origin  ident.Incarnation // of the operations accepted since this Open
 
 	// pending is the number of stored operations. Readers check it before they take a lock.
 	pending atomic.Int64
@@ -179,12 +178,14 @@ type Box struct {
 	// io is held while writing to the disk. Lock order: io before mu.
 	io struct {
 		sync.Mutex
-		file   *file  // nil: there is none
-		number uint64 // of the file, or of the last one if there is none
-		clock  ident.Clock
-		seq    uint64   // of the last operation since this Open
-		hash   [16]byte // its hash
-		idle   bool     // nothing was written since the last Tidy
+		file          *file  // nil: there is none
+		number        uint64 // of the file, or of the last one if there is none
+		clock         ident.Clock
+		origin        ident.Incarnation // of the operations accepted since the file was last read
+		seq           uint64            // of the last operation of that origin
+		hash          [16]byte          // its hash
+		idle          bool              // nothing was written since the last Tidy
+		wait, backoff int               // calls of Tidy until a failed outbox reads its file again, and after that
 	}
 
 	mu struct {
@@ -219,14 +220,14 @@ type keyed struct {
 }
 
 // Open opens the outbox in Dir, or an empty one. If the disk fails or the file is damaged, Open still succeeds:
-// the outbox then refuses operations, and Status has the reason. The error concerns only o.
+// the outbox then refuses operations until Tidy can read the file, and Status has the reason. The error concerns only o.
 func Open(o Options) (*Box, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	b := &Box{opts: o, log: o.Logger}
-	if b.origin, err = ident.MakeIncarnation(o.Rand); err != nil {
+	if b.io.origin, err = ident.MakeIncarnation(o.Rand); err != nil {
 		return nil, fmt.Errorf("open outbox: %w", err)
 	}
 	b.mu.chains = map[ident.Incarnation]*chain{}
@@ -240,32 +241,7 @@ func Open(o Options) (*Box, error) {
 	return b, nil
 }
 
-// load reads the operations of earlier openings and writes them to a new file.
-func (b *Box) load() error {
-	fs, dir := b.opts.FS, b.opts.Dir
-	numbers, err := listFiles(fs, dir)
-	if err != nil || len(numbers) == 0 {
-		return err
-	}
-	b.io.number = numbers[len(numbers)-1]
-	runs, err := readFile(fs, fs.PathJoin(dir, fileName(b.io.number)))
-	for _, run := range runs {
-		ops := opsOf(run)
-		c := b.chainLocked(run.Origin, run.Owner)
-		fresh, forked := novel(run.Origin, c.ops, ops, entity.Delivered{})
-		if forked != nil {
-			return errors.Join(err, forked)
-		}
-		b.publishLocked(c, fresh)
-		b.io.clock.Advance(ops[len(ops)-1].Stamp)
-	}
-	if err != nil {
-		return err
-	}
-	return b.rewrite()
-}
-
-// fail makes b refuse operations until it is closed.
+// fail makes b refuse operations until it has read its file again.
 func (b *Box) fail(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -280,9 +256,7 @@ func (b *Box) Close() error {
 	b.io.Lock()
 	defer b.io.Unlock()
 	b.mu.Lock()
-	if b.mu.err == nil {
-		b.mu.err = ErrClosed
-	}
+	b.mu.err = ErrClosed
 	b.mu.Unlock()
 	b.takeQueue() // refuses the operations that are still queued
 	b.metrics.unregister()
@@ -375,9 +349,9 @@ func (b *Box) takeQueue() {
 		}
 		b.io.clock.Advance(t.after)
 		o := op{seq: seq + 1, before: hash, Op: command.Op{Stamp: b.io.clock.Next(b.opts.Now()), Write: t.write}}
-		o.hash = command.Chain(hash, b.origin, o.seq, o.Op)
+		o.hash = command.Chain(hash, b.io.origin, o.seq, o.Op)
 		seq, hash, fresh = o.seq, o.hash, append(fresh, o)
-		t.id = ID{Origin: b.origin, Seq: o.seq}
+		t.id = ID{Origin: b.io.origin, Seq: o.seq}
 		if t.key != nil {
 			came[t.key.Hash] = keyed{id: t.id, body: t.key.Body}
 		}
@@ -385,10 +359,10 @@ func (b *Box) takeQueue() {
 	if len(fresh) == 0 {
 		return
 	}
-	if err := b.write(runsOf(b.origin, b.opts.Owner, fresh)); err != nil {
+	if err := b.write(runsOf(b.io.origin, b.opts.Owner, fresh)); err != nil {
 		b.fail(err)
 		for _, t := range queue {
-			if t.err == nil && t.id.Origin == b.origin && t.id.Seq > b.io.seq {
+			if t.err == nil && t.id.Origin == b.io.origin && t.id.Seq > b.io.seq {
 				t.id, t.err = ID{}, &UnsureError{Err: err}
 			}
 		}
@@ -398,7 +372,7 @@ func (b *Box) takeQueue() {
 	b.metrics.taken.Add(float64(len(fresh)))
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.publishLocked(b.chainLocked(b.origin, b.opts.Owner), fresh)
+	b.publishLocked(b.chainLocked(b.io.origin, b.opts.Owner), fresh)
 	maps.Copy(b.mu.keys, came)
 }
 
@@ -474,17 +448,21 @@ func (b *Box) removeOthers() error {
 }
 
 // Tidy frees disk space used by delivered operations. It rewrites a large file that consists mostly of them, and
-// removes the file when nothing is pending and no operation was written since the last call. Call it about once a
-// second.
+// removes the file when nothing is pending and no operation was written since the last call. After a failure it opens
+// the outbox again, with backoff. Call it about once a second.
 func (b *Box) Tidy() {
 	b.io.Lock()
 	defer b.io.Unlock()
 	b.mu.RLock()
-	held, failed := b.mu.bytes, b.mu.err != nil
+	held, failed := b.mu.bytes, b.mu.err
 	b.mu.RUnlock()
+	if failed != nil {
+		b.reopen(failed)
+		return
+	}
 	idle := b.io.idle
 	b.io.idle = true
-	if f := b.io.file; failed || f == nil || !(held == 0 && idle) && (f.bytes < rewriteBytes || f.bytes < 2*held) {
+	if f := b.io.file; f == nil || !(held == 0 && idle) && (f.bytes < rewriteBytes || f.bytes < 2*held) {
 		return
 	}
 	if err := b.rewrite(); err != nil {

@@ -456,7 +456,7 @@ func TestTake_SharesSyncs(t *testing.T) {
 	}
 }
 
-// After a disk error the outbox refuses new operations until the process restarts. Earlier ones can be delivered.
+// After a disk error the outbox refuses new operations until it has read its file again. Earlier ones can be delivered.
 func TestTake_FailsClosed(t *testing.T) {
 	t.Parallel()
 	bad := &slowSync{FS: vfs.NewMem(), entered: make(chan struct{}, 100), release: make(chan struct{})}
@@ -474,7 +474,9 @@ func TestTake_FailsClosed(t *testing.T) {
 	if due := b.Due(func(Chain) bool { return true }); len(due) != 1 || len(due[0].Ops) != 1 {
 		t.Errorf("due %+v", due)
 	}
+	bad.fail.Store(true)
 	b.Tidy()
+	bad.fail.Store(false)
 	if b.Status().Failed == nil {
 		t.Error("status does not say so")
 	}
