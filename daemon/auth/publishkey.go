@@ -35,6 +35,7 @@ func (p *PeerKeys) FindPublisher(key string) (Principal, bool) {
 	}
 	for _, secret := range *p.now.Load() {
 		if hmac.Equal(have, publishSum(secret, string(pattern))) {
+			p.confirm()
 			return Principal{Name: publishPrefix + string(pattern), Roles: []Role{Publish}}, true
 		}
 	}

@@ -127,6 +127,9 @@ func TestReloader_PeerKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	token := func(key string) string { return hex.EncodeToString([]byte(key)) }
+	if !keys.Accepts(token(one)) { // another member has connected
+		t.Fatal("the first key is refused")
+	}
 	for _, tc := range []struct {
 		file     string
 		shown    string
@@ -145,7 +148,7 @@ func TestReloader_PeerKeys(t *testing.T) {
 		r.Check()
 		accepted := ""
 		for _, key := range []string{one, two, three} {
-			if keys.Accepts(token(key)) {
+			if keys.has(token(key)) {
 				accepted += key[:1]
 			}
 		}
@@ -382,6 +385,52 @@ func TestTLSFiles_Check(t *testing.T) {
 		r, _, _ := watching()
 		if _, err := r.TLS(f); (err == nil) != (len(tc.want) == 0) || len(errs) != len(tc.want) {
 			t.Errorf("%s: Check = %v, in use: %v; want %q", tc.name, errs, err, tc.want)
+		}
+	}
+}
+
+// A member that has started with a wrong key uses its corrected file without a restart.
+func TestReloader_PeerKeysAreCorrected(t *testing.T) {
+	t.Parallel()
+	wrong, right, other := strings.Repeat("1", PeerKeyBytes), strings.Repeat("2", PeerKeyBytes), strings.Repeat("3", PeerKeyBytes)
+	token := func(key string) string { return hex.EncodeToString([]byte(key)) }
+	for name, tc := range map[string]struct {
+		before, after []string // what callers show before and after the file is changed
+		publisher     bool
+		want          string
+	}{
+		"no caller":                            {want: right},
+		"only refused callers":                 {before: []string{right}, want: right},
+		"two members have the same wrong key":  {before: []string{wrong}, after: []string{wrong, right}, want: right},
+		"no caller shows the key of the file":  {before: []string{wrong, right}, after: []string{wrong, other}, want: wrong},
+		"a publisher relies on the former key": {publisher: true, want: wrong},
+	} {
+		path := filepath.Join(t.TempDir(), "peer.key")
+		put(t, path, wrong)
+		r, _, _ := watching()
+		keys, err := r.PeerKeys(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		show := func(shown []string) {
+			for _, key := range shown {
+				if got, want := keys.Accepts(token(key)), key == wrong; got != want {
+					t.Errorf("%s: accepts %q: %t", name, key, got)
+				}
+			}
+		}
+		show(tc.before)
+		if tc.publisher {
+			if _, ok := keys.FindPublisher(keys.PublishKey("*")); !ok {
+				t.Fatal("the key of a publisher is refused")
+			}
+		}
+		put(t, path, right)
+		r.Check()
+		show(tc.after)
+		r.Check()
+		if keys.Shown() != token(tc.want) || keys.Accepts(token(wrong)) != (tc.want == wrong) {
+			t.Errorf("%s: shows %s, want %s", name, keys.Shown(), token(tc.want))
 		}
 	}
 }
