@@ -9,7 +9,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -38,8 +37,8 @@ func (d *Data) Take(data []byte) (Taken, error) {
 	if err != nil {
 		return Taken{}, err
 	}
-	if disk := d.opts.Member.Status().Disk; disk.Full {
-		return Taken{}, &space.FullError{FreeBytes: disk.FreeBytes, NeedBytes: disk.ReserveBytes}
+	if full := d.opts.Member.Status().Disk.Room().Full; full != nil {
+		return Taken{}, full
 	}
 	w, err := command.DecodeWrite(data)
 	if err != nil {

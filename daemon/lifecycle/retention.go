@@ -32,7 +32,7 @@ const (
 // Retention configures how much of the log is kept for members that are behind, and how snapshots are served to
 // members that are further behind. 0: the default.
 type Retention struct {
-	LogBytes     int64         // the log is not dropped below this; 256 MiB
+	LogBytes     int64         // the log is not dropped below this, unless the disk is short of space; 256 MiB
 	PinBytes     int64         // nor kept beyond this for the sake of others; 4 GiB
 	PinAge       time.Duration // likewise; 30 min
 	FeedBytes    int64         // nor kept beyond this for the consumers of change feeds; 1 GiB
@@ -175,7 +175,7 @@ func (s *supplier) keepLog() {
 	r := snapshot.Retention{
 		First:   o.Log.FirstIndex(),
 		Flushed: o.Store.FlushedIndex(),
-		Size:    o.Log.KeepFrom(s.opts.Retention.LogBytes),
+		Size:    o.Log.KeepFrom(s.opts.Space.Now().LogBytes(o.Log.BytesAfter(0), s.opts.Retention.LogBytes)),
 		Cap:     o.Log.KeepFrom(s.opts.Retention.PinBytes),
 		Feeds:   s.feedsNeed(o),
 	}

@@ -30,7 +30,7 @@ func (d *Driver) Seek() (serves bool, err error) {
 }
 
 // Keep does one round of the maintainer, see lifecycle.Maintainer.Round; before that, a leader in quarantine transfers its
-// leadership.
+// leadership. Afterwards, a member that is short of space gives back that of deleted data.
 func (d *Driver) Keep() {
 	m := d.m
 	if o := m.leadership.Leads(); o != nil && o.Quarantine != nil {
@@ -40,6 +40,7 @@ func (d *Driver) Keep() {
 	if k := m.maintainer(); k != nil {
 		k.Round(context.Background())
 	}
+	m.reclaim(context.Background())
 	m.handler.rollback.Save()
 }
 

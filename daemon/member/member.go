@@ -161,7 +161,7 @@ type Member struct {
 
 	connecting sync.Mutex // held while the peer table changes
 
-	ready atomic.Bool // sticky within one boot
+	ready atomic.Bool // sticky until the replica is opened again
 
 	life context.Context // of what Start began; before that, and where nothing runs beside the caller, it never ends
 	stop context.CancelFunc
@@ -340,6 +340,7 @@ func (m *Member) Start() error {
 	m.done.Go(func() { m.delivery.run(ctx, b) })
 	m.done.Go(func() { m.clocks.run(ctx, b) })
 	m.done.Go(func() { m.space.Run(ctx, b, m.passRoom) })
+	m.done.Go(func() { m.runReclaim(ctx) })
 	m.done.Go(func() { m.indexer.run(ctx, b) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
@@ -411,6 +412,7 @@ func (m *Member) opened(store *state.Store) error {
 		m.copies.Expect()
 	}
 	m.applyRoster(store.Position().Applied.Index, roster)
+	m.ready.Store(false) // the state may be far behind, as after a start
 	return m.delivery.opened(view)
 }
 

@@ -67,8 +67,8 @@ func (m *Member) Status() Status {
 	return s
 }
 
-// notReady says why a member must get no traffic. s.Ready holds whether it was ready before in this
-// boot: contact with a leader and catching up are asked for once, so that all members stay ready if they lose their leader.
+// notReady says why a member must get no traffic. s.Ready holds whether it was ready since its
+// replica was opened: contact with a leader and catching up are asked for once, so that all members stay ready if they lose their leader.
 func notReady(s Status) []string {
 	var why []string
 	switch s.Phase {

@@ -25,7 +25,7 @@ type item struct {
 
 // line is a line of a stream of records: a record, and its kind.
 type line struct {
-	Kind string `json:"kind" enum:"signal,item,embedding,hardneg"`
+	Kind string `json:"kind" enum:"signal,item,embedding,hardneg,delete,delete_user"`
 	Key  string `json:"key,omitempty" minLength:"1" maxLength:"256"`
 }
 

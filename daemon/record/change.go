@@ -162,20 +162,11 @@ func (d *Decoder) change(kind string, fields []field, size int) error {
 		}
 		d.Out.Add(command.Collection{Name: c.collection, Schema: parsed})
 		return nil
-	case api.KindDelete:
-		c, err := d.only(fields, "collection", "item")
-		if err != nil {
-			return err
+	case api.KindDelete, api.KindDeleteUser:
+		if !slices.ContainsFunc(fields, func(f field) bool { return f.name == "collection" }) {
+			return d.missing("collection")
 		}
-		d.Out.Add(command.Delete{Collection: c.collection, ID: c.item})
-		return nil
-	case api.KindDeleteUser:
-		c, err := d.only(fields, "collection", "user")
-		if err != nil {
-			return err
-		}
-		d.Out.Add(command.DeleteUser{Collection: c.collection, User: c.user})
-		return nil
+		return d.deletion(kind, fields)
 	case api.KindTotals:
 		totals, err := value("totals")
 		if err != nil {
@@ -193,6 +184,27 @@ func (d *Decoder) change(kind string, fields []field, size int) error {
 		return nil
 	}
 	return d.add(kind, fields, size)
+}
+
+// deletion adds the deletion of an item, or of a user.
+func (d *Decoder) deletion(kind string, fields []field) error {
+	names := []string{"item"}
+	if kind == api.KindDeleteUser {
+		names[0] = "user"
+	}
+	if slices.ContainsFunc(fields, func(f field) bool { return f.name == "collection" }) {
+		names = append(names, "collection")
+	}
+	c, err := d.only(fields, names...)
+	switch {
+	case err != nil:
+		return err
+	case kind == api.KindDeleteUser:
+		d.Out.Add(command.DeleteUser{Collection: c.collection, User: c.user})
+	default:
+		d.Out.Add(command.Delete{Collection: c.collection, ID: c.item})
+	}
+	return nil
 }
 
 // only reads fields that must be exactly those with these names.

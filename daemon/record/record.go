@@ -137,8 +137,10 @@ func (d *Decoder) add(kind string, fields []field, size int) error {
 		return d.embedding(fields)
 	case api.KindHardNeg:
 		return d.hardNeg(fields)
+	case api.KindDelete, api.KindDeleteUser:
+		return d.deletion(kind, fields)
 	}
-	return api.BadField("kind", "%q is none of signal, item, embedding and hardneg", api.Shortened(kind))
+	return api.BadField("kind", "%q is none of signal, item, embedding, hardneg, delete and delete_user", api.Shortened(kind))
 }
 
 func (d *Decoder) signal(fields []field) error {

@@ -80,7 +80,7 @@ func (r Inputs) LastResort() { r.inbox.put(consensus.Input{LastResort: true}) }
 func (r Inputs) Compacted(index uint64) { r.inbox.put(consensus.Input{Compacted: index}) }
 
 // SetRoom takes effect from the next write and the next message on. What waits to be proposed is
-// refused, too, once the disk is full.
+// refused, too, once there is no room for it.
 func (r Inputs) SetRoom(room space.Room) {
 	was := r.room.Swap(&room)
 	if room.Full != nil && (was == nil || was.Full == nil) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -350,11 +351,17 @@ func (l *loop) end() {
 }
 
 // takes reports whether there is room for the entries in m. Raft sends refused entries again. Heartbeats are always
-// accepted, so there is no election.
+// accepted, so there is no election. Deletions are accepted for longer than other writes: they need a majority, whose disks
+// are usually as full as this one.
 func (l *loop) takes(m *pb.Message) bool {
 	if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 {
 		return true
 	}
 	room := l.room.Load()
-	return room == nil || !room.Exhausted
+	if room == nil || !room.Exhausted {
+		return true
+	}
+	return room.Spent == nil && !slices.ContainsFunc(m.GetEntries(), func(e *pb.Entry) bool {
+		return e.GetType() == pb.EntryNormal && command.AddsData(e.GetData())
+	})
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -41,9 +40,12 @@ func (l *loop) proposeBatches() {
 	if l.queue.bytes() == 0 {
 		return
 	}
-	if err := cmp.Or(l.leads(), l.full()); err != nil {
+	if err := l.leads(); err != nil {
 		l.queue.refuse(err)
 		return
+	}
+	if l.full(false) != nil {
+		l.queue.refuseSome(l.full)
 	}
 	if l.moving = l.moving && l.machine.Transferee() != 0; l.moving { // raft would refuse: they wait, or go to the new leader
 		return

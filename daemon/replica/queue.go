@@ -23,6 +23,8 @@ const (
 type write struct {
 	data []byte
 	ack  consensus.Ack
+	// deletes: it only removes data, and may use the reserve of the disk.
+	deletes bool
 
 	// done has capacity 1: exactly one answer is sent, and sending never blocks. result and err are
 	// written before and read after.
@@ -111,6 +113,20 @@ func (q *queue) refuse(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.refuseLocked(err)
+}
+
+// refuseSome answers the waiting writes for which why returns an error, with that error.
+func (q *queue) refuseSome(why func(deletes bool) error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for w := q.mu.head; w != nil; {
+		next := w.next
+		if err := why(w.deletes); err != nil {
+			q.removeLocked(w)
+			w.settle(Result{}, err)
+		}
+		w = next
+	}
 }
 
 // close refuses everything that waits and all that comes, with err. The first reason stays.

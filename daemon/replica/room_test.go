@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/space"
@@ -82,6 +83,32 @@ func TestReplica_ExhaustedFollowerFallsBehind(t *testing.T) {
 		eventually(t, "follower that caught up", func() bool { return follower.Status().Applied == leader.Status().Applied })
 		if s := leader.Status(); s.Term != was.Term {
 			t.Errorf("the term went from %d to %d", was.Term, s.Term)
+		}
+	})
+}
+
+// Deletions are committed although all disks are too full for anything else, until the reserve is spent.
+func TestReplica_FullDisksTakeDeletions(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		var all []*replica.Replica
+		for id := ident.MemberID(1); id <= 3; id++ {
+			all = append(all, start(t, n, options(id, newDisk(1, 2, 3), n)))
+		}
+		leader := leads(t, all...)
+		deletion := command.EncodeWrite(command.Write{Records: []command.Record{command.Delete{ID: "a"}}})
+		spent := &space.FullError{FreeBytes: 1, NeedBytes: 5, Deletion: true}
+		for _, room := range []space.Room{full, {Full: full.Full, Exhausted: true}, {Full: full.Full, Exhausted: true, Spent: spent}} {
+			for _, r := range all {
+				r.SetRoom(room)
+			}
+			if _, err := leader.Write(deadline(t), signal("a")); !errors.Is(err, full.Full) {
+				t.Errorf("a signal with %+v: %v", room, err)
+			}
+			if _, err := leader.Write(deadline(t), deletion); room.Spent == nil && err != nil || room.Spent != nil && !errors.Is(err, spent) {
+				t.Errorf("a deletion with %+v: %v", room, err)
+			}
 		}
 	})
 }

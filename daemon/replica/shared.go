@@ -132,10 +132,10 @@ func (x *shared) leads() error {
 	return nil
 }
 
-// full returns why clients may not write, or nil.
-func (x *shared) full() error {
-	if room := x.room.Load(); room != nil && room.Full != nil {
-		return room.Full
+// full returns why there is no room for a write that only deletes or not, or nil.
+func (x *shared) full(deletes bool) error {
+	if room := x.room.Load(); room != nil {
+		return room.Refuses(deletes)
 	}
 	return nil
 }

@@ -62,11 +62,12 @@ func (r *Replica) admit(data []byte, ack consensus.Ack) (*write, error) {
 	if err := command.CheckWrite(data); err != nil {
 		return nil, fmt.Errorf("write: %w", err)
 	}
-	if err := cmp.Or(r.leads(), r.full()); err != nil {
+	deletes := command.OnlyDeletes(data)
+	if err := cmp.Or(r.leads(), r.full(deletes)); err != nil {
 		return nil, err
 	}
 	w := r.writes.Get().(*write)
-	w.data, w.ack = data, ack
+	w.data, w.ack, w.deletes = data, ack, deletes
 	wake, err := r.queue.admit(w)
 	if err != nil {
 		r.recycle(w)

@@ -29,19 +29,20 @@ const (
 	farMore   = 10 // times the reserve
 )
 
-// reserve is the part of a disk that client writes may not use up: it is for votes, for the entries
+// reserve is the part of a disk that client writes may not use up: it is for votes, for deletions, for the entries
 // of a leader that has room, for the flushes and compactions of state, and for the start of a member on
-// a full disk, which copies the tail of its log. Running out for good is worse than refusing: a write
-// of the log that fails is final.
+// a full disk, which copies the tail of its log. Running out is worse than refusing: a write of the log that fails
+// closes the replica.
 //
-//	free space of   |<- last ->|                  |<- low ->|<- high ->|
-//	the disk        0 ........ half of low ....... low ...... 5/4 low ......... total
-//	                nothing is  no client writes           (again)    everything
-//	                taken
+//	free space   0 ........... floor ........... last ........... low ..... high ........... total
+//	accepted     | no entries  | only deletions  | deletions,     | as      | everything
+//	             |             |                 | and all entries| before  |
+//	             |             |                 | of a leader    |         |
 type reserve struct {
-	low  uint64 // below it clients may not write
-	high uint64 // from it on they may again
-	last uint64 // below it nothing is taken from a leader either; from 3/2 of it on it is again
+	low   uint64 // below it clients may only delete
+	high  uint64 // from it on they may write again
+	last  uint64 // below it only deletions are taken from a leader either; from 3/2 of it on everything is again
+	floor uint64 // below it not even deletions are taken
 }
 
 // reserveOf is 5 % of the disk, but at least 256 MiB and at most 1 GiB; of a disk below 2 GiB, an
@@ -49,7 +50,7 @@ type reserve struct {
 // measurements, two segments of the log (segmentBytes) and three memtables of state.
 func reserveOf(total uint64) reserve {
 	low := min(max(total/20, 256<<20), 1<<30, total/8)
-	return reserve{low: low, high: low + low/4, last: low / 2}
+	return reserve{low: low, high: low + low/4, last: low / 2, floor: low / 4}
 }
 
 // segmentBytes is the size of a log's segments: 64 MiB, and less on a disk of less than 4 GiB, so that
@@ -64,8 +65,8 @@ type fullness int
 
 const (
 	fullnessNone fullness = iota // everything
-	fullnessFull                 // no client writes
-	fullnessLast                 // nothing of a leader either
+	fullnessFull                 // of clients, only deletions
+	fullnessLast                 // of a leader too
 )
 
 // next says how full a disk is that has free bytes left and was as full as was says. Between two marks
@@ -87,9 +88,33 @@ func (r reserve) next(was fullness, free uint64) fullness {
 // Disk is the disk that holds the data directory, as last measured.
 type Disk struct {
 	TotalBytes, FreeBytes uint64
-	ReserveBytes          uint64 // below this much free, clients may not write
-	Full                  bool   // they may not
-	Exhausted             bool   // nor is anything taken from a leader
+	ReserveBytes          uint64 // below this much free, clients may only delete
+	Full                  bool   // they may only delete
+	Exhausted             bool   // nothing else is taken from a leader either
+}
+
+// NeedBytes returns the free space that writes of clients need now. A full disk needs more than the reserve, so that it does not
+// alternate between full and not full.
+func (d Disk) NeedBytes() uint64 {
+	if d.Full {
+		return reserveOf(d.TotalBytes).high
+	}
+	return d.ReserveBytes
+}
+
+// ShortBytes returns how much space the member should give back, of its log and of deleted data. It is above 0 well before the disk is
+// full.
+func (d Disk) ShortBytes() uint64 { return 2*d.ReserveBytes - min(2*d.ReserveBytes, d.FreeBytes) }
+
+// LogBytes returns how much of a log of have bytes is worth keeping on this disk, at most want.
+func (d Disk) LogBytes(have, want int64) int64 {
+	if d.Full {
+		return 0
+	}
+	if short := d.ShortBytes(); short > 0 {
+		return min(max(have-int64(short), 0), want)
+	}
+	return want
 }
 
 // Options configures New. FS and Path are required.
@@ -159,7 +184,7 @@ func (s *Space) Measure() {
 		level = slog.LevelWarn
 	}
 	s.opts.Logger.Log(context.Background(), level, "free disk space changed", slog.Bool("full", d.Full), slog.Bool("exhausted", d.Exhausted),
-		slog.Uint64("free_bytes", d.FreeBytes), slog.Uint64("reserve_bytes", d.ReserveBytes))
+		slog.Uint64("free_bytes", d.FreeBytes), slog.Uint64("reserve_bytes", d.ReserveBytes), slog.Uint64("need_bytes", d.NeedBytes()))
 }
 
 // Now returns the disk as last measured.
@@ -195,30 +220,50 @@ func (d Disk) fullness() fullness {
 
 // Room says which writes there is room for.
 type Room struct {
-	// Full is why clients may not write; nil: they may. Votes, entries from the leader and flushes of the state continue,
-	// and use the reserve.
+	// Full is why clients may not write; nil: they may. Deletions, votes, entries from the leader and flushes of the state
+	// continue, and use the reserve.
 	Full *FullError
-	// Exhausted: the reserve is nearly used up as well. The replica drops new entries of the leader, so it falls
-	// behind rather than fail closed. It still takes part in elections.
+	// Exhausted: half of the reserve is used up as well. The replica drops new entries of the leader, except for deletions,
+	// so it falls behind rather than fail closed. It still takes part in elections.
 	Exhausted bool
+	// Spent is why even deletions are refused, and all entries of the leader are dropped; nil: they are not.
+	Spent *FullError
+}
+
+// Refuses returns why there is no room for a write of a client, which only deletes or not; nil: there is room.
+func (r Room) Refuses(deletes bool) error {
+	switch {
+	case deletes && r.Spent != nil:
+		return r.Spent
+	case !deletes && r.Full != nil:
+		return r.Full
+	}
+	return nil
 }
 
 // Room returns which writes the disk has room for.
 func (d Disk) Room() Room {
 	room := Room{Exhausted: d.Exhausted}
 	if d.Full {
-		r := reserveOf(d.TotalBytes)
-		room.Full = &FullError{FreeBytes: d.FreeBytes, NeedBytes: r.high}
+		room.Full = &FullError{FreeBytes: d.FreeBytes, NeedBytes: d.NeedBytes()}
+	}
+	if floor := reserveOf(d.TotalBytes).floor; d.FreeBytes < floor {
+		room.Spent = &FullError{FreeBytes: d.FreeBytes, NeedBytes: floor, Deletion: true}
 	}
 	return room
 }
 
 // FullError refuses a write because the disk is almost full. Nothing happened.
 type FullError struct {
-	FreeBytes, NeedBytes uint64
+	FreeBytes uint64
+	NeedBytes uint64 // with this much free, the write is accepted
+	Deletion  bool   // the write only deletes
 }
 
 func (e *FullError) Error() string {
+	if e.Deletion {
+		return fmt.Sprintf("the disk is full: %d bytes are free, even deletions need %d", e.FreeBytes, e.NeedBytes)
+	}
 	return fmt.Sprintf("the disk is almost full: %d bytes are free, writes need %d", e.FreeBytes, e.NeedBytes)
 }
 

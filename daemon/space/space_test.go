@@ -1,6 +1,9 @@
 package space
 
-import "testing"
+import (
+	"errors"
+	"testing"
+)
 
 const (
 	mib = 1 << 20
@@ -67,5 +70,48 @@ func TestReserve_Next(t *testing.T) {
 		if got := r.next(c.was, c.free); got != c.want {
 			t.Errorf("next(%v, %d free) = %v, want %v", c.was, c.free, got, c.want)
 		}
+	}
+}
+
+// A refusal names the free space at which the same write is accepted.
+func TestRoom_NamesTheNumberThatDecides(t *testing.T) {
+	t.Parallel()
+	const total = 128 * mib
+	measured := func(was Disk, free uint64) Disk {
+		r := reserveOf(total)
+		is := r.next(was.fullness(), free)
+		return Disk{TotalBytes: total, FreeBytes: free, ReserveBytes: r.low, Full: is >= fullnessFull, Exhausted: is == fullnessLast}
+	}
+	for deletes, free := range map[bool]uint64{false: 14 * mib, true: 3 * mib} {
+		d := measured(Disk{}, free)
+		refusal, ok := errors.AsType[*FullError](d.Room().Refuses(deletes))
+		if !ok || refusal.FreeBytes != free {
+			t.Fatalf("deletes %t, %d free: %v", deletes, free, refusal)
+		}
+		if err := measured(d, refusal.NeedBytes).Room().Refuses(deletes); err != nil {
+			t.Errorf("after %q, and with that much: %v", refusal, err)
+		}
+		if measured(d, refusal.NeedBytes-1).Room().Refuses(deletes) == nil {
+			t.Errorf("after %q, a byte less is enough", refusal)
+		}
+	}
+	if err := (Disk{}).Room().Refuses(true); err != nil {
+		t.Errorf("on a disk of unknown size: %v", err)
+	}
+}
+
+// The log gives way as far as the disk has less than twice its reserve.
+func TestDisk_LogBytes(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		free       uint64
+		have, keep int64
+	}{{40 * mib, 50 * mib, 256 * mib}, {30 * mib, 50 * mib, 48 * mib}, {10 * mib, 5 * mib, 0}, {30 * mib, gib, 256 * mib}} {
+		if got := (Disk{FreeBytes: c.free, ReserveBytes: 16 * mib}).LogBytes(c.have, 256*mib); got != c.keep {
+			t.Errorf("%+v: keeps %d", c, got)
+		}
+	}
+	if got := (Disk{FreeBytes: 15 * mib, ReserveBytes: 16 * mib, Full: true}).LogBytes(gib, 256*mib); got != 0 {
+		t.Errorf("a full disk keeps %d", got)
 	}
 }

@@ -35,6 +35,8 @@ type background struct {
 	waiting   atomic.Int32 // calls that wait for a flush, or for all background work
 	unflushed atomic.Int64 // bytes of the memtable that were committed since the last flush began
 	sublevels atomic.Int32 // when the last flush began
+
+	pieces atomic.Pointer[[]piece] // of the running Reclaim: no new file spans two of them; nil: none runs
 }
 
 // span returns how to write a file that begins at the key first, and the key before which the file must end; nil: anywhere.
@@ -43,6 +45,9 @@ type background struct {
 // tables. So a file ends before each bulky table: the next file begins at the first key that has changed, and the values before
 // that key stay where they are.
 func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	if pieces := bg.pieces.Load(); pieces != nil {
+		return policy, nextPiece(*pieces, first), nil
+	}
 	if !bg.large.Load() {
 		return policy, nil, nil
 	}

@@ -12,6 +12,8 @@ type Batch struct {
 	s   *Store
 	b   *pebble.Batch
 	err error // the first invalid key; Commit returns it
+
+	deletes bool // it removes keys
 }
 
 var errSpent = errors.New("the batch was committed before")
@@ -36,6 +38,7 @@ func (b *Batch) Append(key, value []byte) {
 // Delete removes key, if it exists.
 func (b *Batch) Delete(key []byte) {
 	if b.checkKey(key) {
+		b.deletes = true
 		b.fail(b.b.Delete(key, nil))
 	}
 }
@@ -44,6 +47,7 @@ func (b *Batch) Delete(key []byte) {
 // two calls wins.
 func (b *Batch) DeleteRange(lower, upper []byte) {
 	if b.checkKey(lower) && b.checkKey(upper) {
+		b.deletes = true
 		b.fail(b.b.DeleteRange(lower, upper, nil))
 	}
 }
@@ -108,6 +112,9 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		return err // also set if Apply called Fatalf and then returned nil
 	}
 	s.position.Store(&pos)
+	if b.deletes {
+		s.reclaimed.Store(false)
+	}
 	s.metrics.committed.Add(float64(size))
 	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushBytes {
 		return s.startFlushLocked()

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"context"
 	"slices"
 	"sync"
 
@@ -16,23 +15,7 @@ const foregroundSublevels = 4
 // necessary, and removes obsolete files. REQUIRES: write held.
 func (s *Store) settleLocked() error {
 	if s.sublevels() >= foregroundSublevels {
-		// If the store fails meanwhile, the compactions that are left never begin.
-		ctx, cancel := context.WithCancel(context.Background())
-		stop := make(chan struct{})
-		var watch sync.WaitGroup
-		watch.Go(func() {
-			defer cancel()
-			select {
-			case <-s.fuse.blown:
-			case <-stop:
-			}
-		})
-		err := s.db.Compact(ctx, []byte{table}, []byte{0xff}, false)
-		close(stop)
-		watch.Wait()
-		if err != nil {
-			s.fuse.blow(err)
-		}
+		s.compact(piece{[]byte{table}, []byte{0xff}})
 	}
 	if err := s.fuse.error(); err != nil {
 		return err

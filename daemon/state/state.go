@@ -112,6 +112,7 @@ type Store struct {
 	position   atomic.Pointer[Position]
 	flushed    atomic.Uint64
 	background background
+	reclaimed  atomic.Bool // no key was removed since Reclaim last succeeded
 
 	// write is held during a commit or a flush.
 	write struct {

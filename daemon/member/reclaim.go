@@ -1,0 +1,50 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+const (
+	// reclaimEvery is how often a member checks whether it is short of space.
+	reclaimEvery = time.Second
+	// reclaimPause is how many times as long as a pass has taken the next one waits, unless the disk is full. Ordinary writes delete keys
+	// too, and the compactions would otherwise never end.
+	reclaimPause = 20
+)
+
+// runReclaim gives back the space of deleted data while the disk is short of it, until ctx ends.
+func (m *Member) runReclaim(ctx context.Context) {
+	pulse := m.opts.Beat.Every(reclaimEvery)
+	defer pulse.Stop()
+	var next time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-pulse.C:
+			pulse.Took()
+		}
+		if start := time.Now(); m.space.Now().Full || !start.Before(next) {
+			m.reclaim(ctx)
+			next = time.Now().Add(reclaimPause * time.Since(start))
+		}
+	}
+}
+
+// reclaim makes one pass over the state and the copies of shards, if the disk is short of space.
+func (m *Member) reclaim(ctx context.Context) {
+	o := m.sound()
+	if o == nil || m.space.Now().ShortBytes() == 0 {
+		return
+	}
+	for _, store := range append(m.copies.Stores(), o.Store) {
+		if err := store.Reclaim(ctx); err != nil && !errors.Is(err, state.ErrClosed) {
+			m.log.Warn("space of deleted data not reclaimed", slog.Any("err", err))
+		}
+	}
+}

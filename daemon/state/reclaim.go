@@ -1,0 +1,185 @@
+package state
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// piece is a range of keys, both bounds included.
+type piece struct{ first, last []byte }
+
+func (p piece) overlaps(t pebble.SSTableInfo) bool {
+	return bytes.Compare(t.Smallest.UserKey, p.last) <= 0 && bytes.Compare(p.first, t.Largest.UserKey) <= 0
+}
+
+// Reclaim gives the space of deleted keys back to the file system. Pebble does that only when enough new data has arrived, and a full
+// disk takes none. Commits continue meanwhile. Without deletions since the last call, it does nothing.
+//
+// A compaction needs room for its output before it frees its input, so Reclaim compacts one table of the lowest level at a time. It leaves
+// out those for which the disk has no room, and the next call tries them again. It returns early when ctx ends or the store is being
+// closed. Only one goroutine at a time may call it.
+func (s *Store) Reclaim(ctx context.Context) error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.leave()
+	if s.reclaimed.Swap(true) {
+		return nil
+	}
+	complete, err := s.reclaim(ctx)
+	if !complete {
+		s.reclaimed.Store(false)
+	}
+	if err != nil {
+		return fmt.Errorf("reclaim the space of deleted data in %s: %w", s.dir, err)
+	}
+	return nil
+}
+
+func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
+	defer s.background.hurry()()
+	levels, err := s.db.SSTables()
+	if err != nil {
+		return false, err
+	}
+	lowest := len(levels) - 1
+	pieces := piecesOf(levels[lowest])
+	s.background.pieces.Store(&pieces)
+	defer s.background.pieces.Store(nil)
+	if s.background.unflushed.Load() > 0 || s.FlushedIndex() < s.Position().Applied.Index {
+		if err := s.flush(); err != nil {
+			return false, err
+		}
+	}
+	if levels, err = s.db.SSTables(pebble.WithProperties()); err != nil {
+		return false, err
+	}
+	deleting := slices.DeleteFunc(slices.Concat(levels[:lowest]...), func(t pebble.SSTableInfo) bool {
+		return t.Properties.NumDeletions == 0 // which counts ranges too
+	})
+	complete = true
+	for _, p := range pieces {
+		if !slices.ContainsFunc(deleting, p.overlaps) {
+			continue
+		}
+		if ctx.Err() != nil || s.closing() {
+			return false, nil
+		}
+		if levels, err = s.db.SSTables(); err != nil {
+			return false, err
+		}
+		// A quarter of the free space stays for the log and for flushes.
+		if usage, err := s.fs.GetDiskUsage(s.dir); err == nil && largestStep(levels, p) > usage.AvailBytes/4*3 {
+			complete = false
+			continue
+		}
+		s.compact(p)
+		if err := s.fuse.error(); err != nil {
+			return false, err
+		}
+		if s.obsolete != nil {
+			s.removeObsolete()
+		} else {
+			s.db.TestOnlyWaitForCleaning() // the next piece needs the room
+		}
+	}
+	return complete, nil
+}
+
+// piecesOf divides all keys into pieces, each of which overlaps at most one of the tables of a level, which are ascending.
+func piecesOf(level []pebble.SSTableInfo) []piece {
+	pieces := []piece{{first: []byte{table}}}
+	for _, t := range level[:max(len(level)-1, 0)] {
+		if p, last := &pieces[len(pieces)-1], slices.Clone(t.Largest.UserKey); bytes.Compare(p.first, last) < 0 {
+			p.last = last
+			pieces = append(pieces, piece{first: append(slices.Clone(last), 0)})
+		}
+	}
+	pieces[len(pieces)-1].last = []byte{0xff}
+	return pieces
+}
+
+// nextPiece returns the first key of the piece after the one that contains key; nil: there is none.
+func nextPiece(pieces []piece, key []byte) []byte {
+	if i := sort.Search(len(pieces), func(i int) bool { return bytes.Compare(pieces[i].first, key) > 0 }); i < len(pieces) {
+		return pieces[i].first
+	}
+	return nil
+}
+
+// largestStep returns about how many bytes the largest of the compactions reads that bring p down to the lowest level. Each of them
+// takes whole tables of one level, and those of the next level that overlap them.
+func largestStep(levels [][]pebble.SSTableInfo, p piece) (most uint64) {
+	var above uint64 // the input from the level above
+	reach := p       // of that input
+	for n, level := range levels {
+		_, here := cover(level, reach)
+		if above > 0 {
+			most = max(most, above+here)
+		}
+		if len(level) == 0 {
+			continue
+		}
+		reach, above = cover(level, p)
+		for n == 0 { // its tables overlap each other
+			wider, size := cover(level, reach)
+			if size == above {
+				break
+			}
+			reach, above = wider, size
+		}
+	}
+	return most
+}
+
+// cover returns the range of p together with the tables that overlap it, and their size in bytes.
+func cover(level []pebble.SSTableInfo, p piece) (all piece, size uint64) {
+	all = p
+	for _, t := range level {
+		if !p.overlaps(t) {
+			continue
+		}
+		size += t.Size
+		if bytes.Compare(t.Smallest.UserKey, all.first) < 0 {
+			all.first = t.Smallest.UserKey
+		}
+		if bytes.Compare(t.Largest.UserKey, all.last) > 0 {
+			all.last = t.Largest.UserKey
+		}
+	}
+	return all, size
+}
+
+// compact brings p down to the lowest level. An error blows the fuse.
+func (s *Store) compact(p piece) {
+	// If the store fails meanwhile, the compactions that are left never begin.
+	ctx, cancel := context.WithCancel(context.Background())
+	stop := make(chan struct{})
+	var watch sync.WaitGroup
+	watch.Go(func() {
+		defer cancel()
+		select {
+		case <-s.fuse.blown:
+		case <-stop:
+		}
+	})
+	err := s.db.Compact(ctx, p.first, p.last, false)
+	close(stop)
+	watch.Wait()
+	if err != nil {
+		s.fuse.blow(err)
+	}
+}
+
+// closing reports whether Close waits for the calls that are under way.
+func (s *Store) closing() bool {
+	s.users.Lock()
+	defer s.users.Unlock()
+	return s.users.closed
+}

@@ -1,0 +1,79 @@
+package state_test
+
+import (
+	"errors"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv/simfs"
+)
+
+// A disk has far less room than the state takes. Deleted keys from all over the state give their space back, and the disk never
+// overflows. Without any room, Reclaim leaves the store alone and tries again later.
+func TestReclaim_OnAFullDisk(t *testing.T) {
+	t.Parallel()
+	const keys, valueBytes = 2400, 10 << 10
+	fs := simfs.New()
+	if err := create(fs); err != nil {
+		t.Fatal(err)
+	}
+	s, err := state.Open(state.Options{FS: fs, Dir: dir, Foreground: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = s.Close() }()
+	index := uint64(1)
+	change := func(do func(*state.Batch)) {
+		t.Helper()
+		b := s.NewBatch()
+		do(b)
+		index++
+		if err := errors.Join(b.Commit(at(index)), b.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	reclaim := func() int64 {
+		t.Helper()
+		if err := s.Reclaim(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		return fs.Used()
+	}
+	random, value := rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
+	for from := uint64(0); from < keys; from += 100 {
+		change(func(b *state.Batch) {
+			b.Delete(key(keys + 1)) // so that Reclaim brings these tables down, too
+			for n := range uint64(100) {
+				_, _ = random.Read(value) // never fails
+				b.Set(key(from+n), value)
+			}
+		})
+	}
+	before := reclaim()
+	change(func(b *state.Batch) {
+		for n := range uint64(keys) {
+			if n%4 != 0 {
+				b.Delete(key(n))
+			}
+		}
+	})
+	fs.SetQuota(before + 256<<10)
+	if used := reclaim(); used < before {
+		t.Errorf("%d of %d bytes are left after compactions for which there was no room", used, before)
+	}
+	fs.SetQuota(before + before/3)
+	if used := reclaim(); used > before/3 {
+		t.Errorf("%d of %d bytes are still used after three quarters were deleted", used, before)
+	}
+	for n := range uint64(keys) {
+		if _, ok, err := s.Get(key(n)); err != nil || ok != (n%4 == 0) {
+			t.Fatalf("key %d exists: %t, %v", n, ok, err)
+		}
+	}
+	calls, _ := fs.Calls()
+	reclaim()
+	if now, _ := fs.Calls(); now != calls {
+		t.Errorf("%d calls of the disk although nothing was deleted", now-calls)
+	}
+}
