@@ -2,7 +2,10 @@ package lifecycle
 
 import (
 	"errors"
+	"io"
+	"io/fs"
 	"slices"
+	"syscall"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
@@ -136,6 +139,11 @@ func causeOf(err error) Cause {
 		return CauseLogCorrupt
 	}
 	return CauseStateError
+}
+
+// ofDisk reports whether err is a failed call of the file system, which may succeed later. A missing file is damage.
+func ofDisk(err error) bool {
+	return is[syscall.Errno](err) && !errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrShortWrite)
 }
 
 func is[E error](err error) bool {

@@ -26,10 +26,11 @@ const (
 // opened. An operator, the leader's log, or a quarantine can be the cause. There is one decision, in the file
 // `reseed`: the most serious one.
 //
-//	reason                                      a start                   ends with
+//	reason                                      an opening                ends with
 //	log_compacted, operator                     opens the replica         a reseed
-//	divergent, state_error                      opens it, quarantined     a reseed
-//	log_write                                   opens it if the log       that start, or a reseed
+//	divergent                                   opens it, quarantined     a reseed
+//	state_error                                 reads the whole state     a sound state, or a reseed
+//	log_write                                   opens it if the log       that opening, or a reseed
 //	                                            holds what was durable
 //	log_corrupt, committed_missing              leaves it closed          a reseed
 //	amnesia, votes_behind, duplicate_identity,  leaves it closed          an empty directory
@@ -40,10 +41,12 @@ type decision struct {
 	opts  *Options
 	files *datadir.Group
 
-	// writing is held while the file is read or changed, and guards loaded and unsaved. Lock order: writing → mu.
+	// writing is held while the file is read or changed, and guards the fields up to mu. Lock order: writing → mu.
 	writing sync.Mutex
 	loaded  bool // the file was read
 	unsaved bool // mu.is is not in it yet
+	// displaced is the decision that a failed write of the log has replaced, and that holds again afterwards; nil: none.
+	displaced *datadir.Reseed
 
 	mu struct {
 		sync.Mutex
@@ -90,6 +93,9 @@ func (d *decision) take(reason, detail string, last ident.EntryID) error {
 		return fmt.Errorf("store that a reseed is needed (%s): no current generation: %w", reason, err)
 	case was != nil && was.Obsolete != gen:
 		return d.saveLocked() // the new data did not open, so nothing was ever acknowledged from it: the next install replaces it
+	}
+	if d.displaced = nil; reason == string(CauseLogWrite) {
+		d.displaced = d.now()
 	}
 	d.set(&datadir.Reseed{
 		Reason: reason, Since: d.opts.Now().UnixMilli(), Term: d.opts.Dir.Vote(0).Term, Obsolete: gen, Keep: graver > gravityNone,
@@ -141,6 +147,39 @@ func (d *decision) storeAgain(q *Quarantine) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	return d.saveLocked()
+}
+
+// rewrite stores the decision again, which shows whether the disk takes writes.
+func (d *decision) rewrite() error {
+	d.writing.Lock()
+	defer d.writing.Unlock()
+	d.unsaved = d.now() != nil
+	return d.saveLocked()
+}
+
+// disprove ends the decision r, because an opening has found the data sound. What r had replaced holds again, and so does the
+// order of an operator.
+func (d *decision) disprove(r *datadir.Reseed) error {
+	ordered, from := d.ordered()
+	d.writing.Lock()
+	if before := d.displaced; before != nil && d.now() == r && r.Reason == string(CauseLogWrite) {
+		defer d.writing.Unlock()
+		if err := d.files.SetReseed(*before); err != nil {
+			d.unsaved = true // the file has either of the two
+			return err
+		}
+		d.displaced, d.unsaved = nil, false
+		d.set(before, false)
+		return nil
+	}
+	d.writing.Unlock()
+	if err := d.end(r); err != nil {
+		return err
+	}
+	if ordered {
+		d.order(from)
+	}
+	return nil
 }
 
 // end ends the decision r, unless something else was decided since.
@@ -206,9 +245,9 @@ func (d *decision) now() *datadir.Reseed {
 	return d.mu.is
 }
 
-// forbids returns why the replica must not be opened on gen; nil: it may be. first says that this process has not
-// tried to: that verifies a log that could not be written.
-func (d *decision) forbids(gen datadir.Generation, first bool) error {
+// forbids returns why the replica must not be opened on gen; nil: it may be. A log that could not be written may
+// be opened, because the opening verifies it.
+func (d *decision) forbids(gen datadir.Generation) error {
 	r := d.now()
 	if r == nil {
 		return nil
@@ -216,7 +255,7 @@ func (d *decision) forbids(gen datadir.Generation, first bool) error {
 	c := Cause(r.Reason)
 	switch g := c.gravity(); {
 	case r.Obsolete == gen && r.Last == noLog:
-	case g < gravityLog, g == gravityLog && r.Obsolete != gen, c == CauseLogWrite && first:
+	case g < gravityLog, g == gravityLog && r.Obsolete != gen, c == CauseLogWrite:
 		return nil
 	}
 	if r.Detail == "" {
@@ -226,7 +265,7 @@ func (d *decision) forbids(gen datadir.Generation, first bool) error {
 }
 
 // expelled returns why the replica must not be opened on any generation; nil: it may be on some.
-func (d *decision) expelled() error { return d.forbids(datadir.Generation{}, false) }
+func (d *decision) expelled() error { return d.forbids(datadir.Generation{}) }
 
 // verify returns an error if the log, which ends with last, lacks entries that were durable before a write of it
 // failed. A log whose end was just replaced by entries of an earlier term may be refused too; it then gets a reseed.

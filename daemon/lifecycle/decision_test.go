@@ -117,7 +117,7 @@ func TestDecision_GiveUpLog(t *testing.T) {
 		if err := k.decision.take(string(c), "", ident.EntryID{}); err != nil {
 			t.Fatal(err)
 		}
-		if err := k.decision.forbids(gen, true); (err == nil) != (c != CauseLogCorrupt) {
+		if err := k.decision.forbids(gen); (err == nil) != (c != CauseLogCorrupt) {
 			t.Errorf("%s: a start opens the log: %v", c, err)
 		}
 		if err := k.decision.giveUpLog(); err != nil {
@@ -126,7 +126,7 @@ func TestDecision_GiveUpLog(t *testing.T) {
 		if c == CauseLogWrite { // with its last entry known, the start verifies the log
 			l := newLone(t).Maintainer
 			last := ident.EntryID{Term: 1, Index: 1}
-			if err := errors.Join(l.decision.take(string(c), "", last), l.decision.giveUpLog(), l.decision.forbids(gen, true)); err != nil {
+			if err := errors.Join(l.decision.take(string(c), "", last), l.decision.giveUpLog(), l.decision.forbids(gen)); err != nil {
 				t.Errorf("%s after %s: %v", c, last, err)
 			}
 		}
@@ -134,16 +134,15 @@ func TestDecision_GiveUpLog(t *testing.T) {
 		if _, err := again.load(); err != nil {
 			t.Fatal(err)
 		}
-		if err := again.forbids(gen, true); err == nil {
+		if err := again.forbids(gen); err == nil {
 			t.Errorf("%s: a start opens a log that was given up", c)
 		}
-		if err := again.forbids(datadir.Generation{Log: gen.Log + 1, State: gen.State + 1}, true); err != nil {
+		if err := again.forbids(datadir.Generation{Log: gen.Log + 1, State: gen.State + 1}); err != nil {
 			t.Errorf("%s: a start does not open the installed data: %v", c, err)
 		}
 	}
 }
 
-// A disk that failed while the data was opened is tried again before the log is given up.
 // Data that earlier quarantines kept does not prevent a repair.
 func TestReseed_MakesRoom(t *testing.T) {
 	l := newLone(t)
@@ -160,6 +159,7 @@ func TestReseed_MakesRoom(t *testing.T) {
 	}
 }
 
+// A disk that failed while the data was opened is tried again before the log is given up.
 func TestReseed_OpensTheDataAgain(t *testing.T) {
 	t.Parallel()
 	var full atomic.Bool

@@ -1,8 +1,9 @@
 // Package lifecycle keeps the replica of this member together with its data on the disk: it opens them, closes
 // them, quarantines a replica whose data must not be served, and replaces that data with a snapshot of another
-// member.
+// member. If only the disk has failed, it first tries the data that is there.
 //
 //	open → [quarantine] → fetch a snapshot → close → install → open
+//	open → quarantine after a failure of the disk → close → open
 //
 // Guarantees: a replica is opened only from the generation of data that the marker names. A quarantine is on the disk
 // before it is reported. Old data is deleted only after the new data was opened and verified.
@@ -133,6 +134,7 @@ type Maintainer struct {
 	files    *datadir.Group
 	decision decision
 	reseeder reseeder
+	reopener reopener
 	kept     kept
 	scrubber scrubber
 
@@ -159,7 +161,7 @@ func New(opts Options) *Maintainer {
 	m := &Maintainer{opts: opts, log: opts.Logger, files: opts.Dir.Group(0), wake: make(chan struct{}, 1), tasks: make(chan task)}
 	m.decision.opts, m.decision.files = &m.opts, m.files
 	m.reseeder.m, m.kept.files, m.kept.log = m, m.files, m.log
-	m.current.dir = opts.Dir
+	m.current.dir, m.reopener.m = opts.Dir, m
 	m.quarantines = quarantines{opts: &m.opts, current: &m.current, decision: &m.decision, poke: m.poke}
 	m.comparison = comparison{opts: &m.opts, current: &m.current, look: m.look, verified: m.reseeder.verified, quarantine: m.Quarantine}
 	m.supplier = supplier{opts: &m.opts, current: &m.current}
@@ -208,6 +210,7 @@ func (m *Maintainer) run(ctx context.Context) {
 			pulse.Took()
 			m.keepLog()
 			m.comparison.round()
+			m.reopener.round(ctx)
 			m.reseeder.failed = false
 		case <-m.wake:
 			m.comparison.judge()
@@ -221,10 +224,12 @@ func (m *Maintainer) run(ctx context.Context) {
 }
 
 // Round is what a running maintainer does once a second: it drops the part of the log that no member needs, compares
-// states, and tries to carry out a pending reseed. It may close the replica and open another.
+// states, opens a replica again whose disk has failed, and tries to carry out a pending reseed. It may close the replica
+// and open another.
 func (m *Maintainer) Round(ctx context.Context) {
 	m.keepLog()
 	m.comparison.round()
+	m.reopener.round(ctx)
 	m.reseeder.try(ctx)
 }
 

@@ -26,7 +26,6 @@ type Opening struct {
 	Stager     *snapshot.Stager
 	Quarantine *Quarantine // nil: the data is sound
 
-	unopened   bool         // the data could not be opened
 	closeState func() error // stager and state, after the replica; nil: not open
 	closeLog   func() error // after it; nil: not open
 	endScrub   func()       // before both; nil: not open
@@ -78,8 +77,9 @@ func (m *Maintainer) Open(verify func(*state.Store) error) *Opening {
 	m.reseeder.endFetch() // opening removes what was not installed
 	o := &Opening{}
 	if err := m.tryOpen(o, verify); err != nil {
-		o.unopened = true
-		err = errors.Join(err, m.abandon(o))
+		if closing := m.abandon(o); closing != nil { // it says nothing about the data, so its type must not count
+			err = fmt.Errorf("%w; while closing: %s", err, closing.Error())
+		}
 		m.onFail(o, err) // the store may report its own failure at the same time
 	}
 	m.admit(o)
@@ -117,7 +117,7 @@ func (m *Maintainer) tryOpen(o *Opening, verify func(*state.Store) error) error 
 	if err == nil { // also where what follows fails: a snapshot that is fetched then needs the room
 		err = m.files.RemoveIncoming()
 	}
-	if err := cmp.Or(m.decision.forbids(gen, first), err); err != nil {
+	if err := cmp.Or(m.decision.forbids(gen), err); err != nil {
 		return err
 	}
 	logOptions := m.LogOptions(m.files.LogDir(gen))

@@ -20,6 +20,9 @@ type Quarantine struct {
 	Since  time.Time
 	// Evidence is what showed that the state is divergent; nil: of another cause, or before this start.
 	Evidence *Evidence
+	// Reopens: a call of the disk has failed, and nothing is known to be damaged. The member opens its data again as soon
+	// as the disk works.
+	Reopens bool
 }
 
 // QuarantinedError refuses a request to a replica whose data must not be served.
@@ -46,12 +49,18 @@ type quarantines struct {
 // replica's own goroutines. The quarantine is on the disk before it is shown to anyone; a replica that must not vote
 // is silent already.
 func (q *quarantines) Quarantine(o *Opening, c Cause, detail string, e *Evidence) {
+	q.enter(o, &Quarantine{Cause: c, Detail: detail, Evidence: e})
+}
+
+// enter is Quarantine for a quarantine that lacks only its time.
+func (q *quarantines) enter(o *Opening, next *Quarantine) {
+	c, detail := next.Cause, next.Detail
 	if c.stored() {
 		if err := q.decision.take(string(c), detail, o.durable()); err != nil { // the next round tries again
 			q.opts.Logger.Error("quarantine not stored", slog.String("cause", string(c)), slog.Any("err", err))
 		}
 	}
-	next := &Quarantine{Cause: c, Detail: detail, Since: q.opts.Now(), Evidence: e}
+	next.Since = q.opts.Now()
 	if r := q.decision.now(); r != nil && r.Reason == string(c) {
 		next.Since = time.UnixMilli(r.Since)
 	}
@@ -65,9 +74,10 @@ func (q *quarantines) Quarantine(o *Opening, c Cause, detail string, e *Evidence
 		q.current.mu.Unlock()
 		return
 	}
-	// An attempt at an install ends with another opening, in the same quarantine. Nothing has happened then.
+	// An attempt at an install or at a reopening ends with another opening, in the same quarantine. Nothing has happened then,
+	// unless the attempt has shown whether the data is damaged.
 	again := was == nil && now != nil && now.Quarantine != nil && now.Quarantine.Cause == c
-	if again {
+	if again && now.Quarantine.Reopens == next.Reopens {
 		next = now.Quarantine
 	}
 	live.Quarantine, o.Quarantine = next, next
@@ -91,36 +101,47 @@ func (q *quarantines) quarantineEnded(c Cause) {
 	q.opts.Journal.Add(journal.QuarantineEnded{Cause: string(c)})
 }
 
-// restore puts a replica that was just opened back into the quarantine in which it was before this start: a divergent
-// state is not seen by opening. A state that had failed is read whole: what a failed write did not bring to the disk
-// is not there, and the log has it. A log that could not be written was verified by the opening, which ends its
-// quarantine.
+// restore decides whether a replica that was just opened is still in the quarantine in which it was before. A log that could
+// not be written was verified by the opening, which ends its quarantine. A divergent state is not seen by opening. A state
+// that had failed is read whole: what a failed write did not bring to the disk is not there, and the log has it.
 func (q *quarantines) restore(o *Opening, gen datadir.Generation) error {
 	r := q.decision.now()
 	if r == nil || r.Obsolete != gen {
 		return nil
 	}
-	switch c := Cause(r.Reason); c {
+	c := Cause(r.Reason)
+	switch c {
 	case CauseDivergent:
-		q.Quarantine(o, c, "found before the restart; "+q.decision.text(), nil)
+		q.Quarantine(o, c, "found before the replica was opened; "+q.decision.text(), nil)
+		return nil
 	case CauseStateError:
 		if err := integrity.Verify(o.Store); err != nil {
-			q.Quarantine(o, c, err.Error(), nil)
+			q.enter(o, &Quarantine{Cause: c, Detail: err.Error(), Reopens: ofDisk(err)})
 			o.Replica.Fail(&stateError{err})
+			return nil
 		}
 	case CauseLogWrite:
-		if err := q.decision.end(r); err != nil {
-			return err
-		}
+	default:
+		return nil
+	}
+	if err := q.decision.disprove(r); err != nil {
+		return err
+	}
+	if q.current.Current() == nil { // the first opening of this process; admit reports the later ones
 		q.quarantineEnded(c)
 	}
-	return nil
+	return q.restore(o, gen) // another decision may hold again
 }
 
 // onFail closes a replica to clients and, if its log is not sound, to raft. It is called from the replica's own
 // goroutines; the files stay open until it is closed.
 func (q *quarantines) onFail(o *Opening, err error) {
-	q.Quarantine(o, causeOf(err), err.Error(), nil)
+	c := causeOf(err)
+	reopens := (c == CauseLogWrite || c == CauseStateError) && ofDisk(err)
+	if r := q.decision.now(); c == CauseStateError && r != nil && r.Reason == string(CauseLogWrite) && reopens {
+		c = CauseLogWrite // the disk still fails, and the log is not verified yet
+	}
+	q.enter(o, &Quarantine{Cause: c, Detail: err.Error(), Reopens: reopens})
 }
 
 // onStateFatal quarantines the replica after a write of the store to disk failed. The store calls it, from its background

@@ -76,8 +76,6 @@ type reseeder struct {
 	tail tail
 	// failed: the last attempt did, since the last round.
 	failed bool
-	// opened is when the data was last opened again.
-	opened time.Time
 	// complained is the last failure that was logged, without numbers: free bytes differ at every attempt.
 	complained string
 
@@ -150,10 +148,8 @@ func (r *reseeder) reseed(ctx context.Context) error {
 	if err := d.expelled(); err != nil {
 		return err
 	}
-	if r.opensAgain(o) {
-		if r.m.Open(nil).TakesPart() {
-			return nil
-		}
+	if r.m.reopener.goesFirst(o) {
+		return errReopens
 	}
 	o, pending := r.m.Current(), d.now()
 	if o == nil || !asked && pending == nil {
@@ -189,17 +185,6 @@ func (r *reseeder) reseed(ctx context.Context) error {
 		return errManual
 	}
 	return r.carryOut(ctx, o, pending, src)
-}
-
-// opensAgain reports whether to open the data again before it is given up: what kept it from being opened may be over,
-// such as a full disk or too many open files.
-func (r *reseeder) opensAgain(o *Opening) bool {
-	d, now := r.m.decision.now(), r.m.opts.Now()
-	if !o.unopened || o.Quarantine.Cause != CauseStateError || d != nil && d.Last == noLog || now.Sub(r.opened) < 10*time.Second { // it may copy the end of the log
-		return false
-	}
-	r.opened = now
-	return true
 }
 
 // carryOut fetches a snapshot and installs it.

@@ -19,6 +19,8 @@ type Status struct {
 	Installing bool           // closed while its data is replaced
 	Reseed     *ReseedStatus  // nil: none is pending
 	Install    *InstallStatus // nil: nothing is being fetched
+	// Manual: a reseed waits for an operator.
+	Manual bool
 	// Closed: the replica takes no part in raft. It is not open, or its log is not sound.
 	Closed  bool
 	Digest  integrity.Status
@@ -53,7 +55,7 @@ func (m *Maintainer) Status() (Status, bool) {
 		Quarantine: o.Quarantine, Installing: o.Replica == nil && o.Quarantine == nil, Closed: !o.TakesPart(),
 		Reseed: m.decision.status(), Digest: m.Verdict(m.opts.Self), Scrub: m.scrubber.Status(), Kept: m.kept.now(),
 	}
-	if o.Replica != nil {
+	if s.Manual = !m.decision.allowed(); o.Replica != nil {
 		s.Replica = o.Replica.Status()
 	}
 	r := &m.reseeder

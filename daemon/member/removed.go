@@ -131,7 +131,10 @@ func (m *Member) carryOutRemoval() {
 	}
 	if err := m.opts.Dir.StartOver(); err != nil {
 		m.log.Error("joining again after the removal failed", slog.Any("err", err))
-		return // the next boot tries again
+		if m.opts.OnFatal != nil { // the directory refuses all writes until it is opened again
+			m.opts.OnFatal(fmt.Errorf("join again after the removal: %w", err))
+		}
+		return
 	}
 	m.AddressBook.forget()
 	m.handler.gate.Close()

@@ -142,7 +142,9 @@ func copySegment(fs vfs.FS, dir string, s *segment, size int64) error {
 		return durable.Rename(fs, fs.PathJoin(dir, copyName), fs.PathJoin(dir, s.name()))
 	}()
 	if err != nil {
-		return errors.Join(fmt.Errorf("copy %s: %w", s.name(), err), f.Close())
+		err = errors.Join(fmt.Errorf("copy %s: %w", s.name(), err), f.Close())
+		_ = fs.Remove(fs.PathJoin(dir, copyName)) // it may fill the disk; otherwise the next Open removes it
+		return err
 	}
 	old := s.file
 	s.file, s.size = f, max(s.end, size)

@@ -6,8 +6,8 @@
 // replica.Driver does on this thread what goroutines do in production. Members exchange bytes. Only the outside of a
 // process is simulated: the disk and its latency, the network, clocks, supervisors, clients.
 //
-// A run has three phases. In the first, faults overlap while clients write and read. Then all faults end; the members
-// whose disks still have everything that they acknowledged must elect a leader in time, serve all clients, and reach
+// A run has three phases. In the first, faults overlap while clients write and read. Then all faults end; no process is
+// restarted because its disk had failed. The members whose disks still have everything that they acknowledged must elect a leader in time, serve all clients, and reach
 // equal states. At the end the results of the clients are audited. Checks run all the time:
 //
 //   - oracle.go: a term has one leader, and a member one vote in each term; an index and term always mean the same

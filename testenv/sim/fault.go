@@ -48,6 +48,7 @@ var kinds = []struct {
 	{"read error", 1, (*cluster).failRead, false},
 	{"failed sync", 2, (*cluster).failSync, false},
 	{"short write", 1, (*cluster).shortWrite, false},
+	{"disk outage", 2, (*cluster).diskOutage, false},
 	{"full disk", 2, (*cluster).fillDisk, false},
 	{"rot in the log", 1, (*cluster).rotLog, false},
 	{"rot elsewhere", 1, (*cluster).rotElsewhere, false},
@@ -382,12 +383,8 @@ func (c *cluster) fillDisk(m *member, span time.Duration) bool {
 	m.trouble = errors.New("full disk")
 	c.mayForget(m)
 	m.disk.SetQuota(m.disk.Used() + c.rng.Int64N(64<<10))
-	life := m.life
-	m.c.after(span, func() {
-		if m.life == life {
-			m.disk.SetQuota(0)
-		}
-	})
+	disk := m.disk
+	m.c.after(span, func() { disk.SetQuota(0) })
 	return true
 }
 

@@ -10,7 +10,7 @@ func Markers() []string {
 		"power lost in the middle of a write", "power lost while starting", "power lost during birth",
 		"opened with state behind commit", "log suffix replaced",
 		"quarantine found again after a start", "failed closed: log", "failed closed: votes", "failed closed: state",
-		"start failed by a fault of the disk", "quarantined for a fault of the disk",
+		"start failed by a fault of the disk", "quarantined for a fault of the disk", "healed without a restart", "healed without a leader",
 		"quarantined for damage: log_corrupt", "damaged member refuses to start", "lost disk waits",
 		"copied directory refused", "old copy put back", "log loses its end", "expelled member started again", "forgetful member refused", "quarantined for damage: amnesia", "disk almost full", "majority damaged",
 		"artifact installed", "artifact not needed", "transfer broken", "transfer resumed",

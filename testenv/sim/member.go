@@ -30,6 +30,9 @@ const (
 	// handoverEvery is how often a leader checks whether another member should lead.
 	handoverEvery = 2 * time.Second
 
+	// impatience is the probability that an operator restarts a process whose disk has failed. It heals without that.
+	impatience = 0.15
+
 	// maxDrift is how far clocks may be apart: here they run up to a tenth faster or slower.
 	maxDrift = time.Minute
 )
@@ -195,10 +198,12 @@ func (m *member) keep() {
 }
 
 func (m *member) round() {
+	failed, gen := m.reopens(), m.gen
 	m.drive.Keep()
 	if m.dark() || m.leave() {
 		return
 	}
+	defer m.noteHealing(failed, gen)
 	m.reportSoon()
 	if r := m.process.Participating(); r == m.replica {
 		m.tellPins()
@@ -488,7 +493,7 @@ func (m *member) driverFailed(err error) {
 	c.sometimes("failed closed: " + stage)
 	m.driver.Tick() // answers all requests
 	c.clients.answers(m)
-	if m.twinOf == nil && (len(c.members) == 1 || c.chance(0.5)) { // else it is left to its maintainer
+	if m.twinOf == nil && c.chance(impatience) {
 		m.restartAfterFailure()
 	}
 }
@@ -515,7 +520,7 @@ func (m *member) stateLost(err error) {
 	c.sometimes("failed closed: state")
 	m.driver.Turn() // answers all requests
 	c.clients.answers(m)
-	if len(c.members) == 1 || c.chance(0.5) { // else it is left to its maintainer
+	if c.chance(impatience) {
 		m.restartAfterFailure()
 	}
 }
@@ -565,8 +570,8 @@ func (m *member) stop() {
 	m.process, m.dir = nil, nil
 }
 
-// heal ends the faults of m, as far as possible. A member whose disk has failed gets a new process, because after a
-// failed write of a small file no other one is written.
+// heal ends the faults of m, as far as possible. A member whose disk has failed keeps its process, and has to heal
+// without a restart.
 func (m *member) heal() {
 	m.disk.SetFault(nil)
 	m.disk.SetQuota(0)
@@ -588,9 +593,10 @@ func (m *member) heal() {
 	case m.spare, m.gone:
 	case !m.up():
 		m.restartIn(m.c.upTo(m.c.plan.election()))
-	case (m.trouble != nil || m.failed != nil || m.bereft != nil) && !m.damaged, m.driver == nil && !m.damaged && !m.joining():
+	case !m.damaged && m.process.Status().Phase == daemon.PhaseRemoved: // it could not start over, and has asked to end
 		m.end(m.disk.Kill())
 		m.restartIn(m.c.upTo(m.c.plan.election()))
+	case m.reopens(): // its trouble excuses what it has not noticed yet
 	default:
 		m.trouble = nil
 	}

@@ -337,7 +337,7 @@ func (c *cluster) heal() {
 		return
 	}
 	// A member that is only starting needs its time to read its disk.
-	c.awaitLeader(c.now + electLimit*c.plan.election() + bootLimit(&c.plan))
+	c.awaitReopened(c.now+reopenLimit, func() { c.awaitLeader(c.now + electLimit*c.plan.election() + bootLimit(&c.plan)) })
 }
 
 // bootLimit is how long the start of a process may take.

@@ -207,7 +207,7 @@ func (m *member) closed(err error) {
 		c.sometimes("quarantined for damage: " + string(q.Quarantine.Cause))
 	case ok && m.trouble != nil:
 		c.sometimes("quarantined for a fault of the disk")
-		if len(c.members) == 1 || c.chance(0.3) { // an operator restarts it
+		if c.chance(impatience) {
 			m.restartAfterFailure()
 		}
 	case ok && m.tainted && q.Quarantine.Cause == lifecycle.CauseStateError:

@@ -191,7 +191,7 @@ func TestMember_CrashEverywhere(t *testing.T) {
 	})
 }
 
-// If a disk call that a write depends on fails, the replica acknowledges nothing until it restarts, but the process
+// If a disk call that a write depends on fails, the replica acknowledges nothing until it is opened again, but the process
 // continues. Later writes are refused with the reason, and what was acknowledged is there when the member starts
 // again.
 func TestMember_FailEverywhere(t *testing.T) {
@@ -220,7 +220,8 @@ func (e *violation) Error() string { return e.detail }
 
 // writeUntilRefused writes one item after the other, past the moment when the trap springs.
 func (k *memory) writeUntilRefused(n *node, p *trap) error {
-	if _, err := n.Replica(); err != nil {
+	first, err := n.Replica()
+	if err != nil {
 		return err // creating the cluster failed; the process tries again
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -230,7 +231,10 @@ func (k *memory) writeUntilRefused(n *node, p *trap) error {
 		before := p.sprung.Load()
 		err := k.put(ctx, []string{item("alone", i)}, n)
 		after := p.sprung.Load()
+		now := n.Participating()
 		switch {
+		case now != nil && now != first:
+			// The member has opened its data again.
 		case !started:
 			// The failed call was repeated since, or the replica did not depend on it.
 		case fatal(before) && err == nil:

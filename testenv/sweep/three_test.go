@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/wal"
 	"github.com/tidaldb/tidal/testenv/audit"
 	"github.com/tidaldb/tidal/testenv/simfs"
@@ -243,7 +244,7 @@ func (c *trio) serves(ctx context.Context, victim int) {
 	cancel()
 }
 
-// If a disk call of one member fails, that member acknowledges nothing from then on, and the other two continue. When
+// If a disk call of one member fails, its replica acknowledges nothing from then on, and the other two continue. When
 // it restarts with the same page cache, it gets everything missing from them.
 func TestThree_FailEverywhere(t *testing.T) {
 	t.Parallel()
@@ -271,13 +272,14 @@ func failThree(ctx context.Context, p *trap) error {
 		return fmt.Errorf("birth: %w", err)
 	}
 	victim := int(p.nth) % 3
+	first := c.nodes[victim].Participating()
 	p.set(c.disks[victim])
 	if err := c.write(ctx, "during"); err != nil {
 		return err
 	}
 	n := c.nodes[victim]
 	if fatal(p.sprung.Load()) {
-		if err := n.closes(ctx); err != nil {
+		if err := n.closes(ctx, first); err != nil {
 			return err
 		}
 	}
@@ -302,11 +304,11 @@ func failThree(ctx context.Context, p *trap) error {
 	return c.agree(ctx, 2)
 }
 
-// closes waits until n's replica is closed by an error: the others do not wait for it.
-func (n *node) closes(ctx context.Context) error {
+// closes waits until n's replica r is closed by an error: the others do not wait for it.
+func (n *node) closes(ctx context.Context, r *replica.Replica) error {
 	for ctx.Err() == nil {
-		_, err := n.Replica()
-		if _, ok := errors.AsType[*lifecycle.QuarantinedError](err); ok {
+		now, err := n.Replica()
+		if _, ok := errors.AsType[*lifecycle.QuarantinedError](err); ok || err == nil && now != r {
 			return nil
 		}
 		<-time.After(time.Millisecond)

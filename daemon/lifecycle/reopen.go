@@ -1,0 +1,146 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/tidaldb/tidal/daemon/peer"
+)
+
+// The backoff of a reopener is counted in rounds of the maintainer, one a second, so a wall clock that is set back does not
+// prolong it.
+const (
+	// MaxReopenRounds is the longest wait between two attempts to open a replica again after a failure of its disk.
+	MaxReopenRounds = 16
+	// calmRounds is how long a replica must work before its next failure starts with the shortest backoff again.
+	calmRounds = 60
+	// reopenPatience is the number of attempts before a reseed is tried too. A reseed writes to new files, so it also helps
+	// if the errors come from a part of the old ones.
+	reopenPatience = 4
+)
+
+// errReopens is why a reseed waits while it is likely to be unnecessary.
+var errReopens = errors.New("the member first tries to open its own data again, as soon as its disk works")
+
+// reopener opens the replica again after a failure of the disk, as a restart of the process does. Nothing in memory is used
+// again: the log continues on a copy of its tail and must contain every entry that was durable, and the state is read completely.
+// It needs no other member, so a cluster also heals if a majority has failed.
+//
+// Only the maintainer's goroutine uses it.
+type reopener struct {
+	m *Maintainer
+
+	attempts int    // since the replica has last worked for calmRounds
+	wait     int    // rounds until the next attempt
+	calm     int    // rounds since the last failure
+	fetched  int64  // bytes of a snapshot that had arrived when the last attempt was due
+	failure  string // the last one that was logged
+}
+
+// reopenBackoff returns the number of rounds to skip after so many attempts.
+func reopenBackoff(attempts int) int { return min(1<<min(attempts, 16), MaxReopenRounds) - 1 }
+
+// goesFirst reports whether a reseed of o has to wait for more attempts.
+func (r *reopener) goesFirst(o *Opening) bool {
+	ordered, _ := r.m.decision.ordered()
+	return o.Quarantine != nil && o.Quarantine.Reopens && r.attempts < reopenPatience && !ordered
+}
+
+// round makes an attempt if one is due.
+func (r *reopener) round(ctx context.Context) {
+	o := r.m.Current()
+	if o == nil || o.Quarantine == nil || !o.Quarantine.Reopens {
+		if r.calm++; r.calm >= calmRounds {
+			r.attempts, r.wait = 0, 0
+		}
+		r.wait = max(r.wait-1, 0)
+		return
+	}
+	if r.calm = 0; r.wait > 0 {
+		r.wait--
+		return
+	}
+	if r.reseedAdvances() { // opening would discard what has arrived
+		r.wait = MaxReopenRounds - 1
+		return
+	}
+	err := r.prepare(ctx, o)
+	if err == nil {
+		r.attempts++
+		r.wait = reopenBackoff(r.attempts)
+		err = r.reopen()
+	}
+	if text := numbers.ReplaceAllString(fmt.Sprint(err), ""); text != r.failure {
+		if r.failure = text; err != nil && ctx.Err() == nil {
+			r.m.log.Warn("replica not opened again", slog.Any("err", err))
+		}
+	}
+}
+
+// reseedAdvances reports whether a part of a snapshot has arrived since the last call.
+func (r *reopener) reseedAdvances() bool {
+	was := r.fetched
+	r.fetched = 0
+	if s, _ := r.m.Status(); s.Install != nil {
+		r.fetched = s.Install.Bytes
+	}
+	return r.fetched > was
+}
+
+// prepare returns an error if the replica should stay as it is for now: the disk does not even take a small file, or the cluster
+// needs the acknowledgements of its log.
+func (r *reopener) prepare(ctx context.Context, o *Opening) error {
+	d, dir := &r.m.decision, r.m.opts.Dir
+	if err := d.expelled(); err != nil {
+		return err
+	}
+	if err := d.storeAgain(o.Quarantine); err != nil {
+		return err
+	}
+	if err := d.rewrite(); err != nil {
+		return err
+	}
+	if err := dir.SetVote(0, dir.Vote(0)); err != nil { // after a failed write, this replaces the file
+		return err
+	}
+	if !o.TakesPart() {
+		return nil
+	}
+	if leader := o.Replica.Status().Leader; leader == 0 || leader == r.m.opts.Self {
+		return nil
+	}
+	leader, err := r.m.reseeder.source(ctx, o)
+	if err == nil {
+		err = r.m.reseeder.permitted(ctx, leader)
+	}
+	if is[*ReseedRefusedError](err) {
+		return err
+	}
+	return nil // a leader that does not respond commits nothing with this member
+}
+
+// reopen closes the replica and its files, and opens them again.
+func (r *reopener) reopen() error {
+	m := r.m
+	if _, err := m.closeReplica(nil); err != nil {
+		return err
+	}
+	m.reseeder.barrier = nil
+	m.Open(nil)
+	o := m.Current()
+	if o == nil {
+		return ErrNoData
+	}
+	if o.TakesPart() { // the leader's permit ends
+		at := []peer.GroupPosition{m.position(o.Replica)}
+		for _, x := range m.opts.Cluster.Others() {
+			m.opts.Network.Opened(x.ID, at)
+		}
+	}
+	if o.Quarantine != nil {
+		return &QuarantinedError{Quarantine: *o.Quarantine}
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/testenv/simfs"
+)
+
+// reopenLimit is how long a member may take after the faults to open its replica again: its longest backoff, in rounds that may
+// each be half as long again as usual.
+const reopenLimit = (lifecycle.MaxReopenRounds + 2) * keepEvery * 3 / 2
+
+// diskOutage fails the disks of any members at once for a while, as shared storage does: all changes, or only syncs, which lose their
+// pages.
+func (c *cluster) diskOutage(victim *member, span time.Duration) bool {
+	if c.divergence() {
+		return false
+	}
+	fails, fault := simfs.OpKind.Changes, simfs.Fault{Err: syscall.EIO}
+	switch c.rng.IntN(3) {
+	case 0:
+		fails, fault.DropPages = func(k simfs.OpKind) bool { return k == simfs.OpSync }, true
+	case 1:
+		fails, fault.Err = func(k simfs.OpKind) bool { return k == simfs.OpWrite || k == simfs.OpCreate }, syscall.ENOSPC
+	}
+	side, until := c.anySide(), c.now+span
+	for _, m := range c.members {
+		if !m.up() || m != victim && !side[m.id] {
+			continue
+		}
+		m.trouble = errors.New("outage of the disk")
+		c.mayForget(m)
+		m.disk.SetFault(func(op simfs.Op) simfs.Fault {
+			if c.now >= until || !fails(op.Kind) {
+				return simfs.Fault{}
+			}
+			return fault
+		})
+	}
+	return true
+}
+
+// reopens reports whether the process is about to open its replica again, after a failure of its disk.
+func (m *member) reopens() bool {
+	if !m.up() {
+		return false
+	}
+	s := m.process.Status().Data
+	return s != nil && s.Quarantine != nil && s.Quarantine.Reopens
+}
+
+// noteHealing is called after a round of the maintainer, before which the replica had failed or not, with the generation gen.
+func (m *member) noteHealing(failed bool, gen datadir.Generation) {
+	if !failed || !m.serving() || m.bereft != nil || m.gen != gen {
+		return
+	}
+	m.c.sometimes("healed without a restart")
+	if m.c.leader() == nil {
+		m.c.sometimes("healed without a leader")
+	}
+}
+
+// awaitReopened waits until all members whose disks had failed have opened their replicas again, and then calls next.
+func (c *cluster) awaitReopened(until time.Duration, next func()) {
+	i := slices.IndexFunc(c.core(), (*member).reopens)
+	switch {
+	case i < 0:
+		next()
+	case c.now >= until:
+		c.violated("member %d has not opened its replica again, %s after its disk failed last", c.core()[i].id, reopenLimit)
+	default:
+		c.after(c.plan.tick, func() { c.awaitReopened(until, next) })
+	}
+}
