@@ -92,7 +92,7 @@ type Health struct {
 }
 
 // Reason is one finding. Codes, worst first: no_leader, no_quorum, shard_unavailable, member_quarantined, member_unreachable,
-// member_partitioned, divergence_unresolved, disk_full, leaders_disagree, fault_injected, clock_skew, member_not_ready,
+// member_partitioned, divergence_unresolved, disk_full, outbox_failed, leaders_disagree, fault_injected, clock_skew, member_not_ready,
 // shard_differs, shard_short, member_behind.
 type Reason struct {
 	Code   string `json:"code"`
@@ -180,7 +180,7 @@ type Link struct {
 }
 
 // RowError says why a row did not respond. Codes: timeout, refused, unresolved, wrong_member (another member responds
-// at that address), error.
+// at that address), unauthenticated (it refuses the peer key or the certificate of the observer), error.
 type RowError struct {
 	Code   string `json:"code"`
 	Detail string `json:"detail"`
@@ -194,15 +194,29 @@ type Quarantine struct {
 	// Votes says that it still votes and acknowledges: its log is sound.
 	Votes    bool      `json:"votes"`
 	Evidence *Evidence `json:"evidence"` // of a divergent state; null: of another cause, or before this boot
+	// EndsWith is what ends the quarantine: one of the constants below. Members of earlier versions leave it out.
+	EndsWith string `json:"ends_with,omitempty"`
 }
+
+// What ends a quarantine. Only the first two happen without an operator.
+const (
+	EndsWithReopen       = "reopen"        // the member opens its data again as soon as its disk works
+	EndsWithReseed       = "reseed"        // it gets the data of another member, once a sound one leads
+	EndsWithManualReseed = "manual_reseed" // likewise, after tidalctl reseed
+	EndsWithUpgrade      = "upgrade"       // a newer version of tidald
+	EndsWithReplacement  = "replacement"   // a start with an empty data directory
+)
 
 // Disk is the room on the disk of a member's data directory.
 type Disk struct {
 	TotalBytes   uint64 `json:"total_bytes"`
 	FreeBytes    uint64 `json:"free_bytes"`
-	ReserveBytes uint64 `json:"reserve_bytes"` // with less than this free, the member takes no client writes
+	ReserveBytes uint64 `json:"reserve_bytes"` // with less than this free, the member takes no client writes but deletions
 	Full         bool   `json:"full"`          // it takes none now
-	Exhausted    bool   `json:"exhausted"`     // it takes nothing from the leader either, and falls behind
+	Exhausted    bool   `json:"exhausted"`     // it takes nothing else from the leader either, and falls behind
+	// NeedBytes is the free space that writes need now: the reserve or, while the disk is full, a quarter more. Deletions need
+	// a quarter of the reserve. Members of earlier versions leave it out.
+	NeedBytes uint64 `json:"need_bytes,omitempty"`
 }
 
 // LocalStatus is the body of GET /cluster/status/local: one member's own view.

@@ -279,6 +279,8 @@ func worded(err error) error {
 	switch {
 	case s.Code() == codes.DeadlineExceeded:
 		return reach.As(reach.Timeout, "no response in time", err)
+	case s.Code() == codes.Unauthenticated:
+		return reach.As(reach.Unauthenticated, said, err)
 	case s.Code() == codes.Unavailable && strings.HasPrefix(said, "keepalive ping failed"):
 		return reach.As(reach.Timeout, "no response to a ping", err)
 	case s.Code() == codes.Unavailable && slices.ContainsFunc(transportSays(), func(prefix string) bool { return strings.HasPrefix(said, prefix) }):

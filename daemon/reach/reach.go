@@ -34,6 +34,8 @@ const (
 	TLS        Code = "tls"        // no secure connection came about
 	Lost       Code = "lost"       // the connection broke
 	Other      Code = "error"
+
+	Unauthenticated Code = "unauthenticated" // another member refuses the peer key, or the certificate
 )
 
 // Why returns the reason of an error that came of dialling, of asking or of reading the answer. err is not nil.

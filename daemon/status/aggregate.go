@@ -38,6 +38,7 @@ const (
 	reasonPartitioned = "member_partitioned"
 	reasonUnresolved  = "divergence_unresolved"
 	reasonDiskFull    = "disk_full"
+	reasonOutbox      = "outbox_failed"
 	reasonDisagree    = "leaders_disagree"
 	reasonFault       = "fault_injected"
 	reasonClockSkew   = "clock_skew"
@@ -505,6 +506,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		}
 		return r.Quarantine.Cause, true
 	})
+	if slices.ContainsFunc(regions, func(r api.Region) bool { return r.IsLeader && r.Quarantine != nil }) {
+		h.Level = api.HealthCritical // it takes no writes
+	}
 	members(reasonUnreachable, func(r *api.Region) (string, bool) {
 		if r.Reachable {
 			return "", false
@@ -531,9 +535,14 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		if r.IsLeader { // no member with free space can lead: nothing can be written
 			level = api.HealthCritical
 		}
-		find(level, api.Reason{Code: reasonDiskFull, Member: r.Name,
-			Detail: fmt.Sprintf("%d MiB are free, and client writes need %d MiB", r.Disk.FreeBytes>>20, r.Disk.ReserveBytes>>20)})
+		find(level, api.Reason{Code: reasonDiskFull, Member: r.Name, Detail: fullText(*r.Disk)})
 	}
+	members(reasonOutbox, func(r *api.Region) (string, bool) {
+		if r.Outbox == nil || r.Outbox.Error == nil {
+			return "", false
+		}
+		return *r.Outbox.Error, true
+	})
 	if !consistent {
 		find(api.HealthDegraded, api.Reason{Code: reasonDisagree, Detail: "the members report different leaders"})
 	}
@@ -560,6 +569,12 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		return strconv.FormatUint(*r.LagEvents, 10) + " entries behind", true
 	})
 	return h
+}
+
+// fullText says how much a full disk lacks. It rounds so that the amount it names is enough.
+func fullText(d api.Disk) string {
+	need := cmp.Or(d.NeedBytes, d.ReserveBytes+d.ReserveBytes/4) // an earlier version has the same rule
+	return fmt.Sprintf("%d MiB are free, and client writes need %d MiB", d.FreeBytes>>20, (need+1<<20-1)>>20)
 }
 
 // faultsText says what a member keeps up: "f-1 against us-west, ap-south until 12:00:20Z".

@@ -182,6 +182,18 @@ func TestAggregate(t *testing.T) {
 			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "critical", reasons: []string{"disk_full:a"}, quorum: q(3, 3, 2, 1), rows: []string{"9/0", "9/0", "9/0"}, consistent: true},
 		},
 		{
+			name: "the leader is quarantined, and takes no writes",
+			rows: []Report{with(says("1", "a", "1", 7, 9, 0), func(_ *api.LocalStatus, g *api.GroupStatus) {
+				g.Quarantine = &api.Quarantine{Cause: "state_error", Votes: true}
+			})},
+			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "critical", reasons: []string{"member_quarantined:a"}, quorum: q(1, 1, 1, 0), rows: []string{"9/0"}, consistent: true},
+		},
+		{
+			name: "an outbox has failed",
+			rows: []Report{with(says("1", "a", "1", 7, 9, 0), func(a *api.LocalStatus, _ *api.GroupStatus) { a.Outbox.Error = new("input/output error") })},
+			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "degraded", reasons: []string{"outbox_failed:a"}, quorum: q(1, 1, 1, 0), rows: []string{"9/0"}, consistent: true},
+		},
+		{
 			name: "two members: none may be lost, and all is well",
 			rows: []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, sec)},
 			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "ok", quorum: q(2, 2, 2, 0), rows: []string{"9/0", "9/0"}, consistent: true},
@@ -362,5 +374,18 @@ func BenchmarkAggregate(b *testing.B) {
 				aggregate("m0", rows, testNow)
 			}
 		})
+	}
+}
+
+// The status names the free space at which writes continue, which is more than the reserve.
+func TestFullText(t *testing.T) {
+	t.Parallel()
+	for want, d := range map[string]api.Disk{
+		"17 MiB are free, and client writes need 20 MiB": {FreeBytes: 17 << 20, ReserveBytes: 16 << 20},
+		"20 MiB are free, and client writes need 21 MiB": {FreeBytes: 20 << 20, ReserveBytes: 16<<20 + 4, NeedBytes: 20<<20 + 5},
+	} {
+		if got := fullText(d); got != want {
+			t.Errorf("%+v: %s, want %s", d, got, want)
+		}
 	}
 }

@@ -130,7 +130,7 @@ func (c *Cluster) ask(ctx context.Context, cluster string, r *Report) {
 func rowError(err error) *api.RowError {
 	code, _ := reach.Why(err)
 	switch code {
-	case reach.Refused, reach.Timeout, reach.Unresolved:
+	case reach.Refused, reach.Timeout, reach.Unresolved, reach.Unauthenticated:
 		return &api.RowError{Code: string(code), Detail: err.Error()}
 	}
 	return &api.RowError{Code: string(reach.Other), Detail: err.Error()}

@@ -54,7 +54,7 @@ func (s *Self) Local() api.LocalStatus {
 		out.Placed, out.Shards, out.ShardCopies = p.Version, shardsOf(p, own, m), s.opts.ShardCopies
 	}
 	if d := m.Disk; d.TotalBytes != 0 {
-		out.Disk = &api.Disk{TotalBytes: d.TotalBytes, FreeBytes: d.FreeBytes, ReserveBytes: d.ReserveBytes, Full: d.Full, Exhausted: d.Exhausted}
+		out.Disk = &api.Disk{TotalBytes: d.TotalBytes, FreeBytes: d.FreeBytes, ReserveBytes: d.ReserveBytes, Full: d.Full, Exhausted: d.Exhausted, NeedBytes: d.NeedBytes()}
 	}
 	return out
 }

@@ -36,6 +36,7 @@ func groupOf(g lifecycle.Status, role string, now time.Time) api.GroupStatus {
 	}
 	if q := g.Quarantine; q != nil {
 		out.Quarantine = quarantineOf(q, !g.Closed)
+		out.Quarantine.EndsWith = endsWith(q, g.Manual)
 	}
 	if g.Closed {
 		out.State = stateClosed
@@ -100,6 +101,21 @@ func quarantineOf(q *lifecycle.Quarantine, votes bool) *api.Quarantine {
 		}
 	}
 	return out
+}
+
+// endsWith returns what ends a quarantine. manual says that a reseed waits for an operator.
+func endsWith(q *lifecycle.Quarantine, manual bool) string {
+	switch {
+	case q.Reopens:
+		return api.EndsWithReopen
+	case q.Cause == lifecycle.CauseUpgradeRequired:
+		return api.EndsWithUpgrade
+	case !q.Cause.Conduct().Heals:
+		return api.EndsWithReplacement
+	case manual:
+		return api.EndsWithManualReseed
+	}
+	return api.EndsWithReseed
 }
 
 // DigestOf describes the result of the last comparison of a state.

@@ -115,7 +115,11 @@ func damage(g api.GroupStatus, name func(id string) string) (checks []api.Check)
 		if q.Votes {
 			part = "it still votes and acknowledges writes"
 		}
-		checks = append(checks, api.Check{Code: "quarantine", Detail: fmt.Sprintf("since %s: %s; %s; to end it: tidalctl explain %s", q.Since.Format(time.RFC3339), q.Cause, part, q.Cause)})
+		end := "to end it: tidalctl explain " + q.Cause
+		if q.EndsWith == api.EndsWithReopen {
+			end = "it opens its data again as soon as its disk works, which has failed with: " + q.Detail
+		}
+		checks = append(checks, api.Check{Code: "quarantine", Detail: fmt.Sprintf("since %s: %s; %s; %s", q.Since.Format(time.RFC3339), q.Cause, part, end)})
 		if e := q.Evidence; e != nil {
 			agree := make([]string, len(e.Agree))
 			for i, id := range e.Agree {

@@ -35,6 +35,9 @@ func (b *builder) advice() Advice {
 			if st.ClusterID == "" {
 				return Advice{"The first start needs all members that the configuration declares. To wait for them:", "tidalctl wait --for=leader --timeout 2m"}
 			}
+			if a, ok := b.withoutElection(); ok {
+				return a
+			}
 			text := "The voters elect a leader automatically. To wait for it:"
 			if down := b.silent(api.RoleVoter); len(down) > 0 {
 				text = "Start tidald on " + list(down, 3) + ". To wait for a leader:"
@@ -47,8 +50,11 @@ func (b *builder) advice() Advice {
 		case "shard_short":
 			return Advice{"Other members get the missing copies automatically. How far they are:", "tidalctl shards"}
 		case "member_quarantined":
-			return Advice{r.Member + " must not serve its data, and its disk is kept as it is. Why:", "tidalctl quarantine show " + name}
+			return b.quarantineAdvice(r.Member)
 		case "member_unreachable":
+			if r.Detail == refusesKey {
+				return keyAdvice(st.Observer, r.Member)
+			}
 			start := "Start"
 			if r.Detail == "timeout" { // it may run, and hang
 				start = "Restart"
@@ -63,6 +69,8 @@ func (b *builder) advice() Advice {
 				return Advice{"The full disk of " + r.Member + " has " + words.Bytes(kept) + " of old data from a quarantine. To remove it:", "tidalctl quarantine clear " + name}
 			}
 			return Advice{"Make room on the disk of " + r.Member + ". How much there is:", "tidalctl members show " + name}
+		case "outbox_failed":
+			return Advice{r.Member + " accepts no writes with ack=local. What to do:", "tidalctl explain outbox_failed"}
 		case "leaders_disagree":
 			return Advice{"The side without a majority commits nothing. Who is on which side:", "tidalctl status -o wide"}
 		case "clock_skew":

@@ -57,6 +57,9 @@ func orUnknown(s *string) string {
 func meaning(c condition, r *api.Region) string {
 	switch c {
 	case quarantined:
+		if r.Quarantine.EndsWith == api.EndsWithReopen {
+			return "Its disk has failed, so it serves nothing. It opens its data again as soon as the disk works."
+		}
 		if r.Quarantine.Votes {
 			return "Its state cannot be trusted, so it serves nothing. Its log is sound, so it votes. It is reseeded automatically."
 		}
@@ -70,7 +73,7 @@ func meaning(c condition, r *api.Region) string {
 	case diverged:
 		return "Voters have different states, and no majority has the same."
 	case fullDisk:
-		return "Its disk is almost full, so it takes no writes."
+		return "Its disk is almost full, so it takes no writes but deletions."
 	case reseeding:
 		return "Its data is being replaced by that of another member. Until then it serves what it has, and votes."
 	case notReady:

@@ -1,0 +1,66 @@
+package viewmodel_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
+)
+
+// The advice promises an election only if there can be one, and otherwise names what an operator has to do.
+func TestNext_WithoutALeader(t *testing.T) {
+	closed := func(cause, ends string) func(*api.Region) {
+		return func(r *api.Region) { r.Quarantine = &api.Quarantine{Cause: cause, EndsWith: ends} }
+	}
+	failed, corrupt := closed("log_write", api.EndsWithReopen), closed("log_corrupt", api.EndsWithReseed)
+	down := func(code string) func(*api.Region) {
+		return func(r *api.Region) { r.Reachable, r.Error = false, &api.RowError{Code: code} }
+	}
+	const wait, recover, show = "tidalctl wait --for=leader --timeout 2m", "tidalctl recover plan --out plan.json", "tidalctl quarantine show"
+	for name, c := range map[string]struct {
+		voters        []func(*api.Region) // of three, those that cannot vote
+		text, command string
+	}{
+		"one disk fails":           {[]func(*api.Region){failed}, "automatically", wait},
+		"two disks fail":           {[]func(*api.Region){failed, failed}, "Repair the disk of b, c; no restart", show},
+		"one fails, one is lost":   {[]func(*api.Region){failed, corrupt}, "Repair the disk of b;", show},
+		"one is down, one is lost": {[]func(*api.Region){down("refused"), corrupt}, "Start tidald on b.", wait},
+		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "only an operator can help", recover},
+		"an earlier version":       {[]func(*api.Region){closed("log_write", ""), corrupt}, "restart tidald", show},
+		"another peer key":         {[]func(*api.Region){down("unauthenticated"), down("unauthenticated")}, "peer key", "tidalctl why b"},
+	} {
+		s := scenes.Status([]string{"a", "b", "c"}, 0)
+		s.Leader, s.Quorum.Up = nil, 3-len(c.voters)
+		for i, change := range c.voters {
+			change(&s.Regions[i+1])
+		}
+		scenes.Because(&s, api.HealthCritical, "no_leader", "", "")
+		if got := viewmodel.Next(s); got.Command != c.command || !strings.Contains(got.Text, c.text) {
+			t.Errorf("%s: %+v, want %q and %s", name, got, c.text, c.command)
+		}
+	}
+}
+
+func TestNext_Quarantine(t *testing.T) {
+	for _, c := range []struct {
+		members             []string
+		ends, text, command string
+	}{
+		{[]string{"a", "b"}, api.EndsWithReopen, "no restart is needed", "tidalctl quarantine show a"},
+		{[]string{"a", "b"}, api.EndsWithReseed, "must not serve", "tidalctl quarantine show a"},
+		{[]string{"a", "b"}, api.EndsWithManualReseed, "operator", "tidalctl reseed a"},
+		{[]string{"a", "b"}, api.EndsWithReplacement, "only an operator can help", "tidalctl quarantine show a"},
+		{[]string{"a", "b"}, api.EndsWithUpgrade, "newer", "tidalctl version"},
+		{[]string{"a"}, api.EndsWithReopen, "no restart is needed", "tidalctl quarantine show a"},
+		{[]string{"a"}, api.EndsWithReseed, "only an operator can help", "tidalctl backup list STORE"},
+	} {
+		s := scenes.Status(c.members, 0)
+		scenes.Row(&s, "a").Quarantine = &api.Quarantine{Cause: "state_error", Votes: true, EndsWith: c.ends}
+		scenes.Because(&s, api.HealthDegraded, "member_quarantined", "a", "")
+		if got := viewmodel.Next(s); got.Command != c.command || !strings.Contains(got.Text, c.text) {
+			t.Errorf("%s among %v: %+v, want %q and %s", c.ends, c.members, got, c.text, c.command)
+		}
+	}
+}
