@@ -327,8 +327,7 @@ func largest(t *testing.T, dir string) (path string, bytes int64) {
 	return path, bytes
 }
 
-// A failed sync of the log is final: the replica acknowledges nothing from then on. The member recovers
-// automatically.
+// After a failed sync of the log, the replica acknowledges nothing until the member has opened its data again.
 func TestSoak_FailedSync(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("skipped: tracing another process needs root")
@@ -354,7 +353,7 @@ func TestSoak_FailedSync(t *testing.T) {
 		_ = cmd.Process.Signal(syscall.SIGINT)
 		_ = cmd.Wait()
 		t.Log(text, words.String())
-		c.seen(name, "installed", "")
+		c.seen(name, "quarantine_ended", "log_write")
 		l.WaitAcked(100)
 	})
 	c.well(name, id)
