@@ -105,7 +105,8 @@ func (s *shards) check() {
 	}
 }
 
-// leaves reports whether m has a removed member whose removal is not settled: a majority of the other voters has not stored it.
+// leaves reports whether m has a member that was removed a moment ago: it has helped to commit entries that a majority of the
+// remaining voters has not stored yet.
 func (s *shards) leaves(m *member) bool {
 	c := s.c
 	if m.as == 0 || !c.oracle.newest().roster.Removed(m.as) {
@@ -113,7 +114,7 @@ func (s *shards) leaves(m *member) bool {
 	}
 	var stored []ident.MemberID
 	for _, o := range c.members {
-		if last := min(o.known.last.Index, c.oracle.newest().id.Index); last >= c.oracle.first && c.oracle.at(last).roster.Removed(m.as) {
+		if o.known.last.Index >= min(m.known.last.Index, c.oracle.newest().id.Index) {
 			stored = append(stored, o.as)
 		}
 	}

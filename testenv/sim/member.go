@@ -276,6 +276,7 @@ func (m *member) flush() {
 	if m.process.Copies().Flush(); m.dark() {
 		return
 	}
+	m.c.shards.looked(m) // the next round may drop the log for what the copies have stored now
 	m.flushed = m.applied.Index
 	m.c.note(m.id, "flushed", m.applied.Index)
 	m.look()
