@@ -67,7 +67,9 @@ func readContexts(path string) (file contextsFile, err error) {
 	if err != nil {
 		return file, &ConfigError{path, err}
 	}
-	var head struct{ Version int }
+	var head struct {
+		Version int `yaml:"version"`
+	}
 	if yaml.Unmarshal(raw, &head) == nil && head.Version > contextsVersion {
 		return file, &ConfigError{path, fmt.Errorf("version %d is newer than %d, the newest that this tidalctl reads; upgrade tidalctl", head.Version, contextsVersion)}
 	}

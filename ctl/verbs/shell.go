@@ -64,10 +64,11 @@ func (s shell) own(ctx context.Context, args []string) error {
 	}
 	failed := &runbooks.CommandError{Exit: exit}
 	var fault struct {
-		Message, Why string
-		Details      struct {
+		Message string `json:"message"`
+		Why     string `json:"why"`
+		Details struct {
 			Until *time.Time `json:"faults_until"`
-		}
+		} `json:"details"`
 	}
 	if json.Unmarshal(errs.Bytes(), &fault) == nil {
 		failed.Why, failed.Until = strings.ReplaceAll(fault.Message+": "+fault.Why, "\n", "; "), fault.Details.Until

@@ -82,7 +82,7 @@ func (e *ShardUnavailableError) Problem() *api.Problem {
 }
 
 // ShardQuery is what one member reads of the shards that another one holds: one of the fields from Item on. Members exchange
-// it and ShardPart as JSON: the names of their fields, and of those within, never change.
+// it and ShardPart as JSON: the names of their fields, and of those within, never change. The fixtures in testdata hold them.
 type ShardQuery struct {
 	Collection string     `json:"collection"`
 	Least      uint64     `json:"least"` // index that the copies must reflect

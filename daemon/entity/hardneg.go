@@ -13,13 +13,13 @@ import (
 // accepted on both sides of a partition merge to the same result everywhere. The last operation wins. An item that
 // was shown again keeps its HardNeg, so that an operation that arrives late can be compared with it.
 type HardNeg struct {
-	Hidden bool
+	Hidden bool `json:"Hidden"`
 	// Stamp is the time of the operation: the stamp of the entry, or that of the member that accepted it.
-	Stamp ident.Stamp
+	Stamp ident.Stamp `json:"Stamp"`
 	// Origin is the source of the stamp; zero: the log. Seq distinguishes operations with equal origin and stamp:
 	// for the log it is the place in the entry, for a chain of an outbox it counts from OperationSeq.
-	Origin ident.Incarnation
-	Seq    uint64
+	Origin ident.Incarnation `json:"Origin"`
+	Seq    uint64            `json:"Seq"`
 }
 
 // OperationSeq returns the first Seq for the records of an outbox operation. It keeps operations in order when

@@ -49,8 +49,8 @@ func MakeTick(ms int64, halfLife time.Duration) Tick {
 //
 // Invariant: the top bit of Mant is set; or Mant and Exp are both 0.
 type Mass struct {
-	Exp  int64
-	Mant uint64
+	Exp  int64  `json:"Exp"`
+	Mant uint64 `json:"Mant"`
 }
 
 // MakeMass returns the mass of units observed at t: units · 2^(t/65536). Two table entries and two

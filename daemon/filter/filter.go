@@ -23,14 +23,17 @@ type Filter []Condition
 // Condition holds for an item if its attribute, or an element of it, has one of the values or is in one of the ranges; with
 // Not, if that is not so.
 type Condition struct {
-	Attribute string
-	Not       bool
-	Values    []string
-	Ranges    []Range
+	Attribute string   `json:"Attribute"`
+	Not       bool     `json:"Not"`
+	Values    []string `json:"Values"`
+	Ranges    []Range  `json:"Ranges"`
 }
 
 // Range has both its bounds; an empty bound is none. Numbers are compared with numbers, and strings by their bytes.
-type Range struct{ From, To string }
+type Range struct {
+	From string `json:"From"`
+	To   string `json:"To"`
+}
 
 // Error reports what is wrong with the text of a filter, and where.
 type Error struct {

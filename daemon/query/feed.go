@@ -15,25 +15,25 @@ import (
 
 // FeedRequest asks for the items of a collection with the highest scores.
 type FeedRequest struct {
-	Collection string
-	Limit      int    // maximum number of items; 0 or less: none
-	Now        int64  // Unix ms
-	User       string // items that this user hides are left out; empty: no user
-	Diversity  Diversity
-	Pending    Pending // of the collection, and of User
+	Collection string    `json:"Collection"`
+	Limit      int       `json:"Limit"` // maximum number of items; 0 or less: none
+	Now        int64     `json:"Now"`   // Unix ms
+	User       string    `json:"User"`  // items that this user hides are left out; empty: no user
+	Diversity  Diversity `json:"Diversity"`
+	Pending    Pending   `json:"Pending"` // of the collection, and of User
 
 	// Personal orders the items for User, if they have interacted with enough items.
-	Personal bool
+	Personal bool `json:"Personal"`
 	// Like orders items by how well they go with these, which must exist. It has Precedence over Personal.
-	Like []string
+	Like []string `json:"Like"`
 	// Unseen leaves out the items that User has interacted with.
-	Unseen  bool
-	Filter  filter.Filter
-	Explain bool // set Ranked.Explanation, if the order is not that of the signals
+	Unseen  bool          `json:"Unseen"`
+	Filter  filter.Filter `json:"Filter"`
+	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
-	Complete bool
+	Complete bool `json:"Complete"`
 	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.
-	Common *Common `json:",omitempty"`
+	Common *Common `json:"Common,omitempty"`
 }
 
 // Order is what the order of a feed depends on.
@@ -50,8 +50,8 @@ const (
 // with null, is never limited; one with an array counts for each of its elements. The zero Diversity limits
 // nothing.
 type Diversity struct {
-	Attribute string
-	Most      int // at least 1
+	Attribute string `json:"Attribute"`
+	Most      int    `json:"Most"` // at least 1
 }
 
 // diversityScan bounds how many items a diverse feed examines, as a multiple of the limit. The feed may
@@ -60,15 +60,15 @@ const diversityScan = 50
 
 // Ranked is one item of a feed.
 type Ranked struct {
-	ID      string
-	Score   float64
-	Version uint64 // index of the entry that wrote the item
-	Created uint64 // index of the entry that created it
-	Attrs   []byte // a JSON object
+	ID      string  `json:"ID"`
+	Score   float64 `json:"Score"`
+	Version uint64  `json:"Version"` // index of the entry that wrote the item
+	Created uint64  `json:"Created"` // index of the entry that created it
+	Attrs   []byte  `json:"Attrs"`   // a JSON object
 	// Mass determines the order: merge feeds by it, not by Score.
-	Mass entity.Mass
+	Mass entity.Mass `json:"Mass"`
 	// Explanation says how the score of a personal feed came about; nil if the request does not ask for it.
-	Explanation *Explanation
+	Explanation *Explanation `json:"Explanation"`
 
 	rating uint64 // Score times recommend.One; 0 in a feed by score
 	number uint32 // 0: unknown, or the item has none
@@ -76,15 +76,15 @@ type Ranked struct {
 
 // Ranking is the result of Feed.
 type Ranking struct {
-	Items []Ranked
-	Order Order
+	Items []Ranked `json:"Items"`
+	Order Order    `json:"Order"`
 	// Exhausted reports that there are fewer than Limit items because the scan for diverse items reached its
 	// bound, although there may be more.
-	Exhausted bool
+	Exhausted bool `json:"Exhausted"`
 	// Unindexed is about how many items a Filter or Like may miss because they are not indexed yet.
-	Unindexed uint64
+	Unindexed uint64 `json:"Unindexed"`
 	// Best is the part of a shard in Common.Best.
-	Best uint64 `json:",omitempty"`
+	Best uint64 `json:"Best,omitempty"`
 }
 
 // Feed returns the first items of a collection, at most Limit, without those that the user hides and those that

@@ -20,9 +20,9 @@ const (
 
 // AlikeWord is a word by which items like others are found.
 type AlikeWord struct {
-	Term  string // of the index
-	Items uint32 // that have it
-	Worth uint32 // what it adds to the score of the given item that has it most often
+	Term  string `json:"Term"`  // of the index
+	Items uint32 `json:"Items"` // that have it
+	Worth uint32 `json:"Worth"` // what it adds to the score of the given item that has it most often
 
 	weight text.Weight // in that item
 	head   text.Head   // in this store
@@ -156,9 +156,9 @@ func Rarest(words []AlikeWord, s text.Stats) []AlikeWord {
 
 // Traits are what items like others are found by.
 type Traits struct {
-	Items   []string // the given items that there are
-	Words   map[string]text.Weight
-	Vectors map[string][]byte // by item
+	Items   []string               `json:"Items"` // the given items that there are
+	Words   map[string]text.Weight `json:"Words"`
+	Vectors map[string][]byte      `json:"Vectors"` // by item
 }
 
 // TraitsOf returns the traits of those of the given items that are in a copy of a shard.

@@ -10,15 +10,15 @@ import (
 // Pending holds operations that a member has accepted without the leader and that are not in the state yet.
 // Queries include them as if they were. The zero Pending is empty.
 type Pending struct {
-	Signals map[string][]Observation  // by item
-	Hides   map[string]entity.HardNeg // by item, of the requesting user
+	Signals map[string][]Observation  `json:"Signals"` // by item
+	Hides   map[string]entity.HardNeg `json:"Hides"`   // by item, of the requesting user
 }
 
 // Observation is a pending signal.
 type Observation struct {
-	Type  string
-	Milli uint64 // weight in thousandths
-	At    int64  // Unix ms
+	Type  string `json:"Type"`
+	Milli uint64 `json:"Milli"` // weight in thousandths
+	At    int64  `json:"At"`    // Unix ms
 }
 
 // observe adds the pending signals of an item to its row. It skips types that the collection does not have,

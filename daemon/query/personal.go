@@ -24,19 +24,23 @@ const minUsers = 2
 
 // Explanation says how the score of an item in a personal feed came about: it is Personal + Popularity.
 type Explanation struct {
-	Because    []string // the items of the user, or of FeedRequest.Like, that contributed most
-	Neighbours int      // similar users who interacted with the item
-	Personal   float64
-	Popularity float64
+	Because    []string `json:"Because"`    // the items of the user, or of FeedRequest.Like, that contributed most
+	Neighbours int      `json:"Neighbours"` // similar users who interacted with the item
+	Personal   float64  `json:"Personal"`
+	Popularity float64  `json:"Popularity"`
 	// Ranks has the item's ranks, from 1, in the lists that a feed of items like others is fused from; 0: it is not in a
 	// list.
-	Ranks Ranks
+	Ranks Ranks `json:"Ranks"`
 	// Users is what a shard returns instead of Because, for recommend.Neighbours.Because.
-	Users []int `json:",omitempty"`
+	Users []int `json:"Users,omitempty"`
 }
 
 // Ranks are the ranks of an item in several lists.
-type Ranks struct{ Users, Vector, Text int }
+type Ranks struct {
+	Users  int `json:"Users"`
+	Vector int `json:"Vector"`
+	Text   int `json:"Text"`
+}
 
 // NoItemError reports that a collection has no item with this id.
 type NoItemError struct{ ID string }
@@ -118,13 +122,13 @@ func highestMass(view *state.View, c *entity.Collection) (entity.Mass, error) {
 // Common is what all shards rank a personal feed with, or one of items like others.
 type Common struct {
 	recommend.Neighbours
-	Most entity.Mass // of the most popular item
+	Most entity.Mass `json:"Most"` // of the most popular item
 }
 
 // Overlap is the part of one shard in Common.
 type Overlap struct {
 	recommend.Overlap
-	Most entity.Mass
+	Most entity.Mass `json:"Most"`
 }
 
 // OverlapOf compares the users in a copy of a shard with r.Like or, without it, with r.User.

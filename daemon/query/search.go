@@ -31,87 +31,88 @@ const (
 
 // SearchRequest asks for the items of a collection that match a text and a filter.
 type SearchRequest struct {
-	Collection string
-	Text       string // at most MaxWords words; empty: all items match, and are ordered by signal score
+	Collection string `json:"Collection"`
+	Text       string `json:"Text"` // at most MaxWords words; empty: all items match, and are ordered by signal score
 	// Vector has 32-bit floats, like entity.Embedding; empty: none. Items are ordered by the similarity of their embeddings. If
 	// there is a text too, the best items of both orders are merged.
-	Vector    []byte
-	Filter    filter.Filter
-	User      string // items that this user hides are left out; empty: no user
-	Limit     int    // maximum number of hits; 0 or less: none
-	Now       int64  // Unix ms, for scores without a text
-	Diversity Diversity
-	Facets    []string // attributes
-	Explain   bool
-	Complete  bool    // fail with an *IndexBehindError if items are pending
-	Pending   Pending // of the collection, and of User
+	Vector    []byte        `json:"Vector"`
+	Filter    filter.Filter `json:"Filter"`
+	User      string        `json:"User"`  // items that this user hides are left out; empty: no user
+	Limit     int           `json:"Limit"` // maximum number of hits; 0 or less: none
+	Now       int64         `json:"Now"`   // Unix ms, for scores without a text
+	Diversity Diversity     `json:"Diversity"`
+	Facets    []string      `json:"Facets"` // attributes
+	Explain   bool          `json:"Explain"`
+	Complete  bool          `json:"Complete"` // fail with an *IndexBehindError if items are pending
+	Pending   Pending       `json:"Pending"`  // of the collection, and of User
 	// Common are the statistics of all shards, if the view is one of them; nil: it has all items. See Combine.
-	Common *Statistics
+	Common *Statistics `json:"Common"`
 	// In a shard, Alike are words by which items are found instead of a text, and Without are items to leave out.
-	Alike   []AlikeWord
-	Without []string
-	Unseen  bool `json:",omitempty"` // also leave out the items that User has interacted with
+	Alike   []AlikeWord `json:"Alike"`
+	Without []string    `json:"Without"`
+	Unseen  bool        `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
 }
 
 // SearchResult is the result of Search.
 type SearchResult struct {
-	Hits []Hit
+	Hits []Hit `json:"Hits"`
 	// Matches is the number of items that contain all words or, if there is none, any word; -1: not known, because the
 	// filter has a range and not all items were examined.
-	Matches int
+	Matches int `json:"Matches"`
 	// Full reports that Matches counts the items that contain all words.
-	Full bool
+	Full bool `json:"Full"`
 	// Exhausted reports that there are fewer hits than Limit because Search has examined enough items, although there may be
 	// more.
-	Exhausted   bool
-	Corrections []Correction
-	Facets      []Facet // in the order of the request
+	Exhausted   bool         `json:"Exhausted"`
+	Corrections []Correction `json:"Corrections"`
+	Facets      []Facet      `json:"Facets"` // in the order of the request
 	// Unindexed is about how many items are not indexed yet, or with former settings.
-	Unindexed uint64
+	Unindexed uint64 `json:"Unindexed"`
 }
 
 // Hit is an item that was found.
 type Hit struct {
 	Ranked
-	Explanation *TextExplanation // nil: not requested, or there is no text
+	Explanation *TextExplanation `json:"Explanation"` // nil: not requested, or there is no text
 	// In a search by text, Full reports that the item contains all words.
-	Full bool
+	Full bool `json:"Full"`
 }
 
 // TextExplanation has the parts of a score, which add up to it.
 type TextExplanation struct {
-	Words      []WordScore // in the order of the text, without words that the item does not contain
-	Popularity float64
+	Words      []WordScore `json:"Words"` // in the order of the text, without words that the item does not contain
+	Popularity float64     `json:"Popularity"`
 	// Text and Vector are the item's ranks, from 1, in the orders from which the result is merged; 0: it is not in this one.
 	// Then the score follows from them, and the parts above add up to the score of the text.
-	Text, Vector int
+	Text   int `json:"Text"`
+	Vector int `json:"Vector"`
 }
 
 // WordScore is what a word of the text adds to a score.
 type WordScore struct {
-	Word  string // as in the text
-	Term  string // the word of the item that matches
-	Typos int
-	Score float64
+	Word  string  `json:"Word"` // as in the text
+	Term  string  `json:"Term"` // the word of the item that matches
+	Typos int     `json:"Typos"`
+	Score float64 `json:"Score"`
 }
 
 // Correction has the words that were found instead of a word that no item contains, the most similar ones first.
 type Correction struct {
-	Word  string
-	Terms []string
-	Since []uint64 // for each of Terms, the entry that created the first item with it
+	Word  string   `json:"Word"`
+	Terms []string `json:"Terms"`
+	Since []uint64 `json:"Since"` // for each of Terms, the entry that created the first item with it
 }
 
 // Facet counts the values of an attribute among all matches, the most frequent ones first.
 type Facet struct {
-	Attribute string
-	Values    []FacetValue
+	Attribute string       `json:"Attribute"`
+	Values    []FacetValue `json:"Values"`
 }
 
 // FacetValue is a value and the number of matches that have it.
 type FacetValue struct {
-	Value string // without quotes
-	Count int
+	Value string `json:"Value"` // without quotes
+	Count int    `json:"Count"`
 }
 
 // TooManyWordsError refuses a text.

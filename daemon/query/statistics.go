@@ -17,10 +17,10 @@ import (
 // names of their fields never change.
 type Statistics struct {
 	text.Stats
-	Most      entity.Mass        // rank of the most popular item
-	Unindexed uint64             // about how many items are not indexed yet
-	Words     [][]DictionaryTerm // for each word of a text
-	Counts    []uint32           // the numbers of items that have given terms
+	Most      entity.Mass        `json:"Most"`      // rank of the most popular item
+	Unindexed uint64             `json:"Unindexed"` // about how many items are not indexed yet
+	Words     [][]DictionaryTerm `json:"Words"`     // for each word of a text
+	Counts    []uint32           `json:"Counts"`    // the numbers of items that have given terms
 }
 
 // StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for a text. Errors: *TooManyWordsError,

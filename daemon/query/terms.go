@@ -27,10 +27,10 @@ const (
 
 // DictionaryTerm is a term of the dictionary that matches a word of a text.
 type DictionaryTerm struct {
-	Term   string // of an Analyzer
-	Typos  int
-	Weight uint64 // in text.Full: of the term itself, text.Full
-	Items  uint32 // that have the term
+	Term   string `json:"Term"` // of an Analyzer
+	Typos  int    `json:"Typos"`
+	Weight uint64 `json:"Weight"` // in text.Full: of the term itself, text.Full
+	Items  uint32 `json:"Items"`  // that have the term
 
 	head text.Head // in this store
 }

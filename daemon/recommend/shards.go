@@ -22,11 +22,11 @@ type User = [16]byte
 // Overlap is what the first MaxUsers users of a shard have in common with the requesting one.
 type Overlap struct {
 	// Items has the ids of the items with which the users were compared; an id is empty if explanations do not name it.
-	Items []string
+	Items []string `json:"Items"`
 	// Users has a record for each user, by ascending hash. Bit i of shared is set if the user interacted with Items[i].
 	//
 	//	| hash 16 bytes | number of items u8 | shared uvarint |
-	Users []byte
+	Users []byte `json:"Users"`
 }
 
 // Add adds the next user, with items as for Sample.Add. s has the items of the requesting user.
@@ -54,9 +54,9 @@ func (c *cursor) next() {
 
 // Neighbours are the users that are most similar over all shards.
 type Neighbours struct {
-	Users []Neighbour // the most similar one first, at most MaxSimilar
-	Last  User        // of the sample
-	Best  uint64      // the highest Ranking.Best of all shards
+	Users []Neighbour `json:"Users"` // the most similar one first, at most MaxSimilar
+	Last  User        `json:"Last"`  // of the sample
+	Best  uint64      `json:"Best"`  // the highest Ranking.Best of all shards
 
 	// The items of the requesting user. Item i of shard s has the place i·shards + s, so newer ones come first.
 	ids    []string
@@ -65,8 +65,8 @@ type Neighbours struct {
 
 // Neighbour is a similar user.
 type Neighbour struct {
-	User       User
-	Similarity uint64
+	User       User   `json:"User"`
+	Similarity uint64 `json:"Similarity"`
 
 	items  int
 	shared []int // places of the items in common

@@ -44,8 +44,8 @@ func (w Weight) Length() uint64 {
 
 // Stats describe the items of an index.
 type Stats struct {
-	Items  uint64
-	Length uint64 // sum of the lengths of their weights
+	Items  uint64 `json:"Items"`
+	Length uint64 `json:"Length"` // sum of the lengths of their weights
 }
 
 // Full is the full weight of a match, as an argument of Scores.
