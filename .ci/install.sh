@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# Installs the programs that stages need. .ci/stages.sh sources this file.
+
+# debian installs the Debian packages that are missing. Where it cannot, the tests that need them report that they are skipped.
+debian() {
+  local package missing=()
+  for package; do
+    [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2> /dev/null)" = installed ] || missing+=("$package")
+  done
+  [ ${#missing[@]} != 0 ] || return 0
+  if ! command -v apt-get > /dev/null || [ "$(id -u)" != 0 ]; then
+    echo "not installed, because that needs root and apt-get: ${missing[*]}"
+    return 0
+  fi
+  if [ ! -e "$CI_TMP/apt-updated" ]; then
+    apt-get update -qq
+    touch "$CI_TMP/apt-updated"
+  fi
+  DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "${missing[@]}" > /dev/null
+}
+
+# tool puts a program on PATH, or fails. A program that is on PATH already is used as it is. Otherwise the pinned version is
+# installed in the user's cache: from conda-forge if micromamba is available, and else from source, which takes minutes.
+tool() {
+  local name=$1 version package dir
+  case $name in
+    actionlint)    version=1.7.12 package=github.com/rhysd/actionlint/cmd/actionlint ;;
+    golangci-lint) version=2.12.2 package=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
+    goreleaser)    version=2.11.2 package=github.com/goreleaser/goreleaser/v2 ;;
+    syft)          version=1.44.0 package=github.com/anchore/syft/cmd/syft ;;
+    *) echo "no version of $name is pinned in .ci/install.sh" >&2; return 1 ;;
+  esac
+  if command -v "$name" > /dev/null; then return 0; fi
+  dir=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/$name-$version
+  if [ ! -x "$dir/bin/$name" ]; then
+    echo "installing $name $version in $dir"
+    rm -rf "$dir"
+    if ! { command -v micromamba > /dev/null && micromamba create -y -q -p "$dir" --override-channels -c conda-forge "$name=$version"; }; then
+      GOBIN=$dir/bin go install "$package@v$version"
+    fi
+  fi
+  export PATH=$PATH:$dir/bin
+}

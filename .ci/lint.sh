@@ -1,0 +1,71 @@
+# shellcheck shell=bash
+# Runs golangci-lint on every Go file that the baseline does not have. .ci/stages.sh sources this file.
+#
+# The option --new-from-rev of golangci-lint does something else: it also reports the changed lines of older files.
+
+readonly baseline=29bf1a5
+
+# module_of prints the directory of the module that a directory belongs to.
+module_of() {
+  local dir=$1
+  until [ -e "$dir/go.mod" ]; do dir=$(dirname "$dir"); done
+  echo "$dir"
+}
+
+# golangci lints targets, which are packages or files of a module, and reports the findings in the listed files. It excludes
+# the other files instead of selecting the listed ones, so that a mistake in a path shows too much and not too little. Code
+# that does not compile is reported in any file.
+golangci() { # golangci LIST MODULE TAGS TARGET...
+  local list=$1 module=$2 tags=$3 others
+  shift 3
+  others=$(go_files | comm -23 - "$list" | sed 's/[^[:alnum:]_/]/[&]/g' | paste -sd '|' -)
+  cat .ci/golangci.yaml - > "$CI_TMP/golangci.yaml" <<- END
+	      - linters: [errcheck, govet, ineffassign, staticcheck, unused]
+	        path: '^($others)$'
+	END
+  (cd "$module" && golangci-lint run --config "$CI_TMP/golangci.yaml" --build-tags "$tags" "$@") || touch "$CI_TMP/lint-failed"
+}
+
+# lint_build lints the pending files that belong to the build with the given tags, and removes them from the list.
+lint_build() {
+  local tags=$1 pending=$CI_TMP/lint-pending chosen=$CI_TMP/lint-chosen root modules module dir dirs
+  local template='{{range .GoFiles}}@{{end}}{{range .CgoFiles}}@{{end}}{{range .TestGoFiles}}@{{end}}{{range .XTestGoFiles}}@{{end}}'
+  [ -s "$pending" ] || return 0
+  root=$(pwd -P)
+  cd "$root" || return
+  modules=$(xargs -n1 dirname < "$pending" | sort -u | while read -r dir; do echo "$(module_of "$dir") $root/$dir"; done)
+  for module in $(cut -d' ' -f1 <<< "$modules" | sort -u); do
+    dirs=()
+    while read -r dir; do dirs+=("$dir"); done < <(sed -n "s|^$module ||p" <<< "$modules")
+    go -C "$module" list -e -tags "$tags" -f "${template//@/'{{println (print $.Dir "/" .)}}'}" "${dirs[@]}" |
+      cut -c $((${#root} + 2))- | sort | comm -12 - "$pending" > "$chosen"
+    [ -s "$chosen" ] || continue
+    echo "module $module, $(go env GOOS), tags \"$tags\": $(wc -l < "$chosen") files"
+    dirs=()
+    while read -r dir; do dirs+=("$root/$dir"); done < <(xargs -n1 dirname < "$chosen" | sort -u)
+    golangci "$chosen" "$module" "$tags" "${dirs[@]}"
+    comm -23 "$pending" "$chosen" > "$pending.new"
+    mv "$pending.new" "$pending"
+  done
+}
+
+lint_new_files() {
+  local pending=$CI_TMP/lint-pending system file
+  export LC_ALL=C
+  git cat-file -e "$baseline^{commit}" || { echo "this clone lacks commit $baseline; run git fetch --unshallow" >&2; return 1; }
+  git ls-tree -r --name-only "$baseline" | sort > "$CI_TMP/lint-baseline"
+  go_files | comm -23 - "$CI_TMP/lint-baseline" > "$pending"
+  echo "$(wc -l < "$pending") Go files are newer than $baseline"
+
+  # Nearly every file belongs to the first build. The others run only for the files that build constraints have left out.
+  lint_build soak
+  lint_build ''
+  for system in linux darwin windows; do # with the flags of a release, whose compiled packages the stage "platforms" shares
+    GOOS=$system CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath" lint_build soak,grpcnotrace
+  done
+  while read -r file; do # programs with the constraint "ignore"
+    echo "$file" | tee "$CI_TMP/lint-chosen"
+    golangci "$CI_TMP/lint-chosen" "$(module_of "$(dirname "$file")")" '' "$PWD/$file" < /dev/null
+  done < "$pending"
+  [ ! -e "$CI_TMP/lint-failed" ]
+}
