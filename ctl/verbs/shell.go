@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -39,14 +38,7 @@ func (s shell) run(ctx context.Context, line string) error {
 	}
 	// A terminal sends Ctrl-C to all that it runs, and lets only these ask for a password. Elsewhere, the command has
 	// its own process group, so that processes that it started end with it.
-	group := !s.f.IO.InTTY
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: group}
-	cmd.Cancel = func() error {
-		if group {
-			return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM)
-		}
-		return cmd.Process.Signal(syscall.SIGTERM)
-	}
+	terminateOnCancel(cmd, !s.f.IO.InTTY)
 	cmd.WaitDelay = 5 * time.Second
 	err := cmd.Run()
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {

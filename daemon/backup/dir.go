@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 )
 
@@ -87,6 +88,9 @@ func (d Dir) Sync(_ context.Context, names []string) error {
 }
 
 func syncDir(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil // Windows refuses to flush a directory that is open for reading.
+	}
 	f, err := os.Open(dir)
 	if err != nil {
 		return err

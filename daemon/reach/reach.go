@@ -20,7 +20,6 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"syscall"
 )
 
 // Code is the stable name of a reason. Status rows and the JSON of tidalctl have it.
@@ -57,11 +56,11 @@ func Why(err error) (Code, string) {
 		return TLS, "this port does not use TLS: use http://"
 	}
 	switch timeout, isNet := errors.AsType[net.Error](err); {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, errRefused):
 		return Refused, "no process is listening there"
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+	case errors.Is(err, errNoHost), errors.Is(err, errNoNetwork):
 		return Other, "no route to the host"
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.ETIMEDOUT):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, errTimedOut):
 		return Timeout, "no response in time"
 	case isNet && timeout.Timeout():
 		if text := plain(err); !strings.HasPrefix(text, "net/http: ") {
@@ -76,7 +75,7 @@ func Why(err error) (Code, string) {
 
 // Broke reports whether a connection broke under a request or its answer.
 func Broke(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errReset) || errors.Is(err, errAborted)
 }
 
 // plain is the text of err without what its wrappers of the standard library say of the call.

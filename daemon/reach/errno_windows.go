@@ -1,0 +1,13 @@
+package reach
+
+import "golang.org/x/sys/windows"
+
+// Sockets on Windows return the errors of Winsock, and never the POSIX errors that package syscall defines there.
+const (
+	errRefused   = windows.WSAECONNREFUSED
+	errNoHost    = windows.WSAEHOSTUNREACH
+	errNoNetwork = windows.WSAENETUNREACH
+	errTimedOut  = windows.WSAETIMEDOUT
+	errReset     = windows.WSAECONNRESET
+	errAborted   = windows.WSAECONNABORTED
+)
