@@ -33,6 +33,11 @@ const (
 	defaultGRPCAddr = "127.0.0.1:9601"
 )
 
+// EnvDefaultHTTP names the variable that replaces the default HTTP address of a member that has TIDAL_API_KEY and no
+// topology file. The container image sets it, because a published port does not reach loopback. TIDAL_HTTP would not
+// do there: it also overrides the addresses in the file of a user.
+const EnvDefaultHTTP = "TIDAL_DEFAULT_HTTP"
+
 // maxFileBytes bounds the topology file.
 const maxFileBytes = 1 << 20
 
@@ -339,6 +344,9 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 	case file == "":
 		c.Name = cmp.Or(c.Name, defaultName)
 		checkName(c.Name, Problem{Key: "--name"}, ps)
+		if listen.http.value == "" && c.Auth.APIKey != "" {
+			listen.http = option{EnvDefaultHTTP, getenv(EnvDefaultHTTP)}
+		}
 		c.Members = []Member{alone(c.Name, listen)}
 	case joins.asked() && c.Name != "" && !doc.declares(c.Name):
 		c.Declared = false
