@@ -61,7 +61,15 @@ this machine:
 	root.InitDefaultHelpCmd()
 	f.asking = slices.DeleteFunc(subcommands(root), func(name string) bool { return slices.Contains(withoutCluster, name) })
 	strict(root)
-	root.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	// The version flag of cobra would write to the standard output of the process instead of f.IO.
+	version := root.Flags().Bool("version", false, "print the version of tidalctl, without asking a cluster")
+	root.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *version {
+			_, err := fmt.Fprintln(f.IO.Out, "tidalctl version", f.Build.Version)
+			return err
+		}
+		return cmd.Help()
+	}
 	return root
 }
 

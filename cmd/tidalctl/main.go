@@ -5,18 +5,16 @@ import (
 	"context"
 	"os"
 	"os/signal"
-	"runtime"
-	"runtime/debug"
 	"syscall"
 
+	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
-	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // version is set by the linker at a release.
-var version = "dev"
+var version = buildinfo.Unreleased
 
 func main() { os.Exit(run()) }
 
@@ -30,18 +28,14 @@ func run() int {
 		signal.Stop(signals) // a second one ends the process at once
 		cancel(&ctl.InterruptedError{Signal: s})
 	}()
-	return ctl.Run(ctx, &ctl.Factory{IO: iostreams.System(), Env: os.Getenv, Build: build()}, verbs.All, os.Args[1:])
+	return ctl.Run(ctx, &ctl.Factory{IO: iostreams.System(), Env: getenv, Build: buildinfo.Read(version)}, verbs.All, os.Args[1:])
 }
 
-// build returns what the binary knows of its own making.
-func build() api.VersionInfo {
-	v := api.VersionInfo{Version: version, Go: runtime.Version()}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				v.Commit = s.Value
-			}
-		}
+// getenv is os.Getenv, except that HOME falls back to the home directory of the system, because Windows sets no HOME.
+func getenv(name string) string {
+	value := os.Getenv(name)
+	if name == "HOME" && value == "" {
+		value, _ = os.UserHomeDir() // Without a home directory, tidalctl has no default file of contexts.
 	}
-	return v
+	return value
 }

@@ -12,10 +12,12 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 )
 
 // version is set by the linker.
-var version = "dev"
+var version = buildinfo.Unreleased
 
 // Exit codes.
 const (
@@ -60,10 +62,10 @@ func main() {
 
 func newRoot() *cobra.Command {
 	root := group("tidald", "One member of a Tidal cluster, or a whole cluster on this machine")
-	root.Version = version
+	root.Version = buildinfo.Read(version).Version
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
-	root.AddCommand(newServe(), newDev(), newConfig(), newWAL(), newInspect(), newVersion())
+	root.AddCommand(newServe(), newDev(), newConfig(), newWAL(), newInspect(), newVersion(), newDocs())
 	return root
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/config"
@@ -75,7 +76,10 @@ func serve(ctx context.Context, flags config.Flags) error {
 		return &exitError{exitConfig, err}
 	}
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
-	d, err := daemon.New(daemon.Options{Config: c, Version: version, Logger: log})
+	if addr := os.Getenv(config.EnvDefaultHTTP); addr != "" && c.File == "" && c.Auth.APIKey == "" {
+		log.Warn("without a key, HTTP listens on loopback only, which a published port does not reach; set TIDAL_API_KEY to listen at " + addr)
+	}
+	d, err := daemon.New(daemon.Options{Config: c, Version: buildinfo.Read(version).Version, Logger: log})
 	if err != nil {
 		return withCode(err)
 	}

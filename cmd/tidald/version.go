@@ -1,15 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
-	"runtime"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 )
 
 func newVersion() *cobra.Command {
@@ -17,7 +16,8 @@ func newVersion() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "version", Short: "Print the version", Args: noArgs,
 		RunE: func(*cobra.Command, []string) error {
-			v := api.VersionInfo{Version: version, Commit: commit(), Go: runtime.Version()}
+			v := buildinfo.Read(version)
+			v.Commit = cmp.Or(v.Commit, "unknown")
 			switch output {
 			case "text":
 				_, err := fmt.Printf("tidald %s (%s, %s)\n", v.Version, v.Commit, v.Go)
@@ -30,17 +30,4 @@ func newVersion() *cobra.Command {
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", output, "text or json")
 	return cmd
-}
-
-// commit is the revision that the binary was built from, where the toolchain recorded it.
-func commit() string {
-	info, ok := debug.ReadBuildInfo()
-	if ok {
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				return s.Value
-			}
-		}
-	}
-	return "unknown"
 }

@@ -2,12 +2,11 @@ package verbs
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/manual"
 )
 
 // newDocsCmd makes what packagers need; the help does not list it.
@@ -37,7 +36,7 @@ exist. They contain the same text as the help.`,
 				return badArgument("--dir is missing", "tidalctl docs man --dir man")
 			}
 			pages := ctl.ManPages(cmd.Root(), f.Build.Version)
-			if err := writePages(dir, pages); err != nil {
+			if err := manual.Write(dir, pages); err != nil {
 				return ctl.Failed("the manual was not written", err)
 			}
 			fmt.Fprintf(f.IO.Notes, "wrote %d pages to %s\n", len(pages), dir)
@@ -49,16 +48,4 @@ exist. They contain the same text as the help.`,
 		panic(err) // the flag was defined just above
 	}
 	return cmd
-}
-
-func writePages(dir string, pages []ctl.ManPage) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	for _, p := range pages {
-		if err := os.WriteFile(filepath.Join(dir, p.File), []byte(p.Text), 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
 }
