@@ -453,11 +453,12 @@ func (d *Daemon) runHub() {
 	})
 }
 
-// serveMetrics answers scrapes and profilers on a listener of their own, away from clients.
+// serveMetrics answers scrapes, probes and profilers on a listener of their own, away from clients.
 func (d *Daemon) serveMetrics() {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", httpd.MetricsHandler(d.registry))
 	mux.HandleFunc("GET /debug/pprof/{name}", profile)
+	d.http.AddProbes(mux)
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	d.run("metrics", func() error {
 		if err := s.Serve(d.metricsListener); !errors.Is(err, http.ErrServerClosed) {
