@@ -17,7 +17,9 @@ COPY --from=build /out/tidald /out/tidalctl /usr/bin/
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /data /var/lib/tidal
 USER 65532:65532
-ENV TIDAL_DATA_DIR=/var/lib/tidal
+# A member with TIDAL_API_KEY and no topology file listens on all interfaces, where docker run -p reaches it.
+ENV TIDAL_DATA_DIR=/var/lib/tidal TIDAL_DEFAULT_HTTP=:9501
+EXPOSE 9501
 VOLUME /var/lib/tidal
 ENTRYPOINT ["/usr/bin/tidald"]
 CMD ["serve"]

@@ -1,11 +1,12 @@
 # Three members in containers on one machine, to try Tidal out: with one machine, all of them can be lost at once.
 #   docker compose -f deploy/container/compose.yaml up --build --detach
 #   docker compose -f deploy/container/compose.yaml exec tidal-0 tidalctl status
+#   docker compose -f deploy/container/compose.yaml exec tidal-0 tidalctl drill run leader-loss --yes
 name: tidal
 
 x-member: &member
   image: tidal:dev
-  build: {context: ../.., dockerfile: deploy/container/Dockerfile}
+  pull_policy: never # tidal-0 builds the image for all members.
   restart: always
   read_only: true
   cap_drop: [ALL]
@@ -19,6 +20,7 @@ x-member: &member
 services:
   tidal-0:
     <<: *member
+    build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     command: [serve, --config=/etc/tidal/tidal.yaml, --name=tidal-0]
     ports: ["127.0.0.1:9501:9500"]
     volumes: ["./tidal.yaml:/etc/tidal/tidal.yaml:ro", "keys:/run/tidal/keys:ro", "tidal-0:/var/lib/tidal"]

@@ -7,3 +7,5 @@ auth:
   key_file: /run/tidal/keys/operator.key
 metrics:
   bind: ":9090"
+drills:
+  enabled: true

@@ -1,5 +1,5 @@
 # Three members of Tidal: kubectl apply -k deploy/kubernetes
-# docs/operating.md has what comes before: namespace.yaml, and a Secret with keys. The namespace is not among the resources,
+# docs/deployment.md has what comes before: namespace.yaml, and a Secret with keys. The namespace is not among the resources,
 # because kubectl delete -k would delete it with all data.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -9,6 +9,8 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   # - backup-cronjob.yaml   # needs a bucket
+components:
+  # - monitoring   # needs the Prometheus Operator
 patches:
   # - path: restore.yaml   # to begin with a backup
 configMapGenerator:

@@ -62,16 +62,17 @@ spec:
             - {name: metrics, containerPort: 9090}
           lifecycle:   # until no node sends new connections to this pod
             preStop: {sleep: {seconds: 5}}
+          # The probes use the metrics port, which is plain HTTP whatever TLS the API has: the kubelet has no client certificate.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
           startupProbe:    # a member that restores a backup, or verifies its data, responds only afterwards: up to three hours
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 1080
           livenessProbe:   # patient: a member that opens much data, or lacks CPU, is slow and not dead
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30

@@ -6,5 +6,5 @@ members:
 auth:
   peer_key_file: /run/tidal/keys/peer.key
   key_file: /run/tidal/keys/api.keys
-metrics:
+metrics:   # The probes need this listener, too.
   bind: ":9090"

@@ -10,9 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	apps "k8s.io/api/apps/v1"
 	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
@@ -26,6 +28,9 @@ type manifests struct {
 	members    apps.StatefulSet
 	disruption policy.PodDisruptionBudget
 	backup     batch.CronJob
+	monitor    monitoring.PodMonitor
+	rule       monitoring.PrometheusRule
+	network    networking.NetworkPolicy
 }
 
 // build runs kustomize, with everything that can be added or with nothing of it, and decodes each object. A field that its
@@ -37,13 +42,17 @@ func build(t *testing.T, all bool) manifests {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range names {
+	components, err := filepath.Glob("../*/*.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range append(names, components...) {
 		text, err := os.ReadFile(name)
 		if all {
 			text = bytes.ReplaceAll(text, []byte("\n  # - "), []byte("\n  - "))
 		}
 		if err == nil {
-			err = files.WriteFile(filepath.Base(name), text)
+			err = files.WriteFile(strings.TrimPrefix(name, ".."), text)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -64,7 +73,8 @@ func build(t *testing.T, all bool) manifests {
 		into := map[string]any{
 			"v1 Service": &service, "v1 ConfigMap": &config,
 			"apps/v1 StatefulSet": &m.members, "policy/v1 PodDisruptionBudget": &m.disruption,
-			"batch/v1 CronJob": &m.backup,
+			"batch/v1 CronJob": &m.backup, "networking.k8s.io/v1 NetworkPolicy": &m.network,
+			"monitoring.coreos.com/v1 PodMonitor": &m.monitor, "monitoring.coreos.com/v1 PrometheusRule": &m.rule,
 		}[o.GetApiVersion()+" "+o.GetKind()]
 		if into == nil {
 			t.Fatalf("%s %s is not expected here", o.GetApiVersion(), o.GetKind())

@@ -1,0 +1,23 @@
+# The policy limits who connects to the members. It does not affect probes, which come from the node of the pod, or
+# connections that members open.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: tidal
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: tidal}
+  policyTypes: [Ingress]
+  ingress:
+    # The API asks for keys, and is open to every client. If you add "from", include the members, which join through this
+    # port, and the pods of the backup.
+    - ports: [{port: http, protocol: TCP}]
+    - ports: [{port: grpc, protocol: TCP}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: tidal}
+    # The metrics and the profiler ask for no key.
+    - ports: [{port: metrics, protocol: TCP}]
+      from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}   # the namespace of your Prometheus

@@ -1,0 +1,14 @@
+# Prometheus scrapes every member, ready or not. The job is NAMESPACE/tidal, so each cluster is one job, as the alerts
+# expect.
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: tidal
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: tidal}
+  podMetricsEndpoints:
+    - port: metrics
+      interval: 10s   # TidalNoLeader fires after 15s
+      relabelings:   # Alerts then name the member instead of an address that changes with each pod.
+        - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}

@@ -1,0 +1,150 @@
+# Generated from deploy/prometheus/rules.yaml by go generate ./testenv/deploy. Do not edit.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: tidal
+spec:
+  # Alerts for Tidal. A job of Prometheus is one cluster. "page" stops writes, or is one failure away from that;
+  # "ticket" can wait until the morning. The annotation "command" is where to look first.
+  groups:
+    - name: tidal
+      rules:
+        - alert: TidalNoLeader
+          expr: sum by (job) (tidal_replica_is_leader) == 0
+          for: 15s
+          labels: {severity: page}
+          annotations:
+            summary: "{{ $labels.job }} has no leader: it takes no writes."
+            command: tidalctl status
+
+        - alert: TidalNotMeasured   # a cluster that was there within a day: the other alerts need at least one of its members
+          expr: |
+            (group by (job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (job) (tidal_replica_is_leader))
+              or on () absent(tidal_replica_is_leader)
+          for: 2m
+          labels: {severity: page}
+          annotations:
+            summary: "No member of {{ or $labels.job \"any cluster\" }} responds to Prometheus."
+            command: tidalctl status
+
+        - alert: TidalRequestsFail
+          expr: |
+            sum by (job) (rate(tidal_httpd_requests_total{status=~"5..", route!="GET /readyz"}[5m]))
+              / sum by (job) (rate(tidal_httpd_requests_total{route!="GET /readyz"}[5m])) > 0.05
+          for: 5m
+          labels: {severity: page}
+          annotations:
+            summary: "{{ $labels.job }} fails {{ $value | humanizePercentage }} of its requests."
+            command: tidalctl status
+
+        - alert: TidalNoneToSpare   # always so in a cluster of one or two voters: silence it for those
+          expr: max by (job) (tidal_membership_spare_voters) == 0
+          for: 5m
+          labels: {severity: page}
+          annotations:
+            summary: "One more failure stops the writes of {{ $labels.job }}."
+            command: tidalctl status
+
+        - alert: TidalShardUnavailable
+          expr: max by (job) (tidal_shard_unavailable) > 0
+          for: 1m
+          labels: {severity: page}
+          annotations:
+            summary: "No copy of some shards of {{ $labels.job }} responds: feeds and searches lack their items."
+            command: tidalctl shards
+
+        - alert: TidalShardShort
+          expr: max by (job) (tidal_shard_short) > 0
+          for: 15m
+          labels: {severity: ticket}
+          annotations:
+            summary: "Some shards of {{ $labels.job }} have fewer copies than they should."
+            command: tidalctl shards
+
+        - alert: TidalShardDiffers
+          expr: max by (job) (tidal_shard_differs) > 0
+          for: 10m
+          labels: {severity: ticket}
+          annotations:
+            summary: "Copies of a shard of {{ $labels.job }} differ."
+            command: tidalctl verify
+
+        - alert: TidalUnreachable
+          expr: max by (job, peer) (tidal_peer_connected) == 0
+          for: 10m
+          labels: {severity: ticket}
+          annotations:
+            summary: "No member of {{ $labels.job }} is connected to member {{ $labels.peer }}."
+            command: tidalctl status
+
+        - alert: TidalQuarantined
+          expr: tidal_replica_quarantined == 1
+          for: 15m
+          labels: {severity: ticket}
+          annotations:
+            summary: "{{ $labels.instance }} is quarantined ({{ $labels.cause }}) and has not been given new data."
+            command: tidalctl quarantine show
+
+        - alert: TidalUnresolved
+          expr: max by (job) (tidal_replica_divergence_unresolved) == 1
+          for: 5m
+          labels: {severity: page}
+          annotations:
+            summary: "The members of {{ $labels.job }} have different data, and no majority agrees."
+            command: tidalctl verify
+
+        - alert: TidalDiskFull
+          expr: tidal_member_disk_full == 1
+          for: 1m
+          labels: {severity: page}
+          annotations:
+            summary: "The disk of {{ $labels.instance }} is full: it takes no writes."
+            command: tidalctl status
+
+        - alert: TidalDiskFillsInADay
+          expr: predict_linear(tidal_member_disk_free_bytes[6h], 86400) < tidal_member_disk_reserve_bytes
+          for: 1h
+          labels: {severity: ticket}
+          annotations:
+            summary: "The disk of {{ $labels.instance }} will be full within a day."
+            command: tidalctl status
+
+        - alert: TidalBackupAge   # of the CronJob in deploy/kubernetes; kube-state-metrics has these metrics
+          expr: |
+            time() - (kube_cronjob_status_last_successful_time{cronjob="tidal-backup"}
+              or kube_cronjob_created{cronjob="tidal-backup"}) > 26 * 3600
+          labels: {severity: ticket}
+          annotations:
+            summary: "The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. The log of its job says why."
+            command: tidalctl backup save {store}
+
+        - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong
+          expr: min by (job, peer) (abs(tidal_peer_clock_skew_seconds)) > 0.5
+          for: 10m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The clock of member {{ $labels.peer }} of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}."
+            command: tidalctl explain clock_skew
+
+        - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
+          expr: time() - max by (job) (tidal_events_poll_timestamp_seconds) > 60
+          for: 2m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The event hub of {{ $labels.job }} has read nothing from MySQL for {{ $value | humanizeDuration }}, and shows an old state. The log of its leader says why."
+            command: tidalctl fleet status
+
+        - alert: TidalCertificateExpires
+          expr: 0 < tidal_auth_certificate_expiry_timestamp_seconds < time() + 14 * 86400
+          labels: {severity: ticket}
+          annotations:
+            summary: "The certificate of {{ $labels.instance }} expires within two weeks. A new file is used without a restart."
+            command: tidalctl status
+
+        - alert: TidalReloadFailed
+          expr: tidal_auth_reload_failed == 1
+          for: 5m
+          labels: {severity: ticket}
+          annotations:
+            summary: "{{ $labels.instance }} cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why."
+            command: tidalctl status
