@@ -1,10 +1,8 @@
-package main
+package release
 
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 )
@@ -28,9 +26,14 @@ exec chroot "$WORK/root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin VE
 const installed = `
 unit=/usr/lib/systemd/system/tidald.service
 tidald --version | grep -F "$VERSION"
+tidalctl --version | grep -F "$VERSION"
 tidalctl version | grep -F "$VERSION"
+MANPAGER=cat man tidald-serve | grep -F -- --data-dir
 MANPAGER=cat man tidalctl-backup | grep -F "tidalctl backup save"
 grep -q tidalctl /usr/share/bash-completion/completions/tidalctl
+cp /usr/share/tidal/tidal.yaml /etc/tidal/
+(umask 077; head -c 32 /dev/urandom > /etc/tidal/peer.key; echo "operator read,write,operate 0123456789abcdef" > /etc/tidal/api.keys)
+tidald config check /etc/tidal/tidal.yaml --name db1 --data-dir /var/lib/tidal
 echo "members: [{name: $(hostname), grpc_addr: 127.0.0.1:9600, http_addr: 127.0.0.1:9500}]" > /etc/tidal/tidal.yaml
 install -d -o tidal -g tidal -m 700 /var/lib/tidal
 env $(sed -n "s/^Environment=//p" $unit | sed "s/%H/$(hostname)/") setpriv --reuid tidal --regid tidal --clear-groups $(sed -n "s/^ExecStart=//p" $unit) &
@@ -48,15 +51,11 @@ perl -e 'do "/etc/needrestart/conf.d/tidald.conf"; exit !grep { "tidald.service"
 
 // A release of this commit can be installed and runs.
 func TestRelease(t *testing.T) {
-	t.Chdir("../..")
-	dir := filepath.Join(t.TempDir(), "release")
-	if err := build(t.Context(), version, dir, []string{runtime.GOOS + "/" + runtime.GOARCH}); err != nil {
-		t.Fatal(err)
-	}
+	dir := build(t)
 	for _, c := range []struct{ name, needs, script string }{
 		{"checksums", "sha256sum", "sha256sum --check --strict checksums.txt; test $(ls | wc -l) = $(($(wc -l < checksums.txt) + 1))"},
 		{"modules", "grep", `grep -F '"pkg:golang/go.etcd.io/raft/v3@' *_tidald.cdx.json`},
-		{"archive", "tar", "tar xf *.tar.gz; cd */; ./tidald --version | grep -F $VERSION; ./tidalctl drill run leader-loss --local; ls README.md LICENSE man/tidalctl.1 completions/tidalctl.bash"},
+		{"archive", "tar", "tar xf *.tar.gz; cd */; ./tidald --version | grep -F $VERSION; ./tidalctl drill run leader-loss --local; ls README.md LICENSE tidal.yaml man/tidald.1 man/tidalctl.1 completions/tidalctl.bash"},
 		{"deb", "dpkg", "dpkg -i *.deb" + notRestarted + installed + "dpkg -r tidal; ls /var/lib/tidal; test ! -e /usr/bin/tidald"},
 		{"rpm", "rpm", "rpm -i --nodeps *.rpm" + installed + "rpm -e tidal; ls /var/lib/tidal; test ! -e /usr/bin/tidald"},
 	} {
