@@ -65,9 +65,8 @@ stage_binaries() {
 }
 
 stage_workflows() {
-  [ -d .github/workflows ] || { echo 'skipped: there is no .github/workflows'; return 0; }
   tool actionlint
-  actionlint -verbose
+  actionlint -verbose .github/workflows/*.yaml deploy/github/*.yaml
 }
 
 stage_race() {
@@ -102,7 +101,7 @@ stage_replays() { # in two processes, because the simulator has one thread
 
 stage_mutants() { soak -timeout 35m ./testenv/mutants -some 3 -turn $((CI_SEED / 4)); }
 
-stage_platforms() {
+stage_platforms() { # the targets of goreleaser.yaml
   local platform programs platforms=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
   [ -z "$CI_TURN" ] || platforms=(linux/amd64 "${platforms[CI_TURN]}")
   for platform in "${platforms[@]}"; do
@@ -165,11 +164,12 @@ stage_docker() { # without an engine, the stage "containers" runs the same scrip
   export PATH=$CI_TMP/bin:$PATH TIDALCTL_TOKEN_FILE=$CI_TMP/key
   export TIDALCTL_ENDPOINTS=http://127.0.0.1:9501,http://127.0.0.1:9502,http://127.0.0.1:9503
   tidalctl wait --for=healthy --timeout 2m
+  docker compose exec -T tidal-0 tidalctl drill run leader-loss --yes
   tidalctl drill run --yes -- deploy/container/move.sh tidal-2
 }
 
 stage_containers() {
-  debian iproute2
+  debian iproute2 curl
   release_programs
   soak -run Soak ./testenv/deploy
 }
@@ -181,10 +181,10 @@ stage_s3() { go -C testenv/s3 test -count=1 ./...; }
 stage_openapi() { go -C testenv/openapi test -count=1 .; }
 
 stage_release() {
-  debian rpm man-db mandoc
+  debian rpm man-db mandoc iproute2
   tool goreleaser
   tool syft
-  if [ -e goreleaser.yaml ]; then goreleaser check; else echo 'skipped: there is no goreleaser.yaml to check'; fi
+  goreleaser check
   go -C deploy/release test -count=1 -v -timeout 55m .
 }
 

@@ -1,0 +1,46 @@
+# Publishes a release for a tag such as v0.1.0, after every stage of CI has passed on it.
+name: Release
+
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+*"]
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    uses: ./.github/workflows/ci.yaml
+
+  publish:
+    needs: ci
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Check that the changelog has this version
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          grep --line-regexp --fixed-strings "## ${version%%-*}" CHANGELOG.md
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true # A release gets the latest security fixes of Go.
+          cache: false
+      # This job can write to the repository, so it uses no action of a third party. It compiles the tools from source, in
+      # the versions that CI pins.
+      - name: Install goreleaser and syft
+        run: |
+          source .ci/install.sh
+          for name in goreleaser syft; do
+            tool "$name"
+            dirname "$(command -v "$name")" >> "$GITHUB_PATH"
+          done
+      - run: goreleaser release --clean
+        env:
+          GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}

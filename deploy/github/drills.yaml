@@ -1,0 +1,57 @@
+# A workflow for GitHub Actions that runs Tidal's drills and keeps a JUnit file of each. Copy it to
+# .github/workflows/tidal-drills.yaml in your repository, and set TIDAL_VERSION to the version that you run.
+#
+# As it is, the drills start a cluster on the runner. To run them on a cluster of yours, whose members have
+# drills.enabled: true, set the repository variable TIDAL_ENDPOINTS to the URLs of its members, separated by commas, and the
+# secret TIDAL_KEY to a key with the roles read, write and operate. The runner must be able to reach every member.
+name: Tidal drills
+
+on:
+  schedule:
+    - cron: "17 5 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency: tidal-drills # Two drills at once could cost a cluster its majority.
+
+env:
+  TIDAL_VERSION: 0.1.0
+
+jobs:
+  drills:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - name: Install Tidal
+        working-directory: ${{ runner.temp }}
+        run: |
+          release=https://github.com/tidaldb/tidal/releases/download/v$TIDAL_VERSION
+          name=tidal_${TIDAL_VERSION}_linux_$(dpkg --print-architecture)
+          curl --fail --silent --show-error --location --remote-name-all "$release/$name.tar.gz" "$release/checksums.txt"
+          sha256sum --check --ignore-missing checksums.txt
+          tar -xzf "$name.tar.gz"
+          echo "$PWD/$name" >> "$GITHUB_PATH"
+
+      - name: Run the drills on a cluster on the runner
+        if: vars.TIDAL_ENDPOINTS == ''
+        run: tidalctl drill run all --local --junit drills
+
+      - name: Run the drills on your cluster
+        if: vars.TIDAL_ENDPOINTS != ''
+        env:
+          TIDALCTL_ENDPOINTS: ${{ vars.TIDAL_ENDPOINTS }}
+          TIDALCTL_TOKEN_FILE: ${{ runner.temp }}/tidal.key
+          TIDAL_KEY: ${{ secrets.TIDAL_KEY }}
+        # To include rolling-restart, name the command that restarts a member with --exec.
+        run: |
+          (umask 077 && printenv TIDAL_KEY > "$TIDALCTL_TOKEN_FILE")
+          tidalctl drill run leader-loss minority-cut one-way-cut slow-link reseed --yes --junit drills
+
+      - name: Keep the JUnit files
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: tidal-drills
+          path: drills/*.xml
