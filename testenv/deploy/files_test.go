@@ -159,7 +159,7 @@ func TestAlerts_AreChecksOfTheDoctor(t *testing.T) {
 // Every member of a deployed configuration can start with it. A setting that does not exist is an error.
 func TestConfigurations_AreValid(t *testing.T) {
 	t.Parallel()
-	for _, file := range []string{"kubernetes/tidal.yaml", "container/tidal.yaml"} {
+	for _, file := range []string{"kubernetes/tidal.yaml", "container/tidal.yaml", "systemd/tidal.yaml"} {
 		names, err := config.Names(files + file)
 		if err != nil || len(names) != 3 {
 			t.Errorf("%s: members %v, %v; want 3", file, names, err)

@@ -166,6 +166,7 @@ func TestSoak_MembersStart(t *testing.T) {
 			t.Errorf("tidalctl version prints\n%s\nwant version 1.2.3 of tidalctl and of the member", out)
 		}
 	})
+	t.Run("docker run", func(t *testing.T) { i.dockerRun(t) })
 	t.Run("kubernetes", func(t *testing.T) { i.kubernetes(t) })
 	t.Run("compose", func(t *testing.T) { i.compose(t) })
 	t.Run("systemd", func(t *testing.T) { i.systemd(t) })
@@ -174,7 +175,7 @@ func TestSoak_MembersStart(t *testing.T) {
 // operatorKey is a key of the API.
 const operatorKey = "0123456789abcdef0123456789abcdef"
 
-// secret returns the files that docs/operating.md has the operator make for Kubernetes.
+// secret returns the files that docs/deployment.md has the operator make for Kubernetes.
 func secret(dir string) map[string]string {
 	return map[string]string{dir + "/peer.key": strings.Repeat("k", 32), dir + "/operator.key": operatorKey, dir + "/api.keys": "operator read,write,operate " + operatorKey}
 }
@@ -310,9 +311,9 @@ func (i image) restore(t *testing.T, store string, pods []pod) {
 	}
 }
 
-// compose starts the members of compose.yaml.
+// compose starts the members of compose.yaml, and runs a drill inside one of their containers.
 func (i image) compose(t *testing.T) {
-	i.run(t, "in_pod tidal-0 tidalctl wait --for=healthy --timeout 1m", composed(t)...)
+	i.run(t, "in_pod tidal-0 tidalctl wait --for=healthy --timeout 1m; in_pod tidal-0 tidalctl drill run leader-loss --yes", composed(t)...)
 }
 
 // A member loses its host while clients write: another host gets its address, and it returns with a new one, the second
@@ -378,7 +379,7 @@ func composed(t *testing.T) []pod {
 	return pods
 }
 
-// systemd starts what the unit does, on three hosts with the configuration of compose.yaml.
+// systemd starts what the unit does, on three hosts with the example configuration of the packages.
 func (i image) systemd(t *testing.T) {
 	setting := func(name string) []string {
 		t.Helper()
@@ -389,14 +390,14 @@ func (i image) systemd(t *testing.T) {
 		return strings.Fields(found[1])
 	}
 	var pods []pod
-	for _, host := range []string{"tidal-0", "tidal-1", "tidal-2"} {
-		p := pod{name: host, args: setting("ExecStart")[1:], files: secret("/run/tidal/keys"), ownVolume: true}
-		p.files["/etc/tidal/tidal.yaml"] = read(t, files+"container/tidal.yaml")
+	for _, host := range []string{"db1", "db2", "db3"} {
+		p := pod{name: host, names: []string{host + ".example"}, args: setting("ExecStart")[1:], files: secret("/etc/tidal"), ownVolume: true}
+		p.files["/etc/tidal/tidal.yaml"] = read(t, files+"systemd/tidal.yaml")
 		for _, variable := range setting("Environment") {
 			p.env = append(p.env, strings.ReplaceAll(variable, "%H", host))
 		}
-		p.env = append(p.env, "TIDALCTL_ENDPOINTS=http://127.0.0.1:9500", "TIDALCTL_TOKEN_FILE=/run/tidal/keys/operator.key")
+		p.env = append(p.env, "TIDALCTL_ENDPOINTS=http://127.0.0.1:9500", "TIDALCTL_TOKEN_FILE=/etc/tidal/operator.key")
 		pods = append(pods, p)
 	}
-	i.run(t, "in_pod tidal-0 tidalctl wait --for=healthy --timeout 1m", pods...)
+	i.run(t, "in_pod db1 tidalctl wait --for=healthy --timeout 1m", pods...)
 }
