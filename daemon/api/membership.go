@@ -126,6 +126,11 @@ type Tombstone struct {
 	Acked       bool      `json:"acked"` // the member stored its removal, and no longer takes part
 	// Expired: it was a learner that never connected. It may join again.
 	Expired bool `json:"expired"`
+
+	// Told has the value of Notified in a decoded Tombstone.
+	//
+	// Deprecated: Use Notified.
+	Told bool `json:"-"`
 }
 
 // Questions that Why answers.
