@@ -64,7 +64,7 @@ func newRoot() *cobra.Command {
 	root := group("tidald", "One member of a Tidal cluster, or a whole cluster on this machine")
 	root.Version = buildinfo.Read(version).Version
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
+	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(newServe(), newDev(), newConfig(), newWAL(), newInspect(), newVersion(), newDocs())
 	return root
 }

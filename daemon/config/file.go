@@ -232,7 +232,9 @@ func decode(text []byte, ps *problems) *document {
 		}
 		if parts := unknownKey.FindStringSubmatch(detail); parts != nil {
 			detail = fmt.Sprintf("unknown key %q", parts[1])
-			if near := nearest(parts[1], keys()); near != "" {
+			if replacement, ok := replacedKeys[parts[1]]; ok {
+				detail += ": use " + replacement
+			} else if near := nearest(parts[1], keys()); near != "" {
 				detail += fmt.Sprintf(": is %q meant?", near)
 			}
 		}
