@@ -84,6 +84,9 @@ type HealRequest struct {
 	ID          string `json:"id,omitempty"` // of a partition; empty: all faults
 	DryRun      bool   `json:"dry_run,omitempty"`
 	OperationID string `json:"operation_id,omitempty"`
+	// Region ends only the partitions that cut off this member: those in which it applies a fault, and those whose faults
+	// all have it as their peer. Each ends on every member.
+	Region string `json:"region,omitempty"`
 }
 
 // Healed is the answer of POST /cluster/heal.

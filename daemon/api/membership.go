@@ -62,9 +62,10 @@ type Seeded struct {
 	ClusterID string `json:"cluster_id"`
 }
 
-// MemberRequest is the body of POST /cluster/members/promote, /remove and /replace.
+// MemberRequest is the body of POST /cluster/members/promote, /remove and /replace. It names the member in Name or in
+// Region.
 type MemberRequest struct {
-	Name      string `json:"name"`
+	Name      string `json:"name,omitempty"`
 	TimeoutMS int64  `json:"timeout_ms,omitempty"` // until the outcome is known; 100 to 600000, default 60000
 	DryRun    bool   `json:"dry_run,omitempty"`    // evaluate the checks and change nothing
 	NoWait    bool   `json:"no_wait,omitempty"`    // answer 202 with the operation once it has begun
@@ -73,6 +74,8 @@ type MemberRequest struct {
 	// OperationID makes the verb safe to repeat: 1 to 64 letters, digits, dashes, dots and
 	// underscores, made by the caller. Default: one is made.
 	OperationID string `json:"operation_id,omitempty"`
+	// Region is a synonym of Name, as in the bodies of the other commands.
+	Region string `json:"region,omitempty"`
 }
 
 // MemberChanged is the answer of the verbs of membership.

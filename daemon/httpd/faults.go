@@ -104,6 +104,9 @@ func (s *commands) postHeal(w http.ResponseWriter, r *request) error {
 		}
 	}
 	if r.marked {
+		if req.Region != "" {
+			return api.BadField("region", "is not allowed between members; send the id of the partition")
+		}
 		return writeJSON(w, http.StatusOK, s.ops.TakeHeal(req))
 	}
 	if err := s.self.Removed(); err != nil { // it would ask the members of its last roster

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -65,6 +66,12 @@ func (s *commands) memberVerb(verb string) handler {
 		if err != nil {
 			return err
 		}
+		if req.Region != "" { // a leader of an earlier release accepts only name
+			req.Region = ""
+			if r.body, err = json.Marshal(req); err != nil {
+				return err
+			}
+		}
 		r.within = time.Duration(req.TimeoutMS)*time.Millisecond + verbGrace
 		if err := extend(w, r.within); err != nil {
 			return err
@@ -80,6 +87,12 @@ func decodeMemberVerb(body []byte) (api.MemberRequest, error) {
 	req := api.MemberRequest{TimeoutMS: api.DefaultMemberTimeoutMS}
 	if err := record.Object(body, &req); err != nil {
 		return req, err
+	}
+	if req.Name == "" {
+		req.Name = req.Region
+	}
+	if req.Region != "" && req.Region != req.Name {
+		return req, api.BadField("region", "is %s, but name is %s; set only one of them", quoted(req.Region), quoted(req.Name))
 	}
 	return req, checkCommand("name", req.Name, "the name of the member", req.TimeoutMS, api.MinMemberTimeoutMS, api.MaxMemberTimeoutMS)
 }

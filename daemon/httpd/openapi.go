@@ -13,7 +13,7 @@ import (
 func openAPI(routes []route) ([]byte, error) {
 	var public []openapi.Route
 	for _, rt := range routes {
-		if !strings.HasPrefix(rt.path, "/internal/") {
+		if !rt.forMembers() {
 			public = append(public, openapi.Route{
 				Method: rt.method, Path: rt.path, Like: strings.TrimPrefix(rt.path, pathSharded),
 				Params: rt.params, Role: rt.role, Stream: rt.maxBody == aStream,

@@ -65,7 +65,7 @@ func TestOpenAPI_IsTheTableOfRoutes(t *testing.T) {
 	paths := doc["paths"].(map[string]any)
 	routes := map[string]bool{}
 	for _, rt := range new(Server).routes() {
-		if strings.HasPrefix(rt.path, "/internal/") {
+		if rt.forMembers() {
 			continue
 		}
 		routes[rt.method+" "+rt.path] = true

@@ -1,7 +1,9 @@
 package httpd
 
 import (
+	"bytes"
 	"encoding/json"
+	"io"
 	"net/http"
 	"time"
 
@@ -74,34 +76,11 @@ func (s *commands) postReconcile(w http.ResponseWriter, r *request) error {
 	return nil
 }
 
-// exchange is the other side of a reconcile: it takes its own snapshot, then merges the one that comes, and responds
-// with what that did, one line, and the first snapshot.
+// exchange is the other side of a reconcile. It responds with the outcome of the merge on one line, followed by its own snapshot.
 func (s *commands) exchange(w http.ResponseWriter, r *request) error {
-	if !r.marked {
-		return api.NewProblem(api.CodeUnauthorized, "this route is for members: it needs the peer credential")
-	}
-	dry, err := r.params.flag("dry_run")
+	out, held, err := s.mergeOutbox(w, r, func(limit int64) ([]command.Outbox, error) { return outbox.ReadSnapshot(r.Body, limit) })
 	if err != nil {
 		return err
-	}
-	if err := extend(w, api.ReconcileTimeoutMS*time.Millisecond); err != nil {
-		return err
-	}
-	held, limit, err := s.ops.Held()
-	if err != nil {
-		return err
-	}
-	theirs, err := outbox.ReadSnapshot(r.Body, limit)
-	if err != nil {
-		return bodyError(err)
-	}
-	merged, took, err := s.ops.Merge(theirs, dry)
-	if err != nil {
-		return err
-	}
-	out := api.Exchanged{ElapsedMS: api.CeilMS(took), OpsApplied: merged.Ops}
-	for _, origin := range merged.Forked {
-		out.Forked = append(out.Forked, origin.String())
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.WriteHeader(http.StatusOK)
@@ -109,4 +88,60 @@ func (s *commands) exchange(w http.ResponseWriter, r *request) error {
 		_ = outbox.WriteSnapshot(w, held)
 	}
 	return nil
+}
+
+// exchangeJSON is exchange with an api.Exchange as the request and the response. It holds both snapshots in memory.
+func (s *commands) exchangeJSON(w http.ResponseWriter, r *request) error {
+	out, held, err := s.mergeOutbox(w, r, func(limit int64) ([]command.Outbox, error) {
+		// Twice the limit leaves room for base64 and for the framing of the snapshot.
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 2*limit+api.MaxVerbBytes))
+		if err != nil {
+			return nil, err
+		}
+		var in api.Exchange
+		if err := record.Object(body, &in); err != nil {
+			return nil, err
+		}
+		return outbox.ReadSnapshot(bytes.NewReader(in.Snapshot), limit)
+	})
+	if err != nil {
+		return err
+	}
+	var snapshot bytes.Buffer
+	if err := outbox.WriteSnapshot(&snapshot, held); err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, api.Exchange{Snapshot: snapshot.Bytes(), ElapsedMS: out.ElapsedMS, OpsApplied: out.OpsApplied, Forked: out.Forked})
+}
+
+// mergeOutbox takes a snapshot of this member's outbox, and then merges the snapshot of at most limit bytes that read returns.
+// It returns the outcome and the first snapshot.
+func (s *commands) mergeOutbox(w http.ResponseWriter, r *request, read func(limit int64) ([]command.Outbox, error)) (out api.Exchanged, held []command.Outbox, err error) {
+	if !r.marked {
+		return out, nil, api.NewProblem(api.CodeUnauthorized, "this route is for members: it needs the peer credential")
+	}
+	dry, err := r.params.flag("dry_run")
+	if err != nil {
+		return out, nil, err
+	}
+	if err := extend(w, api.ReconcileTimeoutMS*time.Millisecond); err != nil {
+		return out, nil, err
+	}
+	held, limit, err := s.ops.Held()
+	if err != nil {
+		return out, nil, err
+	}
+	theirs, err := read(limit)
+	if err != nil {
+		return out, nil, bodyError(err)
+	}
+	merged, took, err := s.ops.Merge(theirs, dry)
+	if err != nil {
+		return out, nil, err
+	}
+	out = api.Exchanged{ElapsedMS: api.CeilMS(took), OpsApplied: merged.Ops}
+	for _, origin := range merged.Forked {
+		out.Forked = append(out.Forked, origin.String())
+	}
+	return out, held, nil
 }

@@ -3,6 +3,7 @@ package httpd
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -61,6 +62,14 @@ type route struct {
 func (rt route) forCandidates() bool {
 	return rt.path == "/cluster/join" || rt.path == "/cluster/status/local"
 }
+
+// forMembers reports whether only members may call a route.
+func (rt route) forMembers() bool {
+	return strings.HasPrefix(rt.path, "/internal/") || rt.path == pathExchangeJSON
+}
+
+// pathExchangeJSON is where members exchange outboxes as JSON documents.
+const pathExchangeJSON = "/cluster/reconcile/snapshot"
 
 // pathIngest is where records come in as a stream.
 const pathIngest = "/ingest"
@@ -125,6 +134,7 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/shards/reset", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postResetShard},
 		{"POST", "/cluster/reconcile", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postReconcile},
 		{"POST", ops.PathExchange, here, []string{"dry_run"}, aStream, auth.Operate, "200; for members alone", s.commands.exchange},
+		{"POST", pathExchangeJSON, here, []string{"dry_run"}, aStream, auth.Operate, "200; for members alone", s.commands.exchangeJSON},
 		{"GET", "/cluster/ops/{id}", here, nil, 0, auth.Read, "200", s.commands.getOperation},
 		{"GET", "/cluster/recover", here, nil, 0, auth.Read, "200", s.commands.getRecover},
 		{"POST", "/cluster/recover", here, nil, api.MaxRecoverPlanBytes, auth.Operate, "200", s.commands.postRecover},

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -290,11 +291,14 @@ func FaultEnded(l peer.Lease, early bool) journal.Fact {
 }
 
 // Heal ends faults on every member that responds, with or without a leader. It returns the operation, whose
-// result is an api.Healed. Errors: those of an operation's id.
+// result is an api.Healed. Errors: *api.NotFoundError for an unknown region, those of an operation's id.
 func (o Drills) Heal(ctx context.Context, req api.HealRequest) (*Started, error) {
+	if req.Region != "" && !slices.ContainsFunc(o.opts.Self.Known(), func(m membership.Member) bool { return m.Name == req.Region }) {
+		return nil, &api.NotFoundError{What: "member", Name: req.Region}
+	}
 	asked := req
 	asked.OperationID = ""
-	in, err := faultPurpose(opHeal, req.ID, req.OperationID, req.DryRun, asked)
+	in, err := faultPurpose(opHeal, cmp.Or(req.ID, req.Region), req.OperationID, req.DryRun, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -306,8 +310,28 @@ func (o Drills) Heal(ctx context.Context, req api.HealRequest) (*Started, error)
 
 func (o Drills) heal(ctx context.Context, req api.HealRequest) api.Healed {
 	members := o.opts.Self.Known()
+	out := api.Healed{DryRun: req.DryRun, Op: req.OperationID, Healed: []api.Fault{}, Checks: []api.Check{}}
+	ids, errs := []string{req.ID}, make([]error, len(members))
+	if req.Region != "" {
+		// Members end faults by the id of their partition, so a dry run finds the ids first.
+		active := o.healEach(ctx, members, errs, api.HealRequest{ID: req.ID, DryRun: true, OperationID: req.OperationID})
+		ids = partitionsOf(req.Region, active)
+	}
+	for _, id := range ids {
+		out.Healed = append(out.Healed, o.healEach(ctx, members, errs, api.HealRequest{ID: id, DryRun: req.DryRun, OperationID: req.OperationID})...)
+	}
+	out.Acked, out.Failed, out.Errors = outcomes(members, errs)
+	// Where no process listens none holds a fault. Any other silence may hide one.
+	if out.OK = !slices.ContainsFunc(out.Errors, func(e api.MemberError) bool { return !e.Gone }); !out.OK && !req.DryRun {
+		out.FaultsUntil = new(o.faultsUntil(req.ID, out.Healed).UTC())
+	}
+	return out
+}
+
+// healEach sends req to all members and returns the faults that they report. It keeps the first error of members[i] in errs[i].
+func (o Drills) healEach(ctx context.Context, members []membership.Member, errs []error, req api.HealRequest) (healed []api.Fault) {
 	answers := make([]api.Healed, len(members))
-	errs := o.opts.Cluster.Each(ctx, members, func(ctx context.Context, m membership.Member) (err error) {
+	failures := o.opts.Cluster.Each(ctx, members, func(ctx context.Context, m membership.Member) (err error) {
 		i := slices.IndexFunc(members, func(x membership.Member) bool { return x.Name == m.Name })
 		if m.Name == o.name {
 			answers[i] = o.TakeHeal(req)
@@ -316,18 +340,26 @@ func (o Drills) heal(ctx context.Context, req api.HealRequest) api.Healed {
 		answers[i], err = proxy.Ask[api.Healed](ctx, o.opts.Remote, m.GRPCAddr, o.post("/cluster/heal", req))
 		return err
 	})
-	out := api.Healed{DryRun: req.DryRun, Op: req.OperationID, Healed: []api.Fault{}, Checks: []api.Check{}}
-	out.Acked, out.Failed, out.Errors = outcomes(members, errs)
-	for i, a := range answers {
-		if errs[i] == nil {
-			out.Healed = append(out.Healed, a.Healed...)
+	for i, err := range failures {
+		if err == nil {
+			healed = append(healed, answers[i].Healed...)
+		} else if errs[i] == nil {
+			errs[i] = err
 		}
 	}
-	// Where no process listens none holds a fault. Any other silence may hide one.
-	if out.OK = !slices.ContainsFunc(out.Errors, func(e api.MemberError) bool { return !e.Gone }); !out.OK && !req.DryRun {
-		out.FaultsUntil = new(o.faultsUntil(req.ID, out.Healed).UTC())
+	return healed
+}
+
+// partitionsOf returns the ids of the partitions that cut off a member, as api.HealRequest.Region defines them. Being the peer
+// of one fault is not enough: every member is the peer of an isolated one.
+func partitionsOf(member string, faults []api.Fault) (ids []string) {
+	for _, f := range faults {
+		otherPeer := func(g api.Fault) bool { return g.ID == f.ID && g.Peer != member }
+		if !slices.Contains(ids, f.ID) && (f.Member == member || !slices.ContainsFunc(faults, otherPeer)) {
+			ids = append(ids, f.ID)
+		}
 	}
-	return out
+	return ids
 }
 
 // faultsUntil is when a fault on a member that does not answer ends at the latest: with the others of its
