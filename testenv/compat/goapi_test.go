@@ -1,0 +1,140 @@
+//go:build soak
+
+package compat
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// root is the directory of the module.
+const root = "../.."
+
+// release is a released commit with the Go packages that it offers.
+type release struct {
+	commit   string
+	offered  []string
+	accepted []string // prefixes of the lines of apidiff and of the surface that may differ
+}
+
+func (r release) accepts(line string) bool {
+	return slices.ContainsFunc(r.accepted, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
+}
+
+var releases = []release{
+	{"92b715f", []string{"daemon/api"}, []string{
+		// An upgrade step in docs/compatibility.md.
+		"daemon/api: FeedAnswer.UnavailableShards: changed from", "schema FeedAnswer.unavailable_shards[] string",
+		// The route remains, but the OpenAPI document no longer describes routes that only members can call.
+		"route POST /cluster/reconcile/snapshot ", "schema Exchange ", "schema Exchange.",
+	}},
+	{"29bf1a5", []string{
+		"ctl/client", "ctl/forward", "runbooks", "daemon", "daemon/api", "daemon/backup", "daemon/command", "daemon/config",
+		"daemon/fields", "daemon/record", "daemon/state", "daemon/wal",
+	}, nil},
+}
+
+func TestSoak_OfferedPackagesOnlyGrow(t *testing.T) {
+	t.Parallel()
+	for _, r := range releases {
+		for _, change := range incompatible(t, Source(t, r.commit), root, r.offered) {
+			if !r.accepts(change) {
+				t.Errorf("incompatible with %s: %s", r.commit, change)
+			}
+		}
+	}
+}
+
+func TestSoak_NoPackageDisappears(t *testing.T) {
+	t.Parallel()
+	have := packagesOf(t, root)
+	for _, name := range missing(packagesOf(t, Source(t, Latest)), have) {
+		t.Errorf("release %s has the package %s, and this tree does not", Latest, name)
+	}
+}
+
+func TestSoak_GoChecksReportBreaks(t *testing.T) {
+	t.Parallel()
+	before := module(t, map[string]string{
+		"daemon/p/p.go":    "package p\nconst Gone = 1\nfunc F(int) {}\ntype I interface{ A() }\ntype S struct{ A int }",
+		"daemon/gone/g.go": "package gone",
+	})
+	after := module(t, map[string]string{
+		"daemon/p/p.go":         "package p\nconst Added = 1\nfunc F(string) {}\ntype I interface{ A(); B() }\ntype S struct{ A, B int }",
+		"daemon/gone/g_test.go": "package gone",
+	})
+	got := incompatible(t, before, after, []string{"daemon/p"})
+	want := []string{"daemon/p: F: changed from func(int) to func(string)", "daemon/p: Gone: removed", "daemon/p: I.B: added"}
+	if !slices.Equal(got, want) {
+		t.Errorf("incompatible changes = %q, want %q", got, want)
+	}
+	if got := missing(packagesOf(t, before), packagesOf(t, after)); !slices.Equal(got, []string{"daemon/gone"}) {
+		t.Errorf("missing packages = %q, want daemon/gone", got)
+	}
+}
+
+// incompatible returns the sorted incompatible changes of packages between two copies of a module.
+func incompatible(t *testing.T, before, after string, packages []string) []string {
+	t.Helper()
+	after, err := filepath.Abs(after)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := run(t, "apidiff", "go", append([]string{"run", ".", before, after}, packages...)...)
+	return slices.Sorted(strings.FieldsFuncSeq(out, func(r rune) bool { return r == '\n' }))
+}
+
+// packagesOf returns the directories of the product's packages in a tree.
+func packagesOf(t *testing.T, tree string) (dirs []string) {
+	t.Helper()
+	for _, file := range productFiles(t, tree) {
+		dirs = append(dirs, path.Dir(file))
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
+// productFiles returns the paths of the Go files of the product, relative to tree and without tests.
+func productFiles(t *testing.T, tree string) (files []string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS(tree), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		top, _, _ := strings.Cut(name, "/")
+		inProduct := slices.Contains([]string{"cmd", "completions", "ctl", "daemon", "runbooks", "tui"}, top)
+		if entry.IsDir() && (!inProduct || entry.Name() == "testdata") {
+			return fs.SkipDir
+		}
+		if inProduct && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
+			files = append(files, name)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// module writes a module with the given files to a temporary directory.
+func module(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	files["go.mod"] = "module example.com/m\ngo 1.26\n"
+	for name, text := range files {
+		file := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}

@@ -1,0 +1,76 @@
+package compat
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Latest is the commit of the newest release.
+const Latest = "29bf1a5"
+
+// Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's
+// build cache is keyed by the path of a package. The test fails if the clone lacks the commit.
+func Source(t testing.TB, commit string) string {
+	t.Helper()
+	hash, err := exec.Command("git", "rev-parse", "--verify", commit+"^{commit}").Output()
+	if err != nil {
+		t.Fatalf("commit %s is not in this clone; run git fetch --unshallow: %v", commit, err)
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	parent := filepath.Join(cache, "tidal-releases", strings.TrimSpace(string(hash)))
+	dir := filepath.Join(parent, "src")
+	if exists(dir) {
+		return dir
+	}
+	if err := os.MkdirAll(parent, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	partial, err := os.MkdirTemp(parent, "partial-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(partial) }()
+	root := strings.TrimSpace(run(t, ".", "git", "rev-parse", "--show-toplevel"))
+	archive := filepath.Join(t.TempDir(), "source.tar")
+	run(t, root, "git", "archive", "-o", archive, commit)
+	run(t, partial, "tar", "-xf", archive)
+	if err := os.Rename(partial, dir); err != nil && !exists(dir) { // another test may have been faster
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// Program returns the path of tidald or tidalctl as it was at a commit. The program reports the commit as its version. It is
+// kept beside its source, so the go command links it only once.
+func Program(t testing.TB, commit, name string) string {
+	t.Helper()
+	source := Source(t, commit)
+	path := filepath.Join(filepath.Dir(source), name)
+	run(t, source, "go", "build", "-buildvcs=false", "-ldflags", "-w -X main.version="+commit, "-o", path, "./cmd/"+name)
+	return path
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// run runs a command in dir and returns its standard output. The test fails if the command does.
+func run(t testing.TB, dir, name string, args ...string) string {
+	t.Helper()
+	var stderr bytes.Buffer
+	cmd := exec.Command(name, args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s in %s: %v\n%s", cmd, dir, err, &stderr)
+	}
+	return string(out)
+}
