@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // beforeParts is a network that calls a function before each request for a part of a backup. An error fails the request.
@@ -22,7 +23,7 @@ func (f beforeParts) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return httpClient.Transport.RoundTrip(r)
 }
 
 func (r *regions) save(to backup.Store, before beforeParts) (backup.Backup, error) {
@@ -52,7 +53,7 @@ func (r *regions) viewAll(key int) (index uint64) {
 			return err
 		}
 		req.Header.Set("Idempotency-Key", fmt.Sprint("write-", key))
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := httpClient.Do(req)
 		if err != nil {
 			return err
 		}
@@ -68,6 +69,8 @@ func (r *regions) viewAll(key int) (index uint64) {
 // Each part of the backup is at another index. A cluster with another number of members has exactly the writes up to the index of
 // the backup, in every shard.
 func TestBackup_OfShardsBesideWritesIsRestoredAtOneIndex(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	old := startRegions(t, "us-east", "us-west", "ap-south")
 	old.must(old.names[0], "PUT", "/collections/parts", `{"sharded":true}`, nil)
 	items, paths := `[{"id":"f0"}`, []string{"f0?"}
@@ -133,6 +136,7 @@ func TestBackup_OfShardsBesideWritesIsRestoredAtOneIndex(t *testing.T) {
 
 // Requests for all data are refused rather than leave out the shards. A change feed of replicated collections begins with theirs.
 func TestShards_SnapshotsLeaveOutNothing(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east")
 	r.must("us-east", "PUT", "/collections/parts", `{"sharded":true}`, nil)
 	r.viewAll(1)

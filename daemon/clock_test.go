@@ -13,6 +13,7 @@ import (
 // A member whose clock is 10 s ahead is marked in the status of every observer, and each of the others records it
 // once. It does not lead, and accepts writes.
 func TestClock_ASkewedMemberShows(t *testing.T) {
+	t.Parallel()
 	cs, stops := threeBy(t, func(i int) func() time.Time {
 		if i == 2 {
 			return func() time.Time { return time.Now().Add(10 * time.Second) }

@@ -22,6 +22,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// httpClient keeps no connection open. Parallel tests cannot share the default client: closing its idle connections, as
+// httptest.Server.Close does, can fail a request of another test.
+var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
 // load returns the configuration of a member alone on free ports.
 func load(t *testing.T, dir, name string) *config.Config {
 	t.Helper()
@@ -63,8 +67,7 @@ func request(t testing.TB, method, url, body string) (int, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := httpClient.Do(req)
 	if err != nil {
 		t.Fatalf("%s %s: %v", method, url, err)
 	}
@@ -77,6 +80,7 @@ func request(t testing.TB, method, url, body string) (int, string) {
 }
 
 func TestDaemon_AloneIsACompleteCluster(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	c := load(t, dir, "")
 	stop := run(t, c)
@@ -101,6 +105,7 @@ func TestDaemon_AloneIsACompleteCluster(t *testing.T) {
 
 // Whatever is wrong with the directory is refused by name, gives everything back and changes nothing.
 func TestNew_RefusesADirectoryItMustNotUse(t *testing.T) {
+	t.Parallel()
 	home := t.TempDir()
 	dir := filepath.Join(home, "data")
 	c := load(t, dir, "alice")
@@ -174,6 +179,7 @@ func overwrite(t *testing.T, path string, b []byte) {
 // A log that is damaged in the middle puts the replica in quarantine: the member stays up, says why,
 // serves no reads, and leaves the files as they are.
 func TestDaemon_QuarantinesADamagedLog(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	c := load(t, dir, "")
 	url := "http://" + c.HTTPBind

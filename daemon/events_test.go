@@ -30,6 +30,7 @@ func kinds(t *testing.T, body string) (kinds []string, last api.Event) {
 // A member has events from its start to its end, and a reader that continues from before the last restart gets an
 // error that says where to begin.
 func TestEvents_OfABoot(t *testing.T) {
+	t.Parallel()
 	c := load(t, filepath.Join(t.TempDir(), "data"), "alice")
 	url := "http://" + c.HTTPBind + "/cluster/events"
 
@@ -63,7 +64,7 @@ func TestEvents_OfABoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	req.Close = true
-	stream, err := http.DefaultClient.Do(req)
+	stream, err := httpClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,6 +34,7 @@ func (r *regions) feed(name, after string) (lines []string, next string) {
 // Every member has the same feed, in which each change is once; a member that stops says so to its readers, and after a
 // restart it continues where they were.
 func TestFeeds_AreTheSameOnEveryMember(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	_, others := r.leader()
 	_, start := r.feed(others[0], "")
@@ -63,7 +64,7 @@ func TestFeeds_AreTheSameOnEveryMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	req.Close = true
-	stream, err := http.DefaultClient.Do(req)
+	stream, err := httpClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

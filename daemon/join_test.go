@@ -66,6 +66,7 @@ func votes(t *testing.T, c *config.Config) func() bool {
 // A member with an empty directory joins a cluster that runs, whatever its first seeds are, and needs none
 // at the next start. Its identity is not the other's.
 func TestDaemon_JoinsByAnySeed(t *testing.T) {
+	t.Parallel()
 	first := load(t, filepath.Join(t.TempDir(), "data"), "first")
 	stopFirst := run(t, first)
 	if st, b := request(t, "POST", "http://"+first.HTTPBind+"/items", `{"id":"a","title":"A"}`); st != http.StatusCreated {
@@ -99,6 +100,7 @@ func TestDaemon_JoinsByAnySeed(t *testing.T) {
 // Without a reachable seed a member waits, and reports which seed it waits for and why; with another seed it
 // continues.
 func TestDaemon_SaysWhatAJoinWaitsFor(t *testing.T) {
+	t.Parallel()
 	first := load(t, filepath.Join(t.TempDir(), "data"), "first")
 	stopFirst := run(t, first)
 	defer stopFirst()
@@ -128,6 +130,7 @@ func TestDaemon_SaysWhatAJoinWaitsFor(t *testing.T) {
 
 // A member that waits for a request with seeds only listens. One that could never get such a request does not start.
 func TestDaemon_AwaitsAJoin(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	c := joiner(t, dir, "second", config.Flags{AwaitJoin: true})
 	stop := run(t, c)

@@ -127,6 +127,7 @@ func started(t *testing.T) *Daemon {
 
 // Dashboards and alerts rest on these names: every package's, in one table.
 func TestMetrics_DocumentIsCurrent(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | what it says |\n|---|---|---|---|\n")
 	for _, m := range exported(t, started(t)) {
@@ -137,6 +138,7 @@ func TestMetrics_DocumentIsCurrent(t *testing.T) {
 
 // Names say the package, what is counted and in what unit; a counter ends in _total.
 func TestMetrics_NamesKeepTheRules(t *testing.T) {
+	t.Parallel()
 	packages := map[string]bool{}
 	entries, err := os.ReadDir(".")
 	if err != nil {

@@ -64,6 +64,7 @@ func settled(t *testing.T, c *config.Config, n uint64) {
 // What a member takes while it is alone survives its process, is delivered once there is a leader, and
 // counts once everywhere.
 func TestOutbox_DeliversAfterASplit(t *testing.T) {
+	t.Parallel()
 	cs, stops := three(t)
 	local(t, cs[0], "led", func(g api.GroupStatus) bool { return g.Leader != nil })
 	ask(t, cs[0], "POST", "/items", `[{"id":"a"},{"id":"b"}]`, http.StatusOK, nil)

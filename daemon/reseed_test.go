@@ -73,6 +73,7 @@ func local(t *testing.T, c *config.Config, what string, want func(api.GroupStatu
 // A pending reseed of a member with a damaged log is carried out under a barrier of the leader: the member comes back
 // with everything, and the damaged data is kept beside it.
 func TestReseed_UnderABarrier(t *testing.T) {
+	t.Parallel()
 	cs, stops := three(t)
 	url := "http://" + cs[0].HTTPBind
 	local(t, cs[0], "led", func(g api.GroupStatus) bool { return g.Leader != nil })
@@ -121,6 +122,7 @@ func TestReseed_UnderABarrier(t *testing.T) {
 // A reseed replaces data; it brings no directory back that was lost under a member that runs. It says so at once,
 // and which verb does, in the place of waiting for what never comes.
 func TestReseed_RefusesALostDirectory(t *testing.T) {
+	t.Parallel()
 	cs, stops := three(t)
 	c := cs[2]
 	local(t, c, "led", func(g api.GroupStatus) bool { return g.Leader != nil })

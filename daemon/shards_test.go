@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // feedOf reads a feed of up to 100 items from one member.
@@ -76,6 +77,7 @@ func ids(f api.FeedAnswer) (all []string) {
 // A write to a sharded collection lands on the members that hold the item's shard, wherever it was sent, and every member
 // finds it: item by item, and in the same feed that a replicated collection has.
 func TestShards_AWriteLandsOnItsOwner(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	index := r.films()
 	for _, name := range r.names {
@@ -101,6 +103,8 @@ func TestShards_AWriteLandsOnItsOwner(t *testing.T) {
 
 // A search over shards finds on every member what one in a replicated collection finds, and names the shards that are missing.
 func TestShards_ASearchFindsWhatAReplicatedOneFinds(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	index := r.films()
 	search := func(name, collection, query string) (a api.SearchAnswer) {
@@ -147,11 +151,13 @@ func TestShards_ASearchFindsWhatAReplicatedOneFinds(t *testing.T) {
 
 // The routes below /sharded create their collection with the first write, wherever that is sent.
 func TestShards_TheirRoutesNeedNoCollection(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	follower := r.names[slices.IndexFunc(r.names, func(n string) bool { return n != *r.status(r.names[0]).Leader })]
 	r.must(follower, "POST", "/sharded/items", `[{"id":"a","title":"Heat"},{"id":"b","title":"Cold"}]`, nil)
 	r.must(follower, "POST", "/sharded/signals", `{"item":"b","signal":"view"}`, nil)
 	h := r.must(follower, "POST", "/sharded/embeddings", `{"item":"a","vector":[1,2]}`, nil)
+	r.untilCopies(0) // until then, a read is degraded
 	for _, name := range r.names {
 		for _, path := range []string{"/sharded/feed?", "/feed?collection=sharded&", "/sharded/search?q=heat+cold&"} {
 			st, body := request(t, "GET", "http://"+r.at[name].http+path+"min_index="+h.Get(api.HeaderIndex), "")
@@ -165,6 +171,8 @@ func TestShards_TheirRoutesNeedNoCollection(t *testing.T) {
 
 // A shard whose copies are all lost begins again when an operator says so, and not before.
 func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	r.untilCopies(r.films())
 	before := ids(r.feedOf(r.names[0], "collection=parts"))
@@ -221,6 +229,8 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 // A feed of a sharded collection stays complete when a member stops, because another one holds each of its shards. When
 // both are gone, it has the items of the other shards, and names what is missing.
 func TestShards_AFeedDegradesHonestly(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	index := r.films()
 	want := ids(r.feedOf(r.names[0], fmt.Sprintf("collection=parts&min_index=%d", index)))
@@ -254,6 +264,8 @@ func TestShards_AFeedDegradesHonestly(t *testing.T) {
 // Every member returns the personal feed of a replicated collection from shards, until the user is deleted. Without some shards,
 // the feed is personal and degraded.
 func TestShards_AFeedIsPersonal(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	first, last := r.names[0], r.names[2]
 	r.until("the log uses the capabilities of this version", func() error {
@@ -301,6 +313,8 @@ func TestShards_AFeedIsPersonal(t *testing.T) {
 
 // An operator has one copy replaced, and it is equal to the other one afterwards.
 func TestShards_OneCopyIsReseeded(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west")
 	r.must("us-east", "POST", "/sharded/items", `{"id":"a"}`, nil)
 	r.untilCopies(0)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -54,7 +55,6 @@ func startRestored(t testing.TB, backup string, names ...string) *regions {
 		r.at[name] = place{ports.Addr(t), ports.Addr(t)}
 	}
 	r.start(names...)
-	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	r.agree()
 	return r
 }
@@ -141,7 +141,7 @@ func (r *regions) do(name, method, path, body string, into any) (http.Header, er
 	if err != nil {
 		return nil, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := httpClient.Do(req)
 	if err != nil {
 		return nil, err
 	}
@@ -195,6 +195,7 @@ func (r *regions) until(what string, f func() error) {
 }
 
 func TestSurface_ForwardedWriteLandsOnLeaderAndReplicates(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
 	r.must(others[0], "POST", "/items", `{"id":"i"}`, nil)
@@ -216,6 +217,7 @@ func TestSurface_ForwardedWriteLandsOnLeaderAndReplicates(t *testing.T) {
 }
 
 func TestSurface_PromoteFansOut(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
 	var p api.Promoted
@@ -236,6 +238,7 @@ func TestSurface_PromoteFansOut(t *testing.T) {
 }
 
 func TestSurface_StatusAggregatesAllRegions(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
 	h := r.must(others[0], "POST", "/items", `{"id":"i"}`, nil)
@@ -263,6 +266,7 @@ func TestSurface_StatusAggregatesAllRegions(t *testing.T) {
 }
 
 func TestSurface_StatusStaysHonestAboutTheUnreachable(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
 	r.must(leader, "POST", "/items", `{"id":"i"}`, nil)
@@ -292,6 +296,8 @@ func TestSurface_StatusStaysHonestAboutTheUnreachable(t *testing.T) {
 // What two sides of a split took apart is on both after a reconcile, which needs no leader, says how long each
 // side took, and has nothing left to do the second time. When the split is over everything counts once.
 func TestSurface_ReconcileConvergesAndTimes(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
 	h := r.must(leader, "POST", "/items", `[{"id":"a"},{"id":"b"}]`, nil)
@@ -369,6 +375,8 @@ func TestSurface_ReconcileConvergesAndTimes(t *testing.T) {
 // A member that is cut off is cut off from everything: the log, forwarded writes, reads for it; its
 // fault is seen on every member and from itself, and ends without the network that it cuts.
 func TestSurface_AnIsolatedMemberIsCutOff(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
 	cut, other := others[0], others[1]
@@ -409,7 +417,7 @@ func TestSurface_AnIsolatedMemberIsCutOff(t *testing.T) {
 		return nil
 	})
 	var events []string
-	resp, err := http.Get("http://" + r.at[cut].http + "/cluster/events?limit=500")
+	resp, err := httpClient.Get("http://" + r.at[cut].http + "/cluster/events?limit=500")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -431,6 +439,7 @@ func TestSurface_AnIsolatedMemberIsCutOff(t *testing.T) {
 // Two members exchange their addresses, and the third one keeps its old topology file. All of them use the announced
 // addresses, and writes and reads are forwarded to the leader from everywhere.
 func TestSurface_MembersThatChangePlaces(t *testing.T) {
+	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	r.must("us-east", "POST", "/items", `{"id":"a"}`, nil)
 	_, moved := r.leader()
@@ -451,6 +460,7 @@ func TestSurface_MembersThatChangePlaces(t *testing.T) {
 
 // A leader that stops right after one of its followers transfers the leadership to the other one, whichever it would have preferred.
 func TestSurface_AStoppingLeaderSkipsASuccessorThatIsGone(t *testing.T) {
+	t.Parallel()
 	for gone := range 2 {
 		t.Run(fmt.Sprint("follower ", gone), func(t *testing.T) {
 			r := startRegions(t, "us-east", "us-west", "ap-south")

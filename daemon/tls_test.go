@@ -139,6 +139,7 @@ func (s *secure) healthy(c *http.Client, i int, header ...string) {
 // certificate is refused, the marker does not turn a client without a member's certificate into a member, and new
 // certificates are used without a restart.
 func TestDaemon_MutualTLS(t *testing.T) {
+	t.Parallel()
 	s := startSecure(t, "", ", client_ca_file: users.pem, require_client_cert: true")
 	s.users.Issue(filepath.Join(s.dir, "user.cert"), filepath.Join(s.dir, "user.key"), time.Hour, "someone")
 	user, member := s.client("user"), s.client("member")
@@ -164,7 +165,7 @@ func TestDaemon_MutualTLS(t *testing.T) {
 	if status, body, err := s.ask(member, 0, "POST", "/internal/writes", "", marker, "1"); err != nil || status == 404 {
 		t.Errorf("a member with the marker = %d %s %v", status, body, err)
 	}
-	plain, err := http.Get("http://" + s.addrs[0] + "/healthz")
+	plain, err := httpClient.Get("http://" + s.addrs[0] + "/healthz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +173,6 @@ func TestDaemon_MutualTLS(t *testing.T) {
 	if plain.StatusCode != http.StatusBadRequest {
 		t.Errorf("plain text = %s", plain.Status)
 	}
-	http.DefaultClient.CloseIdleConnections()
 
 	// Another authority takes over, in two steps as it must: first all members trust both.
 	old := s.ca
@@ -212,6 +212,7 @@ func TestDaemon_MutualTLS(t *testing.T) {
 
 // With TLS and keys: the bearer key is asked for, follows its file, and members need none of each other.
 func TestDaemon_TLSWithKeys(t *testing.T) {
+	t.Parallel()
 	s := startSecure(t, "auth: {key_file: keys, peer_key_file: peer.key}\n", "")
 	user := s.client("")
 	const one, two = "0123456789abcdef-one", "0123456789abcdef-two"

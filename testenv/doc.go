@@ -11,14 +11,16 @@
 //
 // `go test ./...` runs all of this in a few minutes, without root, and with no network but loopback.
 //
-// With the build tag soak, longer tests of cluster run as well; each ends with an audit. They kill leaders and whole
-// clusters, and pause leaders for ten seconds, repeatedly (2 minutes). They fill the disk of the leader or of another
-// member, which mounts a tmpfs (root), and slow a disk down, which needs root and strace. They let members join: one
-// becomes three, three become five, five join at once, with kills at every point, with host names, and in a network
-// namespace that returns with another address. They remove members: the leader, one that is down, and one that is
-// added again in every possible way. They upgrade a cluster to a later release, member by member, and back by
-// mistake. They run the pages of the runbooks line by line, and kill a drill before they run the next one. Two gateways
-// follow 10,000 items each while clients write. A test that cannot run here says why:
+// The build tag soak adds the scenarios that call [Long], and more seeds of the simulator.
+//
+// With that tag, longer tests of cluster run as well; each ends with an audit. They kill leaders and whole clusters,
+// and pause leaders for ten seconds, repeatedly (2 minutes). They fill the disk of the leader or of another member,
+// which mounts a tmpfs (root), and slow a disk down, which needs root and strace. They let members join: one becomes
+// three, three become five, five join at once, with kills at every point, with host names, and in a network namespace
+// that returns with another address. They remove members: the leader, one that is down, and one that is added again in
+// every possible way. They upgrade a cluster to a later release, member by member, and back by mistake. They run the
+// pages of the runbooks line by line, and kill a drill before they run the next one. Two gateways follow 10,000 items
+// each while clients write. A test that cannot run here says why:
 //
 //	go test -tags soak -run Soak -v -timeout 10m ./testenv/cluster
 //	go test -tags soak -run Soak_Subscriptions -v -timeout 40m ./testenv/cluster -subscriptions 100000 -subscribed 30m

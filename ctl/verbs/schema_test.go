@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -131,17 +132,29 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 			t.Errorf("no line of %s is checked against its schema", name)
 		}
 		for _, line := range lines[name] {
+			var stalled sync.WaitGroup
 			for _, endpoint := range endpoints {
-				_, out, errs := run(t, []string{endpoint}, append(strings.Fields(line), "-o", "json")...)
-				checkDocuments(t, all, line, out)
-				for words := range strings.Lines(errs) { // progress and an error
-					if strings.HasPrefix(words, "{") {
-						checkDocuments(t, all, line, words)
-					}
+				if name == "tidalctl join" { // it waits for its stall timeout on nearly every endpoint
+					stalled.Go(func() { checkLine(t, all, line, endpoint) })
+				} else {
+					checkLine(t, all, line, endpoint)
 				}
 			}
+			stalled.Wait()
 		}
 	})
+}
+
+// checkLine runs a command line against an endpoint, and checks every document that it prints.
+func checkLine(t *testing.T, all map[string]map[string]any, line, endpoint string) {
+	t.Helper()
+	_, out, errs := run(t, []string{endpoint}, append(strings.Fields(line), "-o", "json")...)
+	checkDocuments(t, all, line, out)
+	for words := range strings.Lines(errs) { // progress and an error
+		if strings.HasPrefix(words, "{") {
+			checkDocuments(t, all, line, words)
+		}
+	}
 }
 
 // checkDocuments checks one document after the other.

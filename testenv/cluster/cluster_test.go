@@ -11,6 +11,7 @@ import (
 // A leader that is killed under load costs nothing that was acknowledged; neither does one that is
 // paused and comes back believing that it leads, nor the power cord of all three at once.
 func TestCluster_KeepsWhatItAcknowledged(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	l := NewLedger(c, 16)
 

@@ -16,7 +16,10 @@ import (
 
 // For an application, the death of the leader is one slow write, on any remaining member. The port of a dead process
 // refuses connections, so no member waits for the election timeout (300 ms with the timings of dev).
-func TestCluster_FailsOver(t *testing.T) { failOver(t, 2) }
+func TestCluster_FailsOver(t *testing.T) {
+	t.Parallel()
+	failOver(t, 2)
+}
 
 // failOver kills the leader so many times and logs how long the next write took: a figure for people,
 // for a busy machine has its own.
@@ -43,6 +46,7 @@ func failOver(t *testing.T, runs int) {
 // A paused leader may continue later: its port accepts connections, so the others wait for the election timeout. When
 // it continues, it finds a later term, and nothing is lost.
 func TestCluster_PausedLeaderTakesTheTimeout(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	c.item("i")
 	leader := c.Leader()
@@ -76,6 +80,7 @@ func TestCluster_PausedLeaderTakesTheTimeout(t *testing.T) {
 // SIGTERM does not cause an election: the leader transfers its leadership before it stops, and writes through any
 // member continue.
 func TestCluster_SIGTERMHandsOver(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: steady()})
 	c.item("i")
 	leader := c.Leader()

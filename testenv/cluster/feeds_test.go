@@ -15,6 +15,7 @@ import (
 // The reader of a change feed gets each change once and in order, also if the member that it reads from is killed, and
 // then the leader.
 func TestCluster_FeedOutlivesItsMember(t *testing.T) {
+	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	healthy(c)
 	leader := c.Leader()

@@ -11,6 +11,7 @@ import (
 
 // Clusters report their state to a hub. If one is lost, the hub shows that its health is unknown.
 func TestCluster_ReportsToAHub(t *testing.T) {
+	t.Parallel()
 	binary := Binary(t)
 	hub := Start(t, binary, Options{Nodes: 1})
 	var clusters []*Cluster

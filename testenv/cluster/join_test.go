@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // steady has dev take no stall of a busy machine for a failure. It is for tests that need their leader to stay, and in which no
@@ -43,6 +44,8 @@ func compacting() []string {
 // artifact and becomes a voter without any command. It can restart without a seed. When it is removed, it is
 // notified, reports that it is not ready, and disturbs no other member.
 func TestJoin_BySeedThenRemoved(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	binary := Binary(t)
 	c := Start(t, binary, Options{Args: append(compacting(), steady()...)})
 	l := NewLedger(c, 8)
@@ -106,6 +109,8 @@ func TestJoin_BySeedThenRemoved(t *testing.T) {
 
 // A declared member whose directory is gone joins again automatically, under a new id.
 func TestJoin_LostDiskComesBack(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: []string{"--set", "membership.replace_grace=1s"}})
 	l := NewLedger(c, 8)
 	l.During(func() { l.WaitAcked(100) })

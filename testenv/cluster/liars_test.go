@@ -15,6 +15,7 @@ import (
 // A data directory that cannot be what it says is refused, in words that name the file and the way on, and
 // nothing in it is changed. What was put right starts again.
 func TestServe_RefusesDisksThatLie(t *testing.T) {
+	t.Parallel()
 	binary := Binary(t)
 	c := Start(t, binary, Options{Nodes: 1})
 	fill(c, c.Members[0], 2)

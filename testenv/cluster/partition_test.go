@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // faultTime is longer than any test waits: each ends its faults itself.
@@ -95,6 +96,8 @@ func names(members []api.DevMember) (all []string) {
 // The leader is cut off under load: the others continue with a new one, the old one accepts nothing, and afterwards
 // no acknowledged write is missing on any member.
 func TestPartition_IsolatesTheLeader(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: []string{"--set", "status.member=2s"}}) // every member responds, on a busy machine late
 	isolateLeader(c, NewLedger(c, 8), 2)
 }

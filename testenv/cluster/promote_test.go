@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // promote asks via for leadership to move to name.
@@ -17,8 +18,9 @@ func (c *Cluster) promote(via api.DevMember, req api.PromoteRequest) (api.Promot
 }
 
 // Under load leadership goes round, asked of any member: nothing acknowledged is lost, writes wait for
-// less than an election timeout, and every member confirms.
+// less than an election timeout, and every member confirms. The test judges these pauses, so it does not run in parallel.
 func TestCluster_PromotesUnderLoad(t *testing.T) {
+	testenv.Long(t)
 	c := Start(t, Binary(t), Options{Args: steady()})
 	l := NewLedger(c, 16)
 	var pauses []int64
@@ -55,6 +57,8 @@ func TestCluster_PromotesUnderLoad(t *testing.T) {
 // A member that is down or paused does not become the leader: the request is refused with the measured values, or the
 // transfer ends within its time limit, and writes continue as before.
 func TestCluster_PromoteRefusesWhoCannotLead(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: steady()})
 	c.item("i")
 	leader, term := c.Leader(), termOf(c)

@@ -13,6 +13,7 @@ import (
 // What an operator does by mistake is refused in words that name the mistake, with an exit code of
 // its class.
 func TestServe_RefusesMistakes(t *testing.T) {
+	t.Parallel()
 	binary := Binary(t)
 	c := Start(t, binary, Options{Nodes: 1})
 	m := c.Members[0]

@@ -11,11 +11,14 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A member that was down while the others dropped the log it needs comes back by one install, in the
 // process that it started as, and then follows the log.
 func TestReseed_AfterTheLogWasCompacted(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: append(compacting(), steady()...)})
 	l := NewLedger(c, 16)
 	l.During(func() { l.WaitAcked(200) })

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // clips writes items with one signal each to a sharded collection, each through another member, and returns the index of
@@ -59,6 +60,8 @@ func (c *Cluster) shards(m api.DevMember, copies int) (all []api.Shard) {
 // A sharded write lands on its owner, wherever it was sent: only the members that hold a shard have it on their disks,
 // and every member finds the item.
 func TestShards_AShardedWriteLandsOnItsOwnerWhereverItWasSent(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: append(steady(), "--set", "shards.deadline=4s")})
 	const items = 30
 	index := clips(c, items)
@@ -91,6 +94,8 @@ func TestShards_AShardedWriteLandsOnItsOwnerWhereverItWasSent(t *testing.T) {
 // A sharded feed degrades honestly when members stop: it is the same while a copy of each shard responds, then it names
 // the missing shards, and it is complete again once they run.
 func TestShards_AShardedFeedDegradesHonestlyWhenMembersStop(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	c := Start(t, Binary(t), Options{Nodes: 5, Args: append(steady(), "--set", "shards.deadline=4s")})
 	index := clips(c, 60)
 	lost := c.shards(c.Members[0], 3)[0]
