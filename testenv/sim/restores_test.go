@@ -5,6 +5,9 @@ import "testing"
 // A cluster that begins with a backup keeps every rule, whatever happens while it does.
 func TestSim_Restores(t *testing.T) {
 	skipForSeed(t)
+	if *restoredFlag == 0 {
+		t.Skip("needs the tag soak, or -restored")
+	}
 	former, err := SaveFormer(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)

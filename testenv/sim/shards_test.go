@@ -6,6 +6,9 @@ import "testing"
 // apply them.
 func TestSim_Shards(t *testing.T) {
 	skipForSeed(t)
+	if *shardedFlag == 0 {
+		t.Skip("needs the tag soak, or -sharded")
+	}
 	seen := map[string]int{}
 	for seed := *firstFlag; seed < *firstFlag+*shardedFlag; seed++ {
 		r := play(t, seed, Options{Shards: true})

@@ -18,23 +18,34 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 var (
 	seedFlag     = flag.Uint64("seed", 0, "play this one seed, and nothing else")
 	traceFlag    = flag.String("trace", "", "with -seed: write all that happens to this file")
 	aloneFlag    = flag.Bool("alone", false, "with -repeat: in this process")
-	seedsFlag    = flag.Uint64("seeds", 10, "play this many seeds")
+	seedsFlag    = flag.Uint64("seeds", seedCount(4, 10), "play this many seeds")
 	firstFlag    = flag.Uint64("first", 1, "the first of them")
-	shardedFlag  = flag.Uint64("sharded", 6, "play this many seeds with a sharded collection")
-	restoredFlag = flag.Uint64("restored", 6, "play this many seeds that begin with a backup")
-	repeatFlag   = flag.Uint64("repeat", 3, "play this many seeds twice")
+	shardedFlag  = flag.Uint64("sharded", seedCount(0, 6), "play this many seeds with a sharded collection")
+	restoredFlag = flag.Uint64("restored", seedCount(0, 6), "play this many seeds that begin with a backup")
+	repeatFlag   = flag.Uint64("repeat", seedCount(1, 3), "play this many seeds twice")
 	soakFlag     = flag.Duration("soak", 0, "likewise, for this long, seeds of the present time")
 	freshFlag    = flag.Uint64("fresh", 0, "play this many seeds from -first on, on every processor, and hold the floors")
 	floorsFlag   = flag.Bool("floors", true, "with -soak or -fresh: fail below the floors")
 	partFlag     = flag.Duration("part", 0, "one processor's part of a soak")
 	reportFlag   = flag.String("report", "", "write what was reached to this file")
 )
+
+// seedCount returns the default of a flag. A seed takes a processor for more than a second, so `go test ./...` plays only a few,
+// and every run of CI plays the larger number.
+func seedCount(quick, soak uint64) uint64 {
+	if testenv.Soak {
+		return soak
+	}
+	return quick
+}
 
 // TestMain collects garbage less often: a run allocates much, and holds little.
 func TestMain(m *testing.M) {
