@@ -15,7 +15,7 @@ module_of() {
 # golangci lints targets, which are packages or files of a module, and reports the findings in the listed files. It excludes
 # the other files instead of selecting the listed ones, so that a mistake in a path shows too much and not too little. Code
 # that does not compile is reported in any file.
-golangci() { # golangci LIST MODULE TAGS TARGET...
+golangci() { # golangci LIST MODULE TAGS [FLAG...] TARGET...
   local list=$1 module=$2 tags=$3 others
   shift 3
   others=$(go_files | comm -23 - "$list" | sed 's/[^[:alnum:]_/]/[&]/g' | paste -sd '|' -)
@@ -28,7 +28,7 @@ golangci() { # golangci LIST MODULE TAGS TARGET...
 
 # lint_build lints the pending files that belong to the build with the given tags, and removes them from the list.
 lint_build() {
-  local tags=$1 pending=$CI_TMP/lint-pending chosen=$CI_TMP/lint-chosen root modules module dir dirs
+  local tags=$1 pending=$CI_TMP/lint-pending chosen=$CI_TMP/lint-chosen root modules module dir dirs tests
   local template='{{range .GoFiles}}@{{end}}{{range .CgoFiles}}@{{end}}{{range .TestGoFiles}}@{{end}}{{range .XTestGoFiles}}@{{end}}'
   [ -s "$pending" ] || return 0
   root=$(pwd -P)
@@ -43,7 +43,10 @@ lint_build() {
     echo "module $module, $(go env GOOS), tags \"$tags\": $(wc -l < "$chosen") files"
     dirs=()
     while read -r dir; do dirs+=("$root/$dir"); done < <(xargs -n1 dirname < "$chosen" | sort -u)
-    golangci "$chosen" "$module" "$tags" "${dirs[@]}"
+    # The tests of a package need not compile for another system, unless one of them is written for it.
+    tests=true
+    if [ "$(go env GOOS)" != "$(go env GOHOSTOS)" ] && ! grep -q '_test\.go$' "$chosen"; then tests=false; fi
+    golangci "$chosen" "$module" "$tags" --tests="$tests" "${dirs[@]}"
     comm -23 "$pending" "$chosen" > "$pending.new"
     mv "$pending.new" "$pending"
   done

@@ -85,8 +85,13 @@ stage_vet() { go vet -tags soak ./...; }
 
 stage_sweeps() { soak -timeout 35m ./testenv/sweep; }
 
-stage_simulation() {
-  soak -timeout 35m -run 'Sim_(Soak|Kept)' ./testenv/sim -fresh 120 -first "$CI_SEED" -floors=false
+stage_simulation() { # the fixed seeds in two processes, because the simulator has one thread
+  local failed=0
+  soak -timeout 35m -run 'Sim_(Seeds|Shards|Restores|Repeats)' ./testenv/sim &
+  soak -timeout 35m -run Sim_Kept ./testenv/sim || failed=1
+  wait $!
+  [ $failed = 0 ]
+  soak -timeout 35m -run Sim_Soak ./testenv/sim -fresh 120 -first "$CI_SEED" -floors=false
 }
 
 stage_floors() { soak -timeout 55m -run Sim_Soak ./testenv/sim -fresh 400 -first $((CI_SEED + 120)); }
@@ -103,7 +108,10 @@ stage_mutants() { soak -timeout 35m ./testenv/mutants -some 3 -turn $((CI_SEED /
 
 stage_platforms() { # the targets of goreleaser.yaml
   local platform programs platforms=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
-  [ -z "$CI_TURN" ] || platforms=(linux/amd64 "${platforms[CI_TURN]}")
+  case $CI_TURN in # Other stages have compiled the packages for linux/amd64 and Windows, and turn 1 has the race detector.
+    1) platforms=(linux/amd64 windows/amd64) ;;
+    2 | 3 | 4) platforms=(linux/amd64 windows/amd64 "${platforms[CI_TURN - 1]}") ;;
+  esac
   for platform in "${platforms[@]}"; do
     programs=(./cmd/tidalctl)
     [ "${platform%/*}" = windows ] || programs+=(./cmd/tidald)
@@ -123,6 +131,14 @@ stage_compatibility() {
   [ -d testenv/compat ] || { echo 'skipped: there is no testenv/compat'; return 0; }
   release_programs
   soak -timeout 25m -run Soak ./testenv/compat
+}
+
+stage_scenarios() { # the packages with tests that call testenv.Long
+  local packages
+  packages=$(git grep --untracked -lF 'testenv.Long(' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
+  release_programs
+  # shellcheck disable=SC2086 # The paths of packages are single words.
+  soak -p 1 -skip Soak $packages
 }
 
 stage_upgrades() {
