@@ -55,6 +55,9 @@ lint_build() {
 lint_new_files() {
   local pending=$CI_TMP/lint-pending system file
   export LC_ALL=C
+  # golangci-lint caches a finding with its absolute path, and would report it under that path in another clone.
+  GOLANGCI_LINT_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/lint-$(pwd -P | cksum | cut -d' ' -f1)
+  export GOLANGCI_LINT_CACHE
   git cat-file -e "$baseline^{commit}" || { echo "this clone lacks commit $baseline; run git fetch --unshallow" >&2; return 1; }
   git ls-tree -r --name-only "$baseline" | sort > "$CI_TMP/lint-baseline"
   go_files | comm -23 - "$CI_TMP/lint-baseline" > "$pending"

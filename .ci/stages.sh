@@ -128,7 +128,6 @@ stage_ranking() {
 }
 
 stage_compatibility() {
-  [ -d testenv/compat ] || { echo 'skipped: there is no testenv/compat'; return 0; }
   release_programs
   soak -timeout 25m -run Soak ./testenv/compat
 }
