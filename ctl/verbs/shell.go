@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -39,14 +38,7 @@ func (s shell) run(ctx context.Context, line string) error {
 	}
 	// A terminal sends Ctrl-C to all that it runs, and lets only these ask for a password. Elsewhere, the command has
 	// its own process group, so that processes that it started end with it.
-	group := !s.f.IO.InTTY
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: group}
-	cmd.Cancel = func() error {
-		if group {
-			return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM)
-		}
-		return cmd.Process.Signal(syscall.SIGTERM)
-	}
+	terminateOnCancel(cmd, !s.f.IO.InTTY)
 	cmd.WaitDelay = 5 * time.Second
 	err := cmd.Run()
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -64,10 +56,11 @@ func (s shell) own(ctx context.Context, args []string) error {
 	}
 	failed := &runbooks.CommandError{Exit: exit}
 	var fault struct {
-		Message, Why string
-		Details      struct {
+		Message string `json:"message"`
+		Why     string `json:"why"`
+		Details struct {
 			Until *time.Time `json:"faults_until"`
-		}
+		} `json:"details"`
 	}
 	if json.Unmarshal(errs.Bytes(), &fault) == nil {
 		failed.Why, failed.Until = strings.ReplaceAll(fault.Message+": "+fault.Why, "\n", "; "), fault.Details.Until
