@@ -385,6 +385,9 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 	case command.KindCheck:
 		t.check = &Check{ID: ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()}, Trusted: entry.Trusted, Conf: t.pos.Conf}
 		run.Checks = append(run.Checks, t.check)
+	case command.KindEmpty:
+	default:
+		return nil, &command.UnknownKindError{What: "entry kind", Number: uint64(entry.Kind)}
 	}
 	return nil, nil
 }

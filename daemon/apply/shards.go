@@ -290,6 +290,8 @@ func (w *writer) effect(r command.Records) (err error) {
 	case command.RecordDeleteUser:
 		d := r.DeleteUser()
 		_, err = w.clearUser(schemas[d.Collection], d)
+	default:
+		return unhandled(r.Kind())
 	}
 	return err
 }

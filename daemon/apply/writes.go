@@ -181,9 +181,17 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.forgetCluster(records.EventForget())
 	case command.RecordTotals:
 		return w.totals(records.Totals())
-	default:
+	case command.RecordCollection, command.RecordSharded:
 		return w.declare(records.Collection())
+	default:
+		return done{}, unhandled(records.Kind())
 	}
+}
+
+// unhandled is the error for a record that package command decodes and a dispatch of this package does not know. It is not a
+// *command.UnknownKindError, after which Apply commits the batch: here the batch has a part of the entry already.
+func unhandled(kind command.RecordKind) error {
+	return fmt.Errorf("no code applies a record of kind %s here", kind)
 }
 
 // signal adds a signal to the row of its item, which need not exist.
