@@ -111,7 +111,7 @@ func (s *Server) routes() []route {
 		{"GET", pathSharded + "/feed", inRegion, rankedParams, 0, auth.Read, "200", inSharded(s.reads.getFeed)},
 		{"GET", pathSharded + "/search", inRegion, append(slices.Clone(searchParams), readParams...), 0, auth.Read, "200", inSharded(s.reads.getSearch)},
 		{"POST", pathSharded + "/search", inRegion, readParams, 64 << 10, auth.Read, "200", inSharded(s.reads.postSearch)},
-		{"POST", data.PathShards, here, nil, api.MaxBodyBytes, auth.Read, "200; for members alone", s.reads.readShards},
+		{"POST", data.PathShards, here, nil, data.MaxShardQueryBytes, auth.Read, "200; for members alone", s.reads.readShards},
 		{"POST", proxy.PathEarlierWrites, here, nil, proxy.MaxWritesBytes, auth.Write, "200; for members of an earlier version", s.writes.fromEarlier},
 		{"GET", "/cluster/status", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.clusterStatus)},
 		{"GET", "/cluster/status/local", here, nil, 0, auth.Read, "200", s.reports.localStatus},

@@ -45,8 +45,9 @@ const (
 	windowBytes = 16 << 20
 	bufferBytes = 128 << 10 // socket reads and writes
 
-	// maxFrameBytes is the largest frame that is taken; one message larger than that never leaves.
-	maxFrameBytes = 64 << 20
+	// MaxMessageBytes is the largest gRPC message that a member receives, as a caller and as a callee, in every service. A
+	// larger raft message is never sent.
+	MaxMessageBytes = 64 << 20
 )
 
 // Failure says why a peer is not reached.
@@ -148,6 +149,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, *ConnectError) {
 			}
 		}),
 		grpc.WithNoProxy(),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),
 		grpc.WithDisableRetry(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithIdleTimeout(d.opts.Idle),

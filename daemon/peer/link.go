@@ -119,7 +119,7 @@ func (l *link) cut() bool { return l.net.opts.Faults.Judge(l.party(), Out).Drop 
 // enqueue takes m or drops something. It never blocks.
 func (l *link) enqueue(g ident.GroupID, m *pb.Message) {
 	p := packet{group: g, msg: m, bytes: cost(m)}
-	if p.bytes > maxFrameBytes-frameBytes {
+	if p.bytes > MaxMessageBytes-frameBytes {
 		l.net.metrics.dropped(l.label, dropTooLarge, 1)
 		return
 	}

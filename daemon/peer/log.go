@@ -50,7 +50,7 @@ func (n *Network) ReadLog(ctx context.Context, addr string, r LogRequest) (LogRe
 	defer cancel()
 	var trailer metadata.MD
 	request := &peerpb.LogRequest{Hello: encodeHello(r.Hello), After: r.After, Upto: r.Upto}
-	p, err := peerpb.NewPeerClient(c).ReadLog(n.dialer.Outgoing(ctx), request, grpc.Trailer(&trailer), grpc.MaxCallRecvMsgSize(maxFrameBytes))
+	p, err := peerpb.NewPeerClient(c).ReadLog(n.dialer.Outgoing(ctx), request, grpc.Trailer(&trailer))
 	if err != nil {
 		return LogReply{}, c.Explain(ctx, err, trailer)
 	}

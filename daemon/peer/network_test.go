@@ -208,7 +208,7 @@ func TestNetwork_DropsAMessageThatNoFrameCarries(t *testing.T) {
 	a, b := startMember(t, 1, anyPort), startMember(t, 2, anyPort)
 	a.SetPeers([]Peer{{ID: 2, Addr: b.addr}})
 	a.awaitConnected(t, 2)
-	a.Send(0, []*pb.Message{message(1, 2, 1, maxFrameBytes), message(1, 2, 2, 2*frameBytes), message(1, 2, 3, 0)})
+	a.Send(0, []*pb.Message{message(1, 2, 1, MaxMessageBytes), message(1, 2, 2, 2*frameBytes), message(1, 2, 3, 0)})
 	for _, want := range []uint64{2, 3} {
 		if d := receive(t, b.delivered, "a message"); d.msgs[0].GetIndex() != want {
 			t.Errorf("delivered message %d, want %d", d.msgs[0].GetIndex(), want)

@@ -178,7 +178,7 @@ func NewSnapshotStream(next func() (SnapshotChunk, error)) *SnapshotStream {
 
 func (s *SnapshotStream) open(ctx context.Context, r SnapshotRequest) (SnapshotHeader, error) {
 	var err error
-	s.stream, err = peerpb.NewPeerClient(s.conn).FetchSnapshot(ctx, encodeSnapshotRequest(r), grpc.MaxCallRecvMsgSize(maxFrameBytes), grpc.ForceCodecV2(newCodec()))
+	s.stream, err = peerpb.NewPeerClient(s.conn).FetchSnapshot(ctx, encodeSnapshotRequest(r), grpc.ForceCodecV2(newCodec()))
 	if err != nil {
 		return SnapshotHeader{}, s.conn.Explain(s.ctx, err, nil)
 	}

@@ -21,9 +21,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/reach"
 )
 
-// maxResponseBytes bounds the response of another member.
-const maxResponseBytes = 8 << 20
-
 var errClosed = errors.New("this member is stopping")
 
 // Options configures New.

@@ -66,8 +66,9 @@ func DecodeEarlierWrites(b []byte) ([]Write, error) {
 	return writes, d.End()
 }
 
-// AppendEarlierResults writes results, whose errors are problems.
+// AppendEarlierResults writes results, whose errors are problems. It shortens results that the caller could not receive.
 func AppendEarlierResults(b []byte, results []Result) []byte {
+	fitResults(results, defaultResultsBytes)
 	b = binary.AppendUvarint(append(b, wireVersion), uint64(len(results)))
 	for _, r := range results {
 		b = r.append(b)

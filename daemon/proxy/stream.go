@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -60,12 +61,15 @@ func (s *Stream) send(part *proxypb.Request) error {
 	return nil
 }
 
-// Write sends a part of the request's body.
-func (s *Stream) Write(p []byte) (int, error) {
-	if err := s.send(&proxypb.Request{Body: p}); err != nil {
-		return 0, err
+// Write sends a part of the request's body, in messages of at most partBytes.
+func (s *Stream) Write(p []byte) (n int, err error) {
+	for part := range slices.Chunk(p, partBytes) {
+		if err := s.send(&proxypb.Request{Body: part}); err != nil {
+			return n, err
+		}
+		n += len(part)
 	}
-	return len(p), nil
+	return n, nil
 }
 
 // CloseWrite ends the request's body.

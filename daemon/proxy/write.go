@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -56,6 +57,7 @@ func (c *Client) write(ctx context.Context, cluster, addr string, writes []Write
 		return nil, &UnreachedError{Addr: addr, Err: failed.Err}
 	}
 	in := &proxypb.Writes{Cluster: cluster, TimeoutMs: uint64(max(given.Milliseconds(), 1)), Writes: make([]*proxypb.Write, len(writes))}
+	in.MaxResultsBytes = peer.MaxMessageBytes
 	for i, w := range writes {
 		in.Writes[i] = &proxypb.Write{Data: w.Data, LeaderAck: w.Ack == api.AckLeader}
 	}
@@ -99,6 +101,7 @@ func (s *Server) Write(in *proxypb.Writes, call grpc.ServerStreamingServer[proxy
 	if err != nil {
 		return peer.Refuse(call, peer.ReasonNotServing, err.Error())
 	}
+	fitResults(results, int(cmp.Or(min(in.GetMaxResultsBytes(), peer.MaxMessageBytes), defaultResultsBytes)))
 	out := &proxypb.Results{Results: make([]*proxypb.Result, len(results))}
 	for i := range results {
 		out.Results[i] = encodeResult(&results[i])

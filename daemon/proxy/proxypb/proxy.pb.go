@@ -161,12 +161,13 @@ func (x *Field) GetValue() string {
 }
 
 type Writes struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`                       // id; the callee refuses another one
-	TimeoutMs     uint64                 `protobuf:"varint,2,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // how long the callee may take
-	Writes        []*Write               `protobuf:"bytes,3,rep,name=writes,proto3" json:"writes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Cluster         string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`                       // id; the callee refuses another one
+	TimeoutMs       uint64                 `protobuf:"varint,2,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // how long the callee may take
+	Writes          []*Write               `protobuf:"bytes,3,rep,name=writes,proto3" json:"writes,omitempty"`
+	MaxResultsBytes uint64                 `protobuf:"varint,4,opt,name=max_results_bytes,json=maxResultsBytes,proto3" json:"max_results_bytes,omitempty"` // of the reply, as the caller receives it; 0: an older binary, which receives 4 MiB
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Writes) Reset() {
@@ -218,6 +219,13 @@ func (x *Writes) GetWrites() []*Write {
 		return x.Writes
 	}
 	return nil
+}
+
+func (x *Writes) GetMaxResultsBytes() uint64 {
+	if x != nil {
+		return x.MaxResultsBytes
+	}
+	return 0
 }
 
 type Write struct {
@@ -568,12 +576,13 @@ const file_proxy_proto_rawDesc = "" +
 	"\x05first\x18\x06 \x01(\bR\x05first\"1\n" +
 	"\x05Field\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"p\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x9c\x01\n" +
 	"\x06Writes\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x02 \x01(\x04R\ttimeoutMs\x12-\n" +
-	"\x06writes\x18\x03 \x03(\v2\x15.tidal.proxy.v1.WriteR\x06writes\":\n" +
+	"\x06writes\x18\x03 \x03(\v2\x15.tidal.proxy.v1.WriteR\x06writes\x12*\n" +
+	"\x11max_results_bytes\x18\x04 \x01(\x04R\x0fmaxResultsBytes\":\n" +
 	"\x05Write\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1d\n" +
 	"\n" +
