@@ -138,6 +138,8 @@ type RefusedError struct {
 	Code   string
 	Detail string
 	Try    []string
+	// Retryable says that the cause can pass without an operator.
+	Retryable bool
 }
 
 func (e *RefusedError) Error() string { return e.Detail }

@@ -68,7 +68,7 @@ func Explain(err error, impact Impact) Fault {
 		f.Exit, f.Code, f.Try = ExitNotFound, strings.ReplaceAll(e.Kind, " ", "_")+"_not_found", e.Try
 		f.Details = map[string]any{"name": e.Name, "nearest": nonNil(e.Nearest)}
 	} else if e, ok := errors.AsType[*RefusedError](err); ok {
-		f.Exit, f.Code, f.Try = ExitRefused, e.Code, e.Try
+		f.Exit, f.Code, f.Try, f.Retryable = ExitRefused, e.Code, e.Try, e.Retryable
 	} else if e, ok := errors.AsType[*ConditionError](err); ok {
 		f.Exit, f.Code = e.Exit, classOf(e.Exit)
 	} else if e, ok := errors.AsType[*bugError](err); ok {

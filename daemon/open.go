@@ -38,6 +38,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/daemon/restore"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/status"
 )
 
@@ -309,6 +310,7 @@ func (d *Daemon) makeSurface() error {
 	c := d.opts.Config
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
+		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() },
 		ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
@@ -316,7 +318,7 @@ func (d *Daemon) makeSurface() error {
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
 		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
 		Backups:       copies.Backups{Of: d.member.Copies()},
-		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift,
+		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift, AwaitCapabilities: d.member.AwaitCapabilities,
 		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) },
 	})
 	d.ops = ops.New(ops.Options{

@@ -149,7 +149,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version})
 	steps, err := run.Book.Plan(s, run.Args)
 	if err != nil {
-		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: err.Error(), Try: []string{"tidalctl status"}})
+		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: err.Error(), Try: []string{"tidalctl status"}, Retryable: true})
 	}
 	if o.DryRun {
 		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps)))
@@ -167,7 +167,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	case report.Verdict == runbooks.Pass:
 		return o.f.Printer().Print(rollingDocument(report))
 	case len(report.Steps) == 1 && ctx.Err() == nil:
-		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: last.Name + ": " + last.Detail, Try: []string{"tidalctl status"}})
+		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: last.Name + ": " + last.Detail, Try: []string{"tidalctl status"}, Retryable: true})
 	}
 	if err := o.f.Printer().Print(rollingDocument(report)); err != nil {
 		return err

@@ -53,7 +53,7 @@ func (s *Seeker) watchForConflict(ctx context.Context, genesis membership.Genesi
 func (s *Seeker) bootstrap(genesis *membership.Genesis, answers map[string]membership.Answer) membership.Bootstrap {
 	return membership.Bootstrap{
 		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation, Genesis: genesis,
-		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: answers,
+		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: answers, Capabilities: ident.Supported,
 	}
 }
 
@@ -87,6 +87,7 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 		return membership.Answer{Detail: err.Error()}
 	}
 	a := membership.Answer{Kind: membership.AnswerInitialised, Name: r.Name, Incarnation: r.Incarnation, Topology: r.TopologyDigest, Genesis: r.Genesis}
+	a.Capabilities = r.Capabilities
 	if r.Fresh {
 		a.Kind = membership.AnswerFresh
 	}

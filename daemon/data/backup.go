@@ -129,6 +129,9 @@ func (d *Data) stage(ctx context.Context, lend func() (*snapshot.Lease, error)) 
 			s := d.opts.Member.Status()
 			return lease.Snapshot(s.Name, s.Version), nil
 		}
+		if errors.Is(err, snapshot.ErrClosed) {
+			return api.Snapshot{}, api.NewProblem(api.CodeNotReady, err.Error()+"; try again in a moment")
+		}
 		_, behind := errors.AsType[*snapshot.BehindError](err)
 		if !behind && !errors.Is(err, snapshot.ErrStaging) && !errors.Is(err, snapshot.ErrBusy) {
 			return api.Snapshot{}, err

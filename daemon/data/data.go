@@ -60,6 +60,8 @@ type Options struct {
 	Shards ShardOptions
 	// Backups has the parts of a backup besides the replicated state. nil: there are no shards.
 	Backups Backups
+	// AwaitCapabilities holds back a write, at most for limit, while the log is about to activate capabilities. nil: no write waits.
+	AwaitCapabilities func(ctx context.Context, limit time.Duration) error
 
 	// QuorumTimeout is how long a write may wait for its majority and a read for its index. 3 s.
 	QuorumTimeout time.Duration
@@ -120,12 +122,18 @@ func (d *Data) Begin(ctx context.Context, w proxy.Write) (wait func() (proxy.Wri
 			return nil, err
 		}
 	}
+	if await := d.opts.AwaitCapabilities; await != nil {
+		if err := await(ctx, d.opts.QuorumTimeout); err != nil {
+			return nil, err
+		}
+	}
 	r, err := d.opts.Replica()
 	if err != nil {
 		return nil, err
 	}
 	if facts.Needs != 0 {
-		if err := d.checkFeatures(r, facts.Needs); err != nil {
+		view := r.View()
+		if err := errors.Join(d.checkFeatures(view, facts.Needs), view.Close()); err != nil {
 			return nil, err
 		}
 	}
@@ -170,15 +178,13 @@ func (d *Data) written(res replica.Result) proxy.Written {
 	return out
 }
 
-// checkFeatures refuses a write if the log does not use the features that it needs: another member may be older.
-func (d *Data) checkFeatures(r Replica, needs ident.Capabilities) error {
-	view := r.View()
-	defer view.Close()
+// checkFeatures refuses a request if the log does not use the features that it needs: another member may be older.
+func (d *Data) checkFeatures(view *state.View, needs ident.Capabilities) error {
 	have, err := apply.Features(view)
 	if err != nil || have.Has(needs) {
 		return err
 	}
-	return &membership.CapabilityMissingError{Capabilities: needs &^ have, Members: d.opts.Member.Roster().Lacking(needs &^ have)}
+	return d.opts.Member.Roster().Missing(needs &^ have)
 }
 
 // CheckTime refuses a signal from the future, which Begin does too: ms is its time in Unix milliseconds.

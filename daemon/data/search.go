@@ -9,6 +9,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -81,7 +83,12 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 			return err
 		}
 		fill(&out, found)
-		return nil
+		// Without the capability there is no index, so the result lacks every item.
+		err = d.checkFeatures(view, ident.CapSearch)
+		if _, missing := errors.AsType[*membership.CapabilityMissingError](err); missing && !req.Complete {
+			out.Degraded, err = true, nil
+		}
+		return err
 	})
 	if e, sharded := errors.AsType[*query.ShardedError](err); sharded {
 		return d.Shards.search(ctx, e.Collection, req, ref)

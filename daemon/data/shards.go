@@ -28,10 +28,16 @@ const (
 	// PathShards is where a member reads the shards of another one.
 	PathShards = "/internal/shards"
 
+	// MaxShardQueryBytes bounds a ShardQuery as JSON. It has the request of a client, each byte of which may be escaped, and
+	// the statistics of all shards.
+	MaxShardQueryBytes = 8 << 20
+
 	// shardsReady is how long the first sharded collection waits for copies of all shards.
 	shardsReady = 3 * time.Second
-	// partBytes bounds the attributes in the response of a member, which must not have more than 8 MiB in total.
+	// partBytes bounds the items in the response of a member. They grow by a third in JSON, and an older member receives 8 MiB.
 	partBytes = 4 << 20
+	// hitBytes is about what an item takes in that response beside its id, its attributes and its explanation.
+	hitBytes = 256
 	// upToDate is how many entries a copy may be behind the most advanced one to be asked first.
 	upToDate = 1024
 )
@@ -254,6 +260,9 @@ func (s *Shards) tooFewCopies(p shard.Placement, number int) *api.Problem {
 	return problem
 }
 
+// Placement returns the placement that reads of this member use. The error is that of Options.Replica or of the store.
+func (s *Shards) Placement() (shard.Placement, error) { return s.placement() }
+
 func (s *Shards) placement() (shard.Placement, error) {
 	r, err := s.data.opts.Replica()
 	if err != nil {
@@ -285,6 +294,9 @@ func (s *Shards) Read(ctx context.Context, q ShardQuery) []ShardPart {
 			}
 		}
 		parts[i].Shard = top.Shard
+		if err == nil && parts[i].Applied < q.Hope {
+			q.Hope = q.Least // the copies advance together, and a wait for each of them would exceed the deadline
+		}
 	}
 	return parts
 }
@@ -303,18 +315,36 @@ func (s *Shards) read(view *state.View, q ShardQuery, top ShardTop) (out ShardPa
 	return readShard(view, c, q, top, partBytes/len(q.Tops))
 }
 
-// fit returns the items after the first skip, as far as their attributes have at most room bytes together; at least one.
-func fit[T any](items []T, skip, room int, attrs func(T) []byte) (_ []T, cut bool) {
+// fit returns the items after the first skip, as far as they have at most room bytes together; at least one.
+func fit[T any](items []T, skip, room int, size func(T) int) (_ []T, cut bool) {
 	items = items[min(skip, len(items)):]
 	for i := range items {
-		if room -= len(attrs(items[i])); room < 0 && i > 0 {
+		if room -= size(items[i]); room < 0 && i > 0 {
 			return items[:i], true
 		}
 	}
 	return items, false
 }
 
-// readShard reads what q asks for in a view of one shard. The attributes of items have at most room bytes.
+// rankedBytes returns about what an item takes in the response of a member.
+func rankedBytes(r query.Ranked) int {
+	n := hitBytes + len(r.ID) + len(r.Attrs)
+	if r.Explanation != nil {
+		n += hitBytes
+	}
+	return n
+}
+
+// foundBytes is rankedBytes for the hit of a search.
+func foundBytes(h query.Hit) int {
+	n := rankedBytes(h.Ranked)
+	if h.Explanation != nil {
+		n += hitBytes * len(h.Explanation.Words)
+	}
+	return n
+}
+
+// readShard reads what q asks for in a view of one shard. The items have at most room bytes.
 func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop, room int) (out ShardPart, err error) {
 	out.Applied = view.Position().Applied.Index
 	switch {
@@ -323,7 +353,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		r.Limit = top.Skip + top.Limit
 		out.Feed = new(query.Ranking)
 		*out.Feed, err = query.FeedOf(view, c, r)
-		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, func(r query.Ranked) []byte { return r.Attrs })
+		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
 	case q.Overlap != nil:
 		out.Overlap = new(query.Overlap)
 		*out.Overlap, err = query.OverlapOf(view, c, *q.Overlap)
@@ -341,7 +371,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		r.Limit = top.Skip + top.Limit
 		out.Found = new(query.SearchResult)
 		*out.Found, err = query.SearchOf(view, c, r)
-		out.Found.Hits, out.Cut = fit(out.Found.Hits, top.Skip, room, func(h query.Hit) []byte { return h.Attrs })
+		out.Found.Hits, out.Cut = fit(out.Found.Hits, top.Skip, room, foundBytes)
 	default:
 		item, ok, err := query.ItemOf(view, c, q.Item, q.Now, query.Pending{})
 		if ok {

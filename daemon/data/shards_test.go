@@ -64,7 +64,7 @@ func readAll(t *rapid.T, views []*state.View, c entity.Collection, q ShardQuery)
 	parts := map[int]ShardPart{}
 	asked := through[ShardQuery](t, q)
 	for _, top := range asked.Tops {
-		part, err := readShard(views[top.Shard-1], c, asked, top, 100) // few items fit in a response
+		part, err := readShard(views[top.Shard-1], c, asked, top, 1200) // few items fit in a response
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -78,9 +78,6 @@ func loadSample(ctx context.Context, c *client, words io.Writer, mark string) er
 		return err
 	}
 	url := c.members[0].HTTP
-	if err := c.waitUsers(ctx, url); err != nil {
-		return err
-	}
 	start := time.Now()
 	resumed := !isMissing(c.do(ctx, http.MethodGet, url+"/items/"+films[0].ID, nil, nil))
 	for at := 0; at < len(films); at += itemBatch {

@@ -73,12 +73,6 @@ func (c *client) sendUsers(ctx context.Context, url string, films []film) error 
 	return nil
 }
 
-// waitUsers returns once the cluster stores what users have interacted with: soon after its first start, when every member
-// has reported that it can.
-func (c *client) waitUsers(ctx context.Context, url string) error {
-	return c.repeatWhile(ctx, api.CodeCapabilityMissing, http.MethodDelete, url+"/users/none")
-}
-
 // repeatWhile repeats a request while it is refused with code, for at most readyWithin.
 func (c *client) repeatWhile(ctx context.Context, code api.Code, method, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)

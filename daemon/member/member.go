@@ -156,6 +156,7 @@ type Member struct {
 	copies     *copies.Manager
 	space      *space.Space
 	indexer    *indexer
+	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
 	data       *lifecycle.Metrics
 
@@ -205,6 +206,7 @@ func New(o Options) *Member {
 		Clocks: func() leadership.Clocks { return m.voters() }, Probe: m.prober.members, Space: m.space,
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
 	})
+	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
 	m.indexer = &indexer{leads: m.leadership.Leads, log: m.log}
 	m.copies = m.newCopies()
 	m.Recoverer = recovery.New(recovery.Options{
@@ -302,6 +304,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 		Observe: replica.Observer{
 			OnRole: func(r consensus.Role) {
 				roles(r)
+				m.changes.Poke() // a new leader may have capabilities to activate
 				m.copies.Poke() // a replica was opened
 			},
 			OnRoster: m.applyRoster, OnDeliver: m.delivery.applied, OnPlacement: m.copies.Expect,

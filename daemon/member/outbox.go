@@ -51,6 +51,7 @@ type delivery struct {
 	book      *AddressBook
 	net       Network
 	hello     func() peer.Hello
+	early     func() bool // reports that the log is about to activate capabilities, which deliveries wait for
 	retention time.Duration // of what was delivered of removed members
 	now       func() time.Time
 	log       *slog.Logger
@@ -66,7 +67,7 @@ type delivery struct {
 func (m *Member) openOutbox() error {
 	o := m.opts
 	d := &delivery{
-		dir: o.Dir, local: m.Local, book: m.AddressBook, net: m.net, hello: m.handler.SelfHello,
+		dir: o.Dir, local: m.Local, book: m.AddressBook, net: m.net, hello: m.handler.SelfHello, early: m.activation.pending,
 		retention: cmp.Or(o.OutboxRetention, defaultOutboxRetention), now: o.Now, log: m.log, wake: make(chan struct{}, 1),
 		sent: map[ident.Incarnation]sent{},
 	}
@@ -142,7 +143,7 @@ func (d *delivery) send(ctx context.Context) {
 		return
 	}
 	s := o.Replica.Status()
-	if s.Leader == 0 {
+	if s.Leader == 0 || d.early() {
 		return
 	}
 	if s.State == raft.StateLeader {

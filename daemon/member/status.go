@@ -37,6 +37,7 @@ type Status struct {
 	Clocks      []ClockStatus     // of the peers, by id
 	MaxDrift    time.Duration     // that their clocks may be off
 	Outbox      outbox.Status     // zero before Start
+	Activating  bool              // the log is about to use capabilities that all members support
 	Ready       bool
 	// NotReady says why not, one line a reason; empty when ready.
 	NotReady []string
@@ -60,6 +61,7 @@ func (m *Member) Status() Status {
 	if m.delivery != nil {
 		s.Outbox = m.delivery.box.Status()
 	}
+	s.Activating = s.Data != nil && m.activation.pending()
 	s.NotReady = append(notReady(s), m.copiesNotReady(s)...)
 	if s.Ready = len(s.NotReady) == 0; s.Ready {
 		m.ready.Store(true)
@@ -103,6 +105,8 @@ func notReady(s Status) []string {
 		why = append(why, "no contact with a leader yet")
 	case r.Applied <= bootstrap.FirstEntry.Index || r.LeaderLast == 0 || r.LeaderLast > r.Applied+readyLag:
 		why = append(why, fmt.Sprintf("the replica is catching up: it has applied %d of %d entries", r.Applied, r.LeaderLast))
+	case s.Activating:
+		why = append(why, "the cluster is activating its capabilities")
 	}
 	return why
 }

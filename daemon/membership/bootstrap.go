@@ -32,6 +32,8 @@ type Answer struct {
 	Topology    [32]byte // digest of the file it read; if it is fresh
 	Genesis     []byte   // its encoded genesis record; if it is initialised
 	Detail      string   // AnswerNone: why
+
+	Capabilities ident.Capabilities // of its binary; 0: it did not report them
 }
 
 // Bootstrap is the input of DecideBootstrap.
@@ -49,6 +51,8 @@ type Bootstrap struct {
 	Answers  map[string]Answer // by declared name
 	// Seeds are the responses of other members, which the file need not declare.
 	Seeds []Answer
+	// Capabilities are those of this binary.
+	Capabilities ident.Capabilities
 }
 
 // BootstrapAct is what a member does next.
@@ -250,17 +254,18 @@ func (b Bootstrap) incarnationTaken(name string, i ident.Incarnation) bool {
 	return false
 }
 
-// make builds the record. Every declared member has answered fresh.
+// make builds the record. Every declared member has answered fresh. The record has their capabilities, so that the first
+// leader can activate them even if a member stops before its first handshake.
 func (b Bootstrap) make() BootstrapDecision {
 	g := Genesis{Topology: b.Topology}
 	for i, m := range b.Declared {
-		inc := b.Incarnation
+		inc, capabilities := b.Incarnation, b.Capabilities
 		if m.Name != b.Name {
-			inc = b.Answers[m.Name].Incarnation
+			inc, capabilities = b.Answers[m.Name].Incarnation, b.Answers[m.Name].Capabilities
 		}
 		g.Members = append(g.Members, Member{
 			ID: ident.MemberID(i + 1), Incarnation: inc, Name: m.Name,
-			GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, Role: RoleVoter, Capabilities: ident.CapBase,
+			GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, Role: RoleVoter, Capabilities: ident.CapBase | capabilities,
 		})
 	}
 	return BootstrapDecision{Act: BootstrapMake, Genesis: g, ID: 1}

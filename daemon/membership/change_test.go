@@ -562,9 +562,10 @@ func TestView_Duty(t *testing.T) {
 		}, ""},
 		{"a feature that every member supports", func(v *View) { v.Eager = ident.CapBase }, "feature"},
 		{"what is in use", func(v *View) { v.Eager, v.Activated = ident.CapBase, ident.CapBase }, ""},
-		{"a feature that one member does not support", func(v *View) { v.Eager = ident.CapBase | 1<<40 }, ""},
+		{"a feature that one member does not support", func(v *View) { v.Eager = 1 << 40 }, ""},
+		{"a feature beside one that a member does not support", func(v *View) { v.Eager = ident.CapBase | 1<<40 }, "feature"},
 		{"a feature that an unreachable member did not support", func(v *View) {
-			v.Eager = ident.CapBase | 1<<40
+			v.Eager = 1 << 40
 			for i := range v.Roster.Members[:2] {
 				v.Roster.Members[i].Capabilities |= 1 << 40
 			}

@@ -122,11 +122,10 @@ func (v View) expireNext() Record {
 
 // activateNext activates the features that every member supports by now.
 func (v View) activateNext() Record {
-	r, err := v.Activate(v.Eager)
-	if err != nil {
-		return Record{} // a member still has to be upgraded
+	if due := v.Due(); due != 0 {
+		return Record{Features: due, Does: "feature"}
 	}
-	return r
+	return Record{}
 }
 
 // Enforced reports whether the removal of id is final: the roster and conf no longer name it, and enough voters have

@@ -13,18 +13,56 @@ import (
 type CapabilityMissingError struct {
 	Capabilities ident.Capabilities // the missing ones
 	Members      []string           // the members without them, by id; also those that have not reported any
+	// Unreported says that none of Members has reported its capabilities yet, so they may have them all.
+	Unreported bool
 }
 
 func (e *CapabilityMissingError) Error() string {
 	if len(e.Members) == 0 {
 		return fmt.Sprintf("all members have capability %s, but the leader has not activated it yet; try again in a moment", e.Capabilities)
 	}
+	if e.Unreported {
+		return fmt.Sprintf("it is not known yet whether capability %s is supported on %s; try again in a moment", e.Capabilities, strings.Join(e.Members, ", "))
+	}
 	return fmt.Sprintf("capability %s is missing on %s", e.Capabilities, strings.Join(e.Members, ", "))
 }
 
-// Problem implements api.ClientError.
+// Problem implements api.ClientError. The problem is retryable unless a member is known to need an upgrade.
 func (e *CapabilityMissingError) Problem() *api.Problem {
-	return api.NewProblem(api.CodeCapabilityMissing, e.Error())
+	p := api.NewProblem(api.CodeCapabilityMissing, e.Error())
+	if len(e.Members) == 0 || e.Unreported {
+		p.Retryable, p.RetryAfterMS = true, retryAfterMS
+	}
+	return p
+}
+
+// Missing returns the error for a request that needs the features c, which the log does not use.
+func (r Roster) Missing(c ident.Capabilities) *CapabilityMissingError {
+	_, possible := r.Common(c)
+	return &CapabilityMissingError{Capabilities: c, Members: r.Lacking(c), Unreported: possible == c}
+}
+
+// Common returns those of the capabilities c that every member supports, and those that no member is known to lack. They
+// differ while a founding member with an older binary has not connected yet. Learners that have never connected do not count.
+func (r Roster) Common(c ident.Capabilities) (certain, possible ident.Capabilities) {
+	certain, possible = c, c
+	for _, m := range r.Members {
+		if m.Role == RoleLearner && m.BootEpoch == 0 {
+			continue
+		}
+		certain &= m.Capabilities
+		if reported := m.BootEpoch != 0 || m.Capabilities != ident.CapBase; reported {
+			possible &= m.Capabilities
+		}
+	}
+	return certain, possible
+}
+
+// Due returns the eager capabilities that every member supports, but that the log does not use yet. Each capability is
+// judged alone, so a member that lacks the newest one does not hold back the others.
+func (v View) Due() ident.Capabilities {
+	due, _ := v.Roster.Common(v.Eager &^ v.Activated)
+	return due
 }
 
 // Activate returns the record after which the log may use the features c, or an empty one if it already may. An
@@ -34,8 +72,8 @@ func (v View) Activate(c ident.Capabilities) (Record, error) {
 	if missing == 0 {
 		return Record{}, nil
 	}
-	if who := v.Roster.Lacking(missing); len(who) > 0 {
-		return Record{}, &CapabilityMissingError{Capabilities: missing, Members: who}
+	if err := v.Roster.Missing(missing); len(err.Members) > 0 {
+		return Record{}, err
 	}
 	return Record{Features: missing, Does: "feature"}, nil
 }

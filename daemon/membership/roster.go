@@ -51,7 +51,7 @@ type Member struct {
 	GRPCAddr string // advertised host:port, resolved at every dial
 	HTTPAddr string
 	Role     Role
-	// BootEpoch and Capabilities are what the member last reported; 0 until it has.
+	// BootEpoch and Capabilities are what the member last reported. BootEpoch is 0 until its first handshake.
 	BootEpoch    uint64
 	Capabilities ident.Capabilities
 }

@@ -80,6 +80,8 @@ type ProbeReply struct {
 	DiskFull       bool // client writes are refused for want of room
 	Quarantined    bool // its replica of group 0 is in quarantine
 	Reseeds        bool // its replica of group 0 waits to be installed again
+
+	Capabilities ident.Capabilities // 0: an older binary, which reports them only in a handshake
 }
 
 // Reasons of a Refusal. They are part of the wire.
@@ -195,7 +197,7 @@ func encodeProbeReply(r ProbeReply) *peerpb.ProbeReply {
 		Cluster: r.Cluster[:], Member: uint64(r.ID), Name: r.Name, Incarnation: r.Incarnation[:], Fresh: r.Fresh,
 		TopologyDigest: r.TopologyDigest[:], Genesis: r.Genesis, RosterVersion: r.RosterVersion, Version: r.Version,
 		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull,
-		Quarantined: r.Quarantined, Reseeds: r.Reseeds,
+		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities),
 	}
 }
 
@@ -203,7 +205,7 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 	r := ProbeReply{
 		ID: ident.MemberID(p.GetMember()), Name: p.GetName(), Fresh: p.GetFresh(), Genesis: p.GetGenesis(),
 		RosterVersion: p.GetRosterVersion(), Version: p.GetVersion(), Leader: ident.MemberID(p.GetLeader()), Term: p.GetTerm(),
-		DiskFull: p.GetDiskFull(), Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(),
+		DiskFull: p.GetDiskFull(), Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
 	}
 	return r, errors.Join(
 		fill(r.Cluster[:], "probe reply: cluster", p.GetCluster()),

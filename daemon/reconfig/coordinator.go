@@ -32,6 +32,8 @@ const (
 	// progress.
 	reconcileEvery = time.Second
 	reconcileBusy  = 200 * time.Millisecond
+	// reconcileUrgent is the period while capabilities are about to be activated, because the first writes wait for that.
+	reconcileUrgent = 10 * time.Millisecond
 )
 
 // Options configures New. Every field without a remark is required.
@@ -125,6 +127,9 @@ func (c *Coordinator) Run(ctx context.Context) {
 // pace is the time until the next Reconcile, unless Poke is called earlier.
 func (c *Coordinator) pace() time.Duration {
 	led := c.observer.known.Load()
+	if led != nil && led.Due() != 0 {
+		return reconcileUrgent
+	}
 	if c.leader.proposed != nil || c.requests.length() > 0 || led != nil && (led.Busy() != nil || len(led.Behind()) > 0) {
 		return reconcileBusy
 	}

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -19,7 +18,7 @@ var ErrLost = api.NewError(api.CodeWriteLost, "another entry took the place of t
 
 // ErrChangeInProgress: a membership change was not begun because the previous one has not settled.
 // Nothing happened.
-var ErrChangeInProgress = errors.New("a membership change is in progress")
+var ErrChangeInProgress = api.NewError(api.CodeChangeInProgress, "a membership change is in progress")
 
 // ChangeRefusedError: a membership change, or a roster, was committed and found not to fit the
 // membership in force at its index. Nothing changed.

@@ -562,9 +562,10 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 	if short != "" {
 		find(api.HealthDegraded, api.Reason{Code: reasonFewCopies, Detail: short})
 	}
+	behind := v.shardsBehind()
 	members(reasonBehind, func(r *api.Region) (string, bool) {
 		if r.AppliedIndex == nil || r.LagEvents == nil || *r.LagEvents <= behindEvents {
-			return "", false
+			return behind[r.Name], behind[r.Name] != ""
 		}
 		return strconv.FormatUint(*r.LagEvents, 10) + " entries behind", true
 	})

@@ -51,6 +51,7 @@ func (s *Self) Local() api.LocalStatus {
 	}
 	if s.opts.Copies != nil {
 		p, own := copies.Status(s.opts.Copies)
+		p = s.newestPlacement(p)
 		out.Placed, out.Shards, out.ShardCopies = p.Version, shardsOf(p, own, m), s.opts.ShardCopies
 	}
 	if d := m.Disk; d.TotalBytes != 0 {

@@ -28,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // Member is this member. *member.Member implements it.
@@ -58,6 +59,8 @@ type Options struct {
 	Changes Changes                  // required
 	Peers   func() []peer.PeerStatus // the connections to the other members; nil: there are none
 	Copies  *copies.Manager          // of shards; nil: there are no sharded collections
+	// Placement returns the placement of shards in the replicated state, which Copies follows with a delay. May be nil.
+	Placement func() (shard.Placement, error)
 	// ShardCopies is the setting shards.copies.
 	ShardCopies int
 	Faults      *peer.Faults          // that this member applies; nil: there are no drills

@@ -1,0 +1,93 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+)
+
+const (
+	// foundersWait is how long a new cluster with a leader waits for founding members that have not reported their
+	// capabilities. It then serves without those capabilities, as it does with a member that lacks them.
+	foundersWait = 10 * time.Second
+	// activationPoll is how often a waiting write checks whether the capabilities are active.
+	activationPoll = 5 * time.Millisecond
+)
+
+// errActivating refuses a write that has waited in vain for the first capabilities.
+var errActivating = api.NewError(api.CodeNotReady, "the cluster has not activated its capabilities yet; try again in a moment")
+
+// activation tracks whether the log uses the eager capabilities that all members support. Until then the member is not ready
+// and holds back writes: items would not be searchable, and signals would never count for their users.
+//
+// The capabilities are activated by a log entry and not by the genesis record, so that a member with an older binary
+// begins with the same state, and so that a restored backup is treated like any other log.
+type activation struct {
+	local *Local
+	book  *AddressBook
+	now   func() time.Time
+
+	done  atomic.Bool               // sticky within one boot, so that writes pay for one load
+	since atomic.Pointer[time.Time] // when this member first waited while it knew a leader
+}
+
+// pending reports whether capabilities are about to be activated. It is false while the replica is closed.
+func (a *activation) pending() bool {
+	if a.done.Load() {
+		return false
+	}
+	r, err := a.local.Replica()
+	if err != nil {
+		return false
+	}
+	view := r.View()
+	active, err := apply.Features(view)
+	if errors.Join(err, view.Close()) != nil {
+		return false // the replica fails, too, and reports the error
+	}
+	var waited time.Duration
+	if now := a.now(); r.Status().Leader != 0 {
+		a.since.CompareAndSwap(nil, &now)
+		waited = now.Sub(*a.since.Load())
+	}
+	if roster, _ := a.book.appliedRoster(); awaited(roster, active, waited) != 0 {
+		return true
+	}
+	a.done.Store(true)
+	return false
+}
+
+// awaited returns the eager capabilities that a member waits for when the log uses active, and it has waited so long.
+func awaited(r membership.Roster, active ident.Capabilities, waited time.Duration) ident.Capabilities {
+	certain, possible := r.Common(ident.Eager &^ active)
+	if waited < foundersWait {
+		return possible
+	}
+	return certain
+}
+
+// AwaitCapabilities returns once the log uses the eager capabilities that all members support. It waits at most for limit,
+// and only in the first moments of a cluster or at the end of an upgrade. The error has the code not_ready.
+func (m *Member) AwaitCapabilities(ctx context.Context, limit time.Duration) error {
+	if !m.activation.pending() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	poll := time.NewTicker(activationPoll)
+	defer poll.Stop()
+	for m.activation.pending() {
+		select {
+		case <-ctx.Done():
+			return errActivating
+		case <-poll.C:
+		}
+	}
+	return nil
+}

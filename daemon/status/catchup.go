@@ -1,0 +1,44 @@
+package status
+
+import (
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// newestPlacement returns the placement in the replicated state if it is newer than followed, which the copies have. While a
+// member opens its copies after a start, its status would otherwise say that there are no shards, and that all is well.
+func (s *Self) newestPlacement(followed shard.Placement) shard.Placement {
+	if s.opts.Placement != nil {
+		if p, err := s.opts.Placement(); err == nil && p.Version > followed.Version {
+			return p
+		}
+	}
+	return followed
+}
+
+// shardsBehind says by name why a ready member cannot serve whole reads of shards yet: it would ask members that no longer
+// hold them, or one of its own copies is still applying the log.
+func (v *view) shardsBehind() map[string]string {
+	behind := map[string]string{}
+	for _, s := range v.shards() {
+		for _, c := range s.Copies {
+			if c.State == api.CopyReady && c.LagEvents != nil && *c.LagEvents > behindEvents {
+				behind[c.Member] = fmt.Sprintf("its copy of shard %d is %d entries behind", s.Shard, *c.LagEvents)
+			}
+		}
+	}
+	var newest uint64
+	for _, r := range v.rows {
+		if r.Local != nil {
+			newest = max(newest, r.Local.Placed)
+		}
+	}
+	for i := range v.rows {
+		if r := &v.rows[i]; r.Sound() && r.Local.Ready && !r.cutOff() && r.Local.Placed < newest {
+			behind[r.Member.Name] = fmt.Sprintf("it has applied placement %d of the shards, and the newest is %d", r.Local.Placed, newest)
+		}
+	}
+	return behind
+}
