@@ -34,6 +34,16 @@ func Check(c *config.Config) error {
 	return invalid(problems)
 }
 
+// Warnings returns what is unsafe in c, but does not keep the member from starting: API keys without a name. It skips the
+// files that Check refuses.
+func Warnings(c *config.Config) []string {
+	keys, err := auth.LoadKeys(c.Auth.KeyFile, c.Auth.APIKey)
+	if err != nil || keys.Warning() == "" {
+		return nil
+	}
+	return []string{c.Auth.KeyFile + ": " + keys.Warning()}
+}
+
 func invalid(problems []config.Problem) error {
 	if len(problems) == 0 {
 		return nil

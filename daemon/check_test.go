@@ -129,3 +129,18 @@ func TestCheck(t *testing.T) {
 		t.Errorf("Check = %v, want 5 problems", e)
 	}
 }
+
+func TestWarnings_NameKeysWithoutAName(t *testing.T) {
+	t.Parallel()
+	c := load(t, filepath.Join(t.TempDir(), "data"), "a")
+	if got := Warnings(c); got != nil {
+		t.Errorf("without keys: %q", got)
+	}
+	c.Auth.KeyFile = filepath.Join(t.TempDir(), "api.keys")
+	if err := os.WriteFile(c.Auth.KeyFile, []byte("gateway read 0123456789abcdef\nproduction-clients\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := Warnings(c); len(got) != 1 || !strings.Contains(got[0], "api.keys: line 2: a key without a name") || strings.Contains(got[0], "production") {
+		t.Errorf("Warnings = %q, want one about line 2, without its text", got)
+	}
+}

@@ -19,7 +19,7 @@ func newConfig() *cobra.Command {
 		Short: "Say whether tidald serve would start with a topology file",
 		Long: `Say whether "tidald serve" would start with a topology file on this machine. The rules are those of serve:
 every file that FILE names is read, and the data directory and the addresses are checked. Nothing is changed,
-and the member may be running.
+and the member may be running. API keys without a name cause a warning, and the exit code stays 0.
 
 With --name, the check is about that member. Without it, the settings must suit every member, and one of them
 must be able to start here. The other flags, and their twins in the environment, are those of serve.`,
@@ -28,9 +28,12 @@ must be able to start here. The other flags, and their twins in the environment,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			flags.Config = args[0]
-			n, err := checkFile(flags, os.Getenv)
+			n, warnings, err := checkFile(flags, os.Getenv)
 			if err != nil {
 				return &exitError{exitConfig, err}
+			}
+			for _, w := range warnings {
+				cmd.PrintErrln("warning:", w)
 			}
 			_, err = fmt.Printf("%s: ok, %d members\n", args[0], n)
 			return err
@@ -42,11 +45,11 @@ must be able to start here. The other flags, and their twins in the environment,
 }
 
 // checkFile checks the topology file for the member that flags or the environment name, or for each of its
-// members. It returns how many members the file declares.
-func checkFile(flags config.Flags, getenv func(string) string) (members int, err error) {
+// members. It returns how many members the file declares, and the warnings for the member that can start.
+func checkFile(flags config.Flags, getenv func(string) string) (members int, warnings []string, err error) {
 	names, err := config.Names(flags.Config)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	asked := names
 	if name := cmp.Or(flags.Name, getenv("TIDAL_NAME"), getenv("TIDAL_REGION")); name != "" {
@@ -57,14 +60,14 @@ func checkFile(flags config.Flags, getenv func(string) string) (members int, err
 		flags.Name = name
 		c, err := config.Load(flags, getenv)
 		if err != nil {
-			return 0, err
+			return 0, nil, err
 		}
 		all = append(all, c)
 	}
 	// Certificates, addresses and data belong to the member on this machine: one must suit.
 	for _, c := range all {
 		if failed := daemon.Check(c); failed == nil {
-			return len(names), nil
+			return len(names), daemon.Warnings(c), nil
 		} else if err == nil {
 			err = failed
 		}
@@ -72,5 +75,5 @@ func checkFile(flags config.Flags, getenv func(string) string) (members int, err
 	if len(all) > 1 {
 		err = fmt.Errorf("%w\nno member of the file could start on this machine; these are the reasons for %s, and --name asks for those of another one", err, all[0].Name)
 	}
-	return 0, err
+	return 0, nil, err
 }

@@ -1,13 +1,13 @@
 package auth
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -49,8 +49,8 @@ type apiKey struct {
 //	NAME ROLES KEY
 //
 // separated by blanks. ROLES is a list with commas. A line with only a key has all roles. Empty lines and
-// lines that begin with # are ignored, and so are a byte order mark and Windows line endings. Every name and
-// every key stands in one line. The error is a *FileError that lists the wrong lines, or is about the key from
+// lines that begin with # are ignored. The file is UTF-8, or UTF-16 with a byte order mark, with any line endings.
+// A line that is plainly no key, such as a heading, is wrong. Every name and every key stands in one line. The error is a *FileError that lists the wrong lines, or is about the key from
 // the environment.
 func LoadKeys(path, fromEnv string) (*Keys, error) {
 	if path == "" && fromEnv == "" {
@@ -84,9 +84,9 @@ const maxLineErrors = 5
 func (k *Keys) parse(text []byte) error {
 	before, n := len(k.all), 0
 	var wrong []string
-	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte("\ufeff"))) {
+	for line := range strings.Lines(plainText(text)) {
 		n++
-		fields := strings.Fields(string(line))
+		fields := strings.Fields(line)
 		if len(fields) == 0 || fields[0][0] == '#' {
 			continue
 		}
@@ -136,6 +136,9 @@ func (k *Keys) add(key apiKey) error {
 // keyNames have the form of names of members.
 var keyNames = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
 
+// IsKeyName reports whether a line of the key file can give a key this name.
+func IsKeyName(name string) bool { return keyNames.MatchString(name) && name != unnamedKey }
+
 // parseKey reads the fields of one line.
 func parseKey(fields []string) (apiKey, error) {
 	key := apiKey{Principal: Principal{unnamedKey, Roles()}}
@@ -143,7 +146,7 @@ func parseKey(fields []string) (apiKey, error) {
 	switch len(fields) {
 	case 1:
 	case 3:
-		if !keyNames.MatchString(fields[0]) || fields[0] == unnamedKey {
+		if !IsKeyName(fields[0]) {
 			return key, errors.New("the name has up to 63 letters, digits, dashes, dots and underscores, and is not " + unnamedKey + "; want " + keyFileForm)
 		}
 		var err error
@@ -153,6 +156,9 @@ func parseKey(fields []string) (apiKey, error) {
 		key.Name = fields[0]
 	default:
 		return key, fmt.Errorf("%d fields; want %s", len(fields), keyFileForm)
+	}
+	if what := notAKey(secret, len(fields) == 1); what != "" {
+		return key, fmt.Errorf("%s is no key (a comment begins with #); want %s", what, keyFileForm)
 	}
 	if err := checkKey(secret); err != nil {
 		return key, fmt.Errorf("%w; want %s", err, keyFileForm)
@@ -204,6 +210,18 @@ func (k *Keys) Find(secret string) (Principal, bool) {
 
 // Bare returns the lines of the file that contain only a key, which therefore has all roles.
 func (k *Keys) Bare() []int { return k.bare }
+
+// Warning says which lines of the file contain only a key; empty: none does.
+func (k *Keys) Warning() string {
+	if k == nil || len(k.bare) == 0 {
+		return ""
+	}
+	lines := make([]string, len(k.bare))
+	for i, n := range k.bare {
+		lines[i] = "line " + strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s: a key without a name has all roles; want %s", strings.Join(lines, ", "), keyFileForm)
+}
 
 // String returns the number of keys.
 func (k *Keys) String() string { return fmt.Sprintf("%d keys", len(k.all)) }

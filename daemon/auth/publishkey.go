@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -59,7 +58,7 @@ func ReadAPIKey(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key := string(bytes.TrimSpace(b))
+	key := strings.TrimSpace(plainText(b))
 	if err := checkKey(key); err != nil {
 		return "", &FileError{Path: path, Detail: err.Error()}
 	}

@@ -140,6 +140,14 @@ type KeySet struct{ now atomic.Pointer[Keys] }
 // Find returns the key with this secret, of those in use now.
 func (s *KeySet) Find(secret string) (Principal, bool) { return s.now.Load().Find(secret) }
 
+// Bare returns the lines of the file in use that contain only a key. A nil KeySet has none.
+func (s *KeySet) Bare() []int {
+	if s == nil {
+		return nil
+	}
+	return s.now.Load().Bare()
+}
+
 // Keys is LoadKeys, and follows the file from then on. It logs a warning about keys without roles.
 func (r *Reloader) Keys(path, fromEnv string) (*KeySet, error) {
 	s := &KeySet{}
