@@ -62,6 +62,7 @@ type Daemon struct {
 	tls      *auth.TLS      // nil: plain text
 	dir      *datadir.Dir
 	journal  *journal.Journal
+	audit    *journal.Audit
 	member   *member.Member
 	faults   *peer.Faults // nil: there are no drills
 	network  *peer.Network

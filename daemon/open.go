@@ -92,6 +92,7 @@ func (d *Daemon) Start() error {
 		return nil
 	})
 	d.onStop("journal", func(context.Context) error { // first: followers read the last event, and end
+		d.audit.Close()
 		d.journal.Close(journal.Stopping{})
 		return nil
 	})
@@ -310,7 +311,7 @@ func (d *Daemon) makeSurface() error {
 	c := d.opts.Config
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
-		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() },
+		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare,
 		ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
@@ -340,6 +341,8 @@ func (d *Daemon) makeSurface() error {
 		Self: d.self, Cluster: cluster, Data: d.data, Ops: d.ops, Client: d.proxy,
 		Request: c.Forward.Request, Feeds: feeds, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
+	d.audit = journal.NewAudit(d.journal)
+	h.Audit, h.Activate = d.audit, d.member.Changes().Activate
 	if d.apiKeys != nil {
 		h.Key = d.apiKeys.Find
 	} else if !c.TLS.RequireClientCert {

@@ -22,6 +22,8 @@ import (
 const (
 	Page   = "page"   // writes have stopped, or one more failure stops them or costs a shard
 	Ticket = "ticket" // it can wait until the morning
+	// Warning is for a setting that works but is unsafe. It has no alert, and does not change the exit code.
+	Warning = "warning"
 )
 
 // Units of measured values and limits.
@@ -84,6 +86,9 @@ type Finding struct {
 // Bad reports whether the check found something.
 func (f Finding) Bad() bool { return f.OK != nil && !*f.OK }
 
+// Fails reports whether the check found something that is more than a warning.
+func (f Finding) Fails() bool { return f.Bad() && f.Severity != Warning }
+
 // Checks returns the table, the most urgent checks first.
 func Checks() []Check {
 	return []Check{
@@ -106,6 +111,7 @@ func Checks() []Check {
 		{Name: "unsettled", Severity: Ticket, Unit: Count, Command: "tidalctl history", measure: settling},
 		{Name: "versions_differ", Severity: Ticket, Unit: Count, Limit: 1, Command: "tidalctl version", measure: versions},
 		{Name: "faults", Severity: Ticket, Unit: Count, Command: "tidalctl heal --all", measure: reasons("fault_injected")},
+		{Name: "unnamed_keys", Severity: Warning, Unit: Count, Command: "tidalctl explain unnamed_keys", measure: unnamedKeys},
 	}
 }
 
@@ -285,4 +291,19 @@ func versions(s Input) measured {
 	}
 	slices.Sort(all)
 	return measured{value: new(int64(len(all))), detail: strings.Join(all, ", ")}
+}
+
+// unnamedKeys counts the API keys without a name on the member that has the most.
+func unnamedKeys(s Input) measured {
+	m := measured{value: new(int64(0))}
+	for _, r := range s.Regions {
+		n := int64(len(r.UnnamedKeyLines))
+		if n > *m.value {
+			m = measured{value: &n, detail: fmt.Sprintf("the lines %v of the key file permit everything", r.UnnamedKeyLines)}
+		}
+		if n > 0 && n == *m.value {
+			m.members = append(m.members, r.Name)
+		}
+	}
+	return m
 }

@@ -42,6 +42,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			s.Regions[1] = api.Region{Name: "b", Role: api.RoleVoter, LagEvents: new(uint64(5000))}
 			reason("member_unreachable")(s)
 		}, "none_to_spare page 0 tidalctl status\nunreachable ticket 1 tidalctl status\n"},
+		{"keys without a name", func(s *doctor.Input) { s.Regions[1].UnnamedKeyLines = []int{1, 4} }, "unnamed_keys warning 2 tidalctl explain unnamed_keys\n"},
 		{"cut off", reason("member_partitioned"), "unreachable ticket 1 tidalctl status\n"},
 		{"quarantined", reason("member_quarantined"), "quarantined ticket 1 tidalctl quarantine show\n"},
 		{"no majority for a digest", reason("divergence_unresolved"), "unresolved page 1 tidalctl verify\n"},
@@ -110,5 +111,17 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 	}
 	if want := "clock_skew behind disk_low backup_age versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
+	}
+}
+
+// Key files of earlier releases have no names, and scripts that run the doctor on such a cluster must keep passing.
+func TestFinding_AWarningDoesNotFail(t *testing.T) {
+	t.Parallel()
+	s := sound()
+	s.Regions[0].UnnamedKeyLines = []int{1}
+	for _, f := range doctor.Examine(s) {
+		if f.Fails() || f.Bad() != (f.Check == "unnamed_keys") {
+			t.Errorf("%s: bad %t, fails %t", f.Check, f.Bad(), f.Fails())
+		}
 	}
 }

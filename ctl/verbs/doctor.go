@@ -28,6 +28,7 @@ func newDoctorCmd(f *ctl.Factory) *cobra.Command {
 
 PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the
 morning. The alerts for Prometheus have the same names: no_leader is TidalNoLeader.
+WARNING: a setting works but is unsafe; it does not change the exit code.
 
 Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
 is critical or unknown.`,
@@ -57,7 +58,7 @@ is critical or unknown.`,
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
 			}
 			d := doctorDocument(a, &s)
-			if d.Exit = healthExit(s.Health.Level); d.Exit == ctl.ExitOK && slices.ContainsFunc(a.Checks, doctor.Finding.Bad) {
+			if d.Exit = healthExit(s.Health.Level); d.Exit == ctl.ExitOK && slices.ContainsFunc(a.Checks, doctor.Finding.Fails) {
 				d.Exit = ctl.ExitDegraded
 			}
 			return finish(f, d)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -62,7 +63,7 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 	return output.Document{Kind: "feeds", Value: feedsAnswer{all, healthOf(s)}, Names: namesOf(all.Feeds, func(f api.Feed) string { return f.Name }), View: func(wide bool) output.View {
 		t := table("feed", "state", "lag>", "checkpoint", "note")
 		if wide {
-			t.Columns = append(t.Columns, output.Column{Title: "held by"})
+			t.Columns = append(t.Columns, output.Column{Title: "consumers"}, output.Column{Title: "held by"})
 		}
 		for _, f := range all.Feeds {
 			lag, after, note := words.Unknown, "-", "-"
@@ -77,7 +78,7 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 			}
 			row := []string{f.Name, f.State, lag, after, note}
 			if wide {
-				row = append(row, cmp.Or(f.HeldBy, "-"))
+				row = append(row, cmp.Or(strings.Join(f.Consumers, ","), "-"), cmp.Or(f.HeldBy, "-"))
 			}
 			t.Rows = append(t.Rows, row)
 		}
@@ -110,9 +111,12 @@ its settings are replaced, and its checkpoint remains.
 
 With --hold-on-schema, nothing is sent after a schema change until the checkpoint has passed
 it, so that the consumer can prepare for data of the new form. To divide the work among four
-consumers, create four feeds, with --part 1/4 to --part 4/4.`,
+consumers, create four feeds, with --part 1/4 to --part 4/4.
+
+Every key with the role read may move the checkpoint, unless --consumer names some. An
+existing feed keeps its consumers without the flag; --consumer= removes them.`,
 		Example: `  tidalctl feeds create search --collection films --kind item,delete --hold-on-schema
-  tidalctl feeds create cache --mode low-latency
+  tidalctl feeds create cache --mode low-latency --consumer cache-warmer
   tidalctl feeds create training-2 --part 2/4 --after snapshot`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.ExactArgs(1),
@@ -131,6 +135,7 @@ consumers, create four feeds, with --part 1/4 to --part 4/4.`,
 	flags.StringVar(&req.Part, "part", "", "only one `part` of the ids of items, like 2/4")
 	flags.StringVar(&req.Mode, "mode", "", "throughput, or low-latency to send each change at once")
 	flags.BoolVar(&req.HoldOnSchema, "hold-on-schema", false, "wait for the checkpoint after each schema change")
+	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
 	flags.StringVar(&req.After, "after", "", "begin after this `position`")
 	return cmd
 }

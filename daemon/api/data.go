@@ -257,3 +257,6 @@ const (
 	SeenExclude = "exclude"
 	SeenInclude = "include"
 )
+
+// AllCollections, as the parameter collection of DELETE /users/{id}, stands for every collection.
+const AllCollections = "*"

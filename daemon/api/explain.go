@@ -13,6 +13,7 @@ const (
 	AboutRefusal    = "refusal"    // a member refuses connections from another one
 	AboutStart      = "start"      // tidald does not start on a data directory
 	AboutHealth     = "health"     // the status gives it as a reason for the cluster's health
+	AboutWarning    = "warning"    // tidalctl doctor warns of it
 )
 
 // Explanation describes a code for an operator.
@@ -164,6 +165,9 @@ func diskExplanations() []Explanation {
 		{string(CodeNotAllowed), failed, "The API key does not have the role that the request needs",
 			"Each key has roles: read (data and the status), write (data), operate (changes of the cluster) and publish (events of a fleet). The message names the key, its roles and the one that is missing. Nothing was changed.",
 			[]string{withKey, "or add the role to the line of the key in the file that auth.key_file names, on every member"}},
+		{"unnamed_keys", []string{AboutWarning}, "An API key has no name",
+			"A line of the key file with only one word is a key with all roles, also if it was meant as a heading. Events cannot say which of these keys was used.",
+			[]string{"write the line as NAME ROLES KEY, or begin it with #, in the file that auth.key_file names, on every member", "tidalctl doctor"}},
 		{"copied_data_dir", start, "The data directory is a copy",
 			"The file `member` records on which file it was written, and this is another file: the directory was copied. The original may be in use, and two members with one identity could both vote. tidald does not start. Nothing was changed.",
 			[]string{"start tidald with the original directory", newDir}},

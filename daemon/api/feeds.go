@@ -56,6 +56,9 @@ type Subscription struct {
 // MaxNoteBytes bounds the note of a checkpoint.
 const MaxNoteBytes = 200
 
+// MaxConsumers bounds the API keys that a change feed names as its consumers.
+const MaxConsumers = 64
+
 // States of a change feed.
 const (
 	FeedNormal  = "normal"
@@ -79,6 +82,10 @@ type FeedSettings struct {
 	// HoldOnSchema sends nothing after a schema change until the checkpoint has passed it.
 	HoldOnSchema bool `json:"hold_on_schema,omitempty"`
 	Paused       bool `json:"paused,omitempty"`
+	// Consumers are the names of the API keys that may store the checkpoint, at most MaxConsumers; none: every key with the role
+	// read. A request without the field keeps them, so that a client that does not know it cannot remove them; an empty list
+	// removes them.
+	Consumers []string `json:"consumers,omitzero"`
 }
 
 // FeedRequest is the body of PUT /feeds/{name}.

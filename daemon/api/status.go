@@ -169,6 +169,8 @@ type Region struct {
 	Faults []Fault `json:"faults"`
 	// Links are the member's connections to the other voters, as it sees them.
 	Links []Link `json:"links,omitempty"`
+	// UnnamedKeyLines are the lines of its file of API keys that have a key without a name, which permits everything.
+	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
 }
 
 // Link is the connection of a member to another one.
@@ -253,6 +255,8 @@ type LocalStatus struct {
 	// Others are the HTTP addresses of the other members that this one knows, also while its replica is closed.
 	Others []string `json:"others,omitempty"`
 	Outbox Outbox   `json:"outbox"`
+	// UnnamedKeyLines are the lines of the file of API keys that have a key without a name.
+	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
 	// Faults are those that the member keeps up for a drill.
 	Faults []Fault `json:"faults"`
 	// Pending, on the leader: why learners are no voters yet, by id. Settling, there too: a change of the

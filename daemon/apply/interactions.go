@@ -157,7 +157,9 @@ func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
 	if c.Sharded {
 		return done{}, nil
 	}
-	return w.clearUser(c, d)
+	out, err := w.clearUser(c, d)
+	out.void = out.void && !w.m.features.Has(ident.CapErasure)
+	return out, err
 }
 
 // clearUser is deleteUser for an accepted record.

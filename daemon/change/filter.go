@@ -33,9 +33,9 @@ func (f *Filter) Match(c *api.Change) bool {
 	if c.Kind == api.KindSchema && f.Schemas {
 		return true
 	}
+	everyItem := c.Kind == api.KindDeleteUser // the user may have sent signals for any of them
 	return (len(f.Kinds) == 0 || slices.Contains(f.Kinds, c.Kind)) &&
-		(f.Item == "" || f.Item == c.Item) &&
-		strings.HasPrefix(c.Item, f.Prefix) &&
+		(everyItem || (f.Item == "" || f.Item == c.Item) && strings.HasPrefix(c.Item, f.Prefix)) &&
 		(f.User == "" || f.User == c.User) &&
 		(c.Item == "" || f.Part.Has(c.Item)) // a change without an item concerns every part
 }

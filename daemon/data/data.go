@@ -10,7 +10,9 @@ package data
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -393,6 +395,17 @@ func (d *Data) Collection(ctx context.Context, name string, read Read) (api.Coll
 	})
 	out.Reflects = ref.Reflects
 	return out, ref, err
+}
+
+// Collections returns the sorted names of the collections of clients, including all that were acknowledged before the call.
+// Errors: those of a linearizable read.
+func (d *Data) Collections(ctx context.Context) (names []string, err error) {
+	_, err = d.read(ctx, Read{Linearizable: true}, func(view *state.View, _ int64) error {
+		all, err := apply.LoadSchemas(view)
+		names = slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return strings.HasPrefix(name, api.ReservedPrefix) })
+		return err
+	})
+	return names, err
 }
 
 func collectionAnswer(c entity.Collection) api.CollectionAnswer {

@@ -85,6 +85,9 @@ type Reader struct {
 	returned time.Time // when lines were returned that are not sent yet; zero: there are none. Guarded by source.streams
 }
 
+// InSnapshot reports whether the reader returns rows of a snapshot next.
+func (r *Reader) InSnapshot() bool { return r.at.Row != "" }
+
 // Close ends the reader.
 func (r *Reader) Close() {
 	if r.source.streams.remove(r); !r.source.streams.any() {

@@ -203,7 +203,14 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 	if err != nil {
 		return nil, err
 	}
-	exists := slices.ContainsFunc(all, func(f api.Feed) bool { return f.Name == name })
+	at := slices.IndexFunc(all, func(f api.Feed) bool { return f.Name == name })
+	exists := at >= 0
+	if exists && settings.Consumers == nil {
+		settings.Consumers = all[at].Consumers
+	}
+	if len(settings.Consumers) == 0 {
+		settings.Consumers = nil
+	}
 	if !exists && len(all) >= maxFeeds {
 		return nil, api.NewProblem(api.CodeTooManyFeeds, fmt.Sprintf("there are %d change feeds, which is the limit", len(all)))
 	}
@@ -254,7 +261,7 @@ func checkFeed(name string, s api.FeedSettings) error {
 			return api.BadField("kinds", "%q is not a kind of changes; there are %s", api.Shortened(k), strings.Join(change.Kinds(), ", "))
 		}
 	}
-	return nil
+	return checkConsumers(s.Consumers)
 }
 
 func add(b *command.Builder, collection, id string, document any) {

@@ -55,7 +55,7 @@ func (a Access) isMember(s *tls.ConnectionState) bool {
 	return a.Key == nil // else a client could pass for a member, which needs no API key
 }
 
-// authorize checks that r may use the route, and returns the name of the client's API key; "": there is none. Members
+// authorize checks that r may use the route, and returns the name of the client's API key, also with an error; "": there is none. Members
 // check the keys of clients before they forward a request, so requests from members need no role. A process that is
 // about to join needs none either.
 func (a Access) authorize(r *request, rt route) (keyName string, err error) {
@@ -80,11 +80,11 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 	case !known:
 		why = "this member does not know the key of the request"
 	case !key.Has(rt.role):
-		code, why = api.CodeNotAllowed, fmt.Sprintf("the key %s does not have it", key)
+		keyName, code, why = key.Name, api.CodeNotAllowed, fmt.Sprintf("the key %s does not have it", key)
 	default:
 		return key.Name, nil
 	}
-	return "", api.NewProblem(code, fmt.Sprintf("%s %s needs a key with the role %s; %s", rt.method, rt.path, rt.role, why))
+	return keyName, api.NewProblem(code, fmt.Sprintf("%s %s needs a key with the role %s; %s", rt.method, rt.path, rt.role, why))
 }
 
 // claimedKey returns the name of the client's API key, as the member that forwards the request reports it.

@@ -4,6 +4,9 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/journal"
 )
 
 const (
@@ -20,7 +23,13 @@ func (s *reads) getSnapshot(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	s.auditBackup(r, out.ID)
 	return writeJSON(w, http.StatusOK, out)
+}
+
+// auditBackup records a request for a snapshot, or for one of its files: any key that knows the id can fetch those.
+func (s *reads) auditBackup(r *request, id string) {
+	s.audit.Downloaded(auth.KeyName(r.Context()), journal.DataDownloaded{What: journal.DownloadBackup, Name: id, Client: hostOf(r.RemoteAddr)})
 }
 
 // getSnapshotFile returns one file of a snapshot.
@@ -29,6 +38,7 @@ func (s *reads) getSnapshotFile(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	s.auditBackup(r, r.PathValue("id"))
 	if err := extend(w, fileWithin); err != nil {
 		return err
 	}

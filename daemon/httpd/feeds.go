@@ -11,9 +11,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/record"
 )
@@ -29,6 +32,9 @@ type changeFeeds struct {
 	data    *data.Data
 	client  *proxy.Client
 	request time.Duration // how long another member may take to respond
+
+	activate func(context.Context, ident.Capabilities) error
+	audit    *journal.Audit
 }
 
 func (s *changeFeeds) getFeeds(w http.ResponseWriter, _ *request) error {
@@ -55,6 +61,11 @@ func (s *changeFeeds) putFeed(w http.ResponseWriter, r *request) error {
 	write, err := s.source.Put(name, req.FeedSettings, req.After)
 	if err != nil {
 		return err
+	}
+	if len(req.Consumers) > 0 {
+		if err := s.activate(r.Context(), ident.CapConsumers); err != nil {
+			return err
+		}
 	}
 	res, err := s.writeFeed(w, r, write)
 	if err != nil {
@@ -84,6 +95,9 @@ func (s *changeFeeds) postCheckpoint(w http.ResponseWriter, r *request) error {
 	name := r.PathValue("name")
 	var c api.Checkpoint
 	if err := record.Object(r.body, &c); err != nil {
+		return err
+	}
+	if err := s.source.MayCheckpoint(name, auth.KeyName(r.Context())); err != nil {
 		return err
 	}
 	write, err := s.source.Checkpoint(name, c)
@@ -141,6 +155,9 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	defer reader.Close()
+	if reader.InSnapshot() {
+		s.audit.Downloaded(auth.KeyName(ctx), journal.DataDownloaded{What: journal.DownloadFeed, Name: q.Feed, Client: hostOf(r.RemoteAddr)})
+	}
 	return linesFor(w, r).follow(func() ([]line, bool) {
 		changes, err := reader.Next(ctx)
 		if err != nil && !errors.Is(err, io.EOF) {

@@ -7,10 +7,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/journal"
 )
 
 // reads serves what reads data.
-type reads struct{ data *data.Data }
+type reads struct {
+	data  *data.Data
+	audit *journal.Audit
+}
 
 func (s *reads) getCollection(w http.ResponseWriter, r *request) error {
 	name := r.PathValue("name")

@@ -102,7 +102,7 @@ func (s *Server) routes() []route {
 		{"PUT", "/collections/{name}", writeOnLeader, writeParams, 64 << 10, auth.Write, "201 made, 200 the same or changed, 202 with ack=leader", s.writes.putCollection},
 		{"GET", "/collections/{name}", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollection},
 		{"GET", "/feed", inRegion, rankedParams, 0, auth.Read, "200", s.reads.getFeed},
-		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user", s.writes.deleteUser},
+		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user; collection=* is every collection", s.writes.deleteUser},
 		{"GET", "/search", inRegion, append(slices.Clone(searchParams), readParams...), 0, auth.Read, "200", s.reads.getSearch},
 		{"POST", "/search", inRegion, readParams, 64 << 10, auth.Read, "200", s.reads.postSearch},
 		{"POST", pathSharded + "/items", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindItem, replaced))},

@@ -34,6 +34,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/status"
@@ -63,7 +65,12 @@ type Options struct {
 	// Events is the event hub. Required.
 	Events *events.Hub
 
+	// Activate lets the log use capabilities, on the leader. Required for change feeds with consumers.
+	Activate func(context.Context, ident.Capabilities) error
+
 	Access // which requests are allowed
+	// Audit gets refused requests and downloads of all data. Required; its owner closes it.
+	Audit *journal.Audit
 
 	// TLS serves. nil: plain text.
 	TLS *tls.Config
@@ -137,10 +144,10 @@ func New(opts Options) *Server {
 	})}
 	following := &followers{draining: draining, metrics: s.metrics}
 	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics}
-	s.reads = &reads{opts.Data}
+	s.reads = &reads{opts.Data, opts.Audit}
 	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat}
 	s.commands = &commands{s.forward, opts.Ops}
-	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request}
+	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request, opts.Activate, opts.Audit}
 	s.fleet = &fleet{followers: following, hub: opts.Events, access: opts.Access}
 	s.mux = s.newMux(s.routes())
 
@@ -353,7 +360,9 @@ func (s *Server) panicked(route string, v any) {
 }
 
 // serve checks what every route has in common and hands the request to where it runs.
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt route) error {
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt route) (err error) {
+	var keyName string
+	defer func() { s.auditRefusal(r, rt, keyName, err) }()
 	if err := accept.CheckFraming(w, r); err != nil {
 		return err
 	}
@@ -367,13 +376,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt route) error {
 			return err
 		}
 	}
-	var err error
 	if req.marked, err = s.opts.fromPeer(r); err != nil {
 		return err
 	}
 	req.earlier = req.marked && !ofMember
-	keyName, err := s.opts.authorize(req, rt)
-	if err != nil {
+	if keyName, err = s.opts.authorize(req, rt); err != nil {
 		return err
 	}
 	if keyName != "" {
@@ -413,6 +420,16 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt route) error {
 		return s.forward.onLeader(w, req, rt.handle)
 	}
 	return rt.handle(w, req)
+}
+
+// auditRefusal records a request that ended with err, if its client was not allowed to make it.
+func (s *Server) auditRefusal(r *http.Request, rt route, keyName string, err error) {
+	if err == nil {
+		return
+	}
+	if p := api.ProblemOf(err); p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden {
+		s.opts.Audit.Refused(keyName, journal.RequestRefused{Code: p.Code, Route: rt.method + " " + rt.path, Client: hostOf(r.RemoteAddr)})
+	}
 }
 
 // checkCluster refuses a request that names another cluster.

@@ -26,6 +26,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/httpd"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -163,7 +164,13 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 		},
 		Term: func() uint64 { return 0 },
 	})
-	s := httpd.New(httpd.Options{Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Request: o.request, Feeds: feeds, Events: hub, Access: httpd.Access{PeerKeys: peerKeys, Key: key}, LeaderWait: o.leaderWait, Heartbeat: o.heartbeat, Ack: o.ack, StreamIdle: o.idle, Recheck: o.recheck, Metrics: reg})
+	audit := journal.NewAudit(cmp.Or(o.journal, journal.New(journal.Options{})))
+	t.Cleanup(audit.Close)
+	activate := func(_ context.Context, c ident.Capabilities) error {
+		m.Activate(t, c)
+		return nil
+	}
+	s := httpd.New(httpd.Options{Audit: audit, Activate: activate, Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Request: o.request, Feeds: feeds, Events: hub, Access: httpd.Access{PeerKeys: peerKeys, Key: key}, LeaderWait: o.leaderWait, Heartbeat: o.heartbeat, Ack: o.ack, StreamIdle: o.idle, Recheck: o.recheck, Metrics: reg})
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln.http) }()
 	serveMembers(t, ln.grpc, peer.Options{Keys: peerKeys, Faults: faults}, proxy.ServerOptions{Handler: s.ServeMember, Write: s.WriteForMember})

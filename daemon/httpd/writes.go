@@ -180,7 +180,8 @@ func (s *writes) deleteItem(w http.ResponseWriter, r *request) error {
 	return noContent(w, res)
 }
 
-// deleteUser deletes what a collection stores about a user.
+// deleteUser deletes what one collection, or every collection, stores about a user. The latter is one write with a record for
+// each collection, so it is atomic, and copies of shards, change feeds and older members need nothing new for it.
 func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	id := r.PathValue("id")
 	if err := api.CheckID("id", id); err != nil {
@@ -190,8 +191,16 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	if err = cmp.Or(err, api.CheckWritable("collection", collection)); err != nil {
 		return err
 	}
+	collections := []string{collection}
+	if collection == api.AllCollections {
+		if collections, err = s.data.Collections(r.Context()); err != nil {
+			return err
+		}
+	}
 	var d record.Decoder
-	d.Out.Add(command.DeleteUser{Collection: collection, User: id})
+	for _, c := range collections {
+		d.Out.Add(command.DeleteUser{Collection: c, User: id})
+	}
 	res, err := s.writeOne(w, r, &d)
 	if err != nil {
 		return err

@@ -28,16 +28,24 @@ const CapInteractions Capabilities = 1 << 4
 // leader chooses how large the steps of indexing are.
 const CapBulk Capabilities = 1 << 5
 
+// CapConsumers is the setting of a change feed that names the keys that may move its checkpoint. An older leader would
+// ignore it. The log has it from the first such feed on.
+const CapConsumers Capabilities = 1 << 6
+
+// CapErasure is that the deletion of a user is a change for feeds even if the state had nothing of the user: their
+// consumers may have received signals with the user's id.
+const CapErasure Capabilities = 1 << 7
+
 // CapReset is a placement in which a shard that was reset begins with the writes that the logs still had. The log has it
 // from the first reset on.
 const CapReset Capabilities = 1 << 8
 
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapReset
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure
 
 // Has reports whether c holds every bit of want.
 func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
@@ -60,6 +68,10 @@ func (c Capabilities) Names() []string {
 			names = append(names, "interactions")
 		case b == CapBulk:
 			names = append(names, "bulk")
+		case b == CapConsumers:
+			names = append(names, "consumers")
+		case b == CapErasure:
+			names = append(names, "erasure")
 		case b == CapReset:
 			names = append(names, "reset")
 		default:

@@ -115,6 +115,8 @@ func Kinds() []Spec {
 		{KeptCleared{}, LevelInfo, "The old data that this member had kept was removed, on request or because new data needed the room"},
 		{PinEnded{}, LevelWarn, "The limit for keeping the log for another member was reached, so that member needs a new snapshot"},
 		{Reconciled{}, LevelInfo, "This member and another one have exchanged writes that wait for a leader"},
+		{RequestRefused{}, LevelWarn, "This member has refused requests with the status 401 or 403. The first one of a key and code is recorded immediately, the others as a count"},
+		{DataDownloaded{}, LevelInfo, "A client reads all data: a snapshot for a backup, or a change feed that begins with a snapshot"},
 		{Heartbeat{}, LevelInfo, "Only in streams: there are no new events. It has the id of the previous event"},
 		{EventsLost{}, LevelWarn, "Only in streams: the reader was too slow, and events are missing. The stream continues after its id"},
 	}

@@ -305,7 +305,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 			OnRole: func(r consensus.Role) {
 				roles(r)
 				m.changes.Poke() // a new leader may have capabilities to activate
-				m.copies.Poke() // a replica was opened
+				m.copies.Poke()  // a replica was opened
 			},
 			OnRoster: m.applyRoster, OnDeliver: m.delivery.applied, OnPlacement: m.copies.Expect,
 			OnConf: func() {

@@ -51,7 +51,7 @@ type delivery struct {
 	book      *AddressBook
 	net       Network
 	hello     func() peer.Hello
-	early     func() bool // reports that the log is about to activate capabilities, which deliveries wait for
+	early     func() bool   // reports that the log is about to activate capabilities, which deliveries wait for
 	retention time.Duration // of what was delivered of removed members
 	now       func() time.Time
 	log       *slog.Logger

@@ -365,7 +365,7 @@ func (v *view) region(r *Report) api.Region {
 	a := r.Local
 	took := r.Took.Milliseconds()
 	_, out.Partitioned = v.partitioned(r)
-	out.Reachable, out.Faults = true, a.Faults
+	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links

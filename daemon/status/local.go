@@ -24,6 +24,9 @@ func (s *Self) Local() api.LocalStatus {
 		Ready: m.Ready, Checks: readyChecks(m), Groups: []api.GroupStatus{},
 		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now),
 	}
+	if s.opts.UnnamedKeys != nil {
+		out.UnnamedKeyLines = s.opts.UnnamedKeys()
+	}
 	if s.opts.Peers != nil {
 		peers := s.opts.Peers()
 		out.HeardMS, out.Links = heardMS(peers, now), links(peers, m.Roster, now)

@@ -59,6 +59,8 @@ type Options struct {
 	Changes Changes                  // required
 	Peers   func() []peer.PeerStatus // the connections to the other members; nil: there are none
 	Copies  *copies.Manager          // of shards; nil: there are no sharded collections
+	// UnnamedKeys returns the lines of the file of API keys that have a key without a name. May be nil.
+	UnnamedKeys func() []int
 	// Placement returns the placement of shards in the replicated state, which Copies follows with a delay. May be nil.
 	Placement func() (shard.Placement, error)
 	// ShardCopies is the setting shards.copies.

@@ -1,0 +1,42 @@
+package feed
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+// checkConsumers refuses names that no API key can have.
+func checkConsumers(names []string) error {
+	if len(names) > api.MaxConsumers {
+		return api.BadField("consumers", "has %d names, limit %d", len(names), api.MaxConsumers).Exceeds(float64(len(names)), api.MaxConsumers, "names")
+	}
+	for i, name := range names {
+		if !auth.IsKeyName(name) { // not quoted: it may be the key itself
+			return api.BadField(fmt.Sprintf("consumers[%d]", i), "is not the name of an API key, which is the first word of its line in the key file")
+		}
+	}
+	return nil
+}
+
+// MayCheckpoint returns nil if the API key called keyName may store the checkpoint of a feed; an empty keyName is a request
+// without a key. Errors: *NotFoundError, an *api.Problem with the code not_allowed, those of the replica.
+func (s *Source) MayCheckpoint(name, keyName string) error {
+	log, err := s.look()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.view.Close() }()
+	f, err := find(log.view, name)
+	if err != nil || len(f.Consumers) == 0 || slices.Contains(f.Consumers, keyName) {
+		return err
+	}
+	has := "the request has the key " + keyName
+	if keyName == "" {
+		has = "the member that received the request has no API keys"
+	}
+	return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("only the keys %s may move the checkpoint of the feed %q; %s", strings.Join(f.Consumers, ", "), name, has))
+}

@@ -1,0 +1,92 @@
+package httpd_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
+)
+
+// Only the consumers of a feed move its checkpoint, through any member. A feed keeps them until a request has an empty list.
+func TestFeeds_ConsumersMoveTheCheckpoint(t *testing.T) {
+	t.Parallel()
+	keys := keysByRole()
+	keys["indexer"] = auth.Principal{Name: "indexer", Roles: []auth.Role{auth.Read}}
+	nodes := start(t, options{peerKey: []byte("secret"), keys: keys}, "a", "b")
+	put := func(body string) got {
+		return nodes[1].do("PUT", "/feeds/search", body, "Authorization", "Bearer operate")
+	}
+	for _, tc := range []struct {
+		body      string
+		consumers []string
+		activated bool
+	}{
+		{`{}`, nil, false},
+		{`{"consumers":["indexer"]}`, []string{"indexer"}, true},
+		{`{"mode":"low-latency"}`, []string{"indexer"}, true},
+		{`{"consumers":[]}`, nil, true},
+	} {
+		f := decode[api.Feed](t, put(tc.body))
+		view := nodes[0].member.Replica().View()
+		active, err := apply.Features(view)
+		_ = view.Close()
+		if err != nil || !slices.Equal(f.Consumers, tc.consumers) || active.Has(ident.CapConsumers) != tc.activated {
+			t.Fatalf("after %s: consumers %q, capabilities %q, %v", tc.body, f.Consumers, active, err)
+		}
+		for _, n := range nodes {
+			for _, key := range []string{"indexer", "read"} {
+				g := n.do("POST", "/feeds/search/checkpoint", fmt.Sprintf(`{"after":%q,"note":%q}`, f.Newest, key), "Authorization", "Bearer "+key)
+				if key != "indexer" && tc.consumers != nil {
+					wantProblem(t, g, api.CodeNotAllowed)
+				} else if g.status != http.StatusOK {
+					t.Errorf("after %s: the checkpoint of %s = %d %s", tc.body, key, g.status, g.body)
+				}
+			}
+		}
+		if note := decode[api.Feed](t, nodes[0].get("/feeds/search", "Authorization", "Bearer read")).Checkpoint.Note; (note == "indexer") != (tc.consumers != nil) {
+			t.Errorf("after %s: the checkpoint is that of %s", tc.body, note)
+		}
+	}
+	for _, name := range []string{"", "unnamed", "s3cr3t+s3cr3t/s3cr3t=="} {
+		if p := wantProblem(t, put(fmt.Sprintf(`{"consumers":[%q]}`, name)), api.CodeBadRequest); p.Field != "consumers[0]" || strings.Contains(p.Detail, "s3cr3t") {
+			t.Errorf("the consumer %q: %+v", name, p)
+		}
+	}
+}
+
+// Refused requests and downloads of all data leave one event each, with the name of the key and nothing that the client has sent.
+func TestServer_AuditsRefusalsAndDownloads(t *testing.T) {
+	t.Parallel()
+	events := journal.New(journal.Options{})
+	n := start(t, options{peerKey: []byte("secret"), keys: keysByRole(), journal: events}, "a")[0]
+	for range 3 {
+		wantProblem(t, n.do("GET", "/items/s3cr3t?collection=s3cr3t", "", "Authorization", "Bearer s3cr3t"), api.CodeUnauthorized)
+		wantProblem(t, n.do("POST", "/signals", view, "Authorization", "Bearer read"), api.CodeNotAllowed)
+		wantProblem(t, n.do("POST", "/signals", "{", "Authorization", "Bearer write"), api.CodeBadRequest)
+		lastLine(t, n.get("/feeds/default/events", "Authorization", "Bearer read"))
+	}
+	lastLine(t, n.get("/feeds/default/events?after=snapshot", "Authorization", "Bearer read"))
+	all, err := events.After(journal.ID{}, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, e := range all {
+		got = append(got, e.Fact.Text())
+	}
+	want := []string{
+		"refused GET /items/{id} with unauthorized: 1 request from 127.0.0.1",
+		`refused POST /signals with not_allowed: 1 request with the key "the-read-key" from 127.0.0.1`,
+		`sends its data, as the feed "default": 1 request with the key "the-read-key" from 127.0.0.1`,
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("events:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}

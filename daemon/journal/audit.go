@@ -1,0 +1,175 @@
+package journal
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// The kinds of the events that an Audit records.
+const (
+	KindRequestRefused Kind = "request_refused"
+	KindDataDownloaded Kind = "data_downloaded"
+)
+
+// RequestRefused: this member has refused requests because of their API key or their origin. It has nothing that the client
+// has sent, which could contain a secret.
+type RequestRefused struct {
+	Code     api.Code `json:"code"`
+	Key      string   `json:"key"`      // its name; empty: there was none, or the member does not know it
+	Route    string   `json:"route"`    // of the last request, as the method and the pattern of the path
+	Client   string   `json:"client"`   // IP address of the last request; empty: another member forwarded it
+	Requests int      `json:"requests"` // since the previous event with this key and code
+}
+
+// Kind implements Fact.
+func (RequestRefused) Kind() Kind { return KindRequestRefused }
+
+// Text implements Fact.
+func (f RequestRefused) Text() string {
+	return fmt.Sprintf("refused %s with %s: %s", f.Route, f.Code, requestsText(f.Requests, f.Key, f.Client))
+}
+
+// Same implements Fact.
+func (RequestRefused) Same() string { return "" }
+
+// The values of DataDownloaded.What.
+const (
+	DownloadBackup = "backup"
+	DownloadFeed   = "feed"
+)
+
+// DataDownloaded: a client reads all data, as a snapshot for a backup or as the beginning of a change feed.
+type DataDownloaded struct {
+	What     string `json:"what"`
+	Name     string `json:"name"`     // the id of the snapshot, or the name of the feed
+	Key      string `json:"key"`      // its name; empty: there are no API keys
+	Client   string `json:"client"`   // IP address of the last request; empty: another member forwarded it
+	Requests int    `json:"requests"` // since the previous event about this download
+}
+
+// Kind implements Fact.
+func (DataDownloaded) Kind() Kind { return KindDataDownloaded }
+
+// Text implements Fact.
+func (f DataDownloaded) Text() string {
+	return fmt.Sprintf("sends its data, as the %s %q: %s", f.What, f.Name, requestsText(f.Requests, f.Key, f.Client))
+}
+
+// Same implements Fact.
+func (DataDownloaded) Same() string { return "" }
+
+func requestsText(n int, key, client string) string {
+	text := "1 request"
+	if n != 1 {
+		text = fmt.Sprintf("%d requests", n)
+	}
+	if key != "" {
+		text += fmt.Sprintf(" with the key %q", key)
+	}
+	if client != "" {
+		text += " from " + client
+	}
+	return text
+}
+
+const (
+	// After an event, further requests of its subject are counted for firstWindow, and then recorded as one event. The window
+	// doubles while they continue, so that a client that retries for days does not push the other events out of the journal.
+	firstWindow = time.Minute
+	lastWindow  = time.Hour
+	// maxSubjects bounds the subjects that are counted apart. Beyond it, there is one subject for each code or kind of download.
+	maxSubjects = 128
+)
+
+// Audit records what clients do, at a limited rate. It is safe for concurrent use, and its owner closes it.
+type Audit struct {
+	journal *Journal
+
+	mu struct {
+		sync.Mutex
+		open   map[subject]*window
+		closed bool
+	}
+}
+
+// subject is what requests have in common that are counted together.
+type subject struct{ class, key, name string }
+
+// window counts the requests of a subject since its last event.
+type window struct {
+	length   time.Duration
+	timer    *time.Timer
+	requests int
+	record   func(requests int) // adds the event of the last request
+}
+
+// NewAudit returns an Audit that adds its events to j.
+func NewAudit(j *Journal) *Audit {
+	a := &Audit{journal: j}
+	a.mu.open = map[subject]*window{}
+	return a
+}
+
+// Refused notes one refused request of the API key called keyName. It sets f.Key and f.Requests.
+func (a *Audit) Refused(keyName string, f RequestRefused) {
+	a.note(subject{class: string(f.Code), key: keyName}, func(requests int) {
+		f.Key, f.Requests = keyName, requests
+		a.journal.AddFor(keyName, f)
+	})
+}
+
+// Downloaded notes one request of a download by the API key called keyName. It sets f.Key and f.Requests.
+func (a *Audit) Downloaded(keyName string, f DataDownloaded) {
+	a.note(subject{class: f.What, key: keyName, name: f.Name}, func(requests int) {
+		f.Key, f.Requests = keyName, requests
+		a.journal.AddFor(keyName, f)
+	})
+}
+
+// note records the first request of a subject immediately, and counts the following ones.
+func (a *Audit) note(s subject, record func(requests int)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.mu.closed {
+		return
+	}
+	if a.mu.open[s] == nil && len(a.mu.open) >= maxSubjects {
+		s = subject{class: s.class}
+	}
+	if w := a.mu.open[s]; w != nil {
+		w.requests, w.record = w.requests+1, record
+		return
+	}
+	record(1)
+	a.mu.open[s] = &window{length: firstWindow, timer: time.AfterFunc(firstWindow, func() { a.endWindow(s) })}
+}
+
+// endWindow records the requests that were counted for a subject, or drops the subject if there were none.
+func (a *Audit) endWindow(s subject) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	w := a.mu.open[s]
+	if w == nil || w.requests == 0 {
+		delete(a.mu.open, s)
+		return
+	}
+	w.record(w.requests)
+	w.requests, w.length = 0, min(2*w.length, lastWindow)
+	w.timer.Reset(w.length)
+}
+
+// Close records the requests that were only counted so far. Later requests are not recorded. It is idempotent.
+func (a *Audit) Close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.mu.closed = true
+	for _, w := range a.mu.open {
+		if w.timer.Stop(); w.requests > 0 {
+			w.record(w.requests)
+		}
+	}
+	clear(a.mu.open)
+}
