@@ -50,7 +50,8 @@ archives:
 
 nfpms:
   - package_name: tidal
-    file_name_template: "{{ .ConventionalFileName }}"
+    # The version of a pre-release package has a tilde, which GitHub would replace in the name but not in checksums.txt.
+    file_name_template: '{{ replace .ConventionalFileName "~" "-" }}'
     formats: [deb, rpm]
     section: database
     maintainer: Tidal maintainers
