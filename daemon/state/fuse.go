@@ -21,8 +21,8 @@ import (
 // Pebble retries a failed flush forever, repeats a failed sync of its manifest, and calls Fatalf on
 // errors that it cannot handle, expecting the process to end. All of this is wrong here: after a failed
 // sync the page cache may differ from the disk, and a failure of one group must not end the process. So
-// the first error on a write path blows the fuse: from then on Pebble cannot change any file or name in
-// its directory, and every call on the store returns that error.
+// the first error on a write path blows the fuse: from then on Pebble cannot change any file or name that
+// belongs to the store, and every call on the store returns that error.
 //
 // No operation waits for the owner to close the store. Pebble's background work may hold locks that
 // readers need, even to close a view, so it must end as soon as the disk has failed.
@@ -178,6 +178,7 @@ type fusedFS struct {
 	// obsolete records the files to remove. nil: they are removed at once.
 	obsolete   *obsolete
 	background *background
+	unnamed    unnamedTables
 }
 
 // ofCopy reports whether name is a checkpoint, one of its files, or the parent directory of checkpoints.
@@ -206,9 +207,9 @@ func (fs *fusedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error
 	case err != nil:
 		return nil, err
 	case strings.HasSuffix(name, TableSuffix):
-		return fs.background.paced(f, c, fs.fuse.pause), nil
+		return fs.background.paced(fs.unnamed.add(name, f), c, fs.fuse.pause), nil
 	case strings.HasPrefix(fs.PathBase(name), "MANIFEST-"):
-		return manifestFile{f}, nil
+		return manifestFile{f, fs}, nil
 	}
 	return f, nil
 }
@@ -295,6 +296,9 @@ func (fs *fusedFS) MkdirAll(dir string, perm os.FileMode) error {
 // directory before it removes a marker: Pebble creates the new marker, removes the old one, and only
 // then syncs. A file system that keeps the removal but loses the new name would leave a store without a
 // marker.
+//
+// After the fuse has blown, Remove still removes tables that no manifest can name. The output of a failed
+// compaction may be what has filled the disk, and the store cannot be opened again without room.
 func (fs *fusedFS) Remove(name string) error {
 	if fs.ofCopy(name) {
 		return fs.FS.Remove(name)
@@ -302,7 +306,7 @@ func (fs *fusedFS) Remove(name string) error {
 	if err := fs.beforeMarker(name); err != nil {
 		return err
 	}
-	if err := fs.fuse.error(); err != nil {
+	if unnamed, err := fs.unnamed.take(name), fs.fuse.error(); err != nil && !unnamed {
 		return err
 	}
 	if fs.obsolete != nil && !isMarker(fs.PathBase(name)) {
@@ -336,9 +340,15 @@ func (d *fusedDir) Sync() error {
 // before it writes the manifest, and does not undo that after an error. So it completes the change in memory, while the fuse
 // keeps the tables that the manifest on the disk names. Pebble still sees the errors of a marker, which it writes when it
 // replaces a manifest of 128 MB.
-type manifestFile struct{ vfs.File }
+type manifestFile struct {
+	vfs.File
+	fs *fusedFS
+}
 
 func (f manifestFile) Write(b []byte) (int, error) {
+	if f.fs.fuse.error() == nil {
+		f.fs.unnamed.manifestWritten()
+	}
 	_, _ = f.File.Write(b)
 	return len(b), nil
 }

@@ -3,6 +3,7 @@ package state_test
 import (
 	"errors"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/state"
@@ -75,5 +76,34 @@ func TestReclaim_OnAFullDisk(t *testing.T) {
 	reclaim()
 	if now, _ := fs.Calls(); now != calls {
 		t.Errorf("%d calls of the disk although nothing was deleted", now-calls)
+	}
+}
+
+// A flush overflows the disk. Its output is removed, although the store has failed: otherwise the disk would stay too full for the store
+// to be opened again.
+func TestStore_RemovesTheOutputThatFilledTheDisk(t *testing.T) {
+	t.Parallel()
+	fs := simfs.New()
+	s := mustCreate(t, fs)
+	b, value := s.NewBatch(), make([]byte, 1<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // never fails
+	b.Set(key(9), value)
+	if err := errors.Join(b.Commit(at(2)), b.Close()); err != nil {
+		t.Fatal(err)
+	}
+	fs.SetQuota(fs.Used() + 512<<10)
+	if _, err := s.Flush(); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("flush: %v", err)
+	}
+	_ = s.Close() // it returns the same error
+	if usage, err := fs.GetDiskUsage(dir); err != nil || usage.AvailBytes < 500<<10 {
+		t.Fatalf("after the failure: %+v, %v", usage, err)
+	}
+	again := mustOpen(t, fs)
+	if got := again.Position().Applied.Index; got != 1 {
+		t.Errorf("opened at index %d", got)
+	}
+	if err := again.Close(); err != nil {
+		t.Error(err)
 	}
 }

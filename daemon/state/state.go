@@ -5,7 +5,7 @@
 // commits are in memory only. After a crash the store has an earlier position, never one within a batch,
 // and the caller replays the log from there. So the log must keep every entry after FlushedIndex.
 //
-// The store fails closed: after the first error on a write path it changes nothing on the disk, every
+// The store fails closed: after the first error on a write path it changes nothing of its data on the disk, every
 // later call returns that error, and the owner is notified once (Options.OnFatal). See fuse.go.
 //
 // Callers: apply (batches), query (views), replica (positions, flushes), lifecycle (Open), bootstrap
@@ -260,6 +260,9 @@ func open(o Options, fresh bool) (*Store, error) {
 	// times a second for permission to start more, which wakes an idle member.
 	opts.Experimental.CompactionScheduler = scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), s.fuse}
 	opts.Experimental.SpanPolicyFunc = s.background.span
+	if usage, err := o.FS.GetDiskUsage(o.Dir); err == nil {
+		fitToDisk(opts, usage.TotalBytes)
+	}
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = filter
 	}
@@ -271,6 +274,18 @@ func open(o Options, fresh bool) (*Store, error) {
 		s.removeObsolete()
 	}
 	return s, nil
+}
+
+// fitToDisk makes the tables smaller on a small disk. A compaction needs room for about ten tables beside its input, and has to fit
+// into the reserve of the disk, which is an eighth of one below 2 GiB.
+func fitToDisk(opts *pebble.Options, diskBytes uint64) {
+	if diskBytes == 0 || diskBytes >= 2<<30 {
+		return
+	}
+	for i := range opts.TargetFileSizes {
+		opts.TargetFileSizes[i] = max(int64(diskBytes>>10), 64<<10)
+	}
+	opts.LBaseMaxBytes = 32 * opts.TargetFileSizes[0] // as by default
 }
 
 // abandon releases what a failed open has acquired, and returns the errors of doing so.
