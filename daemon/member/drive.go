@@ -40,7 +40,9 @@ func (d *Driver) Keep() {
 	if k := m.maintainer(); k != nil {
 		k.Round(context.Background())
 	}
-	m.reclaim(context.Background())
+	if m.space.Now().ShortBytes() > 0 {
+		m.reclaim(context.Background())
+	}
 	m.handler.rollback.Save()
 }
 

@@ -14,14 +14,16 @@ const (
 	reclaimEvery = time.Second
 	// reclaimPause is how many times as long as a pass has taken the next one waits, unless the disk is full. Ordinary writes delete keys
 	// too, and the compactions would otherwise never end.
-	reclaimPause = 20
+	reclaimPause = 10
+	// reclaimAfterFull is how long passes continue after the disk was full: an operator deletes more than what makes room for a moment.
+	reclaimAfterFull = 10 * time.Minute
 )
 
 // runReclaim gives back the space of deleted data while the disk is short of it, until ctx ends.
 func (m *Member) runReclaim(ctx context.Context) {
 	pulse := m.opts.Beat.Every(reclaimEvery)
 	defer pulse.Stop()
-	var next time.Time
+	var next, until time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -29,17 +31,21 @@ func (m *Member) runReclaim(ctx context.Context) {
 		case <-pulse.C:
 			pulse.Took()
 		}
-		if start := time.Now(); m.space.Now().Full || !start.Before(next) {
+		start, disk := time.Now(), m.space.Now()
+		if disk.Full {
+			next, until = start, start.Add(reclaimAfterFull)
+		}
+		if (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
 			m.reclaim(ctx)
 			next = time.Now().Add(reclaimPause * time.Since(start))
 		}
 	}
 }
 
-// reclaim makes one pass over the state and the copies of shards, if the disk is short of space.
+// reclaim makes one pass over the state and the copies of shards.
 func (m *Member) reclaim(ctx context.Context) {
 	o := m.sound()
-	if o == nil || m.space.Now().ShortBytes() == 0 {
+	if o == nil {
 		return
 	}
 	for _, store := range append(m.copies.Stores(), o.Store) {

@@ -112,7 +112,7 @@ func TestSoak_FullDiskIsEmptied(t *testing.T) {
 			}
 			ingestAll(t, m, lines.String())
 			until(c, m, "free space", func(s api.LocalStatus) bool { return s.Disk.FreeBytes >= 2*s.Disk.ReserveBytes && !s.Disk.Full })
-			for n := range items / 3 { // far more than the log alone has given back
+			for n := range items * 8 / 10 { // more than fits beside the deleted items
 				c.Until("a write", func() error { return write(items + n) })
 			}
 			if err := c.Get(m, "/items/"+itemID(1)+"?collection=bulk", &api.ItemAnswer{}); err != nil {
