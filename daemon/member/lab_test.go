@@ -83,8 +83,10 @@ type node struct {
 	noApply, noSync bool
 	// broken: its disk fails, and its replica may stop for that.
 	broken bool
-	// keepsLog: it receives no release index, so it drops nothing that shards may need. noSnapshots: it serves none.
-	keepsLog, noSnapshots bool
+	// keepsLog: it receives no release index, so it drops nothing that shards may need.
+	keepsLog bool
+	// It serves no snapshots at all, or none of its copies.
+	noSnapshots, noCopies bool
 	// mute: it cannot connect, but others can connect to it.
 	mute bool
 	// slow is called while it installs one chunk of an artifact; nil: not called. keeping: its maintainer is doing so.

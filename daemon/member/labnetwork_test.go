@@ -214,7 +214,7 @@ func (p labPort) Probe(_ context.Context, addr string, r peer.ProbeRequest) (pee
 
 func (p labPort) FetchSnapshot(ctx context.Context, addr string, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
 	o := p.n.lab.at(addr)
-	if o == nil || !p.n.lab.open(p.n, o) || o.noSnapshots {
+	if o == nil || !p.n.lab.open(p.n, o) || o.noSnapshots || o.noCopies && r.Group != 0 {
 		return peer.SnapshotHeader{}, nil, errors.New("no answer")
 	}
 	var t labTransfer

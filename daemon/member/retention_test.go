@@ -306,7 +306,15 @@ func TestReady_MeansThatTheNextDiskMayGo(t *testing.T) {
 			l := newShardLab(t, 1<<30)
 			l.grow()
 			tc.lose(l.b)
+			l.a.noCopies = true
 			l.b.start()
+			for range 30 * time.Second / labTick {
+				if l.step(); l.b.m.Status().Ready {
+					t.Fatalf("%s is ready, although the only copy cannot be fetched", l.b.name)
+				}
+			}
+			l.voters("n1", "n2", "n3") // it votes meanwhile
+			l.a.noCopies = false
 			l.until("the member to be ready", func() bool { return l.b.m.Status().Ready })
 			if !l.b.hasClips(l.items...) && !l.c.hasClips(l.items...) {
 				t.Fatalf("%s is ready, and only %s has the items", l.b.name, l.a.name)
