@@ -44,7 +44,7 @@ type requested struct {
 func (p *plan) policy() membership.Policy {
 	policy := membership.DefaultPolicy()
 	policy.PromoteLag, policy.Round, policy.ReplaceGrace = p.promoteLag, p.election(), 4*p.election()
-	policy.RecopyAfter = 8 * p.election()
+	policy.RecopyAfter = p.recopyAfter
 	return policy
 }
 

@@ -84,6 +84,14 @@ func newShards(c *cluster) shards {
 	return s
 }
 
+// outlastCompactions changes a plan so that logs are compacted several times during an absence, and no other member takes the copies
+// over meanwhile. Only the retention of the log protects the writes then.
+func (p *plan) outlastCompactions() {
+	p.firstSegment, p.segment = 4<<10, 4<<10
+	p.retention.LogBytes, p.retention.PinBytes = 1<<10, 1<<20
+	p.recopyAfter = 40 * p.election()
+}
+
 // think makes the shards, then the collection, and then writes to it.
 func (s *shards) think() {
 	c := s.c

@@ -79,6 +79,7 @@ type plan struct {
 	opEvery      time.Duration // mean distance of one session's operations
 	faultEvery   time.Duration // mean distance of faults
 	phase        time.Duration // of faults
+	recopyAfter  time.Duration
 	items        int
 	sessions     int
 	streams      int
@@ -124,6 +125,7 @@ func drawPlan(rng *rand.Rand) plan {
 	p.opEvery = e/15 + time.Duration(rng.Int64N(int64(e/2)))
 	p.faultEvery = e/2 + time.Duration(rng.Int64N(int64(3*e)))
 	p.phase = 70*e + time.Duration(rng.Int64N(int64(80*e)))
+	p.recopyAfter = 8 * e
 	p.items = 1 + rng.IntN(20)
 	p.sessions = 1 + rng.IntN(5)
 	p.streams = rng.IntN(3)
@@ -230,6 +232,9 @@ func (c *cluster) hash() uint64 {
 func newCluster(seed uint64, opts Options) *cluster {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c := &cluster{number: seed, opts: opts, plan: drawPlan(rng), rng: rng, seen: map[string]int{}, faults: map[string]int{}}
+	if opts.Shards && seed%2 == 1 {
+		c.plan.outlastCompactions()
+	}
 	c.oracle = newOracle(c)
 	c.net = newNetwork(c)
 	for i := range c.plan.members + c.plan.spares {
