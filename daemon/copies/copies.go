@@ -116,6 +116,8 @@ type Manager struct {
 	schemaSum state.Sum
 	loaded    bool // Dir was read
 	leftover  bool // there may be a copy that is to be deleted
+	// unfinished has, by shard, a change of the directory of a closed copy that has failed; see attempt.
+	unfinished map[int]func() error
 
 	complained string // the error of the last step; empty: it had none
 
@@ -181,7 +183,7 @@ func (e *NoCopyError) Unwrap() error { return e.Err }
 
 // New returns a Manager. It opens nothing.
 func New(o Options) *Manager {
-	m := &Manager{opts: o, wake: make(chan struct{}, 1)}
+	m := &Manager{opts: o, wake: make(chan struct{}, 1), unfinished: map[int]func() error{}}
 	m.repairs = repairs{m}
 	m.self, m.now, m.own = o.Self, o.Now, m.Reports
 	m.known.mu.peers = map[ident.MemberID]reported{}
@@ -360,7 +362,7 @@ func (m *Manager) step() (r Replica, next uint64, more bool, err error) {
 }
 
 // follow opens, creates and deletes copies as the placement p in view says. first is the first index of the log.
-func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) error {
+func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) (err error) {
 	if err := m.load(); err != nil {
 		return err
 	}
@@ -369,6 +371,7 @@ func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) erro
 		return nil
 	}
 	m.leftover = false
+	defer func() { m.leftover = m.leftover || err != nil }()
 	span, err := apply.VoidSpan(view)
 	if err != nil {
 		return err
@@ -390,15 +393,15 @@ func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) erro
 		}
 		all = slices.DeleteFunc(all, func(x *held) bool { return x == h })
 		if h.store == nil || h.applied() < began.Index {
-			if err := errors.Join(h.close(), m.opts.moveAside(h.number, began.Index)); err != nil {
+			if err := errors.Join(h.close(), m.attempt(h.number, func() error { return m.opts.moveAside(h.number, began.Index) })); err != nil {
 				return fmt.Errorf("move the former copy of shard %d aside: %w", h.number, err)
 			}
-		} else if err := errors.Join(h.close(), m.opts.discard(h.number)); err != nil {
+		} else if err := errors.Join(h.close(), m.attempt(h.number, func() error { return m.opts.discard(h.number) })); err != nil {
 			return fmt.Errorf("delete the copy of shard %d: %w", h.number, err)
 		}
 	}
 	for _, n := range wanted {
-		if slices.ContainsFunc(all, func(h *held) bool { return h.number == n }) {
+		if find(all, n) != nil || m.unfinished[n] != nil {
 			continue
 		}
 		begin := p.Shards[n-1].Begin()

@@ -89,6 +89,7 @@ func (f *fetches) round(ctx context.Context) {
 	if err != nil {
 		return
 	}
+	blocked, failed := m.finish()
 	all := m.all()
 	lacking := slices.DeleteFunc(m.Placement().HeldBy(m.opts.Self()), func(n int) bool {
 		h := find(all, n)
@@ -96,8 +97,10 @@ func (f *fetches) round(ctx context.Context) {
 	})
 	f.keepOnly(lacking)
 	maps.DeleteFunc(f.stuck, func(n, _ int) bool { return !slices.Contains(lacking, n) })
-	var failed error
 	for _, n := range lacking {
+		if slices.Contains(blocked, n) {
+			continue
+		}
 		if err := f.replace(ctx, r, n); err != nil {
 			failed = fmt.Errorf("replace the copy of shard %d: %w", n, err)
 		}
@@ -241,28 +244,36 @@ func (o *Options) newFetcher(n int) *snapshot.Fetcher {
 }
 
 // install puts a received copy, which is complete and durable, in the place of what this member had of the shard. After an
-// error it can be called again.
+// error, finish continues.
 func (f *fetches) install(n int) error {
 	m := f.m
 	m.turn.Lock()
 	defer m.turn.Unlock()
+	if m.unfinished[n] != nil {
+		return errors.New("its former copy is still in the way")
+	}
 	all := m.all()
 	if old := find(all, n); old != nil {
 		_ = old.close() // it is replaced
 		all = slices.DeleteFunc(all, func(h *held) bool { return h == old })
-		m.keep(slices.Clone(all))
+		m.keep(all)
 	}
-	if err := m.opts.adopt(n); err != nil {
-		return err
-	}
-	m.keep(append(all, m.open(n)))
-	m.leftover = true // the shard may have begun again since
-	return nil
+	return m.attempt(n, func() error {
+		if err := m.opts.adopt(n); err != nil {
+			return err
+		}
+		m.keep(append(m.all(), m.open(n)))
+		m.leftover = true // the shard may have begun again since
+		return nil
+	})
 }
 
-// adopt moves a received copy to where copies are. After a crash, load does it again.
+// adopt moves a received copy to where copies are. After an error it can be called again; after a crash, load does that.
 func (o *Options) adopt(n int) error {
 	if err := durable.SyncDir(o.FS, o.Dir); err != nil { // before the data that it replaces is deleted
+		return err
+	}
+	if waits, err := o.exists(o.dir(n) + received); err != nil || !waits { // it is in place, and now durable
 		return err
 	}
 	if err := o.FS.RemoveAll(o.dir(n)); err != nil {

@@ -85,14 +85,54 @@ func (m *Manager) load() (err error) {
 	return nil
 }
 
-// create makes an empty copy. Its directory has its name only once it is complete.
+// attempt calls change, which moves or deletes the directory of the closed copy of shard n. If it fails, finish repeats it, and no
+// other copy of the shard is put there until it has succeeded. REQUIRES: turn is held.
+func (m *Manager) attempt(n int, change func() error) error {
+	err := change()
+	if delete(m.unfinished, n); err != nil {
+		m.unfinished[n] = change
+	}
+	return err
+}
+
+// finish repeats the changes that have failed, and returns the shards whose change has failed again.
+func (m *Manager) finish() (left []int, err error) {
+	m.turn.Lock()
+	defer m.turn.Unlock()
+	for _, n := range slices.Sorted(maps.Keys(m.unfinished)) {
+		if failed := m.attempt(n, m.unfinished[n]); failed != nil {
+			left, err = append(left, n), fmt.Errorf("change the directory of shard %d: %w", n, failed)
+			continue
+		}
+		m.leftover = true // the placement may have changed meanwhile
+		m.Poke()
+	}
+	return left, err
+}
+
+// exists reports whether path exists. An error of the disk is not taken for either.
+func (o *Options) exists(path string) (bool, error) {
+	_, err := o.FS.Stat(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// create makes an empty copy. Its directory has its name only once it is complete. After an error it can be called again.
 func (o *Options) create(n int, at state.Position) error {
-	temp := o.dir(n) + beginning
-	if err := o.createIn(temp, at); err != nil {
+	renamed, err := o.exists(o.dir(n))
+	if err != nil {
 		return err
 	}
-	if err := o.FS.Rename(temp, o.dir(n)); err != nil {
-		return err
+	if !renamed {
+		temp := o.dir(n) + beginning
+		if err := o.createIn(temp, at); err != nil {
+			return err
+		}
+		if err := o.FS.Rename(temp, o.dir(n)); err != nil {
+			return err
+		}
 	}
 	return durable.SyncDir(o.FS, o.Dir)
 }
@@ -109,26 +149,41 @@ func (o *Options) createIn(dir string, at state.Position) error {
 }
 
 // discard deletes the closed copy of shard n. It renames the directory first, because load would take a half-deleted copy
-// for a damaged one.
+// for a damaged one. After an error it can be called again.
 func (o *Options) discard(n int) error {
 	temp := o.dir(n) + beginning
-	if err := o.FS.RemoveAll(temp); err != nil {
+	there, err := o.exists(o.dir(n))
+	if err != nil {
 		return err
 	}
-	if err := durable.Rename(o.FS, o.dir(n), temp); err != nil {
+	if there {
+		if err := o.FS.RemoveAll(temp); err != nil {
+			return err
+		}
+		if err := o.FS.Rename(o.dir(n), temp); err != nil {
+			return err
+		}
+	}
+	if err := durable.SyncDir(o.FS, o.Dir); err != nil {
 		return err
 	}
 	return o.FS.RemoveAll(temp)
 }
 
-// moveAside keeps the closed copy of shard n from before the reset at the given index.
+// moveAside keeps the closed copy of shard n from before the reset at the given index. After an error it can be called again.
 func (o *Options) moveAside(n int, reset uint64) error {
 	dir := o.FS.PathJoin(o.Dir, kept)
 	if err := durable.MkdirAll(o.FS, dir, 0o700); err != nil {
 		return err
 	}
 	to := o.FS.PathJoin(dir, fmt.Sprintf("%d-before-%d", n, reset))
-	if _, err := o.FS.Stat(to); err == nil { // a copy that was on its way has arrived after the reset
+	switch moved, err := o.exists(to); {
+	case err != nil:
+		return err
+	case moved: // by an attempt that has failed later, or a copy that was on its way has arrived after the reset
+		if err := durable.SyncDir(o.FS, dir); err != nil {
+			return err
+		}
 		return o.discard(n)
 	}
 	if err := durable.Rename(o.FS, o.dir(n), to); err != nil {
