@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -171,26 +173,51 @@ func (o *Options) discard(n int) error {
 }
 
 // moveAside keeps the closed copy of shard n from before the reset at the given index. After an error it can be called again.
+//
+// It links the files and then discards the copy, because a crash during a rename from one directory to another may leave both
+// names or neither.
 func (o *Options) moveAside(n int, reset uint64) error {
 	dir := o.FS.PathJoin(o.Dir, kept)
 	if err := durable.MkdirAll(o.FS, dir, 0o700); err != nil {
 		return err
 	}
 	to := o.FS.PathJoin(dir, fmt.Sprintf("%d-before-%d", n, reset))
-	switch moved, err := o.exists(to); {
-	case err != nil:
-		return err
-	case moved: // by an attempt that has failed later, or a copy that was on its way has arrived after the reset
-		if err := durable.SyncDir(o.FS, dir); err != nil {
-			return err
+	// It exists after an attempt that was interrupted, or if a copy that was on its way has arrived after the reset.
+	there, err := o.exists(to)
+	if err == nil && !there {
+		if err = o.linkAll(o.dir(n), to+beginning); err == nil {
+			err = o.FS.Rename(to+beginning, to)
 		}
-		return o.discard(n)
 	}
-	if err := durable.Rename(o.FS, o.dir(n), to); err != nil {
+	if err == nil {
+		err = durable.SyncDir(o.FS, dir)
+	}
+	if err != nil {
 		return err
 	}
 	o.Logger.Warn("copy of a shard moved aside after a reset", slog.Int("shard", n), slog.String("dir", to))
-	return nil
+	return o.discard(n)
+}
+
+// linkAll makes the directory to, in place of what an earlier attempt has left, with durable links to the files of a closed store.
+func (o *Options) linkAll(from, to string) error {
+	names, err := o.FS.List(from)
+	if err != nil {
+		return err
+	}
+	if err := o.FS.RemoveAll(to); err != nil {
+		return err
+	}
+	if err := o.FS.MkdirAll(to, 0o700); err != nil {
+		return err
+	}
+	slices.Sort(names) // a simulation repeats its calls
+	for _, name := range names {
+		if err := vfs.LinkOrCopy(o.FS, o.FS.PathJoin(from, name), o.FS.PathJoin(to, name)); err != nil {
+			return err
+		}
+	}
+	return durable.SyncDir(o.FS, to)
 }
 
 func (o *Options) store(dir string) state.Options {
