@@ -11,5 +11,10 @@
 // applied index matches the state, that nothing is acknowledged after an error of a write, and that
 // identity and votes are never lost. It prints how many cases it ran, "N of N".
 //
+// The copies of shards are swept with package copies alone, one event of their life at a time: a copy is created, applies entries,
+// continues from another log, is replaced, moved aside by a reset, given up, fetched and rebuilt. Calls that only read fail too.
+// No copy may have less than it has reported as durable, and each must converge to the right digest, after an error without a
+// restart. A whole member is swept while it installs a snapshot together with the log entries that its shard needs.
+//
 // `go test` runs an evenly spread part of the cases; `go test -tags soak` runs all of them.
 package sweep
