@@ -37,7 +37,7 @@ func (o Repair) RecoverView() (api.RecoverView, error) {
 		v.Copies = slices.DeleteFunc(v.Copies, func(n int) bool { c, _ := copyIn(local, n); return c.State != api.CopyReady })
 		rs := r.Status()
 		for i, x := range s.Placement.Shards {
-			if rs.First <= x.First.Index+1 && s.Quarantine == nil {
+			if rs.First <= x.Begin().Index+1 && s.Quarantine == nil {
 				v.InLog = append(v.InLog, i+1)
 			}
 		}
