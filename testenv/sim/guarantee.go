@@ -18,9 +18,17 @@ type guarantee struct {
 	// enough copies have stored the entry grownAt.
 	level   int
 	grownAt uint64
-	// lost has the machines whose loss is not repaired yet, with the id that they had then, or 0 if only a copy was lost.
-	lost map[uint64]ident.MemberID
+	// lost has the machines whose loss is not repaired yet.
+	lost map[uint64]loss
 }
+
+// loss is what a machine has lost.
+type loss string
+
+const (
+	lostCopy loss = "a copy"
+	lostDisk loss = "its disk"
+)
 
 // named reports whether the roster or the placement still has a member.
 func (s *shards) named(id ident.MemberID) bool {
@@ -47,7 +55,7 @@ func (s *shards) mayLose(m *member) bool {
 func (s *shards) lose(m *member) {
 	delete(s.disks, m.id)
 	if m.as != 0 && !m.gone && s.c.opts.Shards {
-		s.lost[m.id] = m.as
+		s.lost[m.id] = lostDisk
 	}
 }
 
@@ -63,9 +71,9 @@ func (s *shards) check() {
 	if s.placement.Version == 0 {
 		return
 	}
-	for machine, id := range s.lost {
-		if id != 0 && !s.named(id) {
-			delete(s.lost, machine)
+	for _, m := range s.c.members {
+		if s.lost[m.id] == lostDisk && !slices.ContainsFunc(m.lost, s.named) {
+			delete(s.lost, m.id)
 			s.c.sometimes("lost disk replaced")
 		}
 	}

@@ -77,7 +77,7 @@ func (s *shards) diskOf(m *member) *sharded {
 }
 
 func newShards(c *cluster) shards {
-	s := shards{c: c, rng: rand.New(rand.NewPCG(c.number, 2)), disks: map[uint64]*sharded{}, guarantee: guarantee{lost: map[uint64]ident.MemberID{}}}
+	s := shards{c: c, rng: rand.New(rand.NewPCG(c.number, 2)), disks: map[uint64]*sharded{}, guarantee: guarantee{lost: map[uint64]loss{}}}
 	if c.opts.Shards {
 		c.after(c.plan.election(), func() { c.shards.think() })
 	}
@@ -311,7 +311,7 @@ func (s *shards) loseCopy(m *member) {
 	damages := d.copies[n]%2 == 0
 	d.copies[n] = 0
 	if _, already := s.lost[m.id]; !already {
-		s.lost[m.id] = 0
+		s.lost[m.id] = lostCopy
 	}
 	s.c.note(m.id, "copy lost", uint64(n))
 	s.c.sometimes("copy lost")
