@@ -107,6 +107,17 @@ func notReady(s Status) []string {
 		why = append(why, fmt.Sprintf("the replica is catching up: it has applied %d of %d entries", r.Applied, r.LeaderLast))
 	case s.Activating:
 		why = append(why, "the cluster is activating its capabilities")
+	case s.Roster.NameOf(s.ID) == "":
+		why = append(why, "the replica is catching up: it has not applied the admission of this member yet")
+	case replacing(s.Roster, s.ID):
+		why = append(why, "this member does not vote in place of its former disk yet; see tidalctl why "+s.Name)
 	}
 	return why
+}
+
+// replacing reports whether a member is a learner whose predecessor is still a voter. If another disk were taken away now, two
+// voters would be gone.
+func replacing(r membership.Roster, id ident.MemberID) bool {
+	named := r.AllNamed(r.NameOf(id))
+	return len(named) > 1 && named[0].ID != id
 }
