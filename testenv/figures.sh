@@ -16,7 +16,7 @@ figures 'Writes, beside etcd' go -C testenv/duel run . -writes
 figures 'Change feeds, beside etcd and NATS' go -C testenv/duel run . -rounds 3 -for 1s
 cluster 'Failures' -v -run 'Soak_FailsOver|Cluster_PromotesUnderLoad'
 cluster 'Resources' -run none -bench CostOfIdling -benchtime 1x
-cluster 'The gates of the prototype, and joining' -v -run Soak_Gate -figures
+cluster 'Membership changes under load, and joining' -v -run Soak_Gate -figures
 cluster 'Backups' -run none -bench 'CostOfBackups|CostOfRestores' -benchtime 1x -figures
 figures 'Clusters of a fleet, beside etcd' go -C testenv/duel run . -fleet 100000 -for 10s
 figures 'Search and feeds' go -C testenv/rank run . "${TIDAL_RANKING:-no data}"
