@@ -37,12 +37,12 @@ spec:
             summary: "{{ $labels.job }} fails {{ $value | humanizePercentage }} of its requests."
             command: tidalctl status
 
-        - alert: TidalNoneToSpare   # always so in a cluster of one or two voters: silence it for those
+        - alert: TidalNoneToSpare   # always so in a cluster of one or two voters, or with shards.copies 1: silence it for those
           expr: max by (job) (tidal_membership_spare_voters) == 0
           for: 5m
           labels: {severity: page}
           annotations:
-            summary: "One more failure stops the writes of {{ $labels.job }}."
+            summary: "One more failure stops the writes of {{ $labels.job }}, or leaves a shard without a copy."
             command: tidalctl status
 
         - alert: TidalShardUnavailable
