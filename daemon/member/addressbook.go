@@ -110,13 +110,19 @@ func (b *AddressBook) peers() []peer.Peer {
 
 // peerOf returns where to connect to x: to the address that it reports and, in turn, to that of the topology file,
 // because all members of a cluster may have moved at once. No other member is at this member's own address: x has moved,
-// too, and is reached once it has reported where to.
+// too, and is sought at the former address of this member. If the two have changed places, neither would find the other
+// otherwise, and one of them may be the leader.
 func (b *AddressBook) peerOf(x membership.Member) peer.Peer {
 	at := []string{x.GRPCAddr}
 	for _, d := range b.declared {
 		if d.Name == x.Name {
 			at = append(at, d.GRPCAddr)
 		}
+	}
+	if x.GRPCAddr == b.grpcAddr {
+		applied, _ := b.appliedRoster()
+		self, _ := applied.Member(b.dir.Member().ID)
+		at = append(at, self.GRPCAddr)
 	}
 	at = slices.DeleteFunc(at, func(addr string) bool { return addr == "" || addr == b.grpcAddr })
 	at = append(slices.Compact(at), "", "")

@@ -59,3 +59,19 @@ func TestLearn_MembersThatMove(t *testing.T) {
 		})
 	}
 }
+
+// Each of the two has the other one at its own address. The third member cannot tell them, so the log could not either.
+func TestLearn_TwoThatChangePlacesFindEachOther(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "n1", "n2", "n3")
+	l.write()
+	l.run(2 * time.Second)
+	n2, n3 := l.node("n2"), l.node("n3")
+	for _, n := range l.nodes {
+		n.stop()
+	}
+	n2.addr, n3.addr = n3.addr, n2.addr
+	n2.start()
+	n3.start()
+	l.write()
+}
