@@ -169,12 +169,44 @@ func TestShards_TheirRoutesNeedNoCollection(t *testing.T) {
 	}
 }
 
-// A shard whose copies are all lost begins again when an operator says so, and not before.
-func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
+// damageShard restarts all members with damaged copies of a shard.
+func (r *regions) damageShard(number string) {
+	r.t.Helper()
+	for _, name := range r.names {
+		r.stops[name]()
+		files, err := filepath.Glob(filepath.Join(r.dir, name, "shards", number, "*"))
+		for _, f := range files {
+			err = errors.Join(err, os.WriteFile(f, []byte("damaged"), 0o600))
+		}
+		if err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	r.start(r.names...)
+}
+
+// A shard whose copies are all lost comes back without an operator if a log has all its writes.
+func TestShards_ALostShardIsRebuiltFromTheLog(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
-	r.untilCopies(r.films())
+	index := r.films()
+	r.untilCopies(index)
+	before := ids(r.feedOf(r.names[0], "collection=parts"))
+	r.damageShard("3")
+	r.untilCopies(index)
+	if f := r.feedOf(r.names[0], "collection=parts"); f.Degraded || !slices.Equal(ids(f), before) {
+		t.Errorf("the feed has %v (degraded %t), want %v", ids(f), f.Degraded, before)
+	}
+}
+
+// A shard whose copies are all lost, and whose writes no log has, begins again when an operator says so, and not before.
+func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := startWith(t, "", "replication: {log_keep: 64KiB, log_segment: 64KiB}\n", "us-east", "us-west", "ap-south")
+	index := r.films()
+	r.untilCopies(index)
 	before := ids(r.feedOf(r.names[0], "collection=parts"))
 	reset := func(number int) (int, string) {
 		return request(t, "POST", "http://"+r.at[r.names[1]].http+"/cluster/shards/reset", fmt.Sprintf(`{"shard":%d}`, number))
@@ -182,17 +214,16 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 	if st, body := reset(3); st != http.StatusConflict { // also by a leader that is too new to conclude that there is none
 		t.Errorf("a shard with copies is given up: %d %s", st, body)
 	}
-	for _, name := range r.names {
-		r.stops[name]()
-		files, err := filepath.Glob(filepath.Join(r.dir, name, "shards", "3", "*"))
-		for _, f := range files {
-			err = errors.Join(err, os.WriteFile(f, []byte("damaged"), 0o600))
+	r.until("all logs to be compacted", func() error {
+		r.must(r.names[0], "POST", "/items", fmt.Sprintf(`{"id":"filler","pad":[%s0]}`, strings.Repeat("0,", 10_000)), nil)
+		for name, d := range r.running {
+			if replica, err := d.member.Replica(); err != nil || replica.FirstIndex() <= index {
+				return fmt.Errorf("%s has the films in its log", name)
+			}
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.start(r.names...)
+		return nil
+	})
+	r.damageShard("3")
 	r.until("the shard to be missing", func() error {
 		if f := r.feedOf(r.names[0], "collection=parts"); len(f.UnavailableShards) != 1 || f.UnavailableShards[0].Shard != 3 {
 			return fmt.Errorf("unavailable: %+v", f.UnavailableShards)

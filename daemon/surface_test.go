@@ -37,7 +37,8 @@ type regions struct {
 	stops   map[string]func() // idempotent
 	running map[string]*Daemon
 
-	restore string // the backup that they begin with; empty: none
+	restore  string // the backup that they begin with; empty: none
+	settings string // further lines of the topology file
 }
 
 // place is where a member listens.
@@ -50,7 +51,13 @@ func startRegions(t testing.TB, names ...string) *regions {
 
 func startRestored(t testing.TB, backup string, names ...string) *regions {
 	t.Helper()
-	r := &regions{t: t, restore: backup, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}, running: map[string]*Daemon{}}
+	return startWith(t, backup, "", names...)
+}
+
+// startWith adds settings to the topology file.
+func startWith(t testing.TB, backup, settings string, names ...string) *regions {
+	t.Helper()
+	r := &regions{t: t, restore: backup, settings: settings, dir: t.TempDir(), names: names, at: map[string]place{}, stops: map[string]func(){}, running: map[string]*Daemon{}}
 	for _, name := range names {
 		r.at[name] = place{ports.Addr(t), ports.Addr(t)}
 	}
@@ -62,7 +69,7 @@ func startRestored(t testing.TB, backup string, names ...string) *regions {
 // start starts members with a topology file that lists all of them where they are now.
 func (r *regions) start(names ...string) {
 	r.t.Helper()
-	file := steady + "drills: {enabled: true}\nmembers:\n"
+	file := steady + r.settings + "drills: {enabled: true}\nmembers:\n"
 	for _, name := range r.names {
 		file += fmt.Sprintf("  - {name: %s, http_addr: %q, grpc_addr: %q}\n", name, r.at[name].http, r.at[name].grpc)
 	}
