@@ -92,6 +92,7 @@ stage_simulation() { # the fixed seeds in two processes, because the simulator h
   wait $!
   [ $failed = 0 ]
   soak -timeout 35m -run Sim_Soak ./testenv/sim -fresh 120 -first "$CI_SEED" -floors=false
+  soak -timeout 35m -run Sim_Shards ./testenv/sim -sharded 20 -first "$CI_SEED"
 }
 
 stage_floors() { soak -timeout 55m -run Sim_Soak ./testenv/sim -fresh 400 -first $((CI_SEED + 120)); }
