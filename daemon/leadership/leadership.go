@@ -118,6 +118,7 @@ func (l *Leadership) Check(ctx context.Context) bool {
 	}
 	s := o.Replica.Status()
 	d := decision{quarantined: o.Quarantine != nil, full: l.opts.Space.Now().Full, patience: l.Patience(), durable: s.Durable, commit: s.Commit}
+	d.spent = l.opts.Space.Now().Room().Spent != nil
 	d.clockWrong = l.opts.Clocks().Wrong(l.opts.Self())
 	if !s.UnsyncedSince.IsZero() {
 		d.unsynced = l.opts.Now().Sub(s.UnsyncedSince)
@@ -160,6 +161,7 @@ func (l *Leadership) candidates(ctx context.Context, s replica.Status) []candida
 	for i := range all {
 		reply, ok := replies[all[i].id]
 		all[i].room = ok && !reply.DiskFull && !reply.Quarantined
+		all[i].deletes = ok && reply.TakesDeletions && !reply.Quarantined
 		all[i].reseeds = reply.Reseeds
 	}
 	return all

@@ -31,6 +31,7 @@ type decision struct {
 	quarantined bool          // its state must not be served
 	reseeds     bool          // its replica needs a reseed
 	full        bool          // the disk has no room for client writes
+	spent       bool          // nor for deletions
 	unsynced    time.Duration // how long the oldest append has been waiting for the disk; 0: none is
 	patience    time.Duration // how long one may
 	clockWrong  bool          // by the clocks of most voters
@@ -46,6 +47,9 @@ type candidate struct {
 	active bool   // it responded within the last election timeout
 	room   bool   // it has said that its disk has room, and that it is not in quarantine itself
 	clock  bool   // its clock is right, by the clocks of most voters; false too where they do not agree
+
+	// deletes: it has reported that its disk has room at least for deletions, and that it is not in quarantine.
+	deletes bool
 
 	// reseeds: it has reported that its own replica needs a reseed. As a leader it would transfer its leadership for
 	// that reason, perhaps back to this member, and so on.
@@ -73,11 +77,13 @@ func (h decision) reason() string {
 // is committed. Voters whose clock is right go first, and of them the one that has most of the log. If this
 // member's clock is wrong, the target's must be right. With a slow disk, the target must also have what this member
 // is still waiting for: that shows that its disk is faster, so leadership does not go round between slow disks.
+//
+// If all disks are full, only deletions help. So a leader that cannot even take those settles for a voter that can.
 func (h decision) target() ident.MemberID {
 	reason := h.reason()
 	var best candidate
 	for _, c := range h.voters {
-		fit := reason != "" && c.active && c.room && c.match >= h.commit &&
+		fit := reason != "" && c.active && (c.room || c.deletes && (h.spent || h.quarantined)) && c.match >= h.commit &&
 			(reason != becauseDiskSlow || c.match > h.durable) &&
 			(reason != becauseClock || c.clock) &&
 			(reason == becauseQuarantined || reason == becauseDiskFull || !c.reseeds)
@@ -91,6 +97,10 @@ func (h decision) target() ident.MemberID {
 // compare puts the better target first.
 func (c candidate) compare(o candidate) int {
 	switch {
+	case c.room && !o.room:
+		return -1
+	case o.room && !c.room:
+		return 1
 	case c.clock == o.clock:
 		return cmp.Compare(o.match, c.match)
 	case c.clock:

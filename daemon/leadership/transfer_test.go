@@ -24,6 +24,8 @@ func TestDecision(t *testing.T) {
 	}
 	gone := candidate{id: 2, match: 110, room: true}
 	crammed := candidate{id: 2, match: 110, active: true}
+	deleting := candidate{id: 4, match: 110, active: true, deletes: true}
+	spent := decision{full: true, spent: true, commit: 100}
 	for _, c := range []struct {
 		name   string
 		h      decision
@@ -42,6 +44,11 @@ func TestDecision(t *testing.T) {
 			[]candidate{fit(2, 100)}, becauseDiskSlow, 0},
 		{"a full disk, and one with room", full, []candidate{crammed, fit(3, 100)}, becauseDiskFull, 3},
 		{"a full disk everywhere", full, []candidate{crammed}, becauseDiskFull, 0},
+		{"a full disk everywhere, and deletions are possible here", full, []candidate{deleting}, becauseDiskFull, 0},
+		{"no room for deletions, but on another voter", spent, []candidate{crammed, deleting}, becauseDiskFull, 4},
+		{"no room for deletions, and one with room for everything", spent, []candidate{deleting, fit(3, 100)}, becauseDiskFull, 3},
+		{"no room for deletions anywhere", spent, []candidate{crammed}, becauseDiskFull, 0},
+		{"a quarantine, and all others are full", decision{quarantined: true, commit: 100}, []candidate{deleting}, becauseQuarantined, 4},
 		{"a full disk, and no voter has caught up", full, []candidate{fit(2, 99)}, becauseDiskFull, 0},
 		{"full and slow", decision{full: true, unsynced: 2 * patience, patience: patience, durable: 100, commit: 100},
 			[]candidate{fit(2, 100)}, becauseDiskFull, 2},

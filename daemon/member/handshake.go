@@ -39,7 +39,7 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 	reply := peer.ProbeReply{
 		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0,
 		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
-		DiskFull: s.space.Now().Full, Capabilities: ident.Supported,
+		DiskFull: s.space.Now().Full, TakesDeletions: s.space.Now().Room().Spent == nil, Capabilities: ident.Supported,
 	}
 	k := s.local.maintainer()
 	if k == nil {

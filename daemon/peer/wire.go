@@ -78,6 +78,7 @@ type ProbeReply struct {
 	Leader         ident.MemberID // 0: none known
 	Term           uint64
 	DiskFull       bool // client writes are refused for want of room
+	TakesDeletions bool // there is room for deletions; false also from an older binary
 	Quarantined    bool // its replica of group 0 is in quarantine
 	Reseeds        bool // its replica of group 0 waits to be installed again
 
@@ -196,7 +197,7 @@ func encodeProbeReply(r ProbeReply) *peerpb.ProbeReply {
 	return &peerpb.ProbeReply{
 		Cluster: r.Cluster[:], Member: uint64(r.ID), Name: r.Name, Incarnation: r.Incarnation[:], Fresh: r.Fresh,
 		TopologyDigest: r.TopologyDigest[:], Genesis: r.Genesis, RosterVersion: r.RosterVersion, Version: r.Version,
-		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull,
+		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull, TakesDeletions: r.TakesDeletions,
 		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities),
 	}
 }
@@ -205,7 +206,8 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 	r := ProbeReply{
 		ID: ident.MemberID(p.GetMember()), Name: p.GetName(), Fresh: p.GetFresh(), Genesis: p.GetGenesis(),
 		RosterVersion: p.GetRosterVersion(), Version: p.GetVersion(), Leader: ident.MemberID(p.GetLeader()), Term: p.GetTerm(),
-		DiskFull: p.GetDiskFull(), Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
+		DiskFull: p.GetDiskFull(), TakesDeletions: p.GetTakesDeletions(),
+		Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
 	}
 	return r, errors.Join(
 		fill(r.Cluster[:], "probe reply: cluster", p.GetCluster()),

@@ -841,10 +841,11 @@ type ProbeReply struct {
 	Version        string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	Leader         uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"` // 0: none known
 	Term           uint64                 `protobuf:"varint,11,opt,name=term,proto3" json:"term,omitempty"`
-	DiskFull       bool                   `protobuf:"varint,12,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"` // client writes are refused for lack of space
-	Quarantined    bool                   `protobuf:"varint,16,opt,name=quarantined,proto3" json:"quarantined,omitempty"`           // the replica of group 0 is in quarantine
-	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                   // the replica of group 0 has a pending reseed
-	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`         // 0: an older binary
+	DiskFull       bool                   `protobuf:"varint,12,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`                   // client writes are refused for lack of space
+	Quarantined    bool                   `protobuf:"varint,16,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                             // the replica of group 0 is in quarantine
+	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                                     // the replica of group 0 has a pending reseed
+	TakesDeletions bool                   `protobuf:"varint,18,opt,name=takes_deletions,json=takesDeletions,proto3" json:"takes_deletions,omitempty"` // the disk has room for deletions; false also from an older binary
+	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                           // 0: an older binary
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -973,6 +974,13 @@ func (x *ProbeReply) GetQuarantined() bool {
 func (x *ProbeReply) GetReseeds() bool {
 	if x != nil {
 		return x.Reseeds
+	}
+	return false
+}
+
+func (x *ProbeReply) GetTakesDeletions() bool {
+	if x != nil {
+		return x.TakesDeletions
 	}
 	return false
 }
@@ -2020,7 +2028,7 @@ const file_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12'\n" +
-	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\xb7\x03\n" +
+	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\xe0\x03\n" +
 	"\n" +
 	"ProbeReply\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x16\n" +
@@ -2037,7 +2045,8 @@ const file_peer_proto_rawDesc = "" +
 	"\x04term\x18\v \x01(\x04R\x04term\x12\x1b\n" +
 	"\tdisk_full\x18\f \x01(\bR\bdiskFull\x12 \n" +
 	"\vquarantined\x18\x10 \x01(\bR\vquarantined\x12\x18\n" +
-	"\areseeds\x18\x11 \x01(\bR\areseeds\x12\"\n" +
+	"\areseeds\x18\x11 \x01(\bR\areseeds\x12'\n" +
+	"\x0ftakes_deletions\x18\x12 \x01(\bR\x0etakesDeletions\x12\"\n" +
 	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\"\xf6\x01\n" +
 	"\x0fSnapshotRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
