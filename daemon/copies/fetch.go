@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
@@ -72,10 +74,11 @@ func (m *Manager) Need() (index uint64) {
 	return index
 }
 
-// lost reports whether a copy cannot be used again: the log does not have its next entry, or its data is damaged.
+// lost reports whether a copy cannot be used again: the log does not have its next entry, or its data is damaged. A copy
+// that does not open on a full disk is presumably sound, and a replacement would only use up the rest of the disk.
 func (h *held) lost() bool {
 	err := h.failed.Load()
-	return err != nil && (useless(*err) || h.copy == nil)
+	return err != nil && (useless(*err) || h.copy == nil && !vfs.IsNoSpaceError(*err))
 }
 
 // round opens copies again that have failed, and fetches those that this member should hold and does not, or that are lost.
