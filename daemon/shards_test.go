@@ -237,6 +237,9 @@ func TestShards_ALostShardBeginsAgainOnRequest(t *testing.T) {
 		}
 		return nil
 	})
+	if f := r.feedOf(*r.status(r.names[0]).Leader, "collection=parts"); f.Degraded {
+		t.Errorf("when the reset has returned, the leader lacks %+v", f.UnavailableShards)
+	}
 	r.until("a complete feed", func() error {
 		if f := r.feedOf(r.names[0], "collection=parts"); f.Degraded {
 			return fmt.Errorf("unavailable: %+v", f.UnavailableShards)

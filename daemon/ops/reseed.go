@@ -312,6 +312,9 @@ func (o Repair) ResetShard(ctx context.Context, req api.ShardResetRequest) (*Sta
 		if err != nil {
 			return nil, err
 		}
+		if c.Index > 0 {
+			o.awaitCopy(ctx, req.Shard, c.Index)
+		}
 		return api.ShardReset{OK: true, DryRun: req.DryRun, Op: op.id, Shard: req.Shard, Index: c.Index, KeptAfter: c.KeptAfter}, nil
 	})
 }

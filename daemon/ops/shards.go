@@ -22,6 +22,25 @@ func copyIn(s api.LocalStatus, number int) (api.ShardCopy, bool) {
 	return all[i], true
 }
 
+// awaitCopy waits until this member's copy of a shard that was reset reflects index, so that the next command finds the shard. The
+// replay of a long log may outlast half of the time for a reset; the reset has succeeded all the same.
+func (o Repair) awaitCopy(ctx context.Context, number int, index uint64) {
+	ctx, cancel := context.WithTimeout(ctx, resetWithin/2)
+	defer cancel()
+	poll := time.NewTicker(50 * time.Millisecond)
+	defer poll.Stop()
+	for {
+		if c, _ := copyIn(o.opts.Self.Local(), number); c.State == api.CopyReady && c.AppliedIndex >= index {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-poll.C:
+		}
+	}
+}
+
 // reseedCopy is Reseed for this member's copy of one shard.
 func (o Repair) reseedCopy(ctx context.Context, req api.ReseedRequest) (*Started, error) {
 	if req.From != "" {
