@@ -34,14 +34,20 @@ func Check(c *config.Config) error {
 	return invalid(problems)
 }
 
-// Warnings returns what is unsafe in c, but does not keep the member from starting: API keys without a name. It skips the
-// files that Check refuses.
+// Warnings returns what is unsafe in c, but does not keep the member from starting: API keys without a name, or that are
+// probably not what was meant. It skips the files that Check refuses.
 func Warnings(c *config.Config) []string {
 	keys, err := auth.LoadKeys(c.Auth.KeyFile, c.Auth.APIKey)
-	if err != nil || keys.Warning() == "" {
+	if err != nil {
 		return nil
 	}
-	return []string{c.Auth.KeyFile + ": " + keys.Warning()}
+	var all []string
+	for _, text := range append([]string{keys.Warning()}, keys.Doubts()...) {
+		if text != "" {
+			all = append(all, c.Auth.KeyFile+": "+text)
+		}
+	}
+	return all
 }
 
 func invalid(problems []config.Problem) error {

@@ -31,6 +31,8 @@ type Keys struct {
 	all []apiKey
 	// bare are the lines of the file that contain only a key.
 	bare []int
+	// doubts are the sentences that Doubts returns.
+	doubts []string
 }
 
 type apiKey struct {
@@ -97,6 +99,8 @@ func (k *Keys) parse(text []byte) error {
 		}
 		if err != nil {
 			wrong = append(wrong, fmt.Sprintf("line %d: %v", n, err))
+		} else if why := doubt(fields[len(fields)-1], len(fields) == 1); why != "" {
+			k.doubts = append(k.doubts, fmt.Sprintf("line %d: %s", n, why))
 		}
 	}
 	switch more := len(wrong) - maxLineErrors; {
@@ -221,6 +225,15 @@ func (k *Keys) Warning() string {
 		lines[i] = "line " + strconv.Itoa(n)
 	}
 	return fmt.Sprintf("%s: a key without a name has all roles; want %s", strings.Join(lines, ", "), keyFileForm)
+}
+
+// Doubts returns a sentence for each line of the file whose key is valid, but probably not what was meant, such as a key
+// in quotes. The sentences contain nothing of the lines.
+func (k *Keys) Doubts() []string {
+	if k == nil {
+		return nil
+	}
+	return k.doubts
 }
 
 // String returns the number of keys.

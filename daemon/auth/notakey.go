@@ -30,10 +30,13 @@ var (
 // notAKey says what a field in the place of a key plainly is instead; empty: it may be a key. alone reports that the line has no
 // other field.
 func notAKey(field string, alone bool) string {
+	if what := placeholder(field); what != "" {
+		return what
+	}
 	switch {
 	case noLetterOrDigit.MatchString(field):
 		return "a line of punctuation"
-	case bracketed.MatchString(field):
+	case bracketed.MatchString(unquoted(field)):
 		return "a heading or a placeholder"
 	case !alone:
 		return ""
