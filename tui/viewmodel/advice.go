@@ -1,6 +1,8 @@
 package viewmodel
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -44,7 +46,7 @@ func (b *builder) advice() Advice {
 			}
 			return Advice{text, "tidalctl wait --for=leader --timeout 2m"}
 		case "shard_unavailable":
-			return Advice{"Start tidald on the members that hold the missing shards:", "tidalctl shards"}
+			return missingShardAdvice(st)
 		case "shard_differs":
 			return Advice{"Choose the copy to replace:", "tidalctl explain shard_differs"}
 		case "shard_short":
@@ -85,6 +87,33 @@ func (b *builder) advice() Advice {
 		}
 	}
 	return Advice{}
+}
+
+// missingShardAdvice says what to do about shards without a ready copy. A reset can lose writes, so it is advised only for a
+// shard whose members were all removed, and only when no missing shard has a member left that could be started.
+func missingShardAdvice(st *api.Status) Advice {
+	start := Advice{"Start tidald on the members that hold the missing shards:", "tidalctl shards"}
+	onMember := func(c api.ShardCopy) bool {
+		return slices.ContainsFunc(st.Regions, func(r api.Region) bool { return r.Name == c.Member })
+	}
+	mayReturn := func(c api.ShardCopy) bool { return c.State == api.CopyUnreachable && onMember(c) }
+	var orphans []int
+	for i, ready := range api.ReadyCopies(st.Shards) {
+		switch s := st.Shards[i]; {
+		case ready > 0:
+		case slices.ContainsFunc(s.Copies, mayReturn):
+			return start
+		case !slices.ContainsFunc(s.Copies, onMember):
+			orphans = append(orphans, s.Shard)
+		}
+	}
+	if len(orphans) == 0 {
+		return start
+	}
+	return Advice{
+		fmt.Sprintf("All members that held shard %d were removed. To see what a reset would keep:", orphans[0]),
+		fmt.Sprintf("tidalctl shards reset %d --dry-run", orphans[0]),
+	}
 }
 
 // kept returns the size of the old data that a member has kept.

@@ -1,0 +1,32 @@
+package viewmodel
+
+import (
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func TestNext_MissingShards(t *testing.T) {
+	t.Parallel()
+	ready := api.ShardCopy{Member: "us-east", State: api.CopyReady}
+	down := api.ShardCopy{Member: "us-west", State: api.CopyUnreachable}
+	removed := api.ShardCopy{Member: "member 3", State: api.CopyUnreachable}
+	for name, tc := range map[string]struct {
+		first, second []api.ShardCopy
+		want          string
+	}{
+		"its members were removed":     {[]api.ShardCopy{ready, removed}, []api.ShardCopy{removed}, "tidalctl shards reset 2 --dry-run"},
+		"one of its members is down":   {[]api.ShardCopy{ready}, []api.ShardCopy{removed, down}, "tidalctl shards"},
+		"another shard may come back":  {[]api.ShardCopy{removed}, []api.ShardCopy{down}, "tidalctl shards"},
+		"it is being rebuilt from log": {[]api.ShardCopy{ready}, []api.ShardCopy{removed, {Member: "us-east", State: api.CopyMissing}}, "tidalctl shards"},
+	} {
+		got := Next(api.Status{
+			Regions: []api.Region{{Name: "us-east", Role: api.RoleVoter, Reachable: true}, {Name: "us-west", Role: api.RoleVoter}},
+			Health:  api.Health{Level: api.HealthCritical, Reasons: []api.Reason{{Code: "shard_unavailable"}}},
+			Shards:  []api.Shard{{Shard: 1, Copies: tc.first}, {Shard: 2, Copies: tc.second}},
+		})
+		if got.Command != tc.want {
+			t.Errorf("%s: the advice is %+v, want %s", name, got, tc.want)
+		}
+	}
+}
