@@ -1,11 +1,13 @@
 package httpd
 
 import (
+	"encoding/json"
 	"net/http"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // reseedWithin is how long the answer of a reseed may take in all: it ends when there is no progress.
@@ -98,6 +100,17 @@ func (s *commands) postClear(w http.ResponseWriter, r *request) error {
 	})
 }
 
+// noShardNumber is the error for a valid JSON body whose field shard is absent or below 1.
+func noShardNumber(body []byte) error {
+	var given struct {
+		Shard *int `json:"shard"`
+	}
+	if json.Unmarshal(body, &given) != nil || given.Shard == nil {
+		return api.BadField("shard", "is missing: the number of the shard")
+	}
+	return api.BadField("shard", "is %d, want 1 to the number of shards, which is at most %d", *given.Shard, shard.MaxCount)
+}
+
 // postResetShard lets a shard that has lost all its copies begin again, without its items.
 func (s *commands) postResetShard(w http.ResponseWriter, r *request) error {
 	var req api.ShardResetRequest
@@ -105,7 +118,7 @@ func (s *commands) postResetShard(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if req.Shard < 1 {
-		return api.BadField("shard", "is missing: the number of the shard")
+		return noShardNumber(r.body)
 	}
 	return s.onLeader(w, r, func(w http.ResponseWriter, r *request) error {
 		started, err := s.ops.ResetShard(r.Context(), req)

@@ -105,8 +105,12 @@ func (s *Self) event(e journal.Event) api.Event {
 		panic(fmt.Errorf("encode event %s: %w", e.ID, err))
 	}
 	kind, text := e.Fact.Kind(), e.Fact.Text()
-	if e.KeyName != "" {
-		text += ", with the API key " + e.KeyName
+	switch e.Fact.(type) {
+	case journal.RequestRefused, journal.DataDownloaded: // their own text names the key
+	default:
+		if e.KeyName != "" {
+			text += ", with the API key " + e.KeyName
+		}
 	}
 	return api.Event{
 		ID: e.ID.String(), At: e.At.UTC(), Member: s.name, Kind: string(kind), Level: string(journal.LevelOf(kind)),
