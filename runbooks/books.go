@@ -111,7 +111,8 @@ func recoverMajority() Runbook {
 		When: "Only if the other members cannot be started: writes that are on their disks alone are lost. Make sure that their old processes stay off.\n\n" +
 			"A shard of which no remaining member has a copy is rebuilt automatically if a log still reaches back to its beginning. " +
 			"Otherwise it refuses writes with 503 `shard_unavailable` until it is reset, and keeps only the writes that the logs still have. " +
-			"The plan names both kinds. If it names shards to reset, [restoring a backup](restore-a-backup.md) may lose less.",
+			"The plan names both kinds. If it names shards to reset, [restoring a backup](restore-a-backup.md) may lose less.\n\n" +
+			"The new members below have new names. A replacement under the name of a member that was given up also needs `--rejoin` (`TIDAL_REJOIN=true`).",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			i := slices.IndexFunc(s.Regions, func(m api.Region) bool { return m.Reachable })
 			if i < 0 {

@@ -236,7 +236,7 @@ func newFleetKeyCmd(f *ctl.Factory) *cobra.Command {
 		Long: `Make an API key that can only publish events, and only of clusters whose names match the
 pattern. The hub does not store such keys. They are valid as long as the members have the
 same auth.peer_key_file.`,
-		Example:     "  tidalctl fleet key 'carts-*'\n  tidalctl fleet key pg-17 > pg-17.key",
+		Example:     "  tidalctl fleet key 'carts-*'\n  (umask 077; tidalctl fleet key pg-17 > pg-17.key)",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

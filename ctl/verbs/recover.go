@@ -94,7 +94,8 @@ become committed, and the members that are given up are removed. This cannot be 
 The command refuses and changes nothing if a member that the plan gives up responds, if
 any member has a leader, or if the cluster has changed since the plan was made. Applying
 the same plan again changes nothing. Afterwards, run "tidalctl shards reset" for each
-shard that the command names, and add members with "tidalctl join".
+shard that the command names, and add members with "tidalctl join". A replacement under
+the name of a member that was given up needs an empty data directory and --rejoin.
 
 A member that was given up stops as soon as it has contact with the recovered cluster.
 If a majority of the old cluster is started without such a contact, it can elect a
@@ -295,7 +296,7 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 		return output.View{Notes: slices.Concat(
 			[]string{"next: wait until it leads:", "tidalctl wait --for=leader=" + a.Member},
 			recovery.ShardNotes(p),
-			[]string{"then start new members with --seed, each with an empty data directory"},
+			[]string{"then start new members with --seed, each with an empty data directory", "one that has the name of a member that was given up also needs --rejoin"},
 		), Sections: []output.Section{t}}
 	}}
 }

@@ -122,7 +122,7 @@ func TestRecover(t *testing.T) {
 			t.Errorf("%s: exit %d, want %d and %q; %d plans sent\n%s", tc.name, exit, tc.exit, tc.says, len(s.got), errs)
 		}
 	}
-	if exit, out, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 0 || !strings.Contains(out, "1.") || !namesShards(out) || len(s.got) != 1 {
+	if exit, out, errs := run(t, []string{s.url}, "recover", "apply", file, "--confirm", "us-west"); exit != 0 || !strings.Contains(out, "1.") || !strings.Contains(out, "--rejoin") || !namesShards(out) || len(s.got) != 1 {
 		t.Fatalf("recover apply: exit %d, %d plans sent\n%s%s", exit, len(s.got), out, errs)
 	}
 	if p := s.got[0]; p.ShardsFromLog != nil || p.ShardsToReset != nil {

@@ -9,8 +9,8 @@ members:
   - {name: db3, grpc_addr: "db3.example:9600", http_addr: "db3.example:9500"}
 
 # A relative path starts at this file. Make the keys once, and copy them to every machine:
-#   head -c 32 /dev/urandom > peer.key
-#   echo "operator read,write,operate $(openssl rand -hex 32)" > api.keys
+#   (umask 077; head -c 32 /dev/urandom > peer.key)
+#   (umask 077; echo "operator read,write,operate $(openssl rand -hex 32)" > api.keys)
 auth:
   peer_key_file: peer.key
   key_file: api.keys
