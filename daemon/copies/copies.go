@@ -124,6 +124,10 @@ type Manager struct {
 	// failures is set if copies have failed that may be sound on the disk: they are opened again.
 	failures atomic.Bool
 
+	// flushing is held during Flush. unflushed counts the bytes of the entries that were applied since the last one began.
+	flushing  sync.Mutex
+	unflushed atomic.Uint64
+
 	// sending is held while this member sends a copy: one at a time.
 	sending sync.Mutex
 	fetches fetches
@@ -256,23 +260,6 @@ func (m *Manager) Round() {
 	m.fetches.round(context.Background())
 }
 
-// Flush makes durable what the copies have applied.
-func (m *Manager) Flush() {
-	for _, h := range m.all() {
-		if err := h.failed.Load(); err != nil {
-			if !useless(*err) {
-				m.failures.Store(true)
-			}
-			continue
-		}
-		if h.store.FlushedIndex() < h.applied() {
-			_, _ = h.store.Flush() // an error fails the store, see open
-			h.bytes.Store(m.opts.size(h.number))
-		}
-		h.stager.Pinned(snapshot.Following{}) // removes what no member has fetched for long
-	}
-}
-
 // Close closes the copies. Run must have ended.
 func (m *Manager) Close() error {
 	m.mu.Lock()
@@ -314,6 +301,9 @@ func (m *Manager) advance(ctx context.Context) (Replica, uint64, error) {
 		r, next, more, err := m.step()
 		if err != nil {
 			return nil, 0, err
+		}
+		if m.flushDue() {
+			m.Flush()
 		}
 		if !more {
 			return r, next, nil
@@ -520,6 +510,7 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 	}
 	p := m.Placement()
 	for _, e := range entries {
+		m.unflushed.Add(uint64(len(e.GetData())))
 		err := apply.Effects(e, voids[e.GetIndex()], m.schemas, func(slot int, x apply.Effect) {
 			for _, h := range live {
 				if h.applied() < e.GetIndex() && (slot == apply.AllSlots || p.Of(byte(slot)) == h.number) {

@@ -155,8 +155,8 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 		return err
 	}
 	err = o.replay(ctx, begin.Index, now.Applied.Index, func(entries []*pb.Entry, voids map[uint64]entity.Void) error {
-		if disk, err := o.FS.GetDiskUsage(o.FS.PathDir(o.Dir)); err == nil && disk.TotalBytes > 0 && disk.AvailBytes < o.Reserve() {
-			return fmt.Errorf("the disk is full: %d bytes are free, and a rebuild must leave %d", disk.AvailBytes, o.Reserve())
+		if o.below(1) {
+			return fmt.Errorf("the disk is full: a rebuild must leave %d bytes free", o.Reserve())
 		}
 		if err := open(); err != nil {
 			return err

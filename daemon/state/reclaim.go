@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -90,6 +91,25 @@ func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
 		}
 	}
 	return complete, nil
+}
+
+// AwaitCompactions returns when the compactions that are under way have ended and their input is deleted, or after limit. Stores that
+// share a nearly full disk take turns this way, because each compaction needs room for its output. It returns at once in the
+// foreground, and early if the store fails or is being closed.
+func (s *Store) AwaitCompactions(limit time.Duration) {
+	if s.obsolete != nil || s.enter() != nil {
+		return
+	}
+	defer s.leave()
+	defer s.background.hurry()()
+	poll := time.NewTicker(2 * time.Millisecond)
+	defer poll.Stop()
+	for end := time.Now().Add(limit); s.db.Metrics().Compact.NumInProgress > 0; <-poll.C {
+		if s.closing() || s.fuse.error() != nil || time.Now().After(end) {
+			return
+		}
+	}
+	s.db.TestOnlyWaitForCleaning()
 }
 
 // piecesOf divides all keys into pieces, each of which overlaps at most one of the tables of a level, which are ascending.
