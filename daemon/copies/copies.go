@@ -337,11 +337,12 @@ func (m *Manager) step() (r Replica, next uint64, more bool, err error) {
 	if err := m.settle(view, p); err != nil {
 		return nil, 0, false, err
 	}
-	if err := m.follow(view, p, r.FirstIndex()); err != nil {
-		return nil, 0, false, err
-	}
 	if m.failures.Swap(false) {
 		m.reopen()
+		m.leftover = true // a copy that did not open could not be compared with the placement
+	}
+	if err := m.follow(view, p, r.FirstIndex()); err != nil {
+		return nil, 0, false, err
 	}
 	next = view.Position().Applied.Index + 1
 	m.applied.Store(next - 1)
