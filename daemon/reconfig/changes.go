@@ -220,6 +220,8 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 			return membership.Record{}, v.Busy()
 		case leaving:
 			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the removal of the replaced " + name}
+		case bad && len(move) > 0 && v.Now.Sub(v.Led) < contactWithin:
+			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to respond to the new leader"}
 		case bad:
 			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: failed, Checks: out.Checks}
 		}
