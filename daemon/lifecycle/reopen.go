@@ -19,6 +19,9 @@ const (
 	// reopenPatience is the number of attempts before a reseed is tried too. A reseed writes to new files, so it also helps
 	// if the errors come from a part of the old ones.
 	reopenPatience = 4
+	// permitPatience is how many rounds a replica stays open because the leader needs its log. Then writes pause for the
+	// reopening: without this member's state no change of the membership settles, so a lost voter would never be replaced.
+	permitPatience = 5
 )
 
 // errReopens is why a reseed waits while it is likely to be unnecessary.
@@ -34,6 +37,7 @@ type reopener struct {
 
 	attempts int    // since the replica has last worked for calmRounds
 	wait     int    // rounds until the next attempt
+	refused  int    // rounds in a row in which the leader has refused the permit
 	calm     int    // rounds since the last failure
 	fetched  int64  // bytes of a snapshot that had arrived when the last attempt was due
 	failure  string // the last one that was logged
@@ -115,9 +119,11 @@ func (r *reopener) prepare(ctx context.Context, o *Opening) error {
 	if err == nil {
 		err = r.m.reseeder.permitted(ctx, leader)
 	}
-	if is[*ReseedRefusedError](err) {
+	if is[*ReseedRefusedError](err) && r.refused < permitPatience {
+		r.refused++
 		return err
 	}
+	r.refused = 0
 	return nil // a leader that does not respond commits nothing with this member
 }
 
