@@ -44,8 +44,9 @@ func TestMain(m *testing.M) {
 
 // install installs MariaDB if it is missing, and returns why it cannot.
 func install() string {
-	const name = "mariadb-server-core"
-	if _, err := exec.LookPath("mariadbd"); err == nil {
+	const name = "mariadb-server-core mariadb-client-core" // mariadb-install-db calls my_print_defaults, which the second has
+	_, server := exec.LookPath("mariadbd")
+	if _, client := exec.LookPath("my_print_defaults"); server == nil && client == nil {
 		return ""
 	}
 	if _, err := exec.LookPath("apt-get"); err != nil || os.Getuid() != 0 {
