@@ -44,6 +44,8 @@ type Status struct {
 	Regions    []Region    `json:"regions"`
 	// Shards are the parts of the sharded collections; absent: there are none.
 	Shards []Shard `json:"shards,omitempty"`
+	// Vitals are those of the cluster in the last whole second; absent: no member reports any.
+	Vitals *Vitals `json:"vitals,omitempty"`
 }
 
 // Shard is a part of all sharded collections.
@@ -171,6 +173,9 @@ type Region struct {
 	Links []Link `json:"links,omitempty"`
 	// UnnamedKeyLines are the lines of its file of API keys that have a key without a name, which permits everything.
 	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
+	// Vitals are those of the last whole second; absent: the member does not respond, has just started, or runs a version
+	// without vitals.
+	Vitals *Vitals `json:"vitals,omitempty"`
 }
 
 // Link is the connection of a member to another one.
@@ -269,6 +274,8 @@ type LocalStatus struct {
 	Placed uint64  `json:"placed,omitempty"`
 	// ShardCopies is the setting shards.copies of this member.
 	ShardCopies int `json:"shard_copies,omitempty"`
+	// Samples are the newest measurements of this member, from which the status takes its vitals.
+	Samples *Samples `json:"samples,omitempty"`
 }
 
 // Clock is the clock of another member, as the last ping found it.
