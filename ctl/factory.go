@@ -207,7 +207,7 @@ func (f *Factory) token() (string, error) {
 	}
 	token := strings.TrimSpace(string(b))
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; want the key alone, without its name and roles", path)}
+		return "", &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, without its name and roles", path)}
 	}
 	return token, nil
 }

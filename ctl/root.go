@@ -112,10 +112,10 @@ func (f *Factory) checkFlags() error {
 	switch f.flags.color {
 	case iostreams.ColorAuto, iostreams.ColorAlways, iostreams.ColorNever:
 	default:
-		return &UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--color %q: want auto, always or never", f.flags.color)}
+		return &UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--color %q: expected auto, always or never", f.flags.color)}
 	}
 	if f.flags.timeout < 0 {
-		return &UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--timeout %s: want a positive duration", f.flags.timeout)}
+		return &UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--timeout %s: expected a positive duration", f.flags.timeout)}
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			detail = fmt.Sprintf("%s takes no arguments; got %q", cmd.CommandPath(), args[0])
 		}
 		if strings.HasPrefix(detail, "accepts ") { // it counts; what is wanted has a name
-			detail = fmt.Sprintf("want %s; got %d arguments", strings.TrimSuffix(cmd.UseLine(), " [flags]"), len(args))
+			detail = fmt.Sprintf("expected %s; got %d arguments", strings.TrimSuffix(cmd.UseLine(), " [flags]"), len(args))
 		}
 		return &UsageError{Code: "bad_argument", Detail: detail, Try: []string{cmd.CommandPath() + " --help"}}
 	}
@@ -213,7 +213,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 func flagError(cmd *cobra.Command, err error) error {
 	e := &UsageError{Code: "bad_flag", Detail: err.Error(), Try: []string{cmd.CommandPath() + " --help"}}
 	if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		e.Detail = fmt.Sprintf("--%s %q: want %s", wrong.GetFlag().Name, wrong.GetValue(), wantOf(wrong.GetFlag().Value.Type()))
+		e.Detail = fmt.Sprintf("--%s %q: expected %s", wrong.GetFlag().Name, wrong.GetValue(), wantOf(wrong.GetFlag().Value.Type()))
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		e.Code = "unknown_flag"

@@ -149,7 +149,7 @@ func TestShards_SnapshotsLeaveOutNothing(t *testing.T) {
 		{"/feeds/default/events?after=snapshot&collection=default", 200, `"phase":"end"`},
 		{"/feeds/default/events?after=snapshot", 200, "select replicated collections"}, // in the line that ends the stream
 		{"/cluster/snapshot", 409, "several parts"},
-		{"/cluster/snapshot?of=all", 400, "want state"},
+		{"/cluster/snapshot?of=all", 400, "expected state"},
 		{"/cluster/snapshot?of=shard-9", 400, "has 8 shards"},
 		{"/cluster/snapshot?of=log-0", 404, "from index 0"},
 		{"/cluster/snapshot?of=log-999999", 404, "from index 999999"},

@@ -57,11 +57,11 @@ func TestCheck_IsWhatNewRefuses(t *testing.T) {
 		{name: "good, by another member's name", text: keys, flags: config.Flags{Name: "b", HTTP: "127.0.0.1:0", GRPC: "localhost:0"}},
 
 		{name: "no peer key", text: "auth: {peer_key_file: no.key}", want: "t.yaml:4: auth.peer_key_file: " + file("no.key") + ": open: no such file or directory"},
-		{name: "short peer key", text: "auth: {peer_key_file: short.key}", want: "t.yaml:4: auth.peer_key_file: " + file("short.key") + ": 1 bytes, want 32"},
+		{name: "short peer key", text: "auth: {peer_key_file: short.key}", want: "t.yaml:4: auth.peer_key_file: " + file("short.key") + ": 1 bytes, expected 32"},
 		{name: "peer key that all can read", text: "auth: {peer_key_file: open.key}", want: "auth.peer_key_file: " + file("open.key") + ": has mode 0644"},
 		{name: "no API keys", text: "auth: {peer_key_file: peer.key, key_file: no.keys}", want: "t.yaml:4: auth.key_file: " + file("no.keys") + ": open: no such file"},
-		{name: "wrong API keys", text: "auth: {peer_key_file: peer.key, key_file: wrong.keys}", want: "auth.key_file: " + file("wrong.keys") + ": line 1: 2 fields; want NAME ROLES KEY"},
-		{name: "a directory of API keys", text: "auth: {peer_key_file: peer.key, key_file: home}", want: "auth.key_file: " + file("home") + ": is no regular file"},
+		{name: "wrong API keys", text: "auth: {peer_key_file: peer.key, key_file: wrong.keys}", want: "auth.key_file: " + file("wrong.keys") + ": line 1: 2 fields; expected NAME ROLES KEY"},
+		{name: "a directory of API keys", text: "auth: {peer_key_file: peer.key, key_file: home}", want: "auth.key_file: " + file("home") + ": is not a regular file"},
 		{name: "short key in the environment", text: "auth: {peer_key_file: peer.key}", apiKey: "short", want: "TIDAL_API_KEY: the key has 5 bytes, limit 16 to 512"},
 
 		{name: "no certificate", text: "tls: {cert_file: no.pem, key_file: a.key}", want: "t.yaml:4: tls.cert_file: " + file("no.pem") + ": read: no such file"},

@@ -30,7 +30,7 @@ func profile(w http.ResponseWriter, r *http.Request) {
 		seconds, err = 10, nil
 	}
 	if err != nil || time.Duration(seconds)*time.Second > maxProfile {
-		http.Error(w, fmt.Sprintf("seconds: want 1 to %d", maxProfile/time.Second), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("seconds: expected 1 to %d", maxProfile/time.Second), http.StatusBadRequest)
 		return
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {

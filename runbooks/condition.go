@@ -61,7 +61,7 @@ func ParseCondition(text string) (Condition, error) {
 		c.holds = leads(func(leader string) bool { return leader != rest })
 		return c, nil
 	case kind != "member" || !named:
-		return c, errors.New("want " + Forms)
+		return c, errors.New("expected " + Forms)
 	}
 	name, what, _ := strings.Cut(rest, ":")
 	property, value, _ := strings.Cut(what, "=")
@@ -80,7 +80,7 @@ func ParseCondition(text string) (Condition, error) {
 		})
 	}
 	if c.holds == nil {
-		return c, fmt.Errorf("want member=NAME:ROLE with one of %s, or member=NAME:boot=N, or member=NAME:version=V", strings.Join(roles(), ", "))
+		return c, fmt.Errorf("expected member=NAME:ROLE with one of %s, or member=NAME:boot=N, or member=NAME:version=V", strings.Join(roles(), ", "))
 	}
 	return c, nil
 }

@@ -256,8 +256,8 @@ func TestReadRecording_Refuses(t *testing.T) {
 	good := `{"at":"2026-03-04T14:22:00Z"}` + "\n"
 	for in, want := range map[string]string{
 		"":                                 "line 1 of the recording: it has no samples",
-		"{}\n":                             "line 1 of the recording: want a header with the schema tidalctl.recording/v1",
-		"not json\n":                       "line 1 of the recording: want a header with the schema tidalctl.recording/v1",
+		"{}\n":                             "line 1 of the recording: expected a header with the schema tidalctl.recording/v1",
+		"not json\n":                       "line 1 of the recording: expected a header with the schema tidalctl.recording/v1",
 		head:                               "line 1 of the recording: it has no samples",
 		head + "{}\n":                      "line 2 of the recording: the sample has no time",
 		head + good + "x\n" + good:         "line 3 of the recording: invalid character 'x' looking for beginning of value",

@@ -103,7 +103,7 @@ func ReadRecording(r io.Reader) (Recording, error) {
 		if n == 1 {
 			var h header
 			if err := json.Unmarshal(lines.Bytes(), &h); err != nil || h.Schema != recordingSchema {
-				return rec, &RecordingError{n, "want a header with the schema " + recordingSchema}
+				return rec, &RecordingError{n, "expected a header with the schema " + recordingSchema}
 			}
 			rec.StartedAt, rec.Endpoints = h.StartedAt, h.Endpoints
 			rec.Interval = time.Duration(h.IntervalMS) * time.Millisecond

@@ -27,14 +27,14 @@ func newDev() *cobra.Command {
 				o.Restart = true
 			case "off":
 			default:
-				return usage(fmt.Errorf("--restart=%s: want on or off", restart))
+				return usage(fmt.Errorf("--restart=%s: expected on or off", restart))
 			}
 			switch output {
 			case "text":
 			case "json":
 				o.JSON = true
 			default:
-				return usage(fmt.Errorf("-o %s: want text or json", output))
+				return usage(fmt.Errorf("-o %s: expected text or json", output))
 			}
 			exe, err := os.Executable()
 			if err != nil {

@@ -39,7 +39,7 @@ Exit code 0: nothing is wrong. 5: no member ever was in it. 12: something is wro
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) },
 		RunE: func(_ *cobra.Command, args []string) error {
 			if output != "table" && output != "json" {
-				return usage(fmt.Errorf("-o %s: want table or json", output))
+				return usage(fmt.Errorf("-o %s: expected table or json", output))
 			}
 			return runInspect(os.Stdout, vfs.Default, args[0], ident.GroupID(group), output)
 		},

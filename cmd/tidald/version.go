@@ -25,7 +25,7 @@ func newVersion() *cobra.Command {
 			case "json":
 				return json.NewEncoder(os.Stdout).Encode(v)
 			}
-			return usage(fmt.Errorf("-o %s: want text or json", output))
+			return usage(fmt.Errorf("-o %s: expected text or json", output))
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", output, "text or json")

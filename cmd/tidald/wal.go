@@ -64,7 +64,7 @@ func (o walOptions) run(dir string, dump bool) error {
 	case "json":
 		out = &walJSON{json.NewEncoder(os.Stdout)}
 	default:
-		return usage(fmt.Errorf("-o %s: want table or json", o.output))
+		return usage(fmt.Errorf("-o %s: expected table or json", o.output))
 	}
 	fs := vfs.Default
 	log, err := inspect.Find(fs, dir, ident.GroupID(o.group))

@@ -65,21 +65,21 @@ type Options struct {
 func (o Options) Validate() error {
 	switch {
 	case !slices.Contains(Ops(), string(o.Op)):
-		return fmt.Errorf("--op %q: want %s", o.Op, strings.Join(Ops(), ", "))
+		return fmt.Errorf("--op %q: expected %s", o.Op, strings.Join(Ops(), ", "))
 	case o.Clients < 1 || o.Clients > 10_000:
-		return fmt.Errorf("--clients %d: want 1 to 10000", o.Clients)
+		return fmt.Errorf("--clients %d: expected 1 to 10000", o.Clients)
 	case o.Size < 0 || o.Size > api.MaxItemBytes/2:
-		return fmt.Errorf("--size %d: want 0 to %d bytes", o.Size, api.MaxItemBytes/2)
+		return fmt.Errorf("--size %d: expected 0 to %d bytes", o.Size, api.MaxItemBytes/2)
 	case (o.Op == OpSignals || o.Op == OpIngest) && o.Size > api.MaxIDBytes:
 		return fmt.Errorf("--size %d: a signal can be enlarged by at most %d bytes", o.Size, api.MaxIDBytes)
 	case o.For <= 0:
-		return fmt.Errorf("--for %s: want a positive duration", o.For)
+		return fmt.Errorf("--for %s: expected a positive duration", o.For)
 	case o.Ack != "quorum" && o.Ack != "leader":
-		return fmt.Errorf("--ack %q: want quorum or leader", o.Ack)
+		return fmt.Errorf("--ack %q: expected quorum or leader", o.Ack)
 	case o.Keys != "uniform" && o.Keys != "zipf":
-		return fmt.Errorf("--keys %q: want uniform or zipf", o.Keys)
+		return fmt.Errorf("--keys %q: expected uniform or zipf", o.Keys)
 	case o.Space < 1:
-		return fmt.Errorf("--items %d: want at least 1", o.Space)
+		return fmt.Errorf("--items %d: expected at least 1", o.Space)
 	}
 	return nil
 }

@@ -147,7 +147,7 @@ func parseEndpoint(s string) (*url.URL, error) {
 		if meant, err := url.Parse("http://" + s); err == nil && meant.Port() != "" && meant.User == nil {
 			like = "http://" + meant.Host
 		}
-		return nil, &EndpointError{s, "want a URL like " + like, like}
+		return nil, &EndpointError{s, "expected a URL like " + like, like}
 	case u.User != nil:
 		return nil, &EndpointError{u.Redacted(), "credentials do not belong in a URL; name a file in TIDALCTL_TOKEN_FILE", u.Scheme + "://" + u.Host}
 	case u.RawQuery != "" || u.Fragment != "":

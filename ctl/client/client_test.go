@@ -347,9 +347,9 @@ func TestClient_KeepsTheKey(t *testing.T) {
 func TestNew_RefusesEndpoints(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
-		"127.0.0.1:9501":      "want a URL like http://127.0.0.1:9501",
-		"ftp://a":             "want a URL like http://127.0.0.1:9501",
-		"http://":             "want a URL like http://127.0.0.1:9501",
+		"127.0.0.1:9501":      "expected a URL like http://127.0.0.1:9501",
+		"ftp://a":             "expected a URL like http://127.0.0.1:9501",
+		"http://":             "expected a URL like http://127.0.0.1:9501",
 		"http://u:secret@a":   "credentials do not belong in a URL",
 		"http://a?key=secret": "a URL with a query or fragment is not allowed",
 	} {

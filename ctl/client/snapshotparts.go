@@ -70,7 +70,11 @@ func noCopy(s api.Shard, cause error) *api.Problem {
 	for _, c := range s.Copies {
 		holders = append(holders, fmt.Sprintf("%s (%s)", c.Member, c.State))
 	}
-	p := api.NewProblem(api.CodeShardUnavailable, fmt.Sprintf("no snapshot of shard %d, which is on %s: %v", s.Shard, strings.Join(holders, " and "), cause))
+	detail := fmt.Sprintf("no snapshot of shard %d: no member has a copy", s.Shard)
+	if len(holders) > 0 {
+		detail = fmt.Sprintf("no snapshot of shard %d, which is on %s: %v", s.Shard, strings.Join(holders, " and "), cause)
+	}
+	p := api.NewProblem(api.CodeShardUnavailable, detail)
 	p.Try = "tidalctl shards"
 	return p
 }

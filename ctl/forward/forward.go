@@ -121,7 +121,7 @@ func readSecret(file string) ([]byte, error) {
 		}
 	}
 	if len(key) < 24 {
-		return nil, fmt.Errorf("--secret-file: the secret in %s has %d bytes, want at least 24", file, len(key))
+		return nil, fmt.Errorf("--secret-file: the secret in %s has %d bytes, expected at least 24", file, len(key))
 	}
 	return key, nil
 }

@@ -153,7 +153,7 @@ func TestForward_RefusesTargets(t *testing.T) {
 		{"search", short, "neither"},
 		{"file://host/dir", "", "neither"},
 		{"http://a", "", "needs --secret-file"},
-		{"http://a", short, "want at least 24"},
+		{"http://a", short, "expected at least 24"},
 		{"http://a", short + "x", "no such file"},
 	} {
 		if _, err := To("f", tc.url, tc.secret); err == nil || !strings.Contains(err.Error(), tc.want) {

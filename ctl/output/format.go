@@ -59,7 +59,7 @@ func ParseFormat(s string) (Format, error) {
 		}
 		return Format{Name: Template, template: t}, nil
 	}
-	return Format{}, &FormatError{s, "want one of " + strings.Join(Formats(), ", ")}
+	return Format{}, &FormatError{s, "expected one of " + strings.Join(Formats(), ", ")}
 }
 
 // toJSON is the template function "json".

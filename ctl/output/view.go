@@ -137,7 +137,7 @@ func (s Section) lines(heads bool, edit func(string) string) ([]string, error) {
 	}
 	for i, row := range s.Rows {
 		if len(row) != len(s.Columns) {
-			return nil, fmt.Errorf("row %d of the table has %d cells, want %d", i, len(row), len(s.Columns))
+			return nil, fmt.Errorf("row %d of the table has %d cells, expected %d", i, len(row), len(s.Columns))
 		}
 		clean := make([]string, len(row))
 		for j, cell := range row {

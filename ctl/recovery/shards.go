@@ -31,7 +31,7 @@ func lostShards(survivor api.RecoverView, toReset []int) (lines []string) {
 	}
 	if survivor.Shards > 0 && survivor.Quarantine != nil {
 		lines = append(lines, fmt.Sprintf("If the log of %s is damaged, the writes to sharded collections that its copies have not stored: usually those of the last five seconds.", survivor.Name),
-			fmt.Sprintf("In that case also all items in the shards of which %s has no sound copy: the copies of other members need its log. It was given the shards %v of %d.", survivor.Name, survivor.Copies, survivor.Shards))
+			fmt.Sprintf("In that case also all items in the shards of which %s has no sound copy: the copies of other members need its log. It was assigned %s.", survivor.Name, assigned(survivor)))
 	}
 	return lines
 }
@@ -58,4 +58,12 @@ func numbers(all []int) string {
 		texts[i] = fmt.Sprint(n)
 	}
 	return strings.Join(texts, ", ")
+}
+
+// assigned names the shards of which the placement gives the survivor a copy.
+func assigned(survivor api.RecoverView) string {
+	if len(survivor.Copies) == 0 {
+		return fmt.Sprintf("none of the %d shards", survivor.Shards)
+	}
+	return fmt.Sprintf("%d of %d shards (%s)", len(survivor.Copies), survivor.Shards, numbers(survivor.Copies))
 }

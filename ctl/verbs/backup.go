@@ -381,7 +381,7 @@ type prunedBackups struct {
 
 func runBackupPrune(ctx context.Context, o *backupOptions) (output.Document, error) {
 	if o.Keep < 1 {
-		return output.Document{}, badArgument(fmt.Sprintf("--keep is %d; want how many backups stay, at least 1", o.Keep), "tidalctl backup prune "+words.Quote(o.Store)+" --keep 14 --dry-run")
+		return output.Document{}, badArgument(fmt.Sprintf("--keep is %d; expected the number of backups to keep, at least 1", o.Keep), "tidalctl backup prune "+words.Quote(o.Store)+" --keep 14 --dry-run")
 	}
 	all, err := o.list(ctx)
 	if err != nil {

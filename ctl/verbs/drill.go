@@ -114,7 +114,7 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 	case dash == 0 && len(args) > 0:
 		return []runbooks.Runbook{runbooks.Script(filepath.Base(args[0]), quote(args))}, nil
 	case dash > 0 || len(args) == 0:
-		return nil, badArgument("want names of drills, or all, or -- and a command; the drills are "+strings.Join(names[1:], ", "), "tidalctl drill run leader-loss", "tidalctl drill run --help")
+		return nil, badArgument("expected names of drills, or all, or -- and a command; the drills are "+strings.Join(names[1:], ", "), "tidalctl drill run leader-loss", "tidalctl drill run --help")
 	case slices.Equal(args, []string{"all"}):
 		return drills, nil
 	case slices.Equal(args, []string{restore.Name}):

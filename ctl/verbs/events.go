@@ -80,11 +80,11 @@ followed. With -o json, each line is an event.`,
 func (o *eventsOptions) check() error {
 	switch {
 	case o.Limit < 0 || o.Limit > api.MaxEventsLimit:
-		return badEvents("--limit %d: want 0 to %d", o.Limit, api.MaxEventsLimit)
+		return badEvents("--limit %d: expected 0 to %d", o.Limit, api.MaxEventsLimit)
 	case o.Limit == 0 && !o.Follow:
 		return badEvents("--limit 0 needs --follow")
 	case o.Since < 0:
-		return badEvents("--since %s: want a positive duration", o.Since)
+		return badEvents("--since %s: expected a positive duration", o.Since)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func parseAfter(values, members []string) (map[string]string, error) {
 		case i < 0 && len(members) == 1:
 			member = members[0]
 		default:
-			return nil, badEvents("--after %q: want MEMBER/ID, like us-east/3-17", v)
+			return nil, badEvents("--after %q: expected MEMBER/ID, like us-east/3-17", v)
 		}
 		if _, twice := after[member]; twice {
 			return nil, badEvents("--after names an event of %s twice", member)

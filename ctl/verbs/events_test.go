@@ -170,11 +170,11 @@ func TestEvents_Chosen(t *testing.T) {
 		{"us-east dead --limit 1", 3, "us-east/3-3", "no process is listening there"},
 		{"dead", 7, "", "no process is listening there"},
 		{"us-eest", 5, "", "did you mean: us-east, us-west"},
-		{"--after 3-1", 64, "", "want MEMBER/ID"},
+		{"--after 3-1", 64, "", "expected MEMBER/ID"},
 		{"--after us-east/3-1 us-west", 64, "", "not one of the given members"},
 		{"--after us-east/3-1 --after us-east/3-2", 64, "", "twice"},
 		{"--limit 0", 64, "", "--follow"},
-		{"--limit 5000", 64, "", "want 0 to 4096"},
+		{"--limit 5000", 64, "", "expected 0 to 4096"},
 		{"--since -1m", 64, "", "positive"},
 	} {
 		exit, out, errs := run(t, []string{c.members[0].url}, append([]string{"events", "-o", "name"}, strings.Fields(tc.args)...)...)

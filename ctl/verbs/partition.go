@@ -106,15 +106,15 @@ func (k *cut) check() error {
 	case (len(k.Isolate) > 0) == (k.Split != ""):
 		return bad("either --isolate NAME or --split A,B/C,D is required")
 	case k.Split != "" && !strings.Contains(k.Split, "/"):
-		return bad("--split %s: want sides with / between them, like us-east,us-west/ap-south", k.Split)
+		return bad("--split %s: expected sides with / between them, like us-east,us-west/ap-south", k.Split)
 	case k.OneWay != "" && k.OneWay != api.DirectionIn && k.OneWay != api.DirectionOut:
-		return bad("--one-way=%s: want out or in", k.OneWay)
+		return bad("--one-way=%s: expected out or in", k.OneWay)
 	case k.For == 0:
 		return bad("--for is required: every fault has an end")
 	case k.For < api.MinFaultMS*time.Millisecond:
-		return bad("--for %s: want at least %s", k.For, api.MinFaultMS*time.Millisecond)
+		return bad("--for %s: expected at least %s", k.For, api.MinFaultMS*time.Millisecond)
 	case k.Delay < 0 || k.Delay > api.MaxDelayMS*time.Millisecond || k.Delay > 0 && k.Delay < time.Millisecond:
-		return bad("--delay %s: want 1ms to %s", k.Delay, api.MaxDelayMS*time.Millisecond)
+		return bad("--delay %s: expected 1ms to %s", k.Delay, api.MaxDelayMS*time.Millisecond)
 	}
 	return nil
 }

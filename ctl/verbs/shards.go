@@ -29,7 +29,7 @@ its place is complete. LAG is how many log entries the slowest copy is behind th
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgument(fmt.Sprintf("%q is no command of tidalctl shards", args[0]), "tidalctl shards", "tidalctl shards reset NUMBER")
+				return badArgument(fmt.Sprintf("%q is not a command of tidalctl shards", args[0]), "tidalctl shards", "tidalctl shards reset NUMBER")
 			}
 			return nil
 		},

@@ -49,7 +49,7 @@ ok, 10 for degraded, 11 for critical or unknown.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case cmd.Flags().Changed("watch") && watch < minWatch:
-				return badArgument(fmt.Sprintf("--watch %s: want at least %s", watch, minWatch))
+				return badArgument(fmt.Sprintf("--watch %s: expected at least %s", watch, minWatch))
 			case exitCode && watch > 0:
 				return badArgument("--exit-code and --watch cannot be combined")
 			case watch > 0:

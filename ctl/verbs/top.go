@@ -90,15 +90,15 @@ func (o *topOptions) check(speedGiven bool) error {
 	}
 	switch {
 	case o.Interval < minInterval || o.Interval > maxInterval:
-		return bad("--interval %s: want %s to %s", o.Interval, minInterval, maxInterval)
+		return bad("--interval %s: expected %s to %s", o.Interval, minInterval, maxInterval)
 	case o.Record != "" && o.Replay != "":
 		return bad("--record and --replay cannot be combined")
 	case speedGiven && o.Replay == "":
 		return bad("--speed needs --replay")
 	case !slices.Contains(themes, o.Theme):
-		return bad("--theme %s: want %s", o.Theme, strings.Join(themes, ", "))
+		return bad("--theme %s: expected %s", o.Theme, strings.Join(themes, ", "))
 	case !(o.Speed > 0 && o.Speed <= 1000):
-		return bad("--speed %g: want more than 0, at most 1000", o.Speed)
+		return bad("--speed %g: expected more than 0, at most 1000", o.Speed)
 	}
 	return nil
 }

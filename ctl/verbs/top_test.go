@@ -61,8 +61,8 @@ func TestTop_Refuses(t *testing.T) {
 		errs []string
 	}{
 		{[]string{"top"}, ctl.ExitUsage, []string{"needs a terminal", "tidalctl status --watch", "tidalctl top --once"}},
-		{[]string{"top", "--interval", "10ms"}, ctl.ExitUsage, []string{"want 250ms to 1m0s"}},
-		{[]string{"top", "--theme", "pink"}, ctl.ExitUsage, []string{"want auto, dark, light"}},
+		{[]string{"top", "--interval", "10ms"}, ctl.ExitUsage, []string{"expected 250ms to 1m0s"}},
+		{[]string{"top", "--theme", "pink"}, ctl.ExitUsage, []string{"expected auto, dark, light"}},
 		{[]string{"top", "--speed", "2"}, ctl.ExitUsage, []string{"--speed needs --replay"}},
 		{[]string{"top", "--once", "--replay", exists, "--record", "x"}, ctl.ExitUsage, []string{"cannot be combined"}},
 		{[]string{"top", "--once", "--replay", exists, "--speed", "NaN"}, ctl.ExitUsage, []string{"--speed"}},

@@ -182,7 +182,7 @@ func diskExplanations() []Explanation {
 			[]string{"name another directory with --data-dir or TIDAL_DATA_DIR", "if it is the right directory, move the other files away"}},
 		{"locked", start, "Another process uses the data directory", "Only one process can use a directory at a time. The message names the process, if it is visible.", []string{"stop that process, or name another directory with --data-dir"}},
 		{"log_corrupt", quarantine, "The log is damaged",
-			"A damaged record precedes an intact one, or a segment is missing. The replica is closed and gets new data from another member automatically. (A last write that a crash has cut off is repaired at the start and is no damage.)",
+			"A damaged record precedes an intact one, or a segment is missing. The replica is closed and gets new data from another member automatically. (A last write that a crash has cut off is repaired at the start and does not count as damage.)",
 			[]string{why, reseed, "tidald wal verify DIR"}},
 		{"log_write", quarantine, "The log could not be written",
 			"A write or a sync of the log has failed, so it is not known what is on the disk. The replica is closed. As soon as the disk works, the member verifies its log and continues. If entries are missing, it gets new data from another member.",

@@ -414,12 +414,12 @@ func TestMachine_RefusesRecordByRecord(t *testing.T) {
 	want := []command.Refusal{
 		{Record: 1, Code: "unknown_collection", Detail: `there is no collection "nowhere"`},
 		{Record: 2, Code: "unknown_signal", Detail: `collection "default" has no signal "like"`},
-		{Record: 3, Code: "bad_request", Detail: "weight is 0/1000, want 1 to 1000000000"},
-		{Record: 4, Code: "bad_request", Detail: "weight is 1000000001/1000, want 1 to 1000000000"},
+		{Record: 3, Code: "bad_request", Detail: "weight is 0/1000, expected 1 to 1000000000"},
+		{Record: 4, Code: "bad_request", Detail: "weight is 1000000001/1000, expected 1 to 1000000000"},
 		{Record: 5, Code: "bad_request", Detail: `item: id "a\xff" is not valid UTF-8`},
 		{Record: 6, Code: "bad_request", Detail: "item: id is empty"},
 		{Record: 7, Code: "bad_request", Detail: "item: id is empty"},
-		{Record: 8, Code: "bad_request", Detail: "attributes are no JSON object"},
+		{Record: 8, Code: "bad_request", Detail: "the attributes are not a JSON object"},
 		{Record: 9, Code: "unknown_collection", Detail: `there is no collection "nowhere"`},
 	}
 	if !reflect.DeepEqual(got.Refused, want) || got.Created {
@@ -502,11 +502,11 @@ func TestMachine_OtherErrorsCommitNothing(t *testing.T) {
 		bad  *pb.Entry
 		want string
 	}{
-		{"malformed", entry(3, []byte{1, 1}), "apply entry 2/3: malformed writes payload: cut short: want 8 more bytes, have 0"},
+		{"malformed", entry(3, []byte{1, 1}), "apply entry 2/3: malformed writes payload: cut short: expected 8 more bytes, have 0"},
 		{"gap", entry(4, good), "apply entry 2/4: it does not follow entry 2/2"},
 		{"repeated", entry(2, good), "apply entry 2/2: it does not follow entry 2/2"},
 		{"term falls", older, "apply entry 1/3: it does not follow entry 2/2"},
-		{"bad roster", entry(3, []byte{2, 1}), "apply entry 2/3: roster record: cut short: want 1 more byte, have 0"},
+		{"bad roster", entry(3, []byte{2, 1}), "apply entry 2/3: roster record: cut short: expected 1 more byte, have 0"},
 	} {
 		g := newGroup(t)
 		err := g.m.Apply([]*Run{{Entries: []*pb.Entry{entry(2, good), tc.bad}}})

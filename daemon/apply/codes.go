@@ -127,7 +127,7 @@ func scrubCodes(view *state.View, pace func(bytes int) error) error {
 		return nil
 	})
 	if err == nil && have != want {
-		err = wrong("there are %d, want %d", have, want)
+		err = wrong("there are %d, expected %d", have, want)
 	}
 	return err
 }

@@ -28,7 +28,7 @@ func (e *MismatchError) Error() string {
 	if e.Detail != "" {
 		return fmt.Sprintf("state at %s: %s: %s", e.At, e.What, e.Detail)
 	}
-	return fmt.Sprintf("state at %s: the pairs of %s add up to %s, want %s", e.At, e.What, e.Have, e.Want)
+	return fmt.Sprintf("state at %s: the pairs of %s add up to %s, expected %s", e.At, e.What, e.Have, e.Want)
 }
 
 // Digest computes the digest of view from its pairs alone, on the given number of goroutines.

@@ -205,7 +205,7 @@ func (w *writer) signal(s command.Signal) (done, error) {
 		return refuse(command.CodeUnknownSignal, "collection %q has no signal %q", s.Collection, s.Type), nil
 	}
 	if s.Milli < entity.MinMilli || s.Milli > entity.MaxMilli {
-		return refuse(command.CodeBadRequest, "weight is %d/1000, want %d to %d", s.Milli, entity.MinMilli, entity.MaxMilli), nil
+		return refuse(command.CodeBadRequest, "weight is %d/1000, expected %d to %d", s.Milli, entity.MinMilli, entity.MaxMilli), nil
 	}
 	if err := entity.CheckID(s.Item); err != nil {
 		return refuse(command.CodeBadRequest, "item: %v", err), nil
@@ -306,7 +306,7 @@ func (w *writer) item(i command.Item) (done, error) {
 		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	if len(i.Attrs) == 0 || i.Attrs[0] != '{' {
-		return refuse(command.CodeBadRequest, "attributes are no JSON object"), nil
+		return refuse(command.CodeBadRequest, "the attributes are not a JSON object"), nil
 	}
 	if err := c.CheckAttributes(i.Attrs); err != nil {
 		return refuse(command.CodeAttributeMismatch, "collection %q: %v", c.Name, err), nil

@@ -49,13 +49,13 @@ func readSecret(path string, maxBytes int64) (_ []byte, err error) {
 		return nil, &FileError{Path: path, Detail: "stat", Err: cause(err)}
 	}
 	if !info.Mode().IsRegular() {
-		return nil, &FileError{Path: path, Detail: "is no regular file"}
+		return nil, &FileError{Path: path, Detail: "is not a regular file"}
 	}
 	if perm := info.Mode().Perm(); perm&0o037 != 0 {
 		return nil, &FileError{Path: path, Detail: fmt.Sprintf("has mode %04o: others must not read it, nor its group write it; chmod 600 %s", perm, path)}
 	}
 	if info.Size() > maxBytes {
-		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, want up to %d", info.Size(), maxBytes)}
+		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, expected up to %d", info.Size(), maxBytes)}
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxBytes))
 	if err != nil {

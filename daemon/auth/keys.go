@@ -109,7 +109,7 @@ func (k *Keys) parse(text []byte) error {
 	case len(wrong) > 0:
 		return errors.New(strings.Join(wrong, "; "))
 	case len(k.all) == before:
-		return errors.New("contains no key; want " + keyFileForm)
+		return errors.New("contains no key; expected " + keyFileForm)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func parseKey(fields []string) (apiKey, error) {
 	case 1:
 	case 3:
 		if !IsKeyName(fields[0]) {
-			return key, errors.New("the name has up to 63 letters, digits, dashes, dots and underscores, and is not " + unnamedKey + "; want " + keyFileForm)
+			return key, errors.New("the name must have up to 63 letters, digits, dashes, dots and underscores, and must not be " + unnamedKey + "; expected " + keyFileForm)
 		}
 		var err error
 		if key.Roles, err = parseRoles(fields[1]); err != nil {
@@ -159,13 +159,13 @@ func parseKey(fields []string) (apiKey, error) {
 		}
 		key.Name = fields[0]
 	default:
-		return key, fmt.Errorf("%d fields; want %s", len(fields), keyFileForm)
+		return key, fmt.Errorf("%d fields; expected %s", len(fields), keyFileForm)
 	}
 	if what := notAKey(secret, len(fields) == 1); what != "" {
-		return key, fmt.Errorf("%s is no key (a comment begins with #); want %s", what, keyFileForm)
+		return key, fmt.Errorf("%s is not a key (a comment begins with #); expected %s", what, keyFileForm)
 	}
 	if err := checkKey(secret); err != nil {
-		return key, fmt.Errorf("%w; want %s", err, keyFileForm)
+		return key, fmt.Errorf("%w; expected %s", err, keyFileForm)
 	}
 	key.sum = sha256.Sum256([]byte(secret))
 	return key, nil
@@ -177,7 +177,7 @@ func parseRoles(list string) ([]Role, error) {
 		r := Role(word)
 		switch {
 		case !slices.Contains(Roles(), r):
-			return nil, fmt.Errorf("role %d is none of %s; want %s", len(roles)+1, joined(Roles()), keyFileForm)
+			return nil, fmt.Errorf("role %d is not one of %s; expected %s", len(roles)+1, joined(Roles()), keyFileForm)
 		case slices.Contains(roles, r):
 			return nil, fmt.Errorf("the role %s is listed twice", r)
 		}
@@ -224,7 +224,7 @@ func (k *Keys) Warning() string {
 	for i, n := range k.bare {
 		lines[i] = "line " + strconv.Itoa(n)
 	}
-	return fmt.Sprintf("%s: a key without a name has all roles; want %s", strings.Join(lines, ", "), keyFileForm)
+	return fmt.Sprintf("%s: a key without a name has all roles; expected %s", strings.Join(lines, ", "), keyFileForm)
 }
 
 // Doubts returns a sentence for each line of the file whose key is valid, but probably not what was meant, such as a key

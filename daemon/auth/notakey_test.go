@@ -25,7 +25,7 @@ func TestLoadKeys_RefusesWhatIsPlainlyNoKey(t *testing.T) {
 		"other read <put-the-key-here>", "other read ****************",
 	} {
 		_, err := LoadKeys(write(t, 0o600, "gateway read "+secretA+"\n"+line+"\n"), "")
-		if err == nil || !strings.Contains(err.Error(), "line 2: ") || !strings.Contains(err.Error(), "is no key") || strings.Contains(err.Error(), line) {
+		if err == nil || !strings.Contains(err.Error(), "line 2: ") || !strings.Contains(err.Error(), "is not a key") || strings.Contains(err.Error(), line) {
 			t.Errorf("%s: got %v, want an error that line 2 is no key, without its text", line, err)
 		}
 	}

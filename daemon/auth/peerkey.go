@@ -134,7 +134,7 @@ func ReadPeerKeys(path string) ([]string, error) {
 		return nil, err
 	}
 	if len(b) == 0 || len(b)%PeerKeyBytes != 0 {
-		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, want %d for each key: (umask 077; head -c %d /dev/urandom > peer.key) makes one", len(b), PeerKeyBytes, PeerKeyBytes)}
+		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, expected %d for each key: (umask 077; head -c %d /dev/urandom > peer.key) makes one", len(b), PeerKeyBytes, PeerKeyBytes)}
 	}
 	var keys []string
 	for key := range slices.Chunk(b, PeerKeyBytes) {

@@ -21,7 +21,7 @@ func TestLoadKeys_RefusesPlaceholders(t *testing.T) {
 		for _, field := range fields {
 			for _, line := range []string{field, "other read " + field} {
 				_, err := LoadKeys(write(t, 0o600, "gateway read "+secretA+"\n"+line+"\n"), "")
-				if err == nil || !strings.Contains(err.Error(), "line 2: ") || !strings.Contains(err.Error(), cause+" is no key") || strings.Contains(err.Error(), field) {
+				if err == nil || !strings.Contains(err.Error(), "line 2: ") || !strings.Contains(err.Error(), cause+" is not a key") || strings.Contains(err.Error(), field) {
 					t.Errorf("%s: got %v, want an error that line 2 is %s, without its text", line, err, cause)
 				}
 			}

@@ -310,7 +310,7 @@ func (e *NotFoundError) Error() string {
 	if len(e.Has) == 0 {
 		return fmt.Sprintf("there is no backup %q", e.ID)
 	}
-	return fmt.Sprintf("there is no single backup %q, but %s", e.ID, strings.Join(e.Has, ", "))
+	return fmt.Sprintf("%q matches several backups: %s", e.ID, strings.Join(e.Has, ", "))
 }
 
 // Find returns the backup whose id begins with id; empty: the newest.

@@ -19,7 +19,7 @@ type Dir struct{ Path string }
 // Open returns the store at place: a directory.
 func Open(place string) (Store, error) {
 	if scheme, _, ok := strings.Cut(place, "://"); ok {
-		return nil, fmt.Errorf("%s: want a directory; copy the backup from %s with tidalctl backup copy", place, scheme)
+		return nil, fmt.Errorf("%s: expected a directory; copy the backup from %s with tidalctl backup copy", place, scheme)
 	}
 	if place == "" {
 		return nil, errors.New("the directory of the backups is missing")

@@ -22,7 +22,7 @@ func ParsePart(s string) (Part, error) {
 	n, err := strconv.ParseUint(number, 10, 32)
 	m, bad := strconv.ParseUint(of, 10, 32)
 	if err != nil || bad != nil || n < 1 || n > m || m > MaxParts {
-		return Part{}, fmt.Errorf("%q is not a part: want one like 2/4, of at most %d parts", s, MaxParts)
+		return Part{}, fmt.Errorf("%q is not a part: expected a value like 2/4, of at most %d parts", s, MaxParts)
 	}
 	return Part{uint32(n), uint32(m)}, nil
 }

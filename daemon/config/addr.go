@@ -55,14 +55,14 @@ func checkAddr(addr string, use addrUse) error {
 	}
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return fmt.Errorf("%q is no address: want HOST:PORT", addr)
+		return fmt.Errorf("%q is not an address: expected HOST:PORT", addr)
 	}
 	low := 1
 	if use == toListen {
 		low = 0
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < low || n > 65535 || strconv.Itoa(n) != port {
-		return fmt.Errorf("%q: the port is %q; want %d to 65535", addr, port, low)
+		return fmt.Errorf("%q: the port is %q; expected %d to 65535", addr, port, low)
 	}
 	ip, err := netip.ParseAddr(host)
 	switch {
@@ -115,9 +115,9 @@ func checkName(name string, at Problem, ps *problems) bool {
 	case name == "":
 		at.Detail = "is required"
 	case len(name) > maxNameBytes:
-		at.Detail = fmt.Sprintf("has %d bytes; want up to %d", len(name), maxNameBytes)
+		at.Detail = fmt.Sprintf("has %d bytes; expected up to %d", len(name), maxNameBytes)
 	case !nameShape.MatchString(name):
-		at.Detail = fmt.Sprintf("is %q; want letters, digits, dashes, dots and underscores, like us-east", name)
+		at.Detail = fmt.Sprintf("is %q; expected letters, digits, dashes, dots and underscores, like us-east", name)
 	default:
 		return true
 	}

@@ -416,7 +416,7 @@ func checkTimings(c *Config, doc *document, ps *problems) {
 	}
 	if timeout := e.Tick * time.Duration(e.ElectionTicks); timeout < minElection || timeout > maxElection {
 		ps.add(max(doc.Election.Tick.line, doc.Election.ElectionTicks.line), "election.election_ticks",
-			"is %d; with election.tick, which is %s, a member campaigns after %s without a leader; want %s to %s", e.ElectionTicks, e.Tick, timeout, minElection, maxElection)
+			"is %d; with election.tick, which is %s, a member campaigns after %s without a leader; expected %s to %s", e.ElectionTicks, e.Tick, timeout, minElection, maxElection)
 	}
 	// What a member does for another one must end before that one stops waiting.
 	request := doc.Forward.Request.line

@@ -208,15 +208,15 @@ func TestParse_Refuses(t *testing.T) {
 		}},
 		{"key twice", named("drills: {enabled: true}\ndrills: {enabled: false}\n"), Flags{Name: "us-east"}, none, []string{`t.yaml:10: mapping key "drills" already defined at line 9`}},
 		{"types", named("election: {tick: 20, heartbeat_ticks: x}\nclock: {max_drift: 1s5}\nforward: []\n"), Flags{Name: "us-east"}, none, []string{
-			`t.yaml:9: "20" is no duration: want a number with its unit, like 500ms or 3s`,
-			"t.yaml:9: `x` is no int",
-			`t.yaml:10: "1s5" is no duration`,
-			"t.yaml:11: a seq stands where several keys belong",
+			`t.yaml:9: "20" is not a duration: expected a number with its unit, like 500ms or 3s`,
+			"t.yaml:9: `x` is not of type int",
+			`t.yaml:10: "1s5" is not a duration`,
+			"t.yaml:11: a seq is not a mapping of keys to values",
 		}},
 		{"ranges", named("election: {tick: 1h}\nclock: {max_drift: -1s}\nreplication: {ack: local}\n"), Flags{Name: "us-east"}, none, []string{
-			"t.yaml:9: election.tick: is 1h0m0s; want 1ms to 10s",
-			"t.yaml:10: clock.max_drift: is -1s; want 1ms to 1m0s",
-			`t.yaml:11: replication.ack: is "local"; want quorum or leader`,
+			"t.yaml:9: election.tick: is 1h0m0s; expected 1ms to 10s",
+			"t.yaml:10: clock.max_drift: is -1s; expected 1ms to 1m0s",
+			`t.yaml:11: replication.ack: is "local"; expected quorum or leader`,
 		}},
 		{"heartbeat above election", named("election:\n  heartbeat_ticks: 20\n"), Flags{Name: "us-east"}, none, []string{
 			"t.yaml:10: election.election_ticks: is 10; it must be above election.heartbeat_ticks, which is 20",
@@ -225,10 +225,10 @@ func TestParse_Refuses(t *testing.T) {
 			"t.yaml:11: election.election_ticks: is 14; it must be at least 5 times election.heartbeat_ticks, which is 3",
 		}},
 		{"election timeout too short", named("election: {tick: 2ms, election_ticks: 20}\n"), Flags{Name: "us-east"}, none, []string{
-			"t.yaml:9: election.election_ticks: is 20; with election.tick, which is 2ms, a member campaigns after 40ms without a leader; want 50ms to 1m0s",
+			"t.yaml:9: election.election_ticks: is 20; with election.tick, which is 2ms, a member campaigns after 40ms without a leader; expected 50ms to 1m0s",
 		}},
 		{"election timeout too long", named("election: {tick: 10s}\n"), Flags{Name: "us-east"}, none, []string{
-			"t.yaml:9: election.election_ticks: is 10; with election.tick, which is 10s, a member campaigns after 1m40s without a leader; want 50ms to 1m0s",
+			"t.yaml:9: election.election_ticks: is 10; with election.tick, which is 10s, a member campaigns after 1m40s without a leader; expected 50ms to 1m0s",
 		}},
 		{"join that ends after its request", named("membership: {join_wait: 5s}\n"), Flags{Name: "us-east"}, none, []string{
 			"t.yaml:9: forward.request: is 5s; it must be above membership.join_wait, which is 5s",
@@ -237,8 +237,8 @@ func TestParse_Refuses(t *testing.T) {
 			"t.yaml:9: forward.request: is 5s; it must be above forward.connect, which is 5s",
 		}},
 		{"sizes and rates of next to nothing", named("replication: {log_segment: 1KiB, snapshot_rate: 1B, scrub_rate: 10KiB, scrub_every: 1ms}\n"), Flags{Name: "us-east"}, none, []string{
-			"t.yaml:9: replication.log_segment: is 1KiB; want 64KiB to 1GiB, or 0", "t.yaml:9: replication.snapshot_rate: is 1B; want 64KiB to 1TiB, or 0",
-			"t.yaml:9: replication.scrub_rate: is 10KiB; want 64KiB to 1TiB, or 0", "t.yaml:9: replication.scrub_every: is 1ms; want 100ms to 8784h0m0s, or 0",
+			"t.yaml:9: replication.log_segment: is 1KiB; expected 64KiB to 1GiB, or 0", "t.yaml:9: replication.snapshot_rate: is 1B; expected 64KiB to 1TiB, or 0",
+			"t.yaml:9: replication.scrub_rate: is 10KiB; expected 64KiB to 1TiB, or 0", "t.yaml:9: replication.scrub_every: is 1ms; expected 100ms to 8784h0m0s, or 0",
 		}},
 		{"log that is kept for no member", named("replication: {pin_cap: 1MiB}\n"), Flags{Name: "us-east"}, none, []string{
 			"t.yaml:9: replication.pin_cap: is 1MiB; it must be at least replication.log_keep, which is 256MiB",
@@ -260,11 +260,11 @@ func TestParse_Refuses(t *testing.T) {
 			"t.yaml:8: members[2].http_addr: 127.0.0.1:9501 is taken on line 4",
 		}},
 		{"malformed", "members:\n  - name: a b\n    grpc_addr: host\n    http_addr: 0.0.0.0:80\n  - name: c\n    grpc_addr: c:0\n    http_bind: x_y:1\n", Flags{Name: "c"}, none, []string{
-			`t.yaml:2: members[0].name: is "a b"; want letters`,
-			`t.yaml:3: members[0].grpc_addr: "host" is no address: want HOST:PORT`,
+			`t.yaml:2: members[0].name: is "a b"; expected letters`,
+			`t.yaml:3: members[0].grpc_addr: "host" is not an address: expected HOST:PORT`,
 			`t.yaml:4: members[0].http_addr: "0.0.0.0:80": others cannot connect to 0.0.0.0`,
 			`t.yaml:5: members[1].http_addr: is required: HOST:PORT`,
-			`t.yaml:6: members[1].grpc_addr: "c:0": the port is "0"; want 1 to 65535`,
+			`t.yaml:6: members[1].grpc_addr: "c:0": the port is "0"; expected 1 to 65535`,
 			`t.yaml:5: auth.key_file: HTTP would listen at x_y:1`,
 		}},
 		{"open without keys", "members: [{name: a, grpc_addr: \"a:1\", http_addr: \"10.0.0.1:2\"}]", Flags{}, none, []string{
@@ -279,7 +279,7 @@ func TestParse_Refuses(t *testing.T) {
 		{"client certificates without an authority", named("tls: {cert_file: c, key_file: k, require_client_cert: true}\n"), Flags{Name: "us-east"}, none, []string{"t.yaml:9: tls.require_client_cert: needs an authority"}},
 		{"API keys without a peer key", named("auth: {key_file: keys}\n"), Flags{Name: "us-east"}, none, []string{"t.yaml:9: auth.peer_key_file: is required where the API asks for keys"}},
 		{"open by flag", three, Flags{Name: "us-east", HTTP: ":80"}, env("TIDAL_GRPC", "nonsense", "TIDAL_METRICS", "x"), []string{
-			`TIDAL_GRPC: "nonsense" is no address`, `TIDAL_METRICS: "x" is no address`,
+			`TIDAL_GRPC: "nonsense" is not an address`, `TIDAL_METRICS: "x" is not an address`,
 			"t.yaml:2: auth.key_file: HTTP would listen at :80", "t.yaml:2: auth.peer_key_file: peers would be served at nonsense",
 		}},
 	} {
@@ -414,8 +414,8 @@ func TestParse_Events(t *testing.T) {
 		"  cluster: carts\n  publish: http://hub:9501":                                              "",
 		"  cluster: carts\n  labels: {region: eu}\n  publish: [{url: 'http://hub:1', key_file: k}]": "",
 		"  publish: http://hub:9501":                                                                "t.yaml:3: events.cluster: is missing: the name of this cluster in the fleet",
-		"  safety_scan_interval: 0s":                                                                "t.yaml:3: events.safety_scan_interval: is 0s; want 1s to 1h0m0s",
-		"  cluster: carts\n  publish: hub:9501":                                                     `t.yaml:4: events.publish: "hub:9501" is no URL of a hub, like http://hub:9501`,
+		"  safety_scan_interval: 0s":                                                                "t.yaml:3: events.safety_scan_interval: is 0s; expected 1s to 1h0m0s",
+		"  cluster: carts\n  publish: hub:9501":                                                     `t.yaml:4: events.publish: "hub:9501" is not the URL of a hub, like http://hub:9501`,
 		"  cluster: carts\n  publish: [{ur: 'http://h'}]":                                           `t.yaml:4: unknown key "ur"`,
 	} {
 		c, err := Parse("t.yaml", []byte(members+text), Flags{}, none)

@@ -134,7 +134,7 @@ func (s *setting[T]) UnmarshalYAML(n *yaml.Node) error {
 	} else if d, ok := any(&s.value).(*time.Duration); ok {
 		var err error
 		if *d, err = time.ParseDuration(n.Value); err != nil || n.Value == "0" {
-			return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: %q is no duration: want a number with its unit, like 500ms or 3s", n.Line, n.Value)}}
+			return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: %q is not a duration: expected a number with its unit, like 500ms or 3s", n.Line, n.Value)}}
 		}
 	} else if err := n.Decode(&s.value); err != nil {
 		return err
@@ -163,7 +163,7 @@ func (s setting[T]) within(ps *problems, key string, fallback, low, high T) T {
 		below, above = v < any(low).(size), v > any(high).(size)
 	}
 	if below || above {
-		ps.add(s.line, key, "is %v; want %v to %v", v, low, high)
+		ps.add(s.line, key, "is %v; expected %v to %v", v, low, high)
 		return fallback // so that nothing else is said of a value that is out of range anyway
 	}
 	return v
@@ -239,9 +239,9 @@ func decode(text []byte, ps *problems) *document {
 			}
 		}
 		if parts := wrongType.FindStringSubmatch(detail); parts != nil {
-			detail = fmt.Sprintf("%s is no %s", cmp.Or(parts[2], "a "+parts[1]), parts[3])
+			detail = fmt.Sprintf("%s is not of type %s", cmp.Or(parts[2], "a "+parts[1]), parts[3])
 			if strings.Contains(parts[3], ".") {
-				detail = fmt.Sprintf("%s stands where several keys belong", cmp.Or(parts[2], "a "+parts[1]))
+				detail = fmt.Sprintf("%s is not a mapping of keys to values", cmp.Or(parts[2], "a "+parts[1]))
 			}
 		}
 		ps.add(line, "", "%s", detail)
@@ -278,11 +278,11 @@ func (d *document) replication(ps *problems) Replication {
 	r := d.Replication
 	ack := r.Ack.or("quorum")
 	if ack != "quorum" && ack != "leader" {
-		ps.add(r.Ack.line, "replication.ack", "is %q; want quorum or leader", ack)
+		ps.add(r.Ack.line, "replication.ack", "is %q; expected quorum or leader", ack)
 	}
 	reseed := r.Reseed.or("auto")
 	if reseed != "auto" && reseed != "manual" {
-		ps.add(r.Reseed.line, "replication.reseed", "is %q; want auto or manual", reseed)
+		ps.add(r.Reseed.line, "replication.reseed", "is %q; expected auto or manual", reseed)
 	}
 	return Replication{
 		Ack:           ack,
@@ -306,7 +306,7 @@ func (d *document) membership(ps *problems) Membership {
 	m := d.Membership
 	lost := m.ReplaceLost.or("auto")
 	if lost != "auto" && lost != "manual" {
-		ps.add(m.ReplaceLost.line, "membership.replace_lost", "is %q; want auto or manual", lost)
+		ps.add(m.ReplaceLost.line, "membership.replace_lost", "is %q; expected auto or manual", lost)
 	}
 	return Membership{
 		JoinWait:      m.JoinWait.within(ps, "membership.join_wait", 4*time.Second, 100*time.Millisecond, 10*time.Minute),

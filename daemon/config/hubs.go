@@ -53,11 +53,11 @@ func (h *hubs) UnmarshalYAML(n *yaml.Node) error {
 		return &yaml.TypeError{Errors: []string{fmt.Sprintf("line %d: ", n.Line) + fmt.Sprintf(format, args...)}}
 	}
 	if n.Kind != yaml.SequenceNode {
-		return wrong(n, "want a URL, or a list of {url, key_file}")
+		return wrong(n, "expected a URL, or a list of {url, key_file}")
 	}
 	for _, item := range n.Content {
 		if item.Kind != yaml.MappingNode {
-			return wrong(item, "want {url, key_file}")
+			return wrong(item, "expected {url, key_file}")
 		}
 		var d declaredHub
 		for i := 0; i < len(item.Content); i += 2 {
@@ -87,7 +87,7 @@ func (d *document) events(ps *problems) Events {
 	for _, h := range e.Publish.value {
 		u, err := url.Parse(h.url)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" {
-			ps.add(e.Publish.line, "events.publish", "%q is no URL of a hub, like http://hub:9501", h.url)
+			ps.add(e.Publish.line, "events.publish", "%q is not the URL of a hub, like http://hub:9501", h.url)
 		}
 		out.Publish = append(out.Publish, Hub{URL: h.url, KeyFile: beside(ps.file, h.keyFile)})
 	}

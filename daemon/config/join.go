@@ -58,11 +58,11 @@ func ParseSeed(s string) (string, error) {
 	u, err := url.Parse(s)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return "", fmt.Errorf("%q is no URL of a member: want http://HOST:PORT", s)
+		return "", fmt.Errorf("%q is not the URL of a member: expected http://HOST:PORT", s)
 	case u.User != nil:
 		return "", fmt.Errorf("%q: credentials do not belong in a URL; members show the peer key (auth.peer_key_file)", u.Redacted())
 	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		return "", fmt.Errorf("%q: a path, query or fragment does not belong here: want http://HOST:PORT", s)
+		return "", fmt.Errorf("%q: a path, query or fragment does not belong here: expected http://HOST:PORT", s)
 	}
 	return u.Scheme + "://" + u.Host, nil
 }
@@ -82,7 +82,7 @@ func (o option) isTrue(ps *problems) bool {
 	case "1", "true", "yes":
 		return true
 	}
-	ps.all = append(ps.all, Problem{Key: o.key, Detail: fmt.Sprintf("is %q; want true or false", o.value)})
+	ps.all = append(ps.all, Problem{Key: o.key, Detail: fmt.Sprintf("is %q; expected true or false", o.value)})
 	return false
 }
 

@@ -36,7 +36,7 @@ func parseSize(s string) (size, error) {
 		}
 		return size(n) * u.bytes, nil
 	}
-	return 0, fmt.Errorf("%q is no size: want a whole number with its unit, like 64KiB, 256MiB or 4GiB", s)
+	return 0, fmt.Errorf("%q is not a size: expected a whole number with its unit, like 64KiB, 256MiB or 4GiB", s)
 }
 
 // String writes a size in the largest unit that divides it.

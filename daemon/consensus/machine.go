@@ -607,7 +607,7 @@ func (m *Machine) noteSyncAt(ents []*pb.Entry) {
 // frame makes a frame for the log of what raft asks to append.
 func (m *Machine) frame(msg *pb.Message) error {
 	if msg.GetSnapshot() != nil {
-		return errors.New("raft wants to install a snapshot")
+		return errors.New("raft asked to install a snapshot")
 	}
 	was := m.hs
 	if msg.Term != nil { // present, not merely above 0: without it the getters say 0

@@ -24,7 +24,7 @@ func flaw(m *pb.Message, self uint64) string {
 	}
 	switch from := m.GetFrom(); {
 	case from == raft.None || from == self || raft.IsLocalMsgTarget(from):
-		return "the sender is no other member"
+		return "the sender is not another member"
 	case m.GetTo() != self:
 		return fmt.Sprintf("for member %d, this is %d", m.GetTo(), self)
 	case (m.GetTerm() == 0) != (m.GetType() == pb.MsgReadIndex):

@@ -40,7 +40,7 @@ func (d *Data) Snapshot(ctx context.Context, of string) (api.Snapshot, error) {
 	number, isShard := backup.NumberOf(of, backup.PartShard)
 	after, isLog := backup.NumberOf(of, backup.PartLog)
 	if of != "" && of != backup.PartState && !isShard && !isLog {
-		return api.Snapshot{}, api.BadField("of", "is %q; want state, shard-NUMBER or log-INDEX", of)
+		return api.Snapshot{}, api.BadField("of", "is %q; expected state, shard-NUMBER or log-INDEX", of)
 	}
 	r, err := d.opts.Replica()
 	if err != nil {
@@ -149,7 +149,7 @@ func (d *Data) stage(ctx context.Context, lend func() (*snapshot.Lease, error)) 
 func (d *Data) SnapshotFile(ctx context.Context, id, name string) (size int64, write func(io.Writer) error, err error) {
 	raw, err := hex.DecodeString(id)
 	if err != nil || len(raw) != len(snapshot.ID{}) {
-		return 0, nil, api.BadField("id", "is %q; want 32 hex digits", id)
+		return 0, nil, api.BadField("id", "is %q; expected 32 hex digits", id)
 	}
 	if e, ok := snapshot.ParseEntries(name); ok && d.opts.Backups != nil {
 		s, write, err := d.logSnapshot(ctx, e)

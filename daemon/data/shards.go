@@ -77,9 +77,13 @@ type ShardUnavailableError struct{ Shards []api.UnavailableShard }
 func (e *ShardUnavailableError) Error() string {
 	all := make([]string, len(e.Shards))
 	for i, s := range e.Shards {
-		all[i] = fmt.Sprintf("shard %d, which %s hold", s.Shard, strings.Join(s.Members, " and "))
+		where := "no member has a copy"
+		if len(s.Members) > 0 {
+			where = "on " + strings.Join(s.Members, " and ")
+		}
+		all[i] = fmt.Sprintf("shard %d (%s)", s.Shard, where)
 	}
-	return "no response from " + strings.Join(all, ", or ")
+	return "no response from " + strings.Join(all, ", ")
 }
 
 // Problem implements api.ClientError.

@@ -79,7 +79,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, errors.New("datadir: Path is required")
 	}
 	if o.Name == "" || len(o.Name) > maxNameBytes {
-		return o, fmt.Errorf("datadir: Name has %d bytes, want 1 to %d", len(o.Name), maxNameBytes)
+		return o, fmt.Errorf("datadir: Name has %d bytes, expected 1 to %d", len(o.Name), maxNameBytes)
 	}
 	if o.FS == nil {
 		o.FS = vfs.Default

@@ -110,7 +110,7 @@ func (g *Group) Reseed() (r Reseed, pending bool, err error) {
 // SetReseed stores r durably, in place of an earlier reseed. It cuts a detail that is too long.
 func (g *Group) SetReseed(r Reseed) error {
 	if r.Reason == "" || len(r.Reason) > maxReasonBytes {
-		return fmt.Errorf("store the reseed of group %s: a reason of %d bytes, want 1 to %d", g.id, len(r.Reason), maxReasonBytes)
+		return fmt.Errorf("store the reseed of group %s: a reason of %d bytes, expected 1 to %d", g.id, len(r.Reason), maxReasonBytes)
 	}
 	r.Detail = strings.ToValidUTF8(r.Detail[:min(len(r.Detail), maxDetailBytes)], "")
 	if err := durable.WriteFile(g.d.opts.FS, g.path(reseedName), r.encode()); err != nil {

@@ -169,7 +169,7 @@ func (v votes) slot() []byte {
 // decodeVotes returns the newest votes from the content b of the file called name.
 func decodeVotes(name string, b []byte) (votes, error) {
 	if len(b) != votesBytes {
-		return votes{}, &durable.CorruptError{File: name, Detail: fmt.Sprintf("%d bytes, want %d", len(b), votesBytes)}
+		return votes{}, &durable.CorruptError{File: name, Detail: fmt.Sprintf("%d bytes, expected %d", len(b), votesBytes)}
 	}
 	const headBytes = durable.EnvelopeBytes + len(ident.Incarnation{})
 	incarnation, err := votesFormat().Decode(name, b[:headBytes])

@@ -63,14 +63,14 @@ func (e *UsageError) Error() string { return e.Detail }
 
 func (o Options) validate() error {
 	if o.Nodes < 1 || o.Nodes > len(Names()) {
-		return &UsageError{fmt.Sprintf("--nodes %d: want 1 to %d", o.Nodes, len(Names()))}
+		return &UsageError{fmt.Sprintf("--nodes %d: expected 1 to %d", o.Nodes, len(Names()))}
 	}
 	for _, b := range []struct {
 		flag string
 		base int
 	}{{"--http-base", o.HTTPBase}, {"--grpc-base", o.GRPCBase}} {
 		if b.base < 1 || b.base+o.Nodes > 65535 {
-			return &UsageError{fmt.Sprintf("%s %d: want 1 to %d", b.flag, b.base, 65535-o.Nodes)}
+			return &UsageError{fmt.Sprintf("%s %d: expected 1 to %d", b.flag, b.base, 65535-o.Nodes)}
 		}
 	}
 	if d := o.HTTPBase - o.GRPCBase; d > -o.Nodes && d < o.Nodes {
@@ -80,7 +80,7 @@ func (o Options) validate() error {
 		return err
 	}
 	if o.For < 0 {
-		return &UsageError{fmt.Sprintf("--for %s: want a positive duration", o.For)}
+		return &UsageError{fmt.Sprintf("--for %s: expected a positive duration", o.For)}
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func refuseForeign(dir string) error {
 	if err == nil && bytes.HasPrefix(config, []byte(configHead)) {
 		return nil
 	}
-	return &UsageError{fmt.Sprintf("--dir: %s holds %s, and is no directory of an earlier run (its %s does not say so): name one that is empty or not there; nothing was changed",
+	return &UsageError{fmt.Sprintf("--dir: %s holds %s, and is not the directory of an earlier run (its %s does not say so): choose a directory that is empty or does not exist; nothing was changed",
 		dir, entries[0].Name(), configName)}
 }
 
@@ -246,7 +246,7 @@ func (o Options) settings() (map[string]map[string]string, error) {
 		key, value, ok := strings.Cut(s, "=")
 		block, key, nested := strings.Cut(key, ".")
 		if !ok || !nested || block == "" || key == "" || value == "" || strings.ContainsAny(s, "\n") || strings.ContainsAny(block+key, ":#") {
-			return nil, &UsageError{fmt.Sprintf("--set %q: want block.key=value", s)}
+			return nil, &UsageError{fmt.Sprintf("--set %q: expected block.key=value", s)}
 		}
 		if all[block] == nil {
 			all[block] = map[string]string{}

@@ -75,21 +75,21 @@ func (f Format) Decode(name string, b []byte) ([]byte, error) {
 		return corrupt("%d bytes, the envelope alone has %d", len(b), EnvelopeBytes)
 	}
 	if got := string(b[:magicBytes]); got != f.Magic {
-		return corrupt("magic %q, want %q", got, f.Magic)
+		return corrupt("magic %q, expected %q", got, f.Magic)
 	}
 	payload := b[EnvelopeBytes:]
 	if want := binary.LittleEndian.Uint32(b[12:]); uint64(want) != uint64(len(payload)) {
-		return corrupt("payload of %d bytes, want %d", len(payload), want)
+		return corrupt("payload of %d bytes, expected %d", len(payload), want)
 	}
 	if got, want := checksum(b[:crcOffset], payload), binary.LittleEndian.Uint32(b[crcOffset:]); got != want {
-		return corrupt("checksum %08x, want %08x", got, want)
+		return corrupt("checksum %08x, expected %08x", got, want)
 	}
 	// The checksum holds: from here on the file is as it was written.
 	if have := binary.LittleEndian.Uint16(b[8:]); have != f.Version {
 		return nil, &VersionError{File: name, Have: have, Max: f.Version}
 	}
 	if zero := binary.LittleEndian.Uint16(b[10:]); zero != 0 {
-		return corrupt("reserved field is %d, want 0", zero)
+		return corrupt("reserved field is %d, expected 0", zero)
 	}
 	return payload, nil
 }

@@ -69,7 +69,7 @@ func (s *Schema) CheckAttributes(attrs []byte) error {
 	for _, a := range s.Attributes {
 		v, ok := AttributeOf(attrs, AppendString(nil, a.Name))
 		if ok && v[0] != 'n' && !a.Type.fits(v) {
-			return fmt.Errorf("attribute %q is no %s", a.Name, a.Type)
+			return fmt.Errorf("attribute %q is not of type %s", a.Name, a.Type)
 		}
 	}
 	return nil

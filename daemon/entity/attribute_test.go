@@ -53,12 +53,12 @@ func TestSchema_CheckAttributes(t *testing.T) {
 		`{"b":true,"l":["x"],"n":-1,"other":{},"s":"x"}`: "",
 		`{"b":false,"l":[],"n":0,"s":""}`:                "",
 		`{"b":null,"l":null,"n":null,"s":null}`:          "",
-		`{"b":1}`:                                        `attribute "b" is no bool`,
-		`{"l":"x"}`:                                      `attribute "l" is no strings`,
-		`{"l":["x",1]}`:                                  `attribute "l" is no strings`,
-		`{"n":"1"}`:                                      `attribute "n" is no number`,
-		`{"s":["a"]}`:                                    `attribute "s" is no string`,
-		`{"s":{"s":"a"}}`:                                `attribute "s" is no string`,
+		`{"b":1}`:                                        `attribute "b" is not of type bool`,
+		`{"l":"x"}`:                                      `attribute "l" is not of type strings`,
+		`{"l":["x",1]}`:                                  `attribute "l" is not of type strings`,
+		`{"n":"1"}`:                                      `attribute "n" is not of type number`,
+		`{"s":["a"]}`:                                    `attribute "s" is not of type string`,
+		`{"s":{"s":"a"}}`:                                `attribute "s" is not of type string`,
 	} {
 		got := ""
 		if err := s.CheckAttributes([]byte(attrs)); err != nil {

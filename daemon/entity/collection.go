@@ -354,7 +354,7 @@ func (s *Schema) Clone() Schema {
 func (s *Schema) Validate() error {
 	switch {
 	case s.HalfLife < MinHalfLife || s.HalfLife > MaxHalfLife || s.HalfLife%time.Millisecond != 0:
-		return fmt.Errorf("half-life %s, want whole milliseconds from %s to %s", s.HalfLife, MinHalfLife, MaxHalfLife)
+		return fmt.Errorf("half-life %s, expected whole milliseconds from %s to %s", s.HalfLife, MinHalfLife, MaxHalfLife)
 	case s.Dimension < 0 || s.Dimension > MaxDimension:
 		return fmt.Errorf("dimension %d, limit %d", s.Dimension, MaxDimension)
 	case len(s.Types) > MaxTypes:

@@ -15,7 +15,7 @@ func EncodeFeatures(c ident.Capabilities) []byte {
 // DecodeFeatures reads what EncodeFeatures wrote. Other bytes give a *FormatError.
 func DecodeFeatures(b []byte) (ident.Capabilities, error) {
 	if len(b) != 8 {
-		return 0, &FormatError{Record: "features", Detail: fmt.Sprintf("%d bytes, want 8", len(b))}
+		return 0, &FormatError{Record: "features", Detail: fmt.Sprintf("%d bytes, expected 8", len(b))}
 	}
 	return ident.Capabilities(binary.LittleEndian.Uint64(b)), nil
 }

@@ -100,7 +100,7 @@ func ParseRankValue(value []byte) (uint32, error) {
 	case 4:
 		return binary.LittleEndian.Uint32(value), nil
 	}
-	return 0, &FormatError{Record: "rank", Detail: fmt.Sprintf("%d bytes, want 0 or 4", len(value))}
+	return 0, &FormatError{Record: "rank", Detail: fmt.Sprintf("%d bytes, expected 0 or 4", len(value))}
 }
 
 // AppendTermsKey appends the key of the terms of an item, see text.Document.

@@ -144,7 +144,7 @@ func TestCollection_RefusesWhatBreaksItsRules(t *testing.T) {
 	}{
 		{func(c *Collection) { c.ID = 0 }, "collection record: id is 0"},
 		{func(c *Collection) { c.Name = "" }, "collection record: name: id is empty"},
-		{func(c *Collection) { c.HalfLife = time.Millisecond }, "collection record: half-life 1ms, want whole milliseconds from 1s to 876000h0m0s"},
+		{func(c *Collection) { c.HalfLife = time.Millisecond }, "collection record: half-life 1ms, expected whole milliseconds from 1s to 876000h0m0s"},
 		{func(c *Collection) { c.Types = many }, "collection record: 65 signal types, limit 64"},
 		{func(c *Collection) { c.Types[0].Milli = MaxMilli + 1 }, `collection record: signal type "view" weighs 1000000001/1000, limit 1000000000/1000`},
 		{func(c *Collection) { c.Types = append(c.Types, c.Types[0]) }, `collection record: signal types 0 and 1 are both named "view"`},

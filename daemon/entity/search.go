@@ -92,7 +92,7 @@ func (s *Search) validate() error {
 	}
 	switch {
 	case !slices.Contains(text.Languages(), s.Language):
-		return fmt.Errorf("search: language %q is none of %s", s.Language, strings.Join(text.Languages(), ", "))
+		return fmt.Errorf("search: language %q is not one of %s", s.Language, strings.Join(text.Languages(), ", "))
 	case s.Popularity < 0 || s.Popularity > MaxPopularity:
 		return fmt.Errorf("search: popularity is %d/1000, limit %d/1000", s.Popularity, MaxPopularity)
 	case len(s.Fields) > MaxAttributes:
@@ -103,7 +103,7 @@ func (s *Search) validate() error {
 			return fmt.Errorf("search: field %d: %w", i, err)
 		}
 		if f.Weight < 1 || f.Weight > MaxFieldWeight {
-			return fmt.Errorf("search: field %q has weight %d, want 1 to %d", f.Name, f.Weight, MaxFieldWeight)
+			return fmt.Errorf("search: field %q has weight %d, expected 1 to %d", f.Name, f.Weight, MaxFieldWeight)
 		}
 		if slices.IndexFunc(s.Fields, func(o SearchField) bool { return o.Name == f.Name }) != i {
 			return fmt.Errorf("search: field %q is there twice", f.Name)

@@ -304,7 +304,7 @@ func (h *Hub) Changes(after string, limit int) (Page, error) {
 func (h *Hub) changes(after string, limit int) (p Page, applied uint64, err error) {
 	c, ok := parseCursor(after)
 	if !ok {
-		return p, 0, api.BadField("after", "%q is no cursor: want the next_cursor of the last page of GET /api/v2/events", api.Shortened(after))
+		return p, 0, api.BadField("after", "%q is not a cursor: expected the next_cursor of the last page of GET /api/v2/events", api.Shortened(after))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

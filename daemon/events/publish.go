@@ -182,22 +182,22 @@ func check(e api.PublishedEvent) error {
 		return nil
 	}
 	if !kinds.MatchString(e.Kind) {
-		return api.BadField("kind", "%q: want up to 64 lower-case letters, digits and underscores", api.Shortened(e.Kind))
+		return api.BadField("kind", "%q: expected up to 64 lower-case letters, digits and underscores", api.Shortened(e.Kind))
 	}
 	if healthOf(e.Health) == 0 {
-		return api.BadField("health", "%q is none of %s, %s, %s and %s", api.Shortened(e.Health), api.HealthOK, api.HealthDegraded, api.HealthCritical, api.HealthUnknown)
+		return api.BadField("health", "%q is not one of %s, %s, %s or %s", api.Shortened(e.Health), api.HealthOK, api.HealthDegraded, api.HealthCritical, api.HealthUnknown)
 	}
 	if e.State != nil && e.State[0] != '{' {
-		return api.BadField("state", "is no object")
+		return api.BadField("state", "is not an object")
 	}
 	if e.At != nil {
 		if year := e.At.UTC().Year(); year < 1 || year > 9999 {
-			return api.BadField("at", "is in the year %d; want 1 to 9999, in UTC", year)
+			return api.BadField("at", "is in the year %d; expected 1 to 9999, in UTC", year)
 		}
 	}
 	if e.Expect != "" {
 		if d, err := time.ParseDuration(e.Expect); err != nil || d < minExpect || d > maxExpect {
-			return api.BadField("expect", "%q is no duration from %s to %s, like 3m", api.Shortened(e.Expect), minExpect, maxExpect)
+			return api.BadField("expect", "%q is not a duration from %s to %s, like 3m", api.Shortened(e.Expect), minExpect, maxExpect)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func (r *Reader) Take(n int) []byte { return r.take(uint64(n)) }
 
 func (r *Reader) take(n uint64) []byte {
 	if n > uint64(len(r.b)) {
-		r.Failf("cut short: want %d more bytes, have %d", n, len(r.b))
+		r.Failf("cut short: expected %d more bytes, have %d", n, len(r.b))
 		return nil
 	}
 	v := r.b[:n:n]
@@ -93,7 +93,7 @@ func (r *Reader) Alias() string {
 // U8 reads one byte.
 func (r *Reader) U8() uint8 {
 	if len(r.b) < 1 {
-		r.Failf("cut short: want 1 more byte, have 0")
+		r.Failf("cut short: expected 1 more byte, have 0")
 		return 0
 	}
 	v := r.b[0]
@@ -120,7 +120,7 @@ func (r *Reader) U32() uint32 {
 // U64 reads a number of 8 bytes.
 func (r *Reader) U64() uint64 {
 	if len(r.b) < 8 {
-		r.Failf("cut short: want 8 more bytes, have %d", len(r.b))
+		r.Failf("cut short: expected 8 more bytes, have %d", len(r.b))
 		return 0
 	}
 	v := binary.LittleEndian.Uint64(r.b)
@@ -132,7 +132,7 @@ func (r *Reader) U64() uint64 {
 func (r *Reader) Bool() bool {
 	v := r.U8()
 	if v > 1 {
-		r.Failf("flag %d, want 0 or 1", v)
+		r.Failf("flag %d, expected 0 or 1", v)
 	}
 	return v == 1
 }

@@ -94,7 +94,7 @@ func (p *parser) condition() (c Condition, err error) {
 		return c, &Error{start, fmt.Sprintf("an attribute of %d bytes, limit %d", n, entity.MaxIDBytes)}
 	}
 	if p.at == len(p.s) || p.s[p.at] != ':' {
-		return c, &Error{p.at, fmt.Sprintf("want a colon and a value after %q", c.Attribute)}
+		return c, &Error{p.at, fmt.Sprintf("expected a colon and a value after %q", c.Attribute)}
 	}
 	for p.at < len(p.s) && p.s[p.at] != ',' {
 		p.at++

@@ -11,7 +11,7 @@ func TestParse_SaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"genre:":                        `at position 6: a value of "genre" is missing`,
-		"genre":                         `at position 5: want a colon and a value after "genre"`,
+		"genre":                         `at position 5: expected a colon and a value after "genre"`,
 		"a:b,,":                         "at position 4: an attribute is missing",
 		"a:b|":                          `at position 4: a value of "a" is missing`,
 		"a:..":                          "at position 2: a range without bounds",

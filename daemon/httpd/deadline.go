@@ -44,7 +44,7 @@ func (r *request) bound() (stop func(), err error) {
 	}
 	ms, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || ms < 1 || ms > maxGiven.Milliseconds() {
-		return nil, api.BadField(api.HeaderTimeout, "is %s; want 1 to %d, in milliseconds", quoted(text), maxGiven.Milliseconds())
+		return nil, api.BadField(api.HeaderTimeout, "is %s; expected 1 to %d, in milliseconds", quoted(text), maxGiven.Milliseconds())
 	}
 	given := time.Duration(ms) * time.Millisecond
 	r.caller, r.until = r.Context(), time.Now().Add(given)

@@ -111,7 +111,7 @@ func (p params) vector(name string) (v []byte, err error) {
 	for number := range strings.SplitSeq(text, ",") {
 		x, err := strconv.ParseFloat(number, 32)
 		if err != nil || math.IsNaN(x) || math.IsInf(x, 0) {
-			return nil, api.BadField(name, "%s is no number that 32-bit floats hold", quoted(api.Shortened(number)))
+			return nil, api.BadField(name, "%s does not fit in a 32-bit float", quoted(api.Shortened(number)))
 		}
 		v = binary.LittleEndian.AppendUint32(v, math.Float32bits(float32(x)))
 	}
@@ -145,7 +145,7 @@ func (p params) choice(name string, words ...string) (string, error) {
 		return "", nil
 	}
 	if !slices.Contains(words, v) {
-		return "", api.BadField(name, "%s is none of %s", quoted(v), strings.Join(words, ", "))
+		return "", api.BadField(name, "%s is not one of %s", quoted(v), strings.Join(words, ", "))
 	}
 	return v, nil
 }
@@ -173,9 +173,9 @@ func (p params) ack(def string) (string, error) {
 	case v == api.AckQuorum, v == api.AckLeader:
 		return v, nil
 	case v == api.AckLocal:
-		return "", api.BadField("ack", "local is only possible with POST /signals and POST /hardnegs; here, want quorum or leader")
+		return "", api.BadField("ack", "local is only possible with POST /signals and POST /hardnegs; here, use quorum or leader")
 	default:
-		return "", api.BadField("ack", "%s is unknown; want quorum, leader or, for signals and hides, local", quoted(v))
+		return "", api.BadField("ack", "%s is unknown; use quorum, leader or, for signals and hides, local", quoted(v))
 	}
 }
 
@@ -199,7 +199,7 @@ func (p params) diversity() (query.Diversity, error) {
 	}
 	colon := strings.LastIndexByte(v, ':')
 	if colon < 0 {
-		return query.Diversity{}, api.BadField("diversity", "%s has no number; want attribute:number", quoted(v))
+		return query.Diversity{}, api.BadField("diversity", "%s has no number; expected attribute:number", quoted(v))
 	}
 	n, err := params{"diversity": v[colon+1:]}.uint("diversity", 0, 1, api.MaxFeedLimit)
 	if err != nil {
@@ -220,7 +220,7 @@ func idempotencyKey(r *http.Request) (string, error) {
 	case len(values) > 1:
 		return "", api.BadField("Idempotency-Key", "given %d times", len(values))
 	case values[0] == "" || len(values[0]) > maxKeyBytes:
-		return "", api.BadField("Idempotency-Key", "has %d bytes; want 1 to %d", len(values[0]), maxKeyBytes).Exceeds(float64(len(values[0])), maxKeyBytes, "bytes")
+		return "", api.BadField("Idempotency-Key", "has %d bytes; expected 1 to %d", len(values[0]), maxKeyBytes).Exceeds(float64(len(values[0])), maxKeyBytes, "bytes")
 	}
 	return values[0], nil
 }

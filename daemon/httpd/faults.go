@@ -22,7 +22,7 @@ func decodePartition(body []byte) (api.PartitionRequest, error) {
 		}
 	}
 	if given != 1 {
-		return req, api.BadField("members", "want one of members, region and split, which say who is cut off from whom; there are %d", given)
+		return req, api.BadField("members", "expected exactly one of members, region and split, which select the links to cut; got %d", given)
 	}
 	if req.Region != "" {
 		req.Members, req.Region = []string{req.Region}, ""
@@ -46,7 +46,7 @@ func decodePartition(body []byte) (api.PartitionRequest, error) {
 		}
 	}
 	if n := len(req.Split); req.Split != nil && n < 2 {
-		return req, api.BadField("split", "has %d sides, want at least 2", n)
+		return req, api.BadField("split", "has %d sides, expected at least 2", n)
 	}
 	for i, names := range req.Split {
 		if err := side(fmt.Sprintf("split[%d]", i), names); err != nil {
@@ -56,7 +56,7 @@ func decodePartition(body []byte) (api.PartitionRequest, error) {
 	switch req.Direction {
 	case "", api.DirectionBoth, api.DirectionIn, api.DirectionOut:
 	default:
-		return req, api.BadField("direction", "%s is none of both, in and out", quoted(req.Direction))
+		return req, api.BadField("direction", "%s is not one of both, in or out", quoted(req.Direction))
 	}
 	switch req.QuorumLoss {
 	case "", api.QuorumLossAllow, api.QuorumLossForbid:

@@ -45,7 +45,7 @@ func (s *fleet) postFleetKey(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if _, err := path.Match(req.Pattern, ""); err != nil || req.Pattern == "" || len(req.Pattern) > api.MaxIDBytes {
-		return api.BadField("pattern", "%s is no pattern of names, like carts-*", quoted(req.Pattern))
+		return api.BadField("pattern", "%s is not a pattern of names, like carts-*", quoted(req.Pattern))
 	}
 	if s.access.PeerKeys == nil || s.access.Key == nil {
 		return api.BadField("", "this cluster has no such keys: they need auth.peer_key_file and auth.key_file")

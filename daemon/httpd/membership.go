@@ -28,7 +28,7 @@ func (s *commands) join(w http.ResponseWriter, r *request) error {
 	if req.Capabilities != "" {
 		bits, err := strconv.ParseUint(req.Capabilities, 10, 64)
 		if err != nil {
-			return api.BadField("capabilities", "is %s; want a number, as a string", quoted(req.Capabilities))
+			return api.BadField("capabilities", "is %s; expected a number, as a string", quoted(req.Capabilities))
 		}
 		c.Capabilities = ident.Capabilities(bits)
 	}
@@ -47,7 +47,7 @@ func (s *commands) seeds(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if len(req.Seeds) == 0 || len(req.Seeds) > api.MaxSeeds {
-		return api.BadField("seeds", "has %d URLs; want 1 to %d", len(req.Seeds), api.MaxSeeds)
+		return api.BadField("seeds", "has %d URLs; expected 1 to %d", len(req.Seeds), api.MaxSeeds)
 	}
 	for i, seed := range req.Seeds {
 		u, err := config.ParseSeed(seed)

@@ -93,7 +93,7 @@ func TestClient_JoinSaysWhatASeedIs(t *testing.T) {
 	client := bootstrap.NewRemote(joiner)
 	for seed, want := range map[string]string{
 		"http://" + n.addr:       "no_leader: no leader is known in term 3",
-		page.URL:                 "HTTP 404 from something that is no member",
+		page.URL:                 "HTTP 404 from something that is not a member",
 		"http://" + odd.HTTPAddr: `member id "x"`,
 		"https://" + n.addr:      "no TLS configured",
 		"http://127.0.0.1:1":     "no process is listening there",

@@ -33,7 +33,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}, []string{"route"}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "tidal_httpd_requests_total",
-			Help: "Requests answered, by route and HTTP status; route none is no route.",
+			Help: "Requests answered, by route and HTTP status; the route none counts requests for unknown routes.",
 		}, []string{"route", "status"}),
 		lines: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tidal_httpd_ingest_lines_total",

@@ -108,7 +108,7 @@ func noShardNumber(body []byte) error {
 	if json.Unmarshal(body, &given) != nil || given.Shard == nil {
 		return api.BadField("shard", "is missing: the number of the shard")
 	}
-	return api.BadField("shard", "is %d, want 1 to the number of shards, which is at most %d", *given.Shard, shard.MaxCount)
+	return api.BadField("shard", "is %d, expected 1 to the number of shards, which is at most %d", *given.Shard, shard.MaxCount)
 }
 
 // postResetShard lets a shard that has lost all its copies begin again, without its items.

@@ -10,7 +10,7 @@ import (
 func TestServer_ResetNamesAWrongShard(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
-	for body, want := range map[string]string{`{"shard":0}`: "is 0, want 1 to", `{"shard":-2}`: "is -2, want 1 to", `{}`: "is missing"} {
+	for body, want := range map[string]string{`{"shard":0}`: "is 0, expected 1 to", `{"shard":-2}`: "is -2, expected 1 to", `{}`: "is missing"} {
 		got := n.do("POST", "/cluster/shards/reset", body)
 		wantProblem(t, got, api.CodeBadRequest)
 		if !strings.Contains(string(got.body), want) {

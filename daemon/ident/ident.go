@@ -29,7 +29,7 @@ func (id MemberID) LogValue() slog.Value { return slog.StringValue(id.String()) 
 func ParseMemberID(s string) (MemberID, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || n == 0 || strconv.FormatUint(n, 10) != s {
-		return 0, fmt.Errorf("member id %q: want a decimal number of at least 1", s)
+		return 0, fmt.Errorf("member id %q: expected a decimal number of at least 1", s)
 	}
 	return MemberID(n), nil
 }
@@ -85,7 +85,7 @@ func ParseHistory(s string) (History, error) {
 		return h, nil
 	}
 	if _, err := fmt.Sscanf(s, "%d.%x", &h.Epoch, &h.Nonce); err != nil || h.String() != s || h.Epoch == 0 {
-		return History{}, fmt.Errorf("history %q: want 0, or an epoch, a dot and 16 hex digits", s)
+		return History{}, fmt.Errorf("history %q: expected 0, or an epoch, a dot and 16 hex digits", s)
 	}
 	return h, nil
 }
@@ -141,7 +141,7 @@ func parse16(s string) (b [16]byte, err error) {
 		return b, err
 	}
 	if len(raw) != len(b) || hex.EncodeToString(raw) != s {
-		return b, fmt.Errorf("want 32 lower-case hex digits")
+		return b, fmt.Errorf("expected 32 lower-case hex digits")
 	}
 	return [16]byte(raw), nil
 }

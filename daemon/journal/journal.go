@@ -67,7 +67,7 @@ func ParseID(s string) (ID, error) {
 		id.Seq, err = strconv.ParseUint(seq, 10, 64)
 	}
 	if err != nil || id.String() != s {
-		return ID{}, fmt.Errorf("event id %q: want BOOT-NUMBER, like 3-17", s)
+		return ID{}, fmt.Errorf("event id %q: expected BOOT-NUMBER, like 3-17", s)
 	}
 	return id, nil
 }

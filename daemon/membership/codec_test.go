@@ -131,7 +131,7 @@ func TestDecodeGenesis_RefusesWhatBreaksARule(t *testing.T) {
 	}{
 		{"empty", func(g *Genesis) { g.Members = nil }, "no members"},
 		{"a gap", func(g *Genesis) { g.Members[2].ID = 4 }, "member 3 of the record has id 4"},
-		{"a learner", func(g *Genesis) { g.Members[0].Role = RoleLearner }, "member 1 is a learner, want a voter"},
+		{"a learner", func(g *Genesis) { g.Members[0].Role = RoleLearner }, "member 1 is a learner, expected a voter"},
 		{"a name twice", func(g *Genesis) { g.Members[0].Name = "ap-south" }, `members 1 and 3 are both named "ap-south"`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -61,7 +61,7 @@ func (g Genesis) validate() error {
 			return fmt.Errorf("member %d of the record has id %d", i+1, m.ID)
 		}
 		if m.Role != RoleVoter {
-			return fmt.Errorf("member %d is a %s, want a voter", m.ID, m.Role)
+			return fmt.Errorf("member %d is a %s, expected a voter", m.ID, m.Role)
 		}
 	}
 	return validateMembers(g.Members)

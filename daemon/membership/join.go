@@ -215,7 +215,7 @@ const (
 func (c Candidate) validate() error {
 	switch {
 	case c.Name == "" || len(c.Name) > maxNameBytes:
-		return &CandidateError{"name", fmt.Sprintf("has %d bytes; want 1 to %d", len(c.Name), maxNameBytes)}
+		return &CandidateError{"name", fmt.Sprintf("has %d bytes; expected 1 to %d", len(c.Name), maxNameBytes)}
 	case c.Incarnation.IsZero():
 		return &CandidateError{"incarnation", "is missing"}
 	}
@@ -224,7 +224,7 @@ func (c Candidate) validate() error {
 		n, perr := strconv.ParseUint(port, 10, 16)
 		ip := net.ParseIP(host)
 		if err != nil || perr != nil || n == 0 || host == "" || len(a.addr) > maxAddrBytes || ip != nil && ip.IsUnspecified() {
-			return &CandidateError{a.field, fmt.Sprintf("is %q; want a host name or address that other members can reach, and a port", a.addr)}
+			return &CandidateError{a.field, fmt.Sprintf("is %q; expected a host name or address that other members can reach, and a port", a.addr)}
 		}
 	}
 	return nil

@@ -37,12 +37,12 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 	described, params := descriptions(), parameters()
 	for name := range described {
 		if !slices.ContainsFunc(routes, func(rt Route) bool { return rt.Method+" "+rt.Path == name }) {
-			return nil, fmt.Errorf("%s is described and is no route", name)
+			return nil, fmt.Errorf("%s is described, but is not a route", name)
 		}
 	}
 	for name := range examples() {
 		if described[name].body == nil {
-			return nil, fmt.Errorf("%s has an example and is no route with a body", name)
+			return nil, fmt.Errorf("%s has an example, but is not a route with a body", name)
 		}
 	}
 	paths := object{}

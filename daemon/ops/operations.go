@@ -30,7 +30,7 @@ var ErrStopping = api.NewError(api.CodeNotReady, "the member is stopping")
 type BadOperationError struct{ ID string }
 
 func (e *BadOperationError) Error() string {
-	return fmt.Sprintf("operation id %.80q: want 1 to %d letters, digits, dashes, dots and underscores", e.ID, api.MaxOperationIDBytes)
+	return fmt.Sprintf("operation id %.80q: expected 1 to %d letters, digits, dashes, dots and underscores", e.ID, api.MaxOperationIDBytes)
 }
 
 // Problem implements api.ClientError.

@@ -76,7 +76,7 @@ func planOf(p api.RecoverPlan) (recovery.Plan, error) {
 		return bad("schema", fmt.Errorf("is %q, and this member supports %q", p.Schema, api.RecoverPlanSchema))
 	}
 	if p.Group != api.LogGroup {
-		return bad("group", fmt.Errorf("is %q, want %q", p.Group, api.LogGroup))
+		return bad("group", fmt.Errorf("is %q, expected %q", p.Group, api.LogGroup))
 	}
 	var err error
 	if out.Cluster, err = ident.ParseClusterID(p.ClusterID); err != nil {

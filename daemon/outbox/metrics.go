@@ -23,7 +23,7 @@ func newMetrics(reg prometheus.Registerer, b *Box) *metrics {
 		taken:     counter("tidal_outbox_taken_total", "Writes that this member accepted without the leader (ack=local)."),
 		merged:    counter("tidal_outbox_merged_total", "Operations that came from other members by an exchange."),
 		delivered: counter("tidal_outbox_delivered_total", "Operations that this member dropped because the log has them."),
-		full:      counter("tidal_outbox_full_total", "Writes and exchanges refused for want of room."),
+		full:      counter("tidal_outbox_full_total", "Writes and exchanges refused for lack of space."),
 		sync: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "tidal_outbox_sync_seconds", Help: "Time to make queued operations durable.",
 			Buckets: prometheus.ExponentialBuckets(1e-4, 2, 16), // 0.1 ms to 3.3 s

@@ -187,7 +187,7 @@ func (s *SnapshotStream) open(ctx context.Context, r SnapshotRequest) (SnapshotH
 	}
 	h := s.frame.header
 	if h == nil {
-		return SnapshotHeader{}, s.broken("the first frame is no header")
+		return SnapshotHeader{}, s.broken("the first frame is not a header")
 	}
 	return SnapshotHeader{Needed: h.GetNeeded(), Term: h.GetTerm(), Manifest: h.GetManifest(), From: decodeCursor(h.GetFrom()), LogFrom: h.GetLogFrom()}, nil
 }

@@ -77,7 +77,7 @@ type ProbeReply struct {
 	Version        string
 	Leader         ident.MemberID // 0: none known
 	Term           uint64
-	DiskFull       bool // client writes are refused for want of room
+	DiskFull       bool // client writes are refused for lack of space
 	TakesDeletions bool // there is room for deletions; false also from an older binary
 	Quarantined    bool // its replica of group 0 is in quarantine
 	Reseeds        bool // its replica of group 0 waits to be installed again
@@ -166,7 +166,7 @@ func encodeHistory(h ident.History) *peerpb.History {
 
 func decodeHello(p *peerpb.Hello) (Hello, error) {
 	if p == nil {
-		return Hello{}, errors.New("the first frame is no hello")
+		return Hello{}, errors.New("the first frame is not a hello")
 	}
 	h := Hello{
 		Member: ident.MemberID(p.GetMember()), Name: p.GetName(), BootEpoch: p.GetBootEpoch(), Groups: decodePositions(p.GetGroups()),
@@ -218,7 +218,7 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 // fill copies b, which must be as long as dst.
 func fill(dst []byte, what string, b []byte) error {
 	if len(b) != len(dst) {
-		return fmt.Errorf("%s: want %d bytes, got %d", what, len(dst), len(b))
+		return fmt.Errorf("%s: expected %d bytes, got %d", what, len(dst), len(b))
 	}
 	copy(dst, b)
 	return nil

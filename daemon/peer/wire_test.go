@@ -73,10 +73,10 @@ func TestWire_HelloAndProbeRoundTrip(t *testing.T) {
 		hello *peerpb.Hello
 		want  string
 	}{
-		{"none", nil, "the first frame is no hello"},
+		{"none", nil, "the first frame is not a hello"},
 		{"no member", &peerpb.Hello{Cluster: make([]byte, 16), Incarnation: make([]byte, 16)}, "hello: no member id"},
-		{"short cluster", &peerpb.Hello{Member: 1, Cluster: make([]byte, 15), Incarnation: make([]byte, 16)}, "hello: cluster: want 16 bytes, got 15"},
-		{"no incarnation", &peerpb.Hello{Member: 1, Cluster: make([]byte, 16)}, "hello: incarnation: want 16 bytes, got 0"},
+		{"short cluster", &peerpb.Hello{Member: 1, Cluster: make([]byte, 15), Incarnation: make([]byte, 16)}, "hello: cluster: expected 16 bytes, got 15"},
+		{"no incarnation", &peerpb.Hello{Member: 1, Cluster: make([]byte, 16)}, "hello: incarnation: expected 16 bytes, got 0"},
 	} {
 		if _, err := decodeHello(tc.hello); err == nil || err.Error() != tc.want {
 			t.Errorf("%s: %v, want %q", tc.name, err, tc.want)

@@ -84,7 +84,7 @@ func (c *Client) Locate(ctx context.Context, seed string) (s api.LocalStatus, er
 		return s, p
 	}
 	if a.Status != http.StatusOK {
-		return s, fmt.Errorf("HTTP %d from something that is no member of a cluster that can be joined", a.Status)
+		return s, fmt.Errorf("HTTP %d from something that is not a member of a cluster that can be joined", a.Status)
 	}
 	if err := json.Unmarshal(a.Body, &s); err != nil || s.GRPCAddr == "" {
 		return s, fmt.Errorf("the response is not that of a member: %s", api.Shortened(string(a.Body)))

@@ -65,7 +65,7 @@ func (r *reader) fields(to []field) ([]field, error) {
 // open enters an object or an array, whose first byte is kind.
 func (r *reader) open(kind jsontext.Kind) error {
 	if got := r.json.PeekKind(); got != kind && got != 0 { // 0: ReadToken has the error
-		return api.BadField("", "want %s, not %s", describe(kind), describe(got))
+		return api.BadField("", "expected %s, not %s", describe(kind), describe(got))
 	}
 	_, err := r.json.ReadToken()
 	return err
@@ -155,5 +155,5 @@ func Object(body []byte, v any) error {
 	case e.Err != nil:
 		return api.BadField(path(e.JSONPointer), "%s: %v", describe(e.JSONKind), e.Err)
 	}
-	return api.BadField(path(e.JSONPointer), "is %s, want %s", describe(e.JSONKind), e.GoType)
+	return api.BadField(path(e.JSONPointer), "is %s, expected %s", describe(e.JSONKind), e.GoType)
 }

@@ -140,7 +140,7 @@ func (d *Decoder) add(kind string, fields []field, size int) error {
 	case api.KindDelete, api.KindDeleteUser:
 		return d.deletion(kind, fields)
 	}
-	return api.BadField("kind", "%q is none of signal, item, embedding, hardneg, delete and delete_user", api.Shortened(kind))
+	return api.BadField("kind", "%q is not one of signal, item, embedding, hardneg, delete or delete_user", api.Shortened(kind))
 }
 
 func (d *Decoder) signal(fields []field) error {
@@ -318,12 +318,12 @@ func (d *Decoder) floats(f field) ([]byte, error) {
 		case v.Kind() != '0':
 			return nil, wants(fmt.Sprintf("%s[%d]", name, n), "a number", v)
 		case err != nil:
-			return nil, api.BadField(name, "number %d, %s, is beyond what 32-bit floats hold", n, api.Shortened(v))
+			return nil, api.BadField(name, "number %d, %s, does not fit in a 32-bit float", n, api.Shortened(v))
 		}
 		d.vector = binary.LittleEndian.AppendUint32(d.vector, math.Float32bits(float32(x)))
 	}
 	if n == 0 {
-		return nil, api.BadField(name, "is empty; want 1 to %d numbers", api.MaxDimension)
+		return nil, api.BadField(name, "is empty; expected 1 to %d numbers", api.MaxDimension)
 	}
 	return d.vector, nil
 }
@@ -464,5 +464,5 @@ func milli(name string, v jsontext.Value, least float64) (uint64, error) {
 
 // wants refuses a value of the wrong kind.
 func wants(name, want string, got jsontext.Value) error {
-	return api.BadField(name, "is %s, want %s", describe(got.Kind()), want)
+	return api.BadField(name, "is %s, expected %s", describe(got.Kind()), want)
 }

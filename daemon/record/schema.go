@@ -76,7 +76,7 @@ func duration(f field) (time.Duration, error) {
 	text := unquote(f.value)
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return 0, api.BadField(f.name, "%q is no duration; want one like 168h or 90m", api.Shortened(text))
+		return 0, api.BadField(f.name, "%q is not a duration; expected a value like 168h or 90m", api.Shortened(text))
 	}
 	return d, nil
 }
@@ -84,7 +84,7 @@ func duration(f field) (time.Duration, error) {
 func dimension(f field) (int, error) {
 	n, err := strconv.ParseUint(string(f.value), 10, 64)
 	if err != nil || n < 1 || n > api.MaxDimension {
-		return 0, api.BadField(f.name, "%s is no whole number from 1 to %d", api.Shortened(f.value), api.MaxDimension)
+		return 0, api.BadField(f.name, "%s is not a whole number from 1 to %d", api.Shortened(f.value), api.MaxDimension)
 	}
 	return int(n), nil
 }
@@ -102,7 +102,7 @@ func search(f field) (*entity.Search, error) {
 			s.Fields, err = searchFields(path, o)
 		case "language":
 			if s.Language = unquote(o.value); o.value.Kind() != '"' || !slices.Contains(text.Languages(), s.Language) {
-				err = api.BadField(path, "%s is none of %s", api.Shortened(o.value), strings.Join(text.Languages(), ", "))
+				err = api.BadField(path, "%s is not one of %s", api.Shortened(o.value), strings.Join(text.Languages(), ", "))
 			}
 		case "popularity":
 			var n uint64
@@ -128,7 +128,7 @@ func searchFields(path string, f field) (fields []entity.SearchField, err error)
 	for _, n := range named {
 		weight, err := strconv.ParseUint(string(n.value), 10, 64)
 		if err != nil || weight < 1 || weight > entity.MaxFieldWeight {
-			return nil, api.BadField(path+"."+api.Shortened(n.name), "%s is no whole number from 1 to %d", api.Shortened(n.value), entity.MaxFieldWeight)
+			return nil, api.BadField(path+"."+api.Shortened(n.name), "%s is not a whole number from 1 to %d", api.Shortened(n.value), entity.MaxFieldWeight)
 		}
 		fields = append(fields, entity.SearchField{Name: strings.Clone(n.name), Weight: int(weight)})
 	}
@@ -180,7 +180,7 @@ next:
 				continue next
 			}
 		}
-		return nil, api.BadField(f.name+"."+api.Shortened(n.name), "%s is no type; %v are", api.Shortened(n.value), entity.AttributeTypes())
+		return nil, api.BadField(f.name+"."+api.Shortened(n.name), "unknown type %s; use string, number, bool or strings", api.Shortened(n.value))
 	}
 	return attributes, nil
 }

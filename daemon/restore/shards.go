@@ -32,7 +32,7 @@ type Copies struct {
 func (b *Backup) replay(ctx context.Context, store *state.Store, each func([]*pb.Entry) error) (err error) {
 	files, at := b.Part(backup.PartLog), store.Position().Applied.Index
 	if len(files) != 1 {
-		return fmt.Errorf("it has %d files of the log, want 1", len(files))
+		return fmt.Errorf("it has %d files of the log, expected 1", len(files))
 	}
 	log, ok := snapshot.ParseEntries(files[0].Name)
 	if !ok || at < log.After || at > log.Last || log.Last != b.Index {

@@ -214,7 +214,7 @@ func Decode(b []byte) (Placement, error) {
 	case p.Version == 0:
 		d.Failf("placement number 0")
 	case last != slots-1:
-		d.Failf("the last slot is %d, want %d", last, slots-1)
+		d.Failf("the last slot is %d, expected %d", last, slots-1)
 	case version == recordFrom && !p.hasFrom():
 		d.Failf("version %d, although no shard was reset", recordFrom)
 	case version == recordVersions && !differ:

@@ -81,7 +81,7 @@ func (e Entries) Read(file io.Reader, each func([]*pb.Entry) error) error {
 	r := bufio.NewReader(file)
 	header := make([]byte, len(entriesHeader))
 	if _, err := io.ReadFull(r, header); err != nil || string(header) != entriesHeader {
-		return errors.Join(fmt.Errorf("%s begins with %q, want %q", e.name(), header, entriesHeader), err)
+		return errors.Join(fmt.Errorf("%s begins with %q, expected %q", e.name(), header, entriesHeader), err)
 	}
 	var run []*pb.Entry
 	size := 0

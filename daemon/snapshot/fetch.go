@@ -199,7 +199,7 @@ func (f *Fetcher) begin(h Header, r Request) error {
 	}
 	switch at := m.Position.Applied; {
 	case m.Cluster != f.opts.Cluster || m.Group != f.opts.Group:
-		return &ManifestError{fmt.Sprintf("it is of group %s in cluster %s, want group %s in %s", m.Group, m.Cluster, f.opts.Group, f.opts.Cluster)}
+		return &ManifestError{fmt.Sprintf("it is of group %s in cluster %s, expected group %s in %s", m.Group, m.Cluster, f.opts.Group, f.opts.Cluster)}
 	case at.Index < r.Least:
 		return &BehindError{Want: r.Least, Have: at.Index}
 	}
@@ -293,11 +293,11 @@ func (in *incoming) take(fs vfs.FS, c Chunk, term uint64, disk *writeback) error
 	case c.Term != term:
 		return refuse("a chunk of term %d, the stream began in term %d", c.Term, term)
 	case c.Cursor != in.next:
-		return refuse("a chunk for file %d, offset %d, want file %d, offset %d", c.File, c.Offset, in.next.File, in.next.Offset)
+		return refuse("a chunk for file %d, offset %d, expected file %d, offset %d", c.File, c.Offset, in.next.File, in.next.Offset)
 	case len(c.Data) == 0 || int64(len(c.Data)) > file.Bytes-c.Offset:
 		return refuse("a chunk of %d bytes at offset %d of %d", len(c.Data), c.Offset, file.Bytes)
 	case durable.Checksum(c.Data) != c.Sum:
-		return refuse("checksum %08x at offset %d, want %08x", durable.Checksum(c.Data), c.Offset, c.Sum)
+		return refuse("checksum %08x at offset %d, expected %08x", durable.Checksum(c.Data), c.Offset, c.Sum)
 	}
 	if in.file == nil {
 		if err := in.create(fs); err != nil {
@@ -341,7 +341,7 @@ func (in *incoming) endFile(disk *writeback) error {
 	file := in.manifest.Files[in.next.File]
 	if sum := [sumBytes]byte(in.hash.Sum(nil)); sum != file.Sum {
 		in.spoiled()
-		return &TransferError{Source: in.manifest.Source, File: file.Name, Detail: fmt.Sprintf("BLAKE3 %x, want %x", sum, file.Sum)}
+		return &TransferError{Source: in.manifest.Source, File: file.Name, Detail: fmt.Sprintf("BLAKE3 %x, expected %x", sum, file.Sum)}
 	}
 	landed := in.file
 	in.file = nil

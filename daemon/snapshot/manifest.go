@@ -193,7 +193,7 @@ func (m *Manifest) flaw() string {
 	folded := make(map[string]bool, len(m.Files))
 	for i, f := range m.Files {
 		if !isStateFile(f.Name) {
-			return fmt.Sprintf("file %q is no file of a state", f.Name)
+			return fmt.Sprintf("file %q is not a file of a state", f.Name)
 		}
 		if i > 0 && f.Name <= m.Files[i-1].Name {
 			return fmt.Sprintf("file %q follows %q", f.Name, m.Files[i-1].Name)

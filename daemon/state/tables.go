@@ -155,7 +155,7 @@ func (c *TableCheck) Take(b []byte) error {
 		// The block is followed by its compression type and a checksum of both.
 		content, trailer := whole[:next.Length], whole[next.Length:]
 		if have, want := c.sum.Checksum(content, trailer[0]), binary.LittleEndian.Uint32(trailer[1:]); have != want {
-			return fmt.Errorf("block of %d bytes at offset %d: checksum %08x, want %08x", next.Length, next.Offset, have, want)
+			return fmt.Errorf("block of %d bytes at offset %d: checksum %08x, expected %08x", next.Length, next.Offset, have, want)
 		}
 		c.blocks, c.part = c.blocks[1:], c.part[:0]
 	}

@@ -118,6 +118,8 @@ func judgeShards(all []api.Shard, want int) (lost, short string) {
 			names = append(names, c.Member)
 		}
 		switch {
+		case len(names) == 0:
+			without = append(without, fmt.Sprintf("%d (no member has a copy)", s.Shard))
 		case ready == 0:
 			without = append(without, fmt.Sprintf("%d (%s)", s.Shard, strings.Join(names, ", ")))
 		case ready < want:

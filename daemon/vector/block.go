@@ -36,7 +36,7 @@ func CheckBlock(b []byte, codeBytes int) error {
 		return &FormatError{fmt.Sprintf("%d bytes, or another version than %d", len(b), blockVersion)}
 	}
 	if want := blockHeader + before(b, BlockItems)*codeBytes; len(b) != want {
-		return &FormatError{fmt.Sprintf("%d bytes, want %d", len(b), want)}
+		return &FormatError{fmt.Sprintf("%d bytes, expected %d", len(b), want)}
 	}
 	return nil
 }

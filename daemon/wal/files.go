@@ -207,7 +207,7 @@ func readHead(fs vfs.FS, dir string) (id uint64, err error) {
 		return 0, fmt.Errorf("read the head of the log: %w", err)
 	}
 	if len(b) != 8 {
-		return 0, &CorruptError{Segment: headName, Detail: fmt.Sprintf("payload of %d bytes, want 8", len(b))}
+		return 0, &CorruptError{Segment: headName, Detail: fmt.Sprintf("payload of %d bytes, expected 8", len(b))}
 	}
 	return binary.LittleEndian.Uint64(b), nil
 }

@@ -134,7 +134,7 @@ func decodeSegmentHeader(name string, b []byte) (segmentHeader, error) {
 		return bad("no segment of a log: it begins with %q", b[:8])
 	}
 	if want, have := le.Uint32(b[76:]), crc32.Checksum(b[:76], castagnoli); want != have {
-		return bad("checksum of the segment header is %08x, want %08x", have, want)
+		return bad("checksum of the segment header is %08x, expected %08x", have, want)
 	}
 	if v := le.Uint32(b[8:]); v > version {
 		return segmentHeader{}, &VersionError{Segment: name, Have: v, Max: version}
@@ -276,7 +276,7 @@ func decodeFrame(b []byte, pos int64, refs []ref) (frame, error) {
 		}
 		id := ident.EntryID{Term: le.Uint64(rest[9:]), Index: le.Uint64(rest[17:])}
 		if id.Index != first+i {
-			return frame{}, fmt.Errorf("record %d has index %d, want %d", i, id.Index, first+i)
+			return frame{}, fmt.Errorf("record %d has index %d, expected %d", i, id.Index, first+i)
 		}
 		f.refs = append(f.refs, ref{id, position{uint32(pos) + uint32(len(b)-len(rest)), uint32(n)}})
 		rest = rest[n:]
@@ -302,7 +302,7 @@ type record struct {
 func (r *record) decode(b []byte, seed uint32, index uint64) error {
 	le := binary.LittleEndian
 	if want, have := le.Uint32(b), crc32.Update(seed, castagnoli, b[4:]); want != have {
-		return fmt.Errorf("checksum of the record is %08x, want %08x", have, want)
+		return fmt.Errorf("checksum of the record is %08x, expected %08x", have, want)
 	}
 	if n := le.Uint32(b[4:]); uint64(n) != uint64(len(b)-recordHeaderBytes) {
 		return fmt.Errorf("record of %d bytes announces %d of data", len(b), n)
@@ -310,7 +310,7 @@ func (r *record) decode(b []byte, seed uint32, index uint64) error {
 	r.typ = pb.EntryType(b[8])
 	r.id = ident.EntryID{Term: le.Uint64(b[9:]), Index: le.Uint64(b[17:])}
 	if r.id.Index != index {
-		return fmt.Errorf("the record holds index %d, want %d", r.id.Index, index)
+		return fmt.Errorf("the record holds index %d, expected %d", r.id.Index, index)
 	}
 	r.entry.Type, r.entry.Term, r.entry.Index = &r.typ, &r.id.Term, &r.id.Index
 	if len(b) > recordHeaderBytes {

@@ -197,7 +197,7 @@ func (s *scanned) checkHeader(seg *segment, name string, group ident.GroupID) er
 		return &CorruptError{Segment: name, Index: s.lastIndex() + 1, Detail: fmt.Sprintf(format, args...)}
 	}
 	if seg.group != group {
-		return bad("it belongs to group %s, want %s", seg.group, group)
+		return bad("it belongs to group %s, expected %s", seg.group, group)
 	}
 	if len(s.segments) == 0 {
 		return nil

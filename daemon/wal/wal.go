@@ -71,10 +71,10 @@ func (o Options) withDefaults() (Options, error) {
 	o.SegmentBytes = cmp.Or(o.SegmentBytes, 64<<20)
 	o.FirstSegmentBytes = cmp.Or(o.FirstSegmentBytes, min(4<<20, o.SegmentBytes))
 	if o.SegmentBytes < 0 || o.SegmentBytes > maxSegmentBytes {
-		return o, fmt.Errorf("log: SegmentBytes is %d, want up to %d", o.SegmentBytes, int64(maxSegmentBytes))
+		return o, fmt.Errorf("log: SegmentBytes is %d, expected up to %d", o.SegmentBytes, int64(maxSegmentBytes))
 	}
 	if o.FirstSegmentBytes < 0 || o.FirstSegmentBytes > o.SegmentBytes {
-		return o, fmt.Errorf("log: FirstSegmentBytes is %d, want up to SegmentBytes, %d", o.FirstSegmentBytes, o.SegmentBytes)
+		return o, fmt.Errorf("log: FirstSegmentBytes is %d, expected up to SegmentBytes, %d", o.FirstSegmentBytes, o.SegmentBytes)
 	}
 	if o.FS == nil {
 		o.FS = vfs.Default

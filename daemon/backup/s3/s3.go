@@ -38,7 +38,7 @@ type Store struct {
 func Open(place string) (*Store, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(place, Scheme), "/")
 	if bucket == "" {
-		return nil, fmt.Errorf("%q names no bucket: want %sBUCKET/PREFIX", place, Scheme)
+		return nil, fmt.Errorf("%q names no bucket: expected %sBUCKET/PREFIX", place, Scheme)
 	}
 	endpoint := os.Getenv("AWS_ENDPOINT_URL")
 	if endpoint == "" {
@@ -46,7 +46,7 @@ func Open(place string) (*Store, error) {
 	}
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("AWS_ENDPOINT_URL is %q; want https://HOST", endpoint)
+		return nil, fmt.Errorf("AWS_ENDPOINT_URL is %q; expected https://HOST", endpoint)
 	}
 	c, err := minio.New(u.Host, &minio.Options{
 		Secure: u.Scheme == "https", Region: os.Getenv("AWS_REGION"),
