@@ -597,7 +597,7 @@ func (m *member) heal() {
 	case !m.damaged && m.process.Status().Phase == daemon.PhaseRemoved: // it could not start over, and has asked to end
 		m.end(m.disk.Kill())
 		m.restartIn(m.c.upTo(m.c.plan.election()))
-	case m.reopens(): // its trouble excuses what it has not noticed yet
+	case m.reopens(), m.logFailed(): // its trouble excuses what it has not noticed yet
 	default:
 		m.trouble = nil
 	}

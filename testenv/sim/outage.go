@@ -54,6 +54,17 @@ func (m *member) reopens() bool {
 	return s != nil && s.Quarantine != nil && s.Quarantine.Reopens
 }
 
+// logFailed reports whether the log refuses all calls. If it failed while it was compacted, the replica only notices that
+// with its next append.
+func (m *member) logFailed() bool {
+	if !m.serving() {
+		return false
+	}
+	first := m.replica.FirstIndex()
+	_, err := m.replica.Entries(first, first, 0) // An empty range does not touch the disk.
+	return err != nil
+}
+
 // noteHealing is called after a round of the maintainer, before which the replica had failed or not, with the generation gen.
 func (m *member) noteHealing(failed bool, gen datadir.Generation) {
 	if !failed || !m.serving() || m.bereft != nil || m.gen != gen {
