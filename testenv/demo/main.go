@@ -1,0 +1,120 @@
+// Command demo records the animation in the README from a real run. It builds both programs, starts `tidald dev --load`,
+// runs `tidalctl top` in a terminal emulator, presses the keys of a script, and writes the screens as a GIF:
+//
+//	go -C testenv/demo run .
+//
+// With -still it draws a single frame with ANSI colours, such as the output of `tmux capture-pane -ep`, as a PNG:
+//
+//	go -C testenv/demo run . -still /tmp/frame.ansi -o /tmp/frame.png
+package main
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"image/gif"
+	"image/png"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/charmbracelet/x/ansi"
+	"github.com/charmbracelet/x/vt"
+)
+
+// maxBytes bounds the animation, because every clone and every visitor of the README downloads it.
+const maxBytes = 2_000_000
+
+type options struct {
+	out, bin, script, still, frames string
+	columns, rows                   int
+	light                           bool
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.out, "o", "../../docs/console.gif", "write the picture to this `file`")
+	flag.StringVar(&o.bin, "bin", "", "take tidald and tidalctl from this `directory` instead of building them")
+	flag.StringVar(&o.script, "script", "drill.script", "the `file` with the keys to press")
+	flag.StringVar(&o.still, "still", "", "draw the frame in this `file` as a PNG, and record nothing")
+	flag.StringVar(&o.frames, "frames", "", "also write every frame as a PNG into this `directory`")
+	flag.IntVar(&o.columns, "columns", 132, "the width of the terminal")
+	flag.IntVar(&o.rows, "rows", 38, "the height of the terminal")
+	flag.BoolVar(&o.light, "light", false, "draw dark text on a light background")
+	flag.Parse()
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx, o)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "demo:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, o options) error {
+	if o.columns < 1 || o.rows < 1 {
+		return fmt.Errorf("-columns %d, -rows %d: want at least 1", o.columns, o.rows)
+	}
+	p, err := newPainter(o.light)
+	if err != nil {
+		return err
+	}
+	if o.still != "" {
+		text, err := os.ReadFile(o.still)
+		if err != nil {
+			return err
+		}
+		return writePNG(o.out, p, screenOfText(string(text)))
+	}
+	text, err := os.ReadFile(o.script)
+	if err != nil {
+		return err
+	}
+	steps, err := parseScript(string(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", o.script, err)
+	}
+	frames, err := record(ctx, o, steps)
+	if err != nil {
+		return err
+	}
+	if o.frames != "" {
+		for i, f := range frames {
+			if err := writePNG(fmt.Sprintf("%s/%03d.png", o.frames, i), p, f.screen); err != nil {
+				return err
+			}
+		}
+	}
+	var out bytes.Buffer
+	if err := gif.EncodeAll(&out, animate(p, frames)); err != nil {
+		return err
+	}
+	if out.Len() > maxBytes {
+		return fmt.Errorf("the animation has %d bytes, want at most %d; shorten the script", out.Len(), maxBytes)
+	}
+	fmt.Printf("%s: %d frames, %d bytes\n", o.out, len(frames), out.Len())
+	return os.WriteFile(o.out, out.Bytes(), 0o644)
+}
+
+func writePNG(path string, p *painter, s screen) error {
+	var out bytes.Buffer
+	if err := png.Encode(&out, p.paint(s)); err != nil {
+		return err
+	}
+	return os.WriteFile(path, out.Bytes(), 0o644)
+}
+
+// screenOfText returns the screen of a terminal that is just large enough for text.
+func screenOfText(text string) screen {
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	width := 1
+	for _, line := range lines {
+		width = max(width, ansi.StringWidth(line))
+	}
+	em := vt.NewEmulator(width, len(lines))
+	_, _ = em.WriteString(strings.Join(lines, "\r\n")) // Only a closed emulator fails.
+	return screenOf(em)
+}

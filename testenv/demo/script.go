@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// step is a line of a script: a verb and the rest of the line.
+//
+//	wait TEXT    continue when the screen shows TEXT
+//	skip 20s     let time pass that the animation leaves out
+//	show 2s      let time pass
+//	press KEY    press a key: a character, enter, esc, tab, up or down
+//	type TEXT    press the keys of TEXT, one after the other
+//	confirm      type the name that a dialog asks for, if it asks for one
+//	hold 3s      keep the last frame on display for longer
+//
+// The animation begins with the first show.
+type step struct {
+	verb, text string
+	duration   time.Duration
+}
+
+var namedKeys = map[string]string{"enter": "\r", "esc": "\x1b", "tab": "\t", "up": "\x1b[A", "down": "\x1b[B"}
+
+func parseScript(text string) ([]step, error) {
+	var steps []step
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		var s step
+		s.verb, s.text, _ = strings.Cut(line, " ")
+		switch s.verb {
+		case "skip", "show", "hold":
+			var err error
+			if s.duration, err = time.ParseDuration(s.text); err != nil || s.duration <= 0 {
+				return nil, fmt.Errorf("line %d: %s %q: want a duration such as 2s", i+1, s.verb, s.text)
+			}
+		case "press":
+			if key, ok := namedKeys[s.text]; ok {
+				s.text = key
+			} else if len([]rune(s.text)) != 1 {
+				return nil, fmt.Errorf("line %d: unknown key %q; use a character, enter, esc, tab, up or down", i+1, s.text)
+			}
+		case "wait", "type":
+			if s.text == "" {
+				return nil, fmt.Errorf("line %d: %s needs a text", i+1, s.verb)
+			}
+		case "confirm":
+		default:
+			return nil, fmt.Errorf("line %d: unknown step %q; use wait, skip, show, press, type, confirm or hold", i+1, s.verb)
+		}
+		steps = append(steps, s)
+	}
+	return steps, nil
+}
