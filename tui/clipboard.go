@@ -10,7 +10,7 @@ import (
 // copy has the terminal put the suggested command into the clipboard (OSC 52), which works over SSH too. The
 // sequence is one write, as each frame is, so neither can end up within the other.
 func (m model) copy() tea.Cmd {
-	command := m.screen.Next.Command
+	command := m.suggested()
 	if command == "" {
 		return nil
 	}

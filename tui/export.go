@@ -12,7 +12,6 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 
 	"github.com/tidaldb/tidal/tui/theme"
-	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -27,7 +26,7 @@ type exported struct {
 // export writes the view to a new file of the working directory. The frame has no colours: it is
 // meant for a ticket.
 func (m model) export() tea.Cmd {
-	frame := view.Frame(m.screen, m.width, m.height, theme.New(theme.Options{ASCII: m.opts.Theme.ASCII}))
+	frame, _ := m.render(m.labels(), theme.New(theme.Options{ASCII: m.opts.Theme.ASCII}))
 	state := m.state
 	if m.moment.still() {
 		state = m.moment.state

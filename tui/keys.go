@@ -29,11 +29,11 @@ const (
 
 // binding is one row of the table of keys.
 type binding struct {
-	keys  []string // as bubbletea names them; the first is shown
-	shown string   // empty: keys[0]
-	word  string   // in the footer; empty: not there
-	does  string   // in the help; empty: not there
-	do    func(*press)
+	keys  []string     // as bubbletea names them; the first is shown
+	shown string       // empty: keys[0]
+	word  string       // in the footer; empty: not there
+	does  string       // in the help; empty: not there
+	do    func(*press) // nil: the key is handled before it reaches the table
 }
 
 // press is one key on its way through the table.
@@ -61,8 +61,14 @@ func show(pane viewmodel.Pane) func(*press) {
 func bindings(replay bool) []binding {
 	table := []binding{
 		{keys: []string{"?", "f1"}, word: "help", does: "this help", do: func(p *press) { p.Help = !p.Help }},
-		{keys: []string{"/"}, word: "filter", does: "matching members; !text: the others", do: func(p *press) { p.Filtering = true }},
+		{keys: []string{"a"}, word: "actions", does: "actions for the selection"},
+		{keys: []string{"x"}, word: "fix", does: "open the suggested command"},
+		{keys: []string{":"}, word: "command", does: "type any command"},
+		{keys: []string{"/"}, word: "filter", does: "filter; !text: the others", do: func(p *press) { p.Filtering = true }},
 		{keys: []string{"enter"}, word: "detail", does: "everything about the chosen member", do: show(viewmodel.PaneDetail)},
+		{keys: []string{"d"}, word: "drill", does: "choose a drill"},
+		{keys: []string{"c"}, word: "context", does: "switch to another cluster"},
+		{keys: []string{"tab"}, shown: "1-6 tab", does: "another tab; shift+tab: back"},
 		{keys: []string{"m"}, word: "links", does: "who reaches whom", do: show(viewmodel.PaneLinks)},
 		{keys: []string{" "}, shown: "space", word: "pause", does: "freeze the screen, or go on", do: ask(pause)},
 		{keys: []string{"["}, shown: "[ ]", word: "time", does: "back in time, and forward", do: ask(back)},
@@ -73,7 +79,7 @@ func bindings(replay bool) []binding {
 		{keys: []string{"r"}, does: "ask the cluster now", do: ask(look)},
 		{keys: []string{"up", "k"}, shown: "up k", does: "the member above", do: func(p *press) { p.move(-1) }},
 		{keys: []string{"down", "j"}, shown: "down j", does: "the member below", do: func(p *press) { p.move(1) }},
-		{keys: []string{"pgup"}, does: "ten up; pgdown: ten down", do: func(p *press) { p.move(-10) }},
+		{keys: []string{"pgup"}, does: "a page up; pgdown: down", do: func(p *press) { p.move(-10) }},
 		{keys: []string{"pgdown"}, do: func(p *press) { p.move(10) }},
 		{keys: []string{"g", "home"}, shown: "g G", does: "the first, the last member", do: func(p *press) { p.move(-len(p.rows)) }},
 		{keys: []string{"G", "end"}, do: func(p *press) { p.move(len(p.rows)) }},
@@ -98,11 +104,11 @@ func bindings(replay bool) []binding {
 func onKey(table []binding, c viewmodel.Choices, key string, rows []string) (viewmodel.Choices, command) {
 	p := press{Choices: c, rows: rows}
 	if c.Filtering && key != "ctrl+c" {
-		p.typed(key)
+		p.Filter, p.Filtering = edit(p.Filter, key)
 		return p.Choices, none
 	}
 	for _, b := range table {
-		if slices.Contains(b.keys, key) {
+		if b.do != nil && slices.Contains(b.keys, key) {
 			b.do(&p)
 			break
 		}
@@ -113,23 +119,23 @@ func onKey(table []binding, c viewmodel.Choices, key string, rows []string) (vie
 // maxFilter is how long a filter may be.
 const maxFilter = 64
 
-// typed edits the filter.
-func (p *press) typed(key string) {
+// edit returns a line of input after a key, and whether the typing continues.
+func edit(text, key string) (string, bool) {
 	switch key {
 	case "enter":
-		p.Filtering = false
+		return text, false
 	case "esc":
-		p.Filtering, p.Filter = false, ""
+		return "", false
 	case "backspace", "ctrl+h":
-		_, n := utf8.DecodeLastRuneInString(p.Filter)
-		p.Filter = p.Filter[:len(p.Filter)-n]
+		_, n := utf8.DecodeLastRuneInString(text)
+		return text[:len(text)-n], true
 	case "ctrl+u":
-		p.Filter = ""
-	default:
-		if utf8.RuneCountInString(key) == 1 && len(p.Filter) < maxFilter { // other keys have longer names
-			p.Filter += key
-		}
+		return "", true
 	}
+	if utf8.RuneCountInString(key) == 1 && len(text) < maxFilter { // other keys have longer names
+		text += key
+	}
+	return text, true
 }
 
 // back undoes the newest thing that hides another.
@@ -179,7 +185,7 @@ func (b binding) name() string {
 }
 
 // help is made of the table, and explains the signs.
-func help(table []binding) []string {
+func help(table []binding, legend []string) []string {
 	var entries []string
 	for _, b := range table {
 		if b.does != "" {
@@ -195,10 +201,13 @@ func help(table []binding) []string {
 		}
 		lines = append(lines, fmt.Sprintf("%-43s %s", left, right))
 	}
-	return append(lines, "",
-		"LINK    how the leader reaches the member",
-		"BEHIND  entries of the log that it lacks; ~ as last known; ? not known",
-		"TIME    for how long the leader has had them",
-		"LAG     each step is three times the one below; the lowest is up to 100ms",
-	)
+	return append(append(lines, ""), legend...)
+}
+
+// membersLegend explains the columns of the first tab.
+var membersLegend = []string{
+	"LINK    how the leader reaches the member",
+	"BEHIND  entries of the log that it lacks; ~ as last known; ? not known",
+	"TIME    for how long the leader has had them",
+	"LAG     each step is three times the one below; the lowest is up to 100ms",
 }

@@ -81,13 +81,13 @@ func TestKeys_TableIsSound(t *testing.T) {
 				seen[k] = true
 			}
 		}
-		lines := help(bindings(replay))
+		lines := help(bindings(replay), membersLegend)
 		for _, l := range lines {
 			if len(l) > 80-2 {
 				t.Errorf("a line of the help has %d characters: %q", len(l), l)
 			}
 		}
-		if most := 24 - 4 - 1 - 3 - 1 - 1; len(lines) > most { // header, title, the next command, footer, shapes
+		if most := 24 - 5; len(lines) > most { // tabs, sentence, title, shapes, footer
 			t.Errorf("the help has %d lines, at most %d fit", len(lines), most)
 		}
 	}

@@ -2,6 +2,7 @@ package tui
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	tea "github.com/charmbracelet/bubbletea"
@@ -28,7 +29,10 @@ type model struct {
 	kept   []viewmodel.Sample // that the screen can go back to, oldest first
 	moment moment             // that is on the screen
 
-	choices       viewmodel.Choices
+	tabs    []tab
+	current int // index of the visible tab
+
+	choices       viewmodel.Choices // of the first tab; Help is shared
 	theme         theme.Theme
 	now           time.Time
 	message       string
@@ -37,6 +41,8 @@ type model struct {
 	// screen and frame are what is shown. They are made where something that shows has changed:
 	// bubbletea asks for the frame after every message, most of which show nothing.
 	screen viewmodel.Screen
+	page   viewmodel.TabScreen // of the visible tab, unless that is the first
+	extent view.Extent
 	frame  string
 
 	// looks counts the looks that were asked for: an answer to wait of an older one is void.
@@ -76,7 +82,7 @@ type (
 
 func newModel(o Options, do func(func(context.Context) tea.Msg) tea.Cmd) model {
 	m := model{opts: o, do: do, now: o.Now(), theme: theme.New(o.Theme), replay: replay{samples: o.Replay, speed: o.Speed}}
-	m.table = bindings(m.replay.on())
+	m.table, m.tabs = bindings(m.replay.on()), newTabs()
 	return m
 }
 
@@ -105,7 +111,10 @@ func (m model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		}
 		m.now = msg.now
 		m.ticks++
-		return m.draw(), m.clock()
+		next, polls := m.draw().poll(false)
+		return next, tea.Batch(m.clock(), polls)
+	case reportMsg:
+		return m.onReport(msg)
 	case sampleMsg:
 		return m.onSample(msg)
 	case playMsg:
@@ -144,7 +153,7 @@ func (m model) onKeys(msg tea.KeyMsg) (tea.Model, tea.Cmd) {
 	}
 	var cmds []tea.Cmd
 	for _, r := range msg.Runes {
-		if msg.Paste && !m.choices.Filtering {
+		if msg.Paste && !m.typing() {
 			break
 		}
 		next, cmd := m.onKey(string(r))
@@ -156,10 +165,18 @@ func (m model) onKeys(msg tea.KeyMsg) (tea.Model, tea.Cmd) {
 
 func (m model) onKey(key string) (tea.Model, tea.Cmd) {
 	m.message = ""
-	var c command
-	m.choices, c = onKey(m.table, m.choices, key, m.rows())
-	next, cmd := m.obey(c)
-	return next.draw(), cmd
+	c := none
+	m, switched := m.switchTab(key)
+	switch {
+	case switched:
+	case m.current > 0:
+		m, c = m.onTabKey(key)
+	default:
+		m.choices, c = onKey(m.table, m.choices, key, m.rows())
+	}
+	m, cmd := m.obey(c)
+	m, polls := m.draw().poll(c == look)
+	return m, tea.Batch(cmd, polls)
 }
 
 // obey does what a key asks for beyond the choices.
@@ -216,7 +233,8 @@ func (m model) onSample(msg sampleMsg) (tea.Model, tea.Cmd) {
 	}
 	m.looks++
 	m.ticks++
-	return m.draw(), tea.Batch(m.lookAfter(wait), m.clock())
+	m, polls := m.draw().poll(false)
+	return m, tea.Batch(m.lookAfter(wait), m.clock(), polls)
 }
 
 // backoff is the pause after n looks in a row that no member answered: doubled each time, and spread by
@@ -278,25 +296,57 @@ func wait(ctx context.Context, d time.Duration) bool {
 
 // draw makes the frame of what the model has become.
 func (m model) draw() model {
-	m.screen = m.view()
-	m.frame = view.Frame(m.screen, m.width, m.height, m.theme)
-	return m
-}
-
-// view makes the screen of the moment.
-func (m model) view() viewmodel.Screen {
 	e := viewmodel.Setting{
 		Now: m.now, Interval: m.opts.Interval, Endpoints: m.opts.Endpoints, Cluster: m.opts.Cluster, Commands: m.opts.Commands,
-		Mode: m.mode(), Message: m.message, Keys: footer(m.table, m.choices, m.moment.still(), func(p viewmodel.Pane) bool { return view.HasPlace(p, m.width, m.height) }),
-	}
-	if m.choices.Help {
-		e.Help = help(m.table)
+		Mode: m.mode(), Message: m.message,
 	}
 	state := m.state
 	if m.moment.still() {
 		e.Now, state = m.moment.at, m.moment.state
 	}
-	return viewmodel.Build(state, m.choices, e)
+	m.screen = viewmodel.Build(state, m.choices, e)
+	labels := m.labels()
+	m.screen.Admit(labels)
+	if m.current > 0 {
+		m.page = viewmodel.BuildTab(m.tabs[m.current].Tab, m.input(m.current, false), &m.screen, e)
+		m.screen.Typing, m.screen.Filter = m.page.Filtering, m.page.Filter
+	}
+	m.screen.Keys, m.screen.Help = m.hints()
+	m.frame, m.extent = m.render(labels, m.theme)
+	return m
+}
+
+// render draws the bar and the visible tab.
+func (m model) render(labels []viewmodel.TabLabel, t theme.Theme) (frame string, extent view.Extent) {
+	if m.current > 0 || m.choices.Help {
+		frame, extent = view.Tab(m.screen, m.page, m.width, m.bodyHeight(), t)
+	} else {
+		frame = view.Frame(m.screen, m.width, m.bodyHeight(), t)
+	}
+	if view.HasTabBar(m.width, m.height) {
+		frame = view.TabBar(m.screen, labels, m.current, m.width, t) + "\n" + frame
+	}
+	return frame, extent
+}
+
+// hints returns the footer of the current place and, if it was asked for, the help.
+func (m model) hints() (keys []viewmodel.Key, lines []string) {
+	table, choices, legend := m.table, m.choices, membersLegend
+	hasPlace := func(p viewmodel.Pane) bool { return m.current == 0 && view.HasPlace(p, m.width, m.bodyHeight()) }
+	if m.current > 0 {
+		table, choices, legend = m.tabBindings(), viewmodel.Choices{Help: choices.Help}, m.page.Legend
+	}
+	if m.page.Typing {
+		return []viewmodel.Key{{Key: "enter", Word: "done"}, {Key: "up down", Word: "choose"}, {Key: "esc", Word: "clear"}}, nil
+	}
+	keys = footer(table, choices, m.moment.still(), hasPlace)
+	if m.suggested() == "" {
+		keys = slices.DeleteFunc(keys, func(k viewmodel.Key) bool { return k.Key == "x" })
+	}
+	if choices.Help {
+		lines = help(table, legend)
+	}
+	return keys, lines
 }
 
 // rows returns the names of the members in the order on the screen.

@@ -44,6 +44,8 @@ type Recorder struct {
 	mu struct {
 		sync.Mutex
 		w io.Writer // nil after the first error: half a line must be the last one
+
+		reports []viewmodel.Report // for the next sample
 	}
 }
 
@@ -61,7 +63,29 @@ func (r *Recorder) Look(ctx context.Context) (viewmodel.Sample, error) {
 	if ctx.Err() != nil { // cut short: it says nothing of the cluster
 		return sample, err
 	}
-	return sample, errors.Join(err, r.write(sample))
+	line := sample
+	r.mu.Lock()
+	line.Reports, r.mu.reports = r.mu.reports, nil
+	r.mu.Unlock()
+	return sample, errors.Join(err, r.write(line))
+}
+
+// Polls returns a poller that also writes each report of p, with the next sample.
+func (r *Recorder) Polls(p Poller) Poller { return recordedPoller{p, r} }
+
+type recordedPoller struct {
+	Poller
+	recorder *Recorder
+}
+
+func (p recordedPoller) Poll(ctx context.Context, q viewmodel.Query) viewmodel.Report {
+	report := p.Poller.Poll(ctx, q)
+	if mu := &p.recorder.mu; ctx.Err() == nil {
+		mu.Lock()
+		defer mu.Unlock()
+		mu.reports = append(mu.reports, report)
+	}
+	return report
 }
 
 func (r *Recorder) write(v any) error {

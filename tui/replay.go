@@ -67,6 +67,9 @@ func (m model) onPlay(turn int) (tea.Model, tea.Cmd) {
 	sample := r.samples[r.next]
 	r.next++
 	m.state, m.now = m.state.Add(sample), sample.At
+	for _, report := range sample.Reports {
+		m = m.withReport(report, sample.At)
+	}
 	if r.next == len(r.samples) {
 		return m.draw(), m.playAfter(0)
 	}

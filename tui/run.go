@@ -36,6 +36,7 @@ type Options struct {
 	Out io.Writer // a terminal
 
 	Source   Source
+	Poller   Poller        // for the tabs; nil: they show what the status has
 	Interval time.Duration // between two looks
 	Replay   []viewmodel.Sample
 	Speed    float64 // of a replay; 1 is as it was

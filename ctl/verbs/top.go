@@ -138,6 +138,7 @@ func runTop(ctx context.Context, o *topOptions) (err error) {
 			defer cancel()
 		}
 		t.Source, t.Endpoints, t.Cluster = look, c.Endpoints(), o.f.Context()
+		t.Poller = &tabPoller{f: o.f, client: c}
 	}
 	if o.Record != "" {
 		f, err := os.OpenFile(o.Record, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -152,10 +153,11 @@ func runTop(ctx context.Context, o *topOptions) (err error) {
 				err = fmt.Errorf("close the recording: %w", closed)
 			}
 		}()
-		if t.Source, err = tui.Record(t.Source, f, time.Now(), o.Interval, t.Endpoints); err != nil {
-			return ctl.Failed("the recording was not started", err)
+		recorder, failure := tui.Record(t.Source, f, time.Now(), o.Interval, t.Endpoints)
+		if failure != nil {
+			return ctl.Failed("the recording was not started", failure)
 		}
-		t.Recording = true
+		t.Source, t.Poller, t.Recording = recorder, recorder.Polls(t.Poller), true
 	}
 	if o.Once {
 		return o.once(ctx, t)

@@ -19,6 +19,9 @@ type Sample struct {
 	// Events are what members reported since the sample before.
 	Events []api.Event `json:"events,omitempty"`
 
+	// Reports are the polls of tabs that ended since the sample before. Only a recording has them.
+	Reports []Report `json:"reports,omitempty"`
+
 	// Err is what the failures were made of; nil in a recording.
 	Err error `json:"-"`
 }

@@ -1,0 +1,123 @@
+package tui
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/tui/view"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// newTabs returns the tabs in the order of their keys. The first is the cluster's, which view.Frame draws.
+func newTabs() []tab {
+	return []tab{
+		{},
+		{Tab: bare("Shards")},
+
+		{Tab: bare("Feeds")},
+
+		{Tab: bare("Operations")},
+		{Tab: bare("Checks")},
+
+		{Tab: bare("Data")},
+	}
+}
+
+// bare is a tab that has only a title.
+type bare string
+
+func (b bare) Title() string { return string(b) }
+func (bare) Query(viewmodel.TabInput) (viewmodel.Query, time.Duration) {
+	return viewmodel.Query{}, 0
+}
+func (bare) Problem(viewmodel.TabInput) viewmodel.Problem { return viewmodel.Problem{} }
+func (b bare) Page(viewmodel.TabInput) viewmodel.Page {
+	return viewmodel.Page{Title: strings.ToLower(string(b))}
+}
+
+// tab is the state of one tab.
+type tab struct {
+	viewmodel.Tab // nil for the cluster's tab
+	choices       viewmodel.TabChoices
+	polls
+}
+
+// changeTab returns the model with a changed tab. Older copies of the model keep theirs.
+func (m model) changeTab(i int, change func(*tab)) model {
+	m.tabs = slices.Clone(m.tabs)
+	change(&m.tabs[i])
+	return m
+}
+
+// input returns what tab i is computed from: as of the moment on the screen or, if live, as of now.
+func (m model) input(i int, live bool) viewmodel.TabInput {
+	t := &m.tabs[i]
+	in := viewmodel.TabInput{TabChoices: t.choices, Visible: i == m.current, Now: m.now, Status: m.state.Good().Status, Events: m.screen.Events}
+	var until time.Time
+	if m.moment.still() && !live {
+		in.Now, in.Status, until = m.moment.at, m.moment.state.Good().Status, m.moment.at
+	}
+	in.Reports, in.Failure = t.upTo(until)
+	if in.Visible {
+		in.Selected = m.page.Selected()
+	}
+	return in
+}
+
+// labels returns the tabs for the bar, with their dots.
+func (m model) labels() []viewmodel.TabLabel {
+	labels := make([]viewmodel.TabLabel, len(m.tabs))
+	labels[0].Title = "Cluster"
+	if m.state.Known() || m.state.Failing() > 0 {
+		labels[0].Problem = viewmodel.Problem{Severity: m.screen.Severity, Sentence: "The cluster needs attention."}
+	}
+	for i := 1; i < len(m.tabs); i++ {
+		labels[i].Title = m.tabs[i].Title()
+		if in := m.input(i, false); in.Status != nil {
+			labels[i].Problem = m.tabs[i].Problem(in)
+		}
+	}
+	return labels
+}
+
+// bodyHeight is the height below the bar of tabs.
+func (m model) bodyHeight() int {
+	if view.HasTabBar(m.width, m.height) {
+		return m.height - 1
+	}
+	return m.height
+}
+
+// selection returns the thing at the cursor: its kind ("member", "shard", "feed", "operation", "fault", "drill",
+// "finding", ...), its name, and the arguments and flags that name it in a command. The kind is empty if nothing is
+// selected.
+func (m model) selection() (kind, name string, args []string) {
+	if m.current > 0 {
+		row := m.page.Selected()
+		return row.Kind, row.Name, row.Args
+	}
+	if at := m.screen.Cursor; at >= 0 && at < len(m.screen.Members) {
+		name = m.screen.Members[at].Name
+		return "member", name, []string{name}
+	}
+	return "", "", nil
+}
+
+// suggested returns the command that the selected row names or else the one of "next", as it is shown: with the
+// flags that Options.Commands adds. It is empty if there is none.
+func (m model) suggested() string {
+	if command := m.page.Selected().Next.Command; m.current > 0 && command != "" {
+		return m.page.Commands(command)
+	}
+	return m.screen.Next.Command
+}
+
+// typing reports whether keys are text for a filter or a search.
+func (m model) typing() bool {
+	if m.current == 0 {
+		return m.choices.Filtering
+	}
+	c := m.tabs[m.current].choices
+	return c.Filtering || c.Typing
+}

@@ -1,0 +1,291 @@
+package view
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/tidaldb/tidal/tui/theme"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// The size from which the list and the detail of a tab are side by side, in panels.
+const (
+	besideWidth  = 120
+	besideHeight = 20
+)
+
+// leastPlot is the least height of a chart.
+const leastPlot = 3
+
+// tabFrame is the frame of a tab in the making.
+type tabFrame struct {
+	frame
+	tab    *viewmodel.TabScreen
+	boxed  bool // sections have borders, not only a rule above them
+	extent Extent
+}
+
+// Extent is what the keys need to know about a drawn tab.
+type Extent struct {
+	Page   int // rows or lines that a page key moves
+	Scroll int // the highest TabChoices.Scroll that shows more
+}
+
+// Tab draws a tab below the bar: the sentence of the cluster, the page or the help, and the footer. It returns at
+// most height lines, none wider than width.
+func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme.Theme) (string, Extent) {
+	if width <= 0 || height <= 0 {
+		return "", Extent{}
+	}
+	f := tabFrame{frame: frame{Screen: &s, Theme: t, width: width, height: height}, tab: &tab}
+	f.boxed = width >= besideWidth && height >= besideHeight
+	lines := []string{f.sentence()}
+	if tab.Notice != "" && len(s.Help) == 0 {
+		lines = append(lines, " "+f.Warn.Render(f.cut(tab.Notice, width-2)))
+	}
+	lines = append(lines, f.body(max(0, height-len(lines)-1))...)
+	lines = append(lines, f.footer())
+	for i := range lines {
+		lines[i] = fill(lines[i], width)
+	}
+	return strings.Join(lines[:min(len(lines), height)], "\n"), f.extent
+}
+
+// sentence is the line that every tab shares. It says so when the screen is not live.
+func (f *tabFrame) sentence() string {
+	left, right := " "+f.badge()+" ", ""
+	switch {
+	case f.Mode != "":
+		right = f.clock() + " "
+	case f.FromSeverity != viewmodel.Info:
+		right = f.source() + " "
+	}
+	room := f.width - ansi.StringWidth(left) - ansi.StringWidth(right) - 1
+	text := strings.Join(f.Headline, " ")
+	if _, w := f.clean(text); w > room && len(f.Headline) > 0 {
+		text = f.Headline[0] // no row of a tab names the problem
+	}
+	left += f.Strong.Render(f.cut(text, room))
+	if right == "" && f.boxed {
+		right = f.leader() + f.Dot + "term " + f.Term + " "
+	}
+	return spread(left, right, f.width)
+}
+
+// body returns exactly height lines.
+func (f *tabFrame) body(height int) []string {
+	t, w := f.tab, f.width
+	switch {
+	case len(f.Help) > 0:
+		return f.box(f.help(), w, height)
+	case t.Open:
+		return f.opened(height)
+	case f.boxed && len(t.Sections) > 0:
+		left := w * 58 / 100
+		lines, detail := f.listed(t.Below, left, height), f.stack(t.Sections, w-left, height)
+		for i := range lines {
+			lines[i] += detail[i]
+		}
+		return lines
+	}
+	return f.listed(slices.Concat(t.Sections, t.Below), w, height)
+}
+
+// chrome is how many lines and columns the border of a section takes.
+func (f *tabFrame) chrome() (lines, columns int) {
+	if f.boxed {
+		return 2, 4
+	}
+	return 1, 2
+}
+
+// box draws a pane in exactly height lines of width columns.
+func (f *tabFrame) box(p pane, width, height int) []string {
+	if ansi.StringWidth(p.title)+ansi.StringWidth(p.remark)+10 > width {
+		p.remark = ""
+	}
+	if f.boxed && height >= 2 {
+		return strings.Split(f.panel(p, width, height), "\n")
+	}
+	narrowed := f.frame
+	narrowed.width = width
+	return narrowed.under(p.indented(), height)
+}
+
+// listed draws the list, and sections in the lines that it leaves. A long list leaves a third.
+func (f *tabFrame) listed(below []viewmodel.Section, width, height int) []string {
+	border, sides := f.chrome()
+	need := border + max(1+f.tab.Known, 2)
+	if f.tab.Prompt != "" {
+		need += 2
+	}
+	list := height
+	if len(below) > 0 && (f.boxed || height-need >= 4) {
+		list = min(need, height)
+		if f.boxed {
+			_, needs := f.measure(below, width)
+			list = min(list, height-min(total(needs), height/3))
+		}
+	}
+	return append(f.box(f.list(width-sides, list-border), width, list), f.stack(below, width, height-list)...)
+}
+
+func (f *tabFrame) list(width, height int) pane {
+	t := f.tab
+	p := pane{title: f.cut(t.Title, width/2), remark: t.Remark}
+	if t.Prompt != "" {
+		input := f.cut(t.Input, width-len(t.Prompt)-3)
+		if t.Typing {
+			input += "_"
+		}
+		p.lines = append(p.lines, f.Title.Render(f.cut(t.Prompt, width))+" "+f.Strong.Render(input), "")
+	}
+	switch {
+	case len(t.Rows) > 0:
+		rows, first := f.table(t.Table, t.At, width, height-len(p.lines))
+		p.lines = append(p.lines, rows...)
+		f.extent.Page = max(1, len(rows)-1)
+		if shown := len(rows) - 1; shown < len(t.Rows) {
+			p.remark = fmt.Sprintf("%d-%d of %d", first+1, first+shown, len(t.Rows))
+		}
+	case t.Known > 0:
+		p.lines = append(p.lines, f.Dim.Render("No row matches the filter; esc clears it."))
+	case t.Waiting && f.Mode != "" && f.Mode != "REC":
+		p.lines = append(p.lines, f.Dim.Render("This tab had no data at that time."))
+	case t.Waiting:
+		p.lines = append(p.lines, f.Dim.Render("Waiting for the cluster."))
+	default:
+		p.lines = append(p.lines, f.cut(t.Purpose, width), "  "+f.Command.Render(f.cut(t.Commands(t.Create), width-2)))
+	}
+	if t.Filter != "" {
+		p.remark = fmt.Sprintf("%d of %d match %s", len(t.Rows), t.Known, t.Filter)
+	}
+	p.remark = f.Dim.Render(f.cut(p.remark, width-ansi.StringWidth(p.title)-6))
+	return p
+}
+
+// opened draws the detail on the whole screen. If it is higher than that, it scrolls.
+func (f *tabFrame) opened(height int) []string {
+	_, needs := f.measure(f.tab.Sections, f.width)
+	all := f.stack(f.tab.Sections, f.width, max(height, total(needs)))
+	f.extent = Extent{Page: max(1, height-1), Scroll: len(all) - height}
+	first := min(f.tab.Scroll, f.extent.Scroll)
+	return all[first : first+height]
+}
+
+// measure returns the text of sections, and the lines that each needs with its border and its chart.
+func (f *tabFrame) measure(sections []viewmodel.Section, width int) (panes []pane, needs []int) {
+	border, sides := f.chrome()
+	for _, s := range sections {
+		p := f.section(s, width-sides)
+		need := border + len(p.lines)
+		if s.Plot != nil {
+			need += leastPlot
+		}
+		panes, needs = append(panes, p), append(needs, need)
+	}
+	return panes, needs
+}
+
+// stack draws sections below each other in exactly height lines. Spare lines go to a chart, or else to the last
+// section. Where lines are short, the first sections come first.
+func (f *tabFrame) stack(sections []viewmodel.Section, width, height int) []string {
+	if height <= 0 {
+		return nil
+	}
+	border, sides := f.chrome()
+	panes, needs := f.measure(sections, width)
+	if spare := height - total(needs); spare > 0 && len(needs) > 0 {
+		i := slices.IndexFunc(sections, func(s viewmodel.Section) bool { return s.Plot != nil })
+		if i < 0 {
+			i = len(needs) - 1
+		}
+		needs[i] += spare
+	}
+	var lines []string
+	for i, p := range panes {
+		left := height - len(lines)
+		if left <= 0 {
+			break
+		}
+		n := min(needs[i], left)
+		if left-n <= border+1 { // too little for another section
+			n = left
+		}
+		if room := n - border - len(p.lines); room < 0 {
+			p.remark = f.Dim.Render(fmt.Sprintf("%d more", -room))
+		} else if plot := sections[i].Plot; plot != nil && room >= 2 {
+			p.lines = append(p.lines, f.plot(plot, width-sides, room)...)
+		}
+		lines = append(lines, f.box(p, width, n)...)
+	}
+	for len(lines) < height {
+		lines = append(lines, blank(width))
+	}
+	return lines
+}
+
+// section draws the lines and the table of a section.
+func (f *tabFrame) section(s viewmodel.Section, width int) pane {
+	p := pane{title: f.cut(s.Title, width-4), remark: f.Dim.Render(f.cut(s.Remark, width))}
+	label := 0
+	for _, l := range s.Lines {
+		if _, w := f.clean(l.Label); w > 0 {
+			label = max(label, min(w+gutter, width/3))
+		}
+	}
+	for _, l := range s.Lines {
+		head, indent := "", 0
+		if l.Label != "" {
+			head, indent = f.Dim.Render(f.cell(l.Label, label-1))+" ", label
+		}
+		if l.Bar || l.Spark != nil {
+			p.lines = append(p.lines, head+f.drawCell(l.Cell, width-indent, false))
+			continue
+		}
+		if l.Mark != viewmodel.MarkNone {
+			head, indent = head+f.tone(l.Tone).Render(f.mark(l.Mark))+" ", indent+2
+		}
+		if l.Tone == viewmodel.ToneCommand {
+			l.Text = f.tab.Commands(l.Text)
+		}
+		for _, part := range f.wrap(l.Text, max(1, width-indent)) {
+			p.lines, head = append(p.lines, head+f.tone(l.Tone).Render(part)), blank(indent)
+		}
+	}
+	if len(s.Rows) > 0 {
+		rows, _ := f.table(s.Table, -1, width, math.MaxInt32)
+		p.lines = append(p.lines, rows...)
+	}
+	return p
+}
+
+func (f *tabFrame) plot(p *viewmodel.Plot, width, height int) []string {
+	if len(p.Values) == 0 || width <= axis {
+		return nil
+	}
+	columns := make([]float64, width-axis)
+	for i := range columns {
+		from := i * len(p.Values) / len(columns)
+		columns[i] = slices.Max(p.Values[from:max(from+1, (i+1)*len(p.Values)/len(columns))])
+	}
+	label, colors := perSecond, f.Rates
+	if p.Milliseconds {
+		label, colors = milliseconds, f.Lags
+	}
+	if f.tab.Old {
+		colors = []theme.Style{f.Dim}
+	}
+	return f.area(columns, height, max(1, p.Least), label, colors)
+}
+
+func total(numbers []int) (sum int) {
+	for _, n := range numbers {
+		sum += n
+	}
+	return sum
+}

@@ -1,0 +1,111 @@
+package viewmodel
+
+// Page is the content of a tab: a list, the detail of the selected row, and summaries. Like Screen it holds text
+// that is not yet safe for a terminal.
+type Page struct {
+	Title, Remark string // of the list
+	Table
+
+	// Detail describes a row. It is called for the selected row alone. nil: rows have no detail.
+	Detail func(Row) []Section
+
+	// Below are summaries under the list. A small screen shows them where the list and the detail leave room.
+	Below []Section
+
+	// Purpose and Create are shown instead of a list without rows: what the tab is for, and the command that
+	// creates some content.
+	Purpose, Create string
+
+	// Prompt labels a line of input above the list, which shows TabChoices.Input. Empty: there is none.
+	Prompt string
+
+	// Keys are the tab's own keys, for the footer and the help.
+	Keys []Key
+	// Legend explains columns and signs in the help, in lines of at most 76 characters.
+	Legend []string
+}
+
+// Table is rows under column titles.
+type Table struct {
+	Columns []Column
+	Rows    []Row
+}
+
+// Column is one column of a table. It is as wide as its widest cell.
+type Column struct {
+	Title string
+	Width int  // the least width; give one to cells that change often, and to bars and sparklines
+	Right bool // for numbers
+	Flex  bool // takes the remaining width, and is cut first
+	// Drop orders the columns that are left out of a narrow table, highest first. 0: the column always stays.
+	Drop int
+}
+
+// Row is one row of a table. Only the rows of a page's list need more than Cells.
+type Row struct {
+	Kind  string   // "shard", "feed", "operation", ...
+	Name  string   // unique among the rows of its kind
+	Args  []string // the arguments and flags that name it in a command
+	Next  Advice   // what helps, if the row has a problem
+	Cells []Cell
+}
+
+// Key identifies the row for the cursor, which stays with it when rows move.
+func (r Row) Key() string { return r.Kind + "/" + r.Name }
+
+// Cell is a text, after an optional shape, bar or sparkline.
+type Cell struct {
+	Text string
+	Tone Tone
+	Mark Mark
+
+	Bar   bool      // draw Done as a progress bar
+	Done  float64   // 0 to 1
+	Spark []float64 // oldest first; the newest that fit are drawn; negative: not known
+}
+
+// Tone is the role of a text, which the theme turns into a colour.
+type Tone int
+
+// The tones.
+const (
+	TonePlain Tone = iota
+	ToneDim
+	ToneOK
+	ToneWarn
+	ToneCrit
+	ToneStrong
+	ToneCommand // to paste into a shell; Setting.Commands is applied to it
+)
+
+// ToneOf returns the tone of a severity.
+func ToneOf(s Severity) Tone {
+	switch s {
+	case Warn:
+		return ToneWarn
+	case Crit:
+		return ToneCrit
+	}
+	return ToneOK
+}
+
+// Section is a titled part of a page: lines, then a table, then a chart. Each is optional.
+type Section struct {
+	Title, Remark string
+	Lines         []Line
+	Table
+	Plot *Plot
+}
+
+// Line is a paragraph that is wrapped, after an optional label. The zero value is an empty line.
+type Line struct {
+	Label string
+	Cell
+}
+
+// Plot is a chart that takes the height which the other sections leave.
+type Plot struct {
+	Values       []float64 // oldest first, stretched to the width; negative: not known
+	Least        float64   // the axis reaches at least this value
+	Milliseconds bool      // the values are durations, not counts
+}
