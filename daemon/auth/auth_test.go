@@ -55,7 +55,7 @@ func TestReadSecret_Refuses(t *testing.T) {
 		{"empty", write(t, 0o600, ""), "0 bytes"},
 		{"too many keys", write(t, 0o600, strings.Repeat(secret, maxPeerKeys+1)), "288 bytes"},
 		{"missing", filepath.Join(t.TempDir(), "none"), "no such file"},
-		{"a directory", t.TempDir(), "no regular file"},
+		{"a directory", t.TempDir(), "not a regular file"},
 	} {
 		_, err := ReadPeerKeys(tc.path)
 		if e, ok := errors.AsType[*FileError](err); !ok || e.Path != tc.path || !strings.Contains(err.Error(), tc.want) {

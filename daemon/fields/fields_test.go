@@ -24,7 +24,7 @@ func Example() {
 	fmt.Println(decode([]byte("\x01\x02\x04east\x04we")))
 	// Output:
 	// [east west] <nil>
-	// [] cut short: want 4 more bytes, have 2
+	// [] cut short: expected 4 more bytes, have 2
 }
 
 type reader = fields.Reader
