@@ -389,7 +389,7 @@ func TestPty_ResizeStorm(t *testing.T) {
 	w.resize(100, 30)
 	w.until("is whole again", func(s string) bool {
 		lines := strings.Split(strings.TrimRight(s, "\n"), "\n")
-		return len(lines) == 30 && strings.Contains(lines[29], "q quit") && strings.Contains(lines[0], "All is well") && strings.Contains(lines[1], "can lose 1")
+		return len(lines) == 30 && strings.Contains(lines[29], "q quit") && strings.Contains(lines[0], "1 Cluster") && strings.Contains(lines[1], "All is well") && strings.Contains(lines[2], "can lose 1")
 	})
 	var painted, cleared int
 	w.with(func(*vt.Emulator) {
