@@ -18,6 +18,7 @@ func newDev() *cobra.Command {
 		Use:   "dev",
 		Short: "Run a cluster of real processes on this machine, with sample data",
 		Example: `  tidald dev                                # three members, 3,200 films
+  tidald dev --load                         # with clients that read and write, for tidalctl top
   tidald dev --nodes 5 --dir ./data         # kept, and taken up again
   tidald dev --empty -o json --for 10m      # for scripts`,
 		Args: noArgs,
@@ -55,6 +56,7 @@ func newDev() *cobra.Command {
 	f.IntVar(&o.GRPCBase, "grpc-base", 9600, "member i serves its peers on this port + i")
 	f.StringVar(&o.Dir, "dir", "", "where the data is kept and taken up again (default: a temporary directory, removed at the end)")
 	f.BoolVar(&o.Empty, "empty", false, "load no sample data")
+	f.BoolVar(&o.Load, "load", false, "keep clients reading and writing, with a sharded collection and a consumer of a change feed")
 	f.StringVar(&o.Restore, "restore", "", "begin with the backup `DIRECTORY@ID` in the place of the sample data")
 	f.DurationVar(&o.For, "for", 0, "stop after this long (default: at Ctrl-C)")
 	f.StringArrayVar(&o.Set, "set", nil, "a setting of the configuration file, as block.key=value; may be repeated")

@@ -64,14 +64,7 @@ func (c *client) do(ctx context.Context, method, url string, body, into any) err
 		}
 		r = bytes.NewReader(raw)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, url, r)
-	if err != nil {
-		return fmt.Errorf("make the request %s %s: %w", method, url, err)
-	}
-	if c.key != "" {
-		req.Header.Set("Authorization", "Bearer "+c.key)
-	}
-	resp, err := c.http.Do(req)
+	resp, err := c.send(ctx, method, url, r)
 	if err != nil {
 		return err // says method, URL and cause
 	}
@@ -94,6 +87,18 @@ func (c *client) do(ctx context.Context, method, url string, body, into any) err
 		return fmt.Errorf("decode the answer of %s %s: %w", method, url, err)
 	}
 	return nil
+}
+
+// send sends one request with the API key. The caller closes the body of the response.
+func (c *client) send(ctx context.Context, method, url string, body io.Reader) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, body)
+	if err != nil {
+		return nil, fmt.Errorf("make the request %s %s: %w", method, url, err)
+	}
+	if c.key != "" {
+		req.Header.Set("Authorization", "Bearer "+c.key)
+	}
+	return c.http.Do(req)
 }
 
 func (c *client) printFeed(ctx context.Context, w io.Writer) error {
@@ -157,5 +162,5 @@ func (c *client) pid(name string) string {
 // isMissing reports whether err says that there is no such thing.
 func isMissing(err error) bool {
 	p, ok := errors.AsType[*api.Problem](err)
-	return ok && p.Code == api.CodeNotFound
+	return ok && p.Status == http.StatusNotFound
 }

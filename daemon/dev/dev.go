@@ -34,6 +34,7 @@ type Options struct {
 	GRPCBase int    // likewise
 	Dir      string // kept and taken up again; empty: a temporary directory, removed at the end
 	Empty    bool   // load no sample
+	Load     bool   // keep clients reading and writing the sample
 	Restore  string // DIRECTORY@ID of a backup to begin with, in the place of the sample; empty: none
 	For      time.Duration
 	Restart  bool // start a child that died again, after restartDelay
@@ -78,6 +79,9 @@ func (o Options) validate() error {
 	}
 	if _, err := o.settings(); err != nil {
 		return err
+	}
+	if o.Load && o.Empty {
+		return &UsageError{"--load reads and writes the sample data, so it cannot be combined with --empty or --restore"}
 	}
 	if o.For < 0 {
 		return &UsageError{fmt.Sprintf("--for %s: expected a positive duration", o.For)}
@@ -133,6 +137,17 @@ func Run(ctx context.Context, o Options) (err error) {
 		if err := loadSample(ctx, c, o.Err, filepath.Join(dir, "sample")); err != nil {
 			return fmt.Errorf("load the sample: %w", err)
 		}
+	}
+	if o.Load {
+		l, err := newLoad(c)
+		if err == nil {
+			err = l.prepare(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("prepare the load: %w", err)
+		}
+		defer l.start(ctx)()
+		fmt.Fprintf(o.Err, "clients are reading and writing; the collection %s is sharded, and a consumer reads the change feed %s\n", loadCollection, loadFeed)
 	}
 	if err := o.announce(ctx, c, dir, family.members()); err != nil {
 		return err
@@ -321,6 +336,7 @@ Try, in another terminal:
   curl -s '%[1]s/feed?limit=5'
   curl -s -X POST %[1]s/signals -d '{"item":"m0001","signal":"view"}'
   %[7]s --endpoint %[2]s status
+  %[7]s --endpoint %[2]s top
   kill -9 %[3]d          # %[4]s; %[5]s
 One member more, which is yours to stop:
 %[8]s

@@ -38,6 +38,7 @@ const (
 // film is what the loader needs of a line; the line itself becomes the item.
 type film struct {
 	ID    string  `json:"id"`
+	Title string  `json:"title"`
 	Votes float64 `json:"votes"` // estimated if there are few
 	Gross float64 `json:"gross"`
 	Genre string  `json:"genre"`

@@ -49,6 +49,7 @@ func TestOptions_RefuseWhatCannotBe(t *testing.T) {
 		"a port too high": func(o *Options) { o.HTTPBase = 65533 },
 		"overlap":         func(o *Options) { o.GRPCBase = o.HTTPBase + 2 },
 		"time backwards":  func(o *Options) { o.For = -1 },
+		"load, no sample": func(o *Options) { o.Load, o.Empty = true, true },
 	} {
 		o := good
 		spoil(&o)

@@ -1,0 +1,71 @@
+package dev
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// consumeEvery is long enough for the lag of the feed to be visible between two checkpoints.
+	consumeEvery = 2 * time.Second
+	// consumeTimeout bounds one round. A round that it cuts short still stores its progress.
+	consumeTimeout = 3 * time.Second
+)
+
+// consume counts the changes of loadFeed and moves its checkpoint, until ctx ends. The consumer has no position of its
+// own: each round begins at the checkpoint, so it follows an operator who pauses, rewinds or removes the feed.
+func (l *load) consume(ctx context.Context) {
+	var counted, member int
+	for sleep(ctx, consumeEvery) {
+		feed := l.client.members[member].HTTP + "/feeds/" + loadFeed
+		position, changes, err := l.readChanges(ctx, feed)
+		if changes > 0 {
+			note := fmt.Sprintf("counted %d changes", counted+changes)
+			storeCtx, cancel := context.WithTimeout(ctx, loadTimeout)
+			err = l.client.do(storeCtx, http.MethodPost, feed+"/checkpoint", api.Checkpoint{After: position, Note: note}, nil)
+			cancel()
+			if err == nil {
+				counted += changes
+			}
+		}
+		// A member that is cut off responds without an error, but has no new changes.
+		if err != nil || changes == 0 {
+			member = (member + 1) % len(l.client.members)
+		}
+	}
+}
+
+// readChanges reads the feed at a URL from its checkpoint on. It returns the last resolved position and the number of
+// changes before it, also together with an error.
+func (l *load) readChanges(ctx context.Context, feed string) (position string, changes int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, consumeTimeout)
+	defer cancel()
+	resp, err := l.client.send(ctx, http.MethodGet, feed+"/events?data=none", nil)
+	if err != nil {
+		return "", 0, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		return "", 0, fmt.Errorf("read %s: %s", feed, resp.Status)
+	}
+	for lines, seen := json.NewDecoder(resp.Body), 0; ; {
+		var line api.Change
+		switch err := lines.Decode(&line); {
+		case errors.Is(err, io.EOF):
+			return position, changes, nil
+		case err != nil:
+			return position, changes, fmt.Errorf("read %s: %w", feed, err)
+		case line.Kind == api.KindResolved:
+			position, changes = line.ID, seen
+		case !line.IsMessage():
+			seen++
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package dev
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	loadCollection = "trailers"  // is sharded
+	loadFeed       = "analytics" // is a change feed with a checkpoint
+	trailers       = 400         // items of loadCollection
+
+	// The rates are averages in requests per second, for all clients together.
+	writeRate = 8.0
+	readRate  = 12.0
+	// loadClients is the number of writers, and of readers. Each has one request in flight.
+	loadClients = 4
+	// loadTimeout is short, so that a client soon leaves a member that is cut off.
+	loadTimeout = time.Second
+	// stayFor is the mean number of requests that a client sends to one member. Clients move so that a member gets its
+	// share again after a restart.
+	stayFor = 20
+)
+
+// load is the traffic of `tidald dev --load`: the users of the sample view films, read feeds and search, and a consumer
+// reads a change feed. Failed requests are expected during drills, and are neither repeated nor reported.
+type load struct {
+	client *client
+	views  []api.Signal // of drawUsers; repeating them preserves the taste of each user
+	titles []string
+	films  []film
+}
+
+// request is an HTTP request that any member can serve.
+type request struct {
+	method, path string
+	body         any
+}
+
+func newLoad(c *client) (*load, error) {
+	films, err := parseFilms(movies)
+	if err != nil {
+		return nil, err
+	}
+	l := &load{client: c, films: films, views: drawUsers(films)}
+	for _, f := range films {
+		if f.Title != "" {
+			l.titles = append(l.titles, f.Title)
+		}
+	}
+	return l, nil
+}
+
+// prepare creates the sharded collection and the change feed. With --dir they can exist already; the feed then keeps
+// its settings and its checkpoint.
+func (l *load) prepare(ctx context.Context) error {
+	base := l.client.members[0].HTTP
+	for path, body := range map[string]string{"/collections/" + loadCollection: `{"sharded":true}`, "/feeds/" + loadFeed: `{}`} {
+		err := l.client.do(ctx, http.MethodGet, base+path, nil, nil)
+		if isMissing(err) {
+			err = l.client.do(ctx, http.MethodPut, base+path, json.RawMessage(body), nil)
+		}
+		if err != nil {
+			return fmt.Errorf("create %s: %w", path, err)
+		}
+	}
+	var items []map[string]string
+	for i, f := range l.films[:trailers] {
+		items = append(items, map[string]string{"collection": loadCollection, "id": trailerID(i), "title": f.Title + " (trailer)", "film": f.ID})
+	}
+	if err := l.client.do(ctx, http.MethodPost, base+"/items", items, nil); err != nil {
+		return fmt.Errorf("write the items of %s: %w", loadCollection, err)
+	}
+	return nil
+}
+
+func trailerID(i int) string { return fmt.Sprintf("t%04d", i) }
+
+// start starts the clients and the consumer. The function that it returns stops them and waits for them.
+func (l *load) start(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	for i := range loadClients {
+		wg.Go(func() { l.send(ctx, i, writeRate/loadClients, 0, l.write) })
+		wg.Go(func() { l.send(ctx, i+1, readRate/loadClients, 17*time.Second, l.read) })
+	}
+	wg.Go(func() { l.consume(ctx) })
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+// send is one client. It sends the requests of next until ctx ends, at first to the given member, at about rate per second.
+// The phase shifts its swell, so that reads and writes do not peak together.
+func (l *load) send(ctx context.Context, member int, rate float64, phase time.Duration, next func() request) {
+	members, start := l.client.members, time.Now()
+	for {
+		// The jitter is narrower than that of a Poisson process, whose noise would hide the swell at these rates.
+		pause := (0.5 + rand.Float64()) / (rate * swell(time.Since(start)+phase))
+		if !sleep(ctx, time.Duration(pause*float64(time.Second))) {
+			return
+		}
+		r := next()
+		reqCtx, cancel := context.WithTimeout(ctx, loadTimeout)
+		err := l.client.do(reqCtx, r.method, members[member%len(members)].HTTP+r.path, r.body, nil)
+		cancel()
+		if err != nil || rand.N(stayFor) == 0 {
+			member = (member + 1) % len(members)
+		}
+	}
+}
+
+// swell returns the factor on the rate after the load has run for t: between 0.5 and 1.5, and 1 on average. The periods
+// of the two waves are coprime, so that a chart of five minutes does not repeat.
+func swell(t time.Duration) float64 {
+	turn := 2 * math.Pi * t.Seconds()
+	return 1 + 0.35*math.Sin(turn/71) + 0.15*math.Sin(turn/19)
+}
+
+// write draws a view of a film or of a trailer. No write adds an item or a user, so the data does not grow.
+func (l *load) write() request {
+	view := pick(l.views)
+	if rand.N(4) == 0 {
+		view = api.Signal{Collection: loadCollection, Item: trailerID(rand.N(1 + rand.N(trailers))), Signal: "view"}
+	}
+	return request{http.MethodPost, "/signals", view}
+}
+
+// read draws a read. The cheap kinds are the most frequent.
+func (l *load) read() request {
+	get := func(path string) request { return request{method: http.MethodGet, path: path} }
+	switch n := rand.N(20); {
+	case n < 7:
+		return get("/items/" + pick(l.views).Item)
+	case n < 13:
+		return get("/feed?limit=10")
+	case n < 15:
+		return get("/feed?limit=10&user=" + pick(l.views).User)
+	case n < 19:
+		words := strings.Fields(pick(l.titles))
+		return get("/search?limit=10&q=" + url.QueryEscape(strings.Join(words[:min(2, len(words))], " ")))
+	default:
+		return get("/feed?limit=10&collection=" + loadCollection)
+	}
+}
+
+func pick[T any](from []T) T { return from[rand.N(len(from))] }
+
+// sleep waits for d, and returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
