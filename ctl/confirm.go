@@ -54,7 +54,7 @@ func (f *Factory) ConfirmName(ctx context.Context, given, name string, summary S
 	case given != "":
 		return &UsageError{Code: "confirmation_wrong", Detail: fmt.Sprintf("--confirm=%s does not match the target, which is %s", given, name)}
 	case !f.canAsk():
-		return &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("this needs a confirmation; without a terminal, pass --confirm=%s", name), Try: f.again("--confirm=" + name)}
+		return &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("this needs a confirmation; without a terminal, pass --confirm=%s", words.Quote(name)), Try: f.again("--confirm=" + name)}
 	}
 	return f.ask(ctx, fmt.Sprintf("Type %q to continue: ", name), summary, func(answer string) bool { return answer == name })
 }
@@ -69,7 +69,7 @@ func (f *Factory) again(flag string) []string {
 	for _, word := range slices.Insert(slices.Clone(f.line), end, flag) {
 		if name, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(name, "-") {
 			word = name + "=" + words.Quote(value)
-		} else if !strings.HasPrefix(word, "-") {
+		} else if bare := strings.TrimLeft(word, "-"); bare == word || bare != "" && words.Quote(bare) != bare {
 			word = words.Quote(word)
 		}
 		line += " " + word

@@ -263,6 +263,8 @@ func (f *Factory) Printer() *output.Printer {
 		Format:    f.format,
 		Color:     iostreams.UseColor(f.flags.color, f.Env, f.IO.OutTTY),
 		ASCII:     iostreams.UseASCII(f.flags.ascii, f.Env),
+		Letters:   iostreams.UseLetters(f.flags.ascii, f.Env),
+		Terminal:  f.IO.OutTTY,
 		NoHeaders: f.flags.noHeaders,
 		Width:     f.IO.Width,
 		Edit:      f.Commands,
@@ -326,7 +328,7 @@ func (f *Factory) Note(line string) {
 // forTerminal makes a line of what tidalctl says, which can contain text of members and of files, safe to print, and its commands
 // safe to paste.
 func (f *Factory) forTerminal(line string) string {
-	return words.Clean(f.Commands(line), iostreams.UseASCII(f.flags.ascii, f.Env))
+	return f.Printer().Clean(f.Commands(line))
 }
 
 // Report prints an error that does not end the command, as Run prints one that does.
@@ -351,5 +353,5 @@ func (f *Factory) Report(err error, impact Impact) {
 		fault.json(f.IO.Err)
 		return
 	}
-	fault.text(f.IO.Err, iostreams.UseColor(f.flags.color, f.Env, f.IO.ErrTTY), iostreams.UseASCII(f.flags.ascii, f.Env))
+	fault.text(f.IO.Err, iostreams.UseColor(f.flags.color, f.Env, f.IO.ErrTTY), !iostreams.UseLetters(f.flags.ascii, f.Env))
 }

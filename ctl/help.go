@@ -192,7 +192,8 @@ func environmentText() string {
   FORCE_COLOR          colour even in a pipe; 0 or false: none. CLICOLOR_FORCE does the same.
   CLICOLOR, TERM       CLICOLOR=0 and TERM=dumb: no colour
   LC_ALL, LC_CTYPE, LANG
-                       a locale that is not UTF-8, or is Chinese, Japanese or Korean, implies --ascii
+                       a locale that is not UTF-8 implies --ascii; with a Chinese, Japanese or
+                       Korean one, it applies only to the full screen
   XDG_STATE_HOME       the directory for reports about bugs in tidalctl
   XDG_CACHE_HOME       the directory in which completion caches the members for ten seconds
   HTTP_PROXY, HTTPS_PROXY, NO_PROXY
@@ -213,6 +214,10 @@ func formattingText() string {
   template=…    a Go template that is applied to the JSON document:
                   tidalctl status -o 'template={{.leader}} {{.term}}'
                 The function "json" prints a part as JSON: {{json .regions}}
+
+Control characters in users' text, including those that reverse its direction, are escaped in
+every format. JSON, YAML and the function "json" keep the exact value. In a pipe, a template
+keeps the line breaks and tabs of a value that has no other control character.
 
 Data is written to stdout, everything else to stderr. With -o json, stderr contains
 nothing but errors, each as one line of JSON with the schema "tidalctl.error/v1".`

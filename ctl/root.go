@@ -80,7 +80,7 @@ func (f *Factory) addFlags(flags *pflag.FlagSet) {
 	flags.StringVarP(&f.flags.output, "output", "o", output.Table, "output `format`: "+strings.Join(output.Formats(), "|"))
 	flags.DurationVar(&f.flags.timeout, "timeout", 0, "give up after this long (default: reads 5s, wait 1m)")
 	flags.StringVar(&f.flags.color, "color", iostreams.ColorAuto, "`when` to use colour: auto|always|never")
-	flags.BoolVar(&f.flags.ascii, "ascii", false, "escape characters that are not ASCII, as tables always do")
+	flags.BoolVar(&f.flags.ascii, "ascii", false, "escape characters that are not ASCII")
 	flags.BoolVar(&f.flags.noHeaders, "no-headers", false, "print tables without headers")
 }
 

@@ -47,6 +47,9 @@ func execute(ctx context.Context, f *Factory, verbs Verbs, args []string) (impac
 	}()
 	root := NewRoot(f, verbs)
 	root.SetArgs(append([]string{}, args...)) // of nil cobra would make those of the process
+	if len(args) > 0 && (args[0] == cobra.ShellCompRequestCmd || args[0] == cobra.ShellCompNoDescRequestCmd) {
+		root.SetOut(output.Completions(f.IO.Out))
+	}
 	// Where a panic ends the command, ExecuteC does not return it; so its impact is kept before.
 	check := root.PersistentPreRunE
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {

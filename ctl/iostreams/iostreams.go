@@ -102,29 +102,33 @@ func UseColor(flag string, env func(string) string, tty bool) bool {
 	return tty
 }
 
-// UseASCII decides whether text outside tables is kept to ASCII: when asked by the flag, when the
-// locale is not UTF-8, and when it is Chinese, Japanese or Korean, where the width of many other
-// characters is ambiguous. The locale is the first of LC_ALL, LC_CTYPE and LANG that is set.
+// UseASCII decides whether drawings are kept to ASCII: when asked by the flag, when the locale is not UTF-8, and when it
+// is Chinese, Japanese or Korean, where the width of lines and symbols is ambiguous.
 func UseASCII(flag bool, env func(string) string) bool {
-	if flag {
+	switch language, _ := localeOf(env); language {
+	case "zh", "ja", "ko":
 		return true
 	}
+	return !UseLetters(flag, env)
+}
+
+// UseLetters decides whether texts keep their letters outside ASCII: if the locale is UTF-8, and the flag does not ask
+// for ASCII.
+func UseLetters(asciiFlag bool, env func(string) string) bool {
+	_, charset := localeOf(env)
+	return !asciiFlag && (charset == "utf-8" || charset == "utf8")
+}
+
+// localeOf reads the first of LC_ALL, LC_CTYPE and LANG that is set. The charset is in lower case.
+func localeOf(env func(string) string) (language, charset string) {
 	var locale string
 	for _, name := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
 		if locale = env(name); locale != "" {
 			break
 		}
 	}
-	language, charset, _ := strings.Cut(locale, ".")
+	language, charset, _ = strings.Cut(locale, ".")
 	language, _, _ = strings.Cut(language, "_")
-	switch language {
-	case "zh", "ja", "ko":
-		return true
-	}
 	charset, _, _ = strings.Cut(charset, "@")
-	switch strings.ToLower(charset) {
-	case "utf-8", "utf8":
-		return false
-	}
-	return true
+	return language, strings.ToLower(charset)
 }

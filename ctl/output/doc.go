@@ -5,8 +5,8 @@
 // each other.
 //
 // Scripts may rely on this: a JSON document starts with its schema, "tidalctl.<kind>/v1", and within a schema fields
-// are only added. Text from elsewhere cannot control a terminal, because every unprintable character is escaped
-// (except with -o template, which prints exactly what the template says).
+// are only added. Text from elsewhere cannot control a terminal in any format: escape.go has the rule of each. JSON
+// and YAML use their own escapes, so a program reads the exact value.
 //
 // Callers: ctl and its verbs.
 package output

@@ -64,6 +64,6 @@ func ParseFormat(s string) (Format, error) {
 
 // toJSON is the template function "json".
 func toJSON(v any) (string, error) {
-	b, err := json.Marshal(v)
-	return string(b), err
+	b, err := json.Marshal(unguard(v))
+	return string(escapeControls(b)), err
 }

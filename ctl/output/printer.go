@@ -6,10 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
-
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Document is one answer.
@@ -43,6 +39,13 @@ type Printer struct {
 	ASCII     bool
 	NoHeaders bool
 
+	// Letters keeps the letters of all scripts in texts although ASCII is set. It is for UTF-8 terminals on which only
+	// drawings are limited to ASCII.
+	Letters bool
+
+	// Terminal is set if Out is a terminal. A template then also escapes the line breaks and tabs in values.
+	Terminal bool
+
 	// Compact prints a JSON document on one line and separates YAML documents: for streams of them.
 	Compact bool
 
@@ -75,7 +78,7 @@ func (p *Printer) Render(d Document) ([]byte, error) {
 	case Name:
 		var b bytes.Buffer
 		for _, name := range d.Names {
-			b.WriteString(words.Clean(name, p.ASCII))
+			b.WriteString(p.Clean(name))
 			b.WriteByte('\n')
 		}
 		return b.Bytes(), nil
@@ -96,7 +99,7 @@ func object(d Document) ([]byte, error) {
 	if err := enc.Encode(d.Value); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", d.Kind, err)
 	}
-	fields, ok := bytes.CutPrefix(bytes.TrimSpace(b.Bytes()), []byte("{"))
+	fields, ok := bytes.CutPrefix(escapeControls(bytes.TrimSpace(b.Bytes())), []byte("{"))
 	if !ok {
 		return nil, fmt.Errorf("encode %s: %T is not a JSON object", d.Kind, d.Value)
 	}
@@ -123,54 +126,6 @@ func (p *Printer) json(d Document) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// yaml prints the JSON document as YAML: a JSON text is one, so the order of the fields and the
-// difference between numbers and strings of digits survive.
-func (p *Printer) yaml(d Document) ([]byte, error) {
-	obj, err := object(d)
-	if err != nil {
-		return nil, err
-	}
-	var node yaml.Node
-	if err := yaml.Unmarshal(obj, &node); err != nil {
-		return nil, fmt.Errorf("read %s as YAML: %w", d.Kind, err)
-	}
-	if err := blockStyle(&node); err != nil {
-		return nil, fmt.Errorf("style %s as YAML: %w", d.Kind, err)
-	}
-	var b bytes.Buffer
-	if p.Compact {
-		b.WriteString("---\n")
-	}
-	enc := yaml.NewEncoder(&b)
-	enc.SetIndent(2)
-	if err := enc.Encode(&node); err != nil {
-		return nil, fmt.Errorf("encode %s as YAML: %w", d.Kind, err)
-	}
-	return b.Bytes(), nil
-}
-
-// blockStyle undoes the flow style and the quotes that JSON brought. Quotes stay where a reader of
-// YAML 1.1 or 1.2 would take the bare text for something else ("no", "1", a time); empty collections
-// keep the flow style, the only one that they have.
-func blockStyle(n *yaml.Node) error {
-	switch {
-	case n.Tag == "!!str":
-		var fresh yaml.Node
-		if err := fresh.Encode(n.Value); err != nil {
-			return err
-		}
-		n.Style = fresh.Style
-	case len(n.Content) > 0:
-		n.Style = 0
-	}
-	for _, c := range n.Content {
-		if err := blockStyle(c); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // template runs the user's template over the document as JSON shows it, with its field names.
 func (p *Printer) template(d Document) ([]byte, error) {
 	obj, err := object(d)
@@ -184,7 +139,7 @@ func (p *Printer) template(d Document) ([]byte, error) {
 		return nil, fmt.Errorf("read back %s: %w", d.Kind, err)
 	}
 	var b bytes.Buffer
-	if err := p.Format.template.Execute(&b, data); err != nil {
+	if err := p.Format.template.Execute(&b, guard(data, p.Terminal)); err != nil {
 		return nil, &FormatError{Template, err.Error()}
 	}
 	if !strings.HasSuffix(b.String(), "\n") {

@@ -68,13 +68,13 @@ func TestPrinter_Formats(t *testing.T) {
   because\nof this
 NAME       LAG  NOTE
 us-east  1,250
-a            ?  down\x1b[2J m\u00fcde
+a            ?  down\x1b[2J müde
 `},
 		{name: "wide", format: "wide", want: `degraded  can lose 0 müde
   because\nof this
-NAME       LAG  NOTE                   MORE
-us-east  1,250                         x
-a            ?  down\x1b[2J m\u00fcde  y
+NAME       LAG  NOTE              MORE
+us-east  1,250                    x
+a            ?  down\x1b[2J müde  y
 `},
 		{name: "ascii and no heads", p: output.Printer{ASCII: true, NoHeaders: true}, format: "table", want: `degraded  can lose 0 m\u00fcde
   because\nof this

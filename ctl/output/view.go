@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/charmbracelet/x/ansi"
 	"github.com/olekukonko/tablewriter"
 	"github.com/olekukonko/tablewriter/renderer"
 	"github.com/olekukonko/tablewriter/tw"
-
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // View is a document for people: a line with the state, lines with the reasons, and tables.
@@ -30,6 +29,9 @@ type Section struct {
 	Title   string
 	Columns []Column
 	Rows    [][]string // each as long as Columns
+
+	// Verbatim is set if the cells are users' text, in which Printer.Edit must not change anything.
+	Verbatim bool
 }
 
 // Column is the head of a column.
@@ -43,10 +45,11 @@ type Column struct {
 
 // pad fills a cell up to the least width of its column.
 func (c Column) pad(cell string) string {
+	fill := strings.Repeat(" ", max(0, c.Min-ansi.StringWidth(cell)))
 	if c.Right {
-		return fmt.Sprintf("%*s", c.Min, cell)
+		return fill + cell
 	}
-	return fmt.Sprintf("%-*s", c.Min, cell)
+	return cell + fill
 }
 
 // gap is the space between two columns.
@@ -58,25 +61,21 @@ func (p *Printer) text(v View) ([]byte, error) {
 	if p.Width != nil {
 		width = p.Width()
 	}
-	edit := func(s string) string { return s }
-	if p.Edit != nil {
-		edit = p.Edit
-	}
 	var b bytes.Buffer
 	if v.Level != "" {
 		b.WriteString(p.level(v.Level) + gap)
 	}
 	if v.Headline != "" {
-		b.WriteString(words.Clean(v.Headline, p.ASCII) + "\n")
+		b.WriteString(p.Clean(v.Headline) + "\n")
 	}
 	for _, note := range v.Notes {
-		b.WriteString(gap + words.Clean(edit(note), p.ASCII) + "\n")
+		b.WriteString(gap + p.Clean(p.edit(note)) + "\n")
 	}
 	for _, s := range v.Sections {
 		if s.Title != "" {
-			b.WriteString("\n" + words.Clean(s.Title, p.ASCII) + "\n")
+			b.WriteString("\n" + p.Clean(s.Title) + "\n")
 		}
-		lines, err := s.lines(!p.NoHeaders, edit)
+		lines, err := p.lines(s)
 		if err != nil {
 			return nil, err
 		}
@@ -90,23 +89,30 @@ func (p *Printer) text(v View) ([]byte, error) {
 // level is the word for a level of health, coloured where that is wanted.
 func (p *Printer) level(level string) string {
 	color := map[string]string{"ok": "32", "degraded": "33", "critical": "1;31", "unknown": "35"}[level]
-	level = words.Clean(level, p.ASCII)
+	level = p.Clean(level)
 	if !p.Color || color == "" {
 		return level
 	}
 	return "\x1b[" + color + "m" + level + "\x1b[0m"
 }
 
-// cut shortens an ASCII line to width columns and marks that it did. 0 means no limit.
-func cut(line string, width int) string {
-	if width <= 0 || len(line) <= width {
-		return line
+func (p *Printer) edit(s string) string {
+	if p.Edit == nil {
+		return s
 	}
-	return line[:width-1] + "~"
+	return p.Edit(s)
 }
 
-// lines renders the table: no borders, upper-case heads, ASCII alone; nothing where there are no columns.
-func (s Section) lines(heads bool, edit func(string) string) ([]string, error) {
+// cut shortens a line to width columns and marks that it did. 0 means no limit.
+func cut(line string, width int) string {
+	if width <= 0 {
+		return line
+	}
+	return ansi.Truncate(line, width, "~")
+}
+
+// lines renders a table without borders and with upper-case heads; nothing where there are no columns.
+func (p *Printer) lines(s Section) ([]string, error) {
 	if len(s.Columns) == 0 {
 		return nil, nil
 	}
@@ -114,7 +120,7 @@ func (s Section) lines(heads bool, edit func(string) string) ([]string, error) {
 	align := make([]tw.Align, len(s.Columns))
 	titles := make([]string, len(s.Columns))
 	for i, c := range s.Columns {
-		titles[i], align[i] = c.pad(strings.ToUpper(c.Title)), tw.AlignLeft
+		titles[i], align[i] = c.pad(p.Clean(strings.ToUpper(c.Title))), tw.AlignLeft
 		if c.Right {
 			align[i] = tw.AlignRight
 		}
@@ -132,7 +138,7 @@ func (s Section) lines(heads bool, edit func(string) string) ([]string, error) {
 		})),
 		tablewriter.WithConfig(tablewriter.Config{Header: cells, Row: cells}),
 		tablewriter.WithTrimSpace(tw.Off)) // the padding is meant
-	if heads {
+	if !p.NoHeaders {
 		t.Header(titles)
 	}
 	for i, row := range s.Rows {
@@ -141,7 +147,10 @@ func (s Section) lines(heads bool, edit func(string) string) ([]string, error) {
 		}
 		clean := make([]string, len(row))
 		for j, cell := range row {
-			clean[j] = s.Columns[j].pad(words.Clean(edit(cell), true))
+			if !s.Verbatim {
+				cell = p.edit(cell)
+			}
+			clean[j] = s.Columns[j].pad(p.Clean(cell))
 		}
 		if err := t.Append(clean); err != nil {
 			return nil, fmt.Errorf("row %d of the table: %w", i, err)

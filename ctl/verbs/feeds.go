@@ -269,7 +269,7 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 	if err != nil {
 		return ctl.Failed(notRead, err)
 	}
-	out := json.NewEncoder(f.IO.Out)
+	out := json.NewEncoder(output.JSONLines(f.IO.Out))
 	out.SetEscapeHTML(false)
 	lost := false // once a member is lost, until another one responds
 	q.Lost = func(err error) {

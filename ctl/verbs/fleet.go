@@ -75,6 +75,7 @@ func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Docume
 			v.Sections = append(v.Sections, groupRows(s))
 		}
 		t := table("cluster", "health", "since>")
+		t.Verbatim = true
 		if len(s.Groups) > 0 {
 			t.Title = "the worst clusters"
 		}
@@ -126,7 +127,7 @@ func fleetHeadline(counts map[string]int) string {
 }
 
 func groupRows(s api.FleetStatus) output.Section {
-	t := output.Section{Title: "by " + s.By, Columns: []output.Column{{Title: s.By}}}
+	t := output.Section{Title: "by " + s.By, Columns: []output.Column{{Title: s.By}}, Verbatim: true}
 	healths := []string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK}
 	for _, h := range healths {
 		t.Columns = append(t.Columns, output.Column{Title: h, Right: true})
@@ -187,6 +188,7 @@ func newFleetEventsCmd(f *ctl.Factory) *cobra.Command {
 func clusterDocument(h api.ClusterHistory) output.Document {
 	return output.Document{Kind: "cluster-events", Value: h, Names: []string{h.Cluster}, View: func(bool) output.View {
 		t := table("time", "kind", "health", "text")
+		t.Verbatim = true
 		for _, e := range h.Events {
 			if e.Removed {
 				e.Kind = "removed"
@@ -198,7 +200,7 @@ func clusterDocument(h api.ClusterHistory) output.Document {
 			v.Level, v.Headline = cmp.Or(h.Events[0].Health, api.HealthUnknown), h.Cluster
 		}
 		if h.Next != "" {
-			v.Notes = append(v.Notes, "there are older events: --after "+h.Next)
+			v.Notes = append(v.Notes, "there are older events: --after "+words.Quote(h.Next))
 		}
 		return v
 	}}

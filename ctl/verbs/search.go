@@ -70,6 +70,7 @@ func searchDocument(found api.SearchAnswer) output.Document {
 	}
 	return output.Document{Kind: "search", Value: found, Names: ids, View: func(bool) output.View {
 		t := table("item", "score>", "title")
+		t.Verbatim = true
 		if explained {
 			t.Columns = append(t.Columns, output.Column{Title: "because of"})
 		}

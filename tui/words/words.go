@@ -28,7 +28,7 @@ func Or(s string) string {
 // every one outside ASCII too. What a member or a network says passes through here before it meets
 // a terminal.
 func Clean(s string, ascii bool) string {
-	plain := func(r rune) bool { return strconv.IsPrint(r) && (!ascii || r < utf8.RuneSelf) }
+	plain := func(r rune) bool { return strconv.IsGraphic(r) && (!ascii || r < utf8.RuneSelf) }
 	if strings.IndexFunc(s, func(r rune) bool { return !plain(r) || r == utf8.RuneError }) < 0 {
 		return s
 	}
@@ -75,7 +75,8 @@ func Quantity(n float64, unit string) string {
 	return strings.TrimSpace(strconv.FormatFloat(n, 'f', -1, 64) + " " + unit)
 }
 
-// Quote writes s as one word of a shell.
+// Quote writes s as one word of a shell. A word with characters that do not print has the form $'...', so that the
+// command which is shown is also the command which runs.
 func Quote(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:=,@+%", r)
@@ -83,7 +84,18 @@ func Quote(s string) string {
 	if s != "" && s[0] != '-' && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
 		return s
 	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	if utf8.ValidString(s) && Clean(s, false) == s {
+		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	}
+	word := []byte("$'")
+	for _, c := range []byte(s) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+			word = fmt.Appendf(word, `\x%02x`, c)
+		} else {
+			word = append(word, c)
+		}
+	}
+	return string(word) + "'"
 }
 
 // Compact prints n in at most five characters: 999, 1.8k, 12k, 1.2M.
