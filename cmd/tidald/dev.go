@@ -19,6 +19,7 @@ func newDev() *cobra.Command {
 		Short: "Run a cluster of real processes on this machine, with sample data",
 		Example: `  tidald dev                                # three members, 3,200 films
   tidald dev --load                         # with clients that read and write, for tidalctl top
+  tidald dev --metrics-base 9700            # Prometheus can scrape the ports 9701 to 9703
   tidald dev --nodes 5 --dir ./data         # kept, and taken up again
   tidald dev --empty -o json --for 10m      # for scripts`,
 		Args: noArgs,
@@ -54,6 +55,7 @@ func newDev() *cobra.Command {
 	f.IntVar(&o.Nodes, "nodes", 3, "members, 1 to 7")
 	f.IntVar(&o.HTTPBase, "http-base", 9500, "member i serves HTTP on this port + i")
 	f.IntVar(&o.GRPCBase, "grpc-base", 9600, "member i serves its peers on this port + i")
+	f.IntVar(&o.MetricsBase, "metrics-base", 0, "member i serves /metrics on this port + i (default: no metrics)")
 	f.StringVar(&o.Dir, "dir", "", "where the data is kept and taken up again (default: a temporary directory, removed at the end)")
 	f.BoolVar(&o.Empty, "empty", false, "load no sample data")
 	f.BoolVar(&o.Load, "load", false, "keep clients reading and writing, with a sharded collection and a consumer of a change feed")

@@ -29,16 +29,18 @@ func Names() []string {
 
 // Options configures Run.
 type Options struct {
-	Nodes    int    // 1 to 7
-	HTTPBase int    // member i listens on HTTPBase+i, i from 1
-	GRPCBase int    // likewise
-	Dir      string // kept and taken up again; empty: a temporary directory, removed at the end
-	Empty    bool   // load no sample
-	Load     bool   // keep clients reading and writing the sample
-	Restore  string // DIRECTORY@ID of a backup to begin with, in the place of the sample; empty: none
-	For      time.Duration
-	Restart  bool // start a child that died again, after restartDelay
-	JSON     bool // print api.DevReady as one line on Out; words go to Err
+	Nodes    int // 1 to 7
+	HTTPBase int // member i listens on HTTPBase+i, i from 1
+	GRPCBase int // likewise
+	// MetricsBase is likewise for /metrics; 0: the members serve none, unless Set has metrics.bind.
+	MetricsBase int
+	Dir         string // kept and taken up again; empty: a temporary directory, removed at the end
+	Empty       bool   // load no sample
+	Load        bool   // keep clients reading and writing the sample
+	Restore     string // DIRECTORY@ID of a backup to begin with, in the place of the sample; empty: none
+	For         time.Duration
+	Restart     bool // start a child that died again, after restartDelay
+	JSON        bool // print api.DevReady as one line on Out; words go to Err
 	// Set holds settings of the configuration, as "block.key=value", over those that dev makes.
 	Set []string
 	// APIKey is the value of TIDAL_API_KEY, which the members inherit. Members with a key file need it, too.
@@ -77,7 +79,7 @@ func (o Options) validate() error {
 	if d := o.HTTPBase - o.GRPCBase; d > -o.Nodes && d < o.Nodes {
 		return &UsageError{fmt.Sprintf("--http-base %d and --grpc-base %d: the ports of %d members overlap", o.HTTPBase, o.GRPCBase, o.Nodes)}
 	}
-	if _, err := o.settings(); err != nil {
+	if _, err := o.metricsAddrs(); err != nil { // checks the settings too
 		return err
 	}
 	if o.Load && o.Empty {
@@ -101,7 +103,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, cleanup()) }()
 	members := o.members(dir)
-	if err := checkPorts(members); err != nil {
+	metrics, err := o.metricsAddrs()
+	if err != nil {
+		return err
+	}
+	if err := checkPorts(members, metrics); err != nil {
 		return err
 	}
 	file := filepath.Join(dir, configName)
@@ -109,13 +115,19 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	if metrics != nil {
+		// A member that is added by hand uses the file too, and would find the port taken.
+		if delete(settings["metrics"], "bind"); len(settings["metrics"]) == 0 {
+			delete(settings, "metrics")
+		}
+	}
 	if err := writeConfig(dir, file, members, settings); err != nil {
 		return err
 	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	family := newFamily(o, file, members, cancel)
+	family := newFamily(o, file, members, metrics, cancel)
 	defer family.stop()
 	if err := family.start(); err != nil {
 		return err
@@ -130,9 +142,15 @@ func Run(ctx context.Context, o Options) (err error) {
 		if cause := context.Cause(ctx); ctx.Err() != nil && !errors.Is(cause, context.Canceled) {
 			err = cause
 		}
+		if ended, ok := errors.AsType[*endedError](err); ok && ended.hasCause {
+			return ended
+		}
 		return fmt.Errorf("wait for the members: %w%s", err, family.lastWords())
 	}
 	family.ready.Store(true)
+	if metrics != nil {
+		fmt.Fprintf(o.Err, "the members serve /metrics at %s\n", strings.Join(metrics, ", "))
+	}
 	if !o.Empty {
 		if err := loadSample(ctx, c, o.Err, filepath.Join(dir, "sample")); err != nil {
 			return fmt.Errorf("load the sample: %w", err)
@@ -233,12 +251,17 @@ func (o Options) members(dir string) []api.DevMember {
 }
 
 // checkPorts finds a port that is taken before a child meets it, so that the message names it.
-func checkPorts(members []api.DevMember) error {
-	for _, m := range members {
-		for _, use := range []struct{ what, addr, where string }{
+func checkPorts(members []api.DevMember, metrics []string) error {
+	type port struct{ what, addr, where string }
+	for i, m := range members {
+		ports := []port{
 			{"HTTP of " + m.Name, m.HTTP[len("http://"):], "--http-base"},
 			{"gRPC of " + m.Name, m.GRPC, "--grpc-base"},
-		} {
+		}
+		if metrics != nil {
+			ports = append(ports, port{"metrics of " + m.Name, metrics[i], "--metrics-base or metrics.bind"})
+		}
+		for _, use := range ports {
 			l, err := reach.Listen(use.what, use.addr, use.where)
 			if err != nil {
 				return err

@@ -18,10 +18,11 @@ import (
 // family is the child processes, one a member. One goroutine a child starts it, waits for it and
 // starts it again; stop ends them and waits for the goroutines.
 type family struct {
-	opts   Options
-	config string
-	fail   context.CancelCauseFunc // a child that cannot be started ends the whole
-	ready  atomic.Bool             // every child was ready once
+	opts    Options
+	config  string
+	metrics []string                // the address of each member for its metrics; nil: as the configuration says
+	fail    context.CancelCauseFunc // a child that cannot be started ends the whole
+	ready   atomic.Bool             // every child was ready once
 
 	stopping chan struct{}
 	done     sync.WaitGroup
@@ -33,8 +34,8 @@ type family struct {
 	}
 }
 
-func newFamily(o Options, config string, members []api.DevMember, fail context.CancelCauseFunc) *family {
-	f := &family{opts: o, config: config, fail: fail, stopping: make(chan struct{})}
+func newFamily(o Options, config string, members []api.DevMember, metrics []string, fail context.CancelCauseFunc) *family {
+	f := &family{opts: o, config: config, metrics: metrics, fail: fail, stopping: make(chan struct{})}
 	f.mu.members = members
 	return f
 }
@@ -58,6 +59,8 @@ func (f *family) start() error {
 // that started it: no child outlives a killed parent.
 func (f *family) raise(i int, started chan<- error) {
 	runtime.LockOSThread()
+	name := f.members()[i].Name
+	logged := f.logSize(name)
 	cmd, err := f.spawn(i)
 	started <- err
 	for err == nil {
@@ -65,20 +68,25 @@ func (f *family) raise(i int, started chan<- error) {
 		if f.isStopping() {
 			return
 		}
-		name := f.members()[i].Name
-		if !f.opts.Restart {
-			fmt.Fprintf(f.opts.Err, "%s ended (%s)\n", name, exit)
-			if !f.ready.Load() {
-				f.fail(fmt.Errorf("%s ended (%s) before it was ready", name, exit))
-			}
+		why := readCause(f.logPath(name), logged)
+		if why != "" {
+			why = ": " + why
+		}
+		if !f.ready.Load() && (!f.opts.Restart || cmd.ProcessState.ExitCode() == exitConfig) {
+			f.fail(&endedError{fmt.Sprintf("%s ended (%s) before it was ready%s", name, exit, why), why != ""})
 			return
 		}
-		fmt.Fprintf(f.opts.Err, "%s ended (%s), starting it again in %s\n", name, exit, restartDelay)
+		if !f.opts.Restart {
+			fmt.Fprintf(f.opts.Err, "%s ended (%s)%s\n", name, exit, why)
+			return
+		}
+		fmt.Fprintf(f.opts.Err, "%s ended (%s), starting it again in %s%s\n", name, exit, restartDelay, why)
 		select {
 		case <-f.stopping:
 			return
 		case <-time.After(restartDelay):
 		}
+		logged = f.logSize(name)
 		if cmd, err = f.spawn(i); err != nil {
 			f.fail(fmt.Errorf("start %s again: %w", name, err))
 		}
@@ -95,6 +103,9 @@ func (f *family) spawn(i int) (*exec.Cmd, error) {
 	args := []string{"serve", "--config", f.config, "--name", m.Name, "--data-dir", m.Dir}
 	if f.opts.Restore != "" {
 		args = append(args, "--restore", f.opts.Restore)
+	}
+	if f.metrics != nil {
+		args = append(args, "--metrics", f.metrics[i])
 	}
 	cmd := exec.Command(f.opts.Exe, args...)
 	cmd.Stdout, cmd.Stderr = log, log
@@ -155,6 +166,15 @@ func (f *family) members() []api.DevMember {
 
 func (f *family) logPath(name string) string {
 	return filepath.Join(filepath.Dir(f.config), name+".log")
+}
+
+// logSize returns where the output of the member's next process will begin in its log.
+func (f *family) logSize(name string) int64 {
+	info, err := os.Stat(f.logPath(name))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // lastWords quotes the end of each child's log, for a start that did not work.
