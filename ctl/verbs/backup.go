@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/s3"
 	"github.com/tidaldb/tidal/tui/words"
@@ -106,7 +107,7 @@ store of the old one.`,
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	flagWords(cmd, "override", otherCluster)
-	return cmd
+	return withPreview(f, cmd, o.previewSave)
 }
 
 func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -316,7 +317,7 @@ func count(n int, what string) string {
 
 func newBackupCopyCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
-	return &cobra.Command{
+	return withPreview(f, &cobra.Command{
 		Use:   "copy STORE[@ID] STORE",
 		Short: "Copy a backup to another store",
 		Long: `Copy a backup, the newest if no id is given, from a directory or a bucket to another.
@@ -326,7 +327,7 @@ Members are restored from a directory: copy a backup from a bucket to it first.`
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(2),
 		RunE:        o.run("the backup was not copied", runBackupCopy),
-	}
+	}, previewCopy)
 }
 
 func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -377,6 +378,7 @@ type prunedBackups struct {
 	Removed []backup.Backup `json:"removed"`
 	Files   int             `json:"files"`
 	Bytes   int64           `json:"bytes"`
+	Checks  []api.Check     `json:"checks,omitempty"` // of a dry run
 }
 
 func runBackupPrune(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -402,6 +404,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions) (output.Document, err
 		return output.Document{}, ctl.Failed("not everything was removed; run the command again", err)
 	}
 	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes}
+	out.Checks = withEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s", count(len(p.Backups), "backup"), len(all), words.Bytes(p.Bytes))
 	return prunedDocument(out), nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/bench"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 type benchOptions struct {
@@ -69,16 +70,26 @@ succeeded. 7: no endpoint responded.`,
 			panic(err) // the flag was defined above
 		}
 	}
-	return cmd
+	return withPreview(f, cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+		o.Load.Op = bench.Op(op)
+		return o.preview(ctx, f)
+	})
 }
 
-func runBench(ctx context.Context, o *benchOptions) error {
-	var err error
+// validate adds the endpoints to the load, and refuses one that cannot run.
+func (o *benchOptions) validate() (err error) {
 	if o.Load.Endpoints, o.Load.Token, err = o.Target(); err != nil {
 		return ctl.Failed("nothing was measured", err)
 	}
 	if err := o.Load.Validate(); err != nil {
 		return badArgument(err.Error(), "tidalctl bench --clients 64 --for 10s")
+	}
+	return nil
+}
+
+func runBench(ctx context.Context, o *benchOptions) error {
+	if err := o.validate(); err != nil {
+		return err
 	}
 	if o.IO.ErrTTY {
 		o.Load.Progress = func(sent uint64, of time.Duration) {

@@ -99,7 +99,12 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 	flags.StringVar(&o.Restart, "exec", "", "`command` that restarts a member, for rolling-restart; see \"tidalctl rolling restart --help\"")
 	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID; for restore")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
-	return cmd
+	return withPreview(f, cmd, func(ctx context.Context, args []string) (_ []api.Check, err error) {
+		if o.Drills, err = chooseDrills(args, cmd.ArgsLenAtDash()); err != nil {
+			return nil, err
+		}
+		return o.preview(ctx)
+	})
 }
 
 // chooseDrills returns the drills that the arguments name. dash is the number of arguments before "--"; -1: there is
@@ -153,8 +158,25 @@ func quote(args []string) string {
 	return strings.Join(quoted, " ")
 }
 
+// check refuses drills that lack a flag.
+func (o *drillOptions) check() error {
+	switch d := o.Drills[0]; {
+	case o.Local:
+	case d.Runs == runbooks.Scale().Runs:
+		return badArgument("scale-3-5-3 starts and removes members, so it needs --local", d.Runs)
+	case d.DeletesData:
+		return badArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs)
+	case o.Restart == "" && slices.ContainsFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Name == "rolling-restart" }):
+		return badArgument("rolling-restart needs --exec, the command that restarts a member; or --local", "tidalctl drill run rolling-restart --exec 'ssh {host} systemctl restart tidald'")
+	}
+	return nil
+}
+
 func runDrills(ctx context.Context, o *drillOptions) error {
 	const notDone = "no drill was run"
+	if err := o.check(); err != nil {
+		return ctl.Failed(notDone, err)
+	}
 	if o.JUnit != "" {
 		if err := os.MkdirAll(o.JUnit, 0o755); err != nil {
 			return ctl.Failed(notDone, &ctl.UsageError{Code: "bad_argument", Detail: "--junit: " + err.Error()})
@@ -173,12 +195,6 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 	}
 	args := runbooks.Args{Restart: fillIn(o.Restart)}
 	scales := o.Drills[0].Runs == runbooks.Scale().Runs
-	if scales && !o.Local {
-		return ctl.Failed(notDone, badArgument("scale-3-5-3 starts and removes members, so it needs --local", runbooks.Scale().Runs))
-	}
-	if d := o.Drills[0]; d.DeletesData && !o.Local {
-		return ctl.Failed(notDone, badArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs))
-	}
 	if o.Local {
 		var members []api.DevMember
 		var stop func()
@@ -214,8 +230,6 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 				return fmt.Sprintf("kill %d", members[i].PID)
 			}
 		}
-	} else if o.Restart == "" && slices.ContainsFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Name == "rolling-restart" }) {
-		return ctl.Failed(notDone, &ctl.UsageError{Code: "bad_argument", Detail: "rolling-restart needs --exec, the command that restarts a member; or --local", Try: []string{"tidalctl drill run rolling-restart --exec 'ssh {host} systemctl restart tidald'"}})
 	}
 	c, err := o.f.On(endpoints, o.f.IO).Client(0)
 	if err != nil {

@@ -16,22 +16,31 @@ import (
 // restoreWithin bounds the start of a member with a backup.
 const restoreWithin = 2 * time.Hour
 
-// restore starts a member with a backup and runs the drill on it. An error says why there is nothing to restore.
-func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runbooks.Report, error) {
+// findBackup returns the backup to restore, and its store.
+func (o *drillOptions) findBackup(ctx context.Context) (backup.Store, backup.Backup, error) {
 	place, id := backup.Split(o.Backup)
 	if place == "" {
 		place = o.f.Backups()
 	}
 	if place == "" {
-		return runbooks.Report{}, badArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
+		return nil, backup.Backup{}, badArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
 	}
 	store, err := openStore(place)
 	if err != nil {
-		return runbooks.Report{}, err
+		return nil, backup.Backup{}, err
 	}
 	b, err := backup.Find(ctx, store, id)
 	if err != nil {
-		return runbooks.Report{}, fmt.Errorf("%s: %w", place, err)
+		return nil, backup.Backup{}, fmt.Errorf("%s: %w", place, err)
+	}
+	return store, b, nil
+}
+
+// restore starts a member with a backup and runs the drill on it. An error says why there is nothing to restore.
+func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runbooks.Report, error) {
+	store, b, err := o.findBackup(ctx)
+	if err != nil {
+		return runbooks.Report{}, err
 	}
 	o.begin(book)
 

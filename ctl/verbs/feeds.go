@@ -137,7 +137,9 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 	flags.BoolVar(&req.HoldOnSchema, "hold-on-schema", false, "wait for the checkpoint after each schema change")
 	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
 	flags.StringVar(&req.After, "after", "", "begin after this `position`")
-	return cmd
+	return withPreview(f, cmd, previewFeed(f, &req, true, func(now api.Feed) string {
+		return "the settings of the feed " + now.Name + " would be replaced, and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
+	}))
 }
 
 // editFeed changes a part of the settings of a feed.
@@ -154,7 +156,7 @@ func editFeed(cmd *cobra.Command, f *ctl.Factory, name string, edit func(*api.Fe
 }
 
 func newFeedsPauseCmd(f *ctl.Factory, use, short string, paused bool) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:         use + " FEED",
 		Short:       short,
 		Long:        short + ". Its checkpoint remains, and members keep the log\nafter it.",
@@ -165,10 +167,19 @@ func newFeedsPauseCmd(f *ctl.Factory, use, short string, paused bool) *cobra.Com
 			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.Paused = paused })
 		},
 	}
+	return withPreview(f, cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+		switch {
+		case now.Paused == paused:
+			return "the feed " + now.Name + " is " + now.State + ", so nothing would change"
+		case paused:
+			return "the feed " + now.Name + " would send no more changes; members would keep the log after " + checkpointOf(now)
+		}
+		return "the feed " + now.Name + " would send its changes again; its checkpoint is " + checkpointOf(now)
+	}))
 }
 
 func newFeedsRewindCmd(f *ctl.Factory) *cobra.Command {
-	var after string
+	var to api.FeedRequest
 	cmd := &cobra.Command{
 		Use:   "rewind FEED --after POSITION",
 		Short: "Move the checkpoint of a feed",
@@ -177,15 +188,20 @@ again. Streams that are open continue where they are: restart the consumer.`,
 		Example:     "  tidalctl feeds rewind search --after 7f3a91c2-2390",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if after == "" {
+		PreRunE: func(*cobra.Command, []string) error {
+			if to.After == "" {
 				return badArgument("--after is missing: it is the new checkpoint", "tidalctl feeds rewind --help")
 			}
-			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.After = after })
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.After = to.After })
 		},
 	}
-	cmd.Flags().StringVar(&after, "after", "", "the new checkpoint, the id of a line")
-	return cmd
+	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint, the id of a line")
+	return withPreview(f, cmd, previewFeed(f, &to, false, func(now api.Feed) string {
+		return "the checkpoint of the feed " + now.Name + " would move from " + checkpointOf(now) + " to " + to.After
+	}))
 }
 
 func newFeedsRemoveCmd(f *ctl.Factory) *cobra.Command {
@@ -211,7 +227,9 @@ func newFeedsRemoveCmd(f *ctl.Factory) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the feed's `name` instead of typing it")
-	return cmd
+	return withPreview(f, cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+		return "the feed " + now.Name + " and its checkpoint, " + checkpointOf(now) + ", would be removed permanently"
+	}))
 }
 
 func newFeedsFollowCmd(f *ctl.Factory) *cobra.Command {
@@ -331,5 +349,5 @@ minutes old, the next change begins another one. A numbered file never changes.`
 		},
 	}
 	cmd.Flags().StringVar(&secretFile, "secret-file", "", "the `file` with the secret that signs the requests")
-	return cmd
+	return withPreview(f, cmd, previewForward(f, &secretFile))
 }

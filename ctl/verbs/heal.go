@@ -74,6 +74,11 @@ type healedAnswer struct {
 }
 
 func healedDocument(id string, h api.Healed, source client.Source, s *api.Status) output.Document {
+	does := count(len(h.Healed), "fault") + " would end"
+	for _, e := range h.Errors {
+		does += "; " + withoutResponse(e)
+	}
+	h.Checks = withEffect(h.Checks, h.DryRun, "%s", does)
 	a := healedAnswer{h, seenBy(source, s)}
 	return output.Document{Kind: "heal", Value: a, Names: faultIDs(h.Healed), View: func(bool) output.View {
 		v := headOf(s)

@@ -70,7 +70,7 @@ belongs to another cluster than the seed.`,
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
 	flags.BoolVar(&o.NoWait, "no-wait", false, "send the seeds and return")
 	flags.DurationVar(&o.Stall, "stall-timeout", stallTimeout, "stop after this `duration` without progress")
-	return cmd
+	return withPreview(f, cmd, o.preview)
 }
 
 // joinAnswer is a member that joined.
@@ -84,38 +84,69 @@ type joinAnswer struct {
 	TookMS    int64  `json:"took_ms"`
 }
 
-func runJoin(ctx context.Context, o *joinOptions) error {
+// inspect finds the joining member, and compares it with the flags.
+func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.LocalStatus, err error) {
 	const notDone = "no member joined"
-	c, err := o.f.Local(client.EndpointTimeout)
+	c, err = o.f.Local(client.EndpointTimeout)
 	if err != nil {
-		return ctl.Failed(notDone, err)
+		return nil, s, ctl.Failed(notDone, err)
 	}
-	start := time.Now()
-	s, err := o.find(ctx, c)
+	s, err = o.find(ctx, c)
 	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
 		seed := "URL"
 		if len(o.Seeds) > 0 {
 			seed = words.Quote(o.Seeds[0])
 		}
-		return &ctl.ActionError{What: "the member on this machine does not respond, so it did not join", Err: err,
+		return nil, s, &ctl.ActionError{What: "the member on this machine does not respond, so it did not join", Err: err,
 			Try: []string{"tidalctl --endpoint http://HOST:9501 join --seed " + seed + "  # if it listens at another address"}}
 	}
 	if err != nil {
-		return ctl.Failed(notDone, err)
+		return nil, s, ctl.Failed(notDone, err)
 	}
 	if o.Name != "" && s.Name != o.Name {
-		return ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the address of the right one with --endpoint", s.Name, o.Name)})
+		return nil, s, ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the address of the right one with --endpoint", s.Name, o.Name)})
 	}
 	if s.Phase == phaseRemoved {
-		return ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
+		return nil, s, ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
 	}
-	joins := s.Phase == api.PhaseWaiting || s.Phase == api.PhaseJoining
 	for _, seed := range o.Seeds {
-		if err := o.compare(ctx, s, seed, joins); err != nil {
-			return ctl.Failed(s.Name+" did not join", err)
+		if err := o.compare(ctx, s, seed, joins(s)); err != nil {
+			return nil, s, ctl.Failed(s.Name+" did not join", err)
 		}
 	}
-	if joins {
+	return c, s, nil
+}
+
+// joins reports whether a member has yet to join.
+func joins(s api.LocalStatus) bool { return s.Phase == api.PhaseWaiting || s.Phase == api.PhaseJoining }
+
+func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, error) {
+	_, s, err := o.inspect(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case !joins(s) || len(o.Seeds) == 0 && admitted(s):
+		return []api.Check{effect("%s was admitted before, so nothing would change: %s", s.Name, joinStep(s).Detail)}, nil
+	case len(o.Seeds) == 0:
+		return nil, noSeed()
+	}
+	return []api.Check{effect("%s would ask %s to admit it as a learner, and become a voter automatically", s.Name, strings.Join(o.Seeds, ", "))}, nil
+}
+
+// admitted reports whether a member that joins needs no more seeds.
+func admitted(s api.LocalStatus) bool { return s.Phase == api.PhaseJoining && s.ID != "" }
+
+func noSeed() error {
+	return badArgument("--seed is required: the URL of any member of the cluster", "tidalctl join --seed http://10.0.0.1:9501")
+}
+
+func runJoin(ctx context.Context, o *joinOptions) error {
+	start := time.Now()
+	c, s, err := o.inspect(ctx)
+	if err != nil {
+		return err
+	}
+	if joins(s) {
 		if err := o.invite(ctx, c, s); err != nil {
 			return ctl.Failed(s.Name+" did not join", err)
 		}
@@ -175,10 +206,10 @@ func (o *joinOptions) find(ctx context.Context, c *client.Client) (api.LocalStat
 // invite sends the seeds to the member. A member that was started with seeds needs none.
 func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalStatus) error {
 	if len(o.Seeds) == 0 {
-		if s.Phase == api.PhaseJoining && s.ID != "" {
-			return nil // it was admitted before
+		if admitted(s) {
+			return nil
 		}
-		return badArgument("--seed is required: the URL of any member of the cluster", "tidalctl join --seed http://10.0.0.1:9501")
+		return noSeed()
 	}
 	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
 	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {

@@ -161,6 +161,8 @@ type memberChangeAnswer struct {
 }
 
 func memberChangeDocument(c api.MemberChanged, source client.Source, s *api.Status) output.Document {
+	does := map[string]string{"promote": "be a voter", "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
+	c.Checks = withEffect(c.Checks, c.DryRun && c.OK, "%s would %s", c.Name, does[c.Verb])
 	return output.Document{Kind: "member-change", Value: memberChangeAnswer{c, seenBy(source, s)}, Names: []string{c.Name}, View: func(bool) output.View {
 		v := headOf(s)
 		switch {

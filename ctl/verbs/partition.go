@@ -70,8 +70,11 @@ may remain.`,
 					Do: func(ctx context.Context) (api.Partitioned, client.Source, error) {
 						return c.Partition(ctx, k.request(id, o.DryRun))
 					},
-					Unknown:  faultsRemain(id, k.For+f.Timeout(faultTimeout)),
-					Document: partitionedDocument,
+					Unknown: faultsRemain(id, k.For+f.Timeout(faultTimeout)),
+					Document: func(p api.Partitioned, source client.Source, s *api.Status) output.Document {
+						p.Checks = withEffect(p.Checks, p.DryRun && p.OK, "%s: the faults would last for %s", k.target(), k.For)
+						return partitionedDocument(p, source, s)
+					},
 					Exit: func(done api.Partitioned) error {
 						if !done.OK && !o.DryRun {
 							return exitWith(ctl.ExitPartial)

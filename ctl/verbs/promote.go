@@ -84,8 +84,15 @@ To make a learner a voter, use "tidalctl members promote".`,
 						done := api.Promoted{OK: true, Leader: s.Leader, Term: s.Term, Op: operation, Checks: []api.Check{}, Acked: []string{}, Failed: []string{}}
 						return done, source, err == nil && s.Consistent && s.Leader != nil && *s.Leader == name
 					},
-					Document: promotedDocument,
-					Exit:     func(done api.Promoted) error { return refusedUnless(done.OK) },
+					Document: func(p api.Promoted, source client.Source, s *api.Status) output.Document {
+						does := name + " would become the leader; writes would wait for less than an election timeout"
+						if s != nil && s.Leader != nil && *s.Leader == name {
+							does = name + " is the leader already, so nothing would change"
+						}
+						p.Checks = withEffect(p.Checks, p.DryRun && p.OK, "%s", does)
+						return promotedDocument(p, source, s)
+					},
+					Exit: func(done api.Promoted) error { return refusedUnless(done.OK) },
 				}
 			})
 		},

@@ -176,6 +176,7 @@ type clearedAnswer struct {
 }
 
 func clearedDocument(r api.Cleared, source client.Source, s *api.Status) output.Document {
+	r.Checks = withEffect(r.Checks, r.DryRun, "%s of old data on %s would be removed permanently", words.Bytes(r.Bytes), r.Region)
 	a := clearedAnswer{r, seenBy(source, s)}
 	return output.Document{Kind: "cleared", Value: a, Names: []string{r.Region}, View: func(bool) output.View {
 		v := headOf(s)

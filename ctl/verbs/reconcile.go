@@ -72,6 +72,7 @@ type reconciledAnswer struct {
 }
 
 func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) output.Document {
+	r.Checks = withEffect(r.Checks, r.DryRun && r.OK, "%s would receive %s, and %s would receive %s", words.Or(source.Member), writes(r.LocalOpsApplied), r.Region, writes(r.RemoteOpsApplied))
 	a := reconciledAnswer{r, seenBy(source, s)}
 	return output.Document{Kind: "reconcile", Value: a, Names: []string{r.Region}, View: func(bool) output.View {
 		v := headOf(s)

@@ -111,7 +111,7 @@ Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the `name` of the survivor instead of typing it")
-	return cmd
+	return withPreview(f, cmd, previewRecover(f))
 }
 
 func runRecoverPlan(ctx context.Context, f *ctl.Factory, file string, inspections []string) error {

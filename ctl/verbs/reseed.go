@@ -52,6 +52,11 @@ the command ends with exit code 124, and the reseed remains pending.`,
 			if cmd.Flags().Changed("shard") && number < 1 {
 				return badArgument(fmt.Sprintf("--shard %d: shards are numbered from 1", number), "tidalctl shards")
 			}
+			if number != 0 {
+				if err := checkShard(cmd.Context(), f, number); err != nil {
+					return ctl.Failed(name+" was not reseeded", err)
+				}
+			}
 			return perform(cmd, &o, name+" was not reseeded", func(c *client.Client, operation string) change[api.Reseeded] {
 				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds()}
 				return change[api.Reseeded]{
@@ -161,6 +166,11 @@ type reseedAnswer struct {
 }
 
 func reseedDocument(r api.Reseeded, source client.Source, s *api.Status) output.Document {
+	replaced := "the data"
+	if r.Shard != 0 {
+		replaced = fmt.Sprintf("the copy of shard %d", r.Shard)
+	}
+	r.Checks = withEffect(r.Checks, r.DryRun && r.OK, "%s on %s would be replaced with that of another member", replaced, r.Region)
 	return output.Document{Kind: "reseed", Value: reseedAnswer{r, seenBy(source, s)}, Names: []string{r.Region}, View: func(bool) output.View {
 		v := headOf(s)
 		if r.DryRun {

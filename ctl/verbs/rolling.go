@@ -152,7 +152,11 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: err.Error(), Try: []string{"tidalctl status"}, Retryable: true})
 	}
 	if o.DryRun {
-		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps)))
+		healthy := healthCheck(s)
+		if !healthy.OK {
+			return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: "the cluster is " + healthy.Detail, Try: []string{"tidalctl status"}, Retryable: true})
+		}
+		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, effect("%s would be restarted, one after the other", count(len(s.Regions), "member"))))
 	}
 	summary := []string{standing(s)}
 	for _, step := range steps {
@@ -191,8 +195,14 @@ func stopped(ctx context.Context, r runbooks.Report) error {
 	return e
 }
 
-func rollingDocument(r runbooks.Report) output.Document {
-	return output.Document{Kind: "rolling-restart", Value: r, Names: []string{r.Name}, View: func(bool) output.View {
+// rollingAnswer is what rolling restart prints.
+type rollingAnswer struct {
+	runbooks.Report
+	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+}
+
+func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
+	return output.Document{Kind: "rolling-restart", Value: rollingAnswer{r, checks}, Names: []string{r.Name}, View: func(bool) output.View {
 		switch r.Verdict {
 		case runbooks.Pass:
 			return output.View{Headline: "all members were restarted in " + age(r.TookMS)}

@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/schema"
-	"github.com/tidaldb/tidal/runbooks"
 )
 
 // documentKind is one row of the table of documents that tidalctl prints.
@@ -38,7 +37,8 @@ func documentKinds() []documentKind {
 		{"heal", "Faults that were ended: heal.", healedAnswer{}},
 		{"faults", "The active faults: faults list.", faultsAnswer{}},
 		{"drill", "Drills and their steps: drill run.", drillAnswer{}},
-		{"rolling-restart", "The steps of a rolling restart: rolling restart.", runbooks.Report{}},
+		{"rolling-restart", "The steps of a rolling restart: rolling restart.", rollingAnswer{}},
+		{"dry-run", "The checks of a command that has no document for them, or that would fail: --dry-run.", dryRunAnswer{}},
 		{"operations", "The operations: ops list.", operationsAnswer{}},
 		{"reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{}},
 		{"verify", "The digests of the members' states: verify.", verifyAnswer{}},

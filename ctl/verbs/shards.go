@@ -67,6 +67,9 @@ copy move it to shards/kept in their data directory, where it stays until you de
 			if err != nil {
 				return badArgument(fmt.Sprintf("%q is not the number of a shard", args[0]), "tidalctl shards")
 			}
+			if err := checkShard(cmd.Context(), f, number); err != nil {
+				return ctl.Failed("shard "+args[0]+" was not reset", err)
+			}
 			return perform(cmd, &o, "shard "+args[0]+" was not reset", func(c *client.Client, operation string) change[api.ShardReset] {
 				return change[api.ShardReset]{
 					Doubt:  "it is unknown whether shard " + args[0] + " was reset",
@@ -87,6 +90,22 @@ copy move it to shards/kept in their data directory, where it stays until you de
 	return cmd
 }
 
+// checkShard refuses the number of a shard that the cluster does not have, before the operator is asked to type it. If the
+// status does not show the shards, the member that gets the request decides.
+func checkShard(ctx context.Context, f *ctl.Factory, number int) error {
+	c, err := f.Client(client.EndpointTimeout)
+	if err != nil {
+		return err
+	}
+	s, source, err := c.Status(ctx)
+	if err != nil || len(s.Shards) == 0 || number >= 1 && number <= len(s.Shards) {
+		return nil
+	}
+	p := api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no shard %d; the shards are numbered from 1 to %d", number, len(s.Shards)))
+	p.Try = "tidalctl shards"
+	return refusal(source, p)
+}
+
 // heldBy names the members that have copies of a shard, if s says it.
 func heldBy(s *api.Status, number int) string {
 	if s == nil || number < 1 || number > len(s.Shards) {
@@ -99,11 +118,17 @@ func heldBy(s *api.Status, number int) string {
 // shardResetAnswer is what shards reset prints.
 type shardResetAnswer struct {
 	api.ShardReset
+	Checks []api.Check `json:"checks,omitempty"` // of a dry run
 	asSeen
 }
 
 func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) output.Document {
-	return output.Document{Kind: "shard-reset", Value: shardResetAnswer{r, seenBy(source, s)}, Names: []string{fmt.Sprint(r.Shard)}, View: func(bool) output.View {
+	keeps := "all its writes"
+	if r.KeptAfter > 0 {
+		keeps = fmt.Sprintf("only its writes after index %d", r.KeptAfter)
+	}
+	checks := withEffect(nil, r.DryRun, "no copy of shard %d responds; it would begin again with %s", r.Shard, keeps)
+	return output.Document{Kind: "shard-reset", Value: shardResetAnswer{r, checks, seenBy(source, s)}, Names: []string{fmt.Sprint(r.Shard)}, View: func(bool) output.View {
 		v := headOf(s)
 		if r.DryRun {
 			v.Notes = append(v.Notes, fmt.Sprintf("dry run: no copy of shard %d responds, so it can be reset", r.Shard))

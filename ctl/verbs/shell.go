@@ -66,9 +66,18 @@ func (s shell) own(ctx context.Context, args []string) error {
 		failed.Why, failed.Until = strings.ReplaceAll(fault.Message+": "+fault.Why, "\n", "; "), fault.Details.Until
 		return failed
 	}
-	var partial struct{ Errors []api.MemberError } // the command printed its data, which says why
+	var partial struct { // the command printed its data, which says why
+		Errors []api.MemberError
+		Checks []api.Check
+	}
 	if json.Unmarshal(out.Bytes(), &partial) == nil {
-		failed.Why = strings.Join(notTaken(partial.Errors), "; ")
+		why := notTaken(partial.Errors)
+		for _, c := range partial.Checks {
+			if !c.OK && len(partial.Errors) == 0 {
+				why = append(why, c.Detail)
+			}
+		}
+		failed.Why = strings.Join(why, "; ")
 	}
 	return failed
 }

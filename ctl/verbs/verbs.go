@@ -22,12 +22,24 @@ import (
 
 // All returns every command below the root.
 func All(f *ctl.Factory) []*cobra.Command {
-	return slices.Concat(
-		group(ctl.GroupRead, newStatusCmd(f), newDoctorCmd(f), newTopCmd(f), newMembersCmd(f), newShardsCmd(f), newEventsCmd(f), newFeedsCmd(f), newFleetCmd(f), newWaitCmd(f), newOpsCmd(f), newWhyCmd(f), newHistoryCmd(f), newVerifyCmd(f), newQuarantineCmd(f), newBackupCmd(f)),
+	fleet := newFleetCmd(f)
+	withPreview(f, below(fleet, "forget"), previewForget(f))
+	all := slices.Concat(
+		group(ctl.GroupRead, newStatusCmd(f), newDoctorCmd(f), newTopCmd(f), newMembersCmd(f), newShardsCmd(f), newEventsCmd(f), newFeedsCmd(f), fleet, newWaitCmd(f), newOpsCmd(f), newWhyCmd(f), newHistoryCmd(f), newVerifyCmd(f), newQuarantineCmd(f), newBackupCmd(f)),
 		group(ctl.GroupChange, newJoinCmd(f), newPromoteCmd(f), newLeaderCmd(f), newRollingCmd(f), newRecoverCmd(f), newReseedCmd(f), newReconcileCmd(f)),
 		group(ctl.GroupDrill, newPartitionCmd(f), newHealCmd(f), newFaultsCmd(f), newDrillCmd(f)),
 		group(ctl.GroupClient, newSearchCmd(f), newBenchCmd(f), newVersionCmd(f), newExplainCmd(f), newSchemaCmd(f), newCompletionCmd(f), newDocsCmd(f)),
 	)
+	for _, cmd := range all {
+		completeContract(f, cmd)
+	}
+	return all
+}
+
+// below returns the sub-command of cmd with a name, which must exist.
+func below(cmd *cobra.Command, name string) *cobra.Command {
+	all := cmd.Commands()
+	return all[slices.IndexFunc(all, func(sub *cobra.Command) bool { return sub.Name() == name })]
 }
 
 // group puts commands under a heading of the help.

@@ -266,7 +266,7 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"no confirmation", dead, "promote us-west", 64, "try    tidalctl promote us-west --yes"},
 		{"no confirmation with a name", dead, "members remove us-west --override=rest_reachable", 64, "tidalctl members remove us-west --override=rest_reachable --confirm=us-west"},
 		{"no confirmation of a script", dead, "drill run -- ./pull.sh it's", 64, `tidalctl drill run --yes -- ./pull.sh 'it'\''s'`},
-		{"a name instead of --yes", dead, "members remove us-west --yes", 64, "--confirm=NAME"},
+		{"a name instead of --yes", dead, "members remove us-west --yes", 64, "--confirm=us-west"},
 		{"--yes instead of a name", dead, "promote us-west --force", 64, "this command takes --yes"},
 		{"a part of a code", dead, "explain lag", 5, "did you mean: lag_too_high"},
 		{"no store", dead, "backup list /nonexistent", 5, "[not_found: backup_store_not_found]"},

@@ -66,7 +66,7 @@ report its digest.`,
 	cmd.Flags().StringVar(&trust, "trust", "", "the `member` whose state is right")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the trusted member's `name` instead of typing it")
 	completeFlag(cmd, "trust", completeMembers(f))
-	return cmd
+	return withPreview(f, cmd, previewVerify(f, &trust))
 }
 
 // verifyAnswer is what verify prints.

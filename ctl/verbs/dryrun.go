@@ -1,0 +1,145 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A preview is the dry run of a command whose request has none on the members. It only reads. It returns the checks, of which
+// the last is the effect, or the error that the command would return.
+type preview func(ctx context.Context, args []string) ([]api.Check, error)
+
+// withPreview gives cmd the flag --dry-run, with which p runs instead of the command.
+func withPreview(f *ctl.Factory, cmd *cobra.Command, p preview) *cobra.Command {
+	dry, run := cmd.Flags().Bool("dry-run", false, usageDryRun), cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*dry {
+			return run(cmd, args)
+		}
+		checks, err := p(cmd.Context(), args)
+		if err != nil {
+			return ctl.Failed("the dry run of \""+pathOf(cmd)+"\" did not pass", err)
+		}
+		return finish(f, dryRunDocument(cmd, checks))
+	}
+	return cmd
+}
+
+// completeContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes, so
+// that a script can pass it to each. And if a dry run ends with an error, programs get the reason as a failed check, too.
+func completeContract(f *ctl.Factory, cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		completeContract(f, sub)
+	}
+	flags := cmd.Flags()
+	if flags.Lookup("dry-run") == nil {
+		return
+	}
+	switch {
+	case flags.Lookup("yes") != nil:
+	case flags.Lookup("confirm") != nil:
+		flags.Bool("yes", false, "accepted, but does not replace --confirm")
+	default:
+		flags.Bool("yes", false, "accepted; the command asks no question")
+	}
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		_, printed := errors.AsType[*ctl.ConditionError](err)
+		dry, _ := flags.GetBool("dry-run") // the flag exists
+		out := f.Printer()
+		if err == nil || printed || !dry || out.Format.Name != output.JSON && out.Format.Name != output.YAML {
+			return err
+		}
+		if unwritten := out.Print(dryRunDocument(cmd, checksOf(err))); unwritten != nil {
+			return unwritten
+		}
+		return err
+	}
+}
+
+// checksOf returns the checks of a refusal. At least one of them has failed.
+func checksOf(err error) (checks []api.Check) {
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
+		checks = refused.Problem.Checks
+	}
+	if !allPass(checks) {
+		return checks
+	}
+	fault := ctl.Explain(err, ctl.ImpactRead)
+	if len(fault.Why) == 0 {
+		fault.Why = []string{fault.What}
+	}
+	return append(slices.Clip(checks), api.Check{Code: fault.Code, Detail: strings.Join(fault.Why, "; ")})
+}
+
+func allPass(checks []api.Check) bool {
+	return !slices.ContainsFunc(checks, func(c api.Check) bool { return !c.OK })
+}
+
+// passed returns a check that has passed.
+func passed(code, format string, args ...any) api.Check {
+	return api.Check{Code: code, OK: true, Detail: fmt.Sprintf(format, args...)}
+}
+
+// effect returns the last check of a dry run that passes, which says what the command would do.
+func effect(format string, args ...any) api.Check { return passed("effect", format, args...) }
+
+// withEffect adds the effect to the checks of a member if the change is possible.
+func withEffect(checks []api.Check, possible bool, format string, args ...any) []api.Check {
+	if !possible {
+		return checks
+	}
+	return append(slices.Clip(checks), effect(format, args...))
+}
+
+// leading reads the status for a change that needs a leader. Without one, the error is that which the members would return.
+func leading(ctx context.Context, c *client.Client) (api.Status, api.Check, error) {
+	s, source, err := c.Status(ctx)
+	switch {
+	case err != nil:
+		return s, api.Check{}, err
+	case s.Leader == nil:
+		return s, api.Check{}, refusal(source, api.NewProblem(api.CodeNoLeader, "the cluster has no leader"))
+	}
+	return s, passed("leader", "%s is the leader", *s.Leader), nil
+}
+
+// refusal is the error of a request that the member at source would refuse with p.
+func refusal(source client.Source, p *api.Problem) error {
+	return &client.ProblemError{Endpoint: source.Endpoint, Member: source.Member, Problem: p}
+}
+
+// pathOf returns the words of a command after the name of the program.
+func pathOf(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// dryRunAnswer is what a dry run prints if its command has no document for it, or if it ends with an error.
+type dryRunAnswer struct {
+	OK      bool        `json:"ok"` // the command is possible
+	DryRun  bool        `json:"dry_run"`
+	Command string      `json:"command"` // "feeds pause"
+	Checks  []api.Check `json:"checks"`
+}
+
+func dryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
+	a := dryRunAnswer{OK: allPass(checks), DryRun: true, Command: pathOf(cmd), Checks: checks}
+	d := output.Document{Kind: "dry-run", Value: a, Names: namesOf(checks, func(c api.Check) string { return c.Code }), View: func(bool) output.View {
+		return output.View{Headline: dryRun("command", a.OK), Sections: checksTable(checks)}
+	}}
+	if !a.OK {
+		d.Exit = ctl.ExitRefused
+	}
+	return d
+}
