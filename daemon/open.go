@@ -86,6 +86,7 @@ func (d *Daemon) Start() error {
 	}
 	d.reload()
 	d.runHub()
+	d.sampleVitals()
 	d.run("HTTP", func() error { return d.http.Serve(d.httpListener) }, d.http.Stop)
 	d.onStop("leadership", func(ctx context.Context) error { // first, while requests can still be forwarded
 		d.member.Leadership().Resign(ctx)
@@ -320,7 +321,7 @@ func (d *Daemon) makeSurface() error {
 		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
 		Backups:       copies.Backups{Of: d.member.Copies()},
 		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift, AwaitCapabilities: d.member.AwaitCapabilities,
-		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) },
+		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) }, Metrics: d.registry,
 	})
 	d.ops = ops.New(ops.Options{
 		Self: d.self, Cluster: cluster, Member: d.member, Changes: d.member.Changes(),
@@ -434,6 +435,18 @@ func (d *Daemon) reload() {
 	ctx, cancel := context.WithCancel(context.Background())
 	d.run("reload", func() error {
 		d.reloader.Run(ctx)
+		return nil
+	}, func(context.Context) error {
+		cancel()
+		return nil
+	})
+}
+
+// sampleVitals keeps the last minutes of this member's vitals.
+func (d *Daemon) sampleVitals() {
+	ctx, cancel := context.WithCancel(context.Background())
+	d.run("vitals", func() error {
+		d.self.SampleVitals(ctx)
 		return nil
 	}, func(context.Context) error {
 		cancel()

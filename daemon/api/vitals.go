@@ -33,7 +33,8 @@ type Vitals struct {
 	Unreported int `json:"unreported,omitempty"`
 }
 
-// Latency is the time from the header of a request to the end of its response.
+// Latency is the time from the header of a request to the end of its response. A stream of records counts on the leader,
+// with the time that each of its parts takes.
 type Latency struct {
 	P50MS float64 `json:"p50_ms"`
 	P99MS float64 `json:"p99_ms"`
@@ -65,8 +66,9 @@ type Samples struct {
 type Sample struct {
 	End int64 `json:"end"` // by the member's clock, in Unix seconds
 	Vitals
-	// FromIndex is the applied index at the beginning of the second; absent: the replica was closed.
-	FromIndex *uint64 `json:"from_index,omitempty"`
+	// FromIndex and ToIndex are the applied index at the beginning and at the end of the second; 0: the replica was closed.
+	FromIndex uint64 `json:"from_index"`
+	ToIndex   uint64 `json:"to_index"`
 	// The histograms are pairs of a bucket and its count. Bucket b has the latencies from 2^(b/4) to 2^((b+1)/4) microseconds.
 	ReadHistogram  []uint32 `json:"read_histogram,omitempty"`
 	WriteHistogram []uint32 `json:"write_histogram,omitempty"`

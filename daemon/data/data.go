@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -73,6 +75,8 @@ type Options struct {
 
 	Now     func() time.Time // wall time, where it becomes data; nil: time.Now
 	LogTime func() time.Time // the time of the log, by which signals age; nil: Now
+
+	Metrics prometheus.Registerer // nil: kept, not exported
 }
 
 // Data reads and writes on one member. It is safe for concurrent use.
@@ -82,6 +86,7 @@ type Data struct {
 	opts     Options
 	name     string // of this member; constant
 	searches *searches
+	metrics  *metrics
 }
 
 // New makes what reads and writes on a member.
@@ -99,6 +104,7 @@ func New(opts Options) *Data {
 		opts.LogTime = opts.Now
 	}
 	d := &Data{opts: opts, name: opts.Member.Status().Name, searches: newSearches()}
+	d.metrics = newMetrics(opts.Metrics, d.searches)
 	d.Shards = &Shards{ShardOptions: opts.Shards, data: d}
 	return d
 }

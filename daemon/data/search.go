@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync/atomic"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -65,6 +66,13 @@ type SearchRequest struct {
 
 // Search returns the items that match. Errors: *BusyError, *ShardUnavailableError, those of query.Search and of a read.
 func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer, Reflected, error) {
+	start := time.Now()
+	out, ref, err := d.search(ctx, req)
+	d.metrics.searched(out.Degraded, err, time.Since(start))
+	return out, ref, err
+}
+
+func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer, Reflected, error) {
 	out := api.SearchAnswer{UnavailableShards: []api.UnavailableShard{}}
 	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, err := d.read(ctx, req.Read, func(view *state.View, now int64) error {

@@ -432,7 +432,7 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery) ma
 	ctx, cancel := context.WithTimeout(ctx, left*3/4)
 	defer cancel() // before the wait: what is late is not needed
 	responses, pending := make(chan []ShardPart), 0
-	ask := func(tops []ShardTop) {
+	ask := func(tops []ShardTop) (asked int) {
 		var members []membership.Member
 		parts := map[ident.MemberID][]ShardTop{}
 		for _, top := range tops {
@@ -445,6 +445,7 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery) ma
 				members = append(members, m)
 			}
 			parts[m.ID] = append(parts[m.ID], top)
+			asked++
 		}
 		for _, m := range members {
 			one := q
@@ -457,8 +458,11 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery) ma
 				}
 			})
 		}
+		return asked
 	}
-	got := map[int]ShardPart{}
+	retry := func(tops []ShardTop) { s.data.metrics.shardRetries.Add(float64(ask(tops))) }
+	got, start := map[int]ShardPart{}, time.Now()
+	defer func() { s.data.metrics.gathered(len(q.Tops), len(got), time.Since(start)) }()
 	missing := func() []ShardTop {
 		return slices.DeleteFunc(slices.Clone(q.Tops), func(t ShardTop) bool { _, ok := got[t.Shard]; return ok })
 	}
@@ -480,9 +484,9 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery) ma
 					failed = append(failed, part.Shard)
 				}
 			}
-			ask(slices.DeleteFunc(missing(), func(t ShardTop) bool { return !slices.Contains(failed, t.Shard) }))
+			retry(slices.DeleteFunc(missing(), func(t ShardTop) bool { return !slices.Contains(failed, t.Shard) }))
 		case <-late.C:
-			ask(missing())
+			retry(missing())
 			late.Reset(left / 4)
 		case <-ctx.Done():
 			return got

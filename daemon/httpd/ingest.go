@@ -172,6 +172,7 @@ type part struct {
 	lines   []uint64          // of each record
 	refused []api.LineRefusal // lines that did not become records
 	last    uint64            // the last line of the part
+	begun   time.Time
 	wait    func() (proxy.Written, error)
 	err     error // it was not begun; nothing happened
 }
@@ -323,6 +324,7 @@ func (st *stream) begin(ctx context.Context, p *part) {
 		return
 	}
 	w := proxy.Write{Data: p.out.Bytes(), Ack: st.ack}
+	p.begun = time.Now()
 	for {
 		if p.wait, p.err = st.put(ctx, w); p.err == nil {
 			return
@@ -346,6 +348,7 @@ func (st *stream) settle(p *part) {
 	if err == nil && p.wait != nil {
 		res, err = p.wait()
 	}
+	p.recordVitals(st.s.self.Vitals(), err)
 	switch {
 	case st.end.Problem != nil:
 		taken := err == nil && p.wait != nil || err != nil && api.ProblemOf(err).Effect != api.EffectNone

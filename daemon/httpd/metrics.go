@@ -3,6 +3,7 @@ package httpd
 import (
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,7 +29,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	m := &metrics{
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "tidal_httpd_request_seconds",
-			Help:    "Time from the header of a request to the end of its answer, by route.",
+			Help:    "Time from the header of a request to the end of its answer, by route. A route appears with its first request.",
 			Buckets: prometheus.ExponentialBuckets(1e-4, 2, 16), // 0.1 ms to 3.3 s
 		}, []string{"route"}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -74,7 +75,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 
 // routeMetrics are those of one route; a known path with a wrong method shares its path's.
 type routeMetrics struct {
-	seconds  prometheus.Observer
+	// seconds creates the histogram at the first request. It has 19 series, and a member never serves most routes.
+	seconds  func() prometheus.Observer
 	requests *prometheus.CounterVec // {status}
 }
 
@@ -84,13 +86,13 @@ func (m *metrics) route(rt route) routeMetrics {
 		name = rt.method + " " + rt.path
 	}
 	return routeMetrics{
-		seconds:  m.seconds.WithLabelValues(name),
+		seconds:  sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(name) }),
 		requests: m.requests.MustCurryWith(prometheus.Labels{"route": name}),
 	}
 }
 
 func (m routeMetrics) observe(status int, took time.Duration) {
-	m.seconds.Observe(took.Seconds())
+	m.seconds().Observe(took.Seconds())
 	m.requests.WithLabelValues(strconv.Itoa(status)).Inc()
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/status"
 )
 
 // class says where a request runs.
@@ -115,6 +116,8 @@ func (s *Server) routes() []route {
 		{"POST", proxy.PathEarlierWrites, here, nil, proxy.MaxWritesBytes, auth.Write, "200; for members of an earlier version", s.writes.fromEarlier},
 		{"GET", "/cluster/status", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.clusterStatus)},
 		{"GET", "/cluster/status/local", here, nil, 0, auth.Read, "200", s.reports.localStatus},
+		{"GET", "/cluster/vitals", here, []string{"seconds"}, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getVitals)},
+		{"GET", status.PathSamples, here, []string{"seconds"}, 0, auth.Read, "200; for members alone", s.reports.getSamples},
 		{"GET", "/cluster/members", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.members)},
 		{"POST", "/cluster/join", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.join},
 		{"POST", "/cluster/seeds", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.seeds},

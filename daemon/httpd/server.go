@@ -339,7 +339,9 @@ func (s *Server) endpoint(rt route) http.Handler {
 				}
 				writeProblem(rec, api.NewProblem(api.CodeInternal, "the handler of this route failed; the member's log has the details"))
 			}
-			m.observe(rec.status, time.Since(start))
+			took := time.Since(start)
+			m.observe(rec.status, took)
+			recordVitals(s.opts.Self.Vitals(), &rt, rec, took)
 		}()
 		p := s.opts.Self.Position()
 		setPosition(rec.Header(), p.Member, p.Term, p.Applied)
@@ -360,7 +362,7 @@ func (s *Server) panicked(route string, v any) {
 }
 
 // serve checks what every route has in common and hands the request to where it runs.
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt route) (err error) {
+func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 	var keyName string
 	defer func() { s.auditRefusal(r, rt, keyName, err) }()
 	if err := accept.CheckFraming(w, r); err != nil {
@@ -379,6 +381,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt route) (err er
 	if req.marked, err = s.opts.fromPeer(r); err != nil {
 		return err
 	}
+	w.forwarded = req.marked
 	req.earlier = req.marked && !ofMember
 	if keyName, err = s.opts.authorize(req, rt); err != nil {
 		return err
@@ -450,7 +453,8 @@ func (s *Server) checkClusterID(want string) error {
 // recorder remembers the status of an answer; 0: none has begun.
 type recorder struct {
 	http.ResponseWriter
-	status int
+	status    int
+	forwarded bool // the request came from another member
 }
 
 // Unwrap is for http.ResponseController.

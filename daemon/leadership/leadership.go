@@ -64,7 +64,10 @@ type Leadership struct {
 func New(o Options) *Leadership {
 	l := &Leadership{opts: o, transfers: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "tidal_member_handovers_total", Help: "Transfers of leadership that this member started automatically.",
-	}, []string{"reason"})} // quarantined, disk_full, disk_slow, clock, reseed
+	}, []string{"reason"})}
+	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed} {
+		l.transfers.WithLabelValues(reason)
+	}
 	if o.Metrics != nil {
 		o.Metrics.MustRegister(l.transfers)
 	}

@@ -40,10 +40,20 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}, []string{"group"}),
 		scrubs: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "tidal_replica_scrubs_total", Help: "Complete checks of the data of a replica's state.",
-		}, []string{"result"}), // sound, rot, ended
+		}, []string{"result"}),
 		scrubbed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tidal_replica_scrubbed_bytes_total", Help: "Bytes of state read by scrubs.",
 		}),
+	}
+	// The series exist from the start, so that a query can tell a sound replica from one that is not scraped.
+	for _, gauge := range []*prometheus.GaugeVec{m.reseedRequired, m.reseedRefused, m.reseedsInARow, m.divergence} {
+		gauge.WithLabelValues(label)
+	}
+	for _, c := range Causes() {
+		m.quarantined.WithLabelValues(label, string(c))
+	}
+	for _, result := range []string{"sound", "rot", "ended"} {
+		m.scrubs.WithLabelValues(result)
 	}
 	if reg != nil {
 		reg.MustRegister(m.installs, m.reseedRequired, m.reseedRefused, m.reseedsInARow, m.quarantined, m.divergence, m.scrubs, m.scrubbed)

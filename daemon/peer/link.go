@@ -99,6 +99,7 @@ type link struct {
 }
 
 func newLink(n *Network, p Peer) *link {
+	n.metrics.connected.WithLabelValues(p.ID.String()) // The gauge is 0 also while the first attempt hangs.
 	l := &link{
 		net: n, peer: p, label: p.ID.String(),
 		done: make(chan struct{}), wake: make(chan struct{}, 1), hint: make(chan struct{}, 1),

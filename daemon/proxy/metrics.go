@@ -33,6 +33,9 @@ func newMetrics(reg prometheus.Registerer, gathering func() float64) *metrics {
 			Buckets: prometheus.ExponentialBuckets(1, 4, 7), // 1 to 4,096
 		}),
 	}
+	for _, outcome := range []string{forwardAnswered, forwardNotLeader, forwardUnreached, forwardLost} {
+		m.forwards.WithLabelValues(outcome)
+	}
 	if reg != nil {
 		reg.MustRegister(m.forwards, m.gathered, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "tidal_httpd_gathering_writes",

@@ -180,6 +180,7 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 		s.Regions = append(s.Regions, v.region(&rows[i]))
 	}
 	v.changes(&s)
+	addVitals(&s, rows)
 	s.Views, s.Consistent = v.views()
 	q := v.quorum()
 	s.Shards = v.shards()

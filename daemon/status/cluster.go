@@ -13,10 +13,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
 
 // responseReserve is what a request to other members leaves, at most, of the caller's time for the response to travel.
 const responseReserve = 500 * time.Millisecond
+
+// pathLocal is where a member reports its own view.
+const pathLocal = "/cluster/status/local"
 
 // ClusterOptions configures NewCluster. A duration of 0 means its default.
 type ClusterOptions struct {
@@ -59,7 +63,11 @@ func (c *Cluster) Reports(ctx context.Context) []Report {
 
 // Ask asks the member that its peers reach at addr for its own view.
 func (c *Cluster) Ask(ctx context.Context, addr string) (api.LocalStatus, error) {
-	request := proxy.Get("/cluster/status/local")
+	return c.askAt(ctx, addr, pathLocal)
+}
+
+func (c *Cluster) askAt(ctx context.Context, addr, path string) (api.LocalStatus, error) {
+	request := proxy.Get(path)
 	local, err := proxy.Ask[api.LocalStatus](ctx, c.opts.Remote, addr, request)
 	if _, lost := errors.AsType[*proxy.LostError](err); lost && ctx.Err() == nil {
 		// The connection may be that of a process that has ended. Only a new one shows whether the member is gone or has restarted.
@@ -70,7 +78,13 @@ func (c *Cluster) Ask(ctx context.Context, addr string) (api.LocalStatus, error)
 
 // askAll asks every member, this one included, all at once, until ctx ends.
 func (c *Cluster) askAll(ctx context.Context) []Report {
-	local := c.self.Local()
+	return c.askAllAt(ctx, pathLocal, c.self.Local())
+}
+
+// askAllAt is askAll for any path that responds with a local status. local is the response of this member.
+func (c *Cluster) askAllAt(ctx context.Context, path string, local api.LocalStatus) []Report {
+	now := c.self.opts.Now()
+	vitals.Align(local.Samples, now, now)
 	rows := c.self.rows()
 	var asked sync.WaitGroup
 	for i := range rows {
@@ -79,7 +93,7 @@ func (c *Cluster) askAll(ctx context.Context) []Report {
 			r.Local = &local
 			continue
 		}
-		asked.Go(func() { c.ask(ctx, local.ClusterID, r) })
+		asked.Go(func() { c.ask(ctx, path, local.ClusterID, r) })
 	}
 	asked.Wait()
 	return rows
@@ -105,10 +119,12 @@ func (s *Self) rows() []Report {
 }
 
 // ask fills r with the response, or with the reason why there is none.
-func (c *Cluster) ask(ctx context.Context, cluster string, r *Report) {
+func (c *Cluster) ask(ctx context.Context, path, cluster string, r *Report) {
 	start := time.Now()
-	local, err := c.Ask(ctx, r.Member.GRPCAddr)
+	local, err := c.askAt(ctx, r.Member.GRPCAddr, path)
 	r.Took = time.Since(start)
+	received := c.self.opts.Now()
+	vitals.Align(local.Samples, received.Add(-r.Took), received)
 	switch {
 	case err != nil:
 		r.Err = rowError(err)

@@ -22,7 +22,7 @@ func (s *Self) Local() api.LocalStatus {
 		GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr,
 		Phase: string(m.Phase), WaitingFor: []string{},
 		Ready: m.Ready, Checks: readyChecks(m), Groups: []api.GroupStatus{},
-		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now),
+		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now), Samples: s.vitals.Samples(1),
 	}
 	if s.opts.UnnamedKeys != nil {
 		out.UnnamedKeyLines = s.opts.UnnamedKeys()

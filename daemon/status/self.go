@@ -29,6 +29,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
 
 // Member is this member. *member.Member implements it.
@@ -76,6 +77,8 @@ type Self struct {
 	opts Options
 	name string // constant
 
+	vitals *vitals.Recorder
+
 	// cluster is nil until the cluster is initialized.
 	cluster atomic.Pointer[ident.ClusterID]
 }
@@ -88,9 +91,9 @@ func NewSelf(o Options) *Self {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Self{opts: o, name: o.Member.Status().Name}
+	s := &Self{opts: o, name: o.Member.Status().Name, vitals: vitals.NewRecorder(o.Now())}
 	if o.Metrics != nil {
-		o.Metrics.MustRegister(append(s.shardGauges(), s.spareGauge())...)
+		o.Metrics.MustRegister(append(s.shardGauges(), s.spareGauge(), newInfo(s))...)
 	}
 	return s
 }

@@ -1,0 +1,85 @@
+package data
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// metrics are those of searches and of reads of shards.
+type metrics struct {
+	complete, degraded, busy, refused, failed prometheus.Counter // searches
+	searchSeconds                             prometheus.Histogram
+
+	shardsRead, shardsMissing, shardRetries prometheus.Counter
+	shardSeconds                            prometheus.Histogram
+}
+
+func newMetrics(reg prometheus.Registerer, admitted *searches) *metrics {
+	buckets := prometheus.ExponentialBuckets(5e-4, 2, 14) // 0.5 ms to 4.1 s
+	searches := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "tidal_data_searches_total",
+		Help: "Searches by outcome: complete, degraded (a shard or a part of the index is missing), busy (too many wait), refused (the request is wrong) or failed.",
+	}, []string{"outcome"})
+	shardReads := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "tidal_shard_reads_total",
+		Help: "Reads of one shard for requests to this member, by outcome: ok, or missing if no copy responded in time.",
+	}, []string{"outcome"})
+	m := &metrics{
+		complete: searches.WithLabelValues("complete"),
+		degraded: searches.WithLabelValues("degraded"),
+		busy:     searches.WithLabelValues("busy"),
+		refused:  searches.WithLabelValues("refused"),
+		failed:   searches.WithLabelValues("failed"),
+		searchSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "tidal_data_search_seconds", Help: "Time of a search that returned a result.", Buckets: buckets,
+		}),
+		shardsRead:    shardReads.WithLabelValues("ok"),
+		shardsMissing: shardReads.WithLabelValues("missing"),
+		shardRetries: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "tidal_shard_read_retries_total", Help: "Reads of a shard that were sent to a further copy, because one failed or was slow.",
+		}),
+		shardSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "tidal_shard_read_seconds", Help: "Time of one round of reads of shards. A feed or a search takes one or more rounds.", Buckets: buckets,
+		}),
+	}
+	if reg != nil {
+		reg.MustRegister(searches, m.searchSeconds, shardReads, m.shardRetries, m.shardSeconds,
+			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+				Name: "tidal_data_searches_running", Help: "Searches that run on this member, at most one for each core.",
+			}, func() float64 { return float64(len(admitted.running)) }),
+			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+				Name: "tidal_data_searches_waiting", Help: "Searches that wait for a core of this member.",
+			}, func() float64 { return float64(admitted.waiting.Load()) }))
+	}
+	return m
+}
+
+func (m *metrics) searched(degraded bool, err error, took time.Duration) {
+	if err == nil {
+		m.searchSeconds.Observe(took.Seconds())
+	}
+	switch _, busy := errors.AsType[*BusyError](err); {
+	case err == nil && degraded:
+		m.degraded.Inc()
+	case err == nil:
+		m.complete.Inc()
+	case busy:
+		m.busy.Inc()
+	case api.ProblemOf(err).Status < http.StatusInternalServerError:
+		m.refused.Inc()
+	default:
+		m.failed.Inc()
+	}
+}
+
+// gathered counts a round in which got of the wanted shards responded.
+func (m *metrics) gathered(wanted, got int, took time.Duration) {
+	m.shardsRead.Add(float64(got))
+	m.shardsMissing.Add(float64(wanted - got))
+	m.shardSeconds.Observe(took.Seconds())
+}

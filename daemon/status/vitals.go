@@ -1,0 +1,76 @@
+package status
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/status/vitals"
+)
+
+// PathSamples is where a member reads the local status of another one, with the samples for the parameter seconds.
+const PathSamples = "/internal/samples"
+
+// lagKnownFor is how long after its last contact with a leader a member still reports its own lag.
+const lagKnownFor = time.Second
+
+// Vitals returns the recorder of this member's requests.
+func (s *Self) Vitals() *vitals.Recorder { return s.vitals }
+
+// SampleVitals samples the vitals of this member until ctx ends.
+func (s *Self) SampleVitals(ctx context.Context) { s.vitals.Run(ctx, s.reading) }
+
+func (s *Self) reading() (out vitals.Reading) {
+	if d := s.opts.Member.Status().Disk; d.TotalBytes != 0 {
+		out.DiskFree = &d.FreeBytes
+	}
+	r, err := s.opts.Replica()
+	if err != nil {
+		return out
+	}
+	rs := r.Status()
+	out.Applied, out.AppliedWrites = rs.Applied, rs.AppliedWrites
+	if last, age := LastContact(rs, s.opts.Now()); last != nil && age != nil && *age <= lagKnownFor.Milliseconds() {
+		out.Lag = new(*last - min(*last, rs.Applied))
+	}
+	return out
+}
+
+// LocalWithSamples is Local with the samples for a series of this many seconds.
+func (s *Self) LocalWithSamples(seconds int) api.LocalStatus {
+	local := s.Local()
+	local.Samples = s.vitals.Samples(seconds)
+	return local
+}
+
+// Vitals returns the last seconds of all members, from 1 to api.VitalsSeconds. It waits for a silent member as long as Status
+// does, and up to four times as long for the larger responses of a long series.
+func (c *Cluster) Vitals(ctx context.Context, seconds int) api.VitalsSeries {
+	ctx, cancel := c.Within(ctx)
+	defer cancel()
+	ctx, cancel = context.WithTimeout(ctx, c.opts.StatusTimeout*time.Duration(1+seconds/100))
+	defer cancel()
+	rows := c.askAllAt(ctx, PathSamples+"?seconds="+strconv.Itoa(seconds), c.self.LocalWithSamples(seconds))
+	return mergeVitals(rows, seconds, c.self.opts.Now())
+}
+
+func mergeVitals(rows []Report, seconds int, now time.Time) api.VitalsSeries {
+	sources := make([]vitals.Source, len(rows))
+	for i, r := range rows {
+		sources[i].Name = r.Member.Name
+		if r.Local != nil {
+			sources[i].Samples = r.Local.Samples
+		}
+	}
+	return vitals.Merge(sources, seconds, now)
+}
+
+// addVitals gives a status, which has a region for each of rows, the vitals of the last second.
+func addVitals(s *api.Status, rows []Report) {
+	last := mergeVitals(rows, 1, s.At)
+	s.Vitals = last.Cluster[0]
+	for i, m := range last.Members {
+		s.Regions[i].Vitals = m.Series[0]
+	}
+}

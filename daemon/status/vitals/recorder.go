@@ -1,0 +1,142 @@
+// Package vitals measures the load and the resource usage of a member once a second, keeps the last five minutes, and merges
+// the samples of several members into the series of a cluster.
+//
+// Recording a request takes no lock and allocates nothing. Members exchange latencies as histograms, because percentiles
+// cannot be merged.
+//
+// Callers: status owns the Recorder and merges; httpd records requests.
+package vitals
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// kept has one second more than a series, which may end a second before the newest sample: see Merge.
+const kept = api.VitalsSeconds + 1
+
+// Reading is the state of a member at one moment.
+type Reading struct {
+	Applied       uint64  // index; 0: the replica is closed
+	AppliedWrites uint64  // since the replica was opened
+	Lag           *uint64 // in entries; nil: there is no contact with a leader
+	DiskFree      *uint64 // in bytes; nil: unknown
+}
+
+// Recorder collects the samples of one member. It is safe for concurrent use.
+type Recorder struct {
+	// The recorder's clock is the wall time of its creation plus the monotonic time since, so that a step of the wall clock
+	// does not reorder the samples. Align corrects the difference.
+	epoch, created time.Time
+
+	reads, errors             atomic.Uint64
+	readLatency, writeLatency liveHistogram
+
+	mu    sync.Mutex // guards ring and taken
+	ring  [kept]api.Sample
+	taken int
+}
+
+// NewRecorder returns a recorder without samples. now is the wall time.
+func NewRecorder(now time.Time) *Recorder { return &Recorder{epoch: now, created: time.Now()} }
+
+func (r *Recorder) now() time.Time { return r.epoch.Add(time.Since(r.created)) }
+
+// Outcome is how a request ended.
+type Outcome uint8
+
+// The outcomes of a request.
+const (
+	Succeeded Outcome = iota
+	Refused           // because of the request itself
+	Failed            // through no fault of the client
+)
+
+// Read records a read of a client.
+func (r *Recorder) Read(o Outcome, took time.Duration) {
+	r.reads.Add(1)
+	r.record(&r.readLatency, o, took)
+}
+
+// Write records the outcome and the latency of a write of a client. The number of writes comes from the replica.
+func (r *Recorder) Write(o Outcome, took time.Duration) { r.record(&r.writeLatency, o, took) }
+
+func (r *Recorder) record(h *liveHistogram, o Outcome, took time.Duration) {
+	switch o {
+	case Succeeded:
+		h.observe(took)
+	case Failed:
+		r.errors.Add(1)
+	}
+}
+
+// Run takes a sample at the end of every second until ctx ends. Seconds in which the process did not run have no sample.
+func (r *Recorder) Run(ctx context.Context, read func() Reading) {
+	measure := func() measurement { return measurement{read(), r.now(), cpuTime()} }
+	last := measure()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(last.at.Truncate(time.Second).Add(time.Second).Sub(r.now())):
+		}
+		next := measure()
+		r.add(r.sample(last, next))
+		last = next
+	}
+}
+
+// measurement has the values of which a sample takes differences.
+type measurement struct {
+	Reading
+	at  time.Time
+	cpu time.Duration // 0: unknown
+}
+
+// sample describes the time between two measurements, and resets the counts of requests.
+func (r *Recorder) sample(from, to measurement) api.Sample {
+	s := api.Sample{
+		End: to.at.Unix(), FromIndex: from.Applied, ToIndex: to.Applied,
+		Vitals: api.Vitals{
+			Writes: to.AppliedWrites, Reads: r.reads.Swap(0), Errors: r.errors.Swap(0),
+			LagEvents: to.Lag, DiskFreeBytes: to.DiskFree, MemoryBytes: new(memoryBytes()),
+		},
+		ReadHistogram: r.readLatency.take(), WriteHistogram: r.writeLatency.take(),
+	}
+	if to.AppliedWrites >= from.AppliedWrites { // Otherwise the replica was reopened, and counts from 0.
+		s.Writes -= from.AppliedWrites
+	}
+	if to.cpu > 0 {
+		// The first interval is shorter than a second, and the kernel's accounting is too coarse for a very short one.
+		elapsed := max(to.at.Sub(from.at), time.Second)
+		s.CPUPercent = new(math.Round(1000*float64(to.cpu-from.cpu)/float64(elapsed)) / 10)
+	}
+	return s
+}
+
+func (r *Recorder) add(s api.Sample) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ring[r.taken%kept] = s
+	r.taken++
+}
+
+// Samples returns the samples that Merge needs for a series of this many seconds, or nil if there are none yet.
+func (r *Recorder) Samples(seconds int) *api.Samples {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := min(seconds+1, r.taken, kept)
+	if n <= 0 {
+		return nil
+	}
+	out := &api.Samples{NowMS: r.now().UnixMilli(), Seconds: make([]api.Sample, n)}
+	for i := range n {
+		out.Seconds[i] = r.ring[(r.taken-n+i)%kept]
+	}
+	return out
+}
