@@ -274,8 +274,23 @@ func TestShards_AFeedDegradesHonestly(t *testing.T) {
 	if f := r.feedOf(last, "collection=parts"); f.Degraded || !slices.Equal(ids(f), want) {
 		t.Errorf("with one member stopped, the feed is %v, %+v missing, want %v", ids(f), f.UnavailableShards, want)
 	}
+	sizes := func() map[string]api.CollectionSize {
+		var all api.Collections
+		r.must(last, "GET", fmt.Sprintf("/collections?min_index=%d", index), "", &all)
+		byName := map[string]api.CollectionSize{}
+		for _, c := range all.Collections {
+			byName[c.Name] = c
+		}
+		return byName
+	}
+	if all := sizes(); len(all) != 3 || all["whole"].Items != 40 || all["parts"].Items != 40 || !all["parts"].Sharded || all["default"].Items != 0 {
+		t.Errorf("with one member stopped, the collections are %+v, want 40 items in whole and in parts", all)
+	}
 	r.stops[r.names[1]]()
 	f := r.feedOf(last, "collection=parts")
+	if c := sizes()["parts"]; c.Items != uint64(len(f.Results)) || len(c.UnavailableShards) != len(f.UnavailableShards) {
+		t.Errorf("with two members stopped, the size is %+v, want %d items and %d missing shards", c, len(f.Results), len(f.UnavailableShards))
+	}
 	if !f.Degraded || len(f.UnavailableShards) == 0 {
 		t.Fatalf("with two of three members stopped, the feed is %v, degraded %t", ids(f), f.Degraded)
 	}

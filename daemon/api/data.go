@@ -132,6 +132,23 @@ type CollectionAnswer struct {
 	Reflects
 }
 
+// Collections is the body of GET /collections.
+type Collections struct {
+	Collections []CollectionSize `json:"collections"` // by name
+	Reflects
+}
+
+// CollectionSize is a collection and the number of its items.
+type CollectionSize struct {
+	Name    string `json:"name"`
+	Sharded bool   `json:"sharded"`
+	// Items counts the items in the search index, without those of UnavailableShards.
+	Items uint64 `json:"items"`
+	// Indexing is there while some items are not indexed yet. Items lacks the new ones among them.
+	Indexing          *Indexing          `json:"indexing,omitempty"`
+	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
+}
+
 // The kinds of lines of POST /ingest: the fields of Signal, of an item, of Embedding or of HardNeg, and
 // kind. An item's attributes cannot be called kind or key there.
 const (

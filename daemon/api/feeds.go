@@ -114,6 +114,9 @@ type Feed struct {
 	Lag        *uint64     `json:"lag_entries"`       // log entries after the checkpoint, 0 if none has a change of the feed; null: no checkpoint, or expired
 	Oldest     string      `json:"oldest"`            // the position after which this member has every change
 	Newest     string      `json:"newest"`            // the position at the end of its log
+	// LagMS is the age of the oldest change after the checkpoint; 0 without one. From a lag of 1,000 entries on, it is the age of
+	// the first write after the checkpoint, also one that the feed does not select. Left out: not known.
+	LagMS *int64 `json:"lag_ms,omitempty"`
 }
 
 // Feeds is the body of GET /feeds.

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -169,9 +172,14 @@ func (s *Source) describe(l log, f *api.Feed) {
 		return
 	}
 	f.Lag = new(l.end.Index + 1 - min(p.Next(), l.end.Index+1))
-	idle, err := s.idleUntil(*f, l.end)
+	first, idle, err := s.firstChange(*f, l.end)
 	if idle {
 		*f.Lag = 0
+	}
+	if *f.Lag == 0 {
+		f.LagMS = new(int64(0))
+	} else if err == nil {
+		f.LagMS, err = l.ageFrom(first)
 	}
 	pending, bad := s.schemaToConfirm(l, *f)
 	err = errors.Join(err, bad)
@@ -308,7 +316,7 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 		return nil, err
 	}
 	if to, _ := change.ParsePosition(c.After); c.Note == f.Checkpoint.Note && pending == "" {
-		if idle, err := s.idleUntil(f, to); err != nil || idle {
+		if _, idle, err := s.firstChange(f, to); err != nil || idle {
 			return nil, err
 		}
 	}
@@ -318,24 +326,54 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 	return b.Bytes(), nil
 }
 
-// idleUntil reports whether there is no change of f after its checkpoint, up to a position that is less than idleEntries
-// further.
-func (s *Source) idleUntil(f api.Feed, to change.Position) (bool, error) {
+// firstChange looks for the first change of f after its checkpoint, up to a position. It returns the index of the change's log
+// entry, or idle if there is none. If the position is idleEntries ahead or more, it reads nothing, and returns the first entry
+// after the checkpoint.
+func (s *Source) firstChange(f api.Feed, to change.Position) (index uint64, idle bool, err error) {
 	from, err := change.ParsePosition(f.Checkpoint.After)
 	if err != nil || from.Row != to.Row || from.History != to.History || to.Index < from.Index || to.Index-from.Index >= idleEntries {
-		return false, nil
+		return from.Next(), false, nil
 	}
 	r := &Reader{source: s, at: from, Query: Query{Feed: api.DefaultFeed, Filter: filterOf(f.FeedSettings)}}
 	for more := true; more && r.at.Compare(to) < 0; {
 		var changes []*change.Line
 		if changes, more, err = r.Read(1); err != nil {
-			return false, err
+			return 0, false, err
 		}
 		if len(changes) > 0 {
-			return changes[0].Position.Compare(to) > 0, nil
+			return changes[0].Position.Index, changes[0].Position.Compare(to) > 0, nil
 		}
 	}
-	return true, nil
+	return 0, true, nil
+}
+
+// ageFrom returns the age in milliseconds of the first write in the log from an index on. It returns nil if the next entries have
+// none, or if the log has dropped them meanwhile. The time of a change cannot serve instead, because a client may date a signal back.
+func (l *log) ageFrom(index uint64) (*int64, error) {
+	const entries, bytes = 64, 16 << 10 // Entries without writes are rare and small.
+	if index > l.end.Index {
+		return nil, nil
+	}
+	run, err := l.replica.Entries(index, min(index+entries, l.end.Index+1), bytes)
+	if errors.Is(err, raft.ErrCompacted) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the log from index %d on: %w", index, err)
+	}
+	for _, e := range run {
+		if e.GetType() != pb.EntryNormal {
+			continue
+		}
+		entry, err := command.Decode(e.GetData())
+		if err != nil {
+			return nil, fmt.Errorf("decode entry %d: %w", e.GetIndex(), err)
+		}
+		if entry.Kind == command.KindWrites {
+			return new(max(0, time.Now().UnixMilli()-entry.Stamp.Millis())), nil
+		}
+	}
+	return nil, nil
 }
 
 func filterOf(s api.FeedSettings) change.Filter {

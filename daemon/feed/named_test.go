@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // apply applies an encoded write as the next entry.
@@ -92,6 +93,10 @@ func TestNamed_FromItsCheckpointOn(t *testing.T) {
 	if f := r.feed(t, "search"); f.State != api.FeedNormal || *f.Lag != 4 {
 		t.Errorf("%+v, lag %d, want 4", f, *f.Lag)
 	}
+	age := func() int64 { return max(0, time.Now().UnixMilli()-ident.MakeStamp(now).Millis()) }
+	if least, lag := age(), r.feed(t, "search").LagMS; lag == nil || *lag < least || *lag > age() {
+		t.Errorf("the lag is %v, want the age of the entries, %d ms", lag, least)
+	}
 	if from := r.neededFrom(t); from != 3 {
 		t.Errorf("the log is needed from %d, want 3", from)
 	}
@@ -146,7 +151,7 @@ func TestCheckpoint_OfAnIdleFeedIsNotStored(t *testing.T) {
 			t.Errorf("checkpoint %s: %v, stored %t", tc.after, err, write != nil)
 		}
 	}
-	if f := r.feed(t, "idle"); *f.Lag != 0 {
+	if f := r.feed(t, "idle"); *f.Lag != 0 || *f.LagMS != 0 {
 		t.Errorf("lag %d without a change", *f.Lag)
 	}
 	r.write(command.Write{Records: []command.Record{command.Delete{ID: "a"}}}) // entry 5

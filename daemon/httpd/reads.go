@@ -16,6 +16,19 @@ type reads struct {
 	audit *journal.Audit
 }
 
+func (s *reads) getCollections(w http.ResponseWriter, r *request) error {
+	read, err := r.params.read()
+	if err != nil {
+		return err
+	}
+	all, ref, err := s.data.Sizes(r.Context(), read)
+	if err != nil {
+		return err
+	}
+	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
+	return writeJSON(w, http.StatusOK, all)
+}
+
 func (s *reads) getCollection(w http.ResponseWriter, r *request) error {
 	name := r.PathValue("name")
 	if err := api.CheckID("name", name); err != nil {

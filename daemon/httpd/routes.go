@@ -101,6 +101,7 @@ func (s *Server) routes() []route {
 		{"POST", "/hardnegs", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindHardNeg, s.writes.records(api.KindHardNeg, noContent))},
 		{"POST", pathIngest, writeOnLeader, append([]string{"lines"}, writeParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.writes.ingest},
 		{"PUT", "/collections/{name}", writeOnLeader, writeParams, 64 << 10, auth.Write, "201 made, 200 the same or changed, 202 with ack=leader", s.writes.putCollection},
+		{"GET", "/collections", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollections},
 		{"GET", "/collections/{name}", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollection},
 		{"GET", "/feed", inRegion, rankedParams, 0, auth.Read, "200", s.reads.getFeed},
 		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user; collection=* is every collection", s.writes.deleteUser},

@@ -56,6 +56,7 @@ func descriptions() map[string]described {
 		"POST /hardnegs":                    {"Hide items from a user, or show them again", api.HardNeg{}, true, orTaken(http.StatusNoContent, nil), false},
 		"POST /ingest":                      {"Write records, one a line, and receive an acknowledgement for each", line{}, false, map[int]any{200: oneOf{api.Ack{}, api.StreamEnd{}}}, true},
 		"PUT /collections/{name}":           {"Declare a collection", api.Schema{}, false, map[int]any{200: api.Declared{}, 201: api.Declared{}, 202: api.Declared{}}, false},
+		"GET /collections":                  {"List the collections with their sizes", nil, false, map[int]any{200: api.Collections{}}, false},
 		"GET /collections/{name}":           {"Read the schema of a collection", nil, false, map[int]any{200: api.CollectionAnswer{}}, false},
 		"GET /feed":                         {"Read the best ranked items", nil, false, map[int]any{200: api.FeedAnswer{}}, false},
 		"GET /search":                       {"Find items by their text and attributes", nil, false, map[int]any{200: api.SearchAnswer{}}, false},

@@ -1,0 +1,72 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Collections lists the collections with their sizes. A member of an earlier version refuses with api.CodeNoRoute.
+func (c *Client) Collections(ctx context.Context) (api.Collections, Source, error) {
+	return get[api.Collections](ctx, c, "/collections", nil)
+}
+
+// Collection reads the schema of a collection.
+func (c *Client) Collection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
+	return get[api.CollectionAnswer](ctx, c, "/collections/"+segment(name), nil)
+}
+
+// LocalItem reads an item from the state of the member that responds first.
+func (c *Client) LocalItem(ctx context.Context, collection, id string) (api.ItemAnswer, Source, error) {
+	return get[api.ItemAnswer](ctx, c, "/items/"+segment(id), url.Values{"collection": {collection}})
+}
+
+// segment escapes a name as one segment of a path. The names "." and ".." would otherwise be resolved.
+func segment(name string) string {
+	if name == "." || name == ".." {
+		return strings.Repeat("%2E", len(name))
+	}
+	return url.PathEscape(name)
+}
+
+// Ranking reads ranked items, with the parameters of GET /feed.
+func (c *Client) Ranking(ctx context.Context, query url.Values) (api.FeedAnswer, Source, error) {
+	return get[api.FeedAnswer](ctx, c, "/feed", query)
+}
+
+// Changes reads one page of a change feed, with the parameters of GET /feeds/{name}/events but follow. Unlike Follow it
+// opens no stream, so members do not take the caller for a consumer of the feed.
+func (c *Client) Changes(ctx context.Context, feed string, query url.Values) (Batch, Source, error) {
+	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (b Batch, _ Source, _ error) {
+		target := endpoint.JoinPath(feedPath(feed), "events")
+		target.RawQuery = query.Encode()
+		header, body, err := c.fetch(ctx, target)
+		if err != nil {
+			return b, Source{}, err
+		}
+		var changes []api.Change
+		for line := range bytes.Lines(body) {
+			var change api.Change
+			if err := json.Unmarshal(line, &change); err != nil {
+				return b, Source{}, &foreignError{fmt.Sprintf("the response contains an invalid line: %v", err)}
+			}
+			switch change.Kind {
+			case api.KindEnd:
+				return b, Source{}, &ProblemError{Endpoint: endpoint.Host, Member: header.Get(api.HeaderMember), Problem: change.Problem}
+			case api.KindResolved:
+				if b.Position == "" {
+					b.After = change.After
+				}
+				b.Position, b.Changes = change.ID, changes
+			default:
+				changes = append(changes, change)
+			}
+		}
+		return b, sourceOf(endpoint, header), nil
+	})
+}

@@ -1,0 +1,76 @@
+package data
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// Sizes returns the collections of clients with the numbers of their items. The numbers are those that the search index
+// maintains, so no item is read. Errors: those of a read.
+func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected, error) {
+	out := api.Collections{Collections: []api.CollectionSize{}}
+	sharded := map[int]entity.Collection{} // by the place in out
+	ref, err := d.read(ctx, read, func(view *state.View, _ int64) error {
+		all, err := apply.LoadSchemas(view)
+		if err != nil {
+			return err
+		}
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			if strings.HasPrefix(name, api.ReservedPrefix) {
+				continue
+			}
+			var counts query.Statistics
+			if all[name].Sharded {
+				sharded[len(out.Collections)] = *all[name]
+			} else if counts, err = query.CountsOf(view, *all[name], nil); err != nil {
+				return err
+			}
+			out.Collections = append(out.Collections, sizeOf(*all[name], counts))
+		}
+		return nil
+	})
+	if err == nil && len(sharded) > 0 {
+		err = d.Shards.count(ctx, sharded, out.Collections, read, &ref)
+	}
+	out.Reflects = ref.Reflects
+	return out, ref, err
+}
+
+// count sets the sizes of sharded collections, by their places in sizes.
+func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, sizes []api.CollectionSize, read Read, ref *Reflected) error {
+	p, err := s.placement()
+	if err != nil {
+		return err
+	}
+	replicated := *ref
+	missing := map[int]bool{} // A shard that did not respond for one collection does not delay the next ones.
+	for i, c := range sharded {
+		ctx, cancel := context.WithTimeout(ctx, s.Deadline)
+		x, q := s.over(ctx, p), s.query(c, read, replicated)
+		x.missing, q.Words = missing, new("")
+		sizes[i] = sizeOf(c, x.statistics(q))
+		cancel()
+		shards := replicated
+		if sizes[i].UnavailableShards, err = s.end(x, p, &shards, false); err != nil {
+			return err
+		}
+		ref.AppliedIndex = min(ref.AppliedIndex, shards.AppliedIndex)
+	}
+	return nil
+}
+
+func sizeOf(c entity.Collection, counts query.Statistics) api.CollectionSize {
+	size := api.CollectionSize{Name: c.Name, Sharded: c.Sharded, Items: counts.Items, UnavailableShards: []api.UnavailableShard{}}
+	if counts.Unindexed > 0 {
+		size.Indexing = &api.Indexing{Pending: counts.Unindexed}
+	}
+	return size
+}
