@@ -15,12 +15,12 @@ func newTabs() []tab {
 		{},
 		{Tab: bare("Shards")},
 
-		{Tab: bare("Feeds")},
+		{Tab: viewmodel.FeedsTab{}},
 
 		{Tab: bare("Operations")},
 		{Tab: bare("Checks")},
 
-		{Tab: bare("Data")},
+		{Tab: viewmodel.DataTab{}},
 	}
 }
 

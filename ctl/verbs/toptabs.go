@@ -17,6 +17,9 @@ const pollTimeout = 20 * time.Second
 type tabPoller struct {
 	f      *ctl.Factory
 	client *client.Client
+
+	feeds feedsPoller
+	data  dataPoller
 }
 
 // Poll answers the query of a tab.
@@ -32,6 +35,10 @@ func (p *tabPoller) Poll(ctx context.Context, q viewmodel.Query) viewmodel.Repor
 
 func (p *tabPoller) fetch(ctx context.Context, q viewmodel.Query) (any, error) {
 	switch q.Tab {
+	case "feeds":
+		return p.feeds.fetch(ctx, p.client, q)
+	case "data":
+		return p.data.fetch(ctx, p.client, viewmodel.DataQueryOf(q))
 	}
 	return nil, fmt.Errorf("unknown tab %q", q.Tab)
 }

@@ -1,0 +1,130 @@
+package viewmodel
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// tailChanges is how many changes a FeedTail keeps: enough for a high screen.
+const tailChanges = 64
+
+// FeedTail is the newest changes of a feed.
+type FeedTail struct {
+	Feed    string       `json:"feed"`
+	Changes []TailChange `json:"changes,omitempty"` // newest first
+	Behind  bool         `json:"behind,omitempty"`  // changes arrive faster than they are read, so there are newer ones
+	Error   string       `json:"error,omitempty"`   // why newer changes were not read
+
+	pending bool // the first poll is under way
+}
+
+// TailChange is a change without its data, which can be large.
+type TailChange struct {
+	At         time.Time `json:"at"`
+	Kind       string    `json:"kind"`
+	Collection string    `json:"collection,omitempty"`
+	Item       string    `json:"item,omitempty"`
+	User       string    `json:"user,omitempty"`
+	What       string    `json:"what,omitempty"`
+}
+
+// Add returns the tail with further changes, which are in the order of the log. It does not change t.
+func (t FeedTail) Add(changes []api.Change) FeedTail {
+	var all []TailChange
+	for _, c := range slices.Backward(changes[max(0, len(changes)-tailChanges):]) {
+		x := TailChange{Kind: c.Kind, Collection: c.Collection, Item: c.Item, User: c.User}
+		if c.At != nil {
+			x.At = *c.At
+		}
+		switch c.Kind {
+		case api.KindSignal:
+			if x.What = c.Signal; c.Weight != 1 && c.Weight != 0 {
+				x.What += ", weight " + strconv.FormatFloat(c.Weight, 'f', -1, 64)
+			}
+		case api.KindItem:
+			x.What = itemTitle(attributesOf(c.Attrs))
+		case api.KindEmbedding:
+			x.What = fmt.Sprintf("%d dimensions", len(c.Vector))
+		case api.KindHardNeg:
+			x.What = c.Op
+		}
+		all = append(all, x)
+	}
+	t.Changes = append(all, t.Changes[:min(len(t.Changes), tailChanges-len(all))]...)
+	return t
+}
+
+func (t FeedTail) section() Section {
+	s := Section{Title: "newest changes of " + t.Feed, Remark: "live; the checkpoint does not move"}
+	say := func(text string, tone Tone) { s.Lines = append(s.Lines, Line{Cell: Cell{Text: text, Tone: tone}}) }
+	switch {
+	case t.Error != "":
+		s.Remark = ""
+		say("Newer changes were not read: "+t.Error, ToneWarn)
+	case t.Behind:
+		say("Changes arrive faster than this screen reads them, so it leaves some out.", ToneWarn)
+	case t.pending:
+		say("Reading the log.", ToneDim)
+	case len(t.Changes) == 0:
+		say("The end of the log has no change of this feed. New changes appear here.", ToneDim)
+	}
+	s.Columns = []Column{{Title: "TIME"}, {Title: "KIND", Width: 9}, {Title: "COLLECTION", Drop: 1}, {Title: "ITEM", Width: 8}, {Title: "USER", Width: 6, Drop: 2}, {Title: "CHANGE", Flex: true}}
+	for _, c := range t.Changes {
+		s.Rows = append(s.Rows, Row{Cells: []Cell{
+			{Text: c.At.UTC().Format("15:04:05.000"), Tone: ToneDim}, {Text: c.Kind, Tone: changeTone(c.Kind)},
+			{Text: c.Collection, Tone: ToneDim}, {Text: c.Item}, {Text: c.User}, {Text: c.What},
+		}})
+	}
+	return s
+}
+
+func changeTone(kind string) Tone {
+	switch kind {
+	case api.KindSignal:
+		return ToneOK
+	case api.KindDelete, api.KindDeleteUser, api.KindSchema:
+		return ToneWarn
+	}
+	return ToneStrong
+}
+
+// summaries says what the changes consist of, if there are any.
+func (t FeedTail) summaries() []Section {
+	if len(t.Changes) == 0 {
+		return nil
+	}
+	shares := func(title string, of func(TailChange) string) Section {
+		const most = 5
+		counts := map[string]int{}
+		for _, c := range t.Changes {
+			if key := of(c); key != "" {
+				counts[key]++
+			}
+		}
+		keys := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
+		s := Section{Title: title, Remark: fmt.Sprintf("of the newest %d", len(t.Changes))}
+		s.Columns = []Column{{Width: 22}, {Width: 3, Right: true}, {Flex: true}}
+		for _, key := range keys[:min(most, len(keys))] {
+			s.Rows = append(s.Rows, Row{Cells: []Cell{{Text: key}, {Text: strconv.Itoa(counts[key])}, {Bar: true, Done: float64(counts[key]) / float64(counts[keys[0]])}}})
+		}
+		for len(s.Rows) < most { // A constant height keeps the chart above still.
+			s.Rows = append(s.Rows, Row{})
+		}
+		return s
+	}
+	return []Section{
+		shares("kinds", func(c TailChange) string {
+			if c.Collection == "" {
+				return c.Kind
+			}
+			return c.Kind + " in " + c.Collection
+		}),
+		shares("busiest items", func(c TailChange) string { return c.Item }),
+	}
+}

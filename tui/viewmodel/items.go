@@ -1,0 +1,248 @@
+package viewmodel
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// Items is the response to a search or a ranking, reduced to what a list shows. An item can have 64 KiB, and the
+// console keeps the reports of five minutes.
+type Items struct {
+	Columns    []string `json:"columns,omitempty"` // names of attributes
+	Items      []Item   `json:"items"`
+	Summary    string   `json:"summary,omitempty"`    // of a search: its matches and corrections
+	Personal   bool     `json:"personal,omitempty"`   // a ranking is for one user
+	Incomplete string   `json:"incomplete,omitempty"` // what the result lacks
+}
+
+// Item is one of Items.
+type Item struct {
+	ID     string   `json:"id"`
+	Title  string   `json:"title,omitempty"`
+	Score  float64  `json:"score"`
+	Values []string `json:"values,omitempty"` // by Items.Columns
+	Reason string   `json:"reason,omitempty"`
+	Parts  []Share  `json:"parts,omitempty"` // of the score
+}
+
+// Share is a part of a score.
+type Share struct {
+	Of    string  `json:"of"`
+	Score float64 `json:"score"`
+}
+
+// The limits of a list: its columns of attributes, and the characters of a title and of another value.
+const (
+	itemColumns = 4
+	titleRunes  = 80
+	valueRunes  = 20
+)
+
+// ItemsFound reduces the response to a search.
+func ItemsFound(a api.SearchAnswer) Items {
+	var list Items
+	var attrs []json.RawMessage
+	for _, r := range a.Results {
+		item := Item{ID: r.ID, Score: r.Score}
+		if e := r.Explanation; e != nil {
+			var terms []string
+			for _, w := range e.Words {
+				terms, item.Parts = append(terms, w.Term), append(item.Parts, Share{w.Term, w.Score})
+			}
+			item.Reason, item.Parts = strings.Join(terms, ", "), append(item.Parts, Share{"popularity", e.Popularity})
+		}
+		list.Items, attrs = append(list.Items, item), append(attrs, r.Attrs)
+	}
+	list.describe(attrs)
+	var said []string
+	for _, word := range slices.Sorted(maps.Keys(a.Corrections)) {
+		said = append(said, strings.Join(a.Corrections[word], " or ")+" for "+word)
+	}
+	switch {
+	case a.Matches == nil:
+	case *a.Matches == 1:
+		said = append(said, "1 match")
+	default:
+		said = append(said, words.Count(uint64(*a.Matches))+" matches")
+	}
+	list.Summary, list.Incomplete = strings.Join(said, ", "), resultLacks(a.Degraded, a.Indexing, a.UnavailableShards)
+	return list
+}
+
+// ItemsRanked reduces the response to a ranking. titles has the titles of the items that are reasons, as far as known.
+func ItemsRanked(a api.FeedAnswer, titles map[string]string) Items {
+	list := Items{Incomplete: resultLacks(a.Degraded, nil, a.UnavailableShards), Personal: a.Order == api.OrderPersonal}
+	var attrs []json.RawMessage
+	for _, r := range a.Results {
+		item := Item{ID: r.ID, Score: r.Score}
+		if e := r.Explanation; e != nil {
+			var reasons []string
+			for _, id := range e.Because {
+				reasons = append(reasons, cmp.Or(titles[id], id))
+			}
+			item.Reason = cmp.Or(strings.Join(reasons, ", "), "popularity")
+			item.Parts = []Share{{words.Quantity(float64(e.Neighbours), "similar users"), e.Personal}, {"popularity", e.Popularity}}
+		}
+		list.Items, attrs = append(list.Items, item), append(attrs, r.Attrs)
+	}
+	list.describe(attrs)
+	return list
+}
+
+// resultLacks says what a result lacks; empty: nothing.
+func resultLacks(degraded bool, indexing *api.Indexing, missing []api.UnavailableShard) string {
+	var parts []string
+	if len(missing) > 0 {
+		var numbers []string
+		for _, s := range missing {
+			numbers = append(numbers, strconv.Itoa(s.Shard))
+		}
+		noun := "shards "
+		if len(missing) == 1 {
+			noun = "shard "
+		}
+		parts = append(parts, noun+strings.Join(numbers, ", ")+" did not respond")
+	}
+	if indexing != nil {
+		parts = append(parts, "the index lacks about "+words.Quantity(float64(indexing.Pending), "items"))
+	}
+	if degraded && len(parts) == 0 {
+		return "some items are not indexed yet"
+	}
+	return strings.Join(parts, "; ")
+}
+
+// describe sets the titles of the items, and chooses the columns: attributes that most items have, the narrow ones first.
+func (list *Items) describe(raw []json.RawMessage) {
+	all := make([]map[string]string, len(raw))
+	count, width := map[string]int{}, map[string]int{}
+	for i := range raw {
+		all[i] = attributesOf(raw[i])
+		list.Items[i].Title = itemTitle(all[i])
+		delete(all[i], titleAttribute(all[i]))
+		for name, value := range all[i] {
+			count[name], width[name] = count[name]+1, max(width[name], len(name), len(value))
+		}
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(count)), func(name string) bool { return 2*count[name] < len(raw) })
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(width[a], width[b]) })
+	list.Columns = names[:min(itemColumns, len(names))]
+	slices.Sort(list.Columns) // They keep their places while the results change.
+	for i := range all {
+		for _, name := range list.Columns {
+			list.Items[i].Values = append(list.Items[i].Values, firstRunes(all[i][name], valueRunes))
+		}
+	}
+}
+
+// attributesOf returns the attributes of an item as text: strings without their quotes, and other values as they were written.
+func attributesOf(raw json.RawMessage) map[string]string {
+	var values map[string]json.RawMessage
+	_ = json.Unmarshal(raw, &values) // Anything but an object has no attributes.
+	attrs := make(map[string]string, len(values))
+	for name, value := range values {
+		var text string
+		var texts []string
+		switch {
+		case string(value) == "null":
+		case value[0] == '"' && json.Unmarshal(value, &text) == nil:
+			attrs[name] = text
+		case value[0] == '[' && json.Unmarshal(value, &texts) == nil:
+			attrs[name] = strings.Join(texts, ", ")
+		default:
+			attrs[name] = string(value)
+		}
+	}
+	return attrs
+}
+
+// TitleOf returns the beginning of the title or name of an item; empty: it has neither.
+func TitleOf(attrs json.RawMessage) string { return itemTitle(attributesOf(attrs)) }
+
+func itemTitle(attrs map[string]string) string {
+	return firstRunes(attrs[titleAttribute(attrs)], titleRunes)
+}
+
+func titleAttribute(attrs map[string]string) string {
+	if attrs["title"] == "" {
+		return "name"
+	}
+	return "title"
+}
+
+// firstRunes returns text in at most n characters, of which the last three say if it was cut.
+func firstRunes(text string, n int) string {
+	if runes := []rune(text); len(runes) > n {
+		return string(runes[:n-3]) + "..."
+	}
+	return text
+}
+
+// scoreText prints a score with about three significant digits, or all digits before the point.
+func scoreText(score float64) string {
+	switch {
+	case score >= 100:
+		return words.Count(uint64(score + 0.5))
+	case score >= 1 || score == 0:
+		return fmt.Sprintf("%.2f", score)
+	}
+	return fmt.Sprintf("%.3f", score)
+}
+
+// table lists the items. A column of reasons with the given title takes the place of the attributes, if there are reasons.
+func (list Items) table(reasons string) Table {
+	t := Table{Columns: []Column{{Title: "ITEM"}, {Title: "TITLE", Width: 24, Flex: true}, {Title: "SCORE", Right: true}}}
+	explained := reasons != "" && slices.ContainsFunc(list.Items, func(x Item) bool { return x.Reason != "" })
+	if explained {
+		t.Columns[1].Flex = false
+		t.Columns = append(t.Columns, Column{Title: reasons, Flex: true})
+	} else {
+		for i, name := range list.Columns {
+			numeric := !slices.ContainsFunc(list.Items, func(x Item) bool {
+				_, err := strconv.ParseFloat(cmp.Or(x.value(i), "0"), 64)
+				return err != nil
+			})
+			t.Columns = append(t.Columns, Column{Title: strings.ToUpper(firstRunes(name, valueRunes)), Right: numeric, Drop: 1 + i})
+		}
+	}
+	for _, x := range list.Items {
+		cells := []Cell{{Text: x.ID, Tone: ToneDim}, {Text: x.Title}, {Text: scoreText(x.Score), Tone: ToneOK}}
+		if explained {
+			cells[1].Text = firstRunes(x.Title, 32)
+			cells = append(cells, Cell{Text: x.Reason, Tone: ToneDim})
+		} else {
+			for i := range list.Columns {
+				cells = append(cells, Cell{Text: x.value(i), Tone: ToneDim})
+			}
+		}
+		t.Rows = append(t.Rows, Row{Kind: itemKind, Name: x.ID, Cells: cells})
+	}
+	return t
+}
+
+// value returns the value in a column. A recording that was edited may lack it.
+func (x Item) value(column int) string {
+	if column >= len(x.Values) {
+		return ""
+	}
+	return x.Values[column]
+}
+
+// section shows the items under a title.
+func (list Items) section(title string) Section {
+	s := Section{Title: title, Table: list.table("")}
+	if list.Incomplete != "" {
+		s.Lines = []Line{{Cell: Cell{Text: "Incomplete: " + list.Incomplete + ".", Tone: ToneWarn}}}
+	} else if len(list.Items) == 0 {
+		s.Lines = []Line{{Cell: Cell{Text: "There are no such items.", Tone: ToneDim}}}
+	}
+	return s
+}
