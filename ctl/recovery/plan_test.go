@@ -151,7 +151,7 @@ func TestPlan_SaysWhichShardsDependOnADamagedLog(t *testing.T) {
 	for i := range views {
 		views[i].Shards, views[i].Copies = 2, []int{i + 1}
 	}
-	if p, err := Plan(views, 7, time.Time{}); err != nil || !strings.Contains(strings.Join(p.MayLose, " "), "the shards [1] of 2") {
+	if p, err := Plan(views, 7, time.Time{}); err != nil || !strings.Contains(strings.Join(p.MayLose, " "), "assigned 1 of 2 shards (1)") {
 		t.Errorf("%q, %v", p.MayLose, err)
 	}
 }
