@@ -2,10 +2,13 @@ package tui
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
+	"github.com/aymanbagabas/go-osc52/v2"
 	tea "github.com/charmbracelet/bubbletea"
+	"github.com/charmbracelet/x/term"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
@@ -13,74 +16,258 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// FleetOptions configures RunFleet. All fields are required.
+// FleetSource reads an event hub. Each method returns in bounded time, and is called by one goroutine at a time.
+type FleetSource interface {
+	// Clusters returns the current state of the fleet.
+	Clusters(context.Context) (*viewmodel.FleetList, error)
+	// History returns the newest events of a cluster.
+	History(ctx context.Context, cluster string) (api.ClusterHistory, error)
+}
+
+// FleetOptions configures RunFleet. In, Out, Source, Interval and Now are required.
 type FleetOptions struct {
 	In  io.Reader // a terminal
 	Out io.Writer // a terminal
-	// Look reads the status of the fleet with up to this many rows, in bounded time.
-	Look     func(ctx context.Context, rows int) (api.FleetStatus, error)
+
+	Source   FleetSource
 	Interval time.Duration // between two looks
-	Theme    theme.Options
-	Now      func() time.Time
+
+	// Contexts are the names of the clusters that Open can show.
+	Contexts map[string]bool
+	// Open shows one cluster on the terminal until the user leaves it. ErrInterrupted ends RunFleet too; other errors are
+	// shown in the footer.
+	Open func(ctx context.Context, cluster string) error
+
+	// These are as in Options.
+	Theme         theme.Options
+	AskBackground bool
+	Commands      func(string) string
+	Now           func() time.Time
 }
 
 // RunFleet shows a fleet until the user leaves or ctx ends. Errors as of Run.
 func RunFleet(ctx context.Context, o FleetOptions) error {
-	return runModel(ctx, o.In, o.Out, func(g *guard) tea.Model { return fleet{opts: o, do: g.do, theme: theme.New(o.Theme)} })
+	if in, ok := o.In.(term.File); ok && o.AskBackground {
+		o.In = &keyboard{File: in, light: make(chan bool, 1)}
+	}
+	m := newFleet(o)
+	for {
+		// The screen of a cluster needs the terminal for itself, so this program ends, and starts again with the same model.
+		err := runModel(ctx, o.In, o.Out, func(g *guard) tea.Model {
+			m.restart(g.do)
+			return m
+		})
+		if err != nil || m.opening == "" {
+			return err
+		}
+		err = o.Open(ctx, m.opening)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case errors.Is(err, ErrInterrupted):
+			return err
+		case err != nil:
+			m.Message = m.opening + ": " + err.Error()
+		}
+	}
 }
 
-// fleet is the state of the screen. Only Update changes it.
+// fleet is the state of the screen. While a program runs, only Update changes it; commands get copies of what they need.
+//
+// Update and View never walk the list of clusters. Commands read, sort and filter it, one of each kind at a time, so keys do
+// not wait for them.
 type fleet struct {
 	opts  FleetOptions
 	do    func(func(context.Context) tea.Msg) tea.Cmd
 	theme theme.Theme
 
-	status        *api.FleetStatus // the last one; nil: none yet
-	at            time.Time        // when it was read
-	err           error            // of the newest look
+	viewmodel.FleetState
+	list     *viewmodel.FleetList // the newest one that is to be shown; Rows follows it
+	byName   bool
+	selected string // the cluster that the cursor follows; empty: it stays on the first row
+	showHelp bool
+
+	looks     int    // how many have begun; a timer of an earlier one is ignored
+	historyOf uint64 // the id of the latest event of the cluster when History was requested
+	running   struct{ look, filter, history bool }
+
 	width, height int
+	opening       string // the cluster for which the program has ended
 	interrupted   bool
 }
 
 type (
-	fleetDueMsg struct{}
-	fleetMsg    struct {
-		status api.FleetStatus
-		err    error
+	fleetDueMsg  int // the value of looks when the timer was set
+	fleetListMsg struct {
+		list *viewmodel.FleetList
+		err  error
 	}
+	fleetRowsMsg    viewmodel.FleetRows
+	fleetHistoryMsg struct {
+		history api.ClusterHistory
+		err     error
+	}
+	fleetNoteMsg string
 )
 
-func (m fleet) Init() tea.Cmd { return func() tea.Msg { return fleetDueMsg{} } }
+func newFleet(o FleetOptions) *fleet {
+	return &fleet{opts: o, theme: theme.New(o.Theme), FleetState: viewmodel.FleetState{Contexts: o.Contexts, Commands: o.Commands}}
+}
 
-func (m fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+// restart prepares m for a new program. The commands of the program before have ended, and their results may be lost.
+func (m *fleet) restart(do func(func(context.Context) tea.Msg) tea.Cmd) {
+	m.do, m.opening, m.History = do, "", api.ClusterHistory{}
+	m.running.look, m.running.filter, m.running.history = false, false, false
+}
+
+func (m *fleet) Init() tea.Cmd { return tea.Batch(m.look(), m.background()) }
+
+func (m *fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	var cmd tea.Cmd
 	switch msg := msg.(type) {
 	case fleetDueMsg:
-		rows := view.FleetRows(max(m.height, 24))
-		return m, m.do(func(ctx context.Context) tea.Msg {
-			s, err := m.opts.Look(ctx, rows)
-			return fleetMsg{s, err}
-		})
-	case fleetMsg:
-		if m.err = msg.err; msg.err == nil {
-			m.status, m.at = &msg.status, m.opts.Now()
+		if int(msg) == m.looks {
+			cmd = m.look()
 		}
-		return m, tea.Tick(m.opts.Interval, func(time.Time) tea.Msg { return fleetDueMsg{} })
+	case fleetListMsg:
+		cmd = m.onList(msg)
+	case fleetRowsMsg:
+		m.running.filter = false
+		if m.Filter != "" { // otherwise the filter was cleared meanwhile, and the rows are newer than these
+			m.show(viewmodel.FleetRows(msg))
+		}
+	case fleetHistoryMsg:
+		m.running.history, m.History, m.HistoryFailed = false, msg.history, msg.err
+	case fleetNoteMsg:
+		m.Message = string(msg)
+	case tea.KeyMsg:
+		cmd = m.onKeys(msg)
 	case tea.WindowSizeMsg:
 		m.width, m.height = msg.Width, msg.Height
-	case tea.KeyMsg:
-		switch msg.String() {
-		case "q", "esc":
-			return m, tea.Quit
-		case "ctrl+c":
-			m.interrupted = true
-			return m, tea.Quit
+	case lightMsg:
+		m.opts.Theme.Light = bool(msg)
+		m.theme = theme.New(m.opts.Theme)
+	case tea.ResumeMsg:
+		cmd = tea.ClearScreen
+	}
+	filter := m.updateRows()
+	m.scroll()
+	return m, tea.Batch(cmd, filter, m.readHistory())
+}
+
+func (m *fleet) look() tea.Cmd {
+	if m.running.look {
+		return nil
+	}
+	m.running.look = true
+	m.looks++
+	source := m.opts.Source
+	return m.do(func(ctx context.Context) tea.Msg {
+		list, err := source.Clusters(ctx)
+		return fleetListMsg{list, err}
+	})
+}
+
+func (m *fleet) onList(msg fleetListMsg) tea.Cmd {
+	m.running.look = false
+	if !m.Paused {
+		if m.Failed = msg.err; msg.err == nil {
+			m.list, m.ReadAt = msg.list, m.opts.Now()
 		}
 	}
-	return m, nil
+	if msg.err == nil && m.HistoryFailed != nil {
+		m.historyOf = 0 // the hub responds again
+	}
+	due := fleetDueMsg(m.looks)
+	return tea.Tick(m.opts.Interval, func(time.Time) tea.Msg { return due })
 }
 
-func (m fleet) View() string {
-	return view.Fleet(viewmodel.BuildFleet(m.status, m.at, m.opts.Now(), m.err), m.width, m.height, m.theme)
+// updateRows brings the rows up to date with the list, the filter and the order. A filter runs in the command that it returns.
+func (m *fleet) updateRows() tea.Cmd {
+	q := viewmodel.FleetQuery{List: m.list, Filter: m.Filter, ByName: m.byName}
+	switch {
+	case q == m.Rows.FleetQuery:
+	case q.Filter == "":
+		m.show(q.Rows())
+	case !m.running.filter:
+		m.running.filter = true
+		return m.do(func(context.Context) tea.Msg { return fleetRowsMsg(q.Rows()) })
+	}
+	return nil
 }
 
-func (m fleet) wasInterrupted() bool { return m.interrupted }
+// show replaces the rows. The cursor stays with its cluster, and on its line of the screen if it can.
+func (m *fleet) show(rows viewmodel.FleetRows) {
+	row, found := rows.Index(m.selected)
+	if !found && rows.Filter == m.Rows.Filter && m.selected != "" { // the cluster has gone, and its neighbour takes over
+		row = max(0, min(m.Cursor, rows.Len()-1))
+		m.selected = rows.At(row).Cluster
+	} else if !found {
+		row, m.selected = 0, ""
+	}
+	m.Rows, m.Top, m.Cursor = rows, m.Top+row-m.Cursor, row
+}
+
+// move moves the cursor by a number of rows, and makes it follow the cluster that it is then on.
+func (m *fleet) move(by int) {
+	m.Cursor = max(0, min(m.Cursor+by, m.Rows.Len()-1))
+	m.selected = m.Rows.At(m.Cursor).Cluster
+}
+
+// scroll keeps the cursor on the screen, and the screen full.
+func (m *fleet) scroll() {
+	page := m.layout().Rows
+	m.Top = max(0, m.Cursor-page+1, min(m.Top, m.Cursor, m.Rows.Len()-page))
+}
+
+func (m *fleet) layout() view.FleetLayout {
+	return view.LayOutFleet(m.width, m.height, m.Rows.List.Len(), m.ShowDetail)
+}
+
+// readHistory requests the events of the selected cluster if they are on the screen and not known.
+func (m *fleet) readHistory() tea.Cmd {
+	latest := m.Rows.At(m.Cursor)
+	known := m.History.Cluster == latest.Cluster && m.historyOf == latest.ID
+	if known || latest.Cluster == "" || m.running.history || m.layout().Lower == 0 {
+		return nil
+	}
+	m.running.history, m.historyOf = true, latest.ID
+	source := m.opts.Source
+	return m.do(func(ctx context.Context) tea.Msg {
+		history, err := source.History(ctx, latest.Cluster)
+		history.Cluster = latest.Cluster // also after an error
+		return fleetHistoryMsg{history, err}
+	})
+}
+
+// background asks the terminal for its background, as the screen of a cluster does.
+func (m *fleet) background() tea.Cmd {
+	return model{opts: Options{In: m.opts.In, Out: m.opts.Out}, do: m.do}.background()
+}
+
+// copy has the terminal put the command for the selected cluster into the clipboard.
+func (m *fleet) copy() tea.Cmd {
+	command, out := m.Command(), m.opts.Out
+	if command == "" {
+		return nil
+	}
+	return m.do(func(context.Context) tea.Msg {
+		if _, err := osc52.New(command).WriteTo(out); err != nil {
+			return fleetNoteMsg("not copied: " + err.Error())
+		}
+		return fleetNoteMsg("sent to the clipboard: " + command)
+	})
+}
+
+func (m *fleet) View() string {
+	s, now := m.FleetState, m.opts.Now()
+	if s.Keys = m.footer(); m.showHelp {
+		s.Help = fleetHelp()
+	}
+	if s.Paused && s.Failed == nil && !s.ReadAt.IsZero() {
+		now = s.ReadAt
+	}
+	return view.Fleet(viewmodel.BuildFleet(s, now, m.layout().Rows), m.width, m.height, m.theme)
+}
+
+func (m *fleet) wasInterrupted() bool { return m.interrupted }

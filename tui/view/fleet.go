@@ -3,55 +3,124 @@ package view
 import (
 	"strings"
 
+	"github.com/charmbracelet/lipgloss"
+	"github.com/charmbracelet/x/ansi"
+
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// fleetHead and fleetFoot are the lines of the screen of a fleet around its rows.
-const (
-	fleetHead = 4
-	fleetFoot = 1
-)
+// FleetLayout is how the screen of a fleet shares its lines.
+type FleetLayout struct {
+	Large bool // each part has a panel, and the detail is always shown
+	Rows  int  // lines for clusters; at least 1
+	Lower int  // lines below them, for the selected cluster; 0: it is not shown
+}
 
-// FleetRows returns how many clusters have a row on a screen of that height.
-func FleetRows(height int) int { return max(1, height-fleetHead-fleetFoot) }
+// LayOutFleet returns the layout for a number of clusters. detail says that the user has opened the detail.
+func LayOutFleet(width, height, clusters int, detail bool) FleetLayout {
+	// A summary, the title and heads of the list, and the footer take 5 lines; with borders they take 8.
+	l, room, lower := FleetLayout{}, height-5, 0
+	switch {
+	case width >= largeWidth && height >= largeHeight:
+		l.Large, room, lower = true, height-8, 13
+	case detail:
+		lower = room * 2 / 3
+	}
+	l.Rows = max(1, min(clusters, room-lower))
+	if l.Lower = room - l.Rows; l.Lower < 3 { // too little for a pane
+		l.Rows, l.Lower = max(1, room), 0
+	}
+	return l
+}
 
-// Fleet draws the screen of a fleet: at most height lines, none wider than width.
+// fleetFrame is the frame of a fleet in the making.
+type fleetFrame struct {
+	frame
+	fleet *viewmodel.Fleet
+}
+
+// Fleet draws the screen of a fleet: height lines, none wider than width.
 func Fleet(s viewmodel.Fleet, width, height int, t theme.Theme) string {
 	if width <= 0 || height <= 0 {
 		return ""
 	}
-	f := frame{&viewmodel.Screen{Level: s.Level, Severity: s.Severity}, t, width, height}
-	var counts []string
-	for _, h := range s.Healths {
-		if h.Count > 0 {
-			counts = append(counts, f.severity(h.Severity).Render(words.Count(uint64(h.Count))+" "+h.Name))
-		}
+	f := fleetFrame{frame{Screen: &s.Shared, Theme: t, width: width, height: height}, &s}
+	layout := LayOutFleet(width, height, s.Known, s.ShowDetail)
+	var lines []string
+	if layout.Large {
+		lines = f.inPanels(layout)
+	} else {
+		lines = f.underRules(layout)
 	}
-	lines := []string{
-		spread(" "+f.badge()+" "+f.Strong.Render(s.Total+" clusters")+"  "+strings.Join(counts, f.Dot), f.Dim.Render(s.At)+" ", width),
-		" " + f.proportions(s.Healths, width-2),
-		f.Warn.Render(f.cell(" "+s.Stale, width)),
+	lines = append(lines[:min(len(lines), height-1)], f.footer())
+	for i := range lines {
+		lines[i] = fill(lines[i], width)
 	}
-	columns := f.fleetColumns(s.Rows)
-	lines = append(lines, f.Title.Render(fill(" "+columns.line(&f, "CLUSTER", "HEALTH", "SINCE", "LABELS", "WHY"), width)))
-	for _, r := range s.Rows[:min(len(s.Rows), FleetRows(height))] {
-		row := columns.line(&f, r.Cluster, f.severity(r.Severity).Render(f.cell(r.Health, 8)), r.Since, r.Labels, r.Why)
-		lines = append(lines, fill(" "+row, width))
-	}
-	for len(lines) < height-fleetFoot {
-		lines = append(lines, "")
-	}
-	foot := " " + f.Title.Render("q") + " " + f.Dim.Render("quit")
-	if hidden := s.More + max(0, len(s.Rows)-FleetRows(height)); hidden > 0 {
-		foot = spread(foot, f.Dim.Render(words.Count(uint64(hidden))+" more clusters, none of them worse")+" ", width)
-	}
-	return strings.Join(append(lines, foot)[:min(len(lines)+1, height)], "\n")
+	return strings.Join(lines, "\n")
 }
 
-// proportions draws how many clusters have each health. A health that any cluster has takes at least one column.
-func (f *frame) proportions(all []viewmodel.FleetHealth, width int) string {
+func (f *fleetFrame) inPanels(l FleetLayout) []string {
+	w := f.width
+	parts := []string{f.panel(pane{title: "fleet", remark: f.clock(), lines: []string{f.summary(), f.barOrNotice(w - 4)}}, w, 4)}
+	switch {
+	case len(f.Help) > 0:
+		parts = append(parts, f.panel(f.keyHelp(), w, f.height-5))
+	case f.fleet.Known == 0:
+		parts = append(parts, f.panel(f.clusters(w-4), w, f.height-5))
+	default:
+		left, right := w*3/8, 0
+		if len(f.fleet.Groups) > 0 {
+			right = max(w*2/7, 40)
+		}
+		middle := w - left - right
+		lower := []string{f.panel(f.selection(left-4), left, l.Lower), f.panel(f.history(middle-4), middle, l.Lower)}
+		if right > 0 {
+			lower = append(lower, f.panel(f.groups(right-4, l.Lower-2), right, l.Lower))
+		}
+		parts = append(parts, f.panel(f.clusters(w-4), w, l.Rows+3), lipgloss.JoinHorizontal(lipgloss.Top, lower...))
+	}
+	return strings.Split(strings.Join(parts, "\n"), "\n")
+}
+
+func (f *fleetFrame) underRules(l FleetLayout) []string {
+	w := f.width
+	lines := []string{spread(" "+f.summary(), f.clock()+" ", w), " " + f.barOrNotice(w-2)}
+	if f.Mode != "" { // it must be seen, also if the counts leave no room
+		lines[0] = fill(" "+f.summary(), w-ansi.StringWidth(f.clock())-2) + " " + f.clock()
+	}
+	switch {
+	case len(f.Help) > 0:
+		return append(lines, f.under(f.keyHelp().indented(), f.height-3)...)
+	case f.fleet.Selected == "":
+		return append(lines, f.under(f.clusters(w), f.height-3)...)
+	}
+	lines = append(lines, f.under(f.clusters(w), l.Rows+2)...)
+	detail := f.selection(w - 2).indented()
+	if rest := l.Lower - len(detail.lines) - 1; rest >= 2 {
+		return append(append(lines, f.under(detail, l.Lower-rest)...), f.under(f.history(w-2).indented(), rest)...)
+	}
+	return append(lines, f.under(detail, l.Lower)...)
+}
+
+func (f *fleetFrame) summary() string {
+	var counts []string
+	for _, h := range f.fleet.Healths {
+		counts = append(counts, f.dated(f.severity(h.Severity)).Render(words.Count(uint64(h.Count))+" "+h.Name))
+	}
+	return f.badge() + " " + f.Strong.Render(f.fleet.Total) + "  " + strings.Join(counts, f.Dim.Render(f.Dot))
+}
+
+func (f *fleetFrame) barOrNotice(width int) string {
+	if f.fleet.Notice != "" {
+		return f.Warn.Render(f.cut(f.fleet.Notice, width))
+	}
+	return f.proportions(f.fleet.Healths, width)
+}
+
+// proportions draws how many clusters have each health. Each health takes at least one column.
+func (f *fleetFrame) proportions(all []viewmodel.FleetHealth, width int) string {
 	total := 0
 	for _, h := range all {
 		total += h.Count
@@ -59,36 +128,118 @@ func (f *frame) proportions(all []viewmodel.FleetHealth, width int) string {
 	var b strings.Builder
 	left := width
 	for i, h := range all {
-		if h.Count == 0 {
-			continue
-		}
-		n := min(left, max(1, h.Count*width/total))
-		if i == len(all)-1 {
-			n = left
+		n := left - (len(all) - 1 - i)
+		if i < len(all)-1 {
+			n = min(n, max(1, h.Count*width/total))
 		}
 		left -= n
 		part := f.Done
-		if h.Severity != viewmodel.Info && f.ASCII {
-			part = f.Down
+		if h.Severity == viewmodel.Info { // so that the bar can be read without colours
+			part = f.To
 		}
-		b.WriteString(f.severity(h.Severity).Render(strings.Repeat(part, n)))
+		b.WriteString(f.dated(f.severity(h.Severity)).Render(repeat(part, n)))
 	}
 	return b.String()
 }
 
-// fleetColumns are the widths of the columns before the last.
-type fleetColumns struct{ cluster, labels int }
-
-func (f *frame) fleetColumns(rows []viewmodel.FleetRow) fleetColumns {
-	c := fleetColumns{cluster: 7, labels: 6}
-	for _, r := range rows {
-		c.cluster, c.labels = max(c.cluster, len(r.Cluster)), max(c.labels, len(r.Labels))
+func (f *fleetFrame) clusters(width int) pane {
+	s := f.fleet
+	p := pane{title: "clusters"}
+	switch {
+	case s.Hidden != "":
+		p.remark = f.Dim.Render(f.cut(s.Place, width/2-6)+f.Dot) + f.Crit.Render(s.Hidden)
+	case s.Known > 0:
+		p.remark = f.Dim.Render(f.cut(s.Place+f.Dot+s.Order, width-16))
 	}
-	return fleetColumns{min(c.cluster, f.width/3), min(c.labels, f.width/5)}
+	if len(s.Rows) == 0 {
+		p.lines = []string{f.Dim.Render(f.cut("  "+s.Empty, width))}
+		return p
+	}
+	name, labels := min(max(7, s.NameWidth), width/3), 0
+	if s.LabelsWidth > 0 && width >= narrow {
+		labels = min(max(6, s.LabelsWidth), width/5)
+	}
+	labelCell := func(text string) string {
+		if labels == 0 {
+			return ""
+		}
+		return f.cell(text, labels) + "  "
+	}
+	p.lines = []string{f.Dim.Render("  " + f.cell("CLUSTER", name) + "   HEALTH       SINCE  " + labelCell("LABELS") + "WHY")}
+	for _, r := range s.Rows {
+		pointer, context, nameStyle, whyStyle := " ", " ", theme.Style{}, f.Dim
+		if r.Selected {
+			pointer, nameStyle = f.Lead.Render(f.Pointer), f.Strong
+		}
+		if r.HasContext {
+			context = f.Lead.Render(f.Star)
+		}
+		color := f.dated(f.severity(r.Severity))
+		if r.Severity != viewmodel.Info {
+			whyStyle = color
+		}
+		line := pointer + " " + f.dated(nameStyle).Render(f.name(r.Cluster, name)) + " " + context + " " +
+			color.Render(f.mark(r.Mark)+" "+f.cell(r.Health, 8)) + " " + f.dated(theme.Style{}).Render(f.right(r.Since, 7)+"  "+labelCell(r.Labels))
+		p.lines = append(p.lines, line+whyStyle.Render(f.cut(r.Why, width-ansi.StringWidth(line))))
+	}
+	return p
 }
 
-// line returns a row; health may be styled.
-func (c fleetColumns) line(f *frame, cluster, health, since, labels, why string) string {
-	parts := []string{f.name(cluster, c.cluster), fill(health, 8), f.right(since, 6), f.cell(labels, c.labels), f.cut(why, f.width)}
-	return strings.Join(parts, "  ")
+func (f *fleetFrame) selection(width int) pane {
+	const label = 9
+	if f.fleet.Selected == "" {
+		return pane{title: "no cluster"}
+	}
+	p := pane{title: f.cut(f.fleet.Selected, width-4)}
+	for _, field := range f.fleet.Detail {
+		name := field.Label
+		value, _ := f.clean(strings.TrimSpace(field.Value))
+		// A value such as the state may have no spaces, so long words are broken instead of cut.
+		for part := range strings.SplitSeq(ansi.Wrap(value, max(1, width-label), ""), "\n") {
+			if field.Severity != viewmodel.Info {
+				part = f.dated(f.severity(field.Severity)).Render(part)
+			}
+			p.lines = append(p.lines, f.Dim.Render(f.cell(name, label))+part)
+			name = ""
+		}
+	}
+	return p
+}
+
+func (f *fleetFrame) history(width int) pane {
+	p := pane{title: "its events", remark: f.Dim.Render("newest first")}
+	for _, e := range f.fleet.History {
+		p.lines = append(p.lines, f.Dim.Render(f.right(e.Age, 6)+" ago")+" "+f.dated(f.severity(e.Severity)).Render(f.mark(e.Mark))+" "+f.cut(e.Text, width-13))
+	}
+	if len(p.lines) == 0 {
+		for _, line := range f.wrap(f.fleet.HistoryNote, width) {
+			p.lines = append(p.lines, f.Dim.Render(line))
+		}
+	}
+	return p
+}
+
+// groups shows which values of labels the trouble is concentrated in.
+func (f *fleetFrame) groups(width, height int) pane {
+	p := pane{title: "by label", remark: f.Dim.Render("not ok, of all")}
+	const bar, numbers = 6, 15
+	for _, g := range f.fleet.Groups[:min(len(f.fleet.Groups), height)] {
+		notOK := g.Total
+		if best := g.Healths[len(g.Healths)-1]; best.Severity == viewmodel.Info {
+			notOK -= best.Count
+		}
+		bad, all := words.Compact(uint64(notOK)), " of "+f.cell(words.Compact(uint64(g.Total)), 4)
+		p.lines = append(p.lines, f.cell(g.Label, width-bar-numbers)+" "+f.proportions(g.Healths, bar)+
+			f.dated(f.severity(g.Healths[0].Severity)).Render(f.right(bad, numbers-1-len(all)))+f.Dim.Render(all))
+	}
+	return p
+}
+
+func (f *fleetFrame) keyHelp() pane {
+	p := pane{title: "help", remark: f.Dim.Render("esc: back")}
+	for _, line := range f.Help {
+		p.lines = append(p.lines, f.cut(line, f.width-2))
+	}
+	p.lines = append(p.lines, f.Up+" ok   "+f.Slow+" degraded   "+f.Unknown+" unknown   "+f.Down+" critical   "+f.Star+" has a context")
+	return p
 }

@@ -2,25 +2,76 @@ package viewmodel
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// FleetState is what the screen of a fleet is made from.
+type FleetState struct {
+	Rows   FleetRows
+	ReadAt time.Time // when the hub last responded
+	Failed error     // of the newest attempt to read the fleet
+
+	Cursor, Top int // the selected row, and the first one on the screen
+
+	History       api.ClusterHistory // of any cluster; it is only shown if that is the selected one
+	HistoryFailed error
+
+	Contexts map[string]bool     // the names of the contexts
+	Commands func(string) string // makes commands ready to be pasted; nil: they are
+
+	Filter             string // as it is typed; Rows may still be of an earlier one
+	Typing             bool
+	ShowDetail, Paused bool
+	Message            string
+	Keys               []Key
+	Help               []string // empty: it is closed
+}
+
+// Command returns the command that shows the events of the selected cluster; empty: there is none.
+func (s FleetState) Command() string {
+	name := s.Rows.At(s.Cursor).Cluster
+	if name == "" {
+		return ""
+	}
+	command := "tidalctl fleet events "
+	if s.Commands != nil { // without the name, which it must not edit
+		command = s.Commands(command)
+	}
+	if name[0] == '-' {
+		command += "-- "
+	}
+	return command + words.Quote(name)
+}
+
 // Fleet is what the screen of a fleet shows.
 type Fleet struct {
-	Level    string
-	Severity Severity
-	Healths  []FleetHealth // the worst first
-	Total    string
-	Rows     []FleetRow
-	More     int    // clusters without a row
-	Stale    string // why the values are old; empty: they are not
-	At       string
+	// Shared has the parts that this screen has in common with that of a cluster: badge, clock, footer and help.
+	Shared Screen
+
+	Total   string        // like "3 clusters"
+	Healths []FleetHealth // the worst first
+	Notice  string        // why the values are old or incomplete; empty: they are neither
+
+	Known                  int        // clusters, whether they match the filter or not
+	Rows                   []FleetRow // those on the screen
+	NameWidth, LabelsWidth int        // enough for every cluster
+	Place                  string     // of the cursor, like "3 of 100 match eu"
+	Order                  string
+	Hidden                 string // the critical clusters that the filter hides; empty: none
+	Empty                  string // why there are no rows
+
+	ShowDetail  bool
+	Selected    string // the name of the cluster; empty: none
+	Detail      []Field
+	History     []FleetEvent // the newest first
+	HistoryNote string       // why there is no history
+	Groups      []FleetGroup
 }
 
 // FleetHealth is how many clusters have a health.
@@ -34,38 +85,145 @@ type FleetHealth struct {
 type FleetRow struct {
 	Cluster, Health, Since, Labels, Why string
 	Severity                            Severity
+	Mark                                Mark
+	Selected, HasContext                bool
 }
 
-// BuildFleet makes the screen of the last status that was read, at a time; nil: none was. failed is why the newest attempt
-// to read it failed.
-func BuildFleet(s *api.FleetStatus, at, now time.Time, failed error) Fleet {
-	f := Fleet{Level: api.HealthUnknown, Severity: Crit, Total: words.Unknown, At: now.UTC().Format("15:04:05Z")}
-	if failed != nil {
-		f.Stale = "the hub does not respond: " + failed.Error()
+// FleetEvent is one line of a cluster's history.
+type FleetEvent struct {
+	Age, Text string
+	Severity  Severity
+	Mark      Mark
+}
+
+// FleetGroup is the clusters that have one value of a label.
+type FleetGroup struct {
+	Label   string // name=value
+	Total   int
+	Healths []FleetHealth
+}
+
+// BuildFleet makes the screen at a time, with up to height rows. Its cost does not depend on the number of clusters.
+func BuildFleet(s FleetState, now time.Time, height int) Fleet {
+	f := Fleet{
+		Shared: Screen{
+			Level: api.HealthUnknown, Severity: Crit, Clock: now.UTC().Format("15:04:05Z"), Old: s.Failed != nil,
+			Filter: s.Filter, Typing: s.Typing, Message: s.Message, Keys: s.Keys, Help: s.Help,
+		},
+		Total: words.Unknown + " clusters", Empty: "reading the clusters from the hub", ShowDetail: s.ShowDetail,
 	}
-	if s == nil {
+	if s.Paused {
+		f.Shared.Mode = "PAUSED"
+	}
+	if s.Failed != nil {
+		f.Notice, f.Empty = "cannot read the fleet: "+s.Failed.Error(), "tidalctl keeps trying"
+	}
+	list := s.Rows.List
+	if list == nil {
 		return f
 	}
-	if failed != nil {
-		f.Stale = "values from " + words.Age(now.Sub(at)) + " ago; " + f.Stale
+	switch {
+	case s.Failed != nil:
+		f.Notice = "values from " + words.Age(now.Sub(s.ReadAt)) + " ago; " + f.Notice
+	case list.full:
+		f.Notice = "the hub is full and refuses further clusters; tidalctl fleet forget removes old ones"
 	}
-	total := 0
-	for _, name := range []string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK} {
-		f.Healths = append(f.Healths, FleetHealth{name, severityOf(name), s.Counts[name]})
-		total += s.Counts[name]
+	f.Known, f.Healths, f.NameWidth, f.LabelsWidth = list.Len(), list.counts.healths(), list.nameBytes, list.valuesBytes
+	if f.Total = words.Count(uint64(f.Known)) + " clusters"; f.Known == 1 {
+		f.Total = "1 cluster"
 	}
-	f.Level, f.Severity, f.More, f.Total = s.Health, severityOf(s.Health), s.More, words.Count(uint64(total))
-	for _, r := range s.Rows {
-		var labels []string
-		for _, l := range slices.Sorted(maps.Keys(r.Labels)) {
-			labels = append(labels, r.Labels[l])
-		}
-		f.Rows = append(f.Rows, FleetRow{
-			Cluster: r.Cluster, Health: r.Health, Since: words.Age(now.Sub(r.Since)), Labels: strings.Join(labels, " "),
-			Why: cmp.Or(r.Text, r.Kind), Severity: severityOf(r.Health),
-		})
+	if len(f.Healths) > 0 {
+		f.Shared.Level, f.Shared.Severity = f.Healths[0].Name, f.Healths[0].Severity
+	}
+	for _, g := range list.groups {
+		f.Groups = append(f.Groups, FleetGroup{g.label, g.counts.total(), g.counts.healths()})
+	}
+	f.addRows(s, now, height)
+	if s.Rows.Len() > 0 {
+		f.addSelection(s, now)
 	}
 	return f
+}
+
+// healths returns the healths that any cluster has, the worst first.
+func (c fleetCounts) healths() []FleetHealth {
+	var all []FleetHealth
+	for rank, name := range fleetHealths {
+		if c[rank] > 0 {
+			all = append(all, FleetHealth{name, severityOf(name), c[rank]})
+		}
+	}
+	return all
+}
+
+func (f *Fleet) addRows(s FleetState, now time.Time, height int) {
+	for row := s.Top; row < min(s.Rows.Len(), s.Top+height); row++ {
+		c := s.Rows.rows[row]
+		f.Rows = append(f.Rows, FleetRow{
+			Cluster: c.Cluster, Health: c.Health, Since: words.Age(now.Sub(c.Since)), Labels: c.values, Why: cmp.Or(c.Text, c.Kind),
+			Severity: severityOf(c.Health), Mark: healthMark(c.Health), Selected: row == s.Cursor, HasContext: s.Contexts[c.Cluster],
+		})
+	}
+	f.Place = words.Count(uint64(min(s.Cursor+1, s.Rows.Len()))) + " of " + words.Count(uint64(s.Rows.Len()))
+	if f.Order = "sorted by severity"; s.Rows.ByName {
+		f.Order = "sorted by name"
+	}
+	if f.Empty = "a cluster appears with its first event; tidalctl fleet --help shows one"; f.Known > 0 {
+		f.Empty = "no cluster matches the filter; esc clears it"
+	}
+	if s.Rows.Filter != "" {
+		f.Place += " that match " + s.Rows.Filter
+	}
+	if hidden := s.Rows.List.counts[0] - s.Rows.counts[0]; hidden > 0 {
+		f.Hidden = fmt.Sprintf("the filter hides %s critical", words.Count(uint64(hidden)))
+	}
+}
+
+func (f *Fleet) addSelection(s FleetState, now time.Time) {
+	e := s.Rows.At(s.Cursor)
+	f.Selected = e.Cluster
+	field := func(label, value string) {
+		if value != "" {
+			f.Detail = append(f.Detail, Field{Label: label, Value: value})
+		}
+	}
+	f.Detail = []Field{{Label: "health", Value: e.Health + " for " + words.Age(now.Sub(e.Since)), Severity: severityOf(e.Health)}}
+	field("why", e.Text)
+	field("event", cmp.Or(e.Kind, "event")+" at "+e.At.UTC().Format(time.RFC3339))
+	if e.Expect != "" {
+		field("expect", "an event or a heartbeat every "+e.Expect)
+	}
+	labels := ""
+	for _, name := range slices.Sorted(maps.Keys(e.Labels)) {
+		labels += name + "=" + e.Labels[name] + " "
+	}
+	field("labels", labels)
+	if s.Contexts[e.Cluster] {
+		field("context", "enter opens the console of this cluster")
+	} else {
+		field("context", "none has the name of this cluster")
+	}
+	field("more", s.Command())
+	field("state", string(e.State))
+
+	switch {
+	case s.History.Cluster != e.Cluster:
+		f.HistoryNote = "reading the events"
+	case s.HistoryFailed != nil:
+		f.HistoryNote = "cannot read the events: " + s.HistoryFailed.Error()
+	default:
+		f.HistoryNote = "the hub no longer stores its events"
+		for _, past := range s.History.Events {
+			text := past.Kind
+			if past.Removed {
+				text = "removed"
+			}
+			if past.Text != "" {
+				text += ": " + past.Text
+			}
+			f.History = append(f.History, FleetEvent{words.Age(now.Sub(past.At)), text, severityOf(past.Health), healthMark(past.Health)})
+		}
+	}
 }
 
 func severityOf(health string) Severity {
@@ -76,4 +234,16 @@ func severityOf(health string) Severity {
 		return Warn
 	}
 	return Crit
+}
+
+func healthMark(health string) Mark {
+	switch health {
+	case api.HealthOK:
+		return MarkUp
+	case api.HealthDegraded:
+		return MarkSlow
+	case api.HealthCritical:
+		return MarkDown
+	}
+	return MarkUnknown
 }

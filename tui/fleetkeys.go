@@ -1,0 +1,163 @@
+package tui
+
+import (
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// onKeys handles a key, or several that were read at once. Pasted text only goes into the filter.
+func (m *fleet) onKeys(msg tea.KeyMsg) tea.Cmd {
+	if msg.Type != tea.KeyRunes || msg.Alt {
+		return m.onKey(msg.String())
+	}
+	var cmds []tea.Cmd
+	for _, r := range msg.Runes {
+		if msg.Paste && !m.Typing {
+			break
+		}
+		cmds = append(cmds, m.onKey(string(r)))
+	}
+	return tea.Batch(cmds...)
+}
+
+// onKey gives each key the meaning that it has on the screen of a cluster. The wheel arrives as up and down.
+func (m *fleet) onKey(key string) tea.Cmd {
+	m.Message = ""
+	if m.Typing && key != "ctrl+c" && key != "up" && key != "down" {
+		m.Filter, m.Typing = edit(m.Filter, key)
+		return nil
+	}
+	switch page := m.layout().Rows; key {
+	case "up", "k":
+		m.move(-1)
+	case "down", "j":
+		m.move(1)
+	case "pgup":
+		m.Top -= page
+		m.move(-page)
+	case "pgdown":
+		m.Top += page
+		m.move(page)
+	case "g", "home":
+		m.move(-m.Rows.Len())
+	case "G", "end":
+		m.move(m.Rows.Len())
+	case "/":
+		m.Typing, m.showHelp = true, false
+	case "s":
+		m.byName = !m.byName
+	case "?", "f1":
+		m.showHelp = !m.showHelp
+	case "enter":
+		return m.enter()
+	case "i":
+		m.toggleDetail()
+	case "esc":
+		m.back()
+	case " ":
+		m.Paused = !m.Paused
+		return m.look()
+	case "r":
+		return m.look()
+	case "y":
+		return m.copy()
+	case "ctrl+l":
+		return tea.ClearScreen
+	case "ctrl+z":
+		return tea.Suspend
+	case "q", "ctrl+c":
+		m.interrupted, m.opening = key == "ctrl+c", ""
+		return tea.Quit
+	}
+	return nil
+}
+
+// enter opens the selected cluster if it has a context, and otherwise its detail.
+func (m *fleet) enter() tea.Cmd {
+	m.move(0)
+	switch {
+	case m.selected == "":
+	case m.Contexts[m.selected]:
+		m.opening = m.selected
+		return tea.Quit
+	case m.layout().Large:
+		m.Message = "no context is named " + m.selected + "; tidalctl help contexts shows how to add one"
+	default:
+		m.toggleDetail()
+	}
+	return nil
+}
+
+func (m *fleet) toggleDetail() {
+	m.move(0) // the detail must not change to another cluster while it is read
+	m.ShowDetail, m.showHelp = !m.ShowDetail && !m.layout().Large, false
+}
+
+// back undoes the newest thing that hides another. It never quits.
+func (m *fleet) back() {
+	switch {
+	case m.showHelp:
+		m.showHelp = false
+	case m.ShowDetail && !m.layout().Large:
+		m.ShowDetail = false
+	default:
+		m.Filter = ""
+	}
+}
+
+// footer lists the keys of the current place, the most useful first.
+func (m *fleet) footer() []viewmodel.Key {
+	var keys []viewmodel.Key
+	add := func(key, word string) { keys = append(keys, viewmodel.Key{Key: key, Word: word}) }
+	toggle := func(key string, on bool, ifOff, ifOn string) {
+		if on {
+			ifOff = ifOn
+		}
+		add(key, ifOff)
+	}
+	toggle("?", m.showHelp, "help", "close")
+	add("/", "filter")
+	name, detailKey := m.Rows.At(m.Cursor).Cluster, "enter"
+	if m.Contexts[name] {
+		add("enter", "open")
+		detailKey = "i"
+	}
+	if name != "" && !m.layout().Large {
+		toggle(detailKey, m.ShowDetail, "detail", "close")
+	}
+	toggle("space", m.Paused, "pause", "go on")
+	add("s", "sort")
+	if name != "" {
+		add("y", "copy")
+	}
+	add("q", "quit")
+	return keys
+}
+
+func fleetHelp() []string {
+	var table []binding
+	for _, entry := range [][2]string{
+		{"?", "this help"},
+		{"/", "filter; !text: the others"},
+		{"enter", "open a cluster that has a context"},
+		{"i", "everything about the cluster"},
+		{"space", "freeze the screen, or go on"},
+		{"s", "sort by severity or name"},
+		{"y", "copy the command for its events"},
+		{"r", "ask the hub now"},
+		{"up k", "the cluster above"},
+		{"down j", "the cluster below"},
+		{"pgup", "a page up; pgdown: down"},
+		{"g G", "the first, the last cluster"},
+		{"esc", "back; never quits"},
+		{"q", "leave"},
+	} {
+		table = append(table, binding{shown: entry[0], does: entry[1]})
+	}
+	return help(table, []string{
+		"SINCE   for how long the cluster has had its health",
+		"FILTER  searches names, healths, texts and labels, such as region=eu",
+		"OPEN    needs a context with the cluster's name; q there returns to the fleet",
+	})
+}
