@@ -82,7 +82,7 @@ type (
 
 func newModel(o Options, do func(func(context.Context) tea.Msg) tea.Cmd) model {
 	m := model{opts: o, do: do, now: o.Now(), theme: theme.New(o.Theme), replay: replay{samples: o.Replay, speed: o.Speed}}
-	m.table, m.tabs = bindings(m.replay.on()), newTabs()
+	m.table, m.tabs = bindings(m.replay.on()), newTabs(o)
 	return m
 }
 

@@ -52,12 +52,22 @@ func (r reports) upTo(t time.Time) []viewmodel.Report {
 	return r.all[:n:n]
 }
 
-// add appends a report. Unless all are kept, it drops those that no moment of the past five minutes shows.
-func (r reports) add(x viewmodel.Report, shown time.Time, all bool) reports {
-	for !all && len(r.all) > 1 && (len(r.all) >= mostReports || shown.Sub(r.shown[1]) > pastWindow) {
-		r.all, r.shown = r.all[1:], r.shown[1:]
-	}
+// add appends a report.
+func (r reports) add(x viewmodel.Report, shown time.Time) reports {
 	return reports{append(r.all, x), append(r.shown, shown)}
+}
+
+// trim drops the reports that no moment of the past five minutes shows, but not the one of a paused screen.
+func (r reports) trim(paused time.Time) reports {
+	n := len(r.all)
+	first := max(0, n-mostReports)
+	for first+1 < n && r.shown[n-1].Sub(r.shown[first+1]) > pastWindow {
+		first++
+	}
+	if held := len(r.upTo(paused)) - 1; held >= 0 && held < first {
+		return reports{slices.Concat(r.all[held:held+1], r.all[first:]), slices.Concat(r.shown[held:held+1], r.shown[first:])}
+	}
+	return reports{r.all[first:], r.shown[first:]}
 }
 
 // upTo returns TabInput.Reports and TabInput.Failure as of a time; the zero time is now.
@@ -136,10 +146,12 @@ func (m model) withReport(r viewmodel.Report, shown time.Time) model {
 		return m
 	}
 	return m.changeTab(i, func(t *tab) {
+		kept := &t.good
 		if r.Error != "" {
-			t.failed = t.failed.add(r, shown, m.replay.on())
-		} else {
-			t.good = t.good.add(r, shown, m.replay.on())
+			kept = &t.failed
+		}
+		if *kept = kept.add(r, shown); !m.replay.on() { // a recording goes back to its beginning
+			*kept = kept.trim(m.moment.at)
 		}
 	})
 }

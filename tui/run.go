@@ -12,6 +12,7 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 	"github.com/charmbracelet/x/term"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/silence"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -36,8 +37,9 @@ type Options struct {
 	Out io.Writer // a terminal
 
 	Source   Source
-	Poller   Poller        // for the tabs; nil: they show what the status has
-	Interval time.Duration // between two looks
+	Poller   Poller                                 // for the tabs; nil: they show what the status has
+	Drills   func(api.Status) []viewmodel.DrillPlan // for the tab Operations; nil: none
+	Interval time.Duration                          // between two looks
 	Replay   []viewmodel.Sample
 	Speed    float64 // of a replay; 1 is as it was
 

@@ -2,6 +2,7 @@ package tui
 
 import (
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -10,15 +11,15 @@ import (
 )
 
 // newTabs returns the tabs in the order of their keys. The first is the cluster's, which view.Frame draws.
-func newTabs() []tab {
+func newTabs(o Options) []tab {
 	return []tab{
 		{},
-		{Tab: bare("Shards")},
+		{Tab: viewmodel.ShardsTab{}},
 
 		{Tab: viewmodel.FeedsTab{}},
 
-		{Tab: bare("Operations")},
-		{Tab: bare("Checks")},
+		{Tab: viewmodel.OperationsTab{Drills: o.Drills}},
+		{Tab: viewmodel.ChecksTab{}},
 
 		{Tab: viewmodel.DataTab{}},
 	}
@@ -54,9 +55,14 @@ func (m model) changeTab(i int, change func(*tab)) model {
 func (m model) input(i int, live bool) viewmodel.TabInput {
 	t := &m.tabs[i]
 	in := viewmodel.TabInput{TabChoices: t.choices, Visible: i == m.current, Now: m.now, Status: m.state.Good().Status, Events: m.screen.Events}
+	in.Severity, in.Writes, in.Samples = m.screen.Severity, m.screen.Writes, m.kept
+	if m.replay.on() {
+		in.Samples = m.replay.samples[:m.replay.next]
+	}
 	var until time.Time
 	if m.moment.still() && !live {
 		in.Now, in.Status, until = m.moment.at, m.moment.state.Good().Status, m.moment.at
+		in.Samples = in.Samples[:sort.Search(len(in.Samples), func(i int) bool { return in.Samples[i].At.After(until) })]
 	}
 	in.Reports, in.Failure = t.upTo(until)
 	if in.Visible {

@@ -117,7 +117,7 @@ func runTop(ctx context.Context, o *topOptions) (err error) {
 	}
 	t := tui.Options{
 		In: o.f.IO.In, Out: o.f.IO.Out, Interval: o.Interval, Speed: o.Speed, Theme: o.theme(), AskBackground: o.Theme == "auto" && o.f.Printer().Color,
-		Now: time.Now, Jitter: rand.Float64, Commands: o.f.Commands,
+		Now: time.Now, Jitter: rand.Float64, Commands: o.f.Commands, Drills: drillPlans,
 	}
 	if o.Replay != "" {
 		rec, err := readRecording(o.Replay)
@@ -138,7 +138,7 @@ func runTop(ctx context.Context, o *topOptions) (err error) {
 			defer cancel()
 		}
 		t.Source, t.Endpoints, t.Cluster = look, c.Endpoints(), o.f.Context()
-		t.Poller = &tabPoller{f: o.f, client: c}
+		t.Poller = newTabPoller(o.f, c)
 	}
 	if o.Record != "" {
 		f, err := os.OpenFile(o.Record, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -3,10 +3,14 @@ package verbs
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -20,6 +24,12 @@ type tabPoller struct {
 
 	feeds feedsPoller
 	data  dataPoller
+	// storeRead has an element while the store of the backups is being read, so that reads that hang do not pile up.
+	storeRead chan struct{}
+}
+
+func newTabPoller(f *ctl.Factory, c *client.Client) *tabPoller {
+	return &tabPoller{f: f, client: c, storeRead: make(chan struct{}, 1)}
 }
 
 // Poll answers the query of a tab.
@@ -39,6 +49,82 @@ func (p *tabPoller) fetch(ctx context.Context, q viewmodel.Query) (any, error) {
 		return p.feeds.fetch(ctx, p.client, q)
 	case "data":
 		return p.data.fetch(ctx, p.client, viewmodel.DataQueryOf(q))
+	case "operations":
+		return p.operations(ctx)
+	case "checks":
+		return p.backups(ctx), nil
 	}
 	return nil, fmt.Errorf("unknown tab %q", q.Tab)
+}
+
+// shownOperations bounds the operations of a report, of which the screen keeps five minutes.
+const shownOperations = 50
+
+func (p *tabPoller) operations(ctx context.Context) (viewmodel.OperationsReport, error) {
+	all, silent, err := p.client.Operations(ctx)
+	all = slices.DeleteFunc(all, func(op api.Operation) bool { return op.DryRun })
+	n := min(len(all), shownOperations)
+	return viewmodel.OperationsReport{
+		Operations: slices.Clone(all[:n]), Older: len(all) - n,
+		Silent: namesOf(silent, func(a client.Attempt) string { return a.Endpoint }),
+	}, err
+}
+
+// backups lists the store of the context. An error is part of the report, because the findings are valid without it.
+func (p *tabPoller) backups(ctx context.Context) viewmodel.BackupsReport {
+	place := p.f.Backups()
+	if place == "" {
+		return viewmodel.BackupsReport{}
+	}
+	late := viewmodel.BackupsReport{Store: place, Error: fmt.Sprintf("%s has not responded for %s", place, pollTimeout)}
+	select {
+	case p.storeRead <- struct{}{}:
+	case <-ctx.Done():
+		return late
+	}
+	read := make(chan viewmodel.BackupsReport, 1)
+	go func() { // It ends with ctx or, if the server of a mounted directory is gone, with the process.
+		defer func() { <-p.storeRead }()
+		read <- listBackups(ctx, place)
+	}()
+	select {
+	case report := <-read:
+		return report
+	case <-ctx.Done():
+		return late
+	}
+}
+
+func listBackups(ctx context.Context, place string) viewmodel.BackupsReport {
+	report := viewmodel.BackupsReport{Store: place}
+	var all []backup.Backup
+	store, err := openStore(place)
+	if err == nil {
+		all, err = backup.List(ctx, store)
+	}
+	if err != nil {
+		report.Error = err.Error()
+	}
+	for _, b := range all {
+		report.Backups = append(report.Backups, viewmodel.BackupSummary{ID: b.ID, ClusterID: b.ClusterID, TakenAt: b.TakenAt, Index: b.Index, Bytes: b.Bytes, NewBytes: b.NewBytes})
+	}
+	return report
+}
+
+// drillPlans returns the built-in drills with the steps that they would take on a cluster.
+func drillPlans(s api.Status) []viewmodel.DrillPlan {
+	args := runbooks.Args{Restart: func(api.Region) string { return "the command of --exec" }}
+	var plans []viewmodel.DrillPlan
+	for _, d := range runbooks.Drills() {
+		plan := viewmodel.DrillPlan{Name: d.Name, Goal: d.Goal}
+		steps, err := d.Plan(s, args)
+		if err != nil {
+			plan.Refusal, steps = err.Error(), nil
+		}
+		for _, step := range steps {
+			plan.Steps = append(plan.Steps, viewmodel.PlannedStep{Name: step.Name, Command: step.Command})
+		}
+		plans = append(plans, plan)
+	}
+	return plans
 }

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -18,8 +19,11 @@ const (
 	besideHeight = 20
 )
 
-// leastPlot is the least height of a chart.
-const leastPlot = 3
+// The least height of a chart, on a small and on a large screen.
+const (
+	leastPlot      = 3
+	leastBoxedPlot = 8
+)
 
 // tabFrame is the frame of a tab in the making.
 type tabFrame struct {
@@ -44,8 +48,8 @@ func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme
 	f := tabFrame{frame: frame{Screen: &s, Theme: t, width: width, height: height}, tab: &tab}
 	f.boxed = width >= besideWidth && height >= besideHeight
 	lines := []string{f.sentence()}
-	if tab.Notice != "" && len(s.Help) == 0 {
-		lines = append(lines, " "+f.Warn.Render(f.cut(tab.Notice, width-2)))
+	if notice := cmp.Or(tab.Notice, tab.Missing); notice != "" && len(s.Help) == 0 {
+		lines = append(lines, " "+f.Warn.Render(f.cut(notice, width-2)))
 	}
 	lines = append(lines, f.body(max(0, height-len(lines)-1))...)
 	lines = append(lines, f.footer())
@@ -86,13 +90,14 @@ func (f *tabFrame) body(height int) []string {
 		return f.opened(height)
 	case f.boxed && len(t.Sections) > 0:
 		left := w * 58 / 100
-		lines, detail := f.listed(t.Below, left, height), f.stack(t.Sections, w-left, height)
+		lines, detail := f.listed(slices.Concat(t.Urgent, t.Below), left, height), f.stack(t.Sections, w-left, height)
 		for i := range lines {
 			lines[i] += detail[i]
 		}
 		return lines
 	}
-	return f.listed(slices.Concat(t.Sections, t.Below), w, height)
+	detail := slices.DeleteFunc(slices.Clone(t.Sections), func(s viewmodel.Section) bool { return s.Extra })
+	return f.listed(slices.Concat(t.Urgent, detail, t.Below), w, height)
 }
 
 // chrome is how many lines and columns the border of a section takes.
@@ -123,13 +128,13 @@ func (f *tabFrame) listed(below []viewmodel.Section, width, height int) []string
 	if f.tab.Prompt != "" {
 		need += 2
 	}
+	if f.tab.Intro && f.tab.Known > 0 {
+		need += 3
+	}
 	list := height
-	if len(below) > 0 && (f.boxed || height-need >= 4) {
-		list = min(need, height)
-		if f.boxed {
-			_, needs := f.measure(below, width)
-			list = min(list, height-min(total(needs), height/3))
-		}
+	if len(below) > 0 && (height >= 15 || height-need >= 4) {
+		_, needs := f.measure(below, width)
+		list = min(need, height-min(total(needs), height/3))
 	}
 	return append(f.box(f.list(width-sides, list-border), width, list), f.stack(below, width, height-list)...)
 }
@@ -144,13 +149,17 @@ func (f *tabFrame) list(width, height int) pane {
 		}
 		p.lines = append(p.lines, f.Title.Render(f.cut(t.Prompt, width))+" "+f.Strong.Render(input), "")
 	}
+	intro := []string{f.cut(t.Purpose, width), "  " + f.Command.Render(f.cut(t.Commands(t.Create), width-2))}
 	switch {
 	case len(t.Rows) > 0:
+		if t.Intro {
+			p.lines = append(append(p.lines, intro...), "")
+		}
 		rows, first := f.table(t.Table, t.At, width, height-len(p.lines))
 		p.lines = append(p.lines, rows...)
 		f.extent.Page = max(1, len(rows)-1)
 		if shown := len(rows) - 1; shown < len(t.Rows) {
-			p.remark = fmt.Sprintf("%d-%d of %d", first+1, first+shown, len(t.Rows))
+			p.remark = strings.TrimPrefix(fmt.Sprintf("%s%srows %d-%d of %d", p.remark, f.Dot, first+1, first+shown, len(t.Rows)), f.Dot)
 		}
 	case t.Known > 0:
 		p.lines = append(p.lines, f.Dim.Render("No row matches the filter; esc clears it."))
@@ -159,7 +168,7 @@ func (f *tabFrame) list(width, height int) pane {
 	case t.Waiting:
 		p.lines = append(p.lines, f.Dim.Render("Waiting for the cluster."))
 	default:
-		p.lines = append(p.lines, f.cut(t.Purpose, width), "  "+f.Command.Render(f.cut(t.Commands(t.Create), width-2)))
+		p.lines = append(p.lines, intro...)
 	}
 	if t.Filter != "" {
 		p.remark = fmt.Sprintf("%d of %d match %s", len(t.Rows), t.Known, t.Filter)
@@ -183,7 +192,9 @@ func (f *tabFrame) measure(sections []viewmodel.Section, width int) (panes []pan
 	for _, s := range sections {
 		p := f.section(s, width-sides)
 		need := border + len(p.lines)
-		if s.Plot != nil {
+		if s.Plot != nil && f.boxed {
+			need += leastBoxedPlot
+		} else if s.Plot != nil {
 			need += leastPlot
 		}
 		panes, needs = append(panes, p), append(needs, need)
@@ -265,13 +276,17 @@ func (f *tabFrame) section(s viewmodel.Section, width int) pane {
 }
 
 func (f *tabFrame) plot(p *viewmodel.Plot, width, height int) []string {
-	if len(p.Values) == 0 || width <= axis {
+	if len(p.Values) == 0 && p.Columns == nil || width <= axis {
 		return nil
 	}
 	columns := make([]float64, width-axis)
-	for i := range columns {
-		from := i * len(p.Values) / len(columns)
-		columns[i] = slices.Max(p.Values[from:max(from+1, (i+1)*len(p.Values)/len(columns))])
+	if p.Columns != nil {
+		columns = p.Columns(len(columns))
+	} else {
+		for i := range columns {
+			from := i * len(p.Values) / len(columns)
+			columns[i] = slices.Max(p.Values[from:max(from+1, (i+1)*len(p.Values)/len(columns))])
+		}
 	}
 	label, colors := perSecond, f.Rates
 	if p.Milliseconds {

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -23,10 +24,10 @@ func (f *tabFrame) widths(t viewmodel.Table, room int) []int {
 				w = max(w, f.cellWidth(r.Cells[i]))
 			}
 		}
-		wanted[i] = max(w, c.Width, 1)
+		wanted[i] = max(w, c.Width, c.Want, 1)
 		widths[i] = wanted[i]
 		if c.Flex {
-			widths[i] = min(wanted[i], max(leastFlex, c.Width))
+			widths[i] = min(wanted[i], max(cmp.Or(c.Want, leastFlex), c.Width))
 		}
 	}
 	spare := func() int {
@@ -50,10 +51,17 @@ func (f *tabFrame) widths(t viewmodel.Table, room int) []int {
 		}
 		widths[drop] = 0
 	}
-	for over := -spare(); over > 0 && len(widths) > 0; over-- {
-		if i := slices.Index(widths, slices.Max(widths)); widths[i] > 1 {
-			widths[i]--
+	for over := -spare(); over > 0; over-- {
+		widest := -1
+		for i, c := range t.Columns {
+			if widths[i] > max(1, c.Width) && (widest < 0 || widths[i] > widths[widest]) {
+				widest = i
+			}
 		}
+		if widest < 0 {
+			break
+		}
+		widths[widest]--
 	}
 	last := -1
 	for i, c := range t.Columns {
@@ -115,6 +123,9 @@ func (f *tabFrame) table(t viewmodel.Table, cursor, width, height int) (lines []
 			if n == cursor && c.Tone == viewmodel.TonePlain {
 				c.Tone = viewmodel.ToneStrong
 			}
+			if n == cursor && i > 0 && i == t.Rows[n].Focus {
+				return f.focused(c, widths[i])
+			}
 			return f.drawCell(c, widths[i], t.Columns[i].Right)
 		}))
 	}
@@ -132,7 +143,6 @@ func (f *tabFrame) drawCell(c viewmodel.Cell, width int, right bool) string {
 		if room := width - w - min(w, 1); room >= 4 {
 			var picture string
 			if c.Bar {
-				room = min(room, 30)
 				picture = f.bar(c, room)
 			} else {
 				values := c.Spark[max(0, len(c.Spark)-room):]
@@ -145,6 +155,15 @@ func (f *tabFrame) drawCell(c viewmodel.Cell, width int, right bool) string {
 		return style.Render(f.right(text, width))
 	}
 	return style.Render(f.cell(text, width))
+}
+
+// focused draws the chosen cell of the selected row.
+func (f *tabFrame) focused(c viewmodel.Cell, width int) string {
+	text := f.mark(c.Mark) + " " + c.Text
+	if f.Voter == (theme.Style{}) { // there are no colours
+		return fill(f.cut(text, width-1)+"<", width)
+	}
+	return f.Voter.Render(f.cell(text, width))
 }
 
 func (f *tabFrame) bar(c viewmodel.Cell, width int) string {

@@ -9,12 +9,20 @@ type Page struct {
 	// Detail describes a row. It is called for the selected row alone. nil: rows have no detail.
 	Detail func(Row) []Section
 
+	// Urgent are sections under the list that a small screen shows before the detail.
+	Urgent []Section
 	// Below are summaries under the list. A small screen shows them where the list and the detail leave room.
 	Below []Section
 
 	// Purpose and Create are shown instead of a list without rows: what the tab is for, and the command that
 	// creates some content.
 	Purpose, Create string
+	Intro           bool // show them above the rows too
+
+	// Missing says why the list is incomplete; empty: it is complete.
+	Missing string
+	// FromStatus says that the rows are as new as the status, however old the polls are.
+	FromStatus bool
 
 	// Prompt labels a line of input above the list, which shows TabChoices.Input. Empty: there is none.
 	Prompt string
@@ -35,6 +43,7 @@ type Table struct {
 type Column struct {
 	Title string
 	Width int  // the least width; give one to cells that change often, and to bars and sparklines
+	Want  int  // the width that it gets while there is room
 	Right bool // for numbers
 	Flex  bool // takes the remaining width, and is cut first
 	// Drop orders the columns that are left out of a narrow table, highest first. 0: the column always stays.
@@ -47,6 +56,8 @@ type Row struct {
 	Name  string   // unique among the rows of its kind
 	Args  []string // the arguments and flags that name it in a command
 	Next  Advice   // what helps, if the row has a problem
+	Words string   // that the filter matches, beside the name and the cells
+	Focus int      // index of a cell that is highlighted while the row is selected; 0: none
 	Cells []Cell
 }
 
@@ -95,6 +106,9 @@ type Section struct {
 	Lines         []Line
 	Table
 	Plot *Plot
+
+	// Extra marks a section of a detail that only fills a large screen, or the opened detail.
+	Extra bool
 }
 
 // Line is a paragraph that is wrapped, after an optional label. The zero value is an empty line.
@@ -105,7 +119,8 @@ type Line struct {
 
 // Plot is a chart that takes the height which the other sections leave.
 type Plot struct {
-	Values       []float64 // oldest first, stretched to the width; negative: not known
-	Least        float64   // the axis reaches at least this value
-	Milliseconds bool      // the values are durations, not counts
+	Values       []float64             // oldest first, stretched to the width; negative: not known
+	Columns      func(n int) []float64 // instead of Values: exactly n of them
+	Least        float64               // the axis reaches at least this value
+	Milliseconds bool                  // the values are durations, not counts
 }

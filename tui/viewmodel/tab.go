@@ -54,9 +54,14 @@ type TabInput struct {
 	Visible  bool
 	Selected Row // as of the last frame; the zero Row: none
 
-	Now    time.Time
-	Status *api.Status // the newest; never nil
-	Events []Event     // newest first
+	Now     time.Time
+	Status  *api.Status // the newest; never nil
+	Events  []Event     // newest first
+	Samples []Sample    // that the screen can go back to, oldest first
+
+	// These are those of the first tab.
+	Severity Severity
+	Writes   Chart
 
 	// Reports are the successful polls of the last five minutes, oldest first. The newest one is kept however old
 	// it is. Failure is the newest poll if that failed, and the zero Report otherwise.
@@ -155,6 +160,9 @@ func (s *TabScreen) date(in TabInput, statusOld bool, period, interval time.Dura
 	last := in.Report().At
 	age := max(0, in.Now.Sub(last))
 	switch {
+	case s.FromStatus && statusOld:
+		s.Old, s.Notice = true, "As last seen."
+	case s.FromStatus:
 	case in.Failure.Error != "" && last.IsZero():
 		s.Waiting, s.Notice = true, "The update failed: "+in.Failure.Error
 	case in.Failure.Error != "":
@@ -172,5 +180,5 @@ func (s *TabScreen) date(in TabInput, statusOld bool, period, interval time.Dura
 func (r Row) matches(filter string) bool {
 	text, negated := strings.CutPrefix(strings.ToLower(filter), "!")
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
-	return text == "" || negated != (has(r.Name) || slices.ContainsFunc(r.Cells, func(c Cell) bool { return has(c.Text) }))
+	return text == "" || negated != (has(r.Name) || has(r.Words) || slices.ContainsFunc(r.Cells, func(c Cell) bool { return has(c.Text) }))
 }

@@ -1,0 +1,258 @@
+package viewmodel
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// ChecksTab shows the findings of doctor and the backups. The findings are computed from the status on the screen,
+// so they cannot contradict it; only the store of the backups is polled.
+type ChecksTab struct{}
+
+// BackupsReport is the result of a poll of the tab.
+type BackupsReport struct {
+	Store   string          `json:"store,omitempty"` // empty: the context names none
+	Error   string          `json:"error,omitempty"` // why the store was not read
+	Backups []BackupSummary `json:"backups"`         // newest first
+}
+
+// BackupSummary is a backup without its files.
+type BackupSummary struct {
+	ID        string    `json:"id"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	Index     uint64    `json:"index"`
+	Bytes     int64     `json:"bytes"`
+	NewBytes  int64     `json:"new_bytes"`
+}
+
+// Title implements Tab.
+func (ChecksTab) Title() string { return "Checks" }
+
+// Query implements Tab.
+func (ChecksTab) Query(in TabInput) (Query, time.Duration) {
+	if in.Visible {
+		return Query{}, 10 * time.Second
+	}
+	return Query{}, time.Minute
+}
+
+// Problem implements Tab. A warning makes no dot, as it does not change the exit code of doctor.
+func (ChecksTab) Problem(in TabInput) Problem {
+	for _, f := range examine(in) {
+		// The first tab tells a planned transfer of leadership from a failure.
+		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Severity
+		if f.Fails() && !planned {
+			return Problem{findingSeverity(f), "The check " + f.Check + " fails."}
+		}
+	}
+	if backups, _ := DataOf[BackupsReport](in.Report()); backups.Error != "" {
+		return Problem{Warn, "The backups cannot be read."}
+	}
+	return Problem{}
+}
+
+// examine returns the findings, worst first.
+func examine(in TabInput) []doctor.Finding {
+	report, polled := DataOf[BackupsReport](in.Report())
+	backups := doctor.Backups{Store: report.Store}
+	switch own := report.of(in.Status.ClusterID); {
+	case !polled:
+		backups = doctor.Backups{Store: "STORE", Err: errors.New("the store has not been read yet")}
+	case report.Error != "":
+		backups.Err = errors.New(report.Error)
+	case len(own) > 0:
+		backups.Newest = own[0].TakenAt
+	}
+	findings := doctor.Examine(doctor.Input{Status: *in.Status, Backups: backups})
+	urgency := func(f doctor.Finding) int {
+		return slices.Index([]bool{findingSeverity(f) == Crit, f.Fails(), f.Bad(), f.OK == nil, true}, true)
+	}
+	slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return urgency(a) - urgency(b) })
+	return findings
+}
+
+// of returns the backups of one cluster.
+func (r BackupsReport) of(cluster string) []BackupSummary {
+	return slices.DeleteFunc(slices.Clone(r.Backups), func(b BackupSummary) bool { return b.ClusterID != cluster })
+}
+
+func findingSeverity(f doctor.Finding) Severity {
+	switch {
+	case !f.Bad():
+		return Info
+	case f.Severity == doctor.Page:
+		return Crit
+	}
+	return Warn
+}
+
+// Page implements Tab.
+func (ChecksTab) Page(in TabInput) Page {
+	findings := examine(in)
+	p := Page{
+		Title: "checks", FromStatus: true,
+		Table: Table{Columns: []Column{
+			{Title: "RESULT", Width: 8}, {Title: "CHECK"}, {Title: "NOW", Width: 6, Right: true}, {Title: "LIMIT", Right: true, Drop: 1}, {Title: "DETAIL", Flex: true},
+		}},
+		Legend: []string{
+			"PAGE     writes have stopped, or one more failure stops them",
+			"TICKET   it can wait until the morning",
+			"WARNING  a setting works but is unsafe",
+		},
+	}
+	bad, open := 0, 0
+	for _, f := range findings {
+		row := Row{Kind: "finding", Name: f.Check}
+		detail := Cell{Text: cmp.Or(f.Detail, checkMeanings[f.Check].calm), Tone: ToneDim}
+		if f.Bad() {
+			bad, detail = bad+1, Cell{Text: findingDetail(f)}
+			row.Next = Advice{detail.Text, f.Command}
+		} else if f.OK == nil {
+			open, detail.Text = open+1, f.Detail
+		}
+		row.Cells = []Cell{findingResult(f), {Text: f.Check}, {Text: findingValue(f.Measured, f.Unit)}, {Text: findingLimit(f), Tone: ToneDim}, detail}
+		p.Rows = append(p.Rows, row)
+	}
+	p.Remark = fmt.Sprintf("%d of %d pass", len(findings)-bad-open, len(findings))
+	if open > 0 {
+		p.Remark += fmt.Sprintf(", %d not known", open)
+	}
+	backups := backupsSection(in)
+	p.Below = []Section{backups}
+	p.Detail = func(r Row) []Section {
+		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
+		sections := []Section{findingSection(f)}
+		if in.Open && f.Check == "backup_age" {
+			return append(sections, backups)
+		}
+		members, events := measuredSection(in.Status), eventsSection(in)
+		members.Extra, events.Extra = true, true
+		return append(sections, members, events)
+	}
+	return p
+}
+
+func findingResult(f doctor.Finding) Cell {
+	switch {
+	case f.OK == nil:
+		return Cell{Mark: MarkUnknown, Tone: ToneDim}
+	case findingSeverity(f) == Crit:
+		return Cell{Mark: MarkDown, Text: strings.ToUpper(f.Severity), Tone: ToneCrit}
+	case f.Bad():
+		return Cell{Mark: MarkSlow, Text: strings.ToUpper(f.Severity), Tone: ToneWarn}
+	}
+	return Cell{Mark: MarkUp, Text: "ok", Tone: ToneOK}
+}
+
+func findingDetail(f doctor.Finding) string {
+	return strings.Join(slices.DeleteFunc([]string{strings.Join(f.Members, ", "), f.Detail}, func(s string) bool { return s == "" }), ": ")
+}
+
+func findingValue(n *int64, unit string) string {
+	switch {
+	case n == nil:
+		return words.Unknown
+	case unit == doctor.Percent:
+		return fmt.Sprintf("%d%%", *n)
+	case unit == doctor.MS && *n > 0:
+		return words.AgeOf(n)
+	case *n < 0:
+		return fmt.Sprint(*n)
+	}
+	return words.Count(uint64(*n))
+}
+
+func findingLimit(f doctor.Finding) string {
+	if f.Least {
+		return "min " + findingValue(&f.Limit, f.Unit)
+	}
+	return "max " + findingValue(&f.Limit, f.Unit)
+}
+
+// findingSection puts the command first, so that it is visible in the few lines below the list of a small screen.
+func findingSection(f doctor.Finding) Section {
+	s := Section{Title: f.Check, Remark: findingValue(f.Measured, f.Unit) + ", " + findingLimit(f)}
+	result := findingResult(f)
+	result.Text = strings.TrimSpace(result.Text + " " + findingDetail(f))
+	s.Lines = []Line{{Cell: result}}
+	if f.Bad() {
+		s.Lines = append(s.Lines, commandLine("", f.Command))
+	}
+	if text := checkMeanings[f.Check].text; text != "" {
+		s.Lines = append(s.Lines, textLine("", text))
+	}
+	return s
+}
+
+// measuredSection shows the values of each member, of which a finding has only the worst.
+func measuredSection(st *api.Status) Section {
+	s := Section{Title: "members", Table: Table{Columns: []Column{
+		{Title: "MEMBER", Flex: true, Want: 8}, {Title: "BEHIND", Right: true}, {Title: "CLOCK", Width: 6, Right: true}, {Title: "DISK FREE", Right: true}, {Title: "VERSION", Drop: 1},
+	}}}
+	for i := range st.Regions {
+		r := &st.Regions[i]
+		if r.Role == api.RoleRemoved {
+			continue
+		}
+		cells := slices.Repeat([]Cell{{Text: words.Unknown, Tone: ToneDim}}, len(s.Columns))
+		cells[0] = Cell{Text: r.Name}
+		if r.AppliedIndex != nil {
+			cells[1] = Cell{Text: words.CountOf(r.LagEvents)}
+		}
+		if r.ClockSkewMS != nil {
+			cells[2] = Cell{Text: fmt.Sprintf("%+dms", *r.ClockSkewMS)}
+		}
+		if d := r.Disk; d != nil && d.TotalBytes > 0 {
+			cells[3] = Cell{Text: fmt.Sprintf("%d%%", int64(float64(d.FreeBytes)/float64(d.TotalBytes)*100))}
+		}
+		if r.Version != nil {
+			cells[4] = Cell{Text: *r.Version}
+		}
+		s.Rows = append(s.Rows, Row{Cells: cells})
+	}
+	return s
+}
+
+// backupsSection lists the backups of this cluster, after the point to which it can be restored.
+func backupsSection(in TabInput) Section {
+	s := Section{Title: "backups"}
+	report, polled := DataOf[BackupsReport](in.Report())
+	own := report.of(in.Status.ClusterID)
+	s.Remark = report.Store
+	if age := in.Now.Sub(in.Report().At); polled && report.Store != "" && age > 30*time.Second {
+		s.Remark += ", as of " + words.Age(age) + " ago"
+	}
+	switch {
+	case !polled:
+		s.Lines = []Line{noteLine("The store has not been read yet.")}
+	case report.Store == "":
+		s.Lines = []Line{textLine("", "Backups appear here when the context names their store."), commandLine("", "tidalctl help contexts")}
+	case report.Error != "":
+		s.Lines = []Line{{Cell: Cell{Text: "The store was not read: " + report.Error, Tone: ToneWarn}}}
+	case len(own) == 0:
+		s.Lines = []Line{textLine("", "The store has no backup of this cluster."), commandLine("", "tidalctl backup save "+words.Quote(report.Store))}
+	default:
+		point := own[0].TakenAt.UTC().Format("2006-01-02 15:04:05Z") + ", " + wholeSeconds(in.Status.At.Sub(own[0].TakenAt)) + " ago"
+		if last := in.Status.RelayLogLen; last != nil && *last >= own[0].Index {
+			point += "; " + counted(int(*last-own[0].Index), "log entry", "log entries") + " since"
+		}
+		s.Lines = []Line{{"recovery point", Cell{Text: point, Tone: ToneStrong}}}
+		s.Columns = []Column{{Title: "BACKUP"}, {Title: "TAKEN", Flex: true}, {Title: "AGO", Right: true}, {Title: "INDEX", Right: true, Drop: 2}, {Title: "SIZE", Right: true}, {Title: "NEW", Right: true, Drop: 1}}
+		for _, b := range own {
+			s.Rows = append(s.Rows, Row{Cells: []Cell{
+				{Text: b.ID[:min(8, len(b.ID))]}, {Text: b.TakenAt.UTC().Format("2006-01-02 15:04Z")}, {Text: wholeSeconds(in.Status.At.Sub(b.TakenAt)), Tone: ToneDim},
+				{Text: words.Count(b.Index)}, {Text: words.Bytes(b.Bytes)}, {Text: words.Bytes(b.NewBytes), Tone: ToneDim},
+			}})
+		}
+	}
+	return s
+}

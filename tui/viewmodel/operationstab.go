@@ -1,0 +1,227 @@
+package viewmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// OperationsTab lists the faults in force, the operations of all members and the drills.
+type OperationsTab struct {
+	// Drills returns the drills with their steps for a cluster. It must be pure. nil: there are none.
+	Drills func(api.Status) []DrillPlan
+}
+
+// DrillPlan is a drill that can be run.
+type DrillPlan struct {
+	Name, Goal string
+	Steps      []PlannedStep
+	Refusal    string // why it cannot run on this cluster; empty: it can
+}
+
+// PlannedStep is one step of a DrillPlan.
+type PlannedStep struct{ Name, Command string }
+
+// OperationsReport is the result of a poll of the tab.
+type OperationsReport struct {
+	Operations []api.Operation `json:"operations"`       // newest first, without dry runs
+	Older      int             `json:"older,omitempty"`  // operations that were left out
+	Silent     []string        `json:"silent,omitempty"` // members whose operations are missing
+}
+
+// Title implements Tab.
+func (OperationsTab) Title() string { return "Operations" }
+
+// Query implements Tab.
+func (OperationsTab) Query(in TabInput) (Query, time.Duration) {
+	if in.Visible {
+		return Query{}, 2 * time.Second
+	}
+	return Query{}, 10 * time.Second
+}
+
+// Problem implements Tab: a fault is in force, or an operation of the last five minutes may have left something
+// undone. A refusal changed nothing, and a later success of the same operation settles a failure.
+func (OperationsTab) Problem(in TabInput) Problem {
+	if slices.ContainsFunc(in.Status.Regions, func(r api.Region) bool { return len(r.Faults) > 0 }) {
+		return Problem{Warn, "A fault is in force."}
+	}
+	report, _ := DataOf[OperationsReport](in.Report())
+	for i, op := range report.Operations {
+		repeated := func(later api.Operation) bool {
+			return later.Verb == op.Verb && later.Target == op.Target && later.State == api.OperationDone
+		}
+		ended := cmp.Or(op.FinishedAt, &op.StartedAt)
+		if !leftUndone(op) || in.Status.At.Sub(*ended) > window || slices.ContainsFunc(report.Operations[:i], repeated) {
+			continue
+		}
+		if op.State == api.OperationUnknown {
+			return Problem{Warn, "The outcome of " + operationTitle(op) + " is unknown."}
+		}
+		return Problem{Warn, "The operation " + operationTitle(op) + " failed."}
+	}
+	return Problem{}
+}
+
+func wasRefused(op api.Operation) bool {
+	return op.State == api.OperationFailed && op.Problem != nil && op.Problem.Effect == api.EffectNone && op.Problem.Status < 500
+}
+
+func leftUndone(op api.Operation) bool {
+	return op.State == api.OperationUnknown || op.State == api.OperationFailed && !wasRefused(op)
+}
+
+func operationTitle(op api.Operation) string { return strings.TrimSpace(op.Verb + " " + op.Target) }
+
+// Page implements Tab.
+func (t OperationsTab) Page(in TabInput) Page {
+	report, polled := DataOf[OperationsReport](in.Report())
+	p := Page{
+		Title:   "operations",
+		Purpose: "Changes of the cluster and faults of drills appear here. There are none yet.",
+		Create:  "tidalctl drill run leader-loss",
+		Legend:  []string{"A fault ends automatically when its time is over. Dry runs are not listed."},
+		Table: Table{Columns: []Column{
+			{Title: "STATE", Width: 9}, {Title: "WHAT", Want: 24}, {Title: "AGO", Width: 6, Right: true}, {Title: "TOOK", Width: 5, Right: true, Drop: 1}, {Title: "RESULT", Flex: true},
+		}},
+	}
+	details := map[string]func() []Section{}
+	add := func(r Row, detail func() []Section) { p.Rows, details[r.Key()] = append(p.Rows, r), detail }
+	faults := faultsInForce(in, report.Operations)
+	for _, f := range faults {
+		add(f.row(), f.detail)
+	}
+	for _, running := range []bool{true, false} {
+		for _, op := range report.Operations {
+			if running == (op.State == api.OperationRunning) {
+				add(operationRow(op, in.Status.At), func() []Section { return operationDetail(op) })
+			}
+		}
+	}
+	p.Intro = polled && len(p.Rows) == 0 && len(report.Silent) == 0
+	if t.Drills != nil {
+		for _, d := range t.Drills(*in.Status) {
+			add(drillRow(d), func() []Section { return drillDetail(d) })
+		}
+	}
+	p.Remark = counted(len(faults), "fault", "faults")
+	switch {
+	case report.Older > 0:
+		p.Remark += fmt.Sprintf(", the newest %d of %d operations", len(report.Operations), len(report.Operations)+report.Older)
+	case polled:
+		p.Remark += ", " + counted(len(report.Operations), "operation", "operations")
+	}
+	if len(report.Silent) > 0 {
+		p.Missing = "No response from " + strings.Join(report.Silent, ", ") + "; operations that ran there are missing."
+	}
+	p.Detail = func(r Row) []Section {
+		events := eventsSection(in)
+		events.Extra = true
+		return append(details[r.Key()](), events)
+	}
+	p.Below = []Section{{Title: "writes per second", Remark: "now " + in.Writes.Now + ", 5 minutes", Plot: &Plot{Columns: in.Writes.Columns, Least: 10}}}
+	return p
+}
+
+// faultGroup is the faults of one partition, on all members.
+type faultGroup struct {
+	id          string
+	faults      []api.Fault
+	left, total time.Duration
+}
+
+func faultsInForce(in TabInput, ops []api.Operation) []faultGroup {
+	var groups []faultGroup
+	for i := range in.Status.Regions {
+		for _, f := range in.Status.Regions[i].Faults {
+			at := slices.IndexFunc(groups, func(g faultGroup) bool { return g.id == f.ID })
+			if at < 0 {
+				at, groups = len(groups), append(groups, faultGroup{id: f.ID})
+			}
+			g := &groups[at]
+			g.faults, g.left = append(g.faults, f), max(g.left, time.Duration(f.LeftMS)*time.Millisecond)
+		}
+	}
+	for i := range groups { // a fault has the id of the operation that began it
+		if n := slices.IndexFunc(ops, func(op api.Operation) bool { return op.Op == groups[i].id }); n >= 0 {
+			groups[i].total = max(groups[i].left, groups[i].faults[0].ExpiresAt.Sub(ops[n].StartedAt))
+		}
+	}
+	return groups
+}
+
+// title names the member that all faults of the group concern, if there is one.
+func (g faultGroup) title() string {
+	first, verb := g.faults[0], "cut off "
+	if first.Effect == api.FaultDelay {
+		verb = "slow down "
+	}
+	for _, name := range []string{first.Member, first.Peer} {
+		if !slices.ContainsFunc(g.faults, func(f api.Fault) bool { return f.Member != name && f.Peer != name }) {
+			return verb + name
+		}
+	}
+	return verb + "several members"
+}
+
+func (g faultGroup) remaining() Cell {
+	return Cell{Text: wholeSeconds(g.left) + " left", Tone: ToneWarn, Bar: g.total > 0, Done: float64(g.left) / float64(max(1, g.total))}
+}
+
+func (g faultGroup) heal() string { return "tidalctl heal " + words.Quote(g.id) }
+
+func (g faultGroup) row() Row {
+	ago := Cell{}
+	if g.total > 0 {
+		ago = Cell{Text: wholeSeconds(g.total - g.left), Tone: ToneDim}
+	}
+	return Row{
+		Kind: "fault", Name: g.id, Args: []string{g.id}, Next: Advice{"End the fault now.", g.heal()},
+		Cells: []Cell{{Mark: MarkCut, Text: "fault", Tone: ToneWarn}, {Text: g.title()}, ago, {}, g.remaining()},
+	}
+}
+
+func (g faultGroup) detail() []Section {
+	links := Section{Title: "links", Table: Table{Columns: []Column{{Title: "MEMBER"}, {Title: "PEER"}, {Title: "DIRECTION"}, {Title: "MESSAGES", Flex: true}}}}
+	for _, f := range g.faults {
+		effect := "dropped"
+		if f.Effect == api.FaultDelay {
+			effect = "delayed by " + words.AgeOf(&f.DelayMS)
+		}
+		links.Rows = append(links.Rows, Row{Cells: []Cell{{Text: f.Member}, {Text: f.Peer}, {Text: f.Direction}, {Text: effect}}})
+	}
+	return []Section{{Title: g.title(), Remark: "fault", Lines: []Line{
+		{"time", g.remaining()},
+		textLine("ends", "automatically at "+g.faults[0].ExpiresAt.UTC().Format("15:04:05Z")),
+		commandLine("end now", g.heal()),
+	}}, links}
+}
+
+func drillRow(d DrillPlan) Row {
+	return Row{
+		Kind: "drill", Name: d.Name, Args: []string{d.Name},
+		Cells: []Cell{{Text: "  drill", Tone: ToneDim}, {Text: d.Name}, {}, {}, {Text: strings.TrimPrefix(d.Goal, "Show that "), Tone: ToneDim}},
+	}
+}
+
+func drillDetail(d DrillPlan) []Section {
+	about := Section{Title: "drill " + d.Name, Lines: []Line{textLine("", d.Goal+"."), commandLine("", "tidalctl drill run "+d.Name)}}
+	if d.Refusal != "" {
+		about.Lines = append(about.Lines, Line{Cell: Cell{Text: "It cannot run now: " + d.Refusal + ".", Tone: ToneWarn}})
+		return []Section{about}
+	}
+	steps := Section{Title: "steps"}
+	all := slices.Concat([]PlannedStep{{Name: "wait until the cluster is healthy; clients begin to write"}}, d.Steps, []PlannedStep{{Name: "end all faults; every member must have each acknowledged write"}})
+	for i, s := range all {
+		steps.Lines = append(steps.Lines, textLine(fmt.Sprint(i+1), s.Name))
+		if s.Command != "" {
+			steps.Lines = append(steps.Lines, Line{" ", Cell{Text: s.Command, Tone: ToneDim}})
+		}
+	}
+	return []Section{about, steps}
+}

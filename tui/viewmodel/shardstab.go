@@ -1,0 +1,365 @@
+package viewmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// ShardsTab is the grid of shards by members. The status has all that it shows. TabChoices.Subject is the member
+// whose copy is chosen.
+type ShardsTab struct{}
+
+// gridMembers is the most members that get a column each. With more, each copy gets a column and names its member.
+const gridMembers = 9
+
+// Title implements Tab.
+func (ShardsTab) Title() string { return "Shards" }
+
+// Query implements Tab.
+func (ShardsTab) Query(TabInput) (Query, time.Duration) { return Query{}, 0 }
+
+// Problem implements Tab. It repeats the verdict of the status, for which a planned move is no problem.
+func (ShardsTab) Problem(in TabInput) Problem {
+	var p Problem
+	for _, r := range in.Status.Health.Reasons {
+		switch r.Code {
+		case "shard_unavailable":
+			return Problem{Crit, "A shard has no copy."}
+		case "shard_differs":
+			p = Problem{Warn, "Copies of a shard differ."}
+		case "shard_short":
+			p = cmp.Or(p, Problem{Warn, "A shard lacks a copy."})
+		}
+	}
+	for _, s := range in.Status.Shards {
+		if i := slices.IndexFunc(s.Copies, copyIsBroken); i >= 0 {
+			p = cmp.Or(p, Problem{Warn, fmt.Sprintf("Shard %d lacks its copy on %s.", s.Shard, s.Copies[i].Member)})
+		}
+	}
+	return p
+}
+
+func copyIsBroken(c api.ShardCopy) bool {
+	return c.Differs || c.State == api.CopyFailed || c.State == api.CopyUnreachable
+}
+
+// Key implements KeyTaker: left and right choose a copy of the selected shard.
+func (ShardsTab) Key(in TabInput, key string) (TabChoices, bool) {
+	by := map[string]int{"left": -1, "h": -1, "right": 1, "l": 1}[key]
+	s, ok := shardNamed(in.Status, in.Selected.Name)
+	if by == 0 || !ok || len(s.Copies) == 0 {
+		return in.TabChoices, false
+	}
+	copies := copiesInOrder(in.Status, s)
+	in.Subject = copies[min(max(0, chosenCopy(copies, in.Subject)+by), len(copies)-1)].Member
+	return in.TabChoices, true
+}
+
+func shardNamed(st *api.Status, name string) (api.Shard, bool) {
+	if i := slices.IndexFunc(st.Shards, func(s api.Shard) bool { return strconv.Itoa(s.Shard) == name }); i >= 0 {
+		return st.Shards[i], true
+	}
+	return api.Shard{}, false
+}
+
+// copiesInOrder returns the copies in the order of the roster, which is that of the columns.
+func copiesInOrder(st *api.Status, s api.Shard) []api.ShardCopy {
+	position := func(c api.ShardCopy) uint { // a member outside the roster is last
+		return uint(slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.Name == c.Member }))
+	}
+	return slices.SortedStableFunc(slices.Values(s.Copies), func(a, b api.ShardCopy) int { return cmp.Compare(position(a), position(b)) })
+}
+
+// chosenCopy returns the index of the member's copy, or else of the first broken one, or else 0.
+func chosenCopy(copies []api.ShardCopy, member string) int {
+	if i := slices.IndexFunc(copies, func(c api.ShardCopy) bool { return c.Member == member }); i >= 0 {
+		return i
+	}
+	return max(0, slices.IndexFunc(copies, copyIsBroken))
+}
+
+// Page implements Tab.
+func (ShardsTab) Page(in TabInput) Page {
+	st := in.Status
+	p := Page{
+		Title:   "shards",
+		Purpose: "Shards spread large collections over the members. This cluster has none.",
+		Create:  `curl -X PUT -d '{"sharded":true}' ` + observerURL(st) + "/collections/NAME",
+		Legend: []string{
+			"CAN LOSE  disks that can fail before the shard has no copy",
+			"LAG       log entries that the slowest copy is behind the leader",
+		},
+	}
+	if len(st.Shards) == 0 {
+		return p
+	}
+	holders, ready := shardHolders(st), api.ReadyCopies(st.Shards)
+	p.Keys = []Key{{"h l", "copy"}}
+	p.Remark = fmt.Sprintf("%s, %d of %d copies ready", counted(len(st.Shards), "shard", "shards"), int(readyCopies(st)), allCopies(st))
+	p.Table = shardGrid(st, holders, ready, in.Subject)
+	p.Detail = func(r Row) []Section { return shardDetail(in, r) }
+	if moves := movesSection(st); len(moves.Rows) > 0 {
+		p.Urgent = []Section{moves}
+	}
+	p.Below = []Section{holdersSection(st, holders), historySection(in, "ready copies", float64(allCopies(st)), readyCopies)}
+	return p
+}
+
+// observerURL is the address of the member that gave the status.
+func observerURL(st *api.Status) string {
+	if i := slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.Name == st.Observer }); i >= 0 {
+		return cmp.Or(st.Regions[i].HTTPAddr, "MEMBER")
+	}
+	return "MEMBER"
+}
+
+func readyCopies(st *api.Status) (n float64) {
+	for _, ready := range api.ReadyCopies(st.Shards) {
+		n += float64(ready)
+	}
+	return n
+}
+
+func allCopies(st *api.Status) (n int) {
+	for _, s := range st.Shards {
+		n += len(s.Copies)
+	}
+	return n
+}
+
+// shardHolders returns the members of the roster and any other member that has a copy. Of a large roster it returns
+// only those with copies.
+func shardHolders(st *api.Status) []string {
+	var names, holders []string
+	for _, s := range st.Shards {
+		for _, c := range s.Copies {
+			if !slices.Contains(holders, c.Member) {
+				holders = append(holders, c.Member)
+			}
+		}
+	}
+	for i := range st.Regions {
+		if r := &st.Regions[i]; len(st.Regions) <= gridMembers && r.Role != api.RoleRemoved || slices.Contains(holders, r.Name) {
+			names = append(names, r.Name)
+		}
+	}
+	return append(names, slices.DeleteFunc(holders, func(name string) bool { return slices.Contains(names, name) })...)
+}
+
+func shardGrid(st *api.Status, holders []string, ready []int, chosen string) Table {
+	byMember, titles := len(holders) <= gridMembers, holders
+	if !byMember {
+		titles = nil
+		for i := range len(slices.MaxFunc(st.Shards, func(a, b api.Shard) int { return len(a.Copies) - len(b.Copies) }).Copies) {
+			titles = append(titles, "COPY "+strconv.Itoa(i+1))
+		}
+	}
+	t := Table{Columns: []Column{{Title: "SHARD", Width: 5, Right: true}}}
+	for _, title := range titles {
+		t.Columns = append(t.Columns, Column{Title: title, Want: 9})
+	}
+	t.Columns = append(t.Columns, Column{Title: "CAN LOSE", Width: 8}, Column{Title: "SIZE", Width: 7, Right: true, Drop: 1}, Column{Title: "LAG", Width: 5, Right: true, Drop: 2})
+	for i, s := range st.Shards {
+		name, copies := strconv.Itoa(s.Shard), copiesInOrder(st, s)
+		row := Row{Kind: "shard", Name: name, Next: shardAdvice(s), Cells: slices.Repeat([]Cell{{}}, 1+len(titles))}
+		row.Cells[0].Text = name
+		for n, c := range copies {
+			cell, column := copyCell(c), 1+n
+			if byMember {
+				column = 1 + slices.Index(holders, c.Member)
+			} else {
+				cell.Text = c.Member
+			}
+			row.Cells[column], row.Words = cell, row.Words+c.Member+" "+c.State+" "
+			if n == chosenCopy(copies, chosen) {
+				row.Focus, row.Args = column, []string{c.Member, "--shard", name}
+			}
+		}
+		size, lag := Cell{Text: words.Unknown, Tone: ToneDim}, Cell{Text: words.Unknown, Tone: ToneDim}
+		if ready[i] > 0 {
+			size = Cell{Text: words.Bytes(slices.MaxFunc(copies, func(a, b api.ShardCopy) int { return cmp.Compare(a.DiskBytes, b.DiskBytes) }).DiskBytes)}
+		}
+		if n := shardLag(s); n >= 0 {
+			lag = Cell{Text: words.Compact(uint64(n))}
+		}
+		row.Cells = append(row.Cells, canLoseCell(ready[i], len(copies)), size, lag)
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+// copyCell is the state of a copy as a shape and a word.
+func copyCell(c api.ShardCopy) Cell {
+	switch {
+	case c.State == api.CopyReady && c.Differs:
+		return Cell{Mark: MarkSlow, Text: "differs", Tone: ToneWarn}
+	case c.State == api.CopyReady:
+		return Cell{Mark: MarkUp, Text: "ready", Tone: ToneOK}
+	case c.State == api.CopyFetching && c.Total > 0:
+		return Cell{Mark: MarkBusy, Text: fmt.Sprintf("%d%%", 100*c.Bytes/c.Total), Tone: ToneStrong}
+	case c.State == api.CopyFetching:
+		return Cell{Mark: MarkBusy, Text: "moving", Tone: ToneStrong}
+	case c.State == api.CopyUnreachable:
+		return Cell{Mark: MarkDown, Text: "down", Tone: ToneCrit}
+	case c.State == api.CopyFailed:
+		return Cell{Mark: MarkDown, Text: "failed", Tone: ToneCrit}
+	}
+	return Cell{Mark: MarkUnknown, Text: c.State, Tone: ToneWarn}
+}
+
+// canLoseCell says how many disks a shard can lose. The log does not limit that: the voters have their own count.
+func canLoseCell(ready, placed int) Cell {
+	switch n := api.CanLose(placed, []int{ready}); {
+	case ready == 0:
+		return Cell{Text: "no copy", Tone: ToneCrit}
+	case n == 0:
+		return Cell{Text: "none", Tone: ToneWarn}
+	default:
+		return Cell{Text: counted(n, "disk", "disks")}
+	}
+}
+
+// shardLag returns the lag of the slowest ready copy in entries, or unknown.
+func shardLag(s api.Shard) float64 {
+	lag := float64(unknown)
+	for _, c := range s.Copies {
+		if c.State == api.CopyReady && c.LagEvents != nil {
+			lag = max(lag, float64(*c.LagEvents))
+		}
+	}
+	return lag
+}
+
+// shardAdvice never suggests `shards reset`: it gives up writes, and a member with a copy may come back.
+func shardAdvice(s api.Shard) Advice {
+	for _, c := range s.Copies {
+		member := words.Quote(c.Member)
+		switch {
+		case c.Differs:
+			return Advice{"The copies differ. A comparison finds the wrong one.", "tidalctl verify"}
+		case c.State == api.CopyFailed && api.ReadyCopies([]api.Shard{s})[0] > 0:
+			return Advice{"The copy on " + c.Member + " cannot be read. A reseed fetches it again.", fmt.Sprintf("tidalctl reseed %s --shard %d", member, s.Shard)}
+		}
+	}
+	if i := slices.IndexFunc(s.Copies, copyIsBroken); i >= 0 {
+		return Advice{"The copy on " + s.Copies[i].Member + " is not available.", "tidalctl why " + words.Quote(s.Copies[i].Member)}
+	}
+	return Advice{}
+}
+
+func shardDetail(in TabInput, r Row) []Section {
+	s, _ := shardNamed(in.Status, r.Name)
+	ready := api.ReadyCopies([]api.Shard{s})[0]
+	about := Section{
+		Title: "shard " + r.Name, Remark: fmt.Sprintf("slots %d-%d, %d of %d copies ready", s.Slots[0], s.Slots[1], ready, len(s.Copies)),
+		Table: Table{Columns: []Column{
+			{Title: "COPY", Flex: true, Want: 8}, {Title: "STATE", Want: 9}, {Title: "APPLIED", Right: true}, {Title: "ON DISK", Right: true, Drop: 1},
+			{Title: "LAG", Width: 5, Right: true}, {Title: "SIZE", Width: 7, Right: true, Drop: 2},
+		}},
+	}
+	index := func(n uint64) Cell {
+		if n == 0 {
+			return Cell{Text: words.Unknown, Tone: ToneDim}
+		}
+		return Cell{Text: words.Count(n)}
+	}
+	var next Section
+	for _, c := range copiesInOrder(in.Status, s) {
+		member, size := Cell{Text: c.Member}, Cell{Text: words.Unknown, Tone: ToneDim}
+		if len(r.Args) > 0 && r.Args[0] == c.Member {
+			member.Tone = ToneStrong
+		}
+		if c.State == api.CopyReady {
+			size = Cell{Text: words.Bytes(c.DiskBytes)}
+		}
+		about.Rows = append(about.Rows, Row{Cells: []Cell{member, copyCell(c), index(c.AppliedIndex), index(c.DurableIndex), {Text: words.CountOf(c.LagEvents)}, size}})
+		if c.Error != "" {
+			next.Lines = append(next.Lines, Line{Cell: Cell{Text: c.Member + ": " + c.Error, Tone: ToneCrit}})
+		}
+	}
+	sections := []Section{about}
+	if r.Next.Command != "" {
+		next.Lines = append(next.Lines, textLine("", r.Next.Text), commandLine("", r.Next.Command))
+	}
+	if next.Title = "next"; len(next.Lines) > 0 {
+		sections = append(sections, next)
+	}
+	lag := historySection(in, "entries behind, slowest copy", 10, func(st *api.Status) float64 {
+		i := slices.IndexFunc(st.Shards, func(then api.Shard) bool { return then.Shard == s.Shard })
+		if i < 0 {
+			return unknown
+		}
+		return shardLag(st.Shards[i])
+	})
+	events := eventsSection(in)
+	lag.Extra, events.Extra = true, true
+	return append(sections, lag, events)
+}
+
+// movesSection lists the copies that are on their way.
+func movesSection(st *api.Status) Section {
+	s := Section{Title: "moves", Table: Table{Columns: []Column{{}, {}, {Flex: true}, {Right: true}}}}
+	for _, shard := range st.Shards {
+		for _, c := range shard.Copies {
+			if c.State != api.CopyFetching {
+				continue
+			}
+			bar, size := Cell{Text: "waiting", Tone: ToneDim}, Cell{}
+			if c.Total > 0 {
+				bar = Cell{Bar: true, Done: float64(c.Bytes) / float64(c.Total), Text: fmt.Sprintf("%3d%%", 100*c.Bytes/c.Total)}
+				size = Cell{Text: words.Bytes(c.Bytes) + " of " + words.Bytes(c.Total), Tone: ToneDim}
+			}
+			s.Rows = append(s.Rows, Row{Cells: []Cell{{Text: "shard " + strconv.Itoa(shard.Shard)}, {Text: "to " + c.Member}, bar, size}})
+		}
+	}
+	s.Remark = counted(len(s.Rows), "copy", "copies")
+	return s
+}
+
+// holdersSection shows how evenly the copies are spread, and how full the disks are.
+func holdersSection(st *api.Status, holders []string) Section {
+	s := Section{Title: "copies by member", Table: Table{Columns: []Column{
+		{Title: "MEMBER"}, {Title: "READY", Right: true}, {Title: "SIZE", Width: 7, Right: true}, {Title: "DISK USED", Flex: true}, {Title: "FREE", Width: 7, Right: true, Drop: 1},
+	}}}
+	for _, name := range holders {
+		ready, placed, bytes := 0, 0, int64(0)
+		for _, shard := range st.Shards {
+			for _, c := range shard.Copies {
+				if c.Member != name {
+					continue
+				}
+				if placed, bytes = placed+1, bytes+c.DiskBytes; c.State == api.CopyReady {
+					ready++
+				}
+			}
+		}
+		missing := Cell{Text: words.Unknown, Tone: ToneDim}
+		cells := []Cell{{Text: name}, {Text: fmt.Sprintf("%d of %d", ready, placed)}, missing, missing, missing}
+		if ready < placed {
+			cells[1].Tone = ToneWarn
+		}
+		if i := slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.Name == name }); i >= 0 && st.Regions[i].Reachable {
+			cells[2] = Cell{Text: words.Bytes(bytes)}
+			if d := st.Regions[i].Disk; d != nil && d.TotalBytes > 0 {
+				cells[3], cells[4] = diskCell(d), Cell{Text: words.Bytes(int64(d.FreeBytes))}
+			}
+		}
+		s.Rows = append(s.Rows, Row{Cells: cells})
+	}
+	return s
+}
+
+func diskCell(d *api.Disk) Cell {
+	used := 1 - float64(d.FreeBytes)/float64(d.TotalBytes)
+	c := Cell{Bar: true, Done: used, Text: fmt.Sprintf("%3.0f%%", 100*used)}
+	if d.Full {
+		c.Tone = ToneCrit
+	}
+	return c
+}
