@@ -1,5 +1,7 @@
 # Alerts for Tidal. A job of Prometheus is one cluster. "page" stops writes, or is one failure away from that;
 # "ticket" can wait until the morning. The annotation "command" is where to look first.
+# Summaries look up the names of members, and fall back to the address or the id for a version that exports none. A join in the
+# expression would instead drop those members, and would restart an alert with each upgrade.
 groups:
   - name: tidal
     rules:
@@ -68,7 +70,10 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "No member of {{ $labels.job }} is connected to member {{ $labels.peer }}."
+          summary: >-
+            No member of {{ $labels.job }} is connected to
+            {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}.
           command: tidalctl status
 
       - alert: TidalQuarantined
@@ -76,7 +81,10 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} is quarantined ({{ $labels.cause }}) and has not been given new data."
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            is quarantined ({{ $labels.cause }}) and has not been given new data.
           command: tidalctl quarantine show
 
       - alert: TidalUnresolved
@@ -92,7 +100,11 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full: it takes no writes."
+          summary: >-
+            The disk of
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            is full: it takes no writes.
           command: tidalctl status
 
       - alert: TidalDiskFillsInADay
@@ -100,7 +112,11 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "The disk of {{ $labels.instance }} will be full within a day."
+          summary: >-
+            The disk of
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            will be full within a day.
           command: tidalctl status
 
       - alert: TidalBackupAge   # of the CronJob in deploy/kubernetes; kube-state-metrics has these metrics
@@ -117,7 +133,11 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "The clock of member {{ $labels.peer }} of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}."
+          summary: >-
+            The clock of
+            {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}
+            of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}.
           command: tidalctl explain clock_skew
 
       - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
@@ -132,7 +152,11 @@ groups:
         expr: 0 < tidal_auth_certificate_expiry_timestamp_seconds < time() + 14 * 86400
         labels: {severity: ticket}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within two weeks. A new file is used without a restart."
+          summary: >-
+            The certificate of
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            expires within two weeks. A new file is used without a restart.
           command: tidalctl status
 
       - alert: TidalReloadFailed
@@ -140,5 +164,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why."
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why.
           command: tidalctl status

@@ -158,3 +158,59 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal}
             exp_annotations: {summary: "Copies of a shard of tidal differ.", command: tidalctl verify}
+
+  - name: alerts give the names and versions of members; b runs a version that exports none
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_info{job="tidal", instance="a", member="us-east", version="0.2.0"}', values: '1x90'}
+      - {series: 'tidal_member_info{job="other", instance="b", member="stranger", version="0.2.0"}', values: '1x90'}
+      - {series: 'tidal_peer_info{job="tidal", instance="a", peer="3", peer_name="ap-south"}', values: '1x90'}
+      - {series: 'tidal_peer_info{job="other", instance="b", peer="3", peer_name="stranger"}', values: '1x90'}
+      - {series: 'tidal_peer_connected{job="tidal", instance="a", peer="3"}', values: '0x90'}
+      - {series: 'tidal_peer_clock_skew_seconds{job="tidal", instance="a", peer="3"}', values: '2x90'}
+      - {series: 'tidal_member_disk_full{job="tidal", instance="a"}', values: '1x90'}
+      - {series: 'tidal_member_disk_full{job="tidal", instance="b"}', values: '1x90'}
+      - {series: 'tidal_member_disk_free_bytes{job="tidal", instance="a"}', values: '1x90'}
+      - {series: 'tidal_member_disk_reserve_bytes{job="tidal", instance="a"}', values: '9x90'}
+      - {series: 'tidal_replica_quarantined{job="tidal", instance="a", cause="divergent"}', values: '1x90'}
+      - {series: 'tidal_replica_quarantined{job="tidal", instance="a", cause="amnesia"}', values: '0x90'}
+      - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '864000x90'}
+      - {series: 'tidal_auth_reload_failed{job="tidal", instance="a", what="certificate"}', values: '1x90'}
+    alert_rule_test:
+      - eval_time: 80m
+        alertname: TidalUnreachable
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, peer: "3"}
+            exp_annotations: {summary: "No member of tidal is connected to ap-south.", command: tidalctl status}
+      - eval_time: 80m
+        alertname: TidalClockSkew
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, peer: "3"}
+            exp_annotations: {summary: "The clock of ap-south of tidal is wrong by 2s.", command: tidalctl explain clock_skew}
+      - eval_time: 80m
+        alertname: TidalDiskFull
+        exp_alerts:
+          - exp_labels: {severity: page, job: tidal, instance: a}
+            exp_annotations: {summary: "The disk of us-east (version 0.2.0) is full: it takes no writes.", command: tidalctl status}
+          - exp_labels: {severity: page, job: tidal, instance: b}
+            exp_annotations: {summary: "The disk of b is full: it takes no writes.", command: tidalctl status}
+      - eval_time: 80m
+        alertname: TidalDiskFillsInADay
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, instance: a}
+            exp_annotations: {summary: "The disk of us-east (version 0.2.0) will be full within a day.", command: tidalctl status}
+      - eval_time: 80m
+        alertname: TidalQuarantined
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, instance: a, cause: divergent}
+            exp_annotations: {summary: "us-east (version 0.2.0) is quarantined (divergent) and has not been given new data.", command: tidalctl quarantine show}
+      - eval_time: 80m
+        alertname: TidalCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, instance: a}
+            exp_annotations: {summary: "The certificate of us-east (version 0.2.0) expires within two weeks. A new file is used without a restart.", command: tidalctl status}
+      - eval_time: 80m
+        alertname: TidalReloadFailed
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, instance: a, what: certificate}
+            exp_annotations: {summary: "us-east (version 0.2.0) cannot use its changed certificate, and uses the previous one. Its log says why.", command: tidalctl status}

@@ -1,0 +1,56 @@
+package deploy
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// During an upgrade, the dashboard names the members that export a name, and keeps the others under their addresses and ids.
+func TestDashboard_NamesMembers(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not installed")
+	}
+	type object = map[string]any
+	var input, checks []object
+	for _, series := range []string{
+		`tidal_member_info{job="j", instance="a", member="us-east", version="0.2.0"}`,
+		`tidal_peer_info{job="j", instance="a", peer="2", peer_name="us-west"}`,
+		`tidal_member_disk_full{job="j", instance="a"}`,
+		`tidal_member_disk_full{job="j", instance="b"}`,
+		`tidal_replica_is_leader{job="j", instance="a"}`,
+		`tidal_peer_rtt_seconds{job="j", instance="a", peer="2"}`,
+		`tidal_peer_rtt_seconds{job="j", instance="b", peer="1"}`,
+	} {
+		input = append(input, object{"series": series, "values": "1"})
+	}
+	all := queries(t)
+	for panel, want := range map[string][]string{
+		"Leader":                     {`{member="us-east"}`},
+		"Members and versions":       {`{member="us-east", version="0.2.0"}`, `{member="b"}`},
+		"Round trip between members": {`{member="us-east", peer_name="us-west"}`, `{member="b", peer_name="1"}`},
+	} {
+		var samples []object
+		for _, labels := range want {
+			samples = append(samples, object{"labels": labels, "value": 1})
+		}
+		query := "sum by (member, version, peer_name) (" + strings.ReplaceAll(all[panel], "$job", "j") + ")"
+		checks = append(checks, object{"expr": query, "eval_time": "0m", "exp_samples": samples})
+	}
+	text, err := yaml.Marshal(object{"tests": []object{{"interval": "1m", "input_series": input, "promql_expr_test": checks}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "dashboard_test.yaml")
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
