@@ -9,6 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/member"
@@ -63,6 +66,15 @@ func (h holders) Do(ctx context.Context, addr string, r *proxy.Request) (*proxy.
 	return &proxy.Response{Status: http.StatusOK, Body: b}, err
 }
 
+func counted(t *testing.T, c prometheus.Counter) int {
+	t.Helper()
+	var m dto.Metric
+	if err := c.Write(&m); err != nil {
+		t.Fatal(err)
+	}
+	return int(m.GetCounter().GetValue())
+}
+
 // Another copy is asked after a refusal, or after a quarter of the time. The first response counts, and what comes after three
 // quarters is missing.
 func TestGather_AsksAnotherCopy(t *testing.T) {
@@ -83,7 +95,7 @@ func TestGather_AsksAnotherCopy(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &Shards{ShardOptions: ShardOptions{Copies: noCopies{}, Remote: holders{"a": tc.a, "b": tc.b}}}
-				s.data = &Data{Shards: s, opts: Options{Member: viewer{}}, name: "viewer"}
+				s.data = &Data{Shards: s, metrics: newMetrics(nil, nil), opts: Options{Member: viewer{}}, name: "viewer"}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				start := time.Now()
@@ -91,6 +103,11 @@ func TestGather_AsksAnotherCopy(t *testing.T) {
 				part, ok := got[1]
 				if took := time.Since(start); ok != (tc.from != 0) || part.Applied != uint64(tc.from) || took != tc.after {
 					t.Errorf("after %s there is a response: %t, of %c; want %c after %s", took, ok, part.Applied, tc.from, tc.after)
+				}
+				m := s.data.metrics
+				read, missing, retries := counted(t, m.shardsRead), counted(t, m.shardsMissing), counted(t, m.shardRetries)
+				if firstInTime := tc.after == tc.a.after && tc.after < 250*ms; read != len(got) || missing != 1-len(got) || (retries == 0) != firstInTime {
+					t.Errorf("the metrics have %d shards read, %d missing and %d retries", read, missing, retries)
 				}
 			})
 		})
@@ -101,7 +118,7 @@ func TestGather_AsksAnotherCopy(t *testing.T) {
 func TestGather_DiscardsALateResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Shards{ShardOptions: ShardOptions{Copies: noCopies{}, Remote: holders{"a": {after: 400 * time.Millisecond}, "b": {}}}}
-		s.data = &Data{Shards: s, opts: Options{Member: viewer{}}, name: "viewer"}
+		s.data = &Data{Shards: s, metrics: newMetrics(nil, nil), opts: Options{Member: viewer{}}, name: "viewer"}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		p := shard.New(2, []ident.MemberID{1, 2}, 2)

@@ -322,7 +322,7 @@ func TestAdmit_RefusesWritesToASlowShard(t *testing.T) {
 		own := x.p.Of(shard.SlotOf("parts", id))
 		admit := func(collection string, refused map[int]shard.Pace) string {
 			s := &Shards{ShardOptions: ShardOptions{Copies: paced{refused: refused}}}
-			s.data = &Data{Shards: s, opts: Options{Member: viewer{}, Replica: func() (Replica, error) { return stored{store: x.store}, nil }}}
+			s.data = &Data{Shards: s, metrics: newMetrics(nil, nil), opts: Options{Member: viewer{}, Replica: func() (Replica, error) { return stored{store: x.store}, nil }}}
 			err := s.admit(command.EncodeWrite(command.Write{Records: []command.Record{
 				command.Signal{Collection: "whole", Item: id, Type: "view", Milli: 1000}, command.Item{Collection: collection, ID: id, Attrs: []byte("{}")},
 			}}))
