@@ -141,6 +141,11 @@ type Run struct {
 
 	See func(s Step, seen string) // receives what a step sees while it waits
 	End func(Result)              // receives what came of each step
+	// Planned receives the names of the steps that follow once the cluster was found healthy. It may be nil.
+	Planned func(names []string)
+	// Calm is how long the clients of a drill write undisturbed before its steps and after them, so that a chart has something to
+	// compare the fault with. 0: the steps begin at once.
+	Calm time.Duration
 
 	clients Writes    // nil: none write
 	until   time.Time // when the faults end of which the last command said that they may remain
@@ -169,7 +174,7 @@ func (r *Run) Do(ctx context.Context) Report {
 }
 
 func (r *Run) run(ctx context.Context) {
-	before := r.try(ctx, r.limited(healthyWithin("the cluster is healthy", steadyWithin)))
+	before := r.try(ctx, r.limited(healthyWithin(StepHealthy, steadyWithin)))
 	if before.Verdict == Fail {
 		before.Verdict = Inconclusive // nothing was done yet
 	}
@@ -181,6 +186,10 @@ func (r *Run) run(ctx context.Context) {
 		r.end(Result{Name: "plan the steps", Verdict: Inconclusive, Detail: err.Error(), LimitMS: cleanWithin.Milliseconds()})
 		return
 	}
+	if r.Book.Drill && r.Calm > 0 {
+		steps = append([]Step{r.calm("clients write")}, steps...)
+	}
+	r.announce(steps)
 	for _, s := range steps {
 		s = r.limited(s)
 		if r.report.Verdict == Pass {
@@ -192,6 +201,49 @@ func (r *Run) run(ctx context.Context) {
 	if r.Book.Drill {
 		r.settle(context.WithoutCancel(ctx))
 	}
+}
+
+// The names of the steps that every run, or every drill, has around those of its plan.
+const (
+	StepHealthy      = "the cluster is healthy"
+	StepHeal         = "no fault remains"
+	StepHealthyAgain = "the cluster is healthy again"
+	StepAudit        = "no acknowledged write is lost"
+
+	stepCalmAgain = "clients write again"
+)
+
+// announce passes the names of the planned steps, and of those that settle adds, to Planned.
+func (r *Run) announce(steps []Step) {
+	if r.Planned == nil {
+		return
+	}
+	var names []string
+	for _, s := range steps {
+		names = append(names, s.Name)
+	}
+	if r.Book.Drill {
+		if r.Book.Fault > 0 {
+			names = append(names, StepHeal)
+		}
+		if names = append(names, StepHealthyAgain); r.Calm > 0 {
+			names = append(names, stepCalmAgain)
+		}
+		names = append(names, StepAudit)
+	}
+	r.Planned(names)
+}
+
+// calm returns a step in which nothing happens but the writes of the clients.
+func (r *Run) calm(name string) Step {
+	return Step{Name: name, Within: r.Calm + cleanWithin, Do: func(ctx context.Context) error {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(r.Calm):
+			return nil
+		}
+	}}
 }
 
 func (r *Run) limited(s Step) Step {
@@ -220,21 +272,24 @@ func (r *Run) plan(ctx context.Context) ([]Step, error) {
 func (r *Run) settle(ctx context.Context) {
 	if r.Book.Fault > 0 {
 		r.until = time.Now().Add(r.Book.Fault)
-		healed := r.try(ctx, Step{Name: "no fault remains", Command: "tidalctl heal --all", Within: cleanWithin})
+		healed := r.try(ctx, Step{Name: StepHeal, Command: "tidalctl heal --all", Within: cleanWithin})
 		if healed.Verdict != Pass {
 			healed.Verdict, r.report.FaultsUntil = FaultsRemain, new(r.until.UTC())
 		}
 		r.end(healed)
 	}
 	if v := r.report.Verdict; v == Pass || v == Fail {
-		r.end(r.try(ctx, healthyWithin("the cluster is healthy again", steadyWithin)))
+		r.end(r.try(ctx, healthyWithin(StepHealthyAgain, steadyWithin)))
+	}
+	if r.report.Verdict == Pass && r.Calm > 0 {
+		r.end(r.try(ctx, r.calm(stepCalmAgain)))
 	}
 	start := time.Now()
 	within := auditWithin + time.Duration(r.Book.Items)*perItem
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	count, err := r.clients.Audit(ctx)
-	result := Result{Name: "no acknowledged write is lost", Verdict: count.verdict(), Detail: count.String(), TookMS: time.Since(start).Milliseconds(), LimitMS: within.Milliseconds()}
+	result := Result{Name: StepAudit, Verdict: count.verdict(), Detail: count.String(), TookMS: time.Since(start).Milliseconds(), LimitMS: within.Milliseconds()}
 	if err != nil {
 		result.Verdict, result.Detail = Inconclusive, err.Error()
 	}

@@ -24,6 +24,13 @@ var _ = silence.Over()
 // FPS is how often the screen may be drawn in a second. bubbletea's own 60 cost more than the rest.
 const FPS = 10
 
+// In the mode "alternate scroll", the wheel sends the keys up and down. Unlike mouse reporting, it leaves the selection of text to the
+// terminal. Most terminals have it on by default, so it is saved and restored instead of switched off.
+const (
+	wheelAsKeys   = "\x1b[?1007s\x1b[?1007h"
+	wheelAsBefore = "\x1b[?1007r"
+)
+
 // Source looks at the cluster.
 type Source interface {
 	// Look returns what came of asking once, in bounded time; a cluster that does not answer is a
@@ -39,6 +46,8 @@ type Options struct {
 	Source   Source
 	Poller   Poller                                 // for the tabs; nil: they show what the status has
 	Drills   func(api.Status) []viewmodel.DrillPlan // for the tab Operations; nil: none
+	Tool     Tool                                   // runs commands; nil: the screen only looks
+	ReadOnly bool                                   // commands that change something can only be copied
 	Interval time.Duration                          // between two looks
 	Replay   []viewmodel.Sample
 	Speed    float64 // of a replay; 1 is as it was
@@ -74,12 +83,12 @@ func (e *PanicError) Error() string { return fmt.Sprint(e.Value) }
 func (e *PanicError) Stack() []byte { return e.stack }
 
 // Run shows the screen until the user leaves, ctx ends, or something panics; the error then is
-// ErrInterrupted, the cause of ctx, a *PanicError, or of the terminal.
+// ErrInterrupted, a *SwitchError, the cause of ctx, a *PanicError, or of the terminal.
 func Run(ctx context.Context, o Options) error {
 	if in, ok := o.In.(term.File); ok && o.AskBackground {
 		o.In = &keyboard{File: in, light: make(chan bool, 1)}
 	}
-	return runModel(ctx, o.In, o.Out, func(g *guard) tea.Model { return newModel(o, g.do) })
+	return runModel(ctx, o.In, o.Out, func(g *guard) tea.Model { return newConsole(o, g.do) })
 }
 
 // runModel is Run for any model.
@@ -90,7 +99,9 @@ func runModel(ctx context.Context, in io.Reader, out io.Writer, newModel func(*g
 	program := tea.NewProgram(guarded{newModel(g), g},
 		tea.WithContext(ctx), tea.WithInput(in), tea.WithOutput(out),
 		tea.WithAltScreen(), tea.WithFPS(FPS), tea.WithoutSignalHandler())
+	_, _ = io.WriteString(out, wheelAsKeys) // The first frame fails in the same way.
 	last, err := program.Run()
+	_, _ = io.WriteString(out, wheelAsBefore)
 	cause := context.Cause(ctx)
 	cancel(nil)
 	g.close()
@@ -100,8 +111,15 @@ func runModel(ctx context.Context, in io.Reader, out io.Writer, newModel func(*g
 	if err != nil {
 		return fmt.Errorf("run the screen: %w", err)
 	}
-	if m, ok := last.(guarded); ok && m.model.(interface{ wasInterrupted() bool }).wasInterrupted() {
+	m, ok := last.(guarded)
+	if !ok {
+		return nil
+	}
+	if m.model.(interface{ wasInterrupted() bool }).wasInterrupted() {
 		return ErrInterrupted
+	}
+	if c, ok := m.model.(console); ok && c.switchTo != "" {
+		return &SwitchError{c.switchTo}
 	}
 	return nil
 }

@@ -107,6 +107,7 @@ store of the old one.`,
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	flagWords(cmd, "override", otherCluster)
+	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
 	return withPreview(f, cmd, o.previewSave)
 }
 

@@ -95,10 +95,10 @@ func perform[T any](cmd *cobra.Command, o *changing, notDone string, plan func(c
 	c := plan(members, operation)
 	c.NotDone, c.Operation, c.Timeout = notDone, cmp.Or(c.Operation, operation), cmp.Or(c.Timeout, o.f.Timeout(o.within))
 	c.Dry, c.NoWait, c.Note = o.DryRun, o.NoWait, o.f.Note
-	if !c.Dry {
-		if err := c.confirm(ctx, o, members); err != nil {
-			return ctl.Failed(notDone, err)
-		}
+	if c.Dry {
+		wouldAsk(ctx, c.Target)
+	} else if err := c.confirm(ctx, o, members); err != nil {
+		return ctl.Failed(notDone, err)
 	}
 	return withNearest(cmd, members, c.run(ctx, members, o.f.Printer()))
 }

@@ -99,6 +99,10 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 	flags.StringVar(&o.Restart, "exec", "", "`command` that restarts a member, for rolling-restart; see \"tidalctl rolling restart --help\"")
 	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID; for restore")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	ctl.Offer(cmd,
+		ctl.Action{On: "drill", Rank: 10, Title: "Run the drill {}", Args: "{}"},
+		ctl.Action{On: "operation", Rank: 10, Title: "Run a drill", Args: " "},
+	)
 	return withPreview(f, cmd, func(ctx context.Context, args []string) (_ []api.Check, err error) {
 		if o.Drills, err = chooseDrills(args, cmd.ArgsLenAtDash()); err != nil {
 			return nil, err
@@ -243,7 +247,7 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 	var a drillAnswer
 	for _, d := range o.Drills {
 		o.begin(d)
-		report := newRun(o.f, endpoints, c, d, args).Do(ctx)
+		report := doDrill(ctx, newRun(o.f, endpoints, c, d, args))
 		a.Drills = append(a.Drills, report)
 		if err := o.keep(report); err != nil {
 			return err

@@ -167,6 +167,7 @@ func newFeedsPauseCmd(f *ctl.Factory, use, short string, paused bool) *cobra.Com
 			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.Paused = paused })
 		},
 	}
+	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 10, Title: strings.ToUpper(use[:1]) + use[1:] + " {}", Args: "{}"})
 	return withPreview(f, cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
 		switch {
 		case now.Paused == paused:
@@ -199,6 +200,7 @@ again. Streams that are open continue where they are: restart the consumer.`,
 		},
 	}
 	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint, the id of a line")
+	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 30, Title: "Rewind {}", Args: "{} --after "})
 	return withPreview(f, cmd, previewFeed(f, &to, false, func(now api.Feed) string {
 		return "the checkpoint of the feed " + now.Name + " would move from " + checkpointOf(now) + " to " + to.After
 	}))
@@ -227,7 +229,9 @@ func newFeedsRemoveCmd(f *ctl.Factory) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the feed's `name` instead of typing it")
+	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 90, Title: "Remove {}", Args: "{}"})
 	return withPreview(f, cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+		wouldAsk(cmd.Context(), now.Name)
 		return "the feed " + now.Name + " and its checkpoint, " + checkpointOf(now) + ", would be removed permanently"
 	}))
 }

@@ -64,7 +64,12 @@ the message says when they end automatically.`,
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "end every fault on every member")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which faults would end, and change nothing")
-	return cmd
+	return ctl.Offer(cmd,
+		ctl.Action{On: "fault", Rank: 10, Title: "Heal {}", Args: "{}"},
+		ctl.Action{On: "fault", Rank: 50, Title: "Heal all faults", Args: "--all"},
+		ctl.Action{On: "member", Rank: 50, Title: "Heal all faults", Args: "--all"},
+		ctl.Action{On: "operation", Rank: 50, Title: "Heal all faults", Args: "--all"},
+	)
 }
 
 // healedAnswer is what a heal prints.

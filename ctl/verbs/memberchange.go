@@ -26,12 +26,13 @@ type memberVerb struct {
 	effect   string // what is said before the question
 	fits     fit
 	override bool
+	action   ctl.Action
 }
 
 func memberVerbs() []memberVerb {
 	return []memberVerb{
 		{
-			name: "promote", short: "Make a learner a voter",
+			name: "promote", short: "Make a learner a voter", action: ctl.Action{On: "member", Rank: 20, Title: "Make {} a voter", Args: "{}"},
 			long: `Make a learner a voter. The leader does this automatically as soon as the learner has
 caught up. This command requests it now, waits until it is done, and otherwise shows the
 check that fails. It does not change a member that is a voter already. To transfer
@@ -41,7 +42,7 @@ leadership, use "tidalctl promote".`,
 			impact: ctl.ImpactChange, notDone: "was not made a voter", effect: "It becomes a voter. To undo: tidalctl members remove %s", fits: learners,
 		},
 		{
-			name: "remove", short: "Remove a member permanently",
+			name: "remove", short: "Remove a member permanently", action: ctl.Action{On: "member", Rank: 90, Title: "Remove {}", Args: "{}"},
 			long: `Remove a member from the cluster permanently. The voters that respond now must be a
 majority before and after the removal. A leader transfers leadership first. The command
 returns when a majority of the remaining voters has applied the removal. The removed
@@ -54,7 +55,7 @@ again, it needs an empty data directory and --rejoin.`,
 			override: true,
 		},
 		{
-			name: "replace", short: "Replace a member that has lost its data",
+			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
 			long: `Allow a member with an empty data directory to replace the member of the same name. It
 gets a new id, and takes the place of the old one as soon as it has caught up, so the
 number of voters never decreases. Usually this happens automatically. The command is
@@ -134,7 +135,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 	if v.override {
 		cmd.Flags().StringArrayVar(&override, "override", nil, "continue even if this `check` fails (repeatable)")
 	}
-	return cmd
+	return ctl.Offer(cmd, v.action)
 }
 
 // seenIn returns the role and the id of the member if the roster is as was asked for, and otherwise nothing.

@@ -98,7 +98,7 @@ may remain.`,
 	completeFlag(cmd, "isolate", completeMembers(f))
 	completeFlag(cmd, "confirm", completeMembers(f))
 	flagWords(cmd, "one-way", api.DirectionOut, api.DirectionIn)
-	return cmd
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 60, Title: "Isolate {} for 30s", Args: "--isolate {} --for 30s"})
 }
 
 func (k *cut) check() error {

@@ -100,13 +100,15 @@ func previewForward(f *ctl.Factory, secretFile *string) preview {
 
 func previewForget(f *ctl.Factory) preview {
 	return onLeader(f, func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+		wouldAsk(ctx, args[0])
 		h, _, err := c.ClusterHistory(ctx, args[0], "", 1)
 		return effect("the hub would no longer show %s, and no longer report its silence", h.Cluster), err
 	})
 }
 
 func previewVerify(f *ctl.Factory, trust *string) preview {
-	return onLeader(f, func(_ context.Context, _ *client.Client, s api.Status, _ []string) (api.Check, error) {
+	return onLeader(f, func(ctx context.Context, _ *client.Client, s api.Status, _ []string) (api.Check, error) {
+		wouldAsk(ctx, *trust)
 		names := namesOf(s.Regions, func(r api.Region) string { return r.Name })
 		if *trust != "" && !slices.Contains(names, *trust) {
 			return api.Check{}, noSuchMember(*trust, names)
@@ -195,6 +197,7 @@ func previewRecover(f *ctl.Factory) preview {
 		if err != nil {
 			return nil, err
 		}
+		wouldAsk(ctx, p.Survivor.Name)
 		return planChecks(p, views), nil
 	}
 }

@@ -27,7 +27,7 @@ func newPromoteCmd(f *ctl.Factory) *cobra.Command {
 	cmd := newTransferCmd(f)
 	cmd.Use, cmd.SuggestFor = "promote NAME", []string{"failover", "switchover", "step-down", "transfer"}
 	cmd.Example = strings.ReplaceAll(cmd.Example, "leader transfer", "promote")
-	return cmd
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 10, Title: "Make {} the leader", Args: "{}"})
 }
 
 // newLeaderCmd makes `tidalctl leader transfer NAME`, which is the same.

@@ -62,7 +62,7 @@ Exit 0: done, or with --dry-run, nothing differs. 12: with --dry-run, something 
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what differs, and change nothing")
-	return cmd
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 40, Title: "Reconcile {}", Args: "{}"})
 }
 
 // reconciledAnswer is the output of a reconcile: the response, and the member that sent it.

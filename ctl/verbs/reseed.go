@@ -84,7 +84,10 @@ the command ends with exit code 124, and the reseed remains pending.`,
 	cmd.Flags().IntVar(&number, "shard", 0, "replace only its copy of the shard with this `number`")
 	o.flags(cmd)
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
-	return cmd
+	return ctl.Offer(cmd,
+		ctl.Action{On: "member", Rank: 70, Title: "Reseed {}", Args: "{}"},
+		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a copy of shard {}", Args: "--shard {} "},
+	)
 }
 
 // watchReseed follows the reseed of a member to its end and shows its progress, also while the member does not respond.

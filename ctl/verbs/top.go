@@ -35,6 +35,7 @@ type topOptions struct {
 
 	Interval time.Duration
 	Once     bool
+	ReadOnly bool
 	Record   string // file; empty: none
 	Replay   string // file; empty: none
 	Speed    float64
@@ -45,10 +46,15 @@ func newTopCmd(f *ctl.Factory) *cobra.Command {
 	o := &topOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the cluster on the full screen",
-		Long: `Show the cluster on the full screen: whether it can survive one more failure, which
-member has the worst problem, what happened, and which command to run next; "y" copies
-it, "?" explains the keys. No key changes the cluster.
+		Short: "Watch and operate the cluster on the full screen",
+		Long: `Watch and operate the cluster on the full screen: whether it can survive one more
+failure, which member has the worst problem, and what to do next. The keys 1 to 6 choose
+a tab: Cluster, Shards, Feeds, Operations, Checks, Data. "?" explains all keys.
+
+"a" offers the actions for the selection, "x" the suggested one, "d" the drills, and ":"
+takes any command. No single key changes the cluster: a dialog shows the command and the
+checks of its dry run, and asks for the confirmation that the command needs. With
+--read-only, such a command can only be copied.
 
 The screen also starts without a response, and stays when members fail: then it shows
 the last known values in grey, with their age, and tries all endpoints again. "[" goes
@@ -57,6 +63,7 @@ back in time.
 --once prints one view and exits, which also works without a terminal. --record writes
 every update to FILE, as one line of JSON, and --replay shows such a file.`,
 		Example: `  tidalctl top
+  tidalctl -c prod top --read-only
   tidalctl top --once
   tidalctl top --record incident.ndjson
   tidalctl top --replay incident.ndjson --speed 10`,
@@ -70,6 +77,7 @@ every update to FILE, as one line of JSON, and --replay shows such a file.`,
 	}
 	flags := cmd.Flags()
 	flags.DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
+	flags.BoolVar(&o.ReadOnly, "read-only", false, "do not run commands that change something")
 	flags.BoolVar(&o.Once, "once", false, "print one view on stdout and exit")
 	flags.StringVar(&o.Record, "record", "", "write every update to a new `FILE`")
 	flags.StringVar(&o.Replay, "replay", "", "show the recording in `FILE`")
@@ -108,7 +116,21 @@ var themes = []string{"auto", "dark", "light"}
 
 const topEnded = "the screen ended"
 
-func runTop(ctx context.Context, o *topOptions) (err error) {
+// runTop shows the console until it is left, in one context after the other.
+func runTop(ctx context.Context, o *topOptions) error {
+	for {
+		err := showTop(ctx, o)
+		chosen, ok := errors.AsType[*tui.SwitchError](err)
+		if !ok {
+			return err
+		}
+		next := *o
+		next.f = o.f.InContext(chosen.Context)
+		o = &next
+	}
+}
+
+func showTop(ctx context.Context, o *topOptions) (err error) {
 	if !o.Once && !o.screen() {
 		return &ctl.UsageError{
 			Code: "no_terminal", Detail: "top needs a terminal",
@@ -162,6 +184,15 @@ func runTop(ctx context.Context, o *topOptions) (err error) {
 	if o.Once {
 		return o.once(ctx, t)
 	}
+	tool := &consoleTool{f: o.f, cluster: o.f.ClusterFlags()}
+	if t.Replay != nil {
+		tool.cluster = nil
+		for _, e := range t.Endpoints {
+			tool.cluster = append(tool.cluster, "--endpoint", e)
+		}
+	}
+	defer tool.report()
+	t.Tool, t.ReadOnly = tool, o.ReadOnly
 	return o.watch(ctx, t)
 }
 

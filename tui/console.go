@@ -1,0 +1,191 @@
+package tui
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/tidaldb/tidal/tui/view"
+)
+
+// console is the model of the program: the tabs, which only look, and above them all that acts.
+type console struct {
+	tabs          model
+	width, height int
+
+	overlay overlay // has the keys; nil: the tabs have them
+	jobs    []job   // oldest first
+	history []string
+
+	// serial numbers dialogs and jobs, so that a late message reaches only the one that it was meant for.
+	serial  int
+	ticking bool // a spinMsg is on its way
+
+	frame    string
+	switchTo string // the context that was chosen, which ends the program
+}
+
+// overlay is a menu, a dialog, the command line or the output of a command. Like the model, it is a value.
+type overlay interface {
+	onKey(console, tea.KeyMsg) (console, tea.Cmd)
+	draw(c console, screen string) string
+}
+
+// spinMsg says that it is time to draw what is running again.
+type spinMsg struct{}
+
+// spinEvery is the pause between two spinMsgs.
+const spinEvery = time.Second / FPS
+
+func newConsole(o Options, do func(func(context.Context) tea.Msg) tea.Cmd) console {
+	return console{tabs: newModel(o, do)}
+}
+
+func (c console) Init() tea.Cmd { return c.tabs.Init() }
+
+func (c console) View() string { return c.frame }
+
+func (c console) wasInterrupted() bool { return c.tabs.interrupted }
+
+func (c console) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	var cmd, spin tea.Cmd
+	switch msg := msg.(type) {
+	case tea.WindowSizeMsg:
+		c.width, c.height = msg.Width, msg.Height
+	case tea.KeyMsg:
+		c, cmd = c.onKeys(msg)
+	case plannedMsg:
+		c = c.onPlan(msg)
+	case completedMsg:
+		c = c.onCompletions(msg)
+	case endedMsg:
+		c = c.onEnd(int(msg))
+		cmd = c.dismissLater(int(msg))
+	case dismissMsg:
+		c = c.dismiss(int(msg))
+	case spinMsg:
+		c.ticking = false
+		c = c.watchJobs()
+	default:
+		c, cmd = c.toTabs(msg)
+	}
+	c, spin = c.spin()
+	c, resized := c.draw()
+	return c, tea.Batch(cmd, spin, resized)
+}
+
+func (c console) toTabs(msg tea.Msg) (console, tea.Cmd) {
+	next, cmd := c.tabs.Update(msg)
+	c.tabs = next.(model)
+	return c, cmd
+}
+
+// onKeys takes a message of keys. A slow line brings several letters in one, and the first may open an overlay for the others.
+func (c console) onKeys(msg tea.KeyMsg) (console, tea.Cmd) {
+	if msg.Type != tea.KeyRunes || msg.Paste || msg.Alt || len(msg.Runes) == 1 {
+		return c.onKey(msg)
+	}
+	cmds := make([]tea.Cmd, len(msg.Runes))
+	for i, r := range msg.Runes {
+		c, cmds[i] = c.onKey(tea.KeyMsg{Type: tea.KeyRunes, Runes: []rune{r}})
+	}
+	return c, tea.Batch(cmds...)
+}
+
+func (c console) onKey(msg tea.KeyMsg) (console, tea.Cmd) {
+	key := msg.String()
+	switch {
+	case key == "ctrl+c", key == "ctrl+z", key == "ctrl+l":
+		return c.toTabs(msg)
+	case c.overlay != nil:
+		return c.overlay.onKey(c, msg)
+	case c.tabs.typing() || c.tool() == nil:
+		return c.toTabs(msg)
+	}
+	switch shown, ok := c.shownJob(); {
+	case key == "a":
+		return c.offerActions()
+	case key == "d":
+		return c.offer("drills", c.tool().Drills())
+	case key == "c":
+		return c.offerContexts()
+	case key == ":":
+		return c.ask("")
+	case key == "x" && c.tabs.suggested() == "":
+		return c.say("there is nothing to fix here")
+	case key == "x":
+		return c.open(Action{Line: c.tabs.suggested()})
+	case key == "o" && len(c.jobs) > 0:
+		c.overlay = output{job: shown.id, follows: true}
+		return c, nil
+	case key == "esc" && ok && !shown.running:
+		return c.dismiss(shown.id), nil
+	}
+	return c.toTabs(msg)
+}
+
+func (c console) tool() Tool { return c.tabs.opts.Tool }
+
+// say closes the overlay, and shows a message in the footer until the next key.
+func (c console) say(message string) (console, tea.Cmd) {
+	c.overlay, c.tabs.message = nil, message
+	c.tabs = c.tabs.draw()
+	return c, nil
+}
+
+// barred says why no change can be made from this screen; empty: it can.
+func (c console) barred() string {
+	switch {
+	case c.tabs.replay.on():
+		return "This is a recording."
+	case c.tabs.opts.ReadOnly:
+		return "The console was started with --read-only."
+	case c.tabs.moment.still():
+		return "The screen shows the past. Press space to return to the present."
+	}
+	return ""
+}
+
+// spin keeps one spinMsg on its way while something runs, and none otherwise: an idle console costs nothing.
+func (c console) spin() (console, tea.Cmd) {
+	d, _ := c.overlay.(dialog)
+	if c.ticking || !d.waiting && !slices.ContainsFunc(c.jobs, func(j job) bool { return j.running }) {
+		return c, nil
+	}
+	c.ticking = true
+	return c, c.after(spinEvery, spinMsg{})
+}
+
+func (c console) after(d time.Duration, msg tea.Msg) tea.Cmd {
+	return c.tabs.do(func(ctx context.Context) tea.Msg {
+		if !wait(ctx, d) {
+			return nil
+		}
+		return msg
+	})
+}
+
+func (c console) canvas() view.Canvas {
+	return view.Canvas{Width: c.width, Height: c.height, Theme: c.tabs.theme}
+}
+
+// draw makes the frame. The lines of a job stand above the footer, and the tabs get the rest of the height.
+func (c console) draw() (console, tea.Cmd) {
+	var cmd tea.Cmd
+	lines := c.jobLines()
+	if height := c.height - len(lines); height != c.tabs.height || c.width != c.tabs.width {
+		c, cmd = c.toTabs(tea.WindowSizeMsg{Width: c.width, Height: height})
+	}
+	c.frame = c.tabs.View()
+	if len(lines) > 0 {
+		footer := strings.LastIndexByte(c.frame, '\n') + 1
+		c.frame = c.frame[:footer] + strings.Join(lines, "\n") + "\n" + c.frame[footer:]
+	}
+	if c.overlay != nil && c.width > 0 && c.height > 0 {
+		c.frame = c.overlay.draw(c, c.frame)
+	}
+	return c, cmd
+}

@@ -1,0 +1,197 @@
+package tui
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+const (
+	// maxJobs is how many commands may run at the same time.
+	maxJobs = 4
+	// showSuccess is how long the line of a command that succeeded stays. A failure and a drill stay until they are dismissed.
+	showSuccess = 8 * time.Second
+)
+
+// job is a command that runs, or the last one that has ended.
+type job struct {
+	Job
+	id    int
+	title string
+	reads bool // it changes nothing, and ends when its output is closed
+	stop  context.CancelFunc
+	began time.Time
+
+	running   bool
+	took      time.Duration
+	progress  Progress
+	dismissed bool
+}
+
+// The messages name a job by its id.
+type (
+	endedMsg   int
+	dismissMsg int
+)
+
+// start runs a job. The output of one that only reads is shown at once.
+func (c console) start(title string, run Job, reads bool) (console, tea.Cmd) {
+	jobs := slices.DeleteFunc(slices.Clone(c.jobs), func(j job) bool { return !j.running && (j.reads || !reads) })
+	if running := len(slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !j.running })); running >= maxJobs {
+		return c.say(fmt.Sprintf("not started: %d commands are running already", running))
+	}
+	c.serial++
+	stopped, stop := context.WithCancel(context.Background())
+	j := job{Job: run, id: c.serial, title: title, reads: reads, stop: stop, began: c.tabs.opts.Now(), running: true, progress: run.Progress(), dismissed: reads}
+	c.jobs, c.overlay = append(jobs, j), nil
+	if reads {
+		c.overlay = output{job: j.id}
+	}
+	return c, c.tabs.do(func(ctx context.Context) tea.Msg {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(stopped, cancel)()
+		run.Run(ctx)
+		return endedMsg(j.id)
+	})
+}
+
+// changeJobs returns c with edited copies of its jobs.
+func (c console) changeJobs(edit func(*job)) console {
+	c.jobs = slices.Clone(c.jobs)
+	for i := range c.jobs {
+		edit(&c.jobs[i])
+	}
+	return c
+}
+
+func (c console) watchJobs() console {
+	return c.changeJobs(func(j *job) {
+		if j.running {
+			j.progress, j.took = j.Progress(), c.tabs.opts.Now().Sub(j.began)
+		}
+	})
+}
+
+func (c console) onEnd(id int) console {
+	return c.watchJobs().changeJobs(func(j *job) { j.running = j.running && j.id != id })
+}
+
+func (c console) dismiss(id int) console {
+	return c.changeJobs(func(j *job) { j.dismissed = j.dismissed || j.id == id })
+}
+
+func (c console) dismissLater(id int) tea.Cmd {
+	if j := c.job(id); j.progress.State == viewmodel.StepPassed && j.progress.Drill == nil && !j.reads {
+		return c.after(showSuccess, dismissMsg(id))
+	}
+	return nil
+}
+
+// job returns the job with an id, or the zero job.
+func (c console) job(id int) job {
+	for _, j := range c.jobs {
+		if j.id == id {
+			return j
+		}
+	}
+	return job{}
+}
+
+// shownJob returns the newest job that has a line at the bottom or, with false, the newest of all.
+func (c console) shownJob() (newest job, shown bool) {
+	for _, j := range c.jobs {
+		if !j.dismissed || !shown {
+			newest, shown = j, !j.dismissed
+		}
+	}
+	return newest, shown
+}
+
+// jobLines draws the jobs that were not dismissed: the newest drill as a pane, and each other job as a line.
+func (c console) jobLines() (lines []string) {
+	var drill []string
+	for _, j := range slices.Backward(c.jobs) {
+		shown := j.shown()
+		shown.Keys = []viewmodel.Key{{Key: "o", Word: "output"}}
+		if !j.running {
+			shown.Keys = append(shown.Keys, viewmodel.Key{Key: "esc", Word: "close"})
+		}
+		switch {
+		case j.dismissed:
+		case j.progress.Drill != nil && drill == nil && c.canvas().DrillHeight() > 0:
+			drill = c.canvas().Drill(*j.progress.Drill, shown.Keys)
+		case len(lines) < c.height/8:
+			lines = append([]string{c.canvas().Job(shown)}, lines...)
+		}
+	}
+	return append(drill, lines...)
+}
+
+func (j job) shown() viewmodel.Job {
+	return viewmodel.Job{Title: j.title, Took: j.took, State: j.progress.State, Said: j.progress.Said}
+}
+
+// output shows what a job has printed.
+type output struct {
+	job       int
+	top, left int
+	follows   bool // it shows the end of the output, while that grows
+	scrolled  bool // by the user
+}
+
+// first returns the first line that is shown, and the greatest that it can be.
+func (o output) first(c console) (first, most int) {
+	j := c.job(o.job)
+	most = max(0, len(j.progress.Lines)-c.canvas().OutputRows())
+	if o.follows || j.running && !o.scrolled && j.took > time.Second { // A command that keeps running is a stream.
+		return most, most
+	}
+	return min(o.top, most), most
+}
+
+func (o output) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
+	j := c.job(o.job)
+	first, most := o.first(c)
+	page := c.canvas().OutputRows()
+	scroll := map[string]int{"down": 1, "j": 1, "up": -1, "k": -1, "pgdown": page, " ": page, "pgup": -page, "G": most, "end": most, "g": -most, "home": -most}
+	switch key := msg.String(); key {
+	case "esc", "q", "enter", "o", ":":
+		if c.overlay = nil; j.reads {
+			j.stop()
+		}
+		if key == ":" {
+			return c.ask("")
+		}
+		return c, nil
+	case "ctrl+x":
+		j.stop()
+	case "right", "l":
+		o.left = min(o.left+20, maxTyped)
+	case "left", "h":
+		o.left = max(0, o.left-20)
+	default:
+		if by, ok := scroll[key]; ok {
+			o.top = max(0, min(first+by, most))
+			o.follows, o.scrolled = o.top == most && j.running, true
+		}
+	}
+	c.overlay = o
+	return c, nil
+}
+
+func (o output) draw(c console, screen string) string {
+	j := c.job(o.job)
+	shown := viewmodel.Output{Job: j.shown(), Lines: j.progress.Lines, Left: o.left}
+	shown.Top, _ = o.first(c)
+	if shown.Keys = []viewmodel.Key{{Key: "arrows", Word: "scroll"}}; j.running && !j.reads {
+		shown.Keys = append(shown.Keys, viewmodel.Key{Key: "ctrl+x", Word: "interrupt"})
+	}
+	shown.Keys = append(shown.Keys, viewmodel.Key{Key: "esc", Word: "close"})
+	return c.canvas().Output(screen, shown)
+}

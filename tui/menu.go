@@ -1,0 +1,140 @@
+package tui
+
+import (
+	"slices"
+	"strings"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// menu is a list of actions or contexts. Its entries are made when it opens, so they stay bound to the name that was selected then.
+type menu struct {
+	title, empty string
+	entries      []menuEntry
+	filter       []rune
+	cursor       int
+}
+
+type menuEntry struct {
+	viewmodel.Choice
+	choose func(console) (console, tea.Cmd)
+}
+
+func (c console) offerActions() (console, tea.Cmd) {
+	kind, name, args := c.tabs.selection()
+	actions := c.tool().Actions(kind, name, args)
+	if line := c.tabs.suggested(); kind == "finding" && line != "" {
+		actions = append([]Action{{Title: "Fix it", About: line, Line: line}}, actions...)
+	}
+	if len(actions) == 0 {
+		return c.say("there are no actions here; press : for any command")
+	}
+	return c.offer(strings.TrimSpace(kind+" "+name), actions)
+}
+
+func (c console) offer(title string, actions []Action) (console, tea.Cmd) {
+	m := menu{title: title}
+	for _, a := range actions {
+		m.entries = append(m.entries, menuEntry{viewmodel.Choice{Name: a.Title, About: a.About}, func(c console) (console, tea.Cmd) { return c.open(a) }})
+	}
+	c.overlay = m
+	return c, nil
+}
+
+func (c console) offerContexts() (console, tea.Cmd) {
+	contexts, err := c.tool().Contexts()
+	switch {
+	case err != nil:
+		return c.say(err.Error())
+	case c.tabs.replay.on(), c.tabs.opts.Recording:
+		return c.say("a recording is of one cluster, so the context cannot be switched")
+	case slices.ContainsFunc(c.jobs, func(j job) bool { return j.running }):
+		return c.say("a command is still running; switch the context when it has ended")
+	}
+	m := menu{title: "contexts", empty: `There are no contexts. "tidalctl help contexts" shows how to give a cluster a name.`}
+	for i, choice := range contexts {
+		if choice.Name == c.tabs.opts.Cluster {
+			m.cursor = i
+		}
+		m.entries = append(m.entries, menuEntry{viewmodel.Choice{Name: choice.Name, About: strings.Join(choice.Endpoints, ", ")}, func(c console) (console, tea.Cmd) {
+			if choice.Err != nil {
+				return c.say(choice.Err.Error())
+			}
+			c.overlay, c.switchTo = nil, choice.Name
+			return c, tea.Quit
+		}})
+	}
+	c.overlay = m
+	return c, nil
+}
+
+// matching returns the entries whose name contains the filter or, if there are none, those whose description does.
+func (m menu) matching() []menuEntry {
+	filter := strings.ToLower(string(m.filter))
+	var byName, byAbout []menuEntry
+	for _, e := range m.entries {
+		if strings.Contains(strings.ToLower(e.Name), filter) {
+			byName = append(byName, e)
+		} else if strings.Contains(strings.ToLower(e.About), filter) {
+			byAbout = append(byAbout, e)
+		}
+	}
+	if len(byName) == 0 {
+		return byAbout
+	}
+	return byName
+}
+
+func (m menu) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
+	entries := m.matching()
+	switch key, typing := msg.String(), len(m.filter) > 0; {
+	case key == "esc":
+		c.overlay = nil
+		return c, nil
+	case key == "enter" && len(entries) > 0:
+		return entries[m.cursor].choose(c)
+	case key == "down", key == "tab", key == "j" && !typing:
+		m.cursor = max(0, min(m.cursor+1, len(entries)-1))
+	case key == "up", key == "shift+tab", key == "k" && !typing:
+		m.cursor = max(0, m.cursor-1)
+	case key == "/" && !typing: // The habit of the tabs; a menu filters without it.
+	default:
+		if edited := editRunes(m.filter, msg); !slices.Equal(edited, m.filter) {
+			m.filter, m.cursor = edited, 0
+		}
+	}
+	c.overlay = m
+	return c, nil
+}
+
+func (m menu) draw(c console, screen string) string {
+	shown := viewmodel.Menu{Title: m.title, Filter: string(m.filter), Cursor: m.cursor, Empty: m.empty}
+	if len(m.entries) > 0 {
+		shown.Empty = "Nothing matches."
+	}
+	for _, e := range m.matching() {
+		shown.Choices = append(shown.Choices, e.Choice)
+	}
+	return c.canvas().Menu(screen, shown)
+}
+
+// maxTyped bounds a filter, a name and a command line, in characters.
+const maxTyped = 1024
+
+// editRunes returns a short text after a key, as a new slice. Pasted text is left out.
+func editRunes(text []rune, msg tea.KeyMsg) []rune {
+	switch {
+	case msg.Paste, msg.Alt:
+	case msg.Type == tea.KeyBackspace, msg.Type == tea.KeyCtrlH:
+		return text[:max(0, len(text)-1)]
+	case msg.Type == tea.KeyCtrlU:
+		return nil
+	case msg.Type == tea.KeySpace && len(text) < maxTyped:
+		return append(slices.Clip(text), ' ')
+	case msg.Type == tea.KeyRunes && len(text) < maxTyped:
+		return append(slices.Clip(text), msg.Runes...)
+	}
+	return text
+}

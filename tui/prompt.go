@@ -1,0 +1,168 @@
+package tui
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/charmbracelet/bubbles/cursor"
+	"github.com/charmbracelet/bubbles/textinput"
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// maxHistory is how many command lines the up key reaches.
+const maxHistory = 100
+
+// prompt is the command line. textinput edits it, and package view draws it.
+type prompt struct {
+	input   textinput.Model
+	problem string
+	back    int // how far the line is from the history; 0: it is new
+
+	// The completions are asked for once for each word, and filtered here while it is typed.
+	asked   string
+	offered []viewmodel.Choice
+	// While tab goes through the completions, cycle has them, and chosen is the index of the one in the line.
+	cycle  []viewmodel.Choice
+	chosen int
+}
+
+// completedMsg brings the words that can follow a line.
+type completedMsg struct {
+	line    string
+	choices []viewmodel.Choice
+}
+
+// ask opens the command line with a text.
+func (c console) ask(line string) (console, tea.Cmd) {
+	p := prompt{input: textinput.New(), asked: "\n"} // No line has a line break, so the first completions are asked for.
+	p.input.CharLimit = maxTyped
+	p.input.KeyMap.Paste.SetEnabled(false) // It would run a program to read the clipboard of the machine, also over SSH.
+	p.input.Cursor.SetMode(cursor.CursorStatic)
+	p.input.Focus()
+	return p.set(withoutProgram(line)).show(c)
+}
+
+func (p prompt) set(line string) prompt {
+	p.input.SetValue(line)
+	p.input.CursorEnd()
+	return p
+}
+
+// words divides the line into its finished words and the one that is being typed.
+func (p prompt) words() (finished, last string) {
+	line := p.input.Value()
+	at := strings.LastIndexByte(line, ' ') + 1
+	return line[:at], line[at:]
+}
+
+// show makes p the overlay, and asks for completions if a new word has begun.
+func (p prompt) show(c console) (console, tea.Cmd) {
+	line, last := p.words()
+	if strings.HasPrefix(last, "-") {
+		line += "-"
+	}
+	var cmd tea.Cmd
+	if line != p.asked && p.cycle == nil && !c.tabs.replay.on() {
+		p.asked, p.offered = line, nil
+		cmd = c.tabs.do(func(ctx context.Context) tea.Msg { return completedMsg{line, c.tool().Complete(ctx, line)} })
+	}
+	c.overlay = p
+	return c, cmd
+}
+
+func (c console) onCompletions(msg completedMsg) console {
+	if p, ok := c.overlay.(prompt); ok && p.asked == msg.line {
+		p.offered = msg.choices
+		c.overlay = p
+	}
+	return c
+}
+
+func (p prompt) matching() []viewmodel.Choice {
+	_, last := p.words()
+	return slices.DeleteFunc(slices.Clone(p.offered), func(c viewmodel.Choice) bool { return !strings.HasPrefix(c.Name, last) })
+}
+
+// complete puts the next completion into the line, or the previous one.
+func (p prompt) complete(by int) prompt {
+	if p.cycle == nil {
+		if p.cycle, p.chosen = p.matching(), min(0, -by); len(p.cycle) == 0 {
+			p.cycle = nil
+			return p
+		}
+	}
+	p.chosen = (p.chosen + by + len(p.cycle)) % len(p.cycle)
+	word := p.cycle[p.chosen].Name
+	if !strings.HasPrefix(word, "--") {
+		word = words.Quote(word)
+	}
+	if len(p.cycle) == 1 {
+		p.cycle, word = nil, word+" "
+	}
+	return p.set(strings.TrimSuffix(p.asked, "-") + word)
+}
+
+func (p prompt) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
+	p.problem = ""
+	switch msg.String() {
+	case "esc":
+		c.overlay = nil
+		return c, nil
+	case "enter":
+		return p.enter(c)
+	case "tab":
+		return p.complete(1).show(c)
+	case "shift+tab":
+		return p.complete(-1).show(c)
+	case "up":
+		p = p.recall(c.history, p.back+1)
+	case "down":
+		p = p.recall(c.history, p.back-1)
+	default:
+		p.input, _ = p.input.Update(msg) // A cursor that does not blink has no commands.
+	}
+	p.cycle = nil
+	return p.show(c)
+}
+
+// recall replaces the line with the one that was entered back lines ago.
+func (p prompt) recall(history []string, back int) prompt {
+	switch {
+	case back < 0 || back > len(history):
+		return p
+	case back == 0:
+		p = p.set("")
+	default:
+		p = p.set(history[len(history)-back])
+	}
+	p.back = back
+	return p
+}
+
+func (p prompt) enter(c console) (console, tea.Cmd) {
+	line := strings.TrimSpace(p.input.Value())
+	if line == "" {
+		c.overlay = nil
+		return c, nil
+	}
+	if _, err := c.tool().Parse(line); err != nil { // The line stays, to be corrected.
+		p.problem = err.Error()
+		c.overlay = p
+		return c, nil
+	}
+	c.history = append(slices.Clip(c.history[max(0, len(c.history)-maxHistory+1):]), line)
+	return c.open(Action{Line: line})
+}
+
+func (p prompt) draw(c console, screen string) string {
+	text := []rune(p.input.Value())
+	shown := viewmodel.Prompt{Before: string(text[:p.input.Position()]), After: string(text[p.input.Position():]), Choices: p.cycle, Cursor: p.chosen, Problem: p.problem}
+	if p.cycle == nil {
+		shown.Choices, shown.Cursor = p.matching(), -1
+	}
+	return c.canvas().Prompt(screen, shown)
+}

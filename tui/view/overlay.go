@@ -1,0 +1,300 @@
+package view
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/tidaldb/tidal/tui/theme"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// Canvas draws what lies above a screen: menus, dialogs, the command line and running commands. Like Frame, it never returns
+// more lines than Height, nor one that is wider than Width.
+type Canvas struct {
+	Width, Height int
+	Theme         theme.Theme
+}
+
+// dialogWidth is the width of a dialog on a screen that has room for it.
+const dialogWidth = 92
+
+func (c Canvas) frame() *frame {
+	return &frame{Screen: &viewmodel.Screen{}, Theme: c.Theme, width: c.Width, height: c.Height}
+}
+
+// inner returns the room for text in a dialog.
+func (c Canvas) inner() int { return max(8, min(dialogWidth, c.Width-4)-4) }
+
+// Menu draws a menu above the screen.
+func (c Canvas) Menu(screen string, m viewmodel.Menu) string {
+	f, w := c.frame(), c.inner()
+	lines := f.choices(m.Choices, m.Cursor, w, c.Height-6)
+	if len(lines) == 0 {
+		for _, line := range f.wrap(m.Empty, w) {
+			lines = append(lines, f.Dim.Render(line))
+		}
+	}
+	filter := f.Dim.Render("type to filter")
+	if m.Filter != "" {
+		filter = "/" + f.cut(m.Filter, w/3) + f.caret(" ")
+	}
+	keys := f.keyLine([]viewmodel.Key{{Key: "enter", Word: "choose"}, {Key: "esc", Word: "cancel"}})
+	return c.above(screen, pane{title: f.cut(m.Title, w-2), lines: append(lines, "", spread(filter, keys, w))}, w, false)
+}
+
+// Prompt draws the command line, with its completions, at the bottom of the screen.
+func (c Canvas) Prompt(screen string, p viewmodel.Prompt) string {
+	f, w := c.frame(), max(8, c.Width-4)
+	lines := f.choices(p.Choices, p.Cursor, w, min(10, c.Height-6))
+	if p.Problem != "" {
+		lines = nil
+		for _, line := range f.wrap(p.Problem, w) {
+			lines = append(lines, f.Warn.Render(line))
+		}
+	}
+	if len(lines) > 0 {
+		lines = append(lines, "")
+	}
+	const lead = "tidalctl "
+	before, width := f.clean(p.Before)
+	if over := width - (w - len(lead) - 2); over > 0 {
+		before = ansi.TruncateLeft(before, over+1, f.More)
+	}
+	under, after := " ", []rune(p.After)
+	if len(after) > 0 {
+		under, after = f.cut(string(after[0]), w), after[1:]
+	}
+	lines = append(lines, f.Dim.Render(lead)+f.Command.Render(before)+f.caret(under)+f.Command.Render(f.cut(string(after), w)))
+	keys := f.keyLine([]viewmodel.Key{{Key: "tab", Word: "complete"}, {Key: "enter", Word: "go on"}, {Key: "esc", Word: "cancel"}})
+	return c.above(screen, pane{"command", keys, lines}, w, true)
+}
+
+// Dialog draws a command with its checks above the screen.
+func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
+	f, w := c.frame(), c.inner()
+	head := f.styled(f.Command, "", d.Line, w)
+	var body []string
+	if d.Waiting >= 0 {
+		body = append(body, "", f.OK.Render(f.spinner(d.Waiting))+" "+f.Dim.Render("asking the cluster for its checks"))
+	}
+	if len(d.Checks) > 0 {
+		body = append(append(body, ""), f.dialogChecks(d, w)...)
+	}
+	foot := []string{""}
+	for _, text := range d.Refusal {
+		foot = append(foot, f.styled(f.Warn, "", text, w)...)
+	}
+	for _, text := range d.Try {
+		foot = append(foot, f.styled(f.Command, "try ", text, w)...)
+	}
+	if d.Name != "" {
+		ask := "Type " + f.Strong.Render(f.cut(d.Name, w/2-12)) + " to confirm: "
+		typed := f.Command
+		if !strings.HasPrefix(d.Name, d.Typed) {
+			typed = f.Crit
+		}
+		foot = append(foot, ask+typed.Render(f.cut(d.Typed, w-ansi.StringWidth(ask)-1))+f.caret(" "))
+	}
+	foot = append(foot, spread("", f.keyLine(d.Keys), w))
+	if room := max(1, c.Height-2-len(head)-len(foot)); len(body) > room { // The command and the question matter most.
+		body = append(body[:room-1:room-1], f.Dim.Render(fmt.Sprintf("%s %d more lines", f.More, len(body)-room+1)))
+	}
+	return c.above(screen, pane{title: f.cut(d.Title, w-2), lines: append(append(head, body...), foot...)}, w, false)
+}
+
+// dialogChecks lists the checks, those that fail first, so that a small screen never hides one of them.
+func (f *frame) dialogChecks(d viewmodel.Dialog, width int) []string {
+	code := 0
+	for _, check := range d.Checks {
+		code = min(max(code, len(check.Code)), width/3)
+	}
+	var failed, passed []string
+	for _, check := range d.Checks {
+		to, state, style := &passed, viewmodel.StepPassed, f.Dim
+		if !check.OK {
+			to, state, style = &failed, viewmodel.StepFailed, f.Crit
+		}
+		lead := f.stepMark(state, 0) + " " + style.Render(f.cell(check.Code, code)) + "  "
+		for _, line := range f.wrap(check.Detail, width-code-4) {
+			*to, lead = append(*to, lead+line), blank(code+4)
+		}
+	}
+	return append(failed, passed...)
+}
+
+// OutputRows returns how many lines of a command's output are visible at a time.
+func (c Canvas) OutputRows() int { return max(1, c.Height-6) }
+
+// Output draws what a command has printed above the screen.
+func (c Canvas) Output(screen string, o viewmodel.Output) string {
+	f, w := c.frame(), c.inner()
+	var lines []string
+	for _, line := range o.Lines[min(o.Top, len(o.Lines)):min(o.Top+c.OutputRows(), len(o.Lines))] {
+		line, width := f.clean(line)
+		w = max(w, min(width, c.Width-6))
+		lines = append(lines, ansi.TruncateLeft(line, o.Left, ""))
+	}
+	for i, line := range lines {
+		lines[i] = ansi.Truncate(line, w, f.More)
+	}
+	remark := ""
+	if len(o.Lines) > c.OutputRows() {
+		remark = f.Dim.Render(fmt.Sprintf("%d-%d of %d", o.Top+1, o.Top+len(lines), len(o.Lines)))
+	}
+	lines = append(lines, "", spread(f.stepMark(o.State, o.Took)+" "+f.Dim.Render(seconds(o.Took)), f.keyLine(o.Keys), w))
+	return c.above(screen, pane{f.cut(o.Title, w-20), remark, lines}, w, false)
+}
+
+// Job returns the line of a command that runs or has ended.
+func (c Canvas) Job(j viewmodel.Job) string {
+	f := c.frame()
+	keys := f.keyLine(j.Keys) + " "
+	left := " " + f.stepMark(j.State, j.Took) + " " + f.Strong.Render(f.cut(j.Title, c.Width/3)) + " " + f.Dim.Render(seconds(j.Took)) + "  "
+	said := f.cut(j.Said, c.Width-ansi.StringWidth(left)-ansi.StringWidth(keys)-1)
+	return spread(left+f.stepStyle(j.State).Render(said), keys, c.Width)
+}
+
+// above lays a pane with width columns of text over the screen, which loses its colours: the keys now belong to the pane.
+func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
+	f := c.frame()
+	f.Rule = f.OK
+	box := strings.Split(f.panel(p, width+4, len(p.lines)+2), "\n")
+	box = box[max(0, len(box)-c.Height):]
+	left, top := max(0, (c.Width-width-4)/2), (c.Height-len(box))*2/5
+	if bottom {
+		top = c.Height - len(box)
+	}
+	behind := strings.Split(ansi.Strip(screen), "\n")
+	lines := make([]string, c.Height)
+	for i := range lines {
+		line := ""
+		if i < len(behind) {
+			line = behind[i]
+		}
+		if i < top || i >= top+len(box) {
+			lines[i] = f.Dim.Render(line)
+			continue
+		}
+		rest := ansi.TruncateLeft(line, left+width+5, "")
+		lines[i] = fill(f.Dim.Render(fill(fill(line, max(0, left-1)), left))+box[i-top]+" "+f.Dim.Render(rest), c.Width)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// choices returns at most height rows, among them that of the cursor.
+func (f *frame) choices(list []viewmodel.Choice, cursor, width, height int) []string {
+	name := 0
+	for _, choice := range list {
+		_, w := f.clean(choice.Name)
+		name = min(max(name, w), width*2/3)
+	}
+	height = max(1, height)
+	first := max(0, cursor-height+1)
+	var lines []string
+	for i := first; i < min(len(list), first+height); i++ {
+		pointer, style := " ", theme.Style{}
+		if i == cursor {
+			pointer, style = f.Pointer, f.Lead
+		}
+		lines = append(lines, style.Render(pointer+" "+f.cell(list[i].Name, name))+"  "+f.Dim.Render(f.cut(list[i].About, width-name-4)))
+	}
+	return lines
+}
+
+// styled wraps a text in one style, after a label.
+func (f *frame) styled(style theme.Style, label, text string, width int) []string {
+	text, _ = f.clean(text)
+	lines := strings.Split(ansi.Hardwrap(wrapAtSpaces(text, width-len(label)), max(1, width-len(label)), true), "\n")
+	for i, line := range lines {
+		lines[i], label = f.Dim.Render(label)+style.Render(line), blank(len(label))
+	}
+	return lines
+}
+
+// wrapAtSpaces breaks lines between words and cuts nothing. The wrapping of package ansi also breaks at hyphens, which would
+// divide flags and names.
+func wrapAtSpaces(text string, width int) string {
+	var b strings.Builder
+	used := 0
+	for i, word := range strings.Split(text, " ") {
+		w := ansi.StringWidth(word)
+		switch {
+		case i == 0:
+		case used+1+w > width:
+			b.WriteByte('\n')
+			used = 0
+		default:
+			b.WriteByte(' ')
+			used++
+		}
+		b.WriteString(word)
+		used += w
+	}
+	return b.String()
+}
+
+func (f *frame) keyLine(keys []viewmodel.Key) string {
+	parts := make([]string, len(keys))
+	for i, k := range keys {
+		parts[i] = f.Title.Render(k.Key) + " " + f.Dim.Render(k.Word)
+	}
+	return strings.Join(parts, f.Dim.Render(f.Dot))
+}
+
+// caret draws the cursor on a character. Without colours, it takes the place of a blank and otherwise stands before the character.
+func (f *frame) caret(under string) string {
+	if marked := f.BadgeOK.Render(under); marked != under {
+		return marked
+	}
+	return "_" + strings.TrimSpace(under)
+}
+
+func (f *frame) stepMark(s viewmodel.StepState, took time.Duration) string {
+	passed, failed := "✓", f.Down
+	if f.ASCII {
+		passed = "+"
+	}
+	switch s {
+	case viewmodel.StepRuns:
+		return f.OK.Render(f.spinner(took))
+	case viewmodel.StepPassed:
+		return f.OK.Render(passed)
+	case viewmodel.StepDoubtful:
+		return f.Warn.Render("?")
+	case viewmodel.StepFailed:
+		return f.Crit.Render(failed)
+	}
+	return " "
+}
+
+func (f *frame) stepStyle(s viewmodel.StepState) theme.Style {
+	switch s {
+	case viewmodel.StepWaits:
+		return f.Dim
+	case viewmodel.StepDoubtful:
+		return f.Warn
+	case viewmodel.StepFailed:
+		return f.Crit
+	}
+	return theme.Style{}
+}
+
+func (f *frame) spinner(since time.Duration) string {
+	turns := []rune("⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏")
+	if f.ASCII {
+		turns = []rune(`|/-\`)
+	}
+	return string(turns[int(max(0, since)/(100*time.Millisecond))%len(turns)])
+}
+
+// seconds prints a time that is watched while it grows.
+func seconds(d time.Duration) string {
+	if d < time.Minute {
+		return fmt.Sprintf("%.1fs", d.Seconds())
+	}
+	return words.Age(d)
+}
