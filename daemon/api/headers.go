@@ -34,3 +34,11 @@ const (
 	// counts only together with the credential of the members.
 	HeaderKeyName = "X-Tidal-Key-Name"
 )
+
+// PathRelay, followed by the name of a member, is the prefix of a request that must run on that member: any other member
+// relays /relay/NAME/cluster/events to NAME as /cluster/events. A member that cannot relay responds with no_route.
+const PathRelay = "/relay/"
+
+// HeaderRelay of a response names the member that received a request for PathRelay. Without it, the request did not get
+// a response from the member in the path, and the problem is that of the member that was to relay it.
+const HeaderRelay = "Tidal-Relay"

@@ -97,6 +97,7 @@ type Server struct {
 	log      *slog.Logger
 	metrics  *metrics
 	forward  *forwarder
+	relay    *memberRelay
 	mux      *http.ServeMux
 	http     *http.Server
 	document document
@@ -143,6 +144,7 @@ func New(opts Options) *Server {
 		Wait: opts.LeaderWait, Request: opts.Request, Metrics: opts.Metrics,
 	})}
 	following := &followers{draining: draining, metrics: s.metrics}
+	s.relay = &memberRelay{forwarder: s.forward, client: opts.Client, followers: following}
 	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics}
 	s.reads = &reads{opts.Data, opts.Audit}
 	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat}
@@ -319,7 +321,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = r.Clone(r.Context())
 		r.URL.Path, r.URL.RawPath = "/", ""
 	}
-	s.mux.ServeHTTP(w, r)
+	if c, ok := proxy.CallerOf(r.Context()); ok && c.Client != "" && s.opts.isMember(r.TLS) {
+		r.RemoteAddr = c.Client // for the audit
+	}
+	s.mux.ServeHTTP(w, withoutRelayPrefix(r))
 }
 
 // endpoint makes the handler of a route: what every request goes through, outermost first.
@@ -345,6 +350,9 @@ func (s *Server) endpoint(rt route) http.Handler {
 		}()
 		p := s.opts.Self.Position()
 		setPosition(rec.Header(), p.Member, p.Term, p.Applied)
+		if targetOf(r) == p.Member {
+			rec.Header().Set(api.HeaderRelay, p.Member)
+		}
 		if err := s.serve(rec, r, rt); err != nil {
 			pr := api.ProblemOf(err)
 			if pr.Code == api.CodeInternal {
@@ -415,6 +423,9 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		if req.body, err = readBody(w, r, rt.maxBody); err != nil {
 			return err
 		}
+	}
+	if name := targetOf(r); name != "" && name != s.opts.Self.Position().Member {
+		return s.relay.to(w, req, rt, name, follow)
 	}
 	if name, given := req.params["region"]; rt.class == inRegion && given {
 		return s.forward.onMember(w, req, name, rt.handle)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
 // errCertificate is no api.CodeUnauthorized: a client whose certificate was renewed tries again on a new connection.
@@ -19,8 +20,11 @@ func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func()
 		return func() {}, nil
 	}
 	asked := *r // what the handler changes is its own
+	// The certificate of a relayed request is that of the member that relays it, which checks the client's.
+	caller, _ := proxy.CallerOf(r.Context())
+	relayed := caller.Client != "" && s.opts.isMember(r.TLS)
 	allowed := func() error {
-		if s.opts.ClientCert != nil && !s.opts.ClientCert(asked.TLS) {
+		if !relayed && s.opts.ClientCert != nil && !s.opts.ClientCert(asked.TLS) {
 			return errCertificate
 		}
 		_, err := s.opts.authorize(&asked, rt)

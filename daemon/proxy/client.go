@@ -161,39 +161,28 @@ func (c *Client) dial(s *shared, addr string) {
 // Do has the member at addr run r, and returns the whole response. Errors: *UnreachedError, if it did not run;
 // *LostError, if it may have. Their cause is that of ctx if ctx ended first.
 func (c *Client) Do(ctx context.Context, addr string, r *Request) (*Response, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // of a response that is not read to its end
 	if err := c.pass(ctx, addr, r); err != nil {
 		return nil, err
 	}
-	in := encodeRequest(ctx, r)
-	call, used, err := begin(ctx, c, addr, func(ctx context.Context, to proxypb.RequestsClient) (grpc.ServerStreamingClient[proxypb.Response], error) {
-		return to.Forward(ctx, in)
-	})
+	out, parts, err := c.forward(ctx, addr, r)
+	if errors.Is(err, ErrEarlier) {
+		return c.doEarlier(ctx, addr, r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	defer c.end(used)
-	conn := used.conn
-	part, err := call.Recv()
-	if err != nil {
-		if err = failed(ctx, addr, conn, call, err); errors.Is(err, ErrEarlier) {
-			return c.doEarlier(ctx, addr, r)
-		}
-		return nil, err
-	}
-	out := &Response{Status: int(part.GetStatus()), Header: decodeHeader(part.GetHeader()), Body: part.GetBody()}
+	defer func() { _ = parts.Close() }()
 	for {
-		part, err := call.Recv()
+		part, err := parts.next()
 		switch {
 		case errors.Is(err, io.EOF):
 			return out, nil
 		case err != nil:
-			return nil, &LostError{Addr: addr, Err: why(ctx, conn, call, err)}
-		case len(out.Body)+len(part.GetBody()) > maxResponseBytes:
+			return nil, err
+		case len(out.Body)+len(part) > maxResponseBytes:
 			return nil, tooLarge(addr)
 		}
-		out.Body = append(out.Body, part.GetBody()...)
+		out.Body = append(out.Body, part...)
 	}
 }
 

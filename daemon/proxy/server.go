@@ -29,6 +29,7 @@ type Caller struct {
 	Name    string // as it calls itself
 	KeyName string // name of the client's API key; empty: none
 	First   bool   // this member may forward the request
+	Client  string // network address of the client whose request the caller relays; empty: it is not relayed
 }
 
 type callerKey struct{}
@@ -80,15 +81,16 @@ func (s *Server) run(in *proxypb.Request, call sender, body io.ReadCloser, lengt
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	caller := Caller{Name: peer.CallerName(ctx), KeyName: in.GetKeyName(), First: in.GetFirst()}
-	if !PassesFaults(in.GetMethod(), at.Path) {
+	header := decodeHeader(in.GetHeader())
+	caller := Caller{Name: peer.CallerName(ctx), KeyName: in.GetKeyName(), First: in.GetFirst(), Client: header.Get(headerClient)}
+	if caller.Client == "" && !PassesFaults(in.GetMethod(), at.Path) {
 		if err := peer.Silence(ctx, s.opts.Faults, caller.Name); err != nil {
 			return err
 		}
 	}
 	r := (&http.Request{
 		Method: in.GetMethod(), URL: at, RequestURI: in.GetUri(), Proto: "HTTP/2.0", ProtoMajor: 2,
-		Header: decodeHeader(in.GetHeader()), TLS: TLSOf(ctx), Body: body, ContentLength: length,
+		Header: header, TLS: TLSOf(ctx), Body: body, ContentLength: length,
 	}).WithContext(context.WithValue(ctx, callerKey{}, caller))
 	w := &responseWriter{call: call, header: http.Header{}, body: body}
 	defer abort(&err)
