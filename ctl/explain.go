@@ -97,6 +97,11 @@ func Explain(err error, impact Impact) Fault {
 			f.Try = append(f.Try, "tidald dev  # starts a cluster on this machine, to try it out")
 		}
 		lines := []string{"no endpoint responded:"}
+		if e.Member != "" {
+			lines[0] = "tidalctl cannot reach " + e.Member + ", directly or through another member:"
+			f.Details = map[string]any{"endpoints": e.Tried, "member": e.Member}
+			f.Try = []string{"tidalctl status", "tidalctl --endpoint http://HOST:9501 status  # with an address at which " + e.Member + " responds"}
+		}
 		for _, a := range e.Tried {
 			lines = append(lines, a.String())
 		}

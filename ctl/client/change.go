@@ -65,7 +65,7 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 		start := time.Now()
 		if n > 0 { // preferAwake has checked the first one
 			if err := c.awake(ctx, endpoint); err != nil {
-				tried = append(tried, classify(endpoint.String(), err, time.Since(start)))
+				tried = append(tried, classify(addressOf(endpoint), err, time.Since(start)))
 				continue
 			}
 		}
@@ -75,7 +75,7 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 		case err == nil:
 			var value T
 			if err := json.Unmarshal(answer, &value); err != nil {
-				return none, Source{}, &LostError{Endpoint: endpoint.String(), Operation: operation, Err: err}
+				return none, Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: err}
 			}
 			c.prefer(i)
 			return value, sourceOf(endpoint, header), nil
@@ -87,11 +87,11 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 		case isProblem:
 			refused = p
 		case sent:
-			return none, Source{}, &LostError{Endpoint: endpoint.String(), Operation: operation, Err: cause(ctx, err)}
+			return none, Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: cause(ctx, err)}
 		case ctx.Err() != nil:
 			return none, Source{}, context.Cause(ctx)
 		default:
-			tried = append(tried, classify(endpoint.String(), err, time.Since(start)))
+			tried = append(tried, classify(addressOf(endpoint), err, time.Since(start)))
 		}
 	}
 	if refused != nil {
@@ -152,7 +152,7 @@ func (c *Client) once(ctx context.Context, method string, target *url.URL, body 
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := c.patient.Do(req)
 	if err != nil {
-		return nil, nil, connected.Load(), err
+		return nil, nil, connected.Load() && !misrouted(err), err
 	}
 	defer resp.Body.Close()
 	if err := checkAnswer(resp, target); err != nil {

@@ -6,6 +6,9 @@
 // however the cluster died: with an answer, with a *ProblemError when a member answered that it
 // could not, or with an *UnreachableError that says of every endpoint why it was of no use.
 //
+// One reachable member is enough. A request that must run on a certain member goes to that member's advertised address or, if
+// the member does not respond there, through an endpoint, which relays it.
+//
 // Callers: the verbs of ctl. Of ours it imports daemon/api and daemon/reach alone.
 package client
 
@@ -81,6 +84,8 @@ type Client struct {
 	http      *retryablehttp.Client
 	patient   *http.Client // for what changes something: never again, and as long as the caller waits
 
+	advertised *advertised
+
 	mu struct {
 		sync.Mutex
 		// preferred is the index in endpoints of the one that answered last.
@@ -117,6 +122,8 @@ func New(o Options) (*Client, error) {
 		t.ResponseHeaderTimeout = EndpointTimeout
 		transport = t
 	}
+	c.advertised = &advertised{given: c.endpoints, clusters: map[string]string{}, verified: map[string]bool{}}
+	transport, patient = memberTransport{transport, c.advertised}, memberTransport{patient, c.advertised}
 	// Members never redirect. Another server that does so must not get the key.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.patient = &http.Client{Transport: patient, CheckRedirect: stay}
@@ -134,7 +141,7 @@ func New(o Options) (*Client, error) {
 
 // at returns c for other endpoints.
 func (c *Client) at(endpoints ...*url.URL) *Client {
-	return &Client{endpoints: endpoints, token: c.token, agent: c.agent, timeout: c.timeout, http: c.http, patient: c.patient}
+	return &Client{endpoints: endpoints, token: c.token, agent: c.agent, timeout: c.timeout, http: c.http, patient: c.patient, advertised: c.advertised}
 }
 
 const exampleEndpoint = "http://127.0.0.1:9501"
@@ -199,9 +206,14 @@ func getAll[T any](ctx context.Context, c *Client, path string) (members []strin
 	var asking sync.WaitGroup
 	for i, p := range places {
 		asking.Go(func() {
+			routes, err := c.routes(ctx, p)
+			if err != nil {
+				members[i], answers[i] = p.endpoints[0].String(), outcome[T]{endpoint: i, err: err}
+				return
+			}
 			ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
 			defer cancel()
-			for _, endpoint := range p.endpoints {
+			for _, endpoint := range routes {
 				start := time.Now()
 				a := outcome[T]{endpoint: i}
 				header, body, err := c.fetchFrom(ctx, p.Member, endpoint.JoinPath(path))
@@ -209,7 +221,7 @@ func getAll[T any](ctx context.Context, c *Client, path string) (members []strin
 					a.err, a.source = json.Unmarshal(body, &a.value), sourceOf(endpoint, header)
 				}
 				a.took = time.Since(start)
-				members[i], answers[i] = endpoint.String(), a
+				members[i], answers[i] = addressOf(endpoint), a
 				if _, refused := errors.AsType[*ProblemError](err); err == nil || refused || ctx.Err() != nil {
 					return
 				}
@@ -233,7 +245,7 @@ func (c *Client) everyMember(ctx context.Context) []Place {
 
 func sourceOf(endpoint *url.URL, header http.Header) Source {
 	return Source{
-		Endpoint: endpoint.String(),
+		Endpoint: addressOf(endpoint),
 		Member:   header.Get(api.HeaderMember),
 		Term:     number(header.Get(api.HeaderTerm)),
 		Index:    number(header.Get(api.HeaderIndex)),

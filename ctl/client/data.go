@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -16,16 +17,23 @@ func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, rec
 	if err != nil {
 		return 0, fmt.Errorf("encode the record: %w", err)
 	}
-	endpoint := at.endpoints[0]
-	target, err := endpoint.Parse(endpoint.JoinPath("/").Path + path)
+	endpoint, err := c.lastRoute(ctx, at)
+	if err != nil {
+		return 0, err
+	}
+	target, err := endpoint.Parse("/" + strings.TrimPrefix(endpoint.JoinPath("/").Path, "/") + path)
 	if err != nil {
 		return 0, fmt.Errorf("make the URL of a write: %w", err)
 	}
+	target.Fragment = endpoint.Fragment
 	header, _, sent, err := c.once(ctx, method, target, raw)
 	_, refused := errors.AsType[*ProblemError](err)
+	if err != nil && !refused && at.router != nil {
+		at.router.last.Store(nil)
+	}
 	switch {
 	case err != nil && sent && !refused:
-		return 0, &LostError{Endpoint: endpoint.String(), Err: cause(ctx, err)}
+		return 0, &LostError{Endpoint: addressOf(endpoint), Err: cause(ctx, err)}
 	case err != nil:
 		return 0, err
 	}

@@ -36,15 +36,20 @@ func (e *ProblemError) otherMayAnswer() bool {
 	return e.Problem.Status >= http.StatusInternalServerError || e.Problem.Status == http.StatusTooManyRequests
 }
 
-// UnreachableError: no endpoint answered.
+// UnreachableError: no endpoint answered, or the member that a request must run on cannot be reached from here. That says
+// nothing about the health of the member.
 type UnreachableError struct {
-	Tried []Attempt // every endpoint, in the order given
+	Tried  []Attempt // every endpoint, in the order given; of a member, its own addresses first
+	Member string    // empty: any member would have done
 }
 
 func (e *UnreachableError) Error() string {
 	parts := make([]string, len(e.Tried))
 	for i, a := range e.Tried {
 		parts[i] = a.String()
+	}
+	if e.Member != "" {
+		return "cannot reach " + e.Member + " from here: " + strings.Join(parts, "; ")
 	}
 	return "no endpoint responded: " + strings.Join(parts, "; ")
 }
@@ -65,7 +70,8 @@ func Transient(err error) bool {
 }
 
 // Attempt says why one endpoint was of no use. Codes: refused, timeout, unresolved, tls, lost,
-// foreign (something answered that is no tidald), error.
+// foreign (something answered that is no tidald, or not the one that was meant), relay (a member did not relay the
+// request), error.
 type Attempt struct {
 	Endpoint string `json:"endpoint"`
 	Code     string `json:"code"`
@@ -85,6 +91,20 @@ func classify(endpoint string, err error, took time.Duration) Attempt {
 
 	if e, ok := errors.AsType[*foreignError](err); ok {
 		return attempt("foreign", e.detail)
+	}
+	if e, ok := errors.AsType[*otherClusterError](err); ok {
+		return attempt("foreign", e.Error())
+	}
+	if e, ok := errors.AsType[*relayError](err); ok {
+		return attempt("relay", e.Error())
+	}
+	if e, ok := errors.AsType[*UnreachableError](err); ok && e.Member != "" {
+		a := e.Tried[0]
+		a.Detail = "cannot reach " + e.Member + " from here: " + a.Detail
+		if len(e.Tried) > 1 { // the relays fail alike
+			a.Detail += "; " + e.Tried[len(e.Tried)-1].String()
+		}
+		return a
 	}
 	code, words := reach.Why(err)
 	if code == reach.Timeout || errors.Is(err, context.Canceled) {

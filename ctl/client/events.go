@@ -33,6 +33,7 @@ const (
 type Place struct {
 	Member    string
 	endpoints []*url.URL // at least one; those that the client was given come first
+	router    *router    // nil: the cluster is not initialized
 }
 
 // placesGrace is how long Places waits for the other endpoints once it has a roster.
@@ -97,20 +98,43 @@ func (c *Client) places(answers []outcome[api.Members]) []Place {
 			add(p.Member, c.endpoints[a.endpoint])
 		}
 	}
+	var relays []*url.URL
 	for _, a := range answers {
 		if a.err != nil {
 			continue
 		}
+		cluster := a.value.ClusterID
+		if cluster != "" {
+			relays = append(relays, c.endpoints[a.endpoint])
+		}
 		for _, m := range a.value.Roster.Members {
-			add(m.Name, &url.URL{Scheme: c.endpoints[a.endpoint].Scheme, Host: m.HTTPAddr})
+			add(m.Name, c.advertisedURL(c.endpoints[a.endpoint].Scheme, m.HTTPAddr, cluster))
 		}
 	}
 	var places []Place
 	for member, endpoints := range at {
-		places = append(places, Place{member, endpoints})
+		p := Place{Member: member, endpoints: endpoints}
+		if len(relays) > 0 {
+			p.router = &router{relays: without(relays, endpoints)}
+		}
+		places = append(places, p)
 	}
 	slices.SortFunc(places, func(a, b Place) int { return bytes.Compare([]byte(a.Member), []byte(b.Member)) })
 	return places
+}
+
+// advertisedURL returns the URL of an address from the roster of cluster, which is empty if that is not initialized. Unless
+// the address is also an endpoint, only a member of that cluster gets requests there from now on.
+func (c *Client) advertisedURL(scheme, host, cluster string) *url.URL {
+	c.advertised.add(host, cluster)
+	return &url.URL{Scheme: scheme, Host: host}
+}
+
+// without returns the URLs of all that are not among others.
+func without(all, others []*url.URL) []*url.URL {
+	return slices.DeleteFunc(slices.Clone(all), func(u *url.URL) bool {
+		return slices.ContainsFunc(others, func(other *url.URL) bool { return other.String() == u.String() })
+	})
 }
 
 // EventQuery chooses events of one member: the first Limit after After, or the newest Limit where
@@ -132,8 +156,12 @@ func (q EventQuery) values() url.Values {
 // more, the first event says so (api.EventsLost), and what it still has follows. Errors: *ProblemError,
 // *UnreachableError.
 func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event, error) {
-	tried := make([]Attempt, 0, len(p.endpoints))
-	for _, endpoint := range p.endpoints {
+	routes, err := c.routes(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	tried := make([]Attempt, 0, len(routes))
+	for _, endpoint := range routes {
 		start := time.Now()
 		events, err := c.eventsAt(ctx, endpoint, p.Member, q)
 		if problem, ok := errors.AsType[*ProblemError](err); ok {
@@ -153,9 +181,9 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 		if cause := context.Cause(ctx); cause != nil {
 			return nil, cause
 		}
-		tried = append(tried, classify(endpoint.String(), err, time.Since(start)))
+		tried = append(tried, classify(addressOf(endpoint), err, time.Since(start)))
 	}
-	return nil, &UnreachableError{Tried: tried}
+	return nil, &UnreachableError{Member: p.Member, Tried: tried}
 }
 
 func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string, q EventQuery) ([]api.Event, error) {
@@ -194,10 +222,8 @@ func lostEvent(member, after string, p *api.Problem) api.Event {
 func (c *Client) FollowEvents(ctx context.Context, p Place, q EventQuery, handle func(api.Event) error, lost func(error)) error {
 	pause := followAgain
 	for try := 0; ; try++ {
-		endpoint := p.endpoints[try%len(p.endpoints)]
-		start := time.Now()
 		var failed error // of handle
-		err := c.stream(ctx, endpoint, p.Member, q, func(e api.Event) error {
+		err := c.streamOf(ctx, p, try, q, func(e api.Event) error {
 			pause, q.After = followAgain, e.ID
 			if e.Kind != api.EventHeartbeat {
 				failed = handle(e)
@@ -225,7 +251,7 @@ func (c *Client) FollowEvents(ctx context.Context, p Place, q EventQuery, handle
 			}
 			lost(problem)
 		} else {
-			lost(&UnreachableError{Tried: []Attempt{classify(endpoint.String(), err, time.Since(start))}})
+			lost(err)
 		}
 		select {
 		case <-ctx.Done():
@@ -234,6 +260,21 @@ func (c *Client) FollowEvents(ctx context.Context, p Place, q EventQuery, handle
 		}
 		pause = min(2*pause, followAgainMax)
 	}
+}
+
+// streamOf reads one stream of the member of p to its end; try selects among its routes. The error is a *ProblemError or
+// an *UnreachableError, unless ctx has ended.
+func (c *Client) streamOf(ctx context.Context, p Place, try int, q EventQuery, handle func(api.Event) error) error {
+	routes, err := c.routes(ctx, p)
+	if err != nil {
+		return err
+	}
+	start, route := time.Now(), routes[try%len(routes)]
+	err = c.stream(ctx, route, p.Member, q, handle)
+	if _, refused := errors.AsType[*ProblemError](err); refused {
+		return err
+	}
+	return &UnreachableError{Member: p.Member, Tried: []Attempt{classify(addressOf(route), err, time.Since(start))}}
 }
 
 // errStreamEnded: the member ended the stream because it is stopping.

@@ -63,6 +63,8 @@ func (c *Client) healAt(ctx context.Context, req api.HealRequest, p Place) *api.
 	if err != nil {
 		return nil
 	}
+	// No route is looked for: the request goes also to a member that does not respond, see healThere. The other members have
+	// just failed to reach this one, so they cannot relay it either.
 	for _, endpoint := range p.endpoints {
 		if a := c.healThere(ctx, raw, endpoint); a != nil && slices.Contains(a.Acked, p.Member) {
 			return a
@@ -73,7 +75,8 @@ func (c *Client) healAt(ctx context.Context, req api.HealRequest, p Place) *api.
 
 // healThere sends a heal request to endpoint, and waits as long as that member may wait for others. If the endpoint
 // accepts connections but does not respond to a simple check either, healThere gives up sooner. The request is sent
-// in any case: a paused process receives it when it continues.
+// in any case, so that a paused process receives it when it continues, but not to an advertised address at which the cluster
+// has not responded yet: that gets no key.
 func (c *Client) healThere(ctx context.Context, raw []byte, endpoint *url.URL) *api.Healed {
 	ctx, cancel := context.WithTimeout(ctx, 2*EndpointTimeout) // it waits for the others as long as they did for it
 	var probing sync.WaitGroup

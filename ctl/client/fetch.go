@@ -41,7 +41,7 @@ func (c *Client) fetchFrom(ctx context.Context, member string, target *url.URL) 
 // such as that of a load balancer, lead to any of them.
 func sentBy(member string, header http.Header, err error) error {
 	have := header.Get(api.HeaderMember)
-	if refused, ok := errors.AsType[*ProblemError](err); ok {
+	if refused, ok := errors.AsType[*ProblemError](err); ok && !refusesCaller(refused.Problem) {
 		have = refused.Member
 	} else if err != nil {
 		return err

@@ -80,6 +80,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 			}
 			try = 0
 		}
+		try = c.nextResponding(ctx, endpoints, try)
 		var failed error // of handle
 		start, at := time.Now(), endpoints[try]
 		err := c.followAt(ctx, at, q, func(b Batch) error {
@@ -122,6 +123,18 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		}
 		pause = min(2*pause, followAgainMax)
 	}
+}
+
+// nextResponding returns try, unless that is the index of an advertised address which does not respond while another endpoint does.
+// Behind a tunnel all advertised addresses may hang, and a stream would wait for each in turn.
+func (c *Client) nextResponding(ctx context.Context, endpoints []*url.URL, try int) int {
+	if cluster, _ := c.advertised.at(endpoints[try].Host); cluster == "" {
+		return try
+	}
+	all := c.at(endpoints...)
+	all.prefer(try)
+	_ = all.preferAwake(ctx) // if none responds, the stream reports why
+	return all.order()[0]
 }
 
 // checkpoint stores the progress of a consumer.

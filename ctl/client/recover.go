@@ -1,18 +1,21 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
+	"slices"
+	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // RecoverViews asks every member that can be found how far its disk goes, and returns the responses. If there is
-// none, the error is an *UnreachableError.
+// none, the error is an *UnreachableError. So it is, together with the responses, if a member cannot be reached from here although
+// it responds to the other members: a plan without its view would give it up.
 func (c *Client) RecoverViews(ctx context.Context) ([]api.RecoverView, error) {
 	members, answers := getAll[api.RecoverView](ctx, c, "/cluster/recover")
 	var views []api.RecoverView
@@ -27,10 +30,36 @@ func (c *Client) RecoverViews(ctx context.Context) ([]api.RecoverView, error) {
 	if len(views) == 0 {
 		return nil, &UnreachableError{Tried: silent}
 	}
-	return views, nil
+	return views, c.hiddenMember(ctx, answers)
 }
 
-// Recover sends a plan to its survivor only, at the address in the plan. Errors: *ProblemError, *UnreachableError,
+// hiddenMember returns the error of the first member that was not reached although the status has it running with a log.
+func (c *Client) hiddenMember(ctx context.Context, answers []outcome[api.RecoverView]) error {
+	status := sync.OnceValue(func() api.Status {
+		s, _, _ := c.Status(ctx) // without it, no member is known to run
+		return s
+	})
+	for _, a := range answers {
+		e, ok := errors.AsType[*UnreachableError](a.err)
+		if ok && slices.ContainsFunc(status().Regions, func(r api.Region) bool { return r.Name == e.Member && r.Reachable && r.LastIndex != nil }) {
+			return e
+		}
+	}
+	return nil
+}
+
+// survivorOf returns where the survivor of a plan can be asked. The address in the plan counts, too: the endpoints may all be lost.
+func (c *Client) survivorOf(ctx context.Context, plan api.RecoverPlan) Place {
+	p := Place{Member: plan.Survivor.Name, router: &router{}}
+	places, _ := c.Places(ctx)
+	if i := slices.IndexFunc(places, func(found Place) bool { return found.Member == p.Member }); i >= 0 {
+		p.endpoints, p.router = places[i].endpoints, cmp.Or(places[i].router, p.router)
+	}
+	p.endpoints = with(p.endpoints, c.advertisedURL(c.endpoints[0].Scheme, plan.Survivor.HTTPAddr, plan.ClusterID))
+	return p
+}
+
+// Recover sends a plan to its survivor only, directly or through another member. Errors: *ProblemError, *UnreachableError,
 // and *LostError, after which the plan may be sent again to get its outcome.
 func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.RecoverAnswer, error) {
 	var answer api.RecoverAnswer
@@ -39,17 +68,22 @@ func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.Recover
 	if err != nil {
 		return answer, fmt.Errorf("encode the plan: %w", err)
 	}
-	survivor := &url.URL{Scheme: c.endpoints[0].Scheme, Host: plan.Survivor.HTTPAddr}
+	survivor, err := c.lastRoute(ctx, c.survivorOf(ctx, plan))
+	if err != nil {
+		return answer, err
+	}
 	_, body, sent, err := c.once(ctx, http.MethodPost, survivor.JoinPath("/cluster/recover"), raw)
 	if err == nil {
 		err = json.Unmarshal(body, &answer)
 	}
-	_, refused := errors.AsType[*ProblemError](err)
+	p, refused := errors.AsType[*ProblemError](err)
 	switch {
+	case refused && p.Member != plan.Survivor.Name && p.Problem.Effect == api.EffectUnknown: // the relay has lost the response
+		return answer, &LostError{Endpoint: addressOf(survivor), Err: err}
 	case err == nil, refused:
 		return answer, err
 	case sent:
-		return answer, &LostError{Endpoint: survivor.String(), Err: cause(ctx, err)}
+		return answer, &LostError{Endpoint: addressOf(survivor), Err: cause(ctx, err)}
 	}
-	return answer, &UnreachableError{Tried: []Attempt{classify(survivor.String(), err, 0)}}
+	return answer, &UnreachableError{Member: plan.Survivor.Name, Tried: []Attempt{classify(addressOf(survivor), err, 0)}}
 }

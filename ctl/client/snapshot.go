@@ -64,17 +64,30 @@ func (c *Client) Snapshot(ctx context.Context) (*SnapshotReader, error) {
 	if len(s.Shards) > 0 {
 		return c.snapshotInParts(ctx, places, s.Shards)
 	}
-	return c.snapshotOf(ctx, places, "")
+	return c.snapshotOf(ctx, places, "", nil)
 }
 
-// snapshotOf returns the snapshot of a part from the first member that makes it; empty: of everything.
-func (c *Client) snapshotOf(ctx context.Context, places []Place, part string) (*SnapshotReader, error) {
+// snapshotOf returns the snapshot of a part from the first member that makes it; empty: of everything. needed, which may be nil,
+// reports whether a member is known to have the part: if that cannot be reached, the refusals of the others explain nothing.
+func (c *Client) snapshotOf(ctx context.Context, places []Place, part string, needed func(member string) bool) (*SnapshotReader, error) {
 	var endpoints []string
 	var failed []outcome[api.Snapshot]
+	var unreached error
 	for _, p := range places {
+		routes, err := c.routes(ctx, p)
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if err != nil {
+			if unreached == nil && needed != nil && needed(p.Member) {
+				unreached = err
+			}
+			failed = append(failed, outcome[api.Snapshot]{endpoint: len(endpoints), err: err})
+			endpoints = append(endpoints, p.endpoints[0].String())
+		}
 		// The advertised address comes last in a place. Others may lead to another member each time, as that of a load
 		// balancer does.
-		for _, at := range slices.Backward(p.endpoints) {
+		for _, at := range slices.Backward(routes) {
 			r, start := &SnapshotReader{c: c, member: p.Member, at: at}, time.Now()
 			err := r.make(ctx, part)
 			if err == nil {
@@ -84,11 +97,21 @@ func (c *Client) snapshotOf(ctx context.Context, places []Place, part string) (*
 				return nil, cause(ctx, err)
 			}
 			failed = append(failed, outcome[api.Snapshot]{endpoint: len(endpoints), err: err, took: time.Since(start)})
-			endpoints = append(endpoints, at.String())
-			if _, refused := errors.AsType[*ProblemError](err); refused {
+			endpoints = append(endpoints, addressOf(at))
+			p, refused := errors.AsType[*ProblemError](err)
+			if refused && refusesCaller(p.Problem) {
+				return nil, p
+			}
+			if refused {
 				break
 			}
+			if unreached == nil && needed != nil && needed(r.member) {
+				unreached = &UnreachableError{Member: r.member, Tried: []Attempt{classify(addressOf(at), err, time.Since(start))}}
+			}
 		}
+	}
+	if unreached != nil {
+		return nil, unreached
 	}
 	return nil, verdict(endpoints, failed)
 }

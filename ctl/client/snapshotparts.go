@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +19,7 @@ const partsAttempts = 3
 // state keeps the log after it, for as long as it offers that snapshot.
 func (c *Client) snapshotInParts(ctx context.Context, places []Place, shards []api.Shard) (*SnapshotReader, error) {
 	for attempt := 1; ; attempt++ {
-		state, err := c.snapshotOf(ctx, places, backup.PartState)
+		state, err := c.snapshotOf(ctx, places, backup.PartState, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -26,9 +27,14 @@ func (c *Client) snapshotInParts(ctx context.Context, places []Place, shards []a
 		var copies []api.Snapshot
 		for _, s := range shards {
 			name := backup.Numbered(backup.PartShard, uint64(s.Shard))
-			r, err := c.snapshotOf(ctx, holdersFirst(places, s), name)
+			r, err := c.snapshotOf(ctx, holdersFirst(places, s), name, func(member string) bool {
+				return slices.ContainsFunc(s.Copies, func(c api.ShardCopy) bool { return c.Member == member && c.State == api.CopyReady })
+			})
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
+			}
+			if e, ok := errors.AsType[*UnreachableError](err); ok && e.Member != "" { // the shard is available, but not from here
+				return nil, e
 			}
 			if err != nil {
 				return nil, &ProblemError{Member: state.member, Problem: noCopy(s, err)}

@@ -3,7 +3,6 @@ package verbs
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -170,9 +169,6 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 // notRead returns an event that stands for those of a member that did not respond. It has no id.
 func notRead(member string, err error, now time.Time) seenEvent {
 	text := "its events were not read: " + err.Error()
-	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
-		text = "its events were not read: " + e.Tried[0].String()
-	}
 	return seenEvent{api.Event{At: now.UTC(), Member: member, Kind: api.EventsLost, Level: "warn", Text: text, Fields: json.RawMessage("{}")}, []string{member}}
 }
 

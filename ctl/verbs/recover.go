@@ -125,7 +125,7 @@ func runRecoverPlan(ctx context.Context, f *ctl.Factory, file string, inspection
 		return ctl.Failed(notMade, err)
 	}
 	found, err := c.RecoverViews(ctx)
-	if err != nil && len(views) == 0 {
+	if err != nil && (len(views) == 0 || len(found) > 0) { // inspections replace members that are down, not those that run
 		return ctl.Failed(notMade, err)
 	}
 	p, err := recovery.Plan(append(views, found...), nonce(), time.Now())

@@ -1,0 +1,188 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// routeStagger is how long one route to a member is tried alone before the next one is tried, too.
+	routeStagger = 150 * time.Millisecond
+
+	// unpinnedAfter is how long a route that may lead to another member next time waits for a better one.
+	unpinnedAfter = 500 * time.Millisecond
+)
+
+// relayTo returns the URL under which the member at base relays requests to the member called name. If that is the member
+// at base itself, it runs them. The marker in the fragment is never sent; it tells such a URL from an endpoint with a path.
+func relayTo(base *url.URL, name string) *url.URL {
+	u := base.JoinPath(api.PathRelay, url.PathEscape(name))
+	u.Fragment = relayMarker
+	return u
+}
+
+const relayMarker = "relay"
+
+func isRelayed(u *url.URL) bool { return u.Fragment == relayMarker }
+
+func isProbe(u *url.URL) bool { return strings.HasSuffix(u.Path, "/healthz") }
+
+// addressOf returns a route as it is shown: the address that the client connects to.
+func addressOf(route *url.URL) string {
+	text := route.String()
+	if i := strings.LastIndex(text, api.PathRelay); isRelayed(route) && i >= 0 {
+		return text[:i]
+	}
+	return text
+}
+
+// router is what a Place needs to find a route to its member. Copies of the Place share it.
+type router struct {
+	relays []*url.URL              // the endpoints at which other members of the cluster have responded
+	last   atomic.Pointer[url.URL] // the route that was found last; nil: none, or it has failed since
+}
+
+// routes returns the base URLs for requests that must run on the member of p, to be tried in turn. Every such request gets
+// its URL here.
+//
+// In a cluster it is one URL, at which the member has just responded: directly if possible, and otherwise through another
+// member. If there is none, the error is an *UnreachableError that names the member. Before a cluster is initialized there is
+// no roster to relay to, and the result is the member's addresses, untried.
+func (c *Client) routes(ctx context.Context, p Place) ([]*url.URL, error) {
+	if p.router == nil {
+		return p.endpoints, nil
+	}
+	route, err := c.findRoute(ctx, p)
+	p.router.last.Store(route)
+	if err != nil {
+		return nil, err
+	}
+	return []*url.URL{route}, nil
+}
+
+// lastRoute is routes for frequent requests: it does not try the route again that was found last.
+func (c *Client) lastRoute(ctx context.Context, p Place) (*url.URL, error) {
+	if p.router != nil {
+		if route := p.router.last.Load(); route != nil {
+			return route, nil
+		}
+	}
+	routes, err := c.routes(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return routes[0], nil
+}
+
+// besides returns a client of the first member that can be reached and is not called name; nil: there is none.
+func (c *Client) besides(ctx context.Context, name string) *Client {
+	places, _ := c.Places(ctx)
+	for _, p := range places {
+		if p.Member == name || p.router == nil {
+			continue
+		}
+		if routes, err := c.routes(ctx, p); err == nil {
+			return c.at(routes...)
+		}
+	}
+	return nil
+}
+
+// probed is the result of trying to reach a member through one address.
+type probed struct {
+	index int // of the address
+	route *url.URL
+	err   error
+	took  time.Duration
+}
+
+// findRoute tries the addresses of p, then the relays, each routeStagger after the one before or as soon as that has failed,
+// so that an address that hangs costs little. When it returns, none of its requests is still running.
+func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
+	caller := ctx
+	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+
+	addresses := slices.Concat(p.endpoints, p.router.relays)
+	order := make([]int, len(addresses))
+	for i := range order {
+		order[i] = i
+	}
+	last := p.router.last.Load()
+	if last != nil {
+		if i := slices.IndexFunc(addresses, func(u *url.URL) bool { return u.String() == addressOf(last) }); i > 0 {
+			order = slices.Insert(slices.Delete(order, i, i+1), 0, i)
+		}
+	}
+	results := make(chan probed, len(addresses))
+	stagger := time.NewTimer(routeStagger)
+	defer stagger.Stop()
+	pending := 0
+	next := func() {
+		if len(order) == 0 {
+			return
+		}
+		i := order[0]
+		order, pending = order[1:], pending+1
+		stagger.Reset(routeStagger)
+		running.Go(func() {
+			start := time.Now()
+			route, err := c.probe(ctx, addresses[i], p.Member, i < len(p.endpoints))
+			results <- probed{i, route, err, time.Since(start)}
+		})
+	}
+
+	tried := make([]Attempt, len(addresses))
+	var unpinned *url.URL
+	var settle <-chan time.Time
+	for next(); pending > 0; {
+		select {
+		case <-stagger.C:
+			next()
+		case <-settle:
+			return unpinned, nil
+		case r := <-results:
+			pending--
+			switch {
+			case r.err != nil:
+				tried[r.index] = classify(addresses[r.index].String(), r.err, r.took)
+			case isRelayed(r.route), r.index == len(p.endpoints)-1, r.route == last:
+				return r.route, nil
+			case unpinned == nil: // it may be a load balancer in front of members that do not relay, unlike the advertised address
+				unpinned, settle = r.route, time.After(unpinnedAfter)
+			}
+			next()
+		}
+	}
+	if unpinned != nil {
+		return unpinned, nil
+	}
+	if err := context.Cause(caller); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		return nil, err
+	}
+	return nil, &UnreachableError{Member: p.Member, Tried: tried}
+}
+
+// probe returns the URL under which member responds at an address. It prefers the relay prefix also at the member's own
+// address, because that keeps requests on the member if the address is that of a load balancer.
+func (c *Client) probe(ctx context.Context, address *url.URL, member string, own bool) (*url.URL, error) {
+	route := relayTo(address, member)
+	_, _, err := c.fetchFrom(ctx, member, route.JoinPath("healthz"))
+	e, notRelayed := errors.AsType[*relayError](err)
+	_, foreign := errors.AsType[*foreignError](err) // a proxy may pass on only the paths that it knows
+	if own && (foreign || notRelayed && e.unsupported()) {
+		route = address
+		_, _, err = c.fetchFrom(ctx, member, route.JoinPath("healthz"))
+	}
+	return route, err
+}
