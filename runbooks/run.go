@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -359,8 +361,18 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 	seen := ""
 	if len(conditions) > 0 {
 		var err error
-		if _, seen, err = Await(ctx, r.Status, conditions, see); err != nil && ctx.Err() == nil {
+		unreached := false // the last look reached no endpoint, as when a forwarded port is gone
+		look := func(ctx context.Context) (api.Status, error) {
+			s, err := r.Status(ctx)
+			if ctx.Err() == nil {
+				_, unreached = errors.AsType[*client.UnreachableError](err)
+			}
+			return s, err
+		}
+		if _, seen, err = Await(ctx, look, conditions, see); err != nil && ctx.Err() == nil {
 			return Inconclusive, err.Error()
+		} else if err != nil && unreached {
+			return Inconclusive, "tidalctl cannot reach the cluster: " + seen
 		} else if err != nil {
 			return Fail, seen
 		}
@@ -375,7 +387,11 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 		}
 		select {
 		case <-ctx.Done():
-			return Fail, fmt.Sprintf("%s; clients got %d of %d writes acknowledged", seen, acknowledged, s.Writes)
+			seen = fmt.Sprintf("%s; clients got %d of %d writes acknowledged", seen, acknowledged, s.Writes)
+			if l, ok := r.clients.(*ledger); ok && len(l.unreached) > 0 { // these may have taken writes
+				return Inconclusive, seen + "; tidalctl cannot reach " + strings.Join(l.unreached, ", ")
+			}
+			return Fail, seen
 		case <-time.After(pollInterval / 10):
 		}
 	}

@@ -78,6 +78,8 @@ type ledger struct {
 	writers []*writer
 	earlier []*writer // each has written its item and one signal before the drill, and does not run
 
+	unreached []string // the members to which no client writes, because they cannot be reached from here
+
 	deletesData bool // see Runbook.DeletesData
 
 	acknowledged atomic.Uint64
@@ -118,6 +120,8 @@ func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, er
 	for _, p := range places {
 		if _, err = l.write(ctx, p, http.MethodPut, "collections/"+collection, schema); err == nil {
 			l.places = append(l.places, p)
+		} else if _, ok := errors.AsType[*client.UnreachableError](err); ok {
+			l.unreached = append(l.unreached, p.Member)
 		}
 	}
 	if len(l.places) == 0 {
