@@ -19,6 +19,7 @@ import (
 const (
 	listedItems  = "50" // enough for a high screen
 	similarItems = "30"
+	fewItems     = 20 // A shorter list leaves room for another one.
 
 	// The titles of the items that explain a user's feed: how many one poll reads, how many at once, and how many are cached.
 	titlesPerPoll = 48
@@ -46,6 +47,12 @@ func (p *dataPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Da
 			return report, err
 		}
 		report.List = viewmodel.ItemsFound(found)
+		if len(found.Results) < fewItems {
+			// The matches are shown whether or not this succeeds.
+			if top, _, err := c.Ranking(ctx, url.Values{"collection": {q.Collection}, "limit": {listedItems}}); err == nil {
+				report.Top = new(viewmodel.ItemsRanked(top, nil))
+			}
+		}
 	} else {
 		if q.Mode == viewmodel.DataUser && q.Text != "" {
 			query.Set("user", q.Text)

@@ -52,6 +52,9 @@ type DataReport struct {
 
 	List Items `json:"list"` // the results, or the top of the selected collection
 
+	// Top is the top of the collection, below a list that leaves room for it.
+	Top *Items `json:"top,omitempty"`
+
 	Item    *api.ItemAnswer `json:"item,omitempty"`
 	Similar *Items          `json:"similar,omitempty"`
 	// DetailError says why the parts about the selected row are missing.
@@ -103,11 +106,8 @@ func (DataTab) Key(in TabInput, key string) (TabChoices, bool) {
 		collection = cmp.Or(in.Selected.Name, api.DefaultCollection)
 	}
 	switch mode := map[string]string{"/": DataSearch, "u": DataUser}[key]; {
-	case key == "esc" && c.Mode != "" && !c.Open:
+	case key == "esc" && c.Mode != "" && !c.Open && (!c.Typing || c.Input == ""):
 		return TabChoices{Cursor: Row{Kind: collectionKind, Name: c.Subject}.Key()}, true
-	case key == "enter" && c.Typing && in.Selected.Kind == itemKind:
-		c.Typing, c.Open, c.Scroll, c.Cursor = false, true, 0, in.Selected.Key()
-		return c, true
 	case c.Typing:
 	case key == "enter" && c.Mode == "":
 		return TabChoices{Mode: DataSearch, Subject: collection}, true
@@ -131,11 +131,14 @@ func (DataTab) Page(in TabInput) Page {
 	if newest.At.IsZero() {
 		p.Purpose, p.Create = "Waiting for the cluster.", ""
 	}
-	p.Keys = []Key{{"/", "search"}, {"u", "feed of a user"}}
-	if in.Mode == "" {
+	p.Keys = []Key{{"/", "search"}, {"u", "user's feed"}}
+	switch {
+	case in.Open:
+		p.Keys = nil // The footer needs the room for the way back.
+	case in.Mode == "":
 		p.Keys = append(p.Keys, Key{"enter", "items"})
-	} else if !in.Open {
-		p.Keys = append(p.Keys, Key{"esc", "collections"})
+	default:
+		p.Keys = append(p.Keys, Key{"esc", "back"})
 	}
 	p.Legend = []string{
 		"A search corrects typing errors, and its last word may be incomplete.",
@@ -216,7 +219,7 @@ func schemaSection(c api.CollectionAnswer) Section {
 		}
 	}
 	add("signals", namedValues(c.Signals, func(t api.SignalType) string { return "weight " + strconv.FormatFloat(t.Weight, 'f', -1, 64) }))
-	add("half-life", words.AgeOf(&c.HalfLifeMS))
+	add("half-life", strings.Replace(words.AgeOf(&c.HalfLifeMS), "d0h", "d", 1))
 	add("attributes", namedValues(c.Attributes, func(kind string) string { return kind }))
 	add("search", cmp.Or(namedValues(c.Search.Fields, strconv.Itoa), "all attributes")+"; language "+cmp.Or(c.Search.Language, "english"))
 	if c.Dimension != nil {
@@ -251,6 +254,9 @@ func itemsPage(in TabInput, r Report) Page {
 		p.Title = "personal feed"
 	default:
 		p.Title = cmp.Or(list.Summary, "matches")
+	}
+	if report.Top != nil {
+		p.Below = []Section{report.Top.section("top items of " + in.Subject)}
 	}
 	p.Detail = func(row Row) []Section {
 		item := list.Items[slices.IndexFunc(list.Items, func(x Item) bool { return x.ID == row.Name })]

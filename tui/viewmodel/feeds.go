@@ -118,7 +118,7 @@ func (FeedsTab) Page(in TabInput) Page {
 }
 
 func feedRow(f api.Feed, lags []float64) Row {
-	lag, entries, note := feedLag(f), words.CountOf(f.Lag), Cell{Text: "every change; no checkpoint", Tone: ToneDim}
+	lag, entries, note := feedLag(f), words.CountOf(f.Lag), Cell{Text: "no checkpoint", Tone: ToneDim}
 	if f.Lag == nil {
 		entries = "-"
 	}
@@ -139,7 +139,7 @@ func feedRow(f api.Feed, lags []float64) Row {
 func feedState(f api.Feed) Cell {
 	severity := feedSeverity(f)
 	if f.State == api.FeedPaused {
-		return Cell{Text: f.State, Mark: MarkCut, Tone: ToneDim}
+		return Cell{Text: f.State, Mark: MarkUp, Tone: ToneDim}
 	}
 	return Cell{Text: f.State, Tone: ToneOf(severity), Mark: [...]Mark{Info: MarkUp, Warn: MarkSlow, Crit: MarkDown}[severity]}
 }
@@ -240,11 +240,12 @@ func feedLagValue(f api.Feed) float64 {
 	return float64(*f.LagMS)
 }
 
-// feedChart plots the lag of a feed or, for the default feed, how fast the log grows. It has one value for each second,
-// because a hidden tab is polled less often.
+// feedChart plots the lag of a feed or, for the default feed and an expired one, how fast the log grows. It has one value for
+// each second, because a hidden tab is polled less often.
 func feedChart(f api.Feed, reports []Report) Section {
-	s := Section{Title: "lag", Plot: &Plot{Least: 5000, Milliseconds: true}}
-	if f.Checkpoint == nil {
+	s := Section{Title: "lag", Plot: &Plot{Least: 10_000, Milliseconds: true}}
+	growth := f.Lag == nil
+	if growth {
 		s = Section{Title: "log entries per second", Plot: &Plot{Least: 10}}
 	}
 	var began, before time.Time
@@ -256,9 +257,12 @@ func feedChart(f api.Feed, reports []Report) Section {
 			continue
 		}
 		value, index := feedLagValue(report.Feeds[i]), positionIndex(report.Feeds[i].Newest)
-		if before.IsZero() {
-			began = r.At
-		} else if f.Checkpoint == nil {
+		switch {
+		case before.IsZero():
+			if began = r.At; growth {
+				value = -1
+			}
+		case growth:
 			value = max(0, index-end) / r.At.Sub(before).Seconds()
 		}
 		// Seconds without a poll repeat the value, unless polls have failed for longer.
@@ -273,9 +277,6 @@ func feedChart(f api.Feed, reports []Report) Section {
 	}
 	if span := before.Sub(began).Round(time.Second); span > 0 {
 		s.Remark = "last " + span.String()
-	}
-	if f.Lag == nil && f.Checkpoint != nil {
-		s.Lines = []Line{{Cell: Cell{Text: "The lag of an expired feed is not known.", Tone: ToneDim}}}
 	}
 	return s
 }

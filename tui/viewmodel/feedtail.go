@@ -26,6 +26,7 @@ type FeedTail struct {
 
 // TailChange is a change without its data, which can be large.
 type TailChange struct {
+	Position   string    `json:"id"`
 	At         time.Time `json:"at"`
 	Kind       string    `json:"kind"`
 	Collection string    `json:"collection,omitempty"`
@@ -38,7 +39,7 @@ type TailChange struct {
 func (t FeedTail) Add(changes []api.Change) FeedTail {
 	var all []TailChange
 	for _, c := range slices.Backward(changes[max(0, len(changes)-tailChanges):]) {
-		x := TailChange{Kind: c.Kind, Collection: c.Collection, Item: c.Item, User: c.User}
+		x := TailChange{Position: c.ID, Kind: c.Kind, Collection: c.Collection, Item: c.Item, User: c.User}
 		if c.At != nil {
 			x.At = *c.At
 		}
@@ -74,11 +75,14 @@ func (t FeedTail) section() Section {
 	case len(t.Changes) == 0:
 		say("The end of the log has no change of this feed. New changes appear here.", ToneDim)
 	}
-	s.Columns = []Column{{Title: "TIME"}, {Title: "KIND", Width: 9}, {Title: "COLLECTION", Drop: 1}, {Title: "ITEM", Width: 8}, {Title: "USER", Width: 6, Drop: 2}, {Title: "CHANGE", Flex: true}}
+	s.Columns = []Column{
+		{Title: "TIME"}, {Title: "KIND", Width: 7}, {Title: "COLLECTION", Drop: 1}, {Title: "ITEM"},
+		{Title: "USER", Drop: 2}, {Title: "CHANGE", Flex: true}, {Title: "POSITION", Drop: 3},
+	}
 	for _, c := range t.Changes {
 		s.Rows = append(s.Rows, Row{Cells: []Cell{
 			{Text: c.At.UTC().Format("15:04:05.000"), Tone: ToneDim}, {Text: c.Kind, Tone: changeTone(c.Kind)},
-			{Text: c.Collection, Tone: ToneDim}, {Text: c.Item}, {Text: c.User}, {Text: c.What},
+			{Text: c.Collection, Tone: ToneDim}, {Text: c.Item}, {Text: c.User}, {Text: c.What}, {Text: c.Position, Tone: ToneDim},
 		}})
 	}
 	return s
@@ -112,9 +116,6 @@ func (t FeedTail) summaries() []Section {
 		s.Columns = []Column{{Width: 22}, {Width: 3, Right: true}, {Flex: true}}
 		for _, key := range keys[:min(most, len(keys))] {
 			s.Rows = append(s.Rows, Row{Cells: []Cell{{Text: key}, {Text: strconv.Itoa(counts[key])}, {Bar: true, Done: float64(counts[key]) / float64(counts[keys[0]])}}})
-		}
-		for len(s.Rows) < most { // A constant height keeps the chart above still.
-			s.Rows = append(s.Rows, Row{})
 		}
 		return s
 	}

@@ -63,15 +63,15 @@ func ItemsFound(a api.SearchAnswer) Items {
 	}
 	list.describe(attrs)
 	var said []string
-	for _, word := range slices.Sorted(maps.Keys(a.Corrections)) {
-		said = append(said, strings.Join(a.Corrections[word], " or ")+" for "+word)
-	}
 	switch {
 	case a.Matches == nil:
 	case *a.Matches == 1:
 		said = append(said, "1 match")
 	default:
 		said = append(said, words.Count(uint64(*a.Matches))+" matches")
+	}
+	for _, word := range slices.Sorted(maps.Keys(a.Corrections)) {
+		said = append(said, word+" read as "+strings.Join(a.Corrections[word], " or "))
 	}
 	list.Summary, list.Incomplete = strings.Join(said, ", "), resultLacks(a.Degraded, a.Indexing, a.UnavailableShards)
 	return list
