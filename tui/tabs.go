@@ -3,7 +3,6 @@ package tui
 import (
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/tui/view"
@@ -15,26 +14,11 @@ func newTabs(o Options) []tab {
 	return []tab{
 		{},
 		{Tab: viewmodel.ShardsTab{}},
-
 		{Tab: viewmodel.FeedsTab{}},
-
 		{Tab: viewmodel.OperationsTab{Drills: o.Drills}},
 		{Tab: viewmodel.ChecksTab{}},
-
 		{Tab: viewmodel.DataTab{}},
 	}
-}
-
-// bare is a tab that has only a title.
-type bare string
-
-func (b bare) Title() string { return string(b) }
-func (bare) Query(viewmodel.TabInput) (viewmodel.Query, time.Duration) {
-	return viewmodel.Query{}, 0
-}
-func (bare) Problem(viewmodel.TabInput) viewmodel.Problem { return viewmodel.Problem{} }
-func (b bare) Page(viewmodel.TabInput) viewmodel.Page {
-	return viewmodel.Page{Title: strings.ToLower(string(b))}
 }
 
 // tab is the state of one tab.
@@ -55,7 +39,7 @@ func (m model) changeTab(i int, change func(*tab)) model {
 func (m model) input(i int, live bool) viewmodel.TabInput {
 	t := &m.tabs[i]
 	in := viewmodel.TabInput{TabChoices: t.choices, Visible: i == m.current, Now: m.now, Status: m.state.Good().Status, Events: m.screen.Events}
-	in.Severity, in.Writes, in.Samples = m.screen.Severity, m.screen.Writes, m.kept
+	in.Cluster, in.Samples = &m.screen, m.kept
 	if m.replay.on() {
 		in.Samples = m.replay.samples[:m.replay.next]
 	}

@@ -96,8 +96,12 @@ func (f *tabFrame) body(height int) []string {
 		}
 		return lines
 	}
-	detail := slices.DeleteFunc(slices.Clone(t.Sections), func(s viewmodel.Section) bool { return s.Extra })
-	return f.listed(slices.Concat(t.Urgent, detail, t.Below), w, height)
+	return f.listed(slices.Concat(t.Urgent, essential(t.Sections), t.Below), w, height)
+}
+
+// essential returns the sections that are not Extra.
+func essential(sections []viewmodel.Section) []viewmodel.Section {
+	return slices.DeleteFunc(slices.Clone(sections), func(s viewmodel.Section) bool { return s.Extra })
 }
 
 // chrome is how many lines and columns the border of a section takes.
@@ -133,8 +137,15 @@ func (f *tabFrame) listed(below []viewmodel.Section, width, height int) []string
 	}
 	list := height
 	if len(below) > 0 && (height >= 15 || height-need >= 4) {
-		_, needs := f.measure(below, width)
+		wanted := essential(below)
+		if f.boxed && len(wanted) == 0 {
+			wanted = below[:1]
+		}
+		_, needs := f.measure(wanted, width)
 		list = min(need, height-min(total(needs), height/3))
+		if height-list < border+2 {
+			list = height
+		}
 	}
 	return append(f.box(f.list(width-sides, list-border), width, list), f.stack(below, width, height-list)...)
 }
@@ -179,7 +190,7 @@ func (f *tabFrame) list(width, height int) pane {
 
 // opened draws the detail on the whole screen. If it is higher than that, it scrolls.
 func (f *tabFrame) opened(height int) []string {
-	_, needs := f.measure(f.tab.Sections, f.width)
+	_, needs := f.measure(essential(f.tab.Sections), f.width)
 	all := f.stack(f.tab.Sections, f.width, max(height, total(needs)))
 	f.extent = Extent{Page: max(1, height-1), Scroll: len(all) - height}
 	first := min(f.tab.Scroll, f.extent.Scroll)
@@ -202,7 +213,7 @@ func (f *tabFrame) measure(sections []viewmodel.Section, width int) (panes []pan
 	return panes, needs
 }
 
-// stack draws sections below each other in exactly height lines. Spare lines go to a chart, or else to the last
+// stack draws sections below each other in exactly height lines. Spare lines go to the charts, or else to the last
 // section. Where lines are short, the first sections come first.
 func (f *tabFrame) stack(sections []viewmodel.Section, width, height int) []string {
 	if height <= 0 {
@@ -211,11 +222,18 @@ func (f *tabFrame) stack(sections []viewmodel.Section, width, height int) []stri
 	border, sides := f.chrome()
 	panes, needs := f.measure(sections, width)
 	if spare := height - total(needs); spare > 0 && len(needs) > 0 {
-		i := slices.IndexFunc(sections, func(s viewmodel.Section) bool { return s.Plot != nil })
-		if i < 0 {
-			i = len(needs) - 1
+		var growing []int
+		for i, s := range sections {
+			if s.Plot != nil {
+				growing = append(growing, i)
+			}
 		}
-		needs[i] += spare
+		if len(growing) == 0 {
+			growing = []int{len(needs) - 1}
+		}
+		for n := range spare {
+			needs[growing[n/2%len(growing)]]++ // two at a time: the middle of an even axis is a round number
+		}
 	}
 	var lines []string
 	for i, p := range panes {
@@ -224,7 +242,11 @@ func (f *tabFrame) stack(sections []viewmodel.Section, width, height int) []stri
 			break
 		}
 		n := min(needs[i], left)
-		if left-n <= border+1 { // too little for another section
+		least := 2 // lines that make the next section worth its border
+		if i+1 < len(sections) && sections[i+1].Plot != nil {
+			least = leastPlot + 1
+		}
+		if left-n < border+least {
 			n = left
 		}
 		if room := n - border - len(p.lines); room < 0 {

@@ -49,7 +49,7 @@ func (ChecksTab) Query(in TabInput) (Query, time.Duration) {
 func (ChecksTab) Problem(in TabInput) Problem {
 	for _, f := range examine(in) {
 		// The first tab tells a planned transfer of leadership from a failure.
-		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Severity
+		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Cluster.Severity
 		if f.Fails() && !planned {
 			return Problem{findingSeverity(f), "The check " + f.Check + " fails."}
 		}
@@ -127,16 +127,14 @@ func (ChecksTab) Page(in TabInput) Page {
 		p.Remark += fmt.Sprintf(", %d not known", open)
 	}
 	backups := backupsSection(in)
-	p.Below = []Section{backups}
+	p.Below = []Section{backups, historySection(in, "members that can fail", 2, spareMembers)}
 	p.Detail = func(r Row) []Section {
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
 		sections := []Section{findingSection(f)}
 		if in.Open && f.Check == "backup_age" {
 			return append(sections, backups)
 		}
-		members, events := measuredSection(in.Status), eventsSection(in)
-		members.Extra, events.Extra = true, true
-		return append(sections, members, events)
+		return append(sections, measuredSection(in.Status), findingHistory(in, f), eventsSection(in))
 	}
 	return p
 }
@@ -182,7 +180,14 @@ func findingLimit(f doctor.Finding) string {
 func findingSection(f doctor.Finding) Section {
 	s := Section{Title: f.Check, Remark: findingValue(f.Measured, f.Unit) + ", " + findingLimit(f)}
 	result := findingResult(f)
-	result.Text = strings.TrimSpace(result.Text + " " + findingDetail(f))
+	switch {
+	case f.Bad():
+		result.Text = strings.TrimSuffix(result.Text+": "+findingDetail(f), ": ")
+	case f.OK == nil:
+		result.Text = cmp.Or(f.Detail, "not known")
+	default:
+		result.Text = cmp.Or(f.Detail, checkMeanings[f.Check].calm, result.Text)
+	}
 	s.Lines = []Line{{Cell: result}}
 	if f.Bad() {
 		s.Lines = append(s.Lines, commandLine("", f.Command))
@@ -193,9 +198,35 @@ func findingSection(f doctor.Finding) Section {
 	return s
 }
 
+// findingHistory charts the value that a check measures, as far as the statuses of the past have it.
+func findingHistory(in TabInput, f doctor.Finding) Section {
+	const most = 30 // Each point takes all checks.
+	if n := len(in.Samples); n > most {
+		first := slices.IndexFunc(in.Samples, func(x Sample) bool { return in.Now.Sub(x.At) <= window })
+		recent := in.Samples[min(max(0, first), n-1):]
+		in.Samples = nil
+		for i := range most {
+			in.Samples = append(in.Samples, recent[i*(len(recent)-1)/(most-1)])
+		}
+	}
+	s := historySection(in, f.Check+" over time", 2, func(st *api.Status) float64 {
+		for _, then := range doctor.Examine(doctor.Input{Status: *st}) {
+			if then.Check == f.Check && then.Measured != nil {
+				return float64(*then.Measured)
+			}
+		}
+		return unknown
+	})
+	if !slices.ContainsFunc(s.Plot.Values, func(v float64) bool { return v >= 0 }) {
+		return chartSection("writes per second", in.Cluster.Writes, Plot{Least: 10})
+	}
+	s.Plot.Milliseconds = f.Unit == doctor.MS
+	return s
+}
+
 // measuredSection shows the values of each member, of which a finding has only the worst.
 func measuredSection(st *api.Status) Section {
-	s := Section{Title: "members", Table: Table{Columns: []Column{
+	s := Section{Title: "members", Extra: true, Table: Table{Columns: []Column{
 		{Title: "MEMBER", Flex: true, Want: 8}, {Title: "BEHIND", Right: true}, {Title: "CLOCK", Width: 6, Right: true}, {Title: "DISK FREE", Right: true}, {Title: "VERSION", Drop: 1},
 	}}}
 	for i := range st.Regions {

@@ -120,11 +120,13 @@ func (t OperationsTab) Page(in TabInput) Page {
 		p.Missing = "No response from " + strings.Join(report.Silent, ", ") + "; operations that ran there are missing."
 	}
 	p.Detail = func(r Row) []Section {
-		events := eventsSection(in)
-		events.Extra = true
-		return append(details[r.Key()](), events)
+		voters := historySection(in, "voters up", float64(in.Status.Quorum.Voters), func(st *api.Status) float64 { return float64(st.Quorum.Up) })
+		return append(details[r.Key()](), voters, eventsSection(in))
 	}
-	p.Below = []Section{{Title: "writes per second", Remark: "now " + in.Writes.Now + ", 5 minutes", Plot: &Plot{Columns: in.Writes.Columns, Least: 10}}}
+	p.Below = []Section{
+		chartSection("writes per second", in.Cluster.Writes, Plot{Least: 10}),
+		chartSection("worst lag", in.Cluster.Lag, Plot{Least: 100, Milliseconds: true}),
+	}
 	return p
 }
 

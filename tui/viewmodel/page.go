@@ -107,7 +107,7 @@ type Section struct {
 	Table
 	Plot *Plot
 
-	// Extra marks a section of a detail that only fills a large screen, or the opened detail.
+	// Extra marks a section that only fills a large screen. It is shown where the others leave room.
 	Extra bool
 }
 

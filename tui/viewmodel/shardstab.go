@@ -100,14 +100,14 @@ func (ShardsTab) Page(in TabInput) Page {
 		return p
 	}
 	holders, ready := shardHolders(st), api.ReadyCopies(st.Shards)
-	p.Keys = []Key{{"h l", "copy"}}
+	p.Keys = []Key{{"h l", "member"}}
 	p.Remark = fmt.Sprintf("%s, %d of %d copies ready", counted(len(st.Shards), "shard", "shards"), int(readyCopies(st)), allCopies(st))
 	p.Table = shardGrid(st, holders, ready, in.Subject)
 	p.Detail = func(r Row) []Section { return shardDetail(in, r) }
 	if moves := movesSection(st); len(moves.Rows) > 0 {
 		p.Urgent = []Section{moves}
 	}
-	p.Below = []Section{holdersSection(st, holders), historySection(in, "ready copies", float64(allCopies(st)), readyCopies)}
+	p.Below = []Section{holdersSection(st, holders), historySection(in, "ready copies", float64(allCopies(st)), readyCopies), historySection(in, "members that can fail", 2, spareMembers)}
 	return p
 }
 
@@ -125,6 +125,8 @@ func readyCopies(st *api.Status) (n float64) {
 	}
 	return n
 }
+
+func spareMembers(st *api.Status) float64 { return float64(st.Quorum.Spare) }
 
 func allCopies(st *api.Status) (n int) {
 	for _, s := range st.Shards {
@@ -297,9 +299,7 @@ func shardDetail(in TabInput, r Row) []Section {
 		}
 		return shardLag(st.Shards[i])
 	})
-	events := eventsSection(in)
-	lag.Extra, events.Extra = true, true
-	return append(sections, lag, events)
+	return append(sections, lag, chartSection("writes per second", in.Cluster.Writes, Plot{Least: 10}), eventsSection(in))
 }
 
 // movesSection lists the copies that are on their way.

@@ -58,10 +58,7 @@ type TabInput struct {
 	Status  *api.Status // the newest; never nil
 	Events  []Event     // newest first
 	Samples []Sample    // that the screen can go back to, oldest first
-
-	// These are those of the first tab.
-	Severity Severity
-	Writes   Chart
+	Cluster *Screen     // the first tab; never nil
 
 	// Reports are the successful polls of the last five minutes, oldest first. The newest one is kept however old
 	// it is. Failure is the newest poll if that failed, and the zero Report otherwise.

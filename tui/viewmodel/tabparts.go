@@ -13,7 +13,7 @@ const tabEvents = 40
 
 // eventsSection lists the newest events.
 func eventsSection(in TabInput) Section {
-	s := Section{Title: "events", Table: Table{Columns: []Column{{}, {}, {Flex: true}}}}
+	s := Section{Title: "events", Extra: true, Table: Table{Columns: []Column{{}, {}, {Flex: true}}}}
 	for _, e := range in.Events[:min(len(in.Events), tabEvents)] {
 		member := Cell{Text: e.Member}
 		if e.Severity != Info {
@@ -27,9 +27,15 @@ func eventsSection(in TabInput) Section {
 	return s
 }
 
+// chartSection shows a chart of the first tab.
+func chartSection(title string, c Chart, plot Plot) Section {
+	plot.Columns = c.Columns
+	return Section{Title: title, Remark: "now " + words.Or(c.Now) + ", 5 minutes", Extra: true, Plot: &plot}
+}
+
 // historySection charts a value of the status over the samples that are kept. A sample without a status is a gap.
 func historySection(in TabInput, title string, least float64, value func(*api.Status) float64) Section {
-	s := Section{Title: title, Plot: &Plot{Least: least}}
+	s := Section{Title: title, Extra: true, Plot: &Plot{Least: least}}
 	first := slices.IndexFunc(in.Samples, func(x Sample) bool { return in.Now.Sub(x.At) <= window })
 	if first < 0 {
 		return s
