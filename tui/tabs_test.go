@@ -67,12 +67,12 @@ func TestTabs_FitEverySize(t *testing.T) {
 func TestTabs_KeysAndSelection(t *testing.T) {
 	base := watching(true, 80, 24, theme.Options{})
 	for _, c := range []struct{ keys, selection, suggested string }{
-		{"2", "shard 1 [us-east --shard 1]", base.screen.Next.Command},
-		{"tab l l l", "shard 1 [ap-south --shard 1]", base.screen.Next.Command},
-		{"2 j j", "shard 3 [ap-south --shard 3]", "tidalctl reseed ap-south --shard 3"},
-		{"2 j 5 j 2", "shard 2 [eu-west --shard 2]", "tidalctl why eu-west"},
-		{"2 j enter j esc esc esc", "shard 2 [eu-west --shard 2]", "tidalctl why eu-west"},
-		{"2 / f a i l enter", "shard 3 [ap-south --shard 3]", "tidalctl reseed ap-south --shard 3"},
+		{"2", "shard 1 [1 us-east]", base.screen.Next.Command},
+		{"tab l l l", "shard 1 [1 ap-south]", base.screen.Next.Command},
+		{"2 j j", "shard 3 [3 ap-south]", "tidalctl reseed ap-south --shard 3"},
+		{"2 j 5 j 2", "shard 2 [2 eu-west]", "tidalctl why eu-west"},
+		{"2 j enter j esc esc esc", "shard 2 [2 eu-west]", "tidalctl why eu-west"},
+		{"2 / f a i l enter", "shard 3 [3 ap-south]", "tidalctl reseed ap-south --shard 3"},
 		{"2 / q 1 enter", "  []", base.screen.Next.Command},
 		{"4", "fault f-0ac8 [f-0ac8]", "tidalctl heal f-0ac8"},
 		{"4 j", "operation 77d1 [77d1]", base.screen.Next.Command},

@@ -180,7 +180,7 @@ func shardGrid(st *api.Status, holders []string, ready []int, chosen string) Tab
 			}
 			row.Cells[column], row.Words = cell, row.Words+c.Member+" "+c.State+" "
 			if n == chosenCopy(copies, chosen) {
-				row.Focus, row.Args = column, []string{c.Member, "--shard", name}
+				row.Focus, row.Args = column, []string{name, c.Member} // as they follow "reseed --shard"
 			}
 		}
 		size, lag := Cell{Text: words.Unknown, Tone: ToneDim}, Cell{Text: words.Unknown, Tone: ToneDim}
@@ -274,7 +274,7 @@ func shardDetail(in TabInput, r Row) []Section {
 	var next Section
 	for _, c := range copiesInOrder(in.Status, s) {
 		member, size := Cell{Text: c.Member}, Cell{Text: words.Unknown, Tone: ToneDim}
-		if len(r.Args) > 0 && r.Args[0] == c.Member {
+		if len(r.Args) > 1 && r.Args[1] == c.Member {
 			member.Tone = ToneStrong
 		}
 		if c.State == api.CopyReady {
