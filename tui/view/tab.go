@@ -232,7 +232,7 @@ func (f *tabFrame) stack(sections []viewmodel.Section, width, height int) []stri
 			growing = []int{len(needs) - 1}
 		}
 		for n := range spare {
-			needs[growing[n/2%len(growing)]]++ // two at a time: the middle of an even axis is a round number
+			needs[growing[n/2%len(growing)]]++ // two at a time, as plot uses them
 		}
 	}
 	var lines []string
@@ -317,7 +317,11 @@ func (f *tabFrame) plot(p *viewmodel.Plot, width, height int) []string {
 	if f.tab.Old {
 		colors = []theme.Style{f.Dim}
 	}
-	return f.area(columns, height, max(1, p.Least), label, colors)
+	var margin []string
+	if height > leastPlot && height%2 == 1 { // the middle of an even axis is a round number
+		margin, height = []string{""}, height-1
+	}
+	return append(margin, f.area(columns, height, max(1, p.Least), label, colors)...)
 }
 
 func total(numbers []int) (sum int) {
