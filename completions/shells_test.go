@@ -234,6 +234,44 @@ func TestZsh(t *testing.T) {
 	s.tabs()
 }
 
+// The lines that the help recommends work in a new home directory. bash does so without the package bash-completion.
+func TestInstall_InANewHome(t *testing.T) {
+	t.Parallel()
+	for _, shell := range []string{"bash", "zsh", "fish"} {
+		t.Run(shell, func(t *testing.T) {
+			t.Parallel()
+			installed(t, shell)
+			env := environment(t, cluster(t))
+			run := func(line string) string {
+				t.Helper()
+				cmd := exec.CommandContext(t.Context(), shell, "-c", line)
+				cmd.Env = env
+				out, err := cmd.CombinedOutput()
+				if err != nil {
+					t.Fatalf("%s: %v\n%s", line, err, out)
+				}
+				return string(out)
+			}
+			_, rest, _ := strings.Cut(run("tidalctl completion --help"), "\n  "+shell+" ")
+			line, _, _ := strings.Cut(rest, "\n")
+			run(line)
+			if shell == "fish" {
+				if got := run("complete -C 'tidalctl reseed us-east --from '"); !strings.Contains(got, "us-west") {
+					t.Errorf("offers %q", got)
+				}
+				return
+			}
+			s := open(t, env, shell, "-i")
+			s.types("echo rea''dy\n")
+			s.await("ready")
+			s.types("tidalctl reseed us-east --from ap-\t")
+			s.await("south")
+			s.types("\x15tidalctl wait --for=member=ap-south:v\t")
+			s.await("oter")
+		})
+	}
+}
+
 // fish can list its suggestions without a terminal.
 func TestFish(t *testing.T) {
 	t.Parallel()

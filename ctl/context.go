@@ -194,6 +194,22 @@ func (f *Factory) Context() string {
 	return c.Name
 }
 
+// ContextInUse is Context with an error that says why there is none.
+func (f *Factory) ContextInUse() (string, error) {
+	c, err := f.context()
+	switch {
+	case err != nil:
+		return "", err
+	case c == nil:
+		why := "the file of contexts has no current_context"
+		if len(f.flags.endpoints) > 0 || f.Env(EnvEndpoints) != "" {
+			why = "--endpoint or " + EnvEndpoints + " takes precedence"
+		}
+		return "", &ActionError{What: "no context is in use", Err: errors.New(why), Exit: ExitNotFound, Try: []string{"tidalctl context list"}}
+	}
+	return c.Name, nil
+}
+
 // Backups returns the store that the context has for the backups of its cluster; empty: none.
 func (f *Factory) Backups() string {
 	c, _ := f.context() // clientOf returns the error

@@ -171,7 +171,9 @@ func contextsText() string {
       protected: true               # a change needs "-c prod" on the command line
 
 The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
-current_context. With -c, --endpoint replaces only the endpoints of the context.`
+current_context. With -c, --endpoint replaces only the endpoints of the context.
+
+"tidalctl context list" shows the contexts, and "tidalctl context use NAME" sets current_context.`
 }
 
 func environmentText() string {
@@ -220,7 +222,11 @@ every format. JSON, YAML and the function "json" keep the exact value. In a pipe
 keeps the line breaks and tabs of a value that has no other control character.
 
 Data is written to stdout, everything else to stderr. With -o json, stderr contains
-nothing but errors, each as one line of JSON with the schema "tidalctl.error/v1".`
+nothing but errors, each as one line of JSON with the schema "tidalctl.error/v1".
+
+If a result is incomplete, for example because a shard did not respond or items are not indexed
+yet, stderr says so, in every format. With -o json, it is such a line, with the code
+"incomplete" and the exit code 0.`
 }
 
 func safetyText() string {
@@ -234,8 +240,11 @@ func safetyText() string {
 
 Without a terminal, a command that needs a confirmation and does not find its flag ends
 with exit code 64 and changes nothing. The member that makes a change checks first
-whether it is safe, and refuses it otherwise (exit code 6). --dry-run shows these checks
-and changes nothing.
+whether it is safe, and refuses it otherwise (exit code 6).
+
+Every command that changes something accepts --yes, which never replaces --confirm=NAME, and
+--dry-run, which shows the checks and the effect, changes nothing, and ends with the exit code
+of the refusal if there would be one. With -o json, its document has the list "checks".
 
 Each error says whether anything has changed: "nothing changed", "changed, but", or
 "unknown". If the response to a change is lost, tidalctl looks up the operation by its

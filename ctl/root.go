@@ -14,12 +14,15 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 )
 
-// The groups of the help.
+// The groups of the help, by subject.
 const (
-	GroupRead   = "read"
-	GroupChange = "change"
-	GroupDrill  = "drill"
-	GroupClient = "client"
+	GroupHealth   = "health"
+	GroupMembers  = "members"
+	GroupData     = "data"
+	GroupRepair   = "repair"
+	GroupDrill    = "drill"
+	GroupClusters = "clusters"
+	GroupClient   = "client"
 )
 
 // Verbs makes the commands below the root.
@@ -47,7 +50,15 @@ this machine:
 	}
 	root.CompletionOptions.DisableDefaultCmd = true // ctl/verbs has it, with the rules of a verb
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	root.AddGroup(&cobra.Group{ID: GroupRead, Title: "Read:"}, &cobra.Group{ID: GroupChange, Title: "Change:"}, &cobra.Group{ID: GroupDrill, Title: "Drill:"}, &cobra.Group{ID: GroupClient, Title: "Client:"})
+	root.AddGroup(
+		&cobra.Group{ID: GroupHealth, Title: "Health and events:"},
+		&cobra.Group{ID: GroupMembers, Title: "Members and leadership:"},
+		&cobra.Group{ID: GroupData, Title: "Data:"},
+		&cobra.Group{ID: GroupRepair, Title: "Backup and repair:"},
+		&cobra.Group{ID: GroupDrill, Title: "Drills:"},
+		&cobra.Group{ID: GroupClusters, Title: "Several clusters:"},
+		&cobra.Group{ID: GroupClient, Title: "About tidalctl:"},
+	)
 	f.addFlags(root.PersistentFlags())
 	completeFlag(root, "output", output.Table, output.Wide, output.JSON, output.YAML, output.Name)
 	completeFlag(root, "color", iostreams.ColorAuto, iostreams.ColorAlways, iostreams.ColorNever)
@@ -85,7 +96,7 @@ func (f *Factory) addFlags(flags *pflag.FlagSet) {
 }
 
 // withoutCluster are the commands that never ask a cluster.
-var withoutCluster = []string{"help", "explain", "schema", "completion", "docs"}
+var withoutCluster = []string{"help", "explain", "schema", "completion", "docs", "context"}
 
 // completeFlag offers words for the value of a flag that cmd has.
 func completeFlag(cmd *cobra.Command, flag string, words ...cobra.Completion) {

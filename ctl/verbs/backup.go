@@ -189,12 +189,18 @@ func backupDocument(b savedBackup) output.Document {
 func newBackupListCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
 	return &cobra.Command{
-		Use:         "list STORE",
+		Use:         "list [STORE]",
 		Short:       "List the backups in a store, the newest first",
+		Long:        "List the backups in a store, the newest first. The default is the store of the context.",
 		Example:     "  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
-		RunE:        o.run("the backups were not listed", runBackupList),
+		Args:        cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if args = append(args, f.Backups())[:1]; args[0] == "" {
+				return badArgument("want tidalctl backup list STORE, or a context that names its store", "tidalctl help contexts")
+			}
+			return o.run("the backups were not listed", runBackupList)(cmd, args)
+		},
 	}
 }
 

@@ -43,11 +43,12 @@ func withNearest(cmd *cobra.Command, c *client.Client, err error) error {
 	return err
 }
 
-// finish prints a document, and returns the error that has its exit code.
+// finish prints a document and what it lacks, and returns the error that has its exit code.
 func finish(f *ctl.Factory, d output.Document) error {
 	if err := f.Printer().Print(d); err != nil {
 		return err
 	}
+	f.Incomplete(missingFrom(d.Value)...)
 	return exitWith(d.Exit)
 }
 

@@ -84,7 +84,7 @@ func TestCommands_KnowEveryCommand(t *testing.T) {
 	t.Parallel()
 	io, _, _ := iostreams.Test()
 	f := withContexts(t, io, twoContexts)
-	alone := []string{"completion", "docs", "explain", "help", "schema"}
+	alone := []string{"completion", "context", "docs", "explain", "help", "schema"}
 	for _, cmd := range ctl.NewRoot(f, verbs.All).Commands() {
 		text := "tidalctl " + cmd.Name()
 		if named := f.Commands(text) != text; named == slices.Contains(alone, cmd.Name()) {
@@ -146,6 +146,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	line := map[string]string{ // what makes each command change something at once; empty: it may do so without the name
 		"backup prune":     store + " --keep 1 --yes",
 		"bench":            "--for 1ms",
+		"context use":      "",
 		"drill run":        "leader-loss --yes",
 		"feeds create":     "f",
 		"feeds forward":    "f http://w/ --secret-file " + key,

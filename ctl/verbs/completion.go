@@ -19,12 +19,16 @@ func newCompletionCmd(f *ctl.Factory) *cobra.Command {
 		Short: "Print the completion script for a shell",
 		Long: `Print the completion script for a shell.
 
-bash needs the package bash-completion. To enable completion in every new shell:
+To enable completion in every new shell, run the line for yours once:
 
-  bash        tidalctl completion bash > ~/.local/share/bash-completion/completions/tidalctl
-  zsh         tidalctl completion zsh > "${fpath[1]}/_tidalctl"
-  fish        tidalctl completion fish > ~/.config/fish/completions/tidalctl.fish
-  powershell  tidalctl completion powershell >> $PROFILE`,
+  bash        echo 'eval "$(tidalctl completion bash)"' >> ~/.bashrc
+  zsh         echo 'autoload -U compinit && compinit -i; source <(tidalctl completion zsh)' >> ~/.zshrc
+  fish        mkdir -p ~/.config/fish/completions && tidalctl completion fish > ~/.config/fish/completions/tidalctl.fish
+  powershell  mkdir -Force (Split-Path $PROFILE); tidalctl completion powershell >> $PROFILE
+
+Tab then also offers the names of members, shards, feeds, collections, operations, faults,
+drills, contexts and backups. It asks the cluster for at most 300 ms, and leaves out names
+that a shell would have to quote.`,
 		Example:     "  source <(tidalctl completion bash)",
 		Annotations: ctl.ImpactRead.Annotation(),
 		ValidArgs:   Shells(),
@@ -43,15 +47,52 @@ bash needs the package bash-completion. To enable completion in every new shell:
 	}
 }
 
+// bashAlone replaces the one function of cobra's script that needs the package bash-completion, which many machines lack.
+// bash splits words at "=" and ":", so the function splits the line itself.
+const bashAlone = `
+# This definition also works without the package bash-completion.
+__tidalctl_init_completion()
+{
+    COMPREPLY=()
+    if declare -F _get_comp_words_by_ref >/dev/null 2>&1; then
+        _get_comp_words_by_ref "$@" cur prev words cword
+        return
+    fi
+    local line=${COMP_LINE:0:COMP_POINT}
+    IFS=$' \t' read -r -a words <<<"$line"
+    if [[ $line == *[[:space:]] ]]; then
+        words+=("")
+    fi
+    cword=$((${#words[@]} - 1))
+    cur=${words[cword]}
+    prev=${words[cword-1]}
+}
+`
+
+// writeWithShortFlags corrects a script of cobra that takes everything up to the last "=" for the name of a flag, and so
+// completes nothing in --for=member=NAME.
+func writeWithShortFlags(w io.Writer, generate func(io.Writer) error) error {
+	var script strings.Builder
+	if err := generate(&script); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, strings.ReplaceAll(script.String(), `'-.*='`, `'^-[^=]*='`))
+	return err
+}
+
 // WriteCompletion writes the completion script of root for one of Shells.
 func WriteCompletion(root *cobra.Command, shell string, w io.Writer) error {
 	switch shell {
 	case "bash":
-		return root.GenBashCompletionV2(w, true)
+		if err := root.GenBashCompletionV2(w, true); err != nil {
+			return err
+		}
+		_, err := io.WriteString(w, bashAlone)
+		return err
 	case "zsh":
-		return root.GenZshCompletion(w)
+		return writeWithShortFlags(w, root.GenZshCompletion)
 	case "fish":
-		return root.GenFishCompletion(w, true)
+		return writeWithShortFlags(w, func(w io.Writer) error { return root.GenFishCompletion(w, true) })
 	case "powershell":
 		return root.GenPowerShellCompletionWithDesc(w)
 	}

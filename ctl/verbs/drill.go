@@ -33,10 +33,10 @@ func newDrillCmd(f *ctl.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "drill",
 		Short:       "Practise failures while clients write",
-		Example:     "  tidalctl drill run all --local",
+		Example:     "  tidalctl drill list\n  tidalctl drill run all --local",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
-	cmd.AddCommand(newDrillRunCmd(f))
+	cmd.AddCommand(newDrillListCmd(f), newDrillRunCmd(f))
 	return cmd
 }
 

@@ -149,9 +149,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		}
 		lost := notRead(places[i].Member, p.err, began)
 		missing = append(missing, lost)
-		if o.Out.Format.Name == output.Name {
-			o.f.Note(lost.Member + ": " + lost.Text)
-		}
+		o.f.Incomplete(lost.Member + ": " + lost.Text)
 	}
 	shown := append(o.cut(events, began), missing...)
 	if err := o.print(shown, places, began, true); err != nil {

@@ -192,7 +192,7 @@ func TestEvents_NamesWhoIsMissing(t *testing.T) {
 	for _, format := range []string{"table", "json"} {
 		exit, out, errs := run(t, []string{c.members[0].url}, "events", "--limit", "1", "-o", format)
 		lines := strings.Split(strings.TrimSpace(out), "\n")
-		if last := lines[len(lines)-1]; exit != 0 || errs != "" || !strings.Contains(last, "events_lost") || !strings.Contains(last, "dead") || !strings.Contains(last, "no process is listening there") {
+		if last := lines[len(lines)-1]; exit != 0 || !strings.Contains(errs, "dead: its events were not read") || !strings.Contains(last, "events_lost") || !strings.Contains(last, "dead") || !strings.Contains(last, "no process is listening there") {
 			t.Errorf("-o %s: exit %d\n%s%s", format, exit, out, errs)
 		}
 	}

@@ -31,7 +31,7 @@ consumer has confirmed. Members keep the log for it, up to feeds.retain_bytes.`,
 		Example:     "  tidalctl feeds follow default\n  tidalctl feeds create search --kind item,delete\n  tidalctl feeds list",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
-	cmd.AddCommand(newFeedsListCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
+	cmd.AddCommand(newFeedsListCmd(f), newFeedsShowCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
 		newFeedsPauseCmd(f, "pause", "Stop sending the changes of a feed", true), newFeedsPauseCmd(f, "resume", "Send the changes of a paused feed again", false),
 		newFeedsRewindCmd(f), newFeedsRemoveCmd(f), newFeedsForwardCmd(f))
 	return cmd
@@ -254,9 +254,8 @@ complete up to its id.`,
   tidalctl feeds follow default | jq -r 'select(.kind == "item") | .attrs.title'
   tidalctl feeds follow default --kind item,delete --collection films
   tidalctl feeds follow default --after 7f3a91c2-2390`,
-		Annotations:       ctl.ImpactRead.Annotation(),
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.FixedCompletions([]string{api.DefaultFeed}, cobra.ShellCompDirectiveNoFileComp),
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Feed, q.Only = args[0], url.Values{}
 			for name, value := range filter {

@@ -153,7 +153,9 @@ func faultsDocument(l api.Faults, source client.Source, s *api.Status) output.Do
 			v.Sections = []output.Section{faultsTable(l.Faults)}
 		}
 		for _, e := range l.Errors {
-			v.Notes = append(v.Notes, withoutResponse(e))
+			if e.Gone { // the others make the result incomplete
+				v.Notes = append(v.Notes, withoutResponse(e))
+			}
 		}
 		return v
 	}}

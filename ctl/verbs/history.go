@@ -1,7 +1,6 @@
 package verbs
 
 import (
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,9 +41,6 @@ func historyDocument(h api.History, _ client.Source, s *api.Status) output.Docum
 		}
 		v := headOf(s)
 		v.Sections = []output.Section{t}
-		if len(h.Missing) > 0 {
-			v.Notes = append(v.Notes, "no response from "+strings.Join(h.Missing, ", ")+": changes that only it has recorded are missing")
-		}
 		return v
 	}}
 }

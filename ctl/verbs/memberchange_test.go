@@ -182,8 +182,8 @@ func TestWhy_SaysWhatIsMeasured(t *testing.T) {
 	if exit, _, errs := run(t, []string{url}, "why", "nowhere"); exit != 5 || !strings.Contains(errs, "not_found") {
 		t.Errorf("why nowhere: exit %d, %s", exit, errs)
 	}
-	if exit, out, _ := run(t, []string{url}, "history"); exit != 0 || !strings.Contains(out, "us-east leads term 7") || !strings.Contains(out, "no response from ap-south") {
-		t.Errorf("history: exit %d, %s", exit, out)
+	if exit, out, errs := run(t, []string{url}, "history"); exit != 0 || !strings.Contains(out, "us-east leads term 7") || !strings.Contains(errs, "no response from ap-south") {
+		t.Errorf("history: exit %d, %s%s", exit, out, errs)
 	}
 	if exit, out, _ := run(t, []string{url}, "members", "list", "--removed"); exit != 0 || !strings.Contains(out, "ap-south") {
 		t.Errorf("members list --removed: exit %d, %s", exit, out)

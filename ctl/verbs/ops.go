@@ -175,9 +175,6 @@ func operationsDocument(a operationsAnswer, _ client.Source, s *api.Status) outp
 	a.howItIs = healthOf(s)
 	return output.Document{Kind: "operations", Value: a, Names: namesOf(a.Operations, func(op api.Operation) string { return op.Op }), View: func(wide bool) output.View {
 		v := headOf(s)
-		for _, s := range a.Failed {
-			v.Notes = append(v.Notes, "no response from "+s.String()+"; its operations are missing")
-		}
 		if len(a.Operations) == 0 {
 			v.Notes = append(v.Notes, "no member that responds has an operation")
 		} else {

@@ -95,8 +95,6 @@ may remain.`,
 	flags.BoolVar(&k.KeepQuorum, "keep-quorum", false, "refuse if no side would keep a majority of the voters and all shards")
 	flags.StringVar(&o.Confirmed, "confirm", "", "confirm with the isolated `name`, or the sides of the split, instead of typing it")
 	flags.BoolVar(&o.DryRun, "dry-run", false, usageDryRun)
-	completeFlag(cmd, "isolate", completeMembers(f))
-	completeFlag(cmd, "confirm", completeMembers(f))
 	flagWords(cmd, "one-way", api.DirectionOut, api.DirectionIn)
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 60, Title: "Isolate {} for 30s", Args: "--isolate {} --for 30s"})
 }

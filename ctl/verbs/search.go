@@ -55,7 +55,7 @@ last word may be incomplete. Without words, items are ordered by their signals.`
 	cmd.Flags().StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
 	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	cmd.Flags().BoolVar(&explain, "explain", false, "show which words each score comes from")
-	for _, name := range []string{"filter", "user", "collection", "limit"} {
+	for _, name := range []string{"filter", "user", "limit"} {
 		completeFlag(cmd, name, cobra.NoFileCompletions)
 	}
 	return cmd
@@ -87,9 +87,6 @@ func searchDocument(found api.SearchAnswer) output.Document {
 		}
 		if found.Matches != nil {
 			v.Notes = append(v.Notes, fmt.Sprintf("%d matches", *found.Matches))
-		}
-		if found.Indexing != nil {
-			v.Notes = append(v.Notes, fmt.Sprintf("about %d items are not indexed yet", found.Indexing.Pending))
 		}
 		return v
 	}}

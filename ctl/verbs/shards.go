@@ -40,7 +40,11 @@ its place is complete. LAG is how many log entries the slowest copy is behind th
 			})
 		},
 	}
-	cmd.AddCommand(newShardsResetCmd(f))
+	list := &cobra.Command{
+		Use: "list", Short: "List the shards and their copies", Long: cmd.Long,
+		Example: "  tidalctl shards list", Annotations: ctl.ImpactRead.Annotation(), RunE: cmd.RunE,
+	}
+	cmd.AddCommand(list, newShardsResetCmd(f))
 	return cmd
 }
 

@@ -65,7 +65,6 @@ report its digest.`,
 	}
 	cmd.Flags().StringVar(&trust, "trust", "", "the `member` whose state is right")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the trusted member's `name` instead of typing it")
-	completeFlag(cmd, "trust", completeMembers(f))
 	ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 30, Title: "Verify all members"},
 		ctl.Action{On: "shard", Rank: 30, Title: "Verify all copies"},

@@ -53,7 +53,6 @@ time.`,
 		},
 	}
 	cmd.Flags().StringArrayVar(&what, "for", nil, "`condition`: leader | healthy | member=NAME:ROLE (required; repeatable: all must hold)")
-	completeFlag(cmd, "for", cobra.FixedCompletions([]cobra.Completion{"leader", "healthy", "member="}, cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace))
 	return cmd
 }
 

@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -17,6 +19,27 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
 )
+
+// writeCounter counts the requests that are neither reads nor marked as dry runs.
+type writeCounter struct {
+	http.Transport
+	writes atomic.Int64
+}
+
+func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.GetBody == nil && r.Method != http.MethodGet {
+		c.writes.Add(1)
+	} else if r.Method != http.MethodGet {
+		var body struct {
+			DryRun bool `json:"dry_run"`
+		}
+		copied, err := r.GetBody()
+		if err != nil || json.NewDecoder(copied).Decode(&body) != nil || !body.DryRun {
+			c.writes.Add(1)
+		}
+	}
+	return c.Transport.RoundTrip(r)
+}
 
 // Every command that changes something has a dry run, which says what would happen, exits as the command would, and leaves the
 // cluster and the operator's files as they were, even if it is confirmed.
@@ -28,8 +51,10 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	follower := c.Members[slices.IndexFunc(c.Members, func(m api.DevMember) bool { return m.Name != leader.Name })].Name
 	dir := t.TempDir()
 	env := map[string]string{ctl.EnvEndpoints: leader.HTTP, "HOME": dir, "TIDALCTL_CONFIG": filepath.Join(dir, "config.yaml")}
+	network := &writeCounter{}
+	t.Cleanup(network.CloseIdleConnections)
 	factory := func(io *iostreams.Streams) *ctl.Factory {
-		return &ctl.Factory{IO: io, Env: func(name string) string { return env[name] }}
+		return &ctl.Factory{IO: io, Env: func(name string) string { return env[name] }, Transport: network}
 	}
 	run := func(line string) (exit int, out, errs string) {
 		io, stdout, stderr := iostreams.Test()
@@ -77,6 +102,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"backup prune":     {"DIR/store --keep 1": 0},
 		"backup save":      {"DIR/store": 0, "DIR/new": 0},
 		"bench":            {"--for 10ms": 0, "--collection none": 5, "--clients 0": 64},
+		"context use":      {"here": 0, "none": 5},
 		"drill run":        {"leader-loss reseed --junit DIR/junit": 0, "all --exec touch": 0, "all": 64, "none": 5},
 		"feeds create":     {"new --kind item": 0, "search --after snapshot": 0, "new --kind none": 64, "new --part 5/4": 64, "new --mode none": 64, "default": 64},
 		"feeds forward":    {"search file://DIR/changes": 0, "none file://DIR/changes": 5},
@@ -105,6 +131,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	// The leader appends entries of its own, such as periodic checks, so the index of the log is no part of the state.
 	state := func() string {
 		var b strings.Builder
+		fmt.Fprintln(&b, network.writes.Load(), "requests that write")
 		for _, line := range []string{
 			"status -o template={{.leader}}{{.term}}{{range .regions}}{{.name}}{{.role}}{{.boot_epoch}}{{.reseed}}{{.kept}}{{end}}",
 			"feeds list -o template={{range .feeds}}{{.name}}{{.state}}{{.checkpoint}}{{end}}",

@@ -1,0 +1,192 @@
+package ctl
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/tidaldb/tidal/ctl/output"
+)
+
+// Contexts describes the file of contexts.
+type Contexts struct {
+	File     string        `json:"file"`
+	Current  string        `json:"current_context"` // as the file has it; empty: none
+	Contexts []ContextInfo `json:"contexts"`
+}
+
+// ContextInfo describes a context. It has the paths of keys, never their contents.
+type ContextInfo struct {
+	Name      string   `json:"name"`
+	InUse     bool     `json:"in_use"` // this command line uses it, which flags and the environment decide, too
+	Protected bool     `json:"protected"`
+	Endpoints []string `json:"endpoints"`
+	TokenFile string   `json:"token_file,omitempty"`
+	CAFile    string   `json:"ca_file,omitempty"`
+	CertFile  string   `json:"cert_file,omitempty"`
+	KeyFile   string   `json:"key_file,omitempty"`
+	Backup    string   `json:"backup,omitempty"`
+}
+
+// Contexts reads the file of contexts. A file that does not exist has none. Errors: *ConfigError.
+func (f *Factory) Contexts() (Contexts, error) {
+	path := f.contextsPath()
+	file, err := readContexts(path)
+	if err != nil {
+		return Contexts{}, err
+	}
+	all := Contexts{File: path, Current: file.Current, Contexts: []ContextInfo{}}
+	for _, c := range file.Contexts {
+		all.Contexts = append(all.Contexts, ContextInfo{
+			Name: c.Name, InUse: c.Name == f.Context(), Protected: c.Protected, Endpoints: c.Endpoints,
+			TokenFile: c.TokenFile, CAFile: c.TLS.CAFile, CertFile: c.TLS.CertFile, KeyFile: c.TLS.KeyFile, Backup: c.Backup,
+		})
+	}
+	return all, nil
+}
+
+// Named returns the context with a name, or a *NotFoundError.
+func (c Contexts) Named(name string) (ContextInfo, error) {
+	var names []string
+	for _, one := range c.Contexts {
+		if one.Name == name {
+			return one, nil
+		}
+		names = append(names, one.Name)
+	}
+	return ContextInfo{}, &NotFoundError{Kind: "context", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
+}
+
+// Overriding returns the variable of the environment that takes precedence over current_context; empty: none is set.
+func (f *Factory) Overriding() string {
+	for _, name := range []string{EnvEndpoints, envContext} {
+		if f.Env(name) != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// Use stores name as current_context. It replaces the file atomically, and keeps its comments, its mode, and a symbolic
+// link to it. Errors: *NotFoundError, *ConfigError.
+func (c Contexts) Use(name string) error {
+	if _, err := c.Named(name); err != nil || c.Current == name {
+		return err
+	}
+	if err := editFile(c.File, func(text []byte) ([]byte, error) { return withCurrent(text, name) }); err != nil {
+		return &ConfigError{c.File, err}
+	}
+	return nil
+}
+
+const currentKey = "current_context"
+
+var (
+	// plainName matches names that YAML reads as the same text without quotes, in block style and in flow style.
+	plainName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
+	// currentEntry matches the key, and a value on the same line, at the beginning of a text.
+	currentEntry = regexp.MustCompile(`^(["']?` + currentKey + `["']?[ \t]*:)(?:([ \t]*)(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'|[^\s#,}](?:[ \t]*[^\s#,}])*))?`)
+)
+
+// withCurrent returns the text of a file with another current_context. It changes one line, because an encoder would lose
+// blank lines and alignment. Only if that does not give the right contents, the whole file is encoded again, with its comments.
+func withCurrent(text []byte, name string) ([]byte, error) {
+	var document yaml.Node
+	var want contextsFile
+	if err := errors.Join(yaml.Unmarshal(text, &document), yaml.Unmarshal(text, &want)); err != nil {
+		return nil, err
+	}
+	if len(document.Content) == 0 || len(document.Content[0].Content) == 0 {
+		return nil, errors.New("the file has no contexts")
+	}
+	want.Current = name
+	isRight := func(text []byte) bool {
+		var got contextsFile
+		return yaml.Unmarshal(text, &got) == nil && reflect.DeepEqual(got, want)
+	}
+	top, at := document.Content[0], -1
+	for i := 0; i < len(top.Content); i += 2 {
+		if top.Content[i].Value == currentKey {
+			at = i
+		}
+	}
+	if edited := setInLine(text, top.Content[max(at, 0)], top.Style == yaml.FlowStyle, name); isRight(edited) {
+		return edited, nil
+	}
+	if at < 0 {
+		at, top.Content = 0, slices.Insert(top.Content, 0, &yaml.Node{Kind: yaml.ScalarNode, Value: currentKey}, &yaml.Node{})
+	}
+	top.Content[at+1].SetString(name)
+	var b bytes.Buffer
+	enc := yaml.NewEncoder(&b)
+	enc.SetIndent(2)
+	if err := enc.Encode(&document); err != nil || !isRight(b.Bytes()) {
+		return nil, errors.New(currentKey + " cannot be changed without changing other values; edit the file")
+	}
+	return b.Bytes(), nil
+}
+
+// setInLine replaces the value of key if that is current_context, and otherwise inserts current_context before it.
+func setInLine(text []byte, key *yaml.Node, flow bool, name string) []byte {
+	if !plainName.MatchString(name) {
+		name = strconv.Quote(name)
+	}
+	lines := strings.SplitAfter(string(text), "\n")
+	if key.Line > len(lines) { // YAML knows more kinds of line breaks
+		return nil
+	}
+	line := []rune(lines[key.Line-1])
+	column := min(key.Column-1, len(line))
+	before, rest := string(line[:column]), string(line[column:])
+	switch found := currentEntry.FindStringSubmatch(rest); {
+	case found != nil && found[2] != "":
+		rest = found[1] + found[2] + name + rest[len(found[0]):]
+	case found != nil:
+		rest = found[1] + " " + name + rest[len(found[0]):]
+	case flow:
+		rest = currentKey + ": " + name + ", " + rest
+	case strings.HasSuffix(rest, "\r\n"):
+		rest = currentKey + ": " + name + "\r\n" + before + rest
+	default:
+		rest = currentKey + ": " + name + "\n" + before + rest
+	}
+	lines[key.Line-1] = before + rest
+	return []byte(strings.Join(lines, ""))
+}
+
+// editFile replaces the contents of the file that path leads to, completely or not at all.
+func editFile(path string, edit func([]byte) ([]byte, error)) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if text, err = edit(text); err != nil {
+		return err
+	}
+	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(tmp.Name()) }() // after the rename there is nothing to remove
+	_, err = tmp.Write(text)
+	if err := errors.Join(err, tmp.Chmod(info.Mode().Perm()), tmp.Sync(), tmp.Close()); err != nil {
+		return err
+	}
+	return os.Rename(tmp.Name(), path)
+}

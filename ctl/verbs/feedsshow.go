@@ -1,0 +1,61 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newFeedsShowCmd(f *ctl.Factory) *cobra.Command {
+	return &cobra.Command{
+		Use:   "show FEED",
+		Short: "Show the settings and the checkpoint of a change feed",
+		Long: `Show the settings and the checkpoint of a change feed, as one member sees them. That member
+has the changes from the oldest position to the newest: "feeds rewind" accepts these.`,
+		Example:     "  tidalctl feeds show search\n  tidalctl feeds show search -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return read(cmd, f, "the feed "+args[0]+" was not shown", func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+				return c.Feed(ctx, args[0])
+			}, feedDocument)
+		},
+	}
+}
+
+// feedAnswer is what feeds show prints.
+type feedAnswer struct {
+	api.Feed
+	asSeen
+}
+
+func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Document {
+	return output.Document{Kind: "feed", Value: feedAnswer{f, seenBy(source, s)}, Names: []string{f.Name}, View: func(bool) output.View {
+		var lag, behind, stored, note string
+		if p := f.Checkpoint; p != nil {
+			lag, note = words.CountOf(f.Lag), p.Note
+			behind = words.AgeOf(f.LagMS)
+			if p.At != nil {
+				stored = p.At.UTC().Format(time.RFC3339)
+			}
+		}
+		all := func(names []string) string { return cmp.Or(strings.Join(names, ","), "all") }
+		v := headOf(s)
+		v.Sections = details(
+			"feed", f.Name, "state", f.State, "held by", f.HeldBy, "lag in entries", lag, "lag in time", behind, "checkpoint", checkpointOf(f), "stored", stored, "note", note,
+			"oldest position", f.Oldest, "newest position", f.Newest, "collections", all(f.Collections), "kinds", all(f.Kinds),
+			"item", f.Item, "prefix", f.Prefix, "user", f.User, "part", f.Part, "mode", cmp.Or(f.Mode, api.ModeThroughput),
+			"hold on schema", yesOrDash(f.HoldOnSchema), "consumers", strings.Join(f.Consumers, ","),
+		)
+		return v
+	}}
+}
