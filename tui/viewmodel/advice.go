@@ -19,7 +19,7 @@ func (b *builder) advice() Advice {
 	if b.failing > 0 && (b.out.Old || !b.Known()) {
 		return Advice{"Your network may be the reason. Ask a member that is not in the list:", "tidalctl --endpoint http://HOST:9501 status"}
 	}
-	if !b.Known() {
+	if !b.Known() || b.successor() != "" {
 		return Advice{}
 	}
 	st := b.good.Status
@@ -57,6 +57,9 @@ func (b *builder) advice() Advice {
 			if r.Detail == refusesKey {
 				return keyAdvice(st.Observer, r.Member)
 			}
+			if d, known := absence(st, r.Member); known && d < restartTime {
+				return Advice{r.Member + " went away moments ago, and may be restarting. To wait for it:", "tidalctl wait --for=healthy --timeout 2m"}
+			}
 			start := "Start"
 			if r.Detail == "timeout" { // it may run, and hang
 				start = "Restart"
@@ -87,6 +90,23 @@ func (b *builder) advice() Advice {
 		}
 	}
 	return Advice{}
+}
+
+// restartTime is how long a member may be gone before the advice is to do something about it.
+const restartTime = time.Minute
+
+// absence returns for how long a member has not responded. If no other member has had contact with it since they
+// started, their longest uptime is a lower bound.
+func absence(st *api.Status, member string) (d time.Duration, known bool) {
+	for i := range st.Regions {
+		switch r := &st.Regions[i]; {
+		case r.Name == member && r.LastSeen != nil:
+			return st.At.Sub(*r.LastSeen), true
+		case r.UptimeMS != nil:
+			d, known = max(d, time.Duration(*r.UptimeMS)*time.Millisecond), true
+		}
+	}
+	return d, known
 }
 
 // missingShardAdvice says what to do about shards without a ready copy. A reset can lose writes, so it is advised only for a

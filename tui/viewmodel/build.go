@@ -108,47 +108,11 @@ func (b *builder) cluster() {
 	case api.HealthCritical:
 		b.out.Severity = Crit
 	}
+	if b.successor() != "" {
+		b.out.Level, b.out.Severity = "TRANSFER", Info
+	}
 	b.quorum()
 	b.charts()
-}
-
-func (b *builder) quorum() {
-	st, q := b.good.Status, &b.out.Quorum
-	if st.Quorum.Voters == 0 { // not known yet
-		return
-	}
-	q.Up, q.Voters, q.Needed, q.Spare = fmt.Sprint(st.Quorum.Up), fmt.Sprint(st.Quorum.Voters), fmt.Sprint(st.Quorum.Needed), fmt.Sprint(st.Quorum.Spare)
-	q.Majority = st.Quorum.Needed
-	if copies, limits := st.LimitingCopies(); limits {
-		q.Limit = words.ShardCopies(copies)
-	}
-	switch {
-	case st.Quorum.Up < st.Quorum.Needed:
-		q.Severity = Crit
-	case st.Quorum.Spare == 0 && st.Quorum.Voters > 1:
-		q.Severity = Warn
-	}
-	var lost []Voter
-	for i := range st.Regions {
-		switch r := &st.Regions[i]; {
-		case r.Role != api.RoleVoter:
-		case takesPart(st, r):
-			q.Cells = append(q.Cells, Voter{r.Name, MarkUp, r.IsLeader})
-		case r.Reachable && r.ReseedRequired:
-			lost = append(lost, Voter{r.Name, MarkBusy, false})
-		case r.Reachable && r.Partitioned:
-			lost = append(lost, Voter{r.Name, MarkCut, false})
-		default:
-			lost = append(lost, Voter{r.Name, MarkDown, false})
-		}
-	}
-	q.Cells = append(q.Cells, lost...)
-}
-
-// takesPart reports whether a voter counts towards the majority, as the status counts it.
-func takesPart(st *api.Status, r *api.Region) bool {
-	closed := r.AppliedIndex == nil && (r.ReseedRequired || r.Quarantine != nil)
-	return r.Reachable && !closed && (r.Quarantine == nil || r.Quarantine.Votes) && (!r.Partitioned || st.Leader == nil)
 }
 
 const (

@@ -79,7 +79,7 @@ func worstOf(r *api.Region, found condition, leader *string) condition {
 		return downLearner
 	case !r.Reachable:
 		return down
-	case CutOff(r, leader):
+	case r.Partitioned && (leader != nil || r.Role != api.RoleVoter && CutOff(r, leader)):
 		return cutOff
 	case found >= fullDisk:
 		return found
@@ -122,6 +122,14 @@ func findings(s *api.Status) map[string]condition {
 			find(r.Member, behind)
 		case "clock_skew":
 			find(r.Member, skewed)
+		}
+	}
+	voters, up := ballot(s)
+	for _, r := range voters[up:] { // a row must not look well while the picture leaves the voter out
+		if r.AppliedIndex != nil && s.Quorum.Voters > 0 {
+			find(r.Name, cutOff)
+		} else if r.Reachable && r.AppliedIndex == nil {
+			find(r.Name, notReady)
 		}
 	}
 	for _, side := range s.Views {

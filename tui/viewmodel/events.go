@@ -1,6 +1,7 @@
 package viewmodel
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -22,77 +23,152 @@ type Event struct {
 }
 
 const (
-	// maxEvents is how many events a State keeps: what a tall screen shows. `tidalctl events` has all.
-	maxEvents = 60
+	// maxEvents is how many lines a State keeps: more than a tall screen shows. `tidalctl events` has all.
+	maxEvents = 100
+
+	// maxReports is how many events of members a State keeps. Several members report most things.
+	maxReports = 400
 
 	// oneLoss is how long after each other members notice that they lost contact with the same one.
 	oneLoss = 10 * time.Second
+
+	// transferTime is how long after its request a transfer of leadership explains that there is no leader.
+	transferTime = 3 * time.Second
+
+	// clockSlack allows for the difference between the clocks of two members.
+	clockSlack = time.Second
 )
 
-// unimportant are the kinds of events that an operator does not need: they follow from others, or come after every
-// start.
-var unimportant = []string{"born", "roster_applied", "term_raised", "state_changed", "peer_connected", "kept_cleared", "log_pin_ended", "reconciled", api.EventHeartbeat, api.EventsLost}
+// internal are the kinds of events that an operator does not need: they follow from others, or come after every start.
+var internal = []string{
+	"born", "roster_applied", "term_raised", "peer_connected", "kept_cleared", "log_pin_ended", "reconciled", "feature_activated",
+	api.EventHeartbeat, api.EventsLost,
+}
 
-// merge returns the newest of events and reported, newest first, as a new slice.
-func merge(events []Event, reported []api.Event) []Event {
-	if len(reported) == 0 {
-		return events
+// report is an event of one member with its fields decoded.
+type report struct {
+	api.Event
+	fields struct {
+		ID       string   `json:"id"`
+		Name     string   `json:"name"`
+		Term     uint64   `json:"term"`
+		Duration int64    `json:"duration_ms"`
+		Bytes    int64    `json:"bytes"`
+		From     string   `json:"from"`
+		Replaces string   `json:"replaces"`
+		Verb     string   `json:"verb"`
+		Reason   string   `json:"reason"`
+		Was      any      `json:"was"` // a state or a term, by the kind
+		Version  any      `json:"version"`
+		Lost     []string `json:"lost"`
 	}
-	events = slices.Clone(events)
-	for _, r := range reported {
-		e, ok := eventOf(r)
-		if !ok {
+}
+
+// journal holds the recent events of all members, oldest first. The lines of the screen are derived from all of them
+// together, because the streams of members arrive in any order, and one member's event can explain another one's.
+type journal []report
+
+// add returns j with the reported events as a new value, and whether any of them was of use.
+func (j journal) add(reported []api.Event) (_ journal, changed bool) {
+	j = slices.Clip(j)
+	for _, e := range reported {
+		if slices.Contains(internal, e.Kind) {
+			continue
+		}
+		r := report{Event: e}
+		_ = json.Unmarshal(e.Fields, &r.fields) // A field that cannot be decoded stays empty, and the event keeps its own text.
+		if e.Kind == "state_changed" && r.fields.Was != "leader" {
+			continue
+		}
+		j, changed = append(j, r), true
+	}
+	if changed {
+		slices.SortStableFunc(j, func(a, b report) int { return a.At.Compare(b.At) })
+	}
+	return j[max(0, len(j)-maxReports):], changed
+}
+
+// find returns the newest report of a kind that matches, or nil.
+func (j journal) find(kind string, match func(*report) bool) *report {
+	for i := len(j) - 1; i >= 0; i-- {
+		if j[i].Kind == kind && match(&j[i]) {
+			return &j[i]
+		}
+	}
+	return nil
+}
+
+// transferRequest returns the request for a transfer of leadership that was made just before at, or nil.
+func (j journal) transferRequest(at time.Time) *report {
+	return j.find("operation_started", func(r *report) bool {
+		since := at.Sub(r.At)
+		return r.fields.Verb == "promote" && since > -clockSlack && since < transferTime
+	})
+}
+
+// transferred reports whether the leader of term gave up its leadership on purpose, at about the given time. Either an
+// operator asked for it, or the leader went straight into the next term before its successor was elected, as it does
+// when it shuts down or is removed. A leader that is cut off steps down within its own term.
+func (j journal) transferred(term uint64, at time.Time) bool {
+	next := j.find("leader_elected", func(r *report) bool { return r.fields.Term == term+1 })
+	if request := j.transferRequest(at); request != nil && (next == nil || next.fields.Name == request.fields.Name) {
+		return true
+	}
+	return j.find("state_changed", func(r *report) bool { return r.fields.Term == term+1 && r.At.Sub(at).Abs() < clockSlack }) != nil
+}
+
+// expected reports whether the loss that r reports is no failure.
+func (j journal) expected(r *report, st *api.Status) bool {
+	name := r.fields.Name
+	recent := func(x *report) bool { since := r.At.Sub(x.At); return since > -clockSlack && since < oneLoss }
+	if stop := j.find("stopping", func(x *report) bool { return x.Member == name && recent(x) }); stop != nil {
+		return j.find("started", func(x *report) bool { return x.Member == name && x.At.After(stop.At) && x.At.Before(r.At) }) == nil
+	}
+	if j.find("member_removed", func(x *report) bool {
+		return (x.fields.Name == name || x.fields.Name == r.Member || name == "" && x.fields.ID == r.fields.ID) && recent(x)
+	}) != nil {
+		return true
+	}
+	if r.Kind != "leader_lost" {
+		return false
+	}
+	// The former leader's own events tell a transfer from a failure. If it runs, they are about to arrive.
+	awaited := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == name && m.Reachable }) &&
+		!slices.ContainsFunc(j, func(x report) bool { return x.Member == name })
+	return r.Member == name || awaited || j.transferred(r.fields.Term, r.At)
+}
+
+// lines returns what an operator should read, newest first. st has the names of the members; it may be nil.
+func (j journal) lines(st *api.Status) []Event {
+	var events []Event
+	for i := range j {
+		e, ok := j.line(&j[i], st)
+		if !ok || slices.ContainsFunc(events, func(old Event) bool { return e.fact != "" && e.fact == old.fact }) {
 			continue
 		}
 		if i := slices.IndexFunc(events, func(old Event) bool { return sameLoss(old, e) }); i >= 0 {
 			events[i] = events[i].lostBy(e.lost[0])
-			continue
+		} else {
+			events = append(events, e)
 		}
-		if slices.ContainsFunc(events, func(old Event) bool { return repeats(e, old) }) {
-			continue
+	}
+	// A link has two ends. The member that more of the others have lost is the one in trouble.
+	var out []Event
+	for i := len(events) - 1; i >= 0 && len(out) < maxEvents; i-- {
+		e, mirrored := events[i], false
+		for k, other := range events {
+			if len(e.lost) == 1 && e.lost[0] == other.Member && slices.Contains(other.lost, e.Member) && other.At.Sub(e.At).Abs() < oneLoss {
+				mirrored = mirrored || len(other.lost) > 1 || k < i
+			}
 		}
-		at := slices.IndexFunc(events, func(old Event) bool { return !old.At.After(e.At) })
-		if at < 0 {
-			at = len(events)
+		if len(e.lost) > 0 && st != nil && len(e.lost) >= len(st.Regions)-1 { // no other member is left to confirm it
+			e.Severity = Crit
 		}
-		events = slices.Insert(events, at, e)
+		if !mirrored {
+			out = append(out, e)
+		}
 	}
-	return events[:min(len(events), maxEvents)]
-}
-
-// eventOf returns what a member reported as a line; ok is false where an operator needs none.
-func eventOf(r api.Event) (e Event, ok bool) {
-	if slices.Contains(unimportant, r.Kind) {
-		return e, false
-	}
-	e = Event{At: r.At, Member: r.Member, Text: r.Text, fact: r.Fact}
-	switch r.Level {
-	case "warn":
-		e.Severity = Warn
-	case "error":
-		e.Severity = Crit
-	}
-	var fields struct {
-		ID       string `json:"id"`
-		Name     string `json:"name"`
-		Term     uint64 `json:"term"`
-		Duration int64  `json:"duration_ms"`
-	}
-	if json.Unmarshal(r.Fields, &fields) != nil {
-		return e, true
-	}
-	switch r.Kind {
-	case "fault_begun":
-		e.Text = fmt.Sprintf("drill fault %s began, for %s at most", fields.ID, time.Duration(fields.Duration)*time.Millisecond)
-	case "fault_ended":
-		e.Text = fmt.Sprintf("drill fault %s is over", fields.ID)
-	case "leader_elected":
-		e.Member, e.Text = fields.Name, fmt.Sprintf("elected leader of term %d", fields.Term)
-	case "leader_lost", "peer_lost":
-		e.Member = fields.Name
-		return e.lostBy(r.Member), r.Member != fields.Name // a leader that steps down loses itself
-	}
-	return e, true
+	return out
 }
 
 // lostBy returns e with one member more that lost contact. One may have a bad link; where there are several,
@@ -117,12 +193,20 @@ func sameLoss(a, b Event) bool {
 	return len(a.lost) > 0 && len(b.lost) > 0 && a.Member == b.Member && a.At.Sub(b.At).Abs() < oneLoss
 }
 
-// repeats reports whether e is what old is: the same fact, or the loss of the same link from the other end.
-func repeats(e, old Event) bool {
-	if e.fact != "" {
-		return e.fact == old.fact
+// nameOf returns the name of the member with an id, also of one that has been removed since.
+func (j journal) nameOf(id string, st *api.Status) string {
+	if st != nil {
+		if i := slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.ID == id }); i >= 0 {
+			return st.Regions[i].Name
+		}
 	}
-	return len(e.lost) > 0 && slices.Contains(old.lost, e.Member) && e.lost[0] == old.Member && old.At.Sub(e.At).Abs() < oneLoss
+	name := ""
+	for i := range j {
+		if f := &j[i].fields; f.ID == id {
+			name = cmp.Or(f.Name, name)
+		}
+	}
+	return cmp.Or(name, "a former member")
 }
 
 // list names n of names, or one more.

@@ -1,11 +1,13 @@
 package viewmodel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // headline answers the question that a reader came with, in one or two sentences: what is wrong, and what
@@ -28,10 +30,26 @@ func (b *builder) headline() []string {
 		return []string{"The cluster has not been initialized yet."}
 	case q.Up < q.Needed:
 		return []string{"Writes have stopped.", fmt.Sprintf("%d of %d voters are up, %d are needed.", q.Up, q.Voters, q.Needed)}
+	case b.successor() != "":
+		return []string{"Leadership is moving to " + b.successor() + ".", "Writes wait for a moment."}
 	case st.Leader == nil:
 		return []string{"There is no leader.", "Writes wait for an election."}
 	}
 	return []string{b.trouble(), b.outlook()}
+}
+
+// successor returns the member to which leadership is being transferred, if that transfer is all that the status
+// complains of; otherwise it returns "".
+func (b *builder) successor() string {
+	st := b.good.Status
+	other := func(r api.Reason) bool { return r.Code != "no_leader" && r.Code != "leaders_disagree" }
+	if len(st.Health.Reasons) == 0 || slices.ContainsFunc(st.Health.Reasons, other) {
+		return ""
+	}
+	if request := b.journal.transferRequest(st.At); request != nil {
+		return request.fields.Name
+	}
+	return ""
 }
 
 // trouble says what is most wrong.
@@ -117,6 +135,11 @@ func shardsTrouble(st *api.Status) string {
 		}
 	}
 	switch n := len(st.Shards); {
+	case len(st.Health.Reasons) > 0: // a reason that no row shows, possibly of a newer version
+		r := st.Health.Reasons[0]
+		return cmp.Or(r.Member, "The cluster") + " has a problem: " + plainCode(r.Code) + "."
+	case st.Health.Level != api.HealthOK:
+		return "The health of the cluster is " + words.Or(st.Health.Level) + "."
 	case n > 0 && short > 0: // they have enough copies, and get another one
 		return fmt.Sprintf("All is well: shards %d of %d, %d moving.", n-missing, n, short)
 	case n > 0:

@@ -4,28 +4,43 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
-// links shows which member reaches which other one, in the order of the rows.
+// links shows which member reaches which other one. Rows and columns have one order, that of the table of members,
+// so the diagonal is where a member meets itself. Learners have no column, and their rows come last.
 func (b *builder) links() {
 	st := b.good.Status
-	for i := range st.Regions {
-		if st.Regions[i].Role == api.RoleVoter {
-			b.out.Links.Peers = append(b.out.Links.Peers, st.Regions[i].Name)
+	var voters, others []int
+	for _, i := range b.ordered(b.Order) {
+		if r := &st.Regions[i]; r.Role == api.RoleVoter {
+			voters, b.out.Links.Peers = append(voters, i), append(b.out.Links.Peers, r.Name)
+		} else {
+			others = append(others, i)
 		}
 	}
 	faults := b.faults()
-	for _, i := range b.ordered(b.Order) {
+	for _, i := range append(voters, others...) {
 		row := LinkRow{Name: st.Regions[i].Name}
 		for _, peer := range b.out.Links.Peers {
 			mark := linkMark(&st.Regions[i], peer, faults)
 			if b.out.Old && mark != MarkNone {
 				mark = MarkUnknown
 			}
-			row.Marks = append(row.Marks, mark)
+			row.Marks, row.Trips = append(row.Marks, mark), append(row.Trips, trip(&st.Regions[i], peer, mark))
 		}
 		b.out.Links.Rows = append(b.out.Links.Rows, row)
 	}
+}
+
+// trip returns the round trip time of a link that works, or "".
+func trip(r *api.Region, peer string, mark Mark) string {
+	for _, l := range r.Links {
+		if l.Peer == peer && l.RTTMS != nil && (mark == MarkUp || mark == MarkSlow) {
+			return words.AgeOf(l.RTTMS)
+		}
+	}
+	return ""
 }
 
 // linkMark is how a member reaches a peer.

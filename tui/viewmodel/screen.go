@@ -140,6 +140,7 @@ type Links struct {
 type LinkRow struct {
 	Name  string
 	Marks []Mark
+	Trips []string // round trip times; empty where the link does not work
 }
 
 // Endpoint is what came of asking one endpoint.

@@ -31,7 +31,8 @@ type State struct {
 	// tracks remember each member, in the order of the good sample's rows.
 	tracks []track
 
-	events []Event // newest first, at most maxEvents
+	journal journal
+	events  []Event // the lines of the journal, newest first
 }
 
 // track is what is remembered of one member.
@@ -71,7 +72,9 @@ func (s State) Failing() int { return s.failing }
 
 // Add folds x into the state. Samples come in the order of their times.
 func (s State) Add(x Sample) State {
-	s.events = merge(s.events, x.Events)
+	if j, changed := s.journal.add(x.Events); changed {
+		s.journal, s.events = j, j.lines(cmp.Or(x.Status, s.good.Status))
+	}
 	s.tried = x
 	if x.Status == nil {
 		s.failing++
@@ -98,6 +101,7 @@ func (s State) At(kept []Sample, t time.Time) State {
 			then = then.Add(x)
 		}
 	}
+	then.journal = s.journal
 	for i, e := range s.events {
 		if !e.At.After(t) {
 			then.events = s.events[i:]

@@ -185,7 +185,7 @@ func TestBuild_FaultsOfTheOtherSide(t *testing.T) {
 	for _, r := range got.Links.Rows {
 		marks[r.Name] = r.Marks
 	}
-	if want := []viewmodel.Mark{viewmodel.MarkNone, viewmodel.MarkCut, viewmodel.MarkUp}; !slices.Equal(marks["us-east"], want) {
+	if want := []viewmodel.Mark{viewmodel.MarkCut, viewmodel.MarkNone, viewmodel.MarkUp}; !slices.Equal(marks["us-east"], want) {
 		t.Errorf("links of us-east %v, want %v", marks["us-east"], want)
 	}
 }

@@ -234,8 +234,8 @@ func reseed() []viewmodel.Sample {
 	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
 	event(s, 33, "us-east", "peer_lost", "warn", "lost the stream to eu-west", `{"name":"eu-west"}`)
 	event(s, 33, "us-west", "peer_lost", "warn", "lost the stream to eu-west", `{"name":"eu-west"}`)
-	event(s, 38, "eu-north", "reseed_required", "warn", "will be installed again: operator", `{}`)
-	event(s, 20, "us-east", "member_added", "info", "sa-east is a member now, a learner", `{}`)
+	event(s, 38, "eu-north", "reseed_required", "warn", "needs new data from another member (operator)", `{"reason":"operator"}`)
+	event(s, 20, "us-east", "member_added", "info", "sa-east joined as member 6", `{"id":"6","name":"sa-east"}`)
 	return s
 }
 

@@ -1,0 +1,90 @@
+package viewmodel
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// line returns a report in an operator's words: it stands under the member that it is about, with names instead of
+// member ids and sizes in binary units. ok is false if an operator needs no line. Unknown kinds keep their text.
+func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
+	e = Event{At: r.At, Member: r.Member, Text: r.Text, fact: r.Fact}
+	switch r.Level {
+	case "warn":
+		e.Severity = Warn
+	case "error":
+		e.Severity = Crit
+	}
+	f := &r.fields
+	about := func(text string) {
+		if e.Member, e.Text = f.Name, text; f.Name == "" {
+			e.Member = j.nameOf(f.ID, st)
+		}
+	}
+	switch r.Kind {
+	case "state_changed":
+		return e, false
+	case "leader_lost", "peer_lost":
+		about("")
+		return e.lostBy(r.Member), !j.expected(r, st)
+	case "leader_elected":
+		about(fmt.Sprintf("elected leader of term %d", f.Term))
+		if j.transferred(f.Term-1, r.At) {
+			e.Text = fmt.Sprintf("leads term %d after a planned transfer", f.Term)
+		}
+	case "started":
+		if f.Version != nil {
+			e.Text = fmt.Sprintf("started, version %v", f.Version)
+		}
+	case "stopping":
+		e.Text = "was shut down"
+	case "fault_begun":
+		e.Text = fmt.Sprintf("drill fault %s began, for %s at most", f.ID, time.Duration(f.Duration)*time.Millisecond)
+	case "fault_ended":
+		e.Text = fmt.Sprintf("drill fault %s is over", f.ID)
+	case "joined":
+		e.Text = fmt.Sprintf("joined with %s of data from %s", words.Bytes(f.Bytes), j.nameOf(f.From, st))
+	case "installed":
+		e.Text = fmt.Sprintf("reseeded with %s from %s", words.Bytes(f.Bytes), j.nameOf(f.From, st))
+	case "reseed_required":
+		if f.Reason == "operator" {
+			e.Text, e.Severity = "gets new data, as requested", Info
+		} else if f.Reason != "" {
+			e.Text = "needs new data: " + plainCode(f.Reason)
+		}
+	case "member_added":
+		about("was added as a learner")
+		if f.Replaces != "" && f.Replaces != "0" {
+			e.Text += ", to replace " + j.nameOf(f.Replaces, st)
+		}
+	case "member_promoted":
+		about("became a voter")
+	case "member_removed":
+		about("was removed")
+	case "learner_expired":
+		about("was removed because it never connected")
+	case "removal_given_up":
+		about("has not confirmed its removal")
+	case "removed":
+		e.Text, e.Severity = "confirmed its removal", Info
+	case "recovered":
+		e.Text = "the cluster was recovered from its disk, without " + list(f.Lost, 3)
+	case "operation_started":
+		what := strings.TrimSpace(f.Verb + " " + f.Name)
+		if st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == f.Name }) {
+			e.Member, what = f.Name, f.Verb
+		}
+		if what == "promote" {
+			what = "transfer of leadership"
+		}
+		if e.Text = what + " requested"; r.KeyName != "" {
+			e.Text += " by " + r.KeyName
+		}
+	}
+	return e, true
+}

@@ -1,0 +1,85 @@
+package viewmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// ballot returns the rows of the voters, and how many of the first of them count towards the majority.
+//
+// That number is always Status.Quorum.Up, which the sentence and `tidalctl status` print too. The rows only decide which
+// voters these are, so the picture cannot contradict the text, whichever version of tidald has counted.
+func ballot(st *api.Status) (voters []*api.Region, up int) {
+	for i := range st.Regions {
+		if r := &st.Regions[i]; r.Role == api.RoleVoter {
+			voters = append(voters, r)
+		}
+	}
+	able := func(r *api.Region) bool {
+		return r.Reachable && (r.AppliedIndex != nil || st.ClusterID == "") && (st.Leader == nil || !r.Partitioned)
+	}
+	// Without a leader, the status counts the side of the voter that most of the others reach.
+	var side []*api.Region
+	for _, pivot := range voters {
+		if !able(pivot) {
+			continue
+		}
+		with := slices.DeleteFunc(slices.Clone(voters), func(r *api.Region) bool {
+			return !able(r) || st.Leader == nil && (drops(r, pivot) || drops(pivot, r))
+		})
+		if len(with) > len(side) {
+			side = with
+		}
+	}
+	doubt := func(r *api.Region) int {
+		switch {
+		case slices.Contains(side, r):
+			return 0
+		case r.Reachable:
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(voters, func(a, b *api.Region) int { return cmp.Compare(doubt(a), doubt(b)) })
+	return voters, min(max(0, st.Quorum.Up), len(voters))
+}
+
+// drops reports whether a drill makes r drop the messages of peer.
+func drops(r, peer *api.Region) bool {
+	return slices.ContainsFunc(r.Faults, func(f api.Fault) bool { return f.Effect == api.FaultDrop && f.Peer == peer.Name })
+}
+
+func (b *builder) quorum() {
+	st, q := b.good.Status, &b.out.Quorum
+	if st.Quorum.Voters == 0 { // not known yet
+		return
+	}
+	q.Up, q.Voters, q.Needed, q.Spare = fmt.Sprint(st.Quorum.Up), fmt.Sprint(st.Quorum.Voters), fmt.Sprint(st.Quorum.Needed), fmt.Sprint(st.Quorum.Spare)
+	q.Majority = st.Quorum.Needed
+	if copies, limits := st.LimitingCopies(); limits {
+		q.Limit = words.ShardCopies(copies)
+	}
+	switch {
+	case st.Quorum.Up < st.Quorum.Needed:
+		q.Severity = Crit
+	case st.Quorum.Spare == 0 && st.Quorum.Voters > 1:
+		q.Severity = Warn
+	}
+	voters, up := ballot(st)
+	for i, r := range voters {
+		v := Voter{Name: r.Name, Mark: MarkDown}
+		switch {
+		case i < up:
+			v.Mark, v.Leads = MarkUp, r.IsLeader
+		case r.Reachable && r.AppliedIndex != nil:
+			v.Mark = MarkCut
+		case r.Reachable && r.ReseedRequired:
+			v.Mark = MarkBusy
+		}
+		q.Cells = append(q.Cells, v)
+	}
+}
