@@ -5,6 +5,7 @@ import "github.com/charmbracelet/lipgloss"
 // Glyphs are what is drawn beside words, each one column wide.
 type Glyphs struct {
 	Up, Down, Cut, Slow, Busy, Unknown string // states of a member or of a link
+	Pass                               string // a check that holds
 	Star                               string // the leader
 
 	Majority string   // marks the majority in the picture of the quorum
@@ -22,13 +23,13 @@ const Levels = 8
 func glyphs(ascii bool) Glyphs {
 	if ascii {
 		return Glyphs{
-			Up: "o", Down: "x", Cut: "/", Slow: "~", Busy: "@", Unknown: "?", Star: "*",
+			Up: "o", Down: "x", Cut: "/", Slow: "~", Busy: "@", Unknown: "?", Star: "*", Pass: "+",
 			Majority: "|", Pointer: ">", Bars: []string{" ", "_", ".", ":", "-", "=", "+", "*", "#"}, Done: "#", To: ".", More: "~", Dot: ", ",
 			Border: lipgloss.ASCIIBorder(),
 		}
 	}
 	return Glyphs{
-		Up: "●", Down: "✕", Cut: "╳", Slow: "▲", Busy: "↓", Unknown: "?", Star: "◆",
+		Up: "●", Down: "✕", Cut: "╳", Slow: "▲", Busy: "↓", Unknown: "?", Star: "◆", Pass: "✓",
 		Majority: "┃", Pointer: "▸", Bars: []string{" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"}, Done: "━", To: "─", More: "…", Dot: " · ",
 		Border: lipgloss.RoundedBorder(),
 	}

@@ -62,8 +62,13 @@ type Theme struct {
 	BadgeOK, BadgeWarn, BadgeCrit Style
 	Voter                         Style // a voter that is up, in the picture of the quorum
 
-	// Rates and Lags colour the rows of a chart, lowest first.
-	Rates, Lags []Style
+	Selected Style // the background of the row at the cursor; see Style.Behind
+
+	// These colour the rows of a chart, lowest first.
+	Rates, Reads, Lags, Errors []Style
+
+	// Median and Tail are the 50th and the 99th percentile in a chart of latencies.
+	Median, Tail Style
 
 	ASCII bool
 	Glyphs
@@ -80,6 +85,14 @@ func (s Style) Render(text string) string {
 	return s.on + text + s.off
 }
 
+// Behind returns a line that has styled parts with the style, a background, behind all of it.
+func (s Style) Behind(line string) string {
+	if s.on == "" {
+		return line
+	}
+	return s.on + strings.ReplaceAll(line, s.off, s.off+s.on) + s.off
+}
+
 // New returns the theme for a terminal.
 func New(o Options) Theme {
 	p := newPalette(o)
@@ -88,7 +101,7 @@ func New(o Options) Theme {
 		OK: p.text("#56b4e9", "#0064a8"), Warn: p.text("#e69f00", "#9a5b00"), Crit: p.bold("#ff7a45", "#b23a00"),
 		Lead: p.bold("#56b4e9", "#0064a8"), Command: p.bold("#f0e442", "#5c4a00"), Strong: p.style(p.NewStyle().Bold(true)),
 		BadgeOK: p.badge("#56b4e9", "#0064a8"), BadgeWarn: p.badge("#e69f00", "#9a5b00"), BadgeCrit: p.badge("#ff7a45", "#b23a00"),
-		Voter: p.voter(o.Colors),
+		Voter: p.voter(o.Colors), Median: p.text("#b9a3f5", "#6a46c2"), Tail: p.text("#62549a", "#c3b3ea"),
 		ASCII: o.ASCII, Glyphs: glyphs(o.ASCII),
 	}
 	for _, c := range [][2]string{{"#2f6f9f", "#8fc3e6"}, {"#3f8fc4", "#4a9bd0"}, {"#56b4e9", "#1f7fc0"}, {"#8fd0f5", "#0064a8"}, {"#c6e8fb", "#004a80"}} {
@@ -96,6 +109,13 @@ func New(o Options) Theme {
 	}
 	for _, c := range [][2]string{{"#56b4e9", "#0064a8"}, {"#e6c200", "#8a7300"}, {"#e69f00", "#9a5b00"}, {"#f08a2c", "#a84a00"}, {"#ff7a45", "#b23a00"}} {
 		t.Lags = append(t.Lags, p.text(c[0], c[1]))
+	}
+	for _, c := range [][2]string{{"#1f7568", "#93d6c8"}, {"#27927f", "#56b9a5"}, {"#35b39b", "#23967f"}, {"#66d1bb", "#007a66"}, {"#a5e8da", "#005c4d"}} {
+		t.Reads = append(t.Reads, p.text(c[0], c[1]))
+	}
+	t.Errors = t.Lags[2:]
+	if o.Colors > Ansi16 { // None of 16 colours is faint enough.
+		t.Selected = p.style(p.NewStyle().Background(p.pick("#262c36", "#e6ebf1")))
 	}
 	return t
 }

@@ -19,28 +19,53 @@ const axis = 6
 
 // area draws values as columns, height rows high, with an axis that ends at a round number, least or more.
 func (f *frame) area(values []float64, height int, least float64, label func(float64) string, colors []theme.Style) []string {
-	top := least
+	top := ceiling(values, least)
+	return f.withAxis(f.bars(values, top, height, func(_, level int) theme.Style { return colors[level*len(colors)/height] }), top, label)
+}
+
+// ceiling returns the round number at which an axis ends, least or more.
+func ceiling(values []float64, least float64) float64 {
 	for _, v := range values {
-		top = max(top, v)
+		least = max(least, v)
 	}
-	top = round(top)
+	return round(least)
+}
+
+// bars draws values as columns, height rows high. style gets a column and the number of rows below the cell.
+func (f *frame) bars(values []float64, top float64, height int, style func(column, level int) theme.Style) []string {
 	rows := make([]string, height)
+	var run []byte // cells of one style
 	for i := range rows {
-		level := height - 1 - i // rows below this one
+		level := height - 1 - i
+		var row strings.Builder
+		var current theme.Style
+		for column, v := range values {
+			n := eighths(v, top, height, level)
+			if s := style(column, level); n > 0 && s != current {
+				row.WriteString(current.Render(string(run)))
+				run, current = run[:0], s
+			}
+			run = append(run, f.Bars[n]...)
+		}
+		row.WriteString(current.Render(string(run)))
+		rows[i], run = row.String(), run[:0]
+	}
+	return rows
+}
+
+// withAxis puts the numbers of an axis that ends at top before the rows of a chart.
+func (f *frame) withAxis(rows []string, top float64, label func(float64) string) []string {
+	for i := range rows {
 		mark := ""
-		switch level {
-		case height - 1:
+		switch {
+		case i == 0:
 			mark = label(top)
-		case 0:
+		case i == len(rows)-1:
 			mark = "0"
-		case height / 2:
-			mark = label(top * float64(level) / float64(height))
+		case i == len(rows)/2 && len(rows) > 4:
+			mark = label(top / 2)
 		}
-		var b strings.Builder
-		for _, v := range values {
-			b.WriteString(f.Bars[eighths(v, top, height, level)])
-		}
-		rows[i] = f.Dim.Render(f.right(mark, axis-1)) + " " + colors[level*len(colors)/height].Render(b.String())
+		rows[i] = f.Dim.Render(f.right(mark, axis-1)) + " " + rows[i]
 	}
 	return rows
 }
@@ -69,14 +94,13 @@ func round(v float64) float64 {
 }
 
 // rateLine draws rates as one line, as high as the highest of them.
-func (f *frame) rateLine(values []float64) string {
-	top := 10.0
-	for _, v := range values {
-		top = max(top, v)
-	}
+func (f *frame) rateLine(values []float64) string { return f.sparkline(values, ceiling(values, 10)) }
+
+// sparkline draws values as one line, in which top fills a cell.
+func (f *frame) sparkline(values []float64, top float64) string {
 	var b strings.Builder
 	for _, v := range values {
-		b.WriteString(f.Bars[eighths(v, round(top), 1, 0)])
+		b.WriteString(f.Bars[eighths(v, top, 1, 0)])
 	}
 	return b.String()
 }
@@ -112,6 +136,9 @@ func perSecond(v float64) string {
 }
 
 func milliseconds(v float64) string {
+	if v < 10 {
+		return perSecond(v) + "ms"
+	}
 	d := time.Duration(v) * time.Millisecond
 	if d >= time.Second && d < 10*time.Second {
 		return strconv.FormatFloat(d.Seconds(), 'g', 2, 64) + "s"

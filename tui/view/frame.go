@@ -13,7 +13,7 @@ const (
 	tinyHeight  = 8
 	narrow      = 60
 	largeWidth  = 110
-	largeHeight = 34 // with the panel "next", which appears when something is wrong, there is room for the rows of five members
+	largeHeight = 33 // with the panel "next", which appears when something is wrong, there is room for the rows of five members
 )
 
 // frame is a frame in the making.
@@ -46,7 +46,7 @@ func HasPlace(p viewmodel.Pane, width, height int) bool {
 	if width < largeWidth || height < largeHeight {
 		return false
 	}
-	return p == viewmodel.PaneLinks || p == viewmodel.PaneDetail && width >= threePanes
+	return p == viewmodel.PaneLinks
 }
 
 // tiny is for what is hardly a screen: the line that says the most, then the members.

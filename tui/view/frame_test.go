@@ -21,8 +21,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files")
 
-// sizes are those at which the layout differs.
-var sizes = [][2]int{{40, 12}, {80, 24}, {120, 40}, {200, 50}, {120, 30}}
+// sizes are those at which the layout differs. The tab bar takes one line of the usual terminals.
+var sizes = [][2]int{{40, 12}, {80, 23}, {120, 39}, {160, 47}, {200, 50}, {120, 30}}
 
 // screen is what a watcher of a scene sees 400 ms after its last sample; of silence, some time later.
 func screen(s scenes.Scene, c viewmodel.Choices) viewmodel.Screen {
@@ -149,7 +149,7 @@ func TestFrame_FitsAnySize(t *testing.T) {
 				// Every size near the limits of a layout; of the others a sample that moves with the scene.
 				for h := 1; h <= 60; h++ {
 					for w := 1; w <= 220; w++ {
-						if near(w, 1, 40, 60, 110, 170) && near(h, 1, 8, 16, 34) || (w+h*3+ci)%397 == 0 {
+						if near(w, 1, 40, 60, 110, 190) && near(h, 1, 8, 16, 33) || (w+h*3+ci)%397 == 0 {
 							fits(t, scene.Name, s, w, h, th)
 						}
 					}
@@ -225,6 +225,16 @@ func TestFrame_ShowsEveryBrokenMember(t *testing.T) {
 func BenchmarkFrame(b *testing.B) {
 	s := screen(scenes.Large(200, 60), viewmodel.Choices{})
 	th := theme.New(theme.Options{Colors: theme.Ansi256})
+	var state viewmodel.State
+	for _, sample := range scenes.Named("calm").Samples {
+		state = state.Add(sample)
+	}
+	b.Run("with build/members=5/160x47", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			view.Frame(viewmodel.Build(state, viewmodel.Choices{}, viewmodel.Setting{Now: state.Good().At, Interval: time.Second}), 160, 47, th)
+		}
+	})
 	b.Run("members=200/120x40", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

@@ -1,112 +1,102 @@
 package view
 
 import (
+	"slices"
 	"strings"
-
-	"github.com/charmbracelet/lipgloss"
-	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// The widths of a large screen's lower panes.
+// The sizes of a large screen's panels.
 const (
-	linksWidth = 56  // at least
-	widestLink = 16  // columns for the name of a member
-	threePanes = 170 // width from which the selected member has its own pane
+	linksWidth  = 44  // at least
+	widestLink  = 12  // columns for the name of a member
+	threePanes  = 190 // width from which the selected member has its own pane
+	leastGauges = 8   // lines for both rows of charts
+	leastBottom = 7
 )
 
-// large draws each part in a panel.
+// large draws each part in a panel. The charts take the lines that the other parts do not need.
 func (f *frame) large() []string {
 	w := f.width
 	if HasPlace(f.Pane, w, f.height) {
 		f.Pane = viewmodel.PaneEvents
 	}
-	answer := f.answer()
-	charts := lipgloss.JoinHorizontal(lipgloss.Top, f.rates(w/2), f.lags(w-w/2))
-	next := ""
-	if f.Next.Command != "" {
-		next = f.panel(pane{"next", f.Dim.Render("y copies the command"), f.advice(w - 4)}, w, 4)
+	lines, next := f.answer(), f.nextPanel()
+	room := f.height - 1 - len(lines) - len(next)
+	members := func(height int) []string {
+		return f.box(pane{"members", f.about(), f.members(w-4, height-2, graphWidth(w))}, w, height)
 	}
-	room := f.height - 1 - height(answer) - height(charts) - height(next)
-	parts := []string{answer, charts}
 	switch {
 	case len(f.Help) > 0:
-		parts = append(parts, f.panel(f.help(), w, room))
+		lines = append(lines, f.box(f.help(), w, room)...)
 	case f.Known == 0:
-		parts = append(parts, f.panel(f.lower(w-4), w, room))
+		lines = append(lines, f.box(f.lower(w-4, room-2), w, room)...)
+	case f.opened() && len(f.Endpoints) == 0:
+		table := min(f.Known+3, room/3)
+		lines = slices.Concat(lines, members(table), f.memberPanels(room-table))
 	default:
-		members := min(f.Known+3, room-8)
-		parts = append(parts, f.panel(pane{"members", f.about(), f.members(w-4, members-2, graphWidth(w))}, w, members), f.bottom(room-members))
+		table := min(f.Known+3, max(8, room-leastBottom-leastGauges-room/8))
+		bottom := min(max(leastBottom, (room-table)*3/10, min(len(f.Links.Rows), 7)+3), room-table-leastGauges)
+		gauges := (room - table - bottom) &^ 1
+		lines = slices.Concat(lines, f.gaugePanels(gauges), members(table), f.bottom(room-table-gauges))
 	}
-	if next != "" {
-		parts = append(parts, next)
-	}
-	return strings.Split(strings.Join(append(parts, f.footer()), "\n"), "\n")
-}
-
-func height(panel string) int {
-	if panel == "" {
-		return 0
-	}
-	return lipgloss.Height(panel)
+	return slices.Concat(lines, next, []string{f.footer()})
 }
 
 // answer is what must be seen first.
-func (f *frame) answer() string {
+func (f *frame) answer() []string {
 	w := f.width - 4
 	badge := f.badge() + "  "
-	leader := f.leader() + f.Dot + "term " + f.Term + f.Dot + "commit " + f.Commit
 	numbers := f.arithmetic()
-	return f.panel(pane{f.cluster(), f.source() + f.Dim.Render(f.Dot) + f.clock(), []string{
-		spread(badge+f.headline(w-ansi.StringWidth(badge)), leader, w),
+	return f.box(pane{f.cluster(), f.source() + f.Dim.Render(f.Dot) + f.clock(), []string{
+		spread(badge+f.headline(w-textWidth(badge)), f.leadership(), w),
 		"",
-		spread(f.voters(w-ansi.StringWidth(numbers)-1), numbers, w),
+		spread(f.voters(w-textWidth(numbers)-1), numbers, w),
 	}}, f.width, 5)
 }
 
-// chartHeight is how many lines a chart has.
-func (f *frame) chartHeight() int { return min(10, 6+max(0, f.height-40)/4) }
-
-func (f *frame) rates(width int) string {
-	rows := f.area(f.Writes.Columns(width-4-axis), f.chartHeight(), 10, perSecond, f.Rates)
-	return f.panel(pane{"writes per second", f.now(f.Writes), rows}, width, len(rows)+2)
-}
-
-func (f *frame) lags(width int) string {
-	rows := f.area(f.Lag.Columns(width-4-axis), f.chartHeight(), flatLag, milliseconds, f.Lags)
-	return f.panel(pane{"worst lag", f.now(f.Lag), rows}, width, len(rows)+2)
-}
-
-func (f *frame) now(c viewmodel.Chart) string {
-	return f.Dim.Render("now ") + f.severity(c.Severity).Render(c.Now) + f.Dim.Render(f.Dot+"5 minutes")
+// nextPanel has the command that helps, beside its reason if both fit into a line; it is empty if there is none.
+func (f *frame) nextPanel() []string {
+	if f.Next.Command == "" {
+		return nil
+	}
+	lines := f.advice(f.width - 4)
+	if textWidth(lines[0]+lines[1]) <= f.width-4 {
+		lines = []string{lines[0] + lines[1]}
+	}
+	return f.box(pane{"next", f.nextKeys(), lines}, f.width, len(lines)+2)
 }
 
 // bottom is the row of panes below the members.
-func (f *frame) bottom(height int) string {
+func (f *frame) bottom(height int) []string {
 	name := f.names(widestLink)
-	right, middle := min(max(linksWidth, name+len(f.Links.Peers)*(name+1)+4), f.width/2), 0
+	right, middle := min(max(linksWidth, f.width/3, name+len(f.Links.Peers)*(name+1)+5), f.width/2), 0
 	if f.width >= threePanes {
-		middle = linksWidth
+		middle = (f.width - right) / 2
 	}
 	left := f.width - right - middle
-	panels := []string{f.panel(f.lower(left-4), left, height)}
+	lines := f.box(f.lower(left-4, height-2), left, height)
 	if middle > 0 {
-		panels = append(panels, f.panel(f.detail(middle-4), middle, height))
+		lines = beside(lines, f.box(f.detail(middle-4), middle, height))
 	}
-	panels = append(panels, f.panel(f.links(right-4), right, height))
-	return lipgloss.JoinHorizontal(lipgloss.Top, panels...)
+	return beside(lines, f.box(f.links(right-4, height-2), right, height))
 }
 
 // panel draws a pane in a border, width columns wide and height lines high.
 func (f *frame) panel(p pane, width, height int) string {
+	return strings.Join(f.box(p, width, height), "\n")
+}
+
+// box is panel as lines. A remark that does not fit beside the title is left out.
+func (f *frame) box(p pane, width, height int) []string {
 	b, inner := f.Border, width-4
 	title := f.Rule.Render(b.TopLeft+b.Top) + " " + f.Title.Render(p.title) + " "
 	remark := f.Rule.Render(b.Top + b.TopRight)
-	if p.remark != "" {
+	if p.remark != "" && textWidth(title)+textWidth(p.remark)+4 <= width {
 		remark = " " + p.remark + " " + remark
 	}
-	gap := width - ansi.StringWidth(title) - ansi.StringWidth(remark)
+	gap := width - textWidth(title) - textWidth(remark)
 	side := f.Rule.Render(b.Left)
 	lines := []string{title + f.Rule.Render(repeat(b.Top, gap)) + remark}
 	for i := range max(0, height-2) {
@@ -116,7 +106,7 @@ func (f *frame) panel(p pane, width, height int) string {
 		}
 		lines = append(lines, side+" "+fill(line, inner)+" "+side)
 	}
-	return strings.Join(append(lines, f.Rule.Render(b.BottomLeft+repeat(b.Bottom, width-2)+b.BottomRight)), "\n")
+	return append(lines, f.Rule.Render(b.BottomLeft+repeat(b.Bottom, width-2)+b.BottomRight))
 }
 
 func repeat(glyph string, n int) string { return strings.Repeat(glyph, max(0, n)) }

@@ -2,9 +2,11 @@ package view
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // column is one column of the members.
@@ -55,17 +57,71 @@ func (f *frame) link(m *viewmodel.Member) theme.Style {
 	return f.OK
 }
 
+// The widths of the table from which it has the usage of each member's machine, and pictures of it.
+const (
+	usageFrom    = 106
+	picturesFrom = 146
+)
+
 // graphWidth is the room for the lag over time, or for how far a reseed is.
 func graphWidth(width int) int {
 	switch {
 	case width < 76:
 		return 0
-	case width < 100:
+	case width < 120:
 		return 10
-	case width < 160:
-		return 25
+	case width < 180:
+		return 15
 	}
-	return 50
+	return 30
+}
+
+// usage draws the cells about a member's machine, or their heads for nil. It is empty if the table is too narrow.
+func (f *frame) usage(m *viewmodel.Member, width, graph int) string {
+	const meter = 10
+	pictures := width >= picturesFrom
+	switch {
+	case width < usageFrom || graph == 0:
+		return ""
+	case m == nil && pictures:
+		return " " + f.cell("CPU", graph+5) + f.right("MEMORY", 10) + f.right("READS/S", 9) + "  " + f.cell("DISK", meter) + f.right("FREE", 9) + " "
+	case m == nil:
+		return f.right("CPU", 5) + f.right("MEMORY", 10) + f.right("DISK FREE", 11) + " "
+	}
+	text, disk := f.dated(theme.Style{}), f.dated(theme.Style{})
+	if m.DiskSeverity != viewmodel.Info {
+		disk = f.dated(f.severity(m.DiskSeverity))
+	}
+	if !pictures {
+		return text.Render(f.right(m.CPU, 5)+f.right(m.Memory, 10)) + disk.Render(f.right(m.DiskFree, 11)) + " "
+	}
+	cpu, used := m.CPUChart().Columns(graph), blank(meter)
+	if m.DiskUsed >= 0 {
+		used = f.progress(m.DiskUsed, meter)
+	}
+	return " " + f.dated(f.Theme.Reads[2]).Render(f.sparkline(cpu, ceiling(cpu, 100))) + text.Render(f.right(m.CPU, 5)+f.right(m.Memory, 10)+f.right(m.Reads, 9)) +
+		"  " + used + disk.Render(f.right(m.DiskFree, 9)) + " "
+}
+
+// routine is what the last column says, in at most room columns, about a member that nothing is wrong with.
+func (f *frame) routine(m *viewmodel.Member, width, room int) string {
+	var parts []string
+	if width < usageFrom && m.CPU != words.Unknown {
+		parts = append(parts, "cpu "+m.CPU, m.Memory)
+	}
+	if m.Uptime != "" {
+		parts = append(parts, "up "+m.Uptime)
+	}
+	if m.Copies > 0 {
+		parts = append(parts, words.Quantity(float64(m.Copies), "shards"))
+	}
+	if m.Version != "" {
+		parts = append(parts, "version "+f.cut(m.Version, 40))
+	}
+	for len(parts) > 0 && textWidth(strings.Join(parts, f.Dot)) > room {
+		parts = parts[:len(parts)-1]
+	}
+	return f.Dim.Render(strings.Join(parts, f.Dot))
 }
 
 // members draws the heads and the rows that fit into height lines, with graph columns for the lag over time.
@@ -73,7 +129,7 @@ func (f *frame) members(width, height, graph int) []string {
 	columns := f.columns(width)
 	var lines []string
 	if width >= narrow {
-		lines = append(lines, f.heads(columns, graph))
+		lines = append(lines, f.heads(columns, graph, width))
 	}
 	for _, i := range visible(len(f.Members), f.Screen.Cursor, height-len(lines)) {
 		lines = append(lines, f.row(columns, graph, i, width))
@@ -84,15 +140,15 @@ func (f *frame) members(width, height, graph int) []string {
 	return lines
 }
 
-func (f *frame) heads(columns []column, graph int) string {
+func (f *frame) heads(columns []column, graph, width int) string {
 	line := "  "
 	for _, c := range columns {
 		line += f.align(c, c.title) + " "
 	}
 	if graph > 0 {
-		line += " " + f.cell("LAG 5 MIN", graph) + " "
+		line += " " + f.cell("LAG "+spanText(f.Span), graph) + " "
 	}
-	return f.Dim.Render(line + " NOW")
+	return f.Dim.Render(line + f.usage(nil, width, graph) + " NOW")
 }
 
 // visible returns which of n rows are shown in room lines: all, or the first one, which is the worst, and those
@@ -146,7 +202,15 @@ func (f *frame) row(columns []column, graph, i, width int) string {
 		}
 		line += " " + picture + " "
 	}
-	return fill(line+" "+color.Render(f.cut(m.Now, width)), width)
+	line += f.usage(m, width, graph) + " "
+	room := width - textWidth(line)
+	if m.Now == "" && graph > 0 {
+		line += f.routine(m, width, room)
+	}
+	if line = fill(line+color.Render(f.cut(m.Now, room)), width); i == f.Screen.Cursor {
+		return f.Selected.Behind(line)
+	}
+	return line
 }
 
 // dated is the style of a cell, or that of old data.

@@ -1,8 +1,6 @@
 package view
 
 import (
-	"github.com/charmbracelet/x/ansi"
-
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -21,34 +19,41 @@ func (p pane) indented() pane {
 }
 
 // lower returns the pane below the members: the one that the user has chosen, or the reason why no member responds.
-func (f *frame) lower(width int) pane {
+func (f *frame) lower(width, height int) pane {
 	switch {
 	case len(f.Endpoints) > 0:
 		return f.endpoints(width)
-	case f.Pane == viewmodel.PaneDetail:
-		return f.detail(width)
 	case f.Pane == viewmodel.PaneLinks:
-		return f.links(width)
+		return f.links(width, height)
 	}
-	return f.events(width)
-}
-
-func (f *frame) events(width int) pane {
-	p := pane{title: "events"}
+	p := pane{title: "events", lines: f.eventLines(f.Events, width, height)}
 	if more, w := f.clean("more: " + f.AllEvents); w < width-14 { // a part of a command is of no use
 		p.remark = f.Dim.Render(more)
 	}
-	name := f.names(max(9, width/6))
-	for _, e := range f.Events {
-		sign := map[viewmodel.Severity]string{viewmodel.Info: " ", viewmodel.Warn: "!", viewmodel.Crit: f.Down}[e.Severity]
-		member := sign + " " + f.name(e.Member, name)
-		if e.Severity != viewmodel.Info {
-			member = f.severity(e.Severity).Render(member)
-		}
-		line := f.Dim.Render(e.At.UTC().Format("15:04:05")) + " " + member + "  "
-		p.lines = append(p.lines, line+f.cut(e.Text, width-ansi.StringWidth(line)))
-	}
 	return p
+}
+
+// eventLines draws the newest events in at most height lines. Long texts are wrapped while there is room for all events.
+func (f *frame) eventLines(events []viewmodel.Event, width, height int) []string {
+	if len(events) == 0 {
+		return []string{f.Dim.Render("nothing has happened recently")}
+	}
+	var lines []string
+	name, spare := f.names(max(9, width/6)), height-len(events)
+	for _, e := range events[:min(len(events), max(0, height))] {
+		member := [...]string{" ", "!", f.Down}[e.Severity] + " " + f.name(e.Member, name)
+		head := f.Dim.Render(e.At.UTC().Format("15:04:05")) + " " + f.severity(e.Severity).Render(member) + "  "
+		indent := textWidth(head)
+		parts := f.wrap(e.Text, width-indent)
+		if len(parts)-1 > spare {
+			parts = []string{f.cut(e.Text, width-indent)}
+		}
+		spare -= len(parts) - 1
+		for _, part := range parts {
+			lines, head = append(lines, head+part), blank(indent)
+		}
+	}
+	return lines
 }
 
 func (f *frame) endpoints(width int) pane {
@@ -64,25 +69,6 @@ func (f *frame) endpoints(width int) pane {
 	return p
 }
 
-func (f *frame) detail(width int) pane {
-	const label = 9
-	if len(f.Detail) == 0 {
-		return pane{title: "no member"}
-	}
-	p := pane{title: f.cut(f.Members[f.Screen.Cursor].Name, width/2)}
-	for _, field := range f.Detail {
-		name := field.Label
-		for _, part := range f.wrap(field.Value, width-label) {
-			if field.Severity != viewmodel.Info {
-				part = f.severity(field.Severity).Render(part)
-			}
-			p.lines = append(p.lines, f.Dim.Render(f.cell(name, label))+part)
-			name = ""
-		}
-	}
-	return p
-}
-
 // names is how much room the names of the members take, at most most: it depends on nothing that changes often.
 func (f *frame) names(most int) int {
 	n := 6
@@ -93,19 +79,21 @@ func (f *frame) names(most int) int {
 	return min(n, most)
 }
 
-// links draws which member reaches which other one: a row for each member, worst first, and a column for each voter.
-func (f *frame) links(width int) pane {
+// links draws which member reaches which other one: a row for each member and a column for each voter, in one order.
+// Round trip times are shown where the columns are wide enough, and the rows are spread over height lines.
+func (f *frame) links(width, height int) pane {
+	const tripWidth = 7
 	p := pane{title: "who reaches whom", remark: f.Dim.Render(f.Slow + " slow  " + f.Down + " lost  " + f.Glyphs.Cut + " cut")}
 	name, peers := f.names(width/4), len(f.Links.Peers)
-	column := max(2, min(name+1, (width-name)/max(1, peers)))
-	head := blank(name)
+	column := max(1, (width-name-1)/max(1, peers)-1)
+	head := blank(name + 1)
 	for _, peer := range f.Links.Peers {
-		head += " " + blank(column-1-len(peer)) + f.name(peer, min(len(peer), column-1))
+		head += " " + f.name(peer, column)
 	}
 	p.lines = append(p.lines, f.Dim.Render(fill(head, width)))
-	for _, row := range f.Links.Rows {
-		line := f.name(row.Name, name)
-		for _, m := range row.Marks {
+	for _, row := range f.Links.Rows[:min(len(f.Links.Rows), max(0, height))] {
+		line := f.name(row.Name, name) + " "
+		for i, m := range row.Marks {
 			style := f.OK
 			switch m {
 			case viewmodel.MarkNone, viewmodel.MarkUnknown:
@@ -115,7 +103,14 @@ func (f *frame) links(width int) pane {
 			case viewmodel.MarkDown, viewmodel.MarkCut:
 				style = f.Crit
 			}
-			line += blank(column-1) + style.Render(f.mark(m))
+			cell := style.Render(f.mark(m))
+			if column >= tripWidth {
+				cell += " " + f.Dim.Render(row.Trips[i])
+			}
+			line += " " + fill(cell, column)
+		}
+		if height > 2*len(f.Links.Rows) {
+			p.lines = append(p.lines, "")
 		}
 		p.lines = append(p.lines, line)
 	}

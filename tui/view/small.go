@@ -10,22 +10,38 @@ import (
 
 // small draws the parts below each other, each under a line with its title.
 func (f *frame) small() []string {
-	lines := f.top()
-	next := f.next()
+	lines, next := f.top(), f.next()
 	room := f.height - len(lines) - len(next) - 1
-	members := f.share(room)
 	switch {
 	case len(f.Help) > 0:
 		lines = append(lines, f.under(f.help().indented(), room)...)
 	case f.Known == 0:
-		lines = append(lines, f.under(f.lower(f.width-2).indented(), room)...)
+		lines = append(lines, f.under(f.lower(f.width-2, room-1).indented(), room)...)
+	case f.opened() && len(f.Endpoints) == 0:
+		lines, next = append(lines, f.memberSections(room+len(next))...), nil
 	default:
-		lines = append(lines, f.under(pane{"members", f.about(), f.members(f.width, members-1, graphWidth(f.width))}, members)...)
+		charts := f.smallCharts(room)
+		room -= len(charts)
+		members := f.share(room)
+		lines = slices.Concat(lines, charts, f.under(pane{"members", f.about(), f.members(f.width, members-1, graphWidth(f.width))}, members))
 		if room > members {
-			lines = append(lines, f.under(f.lower(f.width-2).indented(), room-members)...)
+			lines = append(lines, f.under(f.lower(f.width-2, room-members-1).indented(), room-members)...)
 		}
 	}
 	return append(append(lines, next...), f.footer())
+}
+
+// smallCharts draws the charts as high as room lines allow, after the members and the last events.
+func (f *frame) smallCharts(room int) []string {
+	const events, mostRows = 4, 5
+	spare := room - 2 - min(f.Known, 7)
+	switch {
+	case f.width < narrow || spare < 2:
+		return nil
+	case f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0:
+		return f.gaugeStrips(0)
+	}
+	return f.gaugeStrips(min(max(0, (spare-events)/2-1), mostRows))
 }
 
 // share is how many of room lines the members get: what they need, but for a pane that was opened, and for the last
@@ -37,11 +53,11 @@ func (f *frame) share(room int) int {
 	}
 	switch {
 	case f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0:
-		others = min(9, room/2)
-	case room >= 14:
-		others = 5
+		others = min(9, (room+1)/2)
+	case room >= 13:
+		others = 4
 	}
-	if members = min(members, room-others); room-members < 3 { // too little for a pane
+	if members = min(members, room-others); room-members < 2 { // too little for a pane
 		return room
 	}
 	return members
@@ -50,29 +66,33 @@ func (f *frame) share(room int) int {
 // top is what must be seen first.
 func (f *frame) top() []string {
 	w := f.width
-	leader := " " + f.leader()
 	if w < narrow {
 		lines := []string{spread(" "+f.badge()+" "+f.Quorum.Up+" of "+f.Quorum.Voters+" up"+f.Dot+"can lose "+f.Quorum.Spare, "", w)}
 		for _, sentence := range f.Headline {
 			lines = append(lines, " "+f.cell(sentence, w-1))
 		}
-		return append(lines, spread(leader, f.Writes.Now+" writes/s ", w))
+		return append(lines, spread(" "+f.leader(), f.Writes.Now+" writes/s ", w))
 	}
 	badge := " " + f.badge() + " "
-	graph := min(60, (w-40)/2)
-	rates, lags := f.rateLine(f.Writes.Columns(graph)), f.lagLine(f.Lag.Columns(graph))
 	numbers := f.arithmetic() + " "
 	return []string{
-		spread(badge+f.headline(w-ansi.StringWidth(badge)-1), f.source()+" ", w),
-		spread(" "+f.voters(w-ansi.StringWidth(numbers)-2), numbers, w),
-		spread(leader+f.Dot+"term "+f.Term, f.Dim.Render(f.cluster()+f.Dot)+f.clock()+" ", w),
-		fill(" writes/s "+f.OK.Render(rates)+" "+f.cell(f.Writes.Now, 6)+" worst lag "+f.severity(f.Lag.Severity).Render(lags)+" "+f.Lag.Now, w),
+		spread(badge+f.headline(w-textWidth(badge)-1), f.source()+" ", w),
+		spread(" "+f.voters(w-textWidth(numbers)-2), numbers, w),
+		spread(" "+f.leader()+f.Dot+"term "+f.Term, f.Dim.Render(f.cluster()+f.Dot)+f.clock()+" ", w),
 	}
 }
 
+// leadership says which member leads, and how far the log is.
+func (f *frame) leadership() string {
+	return f.leader() + f.Dim.Render(f.Dot+"term ") + f.Term + f.Dim.Render(f.Dot+"commit ") + f.Commit
+}
+
+// nextKeys says what can be done with the command that helps.
+func (f *frame) nextKeys() string { return f.Dim.Render("y copies the command") }
+
 func (f *frame) leader() string {
 	style := f.Lead
-	if f.Screen.Leader == "none" {
+	if f.Screen.Leader == "none" && f.Severity != viewmodel.Info {
 		style = f.Crit
 	}
 	return "leader " + style.Render(f.cut(f.Screen.Leader, 20))
@@ -101,7 +121,7 @@ func (f *frame) next() []string {
 	if f.Next.Command == "" || f.width < narrow || f.height < 16 {
 		return nil
 	}
-	return f.under(pane{"next", f.Dim.Render("y copies the command"), f.advice(f.width - 2)}.indented(), 3)
+	return f.under(pane{"next", f.nextKeys(), f.advice(f.width - 2)}.indented(), 3)
 }
 
 func (f *frame) advice(width int) []string {

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
@@ -50,9 +51,39 @@ func (f *frame) clean(s string) (string, int) {
 	return s, len(s)
 }
 
+// textWidth returns the number of columns of a finished line. Most of a frame is ASCII, colours, lines and blocks, and
+// segmenting those into graphemes would be most of what a frame costs.
+func textWidth(line string) int {
+	width, inEscape := 0, false
+	for _, r := range line {
+		switch {
+		case inEscape:
+			inEscape = r != 'm'
+		case r == '\x1b':
+			inEscape = true
+		case r <= '~', r == '·', r >= '─' && r <= '◆':
+			width++
+		default:
+			return ansi.StringWidth(line)
+		}
+	}
+	return width
+}
+
+// beside joins blocks of equally many lines from left to right.
+func beside(blocks ...[]string) []string {
+	lines := slices.Clone(blocks[0])
+	for _, block := range blocks[1:] {
+		for i := range min(len(lines), len(block)) {
+			lines[i] += block[i]
+		}
+	}
+	return lines
+}
+
 // fill returns a finished line in exactly width columns.
 func fill(line string, width int) string {
-	w := ansi.StringWidth(line)
+	w := textWidth(line)
 	if w > width {
 		return ansi.Truncate(line, max(0, width), "")
 	}
@@ -62,7 +93,7 @@ func fill(line string, width int) string {
 // spread returns a line of width columns with one part at each end. Where both do not fit, the right one is
 // left out: a reader meets the left one first.
 func spread(left, right string, width int) string {
-	if gap := width - ansi.StringWidth(left) - ansi.StringWidth(right); gap > 0 {
+	if gap := width - textWidth(left) - textWidth(right); gap > 0 {
 		return left + blank(gap) + right
 	}
 	return fill(left, width)

@@ -3,7 +3,6 @@ package viewmodel
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -19,8 +18,9 @@ type builder struct {
 	State
 	Choices
 	Setting
-	age time.Duration // of the good sample
-	out Screen
+	age     time.Duration // of the good sample
+	history *history
+	out     Screen
 }
 
 // Build makes the screen.
@@ -31,12 +31,13 @@ func Build(s State, c Choices, e Setting) Screen {
 		Quorum: Quorum{Up: words.Unknown, Voters: words.Unknown, Needed: words.Unknown, Spare: words.Unknown},
 		Clock:  e.Now.UTC().Format("15:04:05Z"), Mode: e.Mode, Message: e.Message, Keys: e.Keys, Help: e.Help,
 		Order: c.Order.String(), Filter: c.Filter, Typing: c.Filtering, Pane: c.Pane, Cursor: -1, Events: s.events, AllEvents: "tidalctl events",
-		Writes: Chart{Now: words.Unknown, readings: s.writes, sum: mean},
-		Lag:    Chart{Now: words.Unknown, readings: s.worst, sum: slices.Max[[]float64]},
 	}
 	if s.Known() {
 		b.age = max(0, e.Now.Sub(s.good.At))
 		b.out.Old = s.failing > 0 && b.age > 2*e.Interval || b.age > max(maxAge, 3*e.Interval)
+	}
+	b.charts()
+	if s.Known() {
 		b.cluster()
 		b.members()
 		b.links()
@@ -55,6 +56,9 @@ func Build(s State, c Choices, e Setting) Screen {
 func (b *builder) connect(commands func(string) string) {
 	for _, text := range []*string{&b.out.AllEvents, &b.out.Next.Text, &b.out.Next.Command} {
 		*text = commands(*text)
+	}
+	for i := range b.out.Questions {
+		b.out.Questions[i].Detail = commands(b.out.Questions[i].Detail)
 	}
 	for i := range b.out.Detail {
 		b.out.Detail[i].Value = commands(b.out.Detail[i].Value)
@@ -112,32 +116,4 @@ func (b *builder) cluster() {
 		b.out.Level, b.out.Severity = "TRANSFER", Info
 	}
 	b.quorum()
-	b.charts()
-}
-
-const (
-	// rateWindow is how far back the present rate looks: long enough to be steady, short enough to be of now.
-	rateWindow = 5 * time.Second
-
-	// longLag is the lag from which the screen points at it.
-	longLag = 250 * time.Millisecond
-)
-
-func (b *builder) charts() {
-	var rates []float64
-	for _, r := range b.writes {
-		if r.value >= 0 && b.good.At.Sub(r.at) < rateWindow {
-			rates = append(rates, r.value)
-		}
-	}
-	if len(rates) > 0 {
-		b.out.Writes.Now = words.Count(uint64(mean(rates) + 0.5))
-	}
-	if n := len(b.worst); n > 0 && b.worst[n-1].value >= 0 {
-		lag := time.Duration(b.worst[n-1].value) * time.Millisecond
-		b.out.Lag.Now = words.Age(lag)
-		if lag >= longLag {
-			b.out.Lag.Severity = Warn
-		}
-	}
 }

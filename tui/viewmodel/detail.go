@@ -1,7 +1,9 @@
 package viewmodel
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -29,6 +31,15 @@ func (b *builder) detail() {
 		process(r, field)
 	}
 	field("address", "http %s, grpc %s", words.Or(r.HTTPAddr), words.Or(r.GRPCAddr))
+	if len(r.Links) > 0 {
+		field("links", "%s", linksText(r, b.faults()))
+	}
+	if m.Copies > 0 {
+		field("copies", "%s", copiesText(st.Shards, r.Name))
+	}
+	if b.Pane == PaneDetail {
+		b.out.Questions = b.questions(r.Name)
+	}
 	field("more", "tidalctl members show %s", words.Quote(m.Name))
 }
 
@@ -39,6 +50,44 @@ func process(r *api.Region, field func(label, format string, args ...any)) {
 		field("disk", "%s", Disk(*r.Disk))
 	}
 	field("process", "up %s, boot %s, version %s", words.AgeOf(r.UptimeMS), words.CountOf(r.BootEpoch), orUnknown(r.Version))
+}
+
+// linksText says how a member reaches each voter.
+func linksText(r *api.Region, faults []api.Fault) string {
+	var parts []string
+	for _, l := range r.Links {
+		mark := linkMark(r, l.Peer, faults)
+		parts = append(parts, l.Peer+" "+cmp.Or(trip(r, l.Peer, mark), map[Mark]string{MarkCut: "cut", MarkDown: "lost"}[mark], "up"))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// copiesText lists the shards of a member by the state of its copies: "shards 1, 3 ready; shard 2 fetching; 14 MiB".
+func copiesText(shards []api.Shard, member string) string {
+	var states, parts []string
+	numbers, size := map[string][]string{}, int64(0)
+	for _, s := range shards {
+		for _, c := range s.Copies {
+			if c.Member != member {
+				continue
+			}
+			if numbers[c.State] == nil {
+				states = append(states, c.State)
+			}
+			numbers[c.State], size = append(numbers[c.State], fmt.Sprint(s.Shard)), size+c.DiskBytes
+		}
+	}
+	for _, state := range states {
+		noun := "shards "
+		if len(numbers[state]) == 1 {
+			noun = "shard "
+		}
+		parts = append(parts, noun+list(numbers[state], 8)+" "+state)
+	}
+	if size > 0 {
+		parts = append(parts, words.Bytes(size))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // Disk says how much space a disk has.

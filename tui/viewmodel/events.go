@@ -22,6 +22,11 @@ type Event struct {
 	lost []string // the members that lost contact with Member; empty: the event is another one
 }
 
+// Concerns reports whether the event is about a member, or says that another one lost contact with it.
+func (e Event) Concerns(member string) bool {
+	return e.Member == member || slices.Contains(e.lost, member)
+}
+
 const (
 	// maxEvents is how many lines a State keeps: more than a tall screen shows. `tidalctl events` has all.
 	maxEvents = 100

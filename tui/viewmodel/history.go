@@ -28,18 +28,18 @@ func add(readings []reading, r reading) []reading {
 	return append(slices.Clip(readings[first:]), r)
 }
 
-// columns sums readings up in n columns, oldest first, the last of which is of now. A reading is about the
+// columns sums the last span of readings up in n columns, oldest first, the last of which is of now. A reading is about the
 // time since the one before it. Columns are cut at the same moments whatever the time is, so that a chart
 // moves by a whole column and keeps its shape.
-func columns(readings []reading, n int, sum func([]float64) float64) []float64 {
+func columns(readings []reading, n int, span time.Duration, sum func([]float64) float64) []float64 {
 	out := slices.Repeat([]float64{unknown}, n)
 	if len(readings) == 0 || n == 0 {
 		return out
 	}
-	column := func(at time.Time) int { return int(at.UnixNano() / int64(window/time.Duration(n))) }
+	column := func(at time.Time) int { return int(at.UnixNano() / int64(span/time.Duration(n))) }
 	first := column(readings[len(readings)-1].at) - n + 1
 	values := make([][]float64, n)
-	before := column(readings[0].at) - 1
+	before := min(column(readings[0].at)-1, column(readings[0].at.Add(-time.Second)))
 	for _, r := range readings {
 		last := min(column(r.at), first+n-1) // a clock that was set back leaves readings of the future
 		for c := max(min(before+1, last), first); c <= last && r.value >= 0; c++ {
@@ -63,17 +63,7 @@ func mean(values []float64) float64 {
 	return sum / float64(len(values))
 }
 
-// Chart is a value over time, to be drawn with as many columns as there is room for.
-type Chart struct {
-	Now      string
-	Severity Severity
-	readings []reading
-	sum      func([]float64) float64
-}
-
-// Columns returns the last five minutes in n columns, oldest first; a column is negative where nothing is
-// known.
-func (c Chart) Columns(n int) []float64 { return columns(c.readings, n, c.sum) }
+func highest(values []float64) float64 { return slices.Max(values) }
 
 // position is an index of the log, and when the leader's log was there.
 type position struct {
@@ -166,7 +156,3 @@ func (p past) of(name string, row int) []reading {
 	}
 	return out
 }
-
-// Lags returns the member's lag over the last five minutes, in milliseconds, as n columns, oldest first; a
-// column is negative where nothing is known.
-func (m *Member) Lags(n int) []float64 { return columns(m.past.of(m.Name, m.row), n, slices.Max) }

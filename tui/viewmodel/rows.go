@@ -14,6 +14,7 @@ import (
 func (b *builder) members() {
 	st := b.good.Status
 	conditionOf := judge(st)
+	b.history = &history{b.past, b.vitals, b.tried.At, b.out.Span}
 	b.out.Known = len(st.Regions)
 	b.out.Members = make([]Member, 0, len(st.Regions))
 	for _, i := range b.ordered(b.Order) {
@@ -48,7 +49,15 @@ func (b *builder) member(row int, c condition) Member {
 	r, t := &b.good.Status.Regions[row], &b.tracks[row]
 	m := Member{
 		Name: words.Or(r.Name), Role: Role(*r), Leads: r.IsLeader,
-		Severity: c.severity(), Now: b.now(r, t, c), Progress: progress(r, t), past: b.past, row: row,
+		Severity: c.severity(), Now: b.now(r, t, c), Progress: progress(r, t), Usage: b.usage(r), history: b.history, row: row,
+	}
+	if r.UptimeMS != nil && r.Version != nil {
+		m.Uptime, m.Version = uptime(*r.UptimeMS), *r.Version
+	}
+	for _, s := range b.good.Status.Shards {
+		if slices.ContainsFunc(s.Copies, func(c api.ShardCopy) bool { return c.Member == r.Name }) {
+			m.Copies++
+		}
 	}
 	m.Mark, m.Link = link(r, t, c)
 	m.Behind, m.Delay = b.lag(r, t)
@@ -59,6 +68,15 @@ func (b *builder) member(row int, c condition) Member {
 		m.Role = "leader?" // some still follow it
 	}
 	return m
+}
+
+// uptime prints how long a process has run. It leaves out the seconds, which would change every row in every frame.
+func uptime(ms int64) string {
+	d := time.Duration(ms) * time.Millisecond
+	if d < time.Minute {
+		return "<1m"
+	}
+	return strings.TrimSuffix(words.Age(d.Truncate(time.Minute)), "0s")
 }
 
 // asOld marks a number as one that was so when it was last known.

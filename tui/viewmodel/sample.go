@@ -22,6 +22,14 @@ type Sample struct {
 	// Reports are the polls of tabs that ended since the sample before. Only a recording has them.
 	Reports []Report `json:"reports,omitempty"`
 
+	// Vitals are the last five minutes in the first sample, and later the seconds since the sample before, with some
+	// overlap. The series of a member can be shorter than that of the cluster; all end together. nil: they are unknown.
+	Vitals *api.VitalsSeries `json:"vitals,omitempty"`
+
+	// Why has the checks of the member whose detail is open; WhyError says why they are missing.
+	Why      *api.Why `json:"why,omitempty"`
+	WhyError string   `json:"why_error,omitempty"`
+
 	// Err is what the failures were made of; nil in a recording.
 	Err error `json:"-"`
 }

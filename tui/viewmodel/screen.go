@@ -56,7 +56,12 @@ type Screen struct {
 	Clock        string
 	Mode         string
 
-	Writes, Lag Chart // a second; in milliseconds, of the worst member
+	Writes, Reads, Errors     Chart // a second
+	WriteLatency, ReadLatency Latency
+	Lag                       Chart         // of the worst member, in milliseconds, since the first look
+	Backlog                   Chart         // the same in entries, from the vitals; Now is empty without them
+	Unreported                int           // members that reads, errors and latencies do not include
+	Span                      time.Duration // that is worth drawing: five minutes, or less while less is known
 
 	Members []Member
 	Old     bool   // the members are as they were when one last answered
@@ -71,7 +76,8 @@ type Screen struct {
 	AllEvents string     // the command that shows all of them
 	Next      Advice     // the zero Advice: nothing has to be done
 	Links     Links
-	Detail    []Field // of the member at the cursor
+	Detail    []Field    // of the member at the cursor
+	Questions []Question // of that member, while its detail is open
 
 	Typing  bool // the filter
 	Pane    Pane
@@ -126,8 +132,12 @@ type Member struct {
 	// Progress is the progress of a reseed or a promotion, 0 to 1; negative: there is none.
 	Progress float64
 
-	past past // and the last row of this member
-	row  int
+	Usage
+	Uptime, Version string // empty: unknown
+	Copies          int    // of shards
+
+	history *history
+	row     int // in the status
 }
 
 // Links shows which member reaches which other one.

@@ -27,6 +27,7 @@ type State struct {
 	writes []reading // a second
 	worst  []reading // the worst lag of a voter that answers, in milliseconds
 	past   past
+	vitals vitals
 
 	// tracks remember each member, in the order of the good sample's rows.
 	tracks []track
@@ -75,7 +76,7 @@ func (s State) Add(x Sample) State {
 	if j, changed := s.journal.add(x.Events); changed {
 		s.journal, s.events = j, j.lines(cmp.Or(x.Status, s.good.Status))
 	}
-	s.tried = x
+	s.tried, s.vitals = x, s.vitals.add(x.Vitals, x.At)
 	if x.Status == nil {
 		s.failing++
 		s.writes = add(s.writes, reading{x.At, unknown})
@@ -101,7 +102,7 @@ func (s State) At(kept []Sample, t time.Time) State {
 			then = then.Add(x)
 		}
 	}
-	then.journal = s.journal
+	then.journal, then.vitals = s.journal, then.vitals.merge(s.vitals, t) // Not every sample is kept.
 	for i, e := range s.events {
 		if !e.At.After(t) {
 			then.events = s.events[i:]

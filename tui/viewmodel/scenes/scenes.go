@@ -33,7 +33,7 @@ const (
 func All() []Scene {
 	calm := play(Members(5), looks, func(int, *api.Status) {})
 	event(calm, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
-	return []Scene{
+	all := []Scene{
 		{"connecting", nil},
 		{"unreachable", []viewmodel.Sample{silence(0), silence(1)}},
 		{"calm", calm},
@@ -49,6 +49,12 @@ func All() []Scene {
 		{"quarantine", play(Members(5), looks, quarantine)},
 		{"silent", append(play(Members(5), looks, func(int, *api.Status) {}), silence(looks), silence(looks+1))},
 	}
+	for _, s := range all {
+		if s.Name != "quarantine" { // Its members run a version without vitals.
+			measure(s.Samples)
+		}
+	}
+	return all
 }
 
 // Named returns one scene; it panics over a name that is none.
@@ -112,6 +118,7 @@ func Status(names []string, look int) api.Status {
 			Term: new(uint64(42)), LastIndex: &last, DurableIndex: &last, LastSeen: new(at(look)), AppliedWrites: new(written(look)),
 			AgeMS: new(int64(20 * i)), TookMS: new(int64(2)), UptimeMS: new(int64(look*5000 + 134_000)),
 			Ready: new(true), Version: new("0.1.0"), Capabilities: []string{"base"}, BootEpoch: new(uint64(3)),
+			Disk: &api.Disk{TotalBytes: 500 << 30, FreeBytes: uint64(310-23*(i%7)) << 30, ReserveBytes: 1 << 30},
 		}
 		if i >= 5 {
 			r.Role = api.RoleLearner

@@ -1,0 +1,122 @@
+package view
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// opened reports whether the screen shows everything about the member at the cursor.
+func (f *frame) opened() bool { return f.Pane == viewmodel.PaneDetail && len(f.Detail) > 0 }
+
+// detail has the facts about the member at the cursor.
+func (f *frame) detail(width int) pane {
+	const label = 9
+	if len(f.Detail) == 0 {
+		return pane{title: "no member"}
+	}
+	m := &f.Members[f.Screen.Cursor]
+	p := pane{title: f.cut(m.Name, width/2), remark: f.role(m).Render(f.cut(m.Role, 10))}
+	for _, field := range f.Detail {
+		name := field.Label
+		for _, part := range f.wrap(field.Value, width-label) {
+			if field.Severity != viewmodel.Info {
+				part = f.severity(field.Severity).Render(part)
+			}
+			p.lines = append(p.lines, f.Dim.Render(f.cell(name, label))+part)
+			name = ""
+		}
+	}
+	return p
+}
+
+// whyPane has the checks of the member at the cursor. If they do not fit into height lines, those that hold are left out.
+func (f *frame) whyPane(width, height int) pane {
+	const name = 17
+	p := pane{title: "checks"}
+	add := func(c viewmodel.Check, indent int) {
+		mark, style := f.OK.Render(f.Pass), f.Dim
+		if c.Mark != viewmodel.MarkUp {
+			mark = f.Warn.Render(f.mark(c.Mark))
+		}
+		if indent == 0 {
+			style = f.Strong
+		}
+		head, parts := blank(indent)+mark+" "+style.Render(f.cell(c.Name, name-indent))+" ", []string{f.cut(c.Detail, width-name-3)}
+		if c.Mark != viewmodel.MarkUp {
+			parts = f.wrap(c.Detail, width-name-3)
+		}
+		for _, part := range parts {
+			p.lines, head = append(p.lines, head+part), blank(name+3)
+		}
+	}
+	for _, all := range []bool{true, false} {
+		p.lines = nil
+		for _, q := range f.Questions {
+			add(q.Check, 0)
+			for _, c := range q.Checks {
+				if all || c.Mark != viewmodel.MarkUp {
+					add(c, 2)
+				}
+			}
+		}
+		if len(p.lines) <= height {
+			break
+		}
+	}
+	return p
+}
+
+// ownEvents has the events that concern the member at the cursor.
+func (f *frame) ownEvents(width, height int) pane {
+	name := f.Members[f.Screen.Cursor].Name
+	own := slices.DeleteFunc(slices.Clone(f.Events), func(e viewmodel.Event) bool { return !e.Concerns(name) })
+	return pane{title: "its events", lines: f.eventLines(own, width, height)}
+}
+
+// memberPanels draws everything about the member at the cursor in panels, in height lines.
+func (f *frame) memberPanels(height int) []string {
+	const leastChart, leastEvents = 5, 4
+	m := &f.Members[f.Screen.Cursor]
+	left, right := f.width-f.width/2, f.width/2
+	facts, checks := f.detail(left-4), f.whyPane(right-4, height-2)
+
+	factsHeight := min(len(facts.lines)+2, height-leastEvents)
+	rest := height - factsHeight
+	events := f.ownEvents(left-4, rest-2)
+	column := f.box(facts, left, factsHeight)
+	cpu := gauge{title: "processor", now: f.value(m.CPUChart()), chart: m.CPUChart(), least: 10, colors: f.Rates, label: func(v float64) string { return perSecond(v) + "%" }}
+	memory := gauge{title: "memory", now: f.value(m.MemoryChart()), chart: m.MemoryChart(), least: 1 << 20, colors: f.Theme.Reads, label: func(v float64) string { return words.Compact(uint64(v)) }}
+	checksHeight := len(checks.lines) + 2
+	if charts := height - checksHeight; charts >= leastChart && rest-max(leastEvents, len(events.lines)+2) < leastChart {
+		usage := beside(f.gaugePanel(cpu, right-right/2, charts), f.gaugePanel(memory, right/2, charts))
+		return beside(append(column, f.box(events, left, rest)...), append(f.box(checks, right, checksHeight), usage...))
+	}
+	other := f.box(checks, right, height)
+	charts := rest - max(leastEvents, len(events.lines)+2)
+	switch {
+	case charts < leastChart:
+		charts = 0
+	case height-checksHeight >= leastChart:
+		column = append(column, f.gaugePanel(cpu, left, charts)...)
+		other = append(f.box(checks, right, checksHeight), f.gaugePanel(memory, right, height-checksHeight)...)
+	default:
+		column = append(column, beside(f.gaugePanel(cpu, left-left/2, charts), f.gaugePanel(memory, left/2, charts))...)
+	}
+	return beside(append(column, f.box(events, left, rest-charts)...), other)
+}
+
+// memberSections draws the same under rules, for a small screen.
+func (f *frame) memberSections(height int) []string {
+	width := f.width - 2
+	facts := f.detail(width)
+	checks := f.whyPane(width, height-len(facts.lines)-5)
+	checksHeight := min(len(checks.lines)+1, max(height/2, height-len(facts.lines)-4))
+	factsHeight := min(len(facts.lines)+1, height-checksHeight)
+	rest := height - factsHeight - checksHeight
+	if rest < 2 { // too little for the events
+		checksHeight, rest = checksHeight+rest, 0
+	}
+	return slices.Concat(f.under(facts.indented(), factsHeight), f.under(checks.indented(), checksHeight), f.under(f.ownEvents(width, rest-1).indented(), rest))
+}

@@ -1,0 +1,211 @@
+package viewmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const (
+	// rateWindow is how far back the present rate looks: long enough to be steady, short enough to be of now.
+	rateWindow = 5 * time.Second
+
+	// longLag is the lag from which the screen points at it.
+	longLag = 250 * time.Millisecond
+)
+
+// Chart is a value over time, to be drawn with as many columns as there is room for.
+type Chart struct {
+	Now      string
+	Severity Severity
+	readings []reading
+	sum      func([]float64) float64
+	span     time.Duration // 0: the whole window
+}
+
+// Columns returns the last five minutes, or the span given to Last, in n columns, oldest first; a column is negative
+// where nothing is known.
+func (c Chart) Columns(n int) []float64 { return columns(c.readings, n, cmp.Or(c.span, window), c.sum) }
+
+// Step returns the time that each of n columns covers.
+func (c Chart) Step(n int) time.Duration { return cmp.Or(c.span, window) / time.Duration(max(1, n)) }
+
+// Last returns the chart of the newest span of time.
+func (c Chart) Last(span time.Duration) Chart {
+	c.span = span
+	return c
+}
+
+// Latency is the time that requests take, in milliseconds. Now is "-" while there are no requests.
+type Latency struct{ P50, P99 Chart }
+
+// charts makes the charts from the vitals of the members. Writes and lag can also be derived from the statuses, which is
+// all that earlier versions of tidald, and recordings of them, offer.
+func (b *builder) charts() {
+	o := &b.out
+	o.Writes = b.rate(splice(b.vitals.readings("", writesOf), b.writes))
+	o.Reads, o.Errors = b.rate(b.series("", readsOf)), b.rate(b.series("", errorsOf))
+	if o.Errors.Now != words.Unknown && o.Errors.Now != "0" {
+		o.Errors.Severity = Warn
+	}
+	o.WriteLatency = b.latency(func(v *api.Vitals) *api.Latency { return v.WriteLatency })
+	o.ReadLatency = b.latency(func(v *api.Vitals) *api.Latency { return v.ReadLatency })
+	if v := b.present("", readsOf); v != nil {
+		o.Unreported = v.Unreported
+	}
+
+	o.Lag = Chart{Now: words.Unknown, readings: b.worst, sum: highest}
+	if n := len(b.worst); n > 0 && b.worst[n-1].value >= 0 && !o.Old {
+		lag := time.Duration(b.worst[n-1].value) * time.Millisecond
+		if o.Lag.Now = words.Age(lag); lag >= longLag {
+			o.Lag.Severity = Warn
+		}
+	}
+	if v := b.present("", lagOf); v != nil {
+		o.Backlog = Chart{Now: words.Count(*v.LagEvents), Severity: o.Lag.Severity, readings: b.series("", lagOf), sum: highest}
+	}
+
+	// The charts of a cluster that has just started would be almost empty if they covered five minutes.
+	o.Span = window
+	if r := o.Writes.readings; len(r) > 0 {
+		for _, span := range []time.Duration{3 * time.Minute, 2 * time.Minute, time.Minute, 30 * time.Second} {
+			if r[len(r)-1].at.Sub(r[0].at) < span*3/2 {
+				o.Span = span
+			}
+		}
+	}
+}
+
+// splice returns the vitals, with the readings of statuses for the time before them and, if they have ended, after them.
+func splice(vitals, looks []reading) []reading {
+	if len(vitals) == 0 {
+		return looks
+	}
+	first, last := vitals[0].at, vitals[len(vitals)-1].at
+	before := slices.DeleteFunc(slices.Clone(looks), func(r reading) bool { return !r.at.Before(first) })
+	if n := len(looks); n == 0 || looks[n-1].at.Sub(last) <= vitalsDelay {
+		return append(before, vitals...)
+	}
+	return slices.Concat(before, vitals, slices.DeleteFunc(slices.Clone(looks), func(r reading) bool { return !r.at.After(last) }))
+}
+
+// series returns the readings of one value up to the newest look, so that vitals that have ended move to the left.
+func (b *builder) series(member string, pick measure) []reading {
+	return untilNow(b.vitals.readings(member, pick), b.tried.At)
+}
+
+func untilNow(readings []reading, now time.Time) []reading {
+	if n := len(readings); n > 0 && now.Sub(readings[n-1].at) > vitalsDelay {
+		return append(readings, reading{now, unknown})
+	}
+	return readings
+}
+
+// present returns the vitals that have the present value of a measure, or nil.
+func (b *builder) present(member string, pick measure) *api.Vitals {
+	if b.out.Old {
+		return nil
+	}
+	return b.vitals.latest(member, b.good.At, pick)
+}
+
+// rate makes the chart of a count per second.
+func (b *builder) rate(readings []reading) Chart {
+	c := Chart{Now: words.Unknown, readings: readings, sum: mean}
+	var recent []float64
+	for _, r := range readings {
+		if r.value >= 0 && b.good.At.Sub(r.at) < rateWindow {
+			recent = append(recent, r.value)
+		}
+	}
+	if len(recent) > 0 && !b.out.Old {
+		rate := mean(recent)
+		if c.Now = words.Count(uint64(rate + 0.5)); rate > 0 && rate < 1 { // A single error is not rounded away.
+			c.Now = fmt.Sprintf("%.1f", max(rate, 0.1))
+		}
+	}
+	return c
+}
+
+func (b *builder) latency(of func(*api.Vitals) *api.Latency) Latency {
+	chart := func(pick measure, sum func([]float64) float64) Chart {
+		c := Chart{Now: words.Unknown, readings: b.series("", pick), sum: sum}
+		if v := b.present("", pick); v != nil {
+			c.Now = Milliseconds(pick(v))
+		} else if b.present("", readsOf) != nil {
+			c.Now = "-"
+		}
+		return c
+	}
+	p50, p99 := percentiles(of)
+	return Latency{chart(p50, mean), chart(p99, highest)}
+}
+
+// Milliseconds prints a latency in at most five characters for all usual values: 0.4ms, 14ms, 1.2s.
+func Milliseconds(ms float64) string {
+	if ms < 9.95 {
+		return fmt.Sprintf("%.1fms", max(ms, 0.1))
+	}
+	return words.Age(time.Duration(ms+0.5) * time.Millisecond)
+}
+
+// Usage is what a member uses of its machine. An unknown value is "?".
+type Usage struct {
+	CPU, Memory, Reads string
+	DiskFree           string
+	DiskUsed           float64 // the part of the disk, 0 to 1; negative: unknown
+	DiskSeverity       Severity
+}
+
+func (b *builder) usage(r *api.Region) Usage {
+	u := Usage{CPU: words.Unknown, Memory: words.Unknown, Reads: words.Unknown, DiskFree: words.Unknown, DiskUsed: unknown}
+	if !r.Reachable {
+		return u
+	}
+	if v := b.present(r.Name, cpuOf); v != nil {
+		u.CPU = fmt.Sprintf("%.0f%%", *v.CPUPercent)
+	}
+	if v := b.present(r.Name, memoryOf); v != nil {
+		u.Memory = words.Bytes(int64(*v.MemoryBytes))
+	}
+	if v := b.present(r.Name, readsOf); v != nil {
+		u.Reads = words.Count(v.Reads)
+	}
+	if d := r.Disk; d != nil && d.TotalBytes > 0 {
+		u.DiskFree, u.DiskUsed = words.Bytes(int64(d.FreeBytes)), 1-min(1, float64(d.FreeBytes)/float64(d.TotalBytes))
+		if d.Full || d.FreeBytes < 2*d.ReserveBytes {
+			u.DiskSeverity = Warn
+		}
+	}
+	return u
+}
+
+// CPUChart returns the member's processor time, in percent of one core.
+func (m *Member) CPUChart() Chart { return m.chart(m.CPU, cpuOf) }
+
+// MemoryChart returns the member's resident memory, in bytes.
+func (m *Member) MemoryChart() Chart { return m.chart(m.Memory, memoryOf) }
+
+func (m *Member) chart(now string, pick measure) Chart {
+	return Chart{Now: now, readings: untilNow(m.history.vitals.readings(m.Name, pick), m.history.now), sum: mean, span: m.history.span}
+}
+
+// Lags returns the member's lag over Screen.Span as n columns, oldest first; a column is negative where nothing is known.
+// The lag is in milliseconds. Before the first look it is in entries, because the vitals of a member have no other.
+func (m *Member) Lags(n int) []float64 {
+	looks, earlier := m.history.past.of(m.Name, m.row), m.history.vitals.readings(m.Name, lagOf)
+	earlier = slices.DeleteFunc(earlier, func(r reading) bool { return len(looks) > 0 && !r.at.Before(looks[0].at) })
+	return columns(append(earlier, looks...), n, m.history.span, highest)
+}
+
+// history is what the charts of members are made of when they are drawn, for most rows of a large cluster are not.
+type history struct {
+	past   past
+	vitals vitals
+	now    time.Time
+	span   time.Duration
+}
