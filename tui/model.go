@@ -271,7 +271,7 @@ func (m model) lookAfter(d time.Duration) tea.Cmd {
 
 func (m model) look() tea.Cmd {
 	return m.do(func(ctx context.Context) tea.Msg {
-		sample, err := m.opts.Source.Look(ctx)
+		sample, err := m.opts.Source.Look(m.withOpened(ctx))
 		if ctx.Err() != nil {
 			return nil
 		}

@@ -11,6 +11,7 @@
 package theme
 
 import (
+	"fmt"
 	"io"
 	"strings"
 
@@ -67,8 +68,9 @@ type Theme struct {
 	// These colour the rows of a chart, lowest first.
 	Rates, Reads, Lags, Errors []Style
 
-	// Median and Tail are the 50th and the 99th percentile in a chart of latencies.
-	Median, Tail Style
+	// Median and Tail are the 50th and the 99th percentile in a chart of latencies. MedianInTail is for the cell
+	// in which they meet.
+	Median, Tail, MedianInTail Style
 
 	ASCII bool
 	Glyphs
@@ -96,22 +98,20 @@ func (s Style) Behind(line string) string {
 // New returns the theme for a terminal.
 func New(o Options) Theme {
 	p := newPalette(o)
+	median, tail := [2]string{"#b9a3f5", "#6a46c2"}, [2]string{"#5b4e91", "#c3b3ea"}
 	t := Theme{
 		Dim: p.text("#7d8794", "#6a7380"), Title: p.bold("#9fb3c8", "#3b556f"), Rule: p.text("#3d4957", "#b6c0cb"),
 		OK: p.text("#56b4e9", "#0064a8"), Warn: p.text("#e69f00", "#9a5b00"), Crit: p.bold("#ff7a45", "#b23a00"),
 		Lead: p.bold("#56b4e9", "#0064a8"), Command: p.bold("#f0e442", "#5c4a00"), Strong: p.style(p.NewStyle().Bold(true)),
 		BadgeOK: p.badge("#56b4e9", "#0064a8"), BadgeWarn: p.badge("#e69f00", "#9a5b00"), BadgeCrit: p.badge("#ff7a45", "#b23a00"),
-		Voter: p.voter(o.Colors), Median: p.text("#b9a3f5", "#6a46c2"), Tail: p.text("#62549a", "#c3b3ea"),
+		Voter: p.voter(o.Colors), Median: p.text(median[0], median[1]), Tail: p.text(tail[0], tail[1]),
 		ASCII: o.ASCII, Glyphs: glyphs(o.ASCII),
 	}
-	for _, c := range [][2]string{{"#2f6f9f", "#8fc3e6"}, {"#3f8fc4", "#4a9bd0"}, {"#56b4e9", "#1f7fc0"}, {"#8fd0f5", "#0064a8"}, {"#c6e8fb", "#004a80"}} {
-		t.Rates = append(t.Rates, p.text(c[0], c[1]))
-	}
+	t.Rates = p.ramp([2]int{0x23587f, 0x7fcbf7}, [2]int{0xa5cfec, 0x0064a8})
+	t.Reads = p.ramp([2]int{0x1a6156, 0x62d9c0}, [2]int{0xa3dccf, 0x007a66})
+	t.MedianInTail = p.style(p.NewStyle().Foreground(p.pick(median[0], median[1])).Background(p.pick(tail[0], tail[1])))
 	for _, c := range [][2]string{{"#56b4e9", "#0064a8"}, {"#e6c200", "#8a7300"}, {"#e69f00", "#9a5b00"}, {"#f08a2c", "#a84a00"}, {"#ff7a45", "#b23a00"}} {
 		t.Lags = append(t.Lags, p.text(c[0], c[1]))
-	}
-	for _, c := range [][2]string{{"#1f7568", "#93d6c8"}, {"#27927f", "#56b9a5"}, {"#35b39b", "#23967f"}, {"#66d1bb", "#007a66"}, {"#a5e8da", "#005c4d"}} {
-		t.Reads = append(t.Reads, p.text(c[0], c[1]))
 	}
 	t.Errors = t.Lags[2:]
 	if o.Colors > Ansi16 { // None of 16 colours is faint enough.
@@ -141,6 +141,24 @@ func (p palette) pick(dark, light string) lipgloss.Color {
 
 func (p palette) text(dark, light string) Style {
 	return p.style(p.NewStyle().Foreground(p.pick(dark, light)))
+}
+
+// ramp returns a gradient from one RGB colour to another.
+func (p palette) ramp(dark, light [2]int) []Style {
+	const steps = 12
+	mix := func(ends [2]int, step int) string {
+		color := "#"
+		for shift := 16; shift >= 0; shift -= 8 {
+			from, to := ends[0]>>shift&0xff, ends[1]>>shift&0xff
+			color += fmt.Sprintf("%02x", from+(to-from)*step/(steps-1))
+		}
+		return color
+	}
+	styles := make([]Style, steps)
+	for i := range styles {
+		styles[i] = p.text(mix(dark, i), mix(light, i))
+	}
+	return styles
 }
 
 func (p palette) bold(dark, light string) Style {

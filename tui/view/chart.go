@@ -20,7 +20,7 @@ const axis = 6
 // area draws values as columns, height rows high, with an axis that ends at a round number, least or more.
 func (f *frame) area(values []float64, height int, least float64, label func(float64) string, colors []theme.Style) []string {
 	top := ceiling(values, least)
-	return f.withAxis(f.bars(values, top, height, func(_, level int) theme.Style { return colors[level*len(colors)/height] }), top, label)
+	return f.withAxis(f.gradient(values, top, height, colors), top, label)
 }
 
 // ceiling returns the round number at which an axis ends, least or more.
@@ -31,17 +31,44 @@ func ceiling(values []float64, least float64) float64 {
 	return round(least)
 }
 
-// bars draws values as columns, height rows high. style gets a column and the number of rows below the cell.
-func (f *frame) bars(values []float64, top float64, height int, style func(column, level int) theme.Style) []string {
+// gradient draws values as columns whose colour changes with the height. A value of 0 is a faint line.
+func (f *frame) gradient(values []float64, top float64, height int, colors []theme.Style) []string {
+	return f.bars(len(values), height, func(column, level int) (int, theme.Style) {
+		n := eighths(values[column], top, height, level)
+		if values[column] == 0 {
+			return n, f.Rule
+		}
+		return n, colors[(2*level+1)*len(colors)/(2*height)]
+	})
+}
+
+// percentiles draws the medians in front of the tails. Without colours, a notch in each column marks the median.
+func (f *frame) percentiles(medians, tails []float64, top float64, height int) []string {
+	return f.bars(len(tails), height, func(column, level int) (int, theme.Style) {
+		median, tail := eighths(medians[column], top, height, level), eighths(tails[column], top, height, level)
+		switch {
+		case height == 1 || median == 0:
+			return tail, f.Tail
+		case tail == theme.Levels && median < tail:
+			return median, f.MedianInTail
+		case 2*median < tail:
+			return tail, f.Tail
+		}
+		return tail, f.Median
+	})
+}
+
+// bars draws a chart. cell gets a column and the number of rows below, and returns how many eighths are filled.
+func (f *frame) bars(width, height int, cell func(column, level int) (int, theme.Style)) []string {
 	rows := make([]string, height)
 	var run []byte // cells of one style
 	for i := range rows {
 		level := height - 1 - i
 		var row strings.Builder
 		var current theme.Style
-		for column, v := range values {
-			n := eighths(v, top, height, level)
-			if s := style(column, level); n > 0 && s != current {
+		for column := range width {
+			n, s := cell(column, level)
+			if s != current && (n > 0 || current == f.MedianInTail) { // Only a background shows in an empty cell.
 				row.WriteString(current.Render(string(run)))
 				run, current = run[:0], s
 			}

@@ -149,7 +149,7 @@ func TestFrame_FitsAnySize(t *testing.T) {
 				// Every size near the limits of a layout; of the others a sample that moves with the scene.
 				for h := 1; h <= 60; h++ {
 					for w := 1; w <= 220; w++ {
-						if near(w, 1, 40, 60, 110, 190) && near(h, 1, 8, 16, 33) || (w+h*3+ci)%397 == 0 {
+						if near(w, 1, 40, 60, 110, 150) && near(h, 1, 8, 16, 33) || (w+h*3+ci)%397 == 0 {
 							fits(t, scene.Name, s, w, h, th)
 						}
 					}

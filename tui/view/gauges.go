@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,14 +36,14 @@ func (f *frame) gauges() [2][3]gauge {
 	latency := func(name string, l viewmodel.Latency) gauge {
 		tail := f.Dim.Render("p99 ") + f.value(l.P99)
 		return gauge{
-			title: name + " latency", short: name, now: f.Median.Render("p50 ") + f.value(l.P50) + " " + tail, brief: tail, note: partial,
+			title: name + " latency", short: name, now: f.Median.Render("p50 ") + f.value(l.P50) + " " + tail, brief: tail,
 			chart: l.P99, median: &l.P50, least: 1, label: milliseconds,
 		}
 	}
 	lag := gauge{title: "worst lag", short: "lag", now: f.value(f.Lag), chart: f.Lag, least: flatLag, label: milliseconds, colors: f.Lags}
 	if f.Backlog.Now != "" {
 		lag.chart, lag.label = f.Backlog, perSecond
-		lag.now, lag.brief = f.value(f.Backlog)+f.Dim.Render(" entries"+f.Dot)+f.value(f.Lag), f.value(f.Backlog)+f.Dim.Render(" entries")
+		lag.now = f.value(f.Backlog) + f.Dim.Render(" entries")
 	}
 	if lag.chart.Severity == viewmodel.Info { // A lag that needs no attention is not orange, however small the axis is.
 		lag.colors = f.Rates
@@ -75,20 +76,9 @@ func (f *frame) plot(g gauge, width, height int) (rows []string, top float64) {
 		rows[(height-1)/2] = f.Dim.Render(f.cell(blank((width-len(text))/2)+text, width))
 		return rows, top
 	case g.median != nil:
-		median := g.median.Last(f.Span).Columns(width)
-		return f.bars(values, top, height, func(column, level int) theme.Style {
-			if 2*eighths(median[column], top, height, level) >= max(1, eighths(values[column], top, height, level)) {
-				return f.Median
-			}
-			return f.Tail
-		}), top
+		return f.percentiles(g.median.Last(f.Span).Columns(width), values, top, height), top
 	}
-	return f.bars(values, top, height, func(column, level int) theme.Style {
-		if values[column] == 0 {
-			return f.Rule
-		}
-		return g.colors[(2*level+1)*len(g.colors)/(2*height)]
-	}), top
+	return f.gradient(values, top, height, g.colors), top
 }
 
 // gaugePanel draws a gauge with its axis in a border, whose lower edge says how far back it reaches.
@@ -121,15 +111,23 @@ func spanText(span time.Duration) string {
 	return fmt.Sprintf("%.0fm", span.Minutes())
 }
 
-// gaugePanels draws all gauges of the cluster in panels, in height lines.
-func (f *frame) gaugePanels(height int) []string {
-	var lines []string
-	third := f.width / 3
-	for i, row := range f.gauges() {
-		h := (height + 1 - i) / 2
-		lines = append(lines, beside(f.gaugePanel(row[0], f.width-2*third, h), f.gaugePanel(row[1], third, h), f.gaugePanel(row[2], third, h))...)
+// gaugePanels draws all gauges of the cluster in panels, in height lines. Errors and lag are flat lines most of the time, so
+// if links is not 0, they give up most of their column to the matrix, which is that wide.
+func (f *frame) gaugePanels(height, links int) []string {
+	g, upper := f.gauges(), height/2
+	third := cmp.Or(links, f.width/3)
+	second := (f.width - third) / 2
+	column := func(i, width, upper, lower int) []string {
+		return append(f.gaugePanel(g[0][i], width, upper), f.gaugePanel(g[1][i], width, lower)...)
 	}
-	return lines
+	var last []string
+	if links > 0 {
+		both := max(leastGauges, min(upper, height-len(f.Links.Rows)-3))
+		last = append(column(2, third, both/2, both-both/2), f.box(f.links(third-4, height-both-2), third, height-both)...)
+	} else {
+		last = column(2, third, upper, height-upper)
+	}
+	return beside(column(0, f.width-second-third, upper, height-upper), column(1, second, upper, height-upper), last)
 }
 
 // gaugeStrips draws all gauges without borders and axes: each has a line of text and the given number of rows, possibly 0.
@@ -142,6 +140,9 @@ func (f *frame) gaugeStrips(rows int) []string {
 		for i, g := range row {
 			if len(g.short)+1+textWidth(g.now) > widths[i] && g.brief != "" {
 				g.now = g.brief
+			}
+			if g.note != "" {
+				g.now += "+"
 			}
 			strip := []string{spread(f.Title.Render(g.short), g.now, widths[i])}
 			if rows > 0 {

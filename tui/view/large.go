@@ -9,10 +9,9 @@ import (
 
 // The sizes of a large screen's panels.
 const (
-	linksWidth  = 44  // at least
-	widestLink  = 12  // columns for the name of a member
-	threePanes  = 190 // width from which the selected member has its own pane
-	leastGauges = 8   // lines for both rows of charts
+	tripWidth   = 7  // columns for a link with its round trip time
+	widestLink  = 12 // columns for the name of a member
+	leastGauges = 8  // lines for both rows of charts
 	leastBottom = 7
 )
 
@@ -36,12 +35,29 @@ func (f *frame) large() []string {
 		table := min(f.Known+3, room/3)
 		lines = slices.Concat(lines, members(table), f.memberPanels(room-table))
 	default:
-		table := min(f.Known+3, max(8, room-leastBottom-leastGauges-room/8))
-		bottom := min(max(leastBottom, (room-table)*3/10, min(len(f.Links.Rows), 7)+3), room-table-leastGauges)
-		gauges := (room - table - bottom) &^ 1
-		lines = slices.Concat(lines, f.gaugePanels(gauges), members(table), f.bottom(room-table-gauges))
+		table, gauges := f.divide(room)
+		// The matrix does not move when a problem brings up the panel "next".
+		_, inTrouble := f.divide(room + len(next) - 4)
+		links := f.linksWidth()
+		if inTrouble < leastGauges+len(f.Links.Rows)+3 || links > w*3/8 {
+			links = 0
+		}
+		lines = slices.Concat(lines, f.gaugePanels(gauges, links), members(table), f.bottom(room-table-gauges, links == 0))
 	}
 	return slices.Concat(lines, next, []string{f.footer()})
+}
+
+// divide returns how many of room lines the members and the charts get. The rest is for the bottom row.
+func (f *frame) divide(room int) (table, gauges int) {
+	table = min(f.Known+3, max(8, room-leastBottom-leastGauges-room/8))
+	bottom := min(max(leastBottom, (room-table)*3/10, min(len(f.Links.Rows), 7)+3), room-table-leastGauges)
+	return table, (room - table - bottom) &^ 1
+}
+
+// linksWidth is the width of a panel in which the matrix has whole names and round trip times.
+func (f *frame) linksWidth() int {
+	name := f.names(widestLink)
+	return max(f.width/3, name+len(f.Links.Peers)*(max(name, tripWidth)+1)+5)
 }
 
 // answer is what must be seen first.
@@ -49,7 +65,7 @@ func (f *frame) answer() []string {
 	w := f.width - 4
 	badge := f.badge() + "  "
 	numbers := f.arithmetic()
-	return f.box(pane{f.cluster(), f.source() + f.Dim.Render(f.Dot) + f.clock(), []string{
+	return f.box(pane{"health", f.caveat(), []string{
 		spread(badge+f.headline(w-textWidth(badge)), f.leadership(), w),
 		"",
 		spread(f.voters(w-textWidth(numbers)-1), numbers, w),
@@ -68,19 +84,17 @@ func (f *frame) nextPanel() []string {
 	return f.box(pane{"next", f.nextKeys(), lines}, f.width, len(lines)+2)
 }
 
-// bottom is the row of panes below the members.
-func (f *frame) bottom(height int) []string {
-	name := f.names(widestLink)
-	right, middle := min(max(linksWidth, f.width/3, name+len(f.Links.Peers)*(name+1)+5), f.width/2), 0
-	if f.width >= threePanes {
-		middle = (f.width - right) / 2
+// bottom is the row below the members: the events beside the matrix, or else beside the member at the cursor.
+func (f *frame) bottom(height int, links bool) []string {
+	right := f.width / 2
+	if links {
+		right = min(f.linksWidth(), right)
 	}
-	left := f.width - right - middle
-	lines := f.box(f.lower(left-4, height-2), left, height)
-	if middle > 0 {
-		lines = beside(lines, f.box(f.detail(middle-4), middle, height))
+	lines := f.box(f.lower(f.width-right-4, height-2), f.width-right, height)
+	if links {
+		return beside(lines, f.box(f.links(right-4, height-2), right, height))
 	}
-	return beside(lines, f.box(f.links(right-4, height-2), right, height))
+	return beside(lines, f.box(f.detail(right-4), right, height))
 }
 
 // panel draws a pane in a border, width columns wide and height lines high.

@@ -25,8 +25,8 @@ func (f *frame) columns(width int) []column {
 		from int // the width from which the column is shown
 		column
 	}{
-		{0, column{title: "MEMBER", width: f.names(max(9, width/8)) + min(1, width/100), cell: func(m *viewmodel.Member) string { return m.Name }}},
-		{narrow, column{title: "ROLE", width: 7, cell: func(m *viewmodel.Member) string { return m.Role }, style: f.role}},
+		{0, column{title: "MEMBER", width: f.names(max(9, width/8)) + min(1, width/80), cell: func(m *viewmodel.Member) string { return m.Name }}},
+		{narrow, column{title: "ROLE", width: 7 + min(1, width/100), cell: func(m *viewmodel.Member) string { return m.Role }, style: f.role}},
 		{0, column{title: "LINK", width: 7, cell: func(m *viewmodel.Member) string { return f.mark(m.Mark) + " " + m.Link }, style: f.link}},
 		{narrow, column{title: "BEHIND", width: 8, right: true, cell: func(m *viewmodel.Member) string { return m.Behind }}},
 		{70, column{title: "TIME", width: 6, right: true, cell: func(m *viewmodel.Member) string { return m.Delay }}},
@@ -99,7 +99,7 @@ func (f *frame) usage(m *viewmodel.Member, width, graph int) string {
 	if m.DiskUsed >= 0 {
 		used = f.progress(m.DiskUsed, meter)
 	}
-	return " " + f.dated(f.Theme.Reads[2]).Render(f.sparkline(cpu, ceiling(cpu, 100))) + text.Render(f.right(m.CPU, 5)+f.right(m.Memory, 10)+f.right(m.Reads, 9)) +
+	return " " + f.dated(f.Theme.Reads[len(f.Theme.Reads)*2/3]).Render(f.sparkline(cpu, ceiling(cpu, 100))) + text.Render(f.right(m.CPU, 5)+f.right(m.Memory, 10)+f.right(m.Reads, 9)) +
 		"  " + used + disk.Render(f.right(m.DiskFree, 9)) + " "
 }
 

@@ -82,7 +82,6 @@ func (f *frame) names(most int) int {
 // links draws which member reaches which other one: a row for each member and a column for each voter, in one order.
 // Round trip times are shown where the columns are wide enough, and the rows are spread over height lines.
 func (f *frame) links(width, height int) pane {
-	const tripWidth = 7
 	p := pane{title: "who reaches whom", remark: f.Dim.Render(f.Slow + " slow  " + f.Down + " lost  " + f.Glyphs.Cut + " cut")}
 	name, peers := f.names(width/4), len(f.Links.Peers)
 	column := max(1, (width-name-1)/max(1, peers)-1)

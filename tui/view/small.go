@@ -75,11 +75,34 @@ func (f *frame) top() []string {
 	}
 	badge := " " + f.badge() + " "
 	numbers := f.arithmetic() + " "
-	return []string{
-		spread(badge+f.headline(w-textWidth(badge)-1), f.source()+" ", w),
-		spread(" "+f.voters(w-textWidth(numbers)-2), numbers, w),
-		spread(" "+f.leader()+f.Dot+"term "+f.Term, f.Dim.Render(f.cluster()+f.Dot)+f.clock()+" ", w),
+	leader, origin := f.leadership(), f.caveat()
+	if origin == "" && w < barHasAll {
+		origin = f.source() + f.Dim.Render(f.Dot) + f.clock()
 	}
+	if textWidth(leader+origin)+3 > w {
+		leader = f.leader() + f.Dim.Render(f.Dot+"term ") + f.Term
+	}
+	return []string{
+		spread(badge+f.headline(w-textWidth(badge)-1), "", w),
+		spread(" "+f.voters(w-textWidth(numbers)-2), numbers, w),
+		spread(" "+leader, origin+" ", w),
+	}
+}
+
+// barHasAll is the width from which the bar of tabs has room for the member that was asked and for the time.
+const barHasAll = 100
+
+// caveat says that the screen is not live, or that its data is old. It is empty otherwise.
+func (f *frame) caveat() string {
+	switch {
+	case f.FromSeverity != viewmodel.Info && f.Mode != "":
+		return f.source() + " " + f.clock()
+	case f.FromSeverity != viewmodel.Info:
+		return f.source()
+	case f.Mode != "":
+		return f.clock()
+	}
+	return ""
 }
 
 // leadership says which member leads, and how far the log is.

@@ -22,7 +22,7 @@ type Check struct {
 func (b *builder) questions(member string) []Question {
 	why := b.good.Why
 	if why == nil || why.Member != member || b.out.Old {
-		detail := "are shown by tidalctl why " + words.Quote(member)
+		detail := "have not arrived; see tidalctl why " + words.Quote(member)
 		if b.good.WhyError != "" {
 			detail = "were not read: " + b.good.WhyError
 		}
