@@ -13,6 +13,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -107,6 +108,27 @@ func TestFrame_GoldenChoices(t *testing.T) {
 	}
 	crowd := view.Frame(screen(scenes.Named("crowd"), viewmodel.Choices{Cursor: "member-050", Pane: viewmodel.PaneDetail}), 80, 24, theme.New(theme.Options{}))
 	golden(t, "choices/crowd.80x24", crowd+"\n")
+}
+
+// A member that is opened shows its checks, its copies, and the events about it alone.
+func TestFrame_GoldenMember(t *testing.T) {
+	scene := scenes.Named("reseed")
+	last := &scene.Samples[len(scene.Samples)-1]
+	last.Status.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "sa-east", State: api.CopyReady, DiskBytes: 3 << 30}}}}
+	last.Why = &api.Why{Member: "sa-east", Questions: []api.Question{
+		{Question: "ready", OK: true, Detail: "yes", Checks: []api.Check{{Code: "replica", OK: true, Detail: "its replica is open"}}},
+		{Question: "voter", Detail: "not yet", Checks: []api.Check{
+			{Code: "reachable", OK: true, Detail: "it responds to the leader"},
+			{Code: "lag", Detail: "it is too far behind", Measured: new(5214.0), Threshold: new(100.0), Unit: "entries"},
+		}},
+	}}
+	for _, size := range sizes[1:4] {
+		got := view.Frame(screen(scene, viewmodel.Choices{Cursor: "sa-east", Pane: viewmodel.PaneDetail}), size[0], size[1], theme.New(theme.Options{}))
+		golden(t, fmt.Sprintf("choices/member.%dx%d", size[0], size[1]), got+"\n")
+		if !strings.Contains(got, "it is too far behind") || !strings.Contains(got, "shard 1 ready") || strings.Contains(got, "elected leader") {
+			t.Errorf("%v:\n%s", size, got)
+		}
+	}
 }
 
 var sgr = regexp.MustCompile("\x1b\\[[0-9;]*m")
@@ -208,11 +230,11 @@ func TestFrame_AlwaysShowsWhatMatters(t *testing.T) {
 
 // Each broken member has a row of its own wherever there is room for all members, also beside the suggested command.
 func TestFrame_ShowsEveryBrokenMember(t *testing.T) {
-	s := scenes.Status(scenes.Members(5), 0)
+	s := scenes.Status(scenes.Members(5), 20)
 	scenes.Lose(&s, "eu-west", "refused", 0)
 	scenes.Lose(&s, "eu-north", "refused", 0)
-	two := screen(scenes.Scene{Samples: []viewmodel.Sample{{At: scenes.Start(), Status: &s}}}, viewmodel.Choices{})
-	for height := 24; height < 60; height++ {
+	two := screen(scenes.Scene{Samples: []viewmodel.Sample{{At: s.At, Status: &s}}}, viewmodel.Choices{})
+	for height := 23; height < 60; height++ {
 		for _, width := range []int{80, 109, 110, 120, 200} {
 			frame := view.Frame(two, width, height, theme.New(theme.Options{ASCII: true}))
 			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "members replace") {

@@ -111,7 +111,7 @@ func (f *frame) leadership() string {
 }
 
 // nextKeys says what can be done with the command that helps.
-func (f *frame) nextKeys() string { return f.Dim.Render("y copies the command") }
+func (f *frame) nextKeys() string { return f.Dim.Render("x opens the command" + f.Dot + "y copies it") }
 
 func (f *frame) leader() string {
 	style := f.Lead
@@ -136,8 +136,6 @@ func (f *frame) clock() string {
 	}
 	return f.Dim.Render(f.Clock)
 }
-
-func (f *frame) cluster() string { return "cluster " + f.cut(f.Cluster, 20) }
 
 // next is the command that helps, or nothing.
 func (f *frame) next() []string {

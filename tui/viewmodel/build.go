@@ -19,7 +19,7 @@ type builder struct {
 	Choices
 	Setting
 	age     time.Duration // of the good sample
-	history *history
+	history history
 	out     Screen
 }
 

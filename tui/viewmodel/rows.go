@@ -14,7 +14,7 @@ import (
 func (b *builder) members() {
 	st := b.good.Status
 	conditionOf := judge(st)
-	b.history = &history{b.past, b.vitals, b.tried.At, b.out.Span}
+	b.history = history{b.past, b.vitals, b.tried.At, b.out.Span}
 	b.out.Known = len(st.Regions)
 	b.out.Members = make([]Member, 0, len(st.Regions))
 	for _, i := range b.ordered(b.Order) {

@@ -136,7 +136,7 @@ type Member struct {
 	Uptime, Version string // empty: unknown
 	Copies          int    // of shards
 
-	history *history
+	history history
 	row     int // in the status
 }
 
