@@ -21,6 +21,7 @@ func TestLooker_Vitals(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var body any = api.Status{Observer: "a", Leader: new("a"), Health: api.Health{Level: api.HealthOK}}
 			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set(api.HeaderMember, "a")
 			if r.URL.Path == "/cluster/vitals" {
 				seconds, _ := strconv.Atoi(r.URL.Query().Get("seconds")) // 0 fails the test below.
 				mu.Lock()

@@ -26,7 +26,7 @@ func (f *frame) columns(width int) []column {
 		column
 	}{
 		{0, column{title: "MEMBER", width: f.names(max(9, width/8)) + min(1, width/80), cell: func(m *viewmodel.Member) string { return m.Name }}},
-		{narrow, column{title: "ROLE", width: 7 + min(1, width/100), cell: func(m *viewmodel.Member) string { return m.Role }, style: f.role}},
+		{narrow, column{title: "ROLE", width: 7, cell: func(m *viewmodel.Member) string { return m.Role }, style: f.role}},
 		{0, column{title: "LINK", width: 7, cell: func(m *viewmodel.Member) string { return f.mark(m.Mark) + " " + m.Link }, style: f.link}},
 		{narrow, column{title: "BEHIND", width: 8, right: true, cell: func(m *viewmodel.Member) string { return m.Behind }}},
 		{70, column{title: "TIME", width: 6, right: true, cell: func(m *viewmodel.Member) string { return m.Delay }}},
