@@ -27,6 +27,15 @@ type keyboard struct {
 	held  []byte    // the beginning of an answer, whose end comes with the next read
 }
 
+// Name makes the keyboard a file for bubbletea, which can interrupt only the reads of a file. Otherwise a screen that has ended
+// would take the first key of the next one.
+func (k *keyboard) Name() string {
+	if f, ok := k.File.(interface{ Name() string }); ok {
+		return f.Name()
+	}
+	return ""
+}
+
 // Read returns what was typed. It may return nothing, and no error.
 func (k *keyboard) Read(p []byte) (int, error) {
 	held := copy(p, k.held)
