@@ -133,16 +133,6 @@ func (c contextsFile) names() []string {
 	return names
 }
 
-// ContextSet returns the names of all contexts. The error is a *ConfigError.
-func (f *Factory) ContextSet() (map[string]bool, error) {
-	file, err := readContexts(f.contextsPath())
-	set := map[string]bool{}
-	for _, name := range file.names() {
-		set[name] = true
-	}
-	return set, err
-}
-
 // setting returns a variable of the connection as the context has it, and others as the environment has them. What a
 // context does not set is empty.
 func (f *Factory) setting(name string) string {

@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
@@ -228,6 +229,7 @@ func TestFleet_PauseKeepsTheList(t *testing.T) {
 
 // After any keys and changes, the rows are those of a list made from scratch, and the frame fits and has no control characters.
 func TestFleet_AnyKeysAndChanges(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		width, height := rapid.IntRange(1, 200).Draw(t, "width"), rapid.IntRange(1, 60).Draw(t, "height")

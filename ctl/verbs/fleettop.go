@@ -48,13 +48,14 @@ If the hub does not respond, the screen shows the last known values, with their 
 			if err != nil {
 				return ctl.Failed(fleetNotRead, err)
 			}
-			contexts, err := f.ContextSet()
-			if err != nil {
-				return ctl.Failed(fleetNotRead, err)
+			names, _ := f.ContextNames() // Client has refused a broken file, unless the hub is named without it
+			contexts := map[string]bool{}
+			for _, name := range names {
+				contexts[name] = true
 			}
 			return fullScreen(cmd.Context(), func(ctx context.Context) error {
 				return tui.RunFleet(ctx, tui.FleetOptions{
-					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, matches), Interval: o.Interval, Contexts: contexts,
+					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: contexts,
 					Theme: o.theme(), AskBackground: o.Theme == "auto" && f.Printer().Color, Commands: f.Commands, Now: time.Now,
 					Open: func(ctx context.Context, name string) error { return openCluster(ctx, f, cmd.Flags(), name) },
 				})
@@ -64,6 +65,7 @@ If the hub does not respond, the screen shows the last known values, with their 
 	cmd.Flags().DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
 	cmd.Flags().StringVar(&match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
 	cmd.Flags().StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
+	cmd.Flags().BoolVar(&o.ReadOnly, "read-only", false, "in a cluster that is opened, do not run commands that change something")
 	flagWords(cmd, "theme", themes...)
 	return cmd
 }
@@ -115,7 +117,9 @@ func clusterMatcher(match string) (func(api.ClusterEvent) bool, error) {
 // sees which clusters have changed.
 type fleetSource struct {
 	*client.Client
+	match   string
 	matches func(api.ClusterEvent) bool
+	begun   bool // the worst clusters were read
 	mirror  *client.EventMirror
 	index   viewmodel.FleetIndex
 	list    *viewmodel.FleetList
@@ -127,8 +131,8 @@ type fleetSource struct {
 	full     bool
 }
 
-func newFleetSource(c *client.Client, matches func(api.ClusterEvent) bool) *fleetSource {
-	s := &fleetSource{Client: c, matches: matches, changed: map[string]bool{}}
+func newFleetSource(c *client.Client, match string, matches func(api.ClusterEvent) bool) *fleetSource {
+	s := &fleetSource{Client: c, match: match, matches: matches, changed: map[string]bool{}}
 	s.mirror = client.NewEventMirror(s, client.MirrorOptions{Changed: func() { s.advanced = true }})
 	return s
 }
@@ -154,8 +158,16 @@ func (s *fleetSource) EventChanges(ctx context.Context, after string, limit int)
 	return page, err
 }
 
-// Clusters implements tui.FleetSource.
+// Clusters implements tui.FleetSource. A large fleet takes seconds to read, so the first list has only the worst clusters.
 func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error) {
+	if !s.begun {
+		status, _, err := s.FleetStatus(ctx, client.FleetQuery{Match: s.match, Limit: api.MaxFleetRowsLimit})
+		if err != nil {
+			return nil, err
+		}
+		s.begun = true
+		return viewmodel.WorstOfFleet(status), nil
+	}
 	for current := false; !current; {
 		var err error
 		if current, err = s.mirror.Step(ctx); err != nil {

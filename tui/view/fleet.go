@@ -14,15 +14,21 @@ import (
 // FleetLayout is how the screen of a fleet shares its lines.
 type FleetLayout struct {
 	Large bool // each part has a panel, and the detail is always shown
+	Side  bool // a long list on a wide screen has the full height, and the other panels are beside it
 	Rows  int  // lines for clusters; at least 1
-	Lower int  // lines below them, for the selected cluster; 0: it is not shown
+	Lower int  // lines for the selected cluster; 0: it is not shown
 }
+
+// fleetSideWidth is the width from which there is room for panels beside the list.
+const fleetSideWidth = 150
 
 // LayOutFleet returns the layout for a number of clusters. detail says that the user has opened the detail.
 func LayOutFleet(width, height, clusters int, detail bool) FleetLayout {
 	// A summary, the title and heads of the list, and the footer take 5 lines; with borders they take 8.
 	l, room, lower := FleetLayout{}, height-5, 0
 	switch {
+	case width >= fleetSideWidth && height >= largeHeight && clusters > height/2:
+		return FleetLayout{Large: true, Side: true, Rows: height - 8, Lower: height - 5}
 	case width >= largeWidth && height >= largeHeight:
 		l.Large, room, lower = true, height-8, 13
 	case detail:
@@ -69,10 +75,13 @@ func (f *fleetFrame) inPanels(l FleetLayout) []string {
 		parts = append(parts, f.panel(f.keyHelp(), w, f.height-5))
 	case f.fleet.Known == 0:
 		parts = append(parts, f.panel(f.clusters(w-4), w, f.height-5))
+	case l.Side:
+		side := w * 3 / 8
+		parts = append(parts, lipgloss.JoinHorizontal(lipgloss.Top, f.panel(f.clusters(w-side-4), w-side, l.Lower), f.sidePanels(side, l.Lower)))
 	default:
 		left, right := w*3/8, 0
 		if len(f.fleet.Groups) > 0 {
-			right = max(w*2/7, 40)
+			right = max(w*2/7, 42)
 		}
 		middle := w - left - right
 		lower := []string{f.panel(f.selection(left-4), left, l.Lower), f.panel(f.history(middle-4), middle, l.Lower)}
@@ -82,6 +91,21 @@ func (f *fleetFrame) inPanels(l FleetLayout) []string {
 		parts = append(parts, f.panel(f.clusters(w-4), w, l.Rows+3), lipgloss.JoinHorizontal(lipgloss.Top, lower...))
 	}
 	return strings.Split(strings.Join(parts, "\n"), "\n")
+}
+
+// sidePanels stacks the panels. The height of the last one does not depend on the selection, so it stays in place.
+func (f *fleetFrame) sidePanels(width, height int) string {
+	groups := 0
+	if len(f.fleet.Groups) > 0 {
+		groups = min(len(f.fleet.Groups)+2, height/2)
+	}
+	detail := f.selection(width - 4)
+	upper := min(max(len(detail.lines), 8)+2, height-groups-4)
+	panels := []string{f.panel(detail, width, upper), f.panel(f.history(width-4), width, height-groups-upper)}
+	if groups > 0 {
+		panels = append(panels, f.panel(f.groups(width-4, groups-2), width, groups))
+	}
+	return strings.Join(panels, "\n")
 }
 
 func (f *fleetFrame) underRules(l FleetLayout) []string {
@@ -221,16 +245,13 @@ func (f *fleetFrame) history(width int) pane {
 
 // groups shows which values of labels the trouble is concentrated in.
 func (f *fleetFrame) groups(width, height int) pane {
-	p := pane{title: "by label", remark: f.Dim.Render("not ok, of all")}
-	const bar, numbers = 6, 15
+	p := pane{title: "by label", remark: f.Dim.Render("worst first")}
 	for _, g := range f.fleet.Groups[:min(len(f.fleet.Groups), height)] {
-		notOK := g.Total
-		if best := g.Healths[len(g.Healths)-1]; best.Severity == viewmodel.Info {
-			notOK -= best.Count
+		counts := ""
+		for _, h := range g.Healths {
+			counts += "  " + f.dated(f.severity(h.Severity)).Render(f.mark(h.Mark)+" "+words.Compact(uint64(h.Count)))
 		}
-		bad, all := words.Compact(uint64(notOK)), " of "+f.cell(words.Compact(uint64(g.Total)), 4)
-		p.lines = append(p.lines, f.cell(g.Label, width-bar-numbers)+" "+f.proportions(g.Healths, bar)+
-			f.dated(f.severity(g.Healths[0].Severity)).Render(f.right(bad, numbers-1-len(all)))+f.Dim.Render(all))
+		p.lines = append(p.lines, f.cell(g.Label, width-ansi.StringWidth(counts))+counts)
 	}
 	return p
 }

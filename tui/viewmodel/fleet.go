@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -78,6 +79,7 @@ type Fleet struct {
 type FleetHealth struct {
 	Name     string
 	Severity Severity
+	Mark     Mark
 	Count    int
 }
 
@@ -99,7 +101,6 @@ type FleetEvent struct {
 // FleetGroup is the clusters that have one value of a label.
 type FleetGroup struct {
 	Label   string // name=value
-	Total   int
 	Healths []FleetHealth
 }
 
@@ -107,7 +108,7 @@ type FleetGroup struct {
 func BuildFleet(s FleetState, now time.Time, height int) Fleet {
 	f := Fleet{
 		Shared: Screen{
-			Level: api.HealthUnknown, Severity: Crit, Clock: now.UTC().Format("15:04:05Z"), Old: s.Failed != nil,
+			Level: "UNKNOWN", Severity: Crit, Clock: now.UTC().Format("15:04:05Z"), Old: s.Failed != nil,
 			Filter: s.Filter, Typing: s.Typing, Message: s.Message, Keys: s.Keys, Help: s.Help,
 		},
 		Total: words.Unknown + " clusters", Empty: "reading the clusters from the hub", ShowDetail: s.ShowDetail,
@@ -125,18 +126,20 @@ func BuildFleet(s FleetState, now time.Time, height int) Fleet {
 	switch {
 	case s.Failed != nil:
 		f.Notice = "values from " + words.Age(now.Sub(s.ReadAt)) + " ago; " + f.Notice
+	case list.Len() < list.counts.total():
+		f.Notice = "these are the " + words.Count(uint64(list.Len())) + " worst clusters; the others are being read"
 	case list.full:
 		f.Notice = "the hub is full and refuses further clusters; tidalctl fleet forget removes old ones"
 	}
 	f.Known, f.Healths, f.NameWidth, f.LabelsWidth = list.Len(), list.counts.healths(), list.nameBytes, list.valuesBytes
-	if f.Total = words.Count(uint64(f.Known)) + " clusters"; f.Known == 1 {
+	if f.Total = words.Count(uint64(list.counts.total())) + " clusters"; list.counts.total() == 1 {
 		f.Total = "1 cluster"
 	}
 	if len(f.Healths) > 0 {
-		f.Shared.Level, f.Shared.Severity = f.Healths[0].Name, f.Healths[0].Severity
+		f.Shared.Level, f.Shared.Severity = strings.ToUpper(f.Healths[0].Name), f.Healths[0].Severity
 	}
 	for _, g := range list.groups {
-		f.Groups = append(f.Groups, FleetGroup{g.label, g.counts.total(), g.counts.healths()})
+		f.Groups = append(f.Groups, FleetGroup{g.label, g.counts.healths()})
 	}
 	f.addRows(s, now, height)
 	if s.Rows.Len() > 0 {
@@ -150,7 +153,7 @@ func (c fleetCounts) healths() []FleetHealth {
 	var all []FleetHealth
 	for rank, name := range fleetHealths {
 		if c[rank] > 0 {
-			all = append(all, FleetHealth{name, severityOf(name), c[rank]})
+			all = append(all, FleetHealth{name, severityOf(name), healthMark(name), c[rank]})
 		}
 	}
 	return all
@@ -214,12 +217,9 @@ func (f *Fleet) addSelection(s FleetState, now time.Time) {
 	default:
 		f.HistoryNote = "the hub no longer stores its events"
 		for _, past := range s.History.Events {
-			text := past.Kind
+			text := cmp.Or(past.Text, past.Kind)
 			if past.Removed {
 				text = "removed"
-			}
-			if past.Text != "" {
-				text += ": " + past.Text
 			}
 			f.History = append(f.History, FleetEvent{words.Age(now.Sub(past.At)), text, severityOf(past.Health), healthMark(past.Health)})
 		}

@@ -61,7 +61,19 @@ type fleetGroup struct {
 // maxFleetGroups is more than a screen has lines for.
 const maxFleetGroups = 100
 
-// Len returns the number of clusters. A nil list has none.
+// WorstOfFleet returns a list that counts all clusters of a status, but has only its rows.
+func WorstOfFleet(s api.FleetStatus) *FleetList {
+	l := new(FleetIndex).Apply(s.Rows, s.Full)
+	if s.More > 0 {
+		l.groups = nil // they would count only a part
+		for rank, health := range fleetHealths {
+			l.counts[rank] = s.Counts[health]
+		}
+	}
+	return l
+}
+
+// Len returns the number of clusters that have a row. A nil list has none.
 func (l *FleetList) Len() int {
 	if l == nil {
 		return 0
