@@ -35,6 +35,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/status/upkeep"
 )
 
 // Options configures New.
@@ -69,6 +70,7 @@ type Daemon struct {
 	proxy    *proxy.Client
 	requests *proxy.Server // of other members
 	self     *status.Self
+	upkeep   upkeep.Monitor
 	data     *data.Data
 	ops      *ops.Ops
 	hub      *events.Hub

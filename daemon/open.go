@@ -87,6 +87,7 @@ func (d *Daemon) Start() error {
 	d.reload()
 	d.runHub()
 	d.sampleVitals()
+	d.sampleUpkeep()
 	d.run("HTTP", func() error { return d.http.Serve(d.httpListener) }, d.http.Stop)
 	d.onStop("leadership", func(ctx context.Context) error { // first, while requests can still be forwarded
 		d.member.Leadership().Resign(ctx)
@@ -312,7 +313,7 @@ func (d *Daemon) makeSurface() error {
 	c := d.opts.Config
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
-		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare,
+		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare, Upkeep: d.reportUpkeep,
 		ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
@@ -474,7 +475,7 @@ func (d *Daemon) runHub() {
 // serveMetrics answers scrapes, probes and profilers on a listener of their own, away from clients.
 func (d *Daemon) serveMetrics() {
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", httpd.MetricsHandler(d.registry))
+	mux.Handle("GET /metrics", d.upkeep.Scrapes(httpd.MetricsHandler(d.registry)))
 	mux.HandleFunc("GET /debug/pprof/{name}", profile)
 	d.http.AddProbes(mux)
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}

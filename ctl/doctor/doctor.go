@@ -1,8 +1,7 @@
 // Package doctor holds the table of checks that `tidalctl doctor` makes of a cluster's status.
 //
 // A check and the alert for the same thing have one name: no_leader is TidalNoLeader in deploy/prometheus/rules.yaml.
-// A test of testenv/deploy compares their names, severities and commands. Alerts also see what no status has, such as
-// the rate of failed requests.
+// A test of testenv/deploy requires a check for every alert, with the same severity and command.
 //
 // It is pure. Callers: the command, and that test.
 package doctor
@@ -33,6 +32,11 @@ const (
 	MS      = "ms"
 )
 
+const (
+	certificateNotice = 14 * 24 * time.Hour
+	failedPercent     = 5 // of the requests of a minute
+)
+
 // Input is what checks are made of.
 type Input struct {
 	api.Status
@@ -55,7 +59,7 @@ type Check struct {
 	Least    bool // the limit is the lowest good value, not the highest
 
 	// Command is where an operator looks first. "{member}" stands for the member that has the worst value, "{store}" for
-	// the store of the backups.
+	// the store of the backups. A finding can have a more specific command.
 	Command string
 
 	measure func(Input) measured
@@ -65,8 +69,10 @@ type Check struct {
 type measured struct {
 	value   *int64 // of the member with the worst one; nil: not known
 	missing bool   // there is nothing to measure, which is worse than any value
+	unused  bool   // the cluster does not have what the check is about, which is good
 	members []string
 	detail  string
+	command string // in the place of that of the check, if the check fails
 }
 
 // Finding is the result of a check.
@@ -80,7 +86,7 @@ type Finding struct {
 	Unit     string   `json:"unit"`
 	Members  []string `json:"members"` // that have the worst value
 	Detail   string   `json:"detail"`
-	Command  string   `json:"command"` // where to look first
+	Command  string   `json:"command"` // the remedy, or else where to look first
 }
 
 // Bad reports whether the check found something.
@@ -93,12 +99,14 @@ func (f Finding) Fails() bool { return f.Bad() && f.Severity != Warning }
 func Checks() []Check {
 	return []Check{
 		{Name: "no_leader", Severity: Page, Unit: Count, Limit: 1, Least: true, Command: "tidalctl status", measure: leaders},
+		{Name: "requests_fail", Severity: Page, Unit: Count, Limit: 2, Command: "tidalctl status", measure: ofUpkeep(failingMinutes)},
 		{Name: "none_to_spare", Severity: Page, Unit: Count, Limit: 1, Least: true, Command: "tidalctl status", measure: spare},
 		{Name: "unresolved", Severity: Page, Unit: Count, Command: "tidalctl verify", measure: reasons("divergence_unresolved")},
 		{Name: "disk_full", Severity: Page, Unit: Count, Command: "tidalctl status", measure: reasons("disk_full")},
 		{Name: "shard_unavailable", Severity: Page, Unit: Count, Command: "tidalctl shards", measure: reasons("shard_unavailable")},
+		{Name: "not_measured", Severity: Page, Unit: MS, Limit: (5 * time.Minute).Milliseconds(), Command: "tidalctl status", measure: ofUpkeep(scrapes)},
 		{Name: "unreachable", Severity: Ticket, Unit: Count, Command: "tidalctl status", measure: reasons("member_unreachable", "member_partitioned")},
-		{Name: "quarantined", Severity: Ticket, Unit: Count, Command: "tidalctl quarantine show", measure: reasons("member_quarantined")},
+		{Name: "quarantined", Severity: Ticket, Unit: Count, Command: "tidalctl quarantine show", measure: quarantines},
 		{Name: "shard_short", Severity: Ticket, Unit: Count, Command: "tidalctl shards", measure: reasons("shard_short")},
 		{Name: "shard_differs", Severity: Ticket, Unit: Count, Command: "tidalctl verify", measure: reasons("shard_differs")},
 		{Name: "clock_skew", Severity: Ticket, Unit: MS, Limit: 500, Command: "tidalctl explain clock_skew", measure: clocks},
@@ -107,6 +115,10 @@ func Checks() []Check {
 		{Name: "behind", Severity: Ticket, Unit: Count, Limit: 1024, Command: "tidalctl why {member}", measure: lag},
 		{Name: "reseed_stopped", Severity: Ticket, Unit: Count, Command: "tidalctl why {member}", measure: reseeds},
 		{Name: "disk_low", Severity: Ticket, Unit: Percent, Limit: 10, Least: true, Command: "tidalctl members show {member}", measure: disks},
+		{Name: "disk_fills_in_a_day", Severity: Ticket, Unit: MS, Limit: (24 * time.Hour).Milliseconds(), Least: true, Command: "tidalctl status", measure: ofUpkeep(diskTrends)},
+		{Name: "reload_failed", Severity: Ticket, Unit: Count, Command: "tidalctl status", measure: ofUpkeep(refusedFiles)},
+		{Name: "certificate_expires", Severity: Ticket, Unit: MS, Limit: certificateNotice.Milliseconds(), Least: true, Command: "tidalctl status", measure: ofUpkeep(certificates)},
+		{Name: "hub_not_copied", Severity: Ticket, Unit: MS, Limit: time.Minute.Milliseconds(), Command: "tidalctl fleet status", measure: ofUpkeep(hubSource)},
 		{Name: "backup_age", Severity: Ticket, Unit: MS, Limit: (26 * time.Hour).Milliseconds(), Command: "tidalctl backup save {store}", measure: backupAge},
 		{Name: "unsettled", Severity: Ticket, Unit: Count, Command: "tidalctl history", measure: settling},
 		{Name: "versions_differ", Severity: Ticket, Unit: Count, Limit: 1, Command: "tidalctl version", measure: versions},
@@ -134,13 +146,20 @@ func (c Check) judge(m measured) Finding {
 	switch {
 	case m.missing:
 		f.OK = new(false)
+	case m.unused:
+		f.OK = new(true)
 	case m.value != nil && c.Least:
 		f.OK = new(*m.value >= c.Limit)
 	case m.value != nil:
 		f.OK = new(*m.value <= c.Limit)
 	}
+	if f.Bad() && m.command != "" {
+		f.Command = m.command
+	}
 	if len(m.members) > 0 {
-		f.Command = strings.ReplaceAll(c.Command, "{member}", m.members[0])
+		f.Command = strings.ReplaceAll(f.Command, "{member}", words.Quote(m.members[0]))
+	} else if strings.Contains(f.Command, "{member}") {
+		f.Command = "tidalctl status"
 	}
 	return f
 }
@@ -186,6 +205,18 @@ func reasons(codes ...string) func(Input) measured {
 	}
 }
 
+// quarantines counts the quarantined members. It names the reseed if a quarantine waits for an operator to start one.
+func quarantines(s Input) measured {
+	m := reasons("member_quarantined")(s)
+	for _, r := range s.Regions {
+		if r.Quarantine != nil && r.Quarantine.EndsWith == api.EndsWithManualReseed {
+			m.command = "tidalctl reseed " + words.Quote(r.Name)
+			break
+		}
+	}
+	return m
+}
+
 // worst returns the highest value that a member has; value returns nil where it is not known.
 func worst(s Input, value func(api.Region) *int64) measured {
 	var m measured
@@ -222,16 +253,12 @@ func lag(s Input) measured {
 
 // disks measures the free share of the fullest disk.
 func disks(s Input) measured {
-	m := worst(s, func(r api.Region) *int64 {
+	return least(s, func(r api.Region) *int64 {
 		if r.Disk == nil || r.Disk.TotalBytes == 0 {
 			return nil
 		}
-		return new(-int64(float64(r.Disk.FreeBytes) / float64(r.Disk.TotalBytes) * 100))
+		return new(int64(float64(r.Disk.FreeBytes) / float64(r.Disk.TotalBytes) * 100))
 	})
-	if m.value != nil {
-		*m.value = -*m.value
-	}
-	return m
 }
 
 // reseeds counts the members that need new data and do not get it without an operator, or have failed to get it.

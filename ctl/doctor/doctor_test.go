@@ -3,6 +3,8 @@ package doctor_test
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +18,7 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
+			Upkeep: &api.Upkeep{DiskBytesPerHour: new(int64(0))},
 		}
 	}
 	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
@@ -23,6 +26,16 @@ func sound() doctor.Input {
 		At: now, Leader: new("a"), Consistent: true, Health: api.Health{Level: api.HealthOK}, Quorum: api.Quorum{Voters: 3, Up: 3, Needed: 2, Spare: 1},
 		Regions: []api.Region{region("a"), region("b"), region("c")},
 	}}
+}
+
+// failing gives member a 95 successful requests in each minute, and member b the given number of failed ones.
+func failing(failed ...uint64) func(*doctor.Input) {
+	return func(s *doctor.Input) {
+		a, b := s.Regions[0].Upkeep, s.Regions[1].Upkeep
+		for _, n := range failed {
+			a.Minutes, b.Minutes = append(a.Minutes, api.RequestCount{Requests: 95}), append(b.Minutes, api.RequestCount{Requests: n, Failed: n})
+		}
+	}
 }
 
 func TestExamine_FindsWhatIsWrong(t *testing.T) {
@@ -67,6 +80,30 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			s.Settling = &api.Settling{Missing: []string{"b", "c"}}
 			s.Regions[2].Reachable = false
 		}, "unsettled ticket 1 tidalctl history\n"},
+		{"a quarantine that waits for an operator", func(s *doctor.Input) {
+			reason("member_quarantined")(s)
+			s.Regions[1].Quarantine = &api.Quarantine{EndsWith: api.EndsWithManualReseed}
+		}, "quarantined ticket 1 tidalctl reseed b\n"},
+		{"a refused key file", func(s *doctor.Input) { s.Regions[2].Upkeep.RefusedFiles = []api.RefusedFile{{What: "peer_keys"}} }, "reload_failed ticket 1 tidalctl explain reload_failed\n"},
+		{"a certificate at its limit", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.AddDate(0, 0, 14)) }, ""},
+		{"a certificate that expires", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.Add(time.Hour)) }, "certificate_expires ticket 3600000 tidalctl explain certificate_expires\n"},
+		{"a certificate that has expired", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.Add(-time.Hour)) }, "certificate_expires ticket 0 tidalctl explain certificate_expires\n"},
+		{"a disk that fills slowly", func(s *doctor.Input) { *s.Regions[1].Upkeep.DiskBytesPerHour = 2 }, ""},
+		{"a disk that empties", func(s *doctor.Input) { *s.Regions[1].Upkeep.DiskBytesPerHour = -50 }, ""},
+		{"a disk that reaches its reserve", func(s *doctor.Input) {
+			*s.Regions[1].Upkeep.DiskBytesPerHour, s.Regions[1].Disk.ReserveBytes = 2, 51
+		}, "disk_fills_in_a_day ticket 36000000 tidalctl members show b\n"},
+		{"one member is still scraped", func(s *doctor.Input) {
+			s.Regions[0].Upkeep.ScrapeAgeMS, s.Regions[1].Upkeep.ScrapeAgeMS = new(int64(900_000)), new(int64(300_000))
+		}, ""},
+		{"scrapes have stopped", func(s *doctor.Input) { s.Regions[0].Upkeep.ScrapeAgeMS = new(int64(300_001)) }, "not_measured page 300001 tidalctl explain not_measured\n"},
+		{"scrapes stopped days ago", func(s *doctor.Input) { s.Regions[0].Upkeep.ScrapeAgeMS = new((48 * time.Hour).Milliseconds()) }, ""},
+		{"MySQL is not read", func(s *doctor.Input) {
+			s.Regions[0].Upkeep.HubSource, s.Regions[1].Upkeep.HubSource = &api.HubSource{OverdueMS: new(int64(60_001))}, &api.HubSource{}
+		}, "hub_not_copied ticket 60001 tidalctl fleet status\n"},
+		{"requests failed during a drill", failing(0, 0, 0, 900, 900), ""},
+		{"requests fail at the limit", failing(5, 5, 5, 5, 5), ""},
+		{"requests keep failing", failing(0, 0, 6, 6, 6), "requests_fail page 3 tidalctl status\n"},
 		{"an old backup", func(s *doctor.Input) { s.Backups.Newest = s.Backups.Newest.Add(-time.Millisecond) }, "backup_age ticket 93600001 tidalctl backup save /b\n"},
 		{"no backup", func(s *doctor.Input) { s.Backups.Newest = time.Time{} }, "backup_age ticket -1 tidalctl backup save /b\n"},
 		{"an upgrade that has stopped", func(s *doctor.Input) { s.Regions[2].Version = new("1.4.3") }, "versions_differ ticket 2 tidalctl version\n"},
@@ -79,6 +116,9 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			for _, f := range doctor.Examine(s) {
 				if f.OK == nil {
 					t.Errorf("%s measured nothing", f.Check)
+				}
+				if strings.Contains(f.Command, "{") {
+					t.Errorf("%s: %q cannot be pasted", f.Check, f.Command)
 				}
 				if f.Bad() {
 					value := int64(-1)
@@ -109,8 +149,22 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "clock_skew behind disk_low backup_age versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied backup_age versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
+	}
+}
+
+// The finding names every member whose certificate needs a renewal, and those whose certificate is unknown.
+func TestExamine_NamesTheMembersOfACertificate(t *testing.T) {
+	t.Parallel()
+	s := sound()
+	s.Regions[0].Upkeep.CertificateExpiresAt = new(s.At.Add(2 * time.Hour))
+	s.Regions[1].Upkeep = nil // an earlier version
+	s.Regions[2].Upkeep.CertificateExpiresAt = new(s.At.Add(time.Hour))
+	all := doctor.Examine(s)
+	f := all[slices.IndexFunc(all, doctor.Finding.Bad)]
+	if got, want := fmt.Sprint(f.Members, " ", f.Detail), "[c a] expires 2026-03-04T06:06:07Z; not reported by b"; got != want {
+		t.Errorf("%s: %s, want %s", f.Check, got, want)
 	}
 }
 

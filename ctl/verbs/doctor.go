@@ -27,7 +27,7 @@ func newDoctorCmd(f *ctl.Factory) *cobra.Command {
 		Long: `Check everything that has a limit, and name the command that helps.
 
 PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the
-morning. The alerts for Prometheus have the same names: no_leader is TidalNoLeader.
+morning. Each alert for Prometheus has a check of the same name: no_leader is TidalNoLeader.
 WARNING: a setting works but is unsafe; it does not change the exit code.
 
 Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
@@ -120,7 +120,11 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 				detail = strings.TrimSuffix(strings.Join(f.Members, ", ")+": "+detail, ": ")
 				detail = strings.TrimPrefix(detail, ": ")
 			}
-			t.Rows = append(t.Rows, []string{f.Check, result, quantity(f.Measured, f.Unit), bound + quantity(&f.Limit, f.Unit), detail, try})
+			measured := quantity(f.Measured, f.Unit)
+			if f.Measured == nil && f.OK != nil && *f.OK {
+				measured = "-" // There is nothing to measure, such as a certificate without TLS.
+			}
+			t.Rows = append(t.Rows, []string{f.Check, result, measured, bound + quantity(&f.Limit, f.Unit), detail, try})
 		}
 		out.Sections = []output.Section{t}
 		return out

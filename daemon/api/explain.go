@@ -28,9 +28,9 @@ type Explanation struct {
 }
 
 // Explanations returns the whole table: first the codes about the health of a cluster, then those about disks and
-// identities, then every error code without its own row.
+// identities, then the checks of upkeep, then every error code without its own row.
 func Explanations() []Explanation {
-	all := append(healthExplanations(), diskExplanations()...)
+	all := slices.Concat(healthExplanations(), diskExplanations(), upkeepExplanations())
 	seen := map[string]bool{}
 	for _, x := range all {
 		seen[x.Code] = true

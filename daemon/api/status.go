@@ -173,6 +173,8 @@ type Region struct {
 	Links []Link `json:"links,omitempty"`
 	// UnnamedKeyLines are the lines of its file of API keys that have a key without a name, which permits everything.
 	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
+	// Upkeep is absent if the member does not respond, or runs a version without it.
+	Upkeep *Upkeep `json:"upkeep,omitempty"`
 	// Vitals are those of the last whole second; absent: the member does not respond, has just started, or runs a version
 	// without vitals.
 	Vitals *Vitals `json:"vitals,omitempty"`
@@ -262,6 +264,8 @@ type LocalStatus struct {
 	Outbox Outbox   `json:"outbox"`
 	// UnnamedKeyLines are the lines of the file of API keys that have a key without a name.
 	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
+	// Upkeep is absent if the member runs a version without it.
+	Upkeep *Upkeep `json:"upkeep,omitempty"`
 	// Faults are those that the member keeps up for a drill.
 	Faults []Fault `json:"faults"`
 	// Pending, on the leader: why learners are no voters yet, by id. Settling, there too: a change of the

@@ -27,6 +27,23 @@ type Reloader struct {
 
 	mu    sync.Mutex // guards files, and what each of them remembers
 	files []*files
+
+	// refused is published apart from mu, which is held while files are read and so for as long as a disk hangs.
+	refused atomic.Pointer[[]Refusal]
+}
+
+// Refusal is a change of files that could not be put into use.
+type Refusal struct {
+	What string // api_keys, peer_keys or tls
+	Err  error  // names the file and the cause, and has none of its content
+}
+
+// Refused returns the changes that the last check could not use. It does not block. The caller must not modify the result.
+func (r *Reloader) Refused() []Refusal {
+	if refused := r.refused.Load(); refused != nil {
+		return *refused
+	}
+	return nil
 }
 
 // files are those that one value is made of.
@@ -99,6 +116,7 @@ func (f *files) read() [sha256.Size]byte {
 func (r *Reloader) Check() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	var refused []Refusal
 	for _, f := range r.files {
 		sum := f.read()
 		changed := sum != f.sum
@@ -108,6 +126,7 @@ func (r *Reloader) Check() {
 		f.sum = sum
 		err := f.make()
 		if f.failed = err != nil; f.failed {
+			refused = append(refused, Refusal{f.what, err})
 			r.stale.WithLabelValues(f.what).Set(1)
 			if changed {
 				r.log.Error("changed file is not used, the old one stays in use", slog.String("what", f.what), slog.Any("err", err))
@@ -118,6 +137,7 @@ func (r *Reloader) Check() {
 		r.reloads.WithLabelValues(f.what).Inc()
 		r.log.Info("changed file is in use", slog.String("what", f.what))
 	}
+	r.refused.Store(&refused)
 }
 
 // Run looks again and again until ctx ends.

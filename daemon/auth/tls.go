@@ -64,6 +64,9 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 	return t, nil
 }
 
+// Expiry returns when the certificate in use expires.
+func (t *TLS) Expiry() time.Time { return t.now.Load().notAfter }
+
 // Check reads the files and returns an error for each one that cannot be used.
 func (f TLSFiles) Check() []*FileError {
 	_, err := f.load()

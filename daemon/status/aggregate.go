@@ -367,6 +367,7 @@ func (v *view) region(r *Report) api.Region {
 	took := r.Took.Milliseconds()
 	_, out.Partitioned = v.partitioned(r)
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
+	out.Upkeep = a.Upkeep
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links

@@ -27,6 +27,9 @@ func (s *Self) Local() api.LocalStatus {
 	if s.opts.UnnamedKeys != nil {
 		out.UnnamedKeyLines = s.opts.UnnamedKeys()
 	}
+	if s.opts.Upkeep != nil {
+		out.Upkeep = s.opts.Upkeep()
+	}
 	if s.opts.Peers != nil {
 		peers := s.opts.Peers()
 		out.HeardMS, out.Links = heardMS(peers, now), links(peers, m.Roster, now)

@@ -62,6 +62,8 @@ type Options struct {
 	Copies  *copies.Manager          // of shards; nil: there are no sharded collections
 	// UnnamedKeys returns the lines of the file of API keys that have a key without a name. May be nil.
 	UnnamedKeys func() []int
+	// Upkeep returns the measurements for the checks of `tidalctl doctor`, without blocking. May be nil.
+	Upkeep func() *api.Upkeep
 	// Placement returns the placement of shards in the replicated state, which Copies follows with a delay. May be nil.
 	Placement func() (shard.Placement, error)
 	// ShardCopies is the setting shards.copies.

@@ -127,17 +127,9 @@ func TestAlerts_NameCommands(t *testing.T) {
 	}
 }
 
-// An alert and a check of `tidalctl doctor` for the same thing have one name, severity and command.
+// Every alert has a check of `tidalctl doctor` with the same name, severity and command.
 func TestAlerts_AreChecksOfTheDoctor(t *testing.T) {
 	t.Parallel()
-	only := map[string]string{ // alerts without a check
-		"TidalNotMeasured":        "about Prometheus",
-		"TidalRequestsFail":       "a rate",
-		"TidalDiskFillsInADay":    "a rate; the check disk_low has the free space",
-		"TidalHubNotCopied":       "a status does not cover other systems",
-		"TidalCertificateExpires": "a status has no certificates",
-		"TidalReloadFailed":       "a status has no certificates",
-	}
 	checks := map[string]doctor.Check{}
 	for _, c := range doctor.Checks() {
 		name := "Tidal"
@@ -148,9 +140,9 @@ func TestAlerts_AreChecksOfTheDoctor(t *testing.T) {
 	}
 	for _, r := range alerts(t) {
 		c, ok := checks[r.Alert]
-		if _, without := only[r.Alert]; ok == without {
-			t.Errorf("%s: has a check: %t, is listed as without: %t", r.Alert, ok, without)
-		} else if ok && (c.Severity != r.Labels.Severity || c.Command != r.Annotations.Command) {
+		if !ok {
+			t.Errorf("%s has no check in ctl/doctor", r.Alert)
+		} else if c.Severity != r.Labels.Severity || c.Command != r.Annotations.Command {
 			t.Errorf("%s is %s, %q; the check %s is %s, %q", r.Alert, r.Labels.Severity, r.Annotations.Command, c.Name, c.Severity, c.Command)
 		}
 	}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/events"
@@ -32,6 +33,9 @@ type Source struct {
 
 	term   uint64  // of reader
 	reader *reader // nil: this member does not lead, or could not begin
+
+	ledSince time.Time // zero: this member does not lead
+	progress atomic.Pointer[progress]
 }
 
 // New makes a source, which connects when it runs. The caller closes it.
@@ -52,6 +56,7 @@ func (s *Source) Run(ctx context.Context) {
 	pause, failed := s.opts.Poll, ""
 	for {
 		wait, err := s.round(ctx)
+		s.publish(err)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -75,11 +80,18 @@ func (s *Source) Run(ctx context.Context) {
 
 // lead ends the reader of an earlier term.
 func (s *Source) lead(term uint64) {
-	if s.reader != nil && s.term != term {
+	if s.term == term {
+		return
+	}
+	if s.reader != nil {
 		s.reader.abort()
 		s.reader = nil
 	}
-	s.term = term
+	s.term, s.ledSince = term, time.Time{}
+	if term != 0 {
+		s.ledSince = s.opts.Hub.Now()
+	}
+	s.publish(nil)
 }
 
 // round does what is due, and returns how long nothing else is.

@@ -1,0 +1,182 @@
+package doctor
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// ofUpkeep makes a measurement of those members that report their upkeep, and names the others. Members that do not
+// respond report none, and neither do members of earlier versions.
+func ofUpkeep(measure func(Input) measured) func(Input) measured {
+	return func(s Input) measured {
+		var silent []string
+		s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
+			if r.Upkeep == nil {
+				silent = append(silent, r.Name)
+			}
+			return r.Upkeep == nil
+		})
+		if len(s.Regions) == 0 {
+			return measured{detail: "no member reports it"}
+		}
+		m := measure(s)
+		if len(silent) > 0 {
+			m.detail = strings.TrimPrefix(m.detail+"; not reported by "+strings.Join(silent, ", "), "; ")
+		}
+		return m
+	}
+}
+
+// least is like worst for a property whose lowest value is the worst.
+func least(s Input, value func(api.Region) *int64) measured {
+	m := worst(s, func(r api.Region) *int64 {
+		if v := value(r); v != nil {
+			return new(-*v)
+		}
+		return nil
+	})
+	if m.value != nil {
+		m.value = new(-*m.value)
+	}
+	return m
+}
+
+// region returns the row of a member that a measurement names.
+func (s Input) region(name string) api.Region {
+	return s.Regions[slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == name })]
+}
+
+// refusedFiles counts the changed files with keys or certificates that members cannot use.
+func refusedFiles(s Input) measured {
+	m := measured{value: new(int64(0)), command: "tidalctl explain reload_failed"}
+	var details []string
+	for _, r := range s.Regions {
+		if len(r.Upkeep.RefusedFiles) > 0 {
+			m.members = append(m.members, r.Name)
+		}
+		for _, f := range r.Upkeep.RefusedFiles {
+			*m.value++
+			if detail := strings.ReplaceAll(f.Detail, "\n", "; "); !slices.Contains(details, detail) {
+				details = append(details, detail)
+			}
+		}
+	}
+	m.detail = strings.Join(details, "; ")
+	return m
+}
+
+// certificates measures the time until the first certificate expires. Every member whose certificate is within the
+// limit is named, because certificates that were issued together differ by seconds.
+func certificates(s Input) measured {
+	left := func(r api.Region) *int64 {
+		if end := r.Upkeep.CertificateExpiresAt; end != nil {
+			return new(max(end.Sub(s.At), 0).Milliseconds())
+		}
+		return nil
+	}
+	m := least(s, left)
+	if m.value == nil {
+		return measured{unused: true, detail: "no member uses TLS"}
+	}
+	verb := "expires"
+	if *m.value == 0 {
+		verb = "expired"
+	}
+	m.detail = verb + " " + s.region(m.members[0]).Upkeep.CertificateExpiresAt.UTC().Format(time.RFC3339)
+	for _, r := range s.Regions {
+		if v := left(r); v != nil && *v < certificateNotice.Milliseconds() && !slices.Contains(m.members, r.Name) {
+			m.members = append(m.members, r.Name)
+		}
+	}
+	m.command = "tidalctl explain certificate_expires"
+	return m
+}
+
+// diskTrends measures the time until the first disk reaches its reserve, if each continues to fill as it has.
+func diskTrends(s Input) measured {
+	const horizon = 10 * 365 * 24 // hours; a later time means nothing, and could overflow a time.Duration
+	known := false
+	m := least(s, func(r api.Region) *int64 {
+		rate := r.Upkeep.DiskBytesPerHour
+		if rate == nil || r.Disk == nil {
+			return nil
+		}
+		known = true
+		hours := math.Max(float64(r.Disk.FreeBytes)-float64(r.Disk.ReserveBytes), 0) / float64(*rate)
+		if *rate <= 0 || hours > horizon {
+			return nil
+		}
+		return new(int64(hours * float64(time.Hour.Milliseconds())))
+	})
+	switch {
+	case !known:
+		return measured{detail: "a member has a trend once it has run for an hour"}
+	case m.value == nil:
+		return measured{unused: true, detail: "no disk is filling"}
+	}
+	m.detail = words.Bytes(*s.region(m.members[0]).Upkeep.DiskBytesPerHour) + " less free space per hour"
+	m.command = "tidalctl members show {member}"
+	return m
+}
+
+// scrapes measures the time since Prometheus last scraped any member. Like the alert, it concerns only a cluster that
+// was scraped within a day.
+func scrapes(s Input) measured {
+	m := least(s, func(r api.Region) *int64 { return r.Upkeep.ScrapeAgeMS })
+	if m.value == nil || *m.value > (24*time.Hour).Milliseconds() {
+		return measured{unused: true, detail: "Prometheus does not scrape this cluster"}
+	}
+	return measured{value: m.value, detail: "since the last scrape", command: "tidalctl explain not_measured"}
+}
+
+// hubSource measures how long the leader of an event hub is overdue with reading MySQL.
+func hubSource(s Input) measured {
+	if !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Upkeep.HubSource != nil }) {
+		return measured{unused: true, detail: "no member copies from MySQL"}
+	}
+	m := worst(s, func(r api.Region) *int64 {
+		if r.Upkeep.HubSource == nil {
+			return nil
+		}
+		return r.Upkeep.HubSource.OverdueMS
+	})
+	if m.value == nil {
+		return measured{detail: "no member that copies from MySQL is the leader"}
+	}
+	m.detail = s.region(m.members[0]).Upkeep.HubSource.Error
+	return m
+}
+
+// failingMinutes counts the minutes, of the last five, in which more than failedPercent of the requests failed. A share
+// over all five minutes would blame a quiet cluster for one election or drill, which the alert does not.
+func failingMinutes(s Input) measured {
+	m := measured{value: new(int64(0))}
+	var minutes [api.VitalsSeconds / 60]api.RequestCount
+	var total api.RequestCount
+	for _, r := range s.Regions {
+		before := total.Failed
+		for i, c := range r.Upkeep.Minutes[:min(len(minutes), len(r.Upkeep.Minutes))] {
+			minutes[i].Requests, minutes[i].Failed = minutes[i].Requests+c.Requests, minutes[i].Failed+c.Failed
+			total.Requests, total.Failed = total.Requests+c.Requests, total.Failed+c.Failed
+		}
+		if total.Failed > before {
+			m.members = append(m.members, r.Name)
+		}
+	}
+	for _, c := range minutes {
+		if c.Failed*100 > c.Requests*failedPercent {
+			*m.value++
+		}
+	}
+	if m.detail = "no request failed in 5 minutes"; total.Failed > 0 {
+		m.detail = fmt.Sprintf("%s of %s requests failed, over %d%% in %d of the last 5 minutes",
+			words.Count(total.Failed), words.Count(total.Requests), failedPercent, *m.value)
+	}
+	return m
+}

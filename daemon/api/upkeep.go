@@ -1,0 +1,59 @@
+package api
+
+import "time"
+
+// Upkeep is the part of a member's condition that does not affect the health of the cluster yet, but will if it is left
+// alone. `tidalctl doctor` compares it with the limits of the alerts.
+type Upkeep struct {
+	// RefusedFiles are the files with keys or certificates that have changed and cannot be used. The member continues
+	// with their previous content until it restarts.
+	RefusedFiles []RefusedFile `json:"refused_files,omitempty"`
+	// CertificateExpiresAt is the end of the certificate in use; absent: the member does not use TLS.
+	CertificateExpiresAt *time.Time `json:"certificate_expires_at,omitempty"`
+	// DiskBytesPerHour is how fast the free space of the disk has shrunk in up to six hours; negative: it has grown.
+	// It is absent in the first hour after a start.
+	DiskBytesPerHour *int64 `json:"disk_bytes_per_hour,omitempty"`
+	// ScrapeAgeMS is the time since Prometheus last scraped the member; absent: it has not since the start.
+	ScrapeAgeMS *int64 `json:"scrape_age_ms,omitempty"`
+	// Minutes count the reads and writes that clients sent to the member in each of the last five minutes, newest first.
+	// They are up to ten seconds old.
+	Minutes []RequestCount `json:"minutes,omitempty"`
+	// HubSource is absent unless the member is configured to copy clusters from MySQL.
+	HubSource *HubSource `json:"hub_source,omitempty"`
+}
+
+// RequestCount counts the requests of one minute.
+type RequestCount struct {
+	Requests uint64 `json:"requests"`
+	Failed   uint64 `json:"failed"` // through no fault of the client
+}
+
+// RefusedFile is a changed file that a member cannot use.
+type RefusedFile struct {
+	What   string `json:"what"`   // api_keys, peer_keys or tls
+	Detail string `json:"detail"` // the path and the cause
+}
+
+// HubSource says how well the event hub keeps up with MySQL.
+type HubSource struct {
+	// OverdueMS is how long the next poll for new events has been due; absent: the member does not lead, so it does not poll.
+	OverdueMS *int64 `json:"overdue_ms,omitempty"`
+	Error     string `json:"error,omitempty"` // of the last attempt
+}
+
+// upkeepExplanations explains the checks of `tidalctl doctor` whose remedy lies outside the cluster.
+func upkeepExplanations() []Explanation {
+	const doctor = "tidalctl doctor"
+	about := []string{AboutWarning}
+	return []Explanation{
+		{"reload_failed", about, "A member cannot use a changed file of keys or certificates",
+			"The member continues with the previous content, and reads the file again every five seconds. After a restart it has only the file: it then does not start, or the other members refuse it.",
+			[]string{"do not restart the member; correct or restore the file that the check names", "to replace a peer key, first append the new key to the file on every member", doctor}},
+		{"certificate_expires", about, "The certificate of a member expires within two weeks",
+			"Once it has expired, clients and other members refuse new connections to the member, and the member does not start.",
+			[]string{"replace the files that tls.cert_file and tls.key_file name; the member uses them within five seconds, without a restart", doctor}},
+		{"not_measured", about, "Prometheus no longer scrapes any member",
+			"Prometheus has scraped the cluster within the last day, but not within the last five minutes. No other alert of the cluster can fire.",
+			[]string{"check that Prometheus runs, and that it reaches the address metrics.bind of each member", doctor}},
+	}
+}

@@ -1,0 +1,34 @@
+package mysql
+
+import (
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// progress is the state of Run that other goroutines can read.
+type progress struct {
+	due    time.Time // of the next poll; zero: this member does not lead
+	failed string    // the error of the last round
+}
+
+// Status reports how long the next poll has been due. It does not block, and may be called while Run runs.
+func (s *Source) Status() api.HubSource {
+	p := s.progress.Load()
+	if p == nil || p.due.IsZero() {
+		return api.HubSource{}
+	}
+	return api.HubSource{OverdueMS: new(max(s.opts.Hub.Now().Sub(p.due), 0).Milliseconds()), Error: p.failed}
+}
+
+// publish makes the outcome of a round visible to Status. The first poll of a term is due when the term begins.
+func (s *Source) publish(err error) {
+	p := progress{due: s.ledSince}
+	if s.reader != nil && s.reader.pollAt.After(p.due) {
+		p.due = s.reader.pollAt
+	}
+	if err != nil {
+		p.failed = err.Error()
+	}
+	s.progress.Store(&p)
+}

@@ -1,0 +1,34 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// reportUpkeep collects this member's api.Upkeep from the parts that measure it. It does not block.
+func (d *Daemon) reportUpkeep() *api.Upkeep {
+	u := d.upkeep.Report()
+	for _, r := range d.reloader.Refused() {
+		u.RefusedFiles = append(u.RefusedFiles, api.RefusedFile{What: r.What, Detail: r.Err.Error()})
+	}
+	if d.tls != nil {
+		u.CertificateExpiresAt = new(d.tls.Expiry().UTC())
+	}
+	if d.source != nil {
+		u.HubSource = new(d.source.Status())
+	}
+	return &u
+}
+
+// sampleUpkeep follows the trend of the disk and the share of failed requests.
+func (d *Daemon) sampleUpkeep() {
+	ctx, cancel := context.WithCancel(context.Background())
+	d.run("upkeep", func() error {
+		d.upkeep.Run(ctx, d.self.Vitals().Samples)
+		return nil
+	}, func(context.Context) error {
+		cancel()
+		return nil
+	})
+}
