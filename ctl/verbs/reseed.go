@@ -86,7 +86,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
 	return ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 70, Title: "Reseed {}", Args: "{}"},
-		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a copy of shard {}", Args: "--shard {} "},
+		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a copy of shard {}", Args: "--shard {}"},
 	)
 }
 

@@ -211,7 +211,7 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	_ = json.NewDecoder(out).Decode(&dry) // A command line that was not understood prints nothing.
 	plan.Checks = dry.Checks
 	switch {
-	case exit == ctl.ExitOK:
+	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && allPass(dry.Checks): // What differs is the reason to reconcile.
 		plan.Job = &consoleJob{tool: t, args: args, changes: true}
 	case fault.Exit == ctl.ExitAuth:
 		plan.Refusal = []string{"The key of this console does not allow it."}
