@@ -119,7 +119,11 @@ func (ChecksTab) Page(in TabInput) Page {
 		} else if f.OK == nil {
 			open, detail.Text = open+1, f.Detail
 		}
-		row.Cells = []Cell{findingResult(f), {Text: f.Check}, {Text: findingValue(f.Measured, f.Unit)}, {Text: findingLimit(f), Tone: ToneDim}, detail}
+		measured := findingValue(f.Measured, f.Unit)
+		if f.OK != nil && f.Measured == nil {
+			measured = "-" // There is nothing to measure, such as a certificate without TLS.
+		}
+		row.Cells = []Cell{findingResult(f), {Text: f.Check}, {Text: measured}, {Text: findingLimit(f), Tone: ToneDim}, detail}
 		p.Rows = append(p.Rows, row)
 	}
 	p.Remark = fmt.Sprintf("%d of %d pass", len(findings)-bad-open, len(findings))
