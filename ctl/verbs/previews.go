@@ -297,5 +297,5 @@ func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
 
 // healthCheck is what a runbook waits for before its first step.
 func healthCheck(s api.Status) api.Check {
-	return api.Check{Code: "healthy", OK: s.Health.Level == api.HealthOK, Detail: standing(s)}
+	return api.Check{Code: "healthy", OK: s.Health.Level == api.HealthOK, Detail: strings.ReplaceAll(standing(s), "  ", ", ")}
 }

@@ -50,6 +50,7 @@ func (s shell) run(ctx context.Context, line string) error {
 // own runs a command of tidalctl in this process.
 func (s shell) own(ctx context.Context, args []string) error {
 	streams, out, errs := iostreams.Test()
+	ctx = context.WithValue(ctx, askedKey{}, nil) // The confirmation of a step is not that of the drill.
 	exit := ctl.Run(ctx, s.f.On(s.endpoints, streams), All, append(args, "-o", "json"))
 	if exit == ctl.ExitOK {
 		return nil

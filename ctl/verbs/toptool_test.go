@@ -99,7 +99,11 @@ func TestInvocation_AddsFlagsWhereTheyCount(t *testing.T) {
 func TestConsoleTool_EveryActionIsACommandWithADryRun(t *testing.T) {
 	tool := toolAt(t, nil)
 	for _, kind := range []string{"member", "shard", "feed", "operation", "fault", "drill", "finding"} {
-		actions := tool.Actions(kind, "1", []string{"1"})
+		args := []string{"1"}
+		if kind == "shard" { // The selection is a copy.
+			args = append(args, "us-west")
+		}
+		actions := tool.Actions(kind, "1", args)
 		if len(actions) == 0 {
 			t.Errorf("a %s has no action", kind)
 		}
