@@ -35,6 +35,7 @@ func survivor(t *testing.T) *lastOne {
 	for i, name := range []string{"us-east", "us-west", "ap-south"} {
 		roster.Members = append(roster.Members, api.Member{ID: string(rune('1' + i)), Name: name, Incarnation: name, Role: api.RoleVoter, GRPCAddr: name + ":9601", HTTPAddr: name + ":9501"})
 	}
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, struct{}{}) })
 	mux.HandleFunc("GET /cluster/members", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, api.Members{Roster: api.Roster{Version: 4, NextID: "4", Members: []api.Member{{ID: "2", Name: "us-west", HTTPAddr: s.addr, Role: api.RoleVoter}}}})
 	})
