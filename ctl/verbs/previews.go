@@ -29,9 +29,23 @@ func onLeader(f *ctl.Factory, look func(ctx context.Context, c *client.Client, s
 		if err != nil {
 			return nil, err
 		}
+		if err := mayOperate(ctx, c, *s.Leader); err != nil {
+			return nil, err
+		}
 		does, err := look(ctx, c, s, args)
 		return []api.Check{leader, does}, err
 	}
+}
+
+// mayOperate returns an error if the key lacks the role operate. A preview only reads, so it asks for the cheapest dry run that
+// needs this role: that of making the leader the leader.
+func mayOperate(ctx context.Context, c *client.Client, leader string) error {
+	_, _, err := c.Promote(ctx, api.PromoteRequest{Region: leader, DryRun: true})
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNotAllowed {
+		refused.Problem.Detail = "the command needs a key with the role operate"
+		return err
+	}
+	return nil
 }
 
 // previewFeed makes the preview of a command that changes the feed in its first argument. req has the new settings. does

@@ -2,6 +2,7 @@ package verbs
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -12,7 +13,9 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
 func TestSplitLine(t *testing.T) {
@@ -186,5 +189,27 @@ func TestConsoleTool_Complete(t *testing.T) {
 		if got := tool.Complete(t.Context(), line); !slices.ContainsFunc(got, func(c viewmodel.Choice) bool { return c.Name == want }) {
 			t.Errorf("%q is not followed by %s: %v", line, want, got)
 		}
+	}
+}
+
+// The dry run of verify only reads, and must still notice that the key could not run the command.
+func TestConsoleTool_AKeyWithoutOperateGetsNoJob(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderMember, "a")
+		if r.Method == http.MethodGet {
+			_ = json.NewEncoder(w).Encode(scenes.Status(scenes.Members(3), 0))
+			return
+		}
+		w.Header().Set("Content-Type", api.ProblemType)
+		w.WriteHeader(http.StatusForbidden)
+		_ = json.NewEncoder(w).Encode(api.NewProblem(api.CodeNotAllowed, "the key lacks the role"))
+	}))
+	t.Cleanup(s.Close)
+	command, err := toolAt(t, nil, "--endpoint", s.URL).Parse("verify")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if plan := command.Rehearse(t.Context()); plan.Job != nil || !strings.Contains(strings.Join(plan.Refusal, " "), "does not allow") {
+		t.Errorf("%+v", plan)
 	}
 }
