@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // opened reports whether the screen shows everything about the member at the cursor.
@@ -33,7 +32,7 @@ func (f *frame) detail(width int) pane {
 
 // whyPane has the checks of the member at the cursor. If they do not fit into height lines, those that hold are left out.
 func (f *frame) whyPane(width, height int) pane {
-	const name = 17
+	const name = 18
 	p := pane{title: "checks"}
 	add := func(c viewmodel.Check, indent int) {
 		mark, style := f.OK.Render(f.Pass), f.Dim
@@ -87,7 +86,7 @@ func (f *frame) memberPanels(height int) []string {
 	events := f.ownEvents(left-4, rest-2)
 	column := f.box(facts, left, factsHeight)
 	cpu := gauge{title: "processor", now: f.value(m.CPUChart()), chart: m.CPUChart(), least: 10, colors: f.Rates, label: func(v float64) string { return perSecond(v) + "%" }}
-	memory := gauge{title: "memory", now: f.value(m.MemoryChart()), chart: m.MemoryChart(), least: 1 << 20, colors: f.Theme.Reads, label: func(v float64) string { return words.Compact(uint64(v)) }}
+	memory := gauge{title: "memory in MiB", now: f.value(m.MemoryChart()), chart: m.MemoryChart(), least: 10, colors: f.Theme.Reads, label: perSecond}
 	checksHeight := len(checks.lines) + 2
 	if charts := height - checksHeight; charts >= leastChart && rest-max(leastEvents, len(events.lines)+2) < leastChart {
 		usage := beside(f.gaugePanel(cpu, right-right/2, charts), f.gaugePanel(memory, right/2, charts))

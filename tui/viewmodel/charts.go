@@ -187,8 +187,10 @@ func (b *builder) usage(r *api.Region) Usage {
 // CPUChart returns the member's processor time, in percent of one core.
 func (m *Member) CPUChart() Chart { return m.chart(m.CPU, cpuOf) }
 
-// MemoryChart returns the member's resident memory, in bytes.
-func (m *Member) MemoryChart() Chart { return m.chart(m.Memory, memoryOf) }
+// MemoryChart returns the member's resident memory, in MiB.
+func (m *Member) MemoryChart() Chart {
+	return m.chart(m.Memory, func(v *api.Vitals) float64 { return memoryOf(v) / (1 << 20) }) // An unknown value stays negative.
+}
 
 func (m *Member) chart(now string, pick measure) Chart {
 	return Chart{Now: now, readings: untilNow(m.history.vitals.readings(m.Name, pick), m.history.now), sum: mean, span: m.history.span}
