@@ -1,0 +1,218 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// withoutCluster are the commands that send no request to a cluster.
+var withoutCluster = []string{"completion", "docs man", "explain", "schema", "context list", "context show", "context use", "drill list"}
+
+// Every command works through one address, whatever is at the addresses that the members advertise. A new command needs a line
+// in operate, or in withoutCluster.
+func TestCommands_NeedOneReachableAddress(t *testing.T) {
+	testenv.Long(t)
+	for name, behind := range map[string][]string{"forwarded port": {"a"}, "load balancer": {"a", "b", "c"}} {
+		t.Run(name, func(t *testing.T) {
+			streams := &iostreams.Streams{}
+			s := &session{hidden: startHidden(t, behind...), root: ctl.NewRoot(&ctl.Factory{IO: streams, Env: func(string) string { return "" }}, verbs.All)}
+			s.operate()
+			var walk func(*cobra.Command)
+			walk = func(cmd *cobra.Command) {
+				path := strings.TrimPrefix(cmd.CommandPath(), "tidalctl ")
+				if cmd.Runnable() && !cmd.HasSubCommands() && !strings.HasPrefix(path, "help ") && !slices.Contains(s.ran, path) && !slices.Contains(withoutCluster, path) {
+					t.Errorf("tidalctl %s was not run", path)
+				}
+				for _, sub := range cmd.Commands() {
+					walk(sub)
+				}
+			}
+			walk(s.root)
+		})
+	}
+}
+
+// session is the commands that an operator runs against a hidden cluster.
+type session struct {
+	*hidden
+	root *cobra.Command
+	ran  []string // the paths of the commands
+}
+
+func (s *session) operate() {
+	s.post("/sharded/items", `{"id":"in-a-shard"}`)
+	s.post("/items", `{"id":"godfather","title":"The Godfather"}`)
+	s.post("/api/v1/events", `{"cluster":"pg-17","kind":"failover","health":"degraded"}`)
+	s.healthy()
+	s.run("promote a --yes --timeout 1m")
+
+	s.run("status", "3 of 3 voters up")
+	s.run("version")
+	s.run("doctor")
+	s.run("top --once", "3 of 3 voters up")
+	s.run("members list")
+	s.run("members show b")
+	s.run("why c")
+	s.run("history")
+	s.run("shards")
+	s.run("shards list")
+	s.run("search godfather")
+	s.run("bench --clients 2 --for 200ms")
+	s.run("verify --timeout 1m")
+	for _, name := range []string{"a", "b", "c"} {
+		s.run("events "+name+" -o json", `"member":"`+name+`"`, s.clusterIDOf(name))
+		s.run("reconcile " + name)
+	}
+
+	s.run("backup save store")
+	s.run("backup list store")
+	s.run("backup verify store")
+	s.run("backup copy store copy")
+	s.run("backup prune copy --keep 1 --dry-run")
+
+	s.run("feeds create changes --collection default --after snapshot")
+	s.healthy()
+	s.run("feeds list", "changes")
+	s.run("feeds show changes")
+	s.until("feeds follow changes", func(out string) bool { return strings.Contains(out, "godfather") })
+	s.until("feeds forward changes file://"+s.Dir+"/changes", func(string) bool { return s.contains("changes", "godfather") })
+	newest := s.run("feeds list -o template={{(index·.feeds·0).newest}}")
+	s.run("feeds rewind changes --after " + newest)
+	s.run("feeds pause changes")
+	s.run("feeds resume changes")
+	s.run("feeds remove changes --confirm=changes")
+
+	s.run("fleet status", "pg-17")
+	s.run("fleet events pg-17", "failover")
+	s.exits(ctl.ExitUsage, "fleet top", "terminal") // it shows what fleet status reads
+	s.run("fleet key pg-17")
+	s.run("fleet forget pg-17 --confirm=pg-17")
+
+	s.run("leader transfer b --yes --timeout 1m")
+	operation, _, _ := strings.Cut(s.run("ops list -o name"), "\n")
+	s.run("ops list -o json", `"failed": []`)
+	s.run("ops show " + operation)
+	s.run("ops wait " + operation)
+	s.run("reseed c --confirm=c")
+	s.healthy()
+	s.run("quarantine show c")
+	s.run("quarantine clear c --confirm=c")
+	s.exits(ctl.ExitRefused, "shards reset 1 --confirm=1")
+	s.run("members promote c --yes")
+	s.run("members remove c --dry-run")
+	s.exits(ctl.ExitRefused, "members replace c --dry-run")
+	s.run("join --seed "+s.Member("b").HTTP+" --endpoint "+s.Member("a").HTTP, "already a voter")
+
+	s.run("partition --isolate a --for 5m --yes --confirm=a")
+	s.run("faults list")
+	s.run("events b c")
+	s.run("heal --all")
+	s.healthy()
+	s.run("promote a --yes --timeout 1m") // so the drill cuts off the member behind the forwarded port
+	s.run("drill run leader-loss --yes --timeout 1m")
+	s.run("rolling restart --yes --exec kill·$(cat·{name}.pid)")
+
+	s.stop["b"]()
+	s.stop["c"]()
+	s.Until("the leader to step down", func() error {
+		var v api.RecoverView
+		if err := s.Get(s.Member("a"), "/cluster/recover", &v); err != nil || v.Leader == nil {
+			return err
+		}
+		return fmt.Errorf("%s leads", *v.Leader)
+	})
+	s.run("recover plan --out plan.json")
+	s.run("recover apply plan.json --confirm=a")
+	s.run("wait --for=leader=a --timeout 1m")
+}
+
+func (s *session) healthy() { s.run("wait --for=healthy --timeout 1m") }
+
+// clusterIDOf returns the id of the cluster, which tells the events of a member from those of its namesake in the other cluster.
+func (s *session) clusterIDOf(name string) string {
+	s.t.Helper()
+	var members api.Members
+	if err := s.Get(s.Member(name), "/cluster/members", &members); err != nil {
+		s.t.Fatal(err)
+	}
+	return members.ClusterID
+}
+
+// post sends a write, until the cluster accepts it.
+func (s *session) post(path, body string) {
+	s.Until("a write to "+path, func() error {
+		_, err := s.Do(http.MethodPost, s.Members[0], path, rawJSON(body), nil)
+		return err
+	})
+}
+
+type rawJSON string
+
+func (r rawJSON) MarshalJSON() ([]byte, error) { return []byte(r), nil }
+
+// arguments splits a command line, in which "·" is a space within an argument, and notes its command.
+func (s *session) arguments(line string) []string {
+	s.t.Helper()
+	args := strings.Fields(line)
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "·", " ")
+	}
+	cmd, _, err := s.root.Find(args)
+	if err != nil {
+		s.t.Fatalf("tidalctl %s: %v", line, err)
+	}
+	s.ran = append(s.ran, strings.TrimPrefix(cmd.CommandPath(), "tidalctl "))
+	return args
+}
+
+// run runs a command that must succeed and print each of want, and returns its standard output.
+func (s *session) run(line string, want ...string) string {
+	s.t.Helper()
+	return s.exits(ctl.ExitOK, line, want...)
+}
+
+func (s *session) exits(code int, line string, want ...string) string {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), 5*Budget())
+	defer cancel()
+	cmd, out, notes := s.tidalctl(ctx, s.arguments(line))
+	err := cmd.Run()
+	all := out.String() + notes.String()
+	missing := slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(all, text) })
+	if cmd.ProcessState.ExitCode() != code || missing || strings.Contains(all, "cannot reach") {
+		s.t.Errorf("tidalctl %s: %v, want exit %d and %q:\n%s", line, err, code, want, all)
+	}
+	return strings.TrimSpace(out.String())
+}
+
+// until runs a command that does not end by itself, until done holds.
+func (s *session) until(line string, done func(out string) bool) {
+	s.t.Helper()
+	ctx, cancel := context.WithCancel(s.t.Context())
+	cmd, out, notes := s.tidalctl(ctx, s.arguments(line))
+	if err := cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	defer func() {
+		cancel()
+		_ = cmd.Wait() // it was killed
+	}()
+	s.Until("tidalctl "+line, func() error {
+		if done(out.String()) {
+			return nil
+		}
+		return fmt.Errorf("it has printed:\n%s%s", out, notes)
+	})
+}
