@@ -98,13 +98,16 @@ func (r *Reloader) watch(what string, paths []string, make func() error) error {
 	return nil
 }
 
-// read sums up what the files hold, or why they cannot be read.
+// read sums up what the files hold and their modes, or why they cannot be read.
 func (f *files) read() [sha256.Size]byte {
 	h := sha256.New()
 	for _, path := range f.paths {
 		b, err := os.ReadFile(path)
 		if err != nil {
 			b = []byte(err.Error())
+		}
+		if info, err := os.Stat(path); err == nil { // A mode alone can make a file unusable.
+			b = append(b, info.Mode().String()...)
 		}
 		one := sha256.Sum256(b)
 		_, _ = h.Write(one[:]) // a hash does not fail

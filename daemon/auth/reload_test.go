@@ -98,7 +98,7 @@ func TestReloader_Keys(t *testing.T) {
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	want("the same, readable by all", false, true, 0) // what it holds did not change
+	want("the same, readable by all", false, true, 1) // The next start would refuse it.
 	put(t, path, keyOne+"\n")
 	want("changed, readable by all", false, true, 1)
 	if err := os.Chmod(path, 0o600); err != nil {
