@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
@@ -91,6 +92,9 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 // changeFeed runs a command that changes the feed called name. It asks nothing, but a protected cluster must be named.
 func changeFeed(cmd *cobra.Command, f *ctl.Factory, name string, do func(*client.Client, context.Context) (api.Feed, client.Source, error)) error {
 	notDone := "the feed " + name + " was not changed"
+	if err := checkFeedName(name); err != nil {
+		return err
+	}
 	if err := f.Confirm(cmd.Context(), true, "", nil); err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -98,6 +102,17 @@ func changeFeed(cmd *cobra.Command, f *ctl.Factory, name string, do func(*client
 		feed, source, err := do(c, ctx)
 		return api.Feeds{Feeds: []api.Feed{feed}}, source, err
 	}, feedsDocument)
+}
+
+// checkFeedName refuses a name that would not reach a member as the name of a feed.
+func checkFeedName(name string) error {
+	if name == "." || name == ".." {
+		return badArgument(fmt.Sprintf("a feed cannot be called %q, because its name is part of a path", name))
+	}
+	if err := api.CheckID("name", name); err != nil {
+		return badArgument(err.Error())
+	}
+	return nil
 }
 
 func newFeedsCreateCmd(f *ctl.Factory) *cobra.Command {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // missingFrom returns what the value of a document lacks, one reason a line.
@@ -41,7 +42,20 @@ func missingFrom(value any) (reasons []string) {
 				reasons = append(reasons, withoutResponse(e))
 			}
 		}
+	case quarantineAnswer:
+		for _, m := range v.Members {
+			if !m.Reachable {
+				reasons = append(reasons, "no response from "+m.Name+"; its quarantine is unknown")
+			}
+		}
+	case api.ClusterHistory:
+		if v.Next != "" {
+			reasons = append(reasons, "there are older events; --after "+words.Quote(v.Next)+" shows them")
+		}
 	case api.FleetStatus:
+		if v.More > 0 {
+			reasons = append(reasons, words.Count(uint64(v.More))+" clusters are not shown; --limit shows more")
+		}
 		if v.Full {
 			reasons = append(reasons, "the hub has the maximum number of clusters and refuses others, which are missing")
 		}

@@ -53,8 +53,8 @@ func mayOperate(ctx context.Context, c *client.Client, leader string) error {
 func previewFeed(f *ctl.Factory, req *api.FeedRequest, creates bool, does func(api.Feed) string) preview {
 	return onLeader(f, func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
 		name := args[0]
-		if err := api.CheckID("name", name); err != nil {
-			return api.Check{}, badArgument(err.Error())
+		if err := checkFeedName(name); err != nil {
+			return api.Check{}, err
 		}
 		if name == api.DefaultFeed {
 			return api.Check{}, badArgument("the feed default always exists, and cannot be changed", "tidalctl feeds create --help")
@@ -167,6 +167,9 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	}
 	s, leader, err := leading(ctx, c)
 	if err != nil {
+		return nil, err
+	}
+	if err := mayOperate(ctx, c, *s.Leader); err != nil {
 		return nil, err
 	}
 	if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {

@@ -307,6 +307,9 @@ type NotFoundError struct {
 }
 
 func (e *NotFoundError) Error() string {
+	if e.ID == "" {
+		return "the store has no backups"
+	}
 	if len(e.Has) == 0 {
 		return fmt.Sprintf("there is no backup %q", e.ID)
 	}
