@@ -82,11 +82,11 @@ type desk struct {
 	out     bytes.Buffer
 }
 
-func newDesk(edit func(*Options, *fakeTool)) *desk {
+func newDesk(t *testing.T, edit func(*Options, *fakeTool)) *desk {
 	d := &desk{}
 	tool := &fakeTool{ran: func(line string) { d.ran = append(d.ran, line) }}
 	o := options(sourceFunc(healthy))
-	o.Tool, o.Out = tool, &d.out
+	o.Tool, o.Out, o.ExportDir = tool, &d.out, t.TempDir()
 	if edit != nil {
 		edit(&o, tool)
 	}
@@ -151,7 +151,7 @@ func TestConsole_Keys(t *testing.T) {
 		"enter runs it":                   {nil, []string{"j", "a", "enter", "enter"}, "lead us-west", "done"},
 		"esc cancels it":                  {nil, []string{"a", "enter", "esc", "enter"}, "", "us-west"},
 		"a removal needs the name":        {nil, []string{"j", "a", "remove", "enter", "enter"}, "", "Type us-west to confirm"},
-		"a wrong name":                    {nil, []string{"j", "a", "remove", "enter", "us-east", "enter"}, "", "us-east_"},
+		"a wrong name":                    {nil, []string{"j", "a", "remove", "enter", "us-east", "enter"}, "", "That is not the name"},
 		"the right name":                  {nil, []string{"j", "a", "remove", "enter", "us-westt", "backspace", "enter"}, "remove us-west", "done"},
 		"a pasted name":                   {nil, []string{"j", "a", "remove", "enter", "paste:us-west", "enter"}, "", "to confirm: _"},
 		"a name with y":                   {nil, []string{":remove york", "enter", "york", "enter"}, "remove york", "done"},
@@ -173,7 +173,7 @@ func TestConsole_Keys(t *testing.T) {
 		"y copies":                        {readOnly, []string{":lead a", "enter", "y"}, "", "sent to the clipboard: tidalctl lead a"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(c.edit)
+			d := newDesk(t, c.edit)
 			d.press(c.keys...)
 			if ran := strings.Join(d.ran, ", "); ran != c.ran || !strings.Contains(d.View(), c.shows) {
 				t.Errorf("ran %q, want %q and a screen with %q:\n%s", ran, c.ran, c.shows, d.View())
@@ -182,8 +182,21 @@ func TestConsole_Keys(t *testing.T) {
 	}
 }
 
+func TestConsole_ADialogThatDoesNotFitRunsNothing(t *testing.T) {
+	d := newDesk(t, nil)
+	d.press(":lead a", "enter")
+	d.send(tea.WindowSizeMsg{Width: 20, Height: 4})
+	if d.press("enter"); len(d.ran) > 0 || !strings.Contains(d.View(), "too small") {
+		t.Errorf("ran %v:\n%s", d.ran, d.View())
+	}
+	d.send(tea.WindowSizeMsg{Width: 80, Height: 24})
+	if d.press("enter"); len(d.ran) != 1 {
+		t.Errorf("ran %v in a terminal that is large enough", d.ran)
+	}
+}
+
 func TestConsole_ChoosingAContextEndsTheProgram(t *testing.T) {
-	d := newDesk(nil)
+	d := newDesk(t, nil)
 	if d.press("c", "prod", "enter"); d.switchTo != "prod" {
 		t.Errorf("it switches to %q", d.switchTo)
 	}
@@ -199,7 +212,7 @@ func TestConsole_NothingChangesWithoutItsConfirmation(t *testing.T) {
 	for seed := range uint64(18) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		readOnly := seed%6 == 0
-		d := newDesk(func(o *Options, _ *fakeTool) { o.ReadOnly = readOnly })
+		d := newDesk(t, func(o *Options, _ *fakeTool) { o.ReadOnly = readOnly })
 		typed, typedInto := "", 0
 		for range 200 {
 			switch n := rng.IntN(20); {

@@ -22,6 +22,7 @@ type dialog struct {
 	waiting bool // for the plan
 	plan    Plan
 	typed   []rune // of plan.Names[0]
+	hint    string // why the last key did nothing
 }
 
 // plannedMsg brings the result of the dry run of a dialog.
@@ -79,6 +80,8 @@ func (d dialog) copyKey() string {
 }
 
 func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
+	fits := c.canvas().Fits(d.shown(c))
+	d.hint = ""
 	switch key := msg.String(); {
 	case key == "esc":
 		c.overlay = nil
@@ -91,12 +94,15 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 			_, err := osc52.New(d.plan.Line).WriteTo(c.tabs.opts.Out)
 			return copiedMsg{d.plan.Line, err}
 		})
-	case d.plan.Job == nil: // Keys that were typed ahead of the checks confirm nothing.
+	case d.plan.Job == nil, !fits: // Keys confirm nothing before the command and its checks can be seen.
+	case msg.Paste:
+		d.hint = "Pasted text does not confirm."
 	case key != "enter":
 		if d.name() != "" {
 			d.typed = editRunes(d.typed, msg)
 		}
 	case string(d.typed) != d.name():
+		d.hint = "That is not the name."
 	case len(d.plan.Names) > 1:
 		d.plan.Names, d.typed = d.plan.Names[1:], nil
 	default:
@@ -106,10 +112,12 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 	return c, nil
 }
 
-func (d dialog) draw(c console, screen string) string {
+func (d dialog) draw(c console, screen string) string { return c.canvas().Dialog(screen, d.shown(c)) }
+
+func (d dialog) shown(c console) viewmodel.Dialog {
 	shown := viewmodel.Dialog{
 		Title: d.title, Line: d.plan.Line, Waiting: -1, Checks: d.plan.Checks,
-		Refusal: d.plan.Refusal, Try: d.plan.Try, Name: d.name(), Typed: string(d.typed),
+		Refusal: d.plan.Refusal, Try: d.plan.Try, Name: d.name(), Typed: string(d.typed), Hint: d.hint,
 	}
 	switch {
 	case d.waiting:
@@ -125,7 +133,7 @@ func (d dialog) draw(c console, screen string) string {
 		shown.Keys = append(shown.Keys, viewmodel.Key{Key: "tab", Word: "edit"})
 	}
 	shown.Keys = append(shown.Keys, viewmodel.Key{Key: "esc", Word: "cancel"})
-	return c.canvas().Dialog(screen, shown)
+	return shown
 }
 
 func withoutProgram(line string) string {

@@ -93,6 +93,11 @@ func (c console) dismissLater(id int) tea.Cmd {
 	return nil
 }
 
+// drilling reports whether a drill is running, whose end takes some seconds.
+func (c console) drilling() bool {
+	return slices.ContainsFunc(c.jobs, func(j job) bool { return j.running && j.progress.Drill != nil })
+}
+
 // job returns the job with an id, or the zero job.
 func (c console) job(id int) job {
 	for _, j := range c.jobs {

@@ -104,6 +104,11 @@ func runModel(ctx context.Context, in io.Reader, out io.Writer, newModel func(*g
 	_, _ = io.WriteString(out, wheelAsBefore)
 	cause := context.Cause(ctx)
 	cancel(nil)
+	if m, ok := last.(guarded); ok {
+		if c, ok := m.model.(console); ok && c.drilling() {
+			_, _ = io.WriteString(out, "Stopping the drill: it ends its faults and compares the writes.\n")
+		}
+	}
 	g.close()
 	if cause != nil {
 		return cause

@@ -198,6 +198,8 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	plan.Line = "tidalctl " + joinLine(args)
 	if f.Protected() {
 		plan.Names = append(plan.Names, f.Context())
+	} else if f.Context() == "" && t.f.Protected() { // An endpoint that is named in the line may well belong to the cluster on the screen.
+		plan.Names = append(plan.Names, t.f.Context())
 	}
 	if asked != "" {
 		plan.Names = append(plan.Names, asked)

@@ -2,11 +2,13 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
@@ -76,44 +78,74 @@ func (c Canvas) Prompt(screen string, p viewmodel.Prompt) string {
 // Dialog draws a command with its checks above the screen.
 func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
 	f, w := c.frame(), c.inner()
-	head := f.styled(f.Command, "", d.Line, w)
+	if !c.Fits(d) {
+		lines := f.wrap("The terminal is too small for this dialog. Enlarge it, or press esc.", c.Width)
+		return strings.Join(lines[:min(len(lines), c.Height)], "\n")
+	}
+	head, foot := f.styled(f.Command, "", d.Line, w), f.dialogFoot(d, w)
 	var body []string
+	room := c.Height - 2 - len(head) - len(foot)
 	if d.Waiting >= 0 {
 		body = append(body, "", f.OK.Render(f.spinner(d.Waiting))+" "+f.Dim.Render("asking the cluster for its checks"))
 	}
-	if len(d.Checks) > 0 {
-		body = append(append(body, ""), f.dialogChecks(d, w)...)
-	}
-	foot := []string{""}
-	for _, text := range d.Refusal {
-		foot = append(foot, f.styled(f.Warn, "", text, w)...)
-	}
-	for _, text := range d.Try {
-		foot = append(foot, f.styled(f.Command, "try ", text, w)...)
-	}
-	if d.Name != "" {
-		ask := "Type " + f.Strong.Render(f.cut(d.Name, w/2-12)) + " to confirm: "
-		typed := f.Command
-		if !strings.HasPrefix(d.Name, d.Typed) {
-			typed = f.Crit
+	if n := len(d.Checks); n > 0 {
+		checks := f.dialogChecks(d.Checks, w)
+		if len(checks) >= room { // The last check says what the command does, so it must not be the first to go.
+			checks = f.dialogChecks(slices.Concat(d.Checks[n-1:], d.Checks[:n-1]), w)
 		}
-		foot = append(foot, ask+typed.Render(f.cut(d.Typed, w-ansi.StringWidth(ask)-1))+f.caret(" "))
+		body = append(append(body, ""), checks...)
 	}
-	foot = append(foot, spread("", f.keyLine(d.Keys), w))
-	if room := max(1, c.Height-2-len(head)-len(foot)); len(body) > room { // The command and the question matter most.
+	if len(body) > room {
 		body = append(body[:room-1:room-1], f.Dim.Render(fmt.Sprintf("%s %d more lines", f.More, len(body)-room+1)))
 	}
-	return c.above(screen, pane{title: f.cut(d.Title, w-2), lines: append(append(head, body...), foot...)}, w, false)
+	return c.above(screen, pane{title: f.cut(d.Title, w-2), lines: slices.Concat(head, body, foot)}, w, false)
+}
+
+// Fits reports whether the screen has room for the whole command and question of a dialog, and for some of its checks.
+func (c Canvas) Fits(d viewmodel.Dialog) bool {
+	const border, checks = 2, 3
+	f, w := c.frame(), c.inner()
+	return c.Width >= tinyWidth && border+len(f.styled(f.Command, "", d.Line, w))+checks+len(f.dialogFoot(d, w)) <= c.Height
+}
+
+// dialogFoot returns the lines below the checks: the refusal or the question, and the keys.
+func (f *frame) dialogFoot(d viewmodel.Dialog, width int) []string {
+	foot := []string{""}
+	for _, text := range d.Refusal {
+		foot = append(foot, f.styled(f.Warn, "", text, width)...)
+	}
+	for _, text := range d.Try {
+		foot = append(foot, f.styled(f.Command, "try ", text, width)...)
+	}
+	if d.Name != "" {
+		name, size := f.clean(d.Name)
+		ask := "Type " + f.Strong.Render(name) + " to confirm: "
+		if ansi.StringWidth(ask)+size >= width {
+			foot, ask = append(foot, f.styled(f.Strong, "Type ", d.Name, width)...), "to confirm: "
+		}
+		style := f.Command
+		if !strings.HasPrefix(d.Name, d.Typed) {
+			style = f.Crit
+		}
+		typed, size := f.clean(d.Typed)
+		typed = ansi.TruncateLeft(typed, max(0, size-(width-ansi.StringWidth(ask)-1)), "")
+		foot = append(foot, ask+style.Render(typed)+f.caret(" "))
+	}
+	if d.Hint != "" {
+		foot = append(foot, f.Warn.Render(f.cut(d.Hint, width)))
+	}
+	keys := f.keyLine(d.Keys)
+	return append(foot, blank(width-ansi.StringWidth(keys))+keys)
 }
 
 // dialogChecks lists the checks, those that fail first, so that a small screen never hides one of them.
-func (f *frame) dialogChecks(d viewmodel.Dialog, width int) []string {
+func (f *frame) dialogChecks(checks []api.Check, width int) []string {
 	code := 0
-	for _, check := range d.Checks {
+	for _, check := range checks {
 		code = min(max(code, len(check.Code)), width/3)
 	}
 	var failed, passed []string
-	for _, check := range d.Checks {
+	for _, check := range checks {
 		to, state, style := &passed, viewmodel.StepPassed, f.Dim
 		if !check.OK {
 			to, state, style = &failed, viewmodel.StepFailed, f.Crit

@@ -35,6 +35,7 @@ type Dialog struct {
 	Try         []string // commands that would help
 
 	Name, Typed string // what must be typed, and what was; Name is empty if enter is enough
+	Hint        string // why the last key did nothing
 	Keys        []Key
 }
 
