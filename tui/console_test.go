@@ -186,7 +186,7 @@ func TestConsole_ADialogThatDoesNotFitRunsNothing(t *testing.T) {
 	d := newDesk(t, nil)
 	d.press(":lead a", "enter")
 	d.send(tea.WindowSizeMsg{Width: 20, Height: 4})
-	if d.press("enter"); len(d.ran) > 0 || !strings.Contains(d.View(), "too small") {
+	if d.press("enter"); len(d.ran) > 0 || !strings.Contains(d.View(), "Enlarge it") {
 		t.Errorf("ran %v:\n%s", d.ran, d.View())
 	}
 	d.send(tea.WindowSizeMsg{Width: 80, Height: 24})

@@ -98,6 +98,8 @@ func mergeSecond(samples []*api.Sample) (cluster *api.Vitals, members []*api.Vit
 		}
 	}
 	switch {
+	case current != nil && current.FromIndex == current.ToIndex && 2*cluster.Unreported > len(samples):
+		return nil, members // A minority that applies nothing may be cut off from a majority that writes.
 	case current != nil:
 		cluster.Writes = current.Writes
 	case cluster.Unreported > 0: // Only the members without a sample could have counted the writes.

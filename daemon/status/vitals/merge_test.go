@@ -90,3 +90,14 @@ func TestAlign_CorrectsClocksButNotSlowResponses(t *testing.T) {
 		}
 	}
 }
+
+// A member that is cut off applies nothing, while the majority that it cannot reach may be writing.
+func TestMergeSecond_AMinorityDoesNotKnowThatThereAreNoWrites(t *testing.T) {
+	idle := &api.Sample{FromIndex: 7, ToIndex: 7}
+	if cluster, members := mergeSecond([]*api.Sample{idle, nil, nil}); cluster != nil || members[0] == nil {
+		t.Errorf("one of three members reports %+v for the cluster, and %+v for itself", cluster, members[0])
+	}
+	if cluster, _ := mergeSecond([]*api.Sample{idle, idle, nil}); cluster == nil || cluster.Writes != 0 {
+		t.Errorf("two of three members report %+v", cluster)
+	}
+}
