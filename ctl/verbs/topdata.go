@@ -19,7 +19,7 @@ import (
 const (
 	listedItems  = "50" // enough for a high screen
 	similarItems = "30"
-	fewItems     = 20 // A shorter list leaves room for another one.
+	fewItems     = 30 // A shorter list leaves room for another one.
 
 	// The titles of the items that explain a user's feed: how many one poll reads, how many at once, and how many are cached.
 	titlesPerPoll = 48

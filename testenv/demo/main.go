@@ -40,8 +40,8 @@ func main() {
 	flag.StringVar(&o.script, "script", "drill.script", "the `file` with the keys to press")
 	flag.StringVar(&o.still, "still", "", "draw the frame in this `file` as a PNG, and record nothing")
 	flag.StringVar(&o.frames, "frames", "", "also write every frame as a PNG into this `directory`")
-	flag.IntVar(&o.columns, "columns", 132, "the width of the terminal")
-	flag.IntVar(&o.rows, "rows", 38, "the height of the terminal")
+	flag.IntVar(&o.columns, "columns", 140, "the width of the terminal")
+	flag.IntVar(&o.rows, "rows", 46, "the height of the terminal")
 	flag.BoolVar(&o.light, "light", false, "draw dark text on a light background")
 	flag.Parse()
 
