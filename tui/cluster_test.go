@@ -14,6 +14,7 @@ import (
 // The real program operates real members, without leaving the console.
 func TestConsole_OperatesACluster(t *testing.T) {
 	testenv.Long(t)
+	t.Chdir("../testenv/cluster") // That package finds the sources from its own directory.
 	c := cluster.Start(t, cluster.Binary(t), cluster.Options{})
 	leader, other, third := c.Leader(), "", ""
 	for _, m := range c.Members {
@@ -70,7 +71,7 @@ func TestConsole_OperatesACluster(t *testing.T) {
 	w.press("dleader-loss\r")
 	w.await("tidalctl drill run leader-loss --yes", "enter run")
 	w.press("\r")
-	w.await("drill leader-loss", "▲ fault")
+	w.await("drill leader-loss", "fault ▲")
 	w.await("Passed: 0 of", "healed")
 
 	w.press(":members list\r")

@@ -147,12 +147,13 @@ func (t *consoleTool) parse(line string) (invocation, error) {
 	} else if err != nil {
 		return invocation{}, err
 	}
-	if !cmd.Flags().Changed("context") && !cmd.Flags().Changed("endpoint") {
-		args = slices.Concat(t.cluster, args)
-	}
 	in := invocation{cmd, args, len(args)}
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		in.end -= cmd.Flags().NArg() - dash + 1
+	}
+	if !cmd.Flags().Changed("context") && !cmd.Flags().Changed("endpoint") {
+		in.args = in.with(t.cluster...) // At the end, so that a dialog begins with what the command does.
+		in.end += len(t.cluster)
 	}
 	return in, nil
 }

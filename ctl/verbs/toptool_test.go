@@ -62,12 +62,12 @@ func toolAt(t *testing.T, env map[string]string, cluster ...string) *consoleTool
 func TestConsoleTool_ParseKnowsWhatChangesAndWhere(t *testing.T) {
 	tool := toolAt(t, nil, "-c", "prod")
 	for line, want := range map[string]string{
-		"status":                               "reads tidalctl -c prod status",
-		"tidalctl members remove a --help":     "reads tidalctl -c prod members remove a --help",
-		"members remove a --dry-run":           "reads tidalctl -c prod members remove a --dry-run",
-		"heal --all --dry-run --dry-run=false": "changes tidalctl -c prod heal --all --dry-run --dry-run=false",
-		"members remove a --override --help":   "changes tidalctl -c prod members remove a --override --help",
-		"drill run -- sh -c x --dry-run":       "changes tidalctl -c prod drill run -- sh -c x --dry-run",
+		"status":                               "reads tidalctl status -c prod",
+		"tidalctl members remove a --help":     "reads tidalctl members remove a --help -c prod",
+		"members remove a --dry-run":           "reads tidalctl members remove a --dry-run -c prod",
+		"heal --all --dry-run --dry-run=false": "changes tidalctl heal --all --dry-run --dry-run=false -c prod",
+		"members remove a --override --help":   "changes tidalctl members remove a --override --help -c prod",
+		"drill run -- sh -c x --dry-run":       "changes tidalctl drill run -c prod -- sh -c x --dry-run",
 		"-c test promote a":                    "changes tidalctl -c test promote a",
 		"members remove a --override":          "flag needs an argument: --override",
 		"statsu":                               `tidalctl has no command "statsu"; did you mean: status`,
@@ -154,7 +154,7 @@ func TestConsoleTool_RehearsalAsksForWhatTheCommandNeeds(t *testing.T) {
 				t.Fatal(err)
 			}
 			plan := command.Rehearse(t.Context())
-			if plan.Line != "tidalctl -c prod members remove b --confirm=b" || strings.Join(plan.Names, " ") != c.names || len(plan.Checks) == 0 ||
+			if plan.Line != "tidalctl members remove b -c prod --confirm=b" || strings.Join(plan.Names, " ") != c.names || len(plan.Checks) == 0 ||
 				(plan.Job != nil) != (c.refusal == "") || !strings.Contains(strings.Join(plan.Refusal, " "), c.refusal) {
 				t.Errorf("%+v", plan)
 			}

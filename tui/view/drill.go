@@ -28,7 +28,7 @@ func (c Canvas) Drill(d viewmodel.Drill, keys []viewmodel.Key) []string {
 	left := min(c.Width*3/5, max(48, c.Width*2/5))
 	steps := pane{"drill " + f.cut(d.Name, left-34), f.keyLine(keys), f.drillSteps(d, left-4, height-2)}
 	writes := pane{"writes per second", "", f.drillChart(d, c.Width-left-4, height-2)}
-	if n := len(d.Acknowledged); n > 0 && c.Width-left > 48 {
+	if n := len(d.Acknowledged); n > 0 && c.Width-left > 48 && len(d.Result) == 0 { // The result has the final count.
 		writes.remark = words.Count(d.Acknowledged[n-1].Count) + f.Dim.Render(" acknowledged")
 	}
 	lines := strings.Split(f.panel(steps, left, height), "\n")
