@@ -81,7 +81,10 @@ stage_lint() {
   lint_new_files
 }
 
-stage_vet() { go vet -tags soak ./...; }
+stage_vet() {
+  go vet -tags soak ./...
+  go -C testenv/demo vet .
+}
 
 stage_sweeps() { soak -timeout 35m ./testenv/sweep; }
 
