@@ -38,7 +38,7 @@ type overlay interface {
 type spinMsg struct{}
 
 // spinEvery is the pause between two spinMsgs.
-const spinEvery = time.Second / FPS
+const spinEvery = 100 * time.Millisecond
 
 func newConsole(o Options, do func(func(context.Context) tea.Msg) tea.Cmd) console {
 	return console{tabs: newModel(o, do)}

@@ -21,8 +21,9 @@ import (
 // Here bubbletea is initialised, for this package imports it: the silence has done its work.
 var _ = silence.Over()
 
-// FPS is how often the screen may be drawn in a second. bubbletea's own 60 cost more than the rest.
-const FPS = 10
+// FPS is how often the screen may be drawn in a second. A key then shows within 25 ms. Each tick wakes the process even if
+// nothing has changed, so bubbletea's own 60 would cost more than all the rest.
+const FPS = 40
 
 // In the mode "alternate scroll", the wheel sends the keys up and down. Unlike mouse reporting, it leaves the selection of text to the
 // terminal. Most terminals have it on by default, so it is saved and restored instead of switched off.

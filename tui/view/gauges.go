@@ -43,7 +43,11 @@ func (f *frame) gauges() [2][3]gauge {
 	lag := gauge{title: "worst lag", short: "lag", now: f.value(f.Lag), chart: f.Lag, least: flatLag, label: milliseconds, colors: f.Lags}
 	if f.Backlog.Now != "" {
 		lag.chart, lag.label = f.Backlog, perSecond
-		lag.now = f.value(f.Backlog) + f.Dim.Render(" entries")
+		unit := " entries"
+		if f.Backlog.Now == "1" {
+			unit = " entry"
+		}
+		lag.now = f.value(f.Backlog) + f.Dim.Render(unit)
 	}
 	if lag.chart.Severity == viewmodel.Info { // A lag that needs no attention is not orange, however small the axis is.
 		lag.colors = f.Rates

@@ -15,7 +15,7 @@ func (f *frame) detail(width int) pane {
 	if len(f.Detail) == 0 {
 		return pane{title: "no member"}
 	}
-	m := &f.Members[f.Screen.Cursor]
+	m := &f.Members[f.Cursor]
 	p := pane{title: f.cut(m.Name, width/2), remark: f.role(m).Render(f.cut(m.Role, 10))}
 	for _, field := range f.Detail {
 		name := field.Label
@@ -69,7 +69,7 @@ func (f *frame) whyPane(width, height int) pane {
 
 // ownEvents has the events that concern the member at the cursor.
 func (f *frame) ownEvents(width, height int) pane {
-	name := f.Members[f.Screen.Cursor].Name
+	name := f.Members[f.Cursor].Name
 	own := slices.DeleteFunc(slices.Clone(f.Events), func(e viewmodel.Event) bool { return !e.Concerns(name) })
 	return pane{title: "its events", lines: f.eventLines(own, width, height)}
 }
@@ -77,7 +77,7 @@ func (f *frame) ownEvents(width, height int) pane {
 // memberPanels draws everything about the member at the cursor in panels, in height lines.
 func (f *frame) memberPanels(height int) []string {
 	const leastChart, leastEvents = 5, 4
-	m := &f.Members[f.Screen.Cursor]
+	m := &f.Members[f.Cursor]
 	left, right := f.width-f.width/2, f.width/2
 	facts, checks := f.detail(left-4), f.whyPane(right-4, height-2)
 
