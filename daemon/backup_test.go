@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -104,7 +105,7 @@ func TestBackup_OfShardsBesideWritesIsRestoredAtOneIndex(t *testing.T) {
 		if err == nil {
 			t.Fatal("a backup was saved without shard 1")
 		}
-		if strings.Contains(err.Error(), "no snapshot of shard 1, which is on ") {
+		if e, ok := errors.AsType[*client.UnreachableError](err); ok && e.Member != "" { // The shard has its copies, so it is not blamed.
 			return nil
 		}
 		return err
