@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 )
 
 // Dir is a store in a directory, which only its user and group can read. The contents of a file are on the disk when Put
@@ -79,12 +80,18 @@ func (d Dir) Sync(_ context.Context, names []string) error {
 	for _, name := range names {
 		for dir := filepath.Dir(d.file(name)); !synced[dir]; dir = filepath.Dir(dir) {
 			synced[dir] = true
-			if err := syncDir(dir); err != nil && (len(dir) >= len(d.Path) || !errors.Is(err, fs.ErrPermission)) {
+			if err := syncDir(dir); err != nil && (len(dir) >= len(d.Path) || !cannotSync(err)) {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// cannotSync reports whether err means that a directory is not one that this process can sync: it is closed to it, or
+// belongs to an automounter or a read-only file system.
+func cannotSync(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EROFS)
 }
 
 func syncDir(dir string) error {
