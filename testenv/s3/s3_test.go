@@ -8,12 +8,10 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/zeebo/blake3"
 
@@ -47,21 +45,8 @@ func quiet(backup.Progress) {}
 // bucket starts a server with an empty bucket.
 func bucket(t *testing.T) (*s3.Store, *s3mem.Backend) {
 	t.Helper()
-	backend := s3mem.New()
-	if err := backend.CreateBucket("backups"); err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewServer(gofakes3.New(backend).Server())
-	t.Cleanup(server.Close)
-	t.Setenv("AWS_ENDPOINT_URL", server.URL)
-	t.Setenv("AWS_ACCESS_KEY_ID", "key")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	t.Setenv("AWS_REGION", "us-east-1")
-	store, err := s3.Open("s3://backups/orders")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return store, backend
+	_, backend := serve(t, nil)
+	return open(t), backend
 }
 
 func TestStore_KeepsBackups(t *testing.T) {

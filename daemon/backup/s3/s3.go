@@ -9,10 +9,10 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -23,54 +23,82 @@ import (
 // Scheme begins the URL of a bucket.
 const Scheme = "s3://"
 
-// partBytes is the size of the parts of a large file. One is in memory at a time.
-const partBytes = 64 << 20
+// The region of a bucket is asked for up to regionAttempts times, regionPause apart.
+const (
+	regionAttempts = 10
+	regionPause    = 500 * time.Millisecond
+)
 
 // Store is a store in a bucket.
 type Store struct {
 	c              *minio.Client
+	chain          *chain
 	bucket, prefix string
 }
 
-// Open returns the store at place, s3://BUCKET/PREFIX. Credentials come from the usual places: the environment
-// (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY), the file of the AWS tools, or the role of the machine. AWS_ENDPOINT_URL names
-// another store than that of AWS, and AWS_REGION the region.
+// Open returns the store at place, s3://BUCKET/PREFIX, and makes no request. Credentials come from the environment
+// (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY), the profile in the files of the AWS tools, or the role of the machine.
+// AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's endpoint_url names another service than that of AWS, and
+// AWS_REGION the region.
 func Open(place string) (*Store, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(place, Scheme), "/")
 	if bucket == "" {
 		return nil, fmt.Errorf("%q names no bucket: expected %sBUCKET/PREFIX", place, Scheme)
 	}
-	endpoint := os.Getenv("AWS_ENDPOINT_URL")
-	if endpoint == "" {
-		endpoint = "https://s3.amazonaws.com"
-	}
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("AWS_ENDPOINT_URL is %q; expected https://HOST", endpoint)
-	}
-	c, err := minio.New(u.Host, &minio.Options{
-		Secure: u.Scheme == "https", Region: os.Getenv("AWS_REGION"),
-		Creds: credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}}),
-	})
+	home, _ := os.UserHomeDir() // A service may have none.
+	profile := readProfile(os.Getenv, home)
+	endpoint, err := chooseEndpoint(os.Getenv, profile)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", place, err)
 	}
-	return &Store{c: c, bucket: bucket, prefix: strings.Trim(prefix, "/")}, nil
+	sources, err := chooseSources(os.Getenv, profile)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", place, err)
+	}
+	s := &Store{chain: &chain{sources: sources}, bucket: bucket, prefix: strings.Trim(prefix, "/")}
+	options := &minio.Options{Secure: endpoint.Scheme == "https", Region: os.Getenv("AWS_REGION"), Creds: credentials.New(s.chain)}
+	if endpoint.Path != "" {
+		transport, err := minio.DefaultTransport(options.Secure)
+		if err != nil {
+			return nil, fmt.Errorf("open %s: %w", place, err)
+		}
+		s.chain.client = &http.Client{Transport: transport}
+		options.Transport = belowPath{path: endpoint.Path, keys: options.Creds, next: transport}
+		options.BucketLookup = minio.BucketLookupPath
+	}
+	if s.c, err = minio.New(endpoint.Host, options); err != nil {
+		return nil, fmt.Errorf("open %s: %w", place, err)
+	}
+	return s, nil
+}
+
+// findRegion asks for the region of the bucket, unless it is known. minio would ask by itself, but gives up
+// on that one request after a 503 that does not have one of the codes of S3, such as that of a proxy.
+func (s *Store) findRegion(ctx context.Context) error {
+	for attempt := 1; ; attempt++ {
+		_, err := s.c.GetBucketLocation(ctx, s.bucket)
+		status := minio.ToErrorResponse(err).StatusCode
+		if attempt == regionAttempts || status < http.StatusInternalServerError && status != http.StatusTooManyRequests {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(regionPause):
+		}
+	}
 }
 
 func (s *Store) key(name string) string { return path.Join(s.prefix, name) }
-
-// Put implements backup.Store.
-func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) error {
-	_, err := s.c.PutObject(ctx, s.bucket, s.key(name), r, size, minio.PutObjectOptions{ContentType: "application/octet-stream", PartSize: partBytes})
-	return s.explain("write", name, err)
-}
 
 // Sync implements backup.Store: a bucket has a file for good once it has accepted it.
 func (s *Store) Sync(context.Context, []string) error { return nil }
 
 // Open implements backup.Store.
 func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := s.findRegion(ctx); err != nil {
+		return nil, s.explain("read", name, err)
+	}
 	o, err := s.c.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
 	if err == nil {
 		_, err = o.Stat() // the request is made here
@@ -83,6 +111,9 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 
 // List implements backup.Store.
 func (s *Store) List(ctx context.Context, prefix string) ([]backup.Entry, error) {
+	if err := s.findRegion(ctx); err != nil {
+		return nil, s.explain("list", prefix, err)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the listing after an error
 	var all []backup.Entry
@@ -98,6 +129,9 @@ func (s *Store) List(ctx context.Context, prefix string) ([]backup.Entry, error)
 
 // Remove implements backup.Store.
 func (s *Store) Remove(ctx context.Context, name string) error {
+	if err := s.findRegion(ctx); err != nil {
+		return s.explain("remove", name, err)
+	}
 	return s.explain("remove", name, s.c.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
 }
 
@@ -110,7 +144,9 @@ func (s *Store) explain(what, name string, err error) error {
 	case r.Code == minio.NoSuchKey:
 		err = fs.ErrNotExist
 	case r.StatusCode == http.StatusForbidden:
-		err = fmt.Errorf("%w: the credentials do not permit it (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY)", err)
+		if advice := s.chain.advice.Load(); advice != nil {
+			err = fmt.Errorf("%w: %s", err, *advice)
+		}
 	}
 	return fmt.Errorf("%s %s%s/%s: %w", what, Scheme, s.bucket, s.key(name), err)
 }

@@ -1,0 +1,128 @@
+package s3
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+const (
+	// partBytes is the size of the parts of a large file, unless that would make more than maxParts of them.
+	partBytes = 16 << 20
+	// maxParts is the most parts that S3 accepts for one object.
+	maxParts = 10_000
+	// abortTimeout limits the removal of the parts of a failed upload, which also follows an interruption.
+	abortTimeout = 10 * time.Second
+)
+
+// Put implements backup.Store. The object becomes visible only after r has given size bytes and then io.EOF, so a reader
+// that checks a sum may fail as late as with its last bytes. A negative size is unknown. Each call holds one part in
+// memory, from which a request that fails is repeated.
+func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) error {
+	return s.explain("write", name, s.put(ctx, s.key(name), newParts(r, size)))
+}
+
+// put makes the requests itself, because minio's PutObject drops an error that a reader returns with its last bytes.
+func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
+	core := minio.Core{Client: s.c}
+	// A body has its SHA-256 in a header instead of a signature for each chunk, so that a request can be signed again.
+	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: true}
+	part, last, err := from.next()
+	if err != nil {
+		return err
+	}
+	if err := s.findRegion(ctx); err != nil {
+		return err
+	}
+	if last {
+		sums := s.checksums(part)
+		_, err := core.PutObject(ctx, s.bucket, key, bytes.NewReader(part), int64(len(part)), sums.Md5Base64, sums.Sha256Hex, options)
+		return err
+	}
+
+	upload, err := core.NewMultipartUpload(ctx, s.bucket, key, options)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+			defer cancel()
+			_ = core.AbortMultipartUpload(ctx, s.bucket, key, upload) // Parts that stay are no object; they only take space.
+		}
+	}()
+	var sent []minio.CompletePart
+	for len(part) > 0 {
+		p, err := core.PutObjectPart(ctx, s.bucket, key, upload, len(sent)+1, bytes.NewReader(part), int64(len(part)), s.checksums(part))
+		if err != nil {
+			return err
+		}
+		sent = append(sent, minio.CompletePart{PartNumber: p.PartNumber, ETag: p.ETag})
+		if last {
+			break
+		}
+		if part, last, err = from.next(); err != nil {
+			return err
+		}
+	}
+	_, err = core.CompleteMultipartUpload(ctx, s.bucket, key, upload, sent, options)
+	return err
+}
+
+// checksums returns the sums of a body: MD5, which a bucket with Object Lock demands, and, where no TLS protects the
+// body, SHA-256, which the signature covers.
+func (s *Store) checksums(body []byte) minio.PutObjectPartOptions {
+	sum := md5.Sum(body)
+	sums := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:]), DisableContentSha256: true}
+	if s.c.EndpointURL().Scheme != "https" {
+		sum := sha256.Sum256(body)
+		sums.Sha256Hex = hex.EncodeToString(sum[:])
+	}
+	return sums
+}
+
+// parts divides a file into the bodies of requests.
+type parts struct {
+	r          io.Reader
+	size, read int64
+	buffer     []byte
+}
+
+func newParts(r io.Reader, size int64) *parts {
+	n := max(partBytes, size/maxParts+1)
+	if size >= 0 {
+		n = min(n, size+1) // The extra byte leaves room for the read that finds the end.
+	}
+	return &parts{r: r, size: size, buffer: make([]byte, n)}
+}
+
+// next returns a part, which is valid until the next call, and whether the reader has ended at the right size. The last
+// part may be empty.
+func (p *parts) next() (part []byte, last bool, err error) {
+	// io.ReadFull would drop an error that comes with the bytes that fill the buffer.
+	filled := 0
+	for filled < len(p.buffer) && err == nil {
+		var n int
+		n, err = p.r.Read(p.buffer[filled:])
+		filled += n
+	}
+	p.read += int64(filled)
+	last = err == io.EOF
+	switch {
+	case err != nil && !last:
+		return nil, false, err
+	case p.size >= 0 && p.read > p.size:
+		return nil, false, fmt.Errorf("more than %d bytes came", p.size)
+	case last && p.read < p.size:
+		return nil, false, fmt.Errorf("%d bytes came, not %d", p.read, p.size)
+	}
+	return p.buffer[:filled], last, nil
+}

@@ -1,0 +1,107 @@
+package s3
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"gopkg.in/ini.v1"
+)
+
+// profile is what the files of the AWS tools say of the profile in use.
+type profile struct {
+	name            string
+	found           bool
+	endpoint        string // for S3 if the profile has one, or else for all services
+	ignoreEndpoints bool
+	err             error // The files cannot be read, or lack the profile that AWS_PROFILE names.
+}
+
+// readProfile reads the profile that the environment selects. The default files are below home, unless that is empty.
+func readProfile(getenv func(string) string, home string) profile {
+	p := profile{name: cmp.Or(getenv("AWS_PROFILE"), "default")}
+	config, configErr := readFile(getenv("AWS_CONFIG_FILE"), home, "config")
+	keys, keysErr := readFile(getenv("AWS_SHARED_CREDENTIALS_FILE"), home, "credentials")
+	if p.err = errors.Join(configErr, keysErr); p.err != nil {
+		return p
+	}
+	section := "profile " + p.name
+	if p.name == "default" && !config.HasSection(section) {
+		section = p.name
+	}
+	if p.found = config.HasSection(section) || keys.HasSection(p.name); !p.found && p.name != "default" {
+		p.err = fmt.Errorf("AWS_PROFILE is %q, but the files of the AWS tools have no such profile", p.name)
+		return p
+	}
+	setting := func(name string) string {
+		return cmp.Or(keys.Section(p.name).Key(name).String(), config.Section(section).Key(name).String())
+	}
+	p.endpoint = setting("endpoint_url")
+	p.ignoreEndpoints = strings.EqualFold(setting("ignore_configured_endpoint_urls"), "true")
+	if name := setting("services"); name != "" {
+		if !config.HasSection("services " + name) {
+			p.err = fmt.Errorf("the AWS profile %q names the section [services %s], which does not exist", p.name, name)
+		}
+		for _, line := range config.Section("services " + name).Key("s3").NestedValues() {
+			if key, value, _ := strings.Cut(line, "="); strings.TrimSpace(key) == "endpoint_url" {
+				p.endpoint = strings.TrimSpace(value)
+			}
+		}
+	}
+	return p
+}
+
+// readFile parses the file named, or else home/.aws/base. A missing file is empty, as is one in a home directory that
+// is closed to this process, which is usual for a service.
+func readFile(named, home, base string) (*ini.File, error) {
+	if named == "" && home == "" {
+		return ini.Empty(), nil
+	}
+	file := cmp.Or(named, filepath.Join(home, ".aws", base))
+	text, err := os.ReadFile(file)
+	if err != nil {
+		if _, statErr := os.Stat(file); errors.Is(err, fs.ErrNotExist) || named == "" && statErr != nil {
+			return ini.Empty(), nil
+		}
+		return nil, err
+	}
+	f, err := ini.LoadSources(ini.LoadOptions{AllowNestedValues: true}, text)
+	if err != nil {
+		// The parser's error quotes the line, which may hold a secret key.
+		return nil, fmt.Errorf("%s has a line that is neither [SECTION] nor NAME = VALUE", file)
+	}
+	return f, nil
+}
+
+// chooseEndpoint returns the address of the service, with the precedence that the AWS tools give its settings.
+func chooseEndpoint(getenv func(string) string, p profile) (*url.URL, error) {
+	aws := &url.URL{Scheme: "https", Host: "s3.amazonaws.com"}
+	if ignore := getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"); strings.EqualFold(ignore, "true") || ignore == "" && p.ignoreEndpoints {
+		return aws, nil
+	}
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
+		if value := getenv(name); value != "" {
+			return parseEndpoint(name, value)
+		}
+	}
+	switch {
+	case p.err != nil:
+		return nil, p.err // The profile may name another service, whose keys must not go to AWS.
+	case p.endpoint != "":
+		return parseEndpoint(fmt.Sprintf("endpoint_url of the AWS profile %q", p.name), p.endpoint)
+	}
+	return aws, nil
+}
+
+func parseEndpoint(setting, value string) (*url.URL, error) {
+	u, err := url.Parse(value)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, fmt.Errorf("%s is %q; expected https://HOST or https://HOST/PATH", setting, value)
+	}
+	return &url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimRight(u.Path, "/")}, nil
+}
