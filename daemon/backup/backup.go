@@ -2,6 +2,7 @@
 //
 //	objects/7c/7c1f20aa…     one file of a state, named by its BLAKE3; none for an empty file
 //	backups/7c1f20aa….json   one backup: its files, by name and BLAKE3; written last
+//	locks/write-…, prune-…   one command that is changing the store
 //
 // A store keeps every file once, whatever the number of backups that contain it. So each backup is complete, and only
 // new files are transferred: there are no increments that depend on each other.
@@ -19,6 +20,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +44,8 @@ const (
 	reads, puts = 2, 16
 	// copyBytes is how much of a file is read at once.
 	copyBytes = 256 << 10
-	// spareNew is how long a file stays that no backup contains: one that is being written may.
+	// spareNew is how long a file stays that no backup contains: a save that was interrupted may go on with it, and
+	// one of an older version has no lock that would name it.
 	spareNew = 24 * time.Hour
 )
 
@@ -83,6 +86,13 @@ type Source interface {
 
 func objectName(sum string) string { return path.Join(objects, sum[:2], sum) }
 
+func descriptionName(id string) string { return path.Join(backups, id+suffix) }
+
+var (
+	sumPattern         = regexp.MustCompile(`[0-9a-f]{64}`)
+	descriptionPattern = regexp.MustCompile(`^backups/[0-9a-f]{32}\.json$`)
+)
+
 // DamagedError reports a file of a store that is missing, or not what it was.
 type DamagedError struct{ Name, Detail string }
 
@@ -91,85 +101,28 @@ func (e *DamagedError) Error() string { return e.Name + ": " + e.Detail }
 // Progress is how far a transfer is.
 type Progress struct{ Bytes, Total int64 }
 
-// Save stores a snapshot as a backup and returns it. What is in the store already is not transferred again, so that
-// after an error another call goes on where this one ended.
-func Save(ctx context.Context, to Store, s api.Snapshot, from Source, now time.Time, progress func(Progress)) (Backup, error) {
-	if err := check(s); err != nil {
-		return Backup{}, err
-	}
-	b := Backup{Snapshot: s, TakenAt: now.UTC().Truncate(time.Millisecond)}
-	// Twice: files that were there at first may have been pruned meanwhile.
-	for range 2 {
-		has, err := contents(ctx, to)
-		if err != nil {
-			return Backup{}, err
-		}
-		missing := slices.DeleteFunc(slices.Clone(s.Files), func(f api.SnapshotFile) bool {
-			size, ok := has[f.Sum]
-			has[f.Sum] = f.Bytes // a snapshot may have two files of the same content
-			return f.Bytes == 0 || ok && size == f.Bytes
-		})
-		if err := transfer(ctx, to, from, missing, s.Bytes, progress); err != nil {
-			return Backup{}, err
-		}
-		for _, f := range missing {
-			b.NewBytes += f.Bytes
-		}
-	}
-	var names []string // all: an earlier command may have copied a file and ended before Sync
-	for _, f := range s.Files {
-		if f.Bytes > 0 {
-			names = append(names, objectName(f.Sum))
-		}
-	}
-	if err := to.Sync(ctx, names); err != nil {
-		return Backup{}, err
-	}
-	text, err := json.MarshalIndent(b, "", "  ")
-	if err != nil {
-		return Backup{}, err
-	}
-	name := path.Join(backups, s.ID+suffix)
-	if err := to.Put(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
-		return Backup{}, err
-	}
-	return b, to.Sync(ctx, []string{name})
-}
-
-// contents returns the sizes of the objects in a store, by their sums.
-func contents(ctx context.Context, s Store) (map[string]int64, error) {
+// contents returns the objects in a store, by their sums. Files with other names belong to other programs.
+func contents(ctx context.Context, s Store) (map[string]Entry, error) {
 	all, err := s.List(ctx, objects+"/")
 	if err != nil {
 		return nil, fmt.Errorf("list the files of the backup store: %w", err)
 	}
-	has := make(map[string]int64, len(all))
+	has := make(map[string]Entry, len(all))
 	for _, e := range all {
-		has[path.Base(e.Name)] = e.Bytes
+		if sum := path.Base(e.Name); sumPattern.FindString(sum) == sum && e.Name == objectName(sum) {
+			has[sum] = e
+		}
 	}
 	return has, nil
 }
 
-// transfer copies files. total is the size of the snapshot, of which the store has all other files.
-func transfer(ctx context.Context, to Store, from Source, files []api.SnapshotFile, total int64, progress func(Progress)) error {
-	done := Progress{Bytes: total, Total: total}
-	for _, f := range files {
-		done.Bytes -= f.Bytes
-	}
-	var mu sync.Mutex // of done, and progress is called by one at a time
-	return Transfer(ctx, from, files, func(ctx context.Context, f api.SnapshotFile, r io.Reader) error {
-		if err := to.Put(ctx, objectName(f.Sum), r, f.Bytes); err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		done.Bytes += f.Bytes
-		progress(done)
-		return nil
-	})
+// complete reports whether has holds every file of b, with its size.
+func complete(b Backup, has map[string]Entry) bool {
+	return !slices.ContainsFunc(b.Files, func(f api.SnapshotFile) bool { return f.Bytes > 0 && has[f.Sum].Bytes != f.Bytes })
 }
 
 // Transfer calls put for every file, with what reads it, for several files at the same time. The reader returns a
-// *DamagedError, at the last byte at the latest, if the file is not what it should be.
+// *DamagedError, in place of the last bytes at the latest, if the file is not what it should be.
 func Transfer(ctx context.Context, from Source, files []api.SnapshotFile, put func(context.Context, api.SnapshotFile, io.Reader) error) error {
 	copies, copying := errgroup.WithContext(ctx)
 	copies.SetLimit(puts)
@@ -195,13 +148,15 @@ func Transfer(ctx context.Context, from Source, files []api.SnapshotFile, put fu
 	return copies.Wait()
 }
 
-// verifier reads a file and returns an error, at its last byte at the latest, if it is not the one that it should be.
+// verifier reads a file and returns an error if it is not the one that it should be. It withholds the last bytes then, so that
+// no store gets a whole file with a wrong sum, whatever it does with the error.
 type verifier struct {
 	r    io.Reader
 	h    *blake3.Hasher
 	file api.SnapshotFile
 	read int64
 	end  func() // called when all of r was read; nil: no-op
+	err  error  // the damage, once it is found
 }
 
 func verified(r io.Reader, f api.SnapshotFile) *verifier {
@@ -209,12 +164,16 @@ func verified(r io.Reader, f api.SnapshotFile) *verifier {
 }
 
 func (v *verifier) Read(b []byte) (int, error) {
+	if v.err != nil {
+		return 0, v.err
+	}
 	n, err := v.r.Read(b)
 	_, _ = v.h.Write(b[:n]) // a hash never returns an error
 	v.read += int64(n)
 	switch {
 	case v.read > v.file.Bytes, v.read < v.file.Bytes && errors.Is(err, io.EOF):
-		return n, &DamagedError{v.file.Name, fmt.Sprintf("it has %d bytes, not %d", v.read, v.file.Bytes)}
+		v.err = &DamagedError{v.file.Name, fmt.Sprintf("it has %d bytes, not %d", v.read, v.file.Bytes)}
+		return 0, v.err
 	case v.read < v.file.Bytes || n == 0:
 		return n, err
 	}
@@ -222,7 +181,8 @@ func (v *verifier) Read(b []byte) (int, error) {
 		v.end()
 	}
 	if sum := hex.EncodeToString(v.h.Sum(nil)); sum != v.file.Sum {
-		return n, &DamagedError{v.file.Name, fmt.Sprintf("its BLAKE3 is %.16s…, not %.16s…", sum, v.file.Sum)}
+		v.err = &DamagedError{v.file.Name, fmt.Sprintf("its BLAKE3 is %.16s…, not %.16s…", sum, v.file.Sum)}
+		return 0, v.err
 	}
 	return n, err
 }
@@ -252,52 +212,80 @@ func check(s api.Snapshot) error {
 	return nil
 }
 
-// List returns the backups of a store, the newest first.
+// Catalog is what the descriptions in a store say.
+type Catalog struct {
+	// Backups has those with a sound description, the newest first.
+	Backups []Backup
+	// Damaged has the descriptions that cannot be understood.
+	Damaged []DamagedError
+
+	// named has the sums in the descriptions that Prune never removes: damaged ones, and those that somebody has renamed.
+	named []string
+}
+
+// List returns the backups of a store, the newest first. If descriptions are damaged, it returns the other backups
+// together with a *DamagedError for the first of them.
 func List(ctx context.Context, s Store) ([]Backup, error) {
+	c, err := Scan(ctx, s)
+	if err == nil && len(c.Damaged) > 0 {
+		err = &c.Damaged[0]
+	}
+	return c.Backups, err
+}
+
+// Scan reads the descriptions in a store. One that is damaged is no error.
+func Scan(ctx context.Context, s Store) (Catalog, error) {
 	files, err := s.List(ctx, backups+"/")
 	if err != nil {
-		return nil, fmt.Errorf("list the backups: %w", err)
+		return Catalog{}, fmt.Errorf("list the backups: %w", err)
 	}
-	var all []Backup
+	var c Catalog
 	for _, e := range files {
 		if !strings.HasSuffix(e.Name, suffix) {
 			continue
 		}
-		b, err := read(ctx, s, e.Name)
+		text, err := readText(ctx, s, e.Name)
 		if errors.Is(err, fs.ErrNotExist) { // pruned meanwhile
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return Catalog{}, err
 		}
-		all = append(all, b)
+		var b Backup
+		if err = json.Unmarshal(text, &b); err == nil {
+			err = check(b.Snapshot)
+		}
+		if err == nil {
+			c.Backups = append(c.Backups, b)
+		} else if descriptionPattern.MatchString(e.Name) {
+			c.Damaged = append(c.Damaged, DamagedError{e.Name, err.Error()})
+		}
+		if err != nil || e.Name != descriptionName(b.ID) {
+			c.named = append(c.named, sumPattern.FindAllString(string(text), -1)...)
+		}
 	}
-	slices.SortFunc(all, func(a, b Backup) int {
+	slices.SortFunc(c.Backups, func(a, b Backup) int {
 		if c := b.TakenAt.Compare(a.TakenAt); c != 0 {
 			return c
 		}
 		return strings.Compare(a.ID, b.ID)
 	})
-	return all, nil
+	// A description that somebody has copied is still one backup.
+	c.Backups = slices.CompactFunc(c.Backups, func(a, b Backup) bool { return a.ID == b.ID })
+	return c, nil
 }
 
-func read(ctx context.Context, s Store, name string) (b Backup, err error) {
+// readText returns a description or a lock.
+func readText(ctx context.Context, s Store, name string) (text []byte, err error) {
 	r, err := s.Open(ctx, name)
-	if err != nil {
-		return b, fmt.Errorf("read %s: %w", name, err)
-	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	text, err := io.ReadAll(io.LimitReader(r, maxBackupBytes))
 	if err == nil {
-		err = json.Unmarshal(text, &b)
-	}
-	if err == nil {
-		err = check(b.Snapshot)
+		text, err = io.ReadAll(io.LimitReader(r, maxBackupBytes))
+		err = errors.Join(err, r.Close())
 	}
 	if err != nil {
-		return b, &DamagedError{name, err.Error()}
+		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	return b, nil
+	return text, nil
 }
 
 // NotFoundError reports that a store has no such backup, or several.
@@ -316,11 +304,21 @@ func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("%q matches several backups: %s", e.ID, strings.Join(e.Has, ", "))
 }
 
-// Find returns the backup whose id begins with id; empty: the newest.
+// Find returns the backup whose id begins with id; empty: the newest. A *DamagedError reports that a damaged description
+// may be the one that is meant. Without an id any may be, because its time is unknown.
 func Find(ctx context.Context, s Store, id string) (Backup, error) {
-	all, err := List(ctx, s)
+	c, err := Scan(ctx, s)
 	if err != nil {
 		return Backup{}, err
+	}
+	all := c.Backups
+	for _, d := range c.Damaged {
+		if id == "" && len(all) > 0 {
+			return Backup{}, fmt.Errorf("%w; it may be the newest backup, so name one: the newest of the others is %s", &d, all[0].Short())
+		}
+		if strings.HasPrefix(path.Base(d.Name), id) {
+			return Backup{}, &d
+		}
 	}
 	if id == "" && len(all) > 0 {
 		return all[0], nil
@@ -371,6 +369,16 @@ func Verify(ctx context.Context, s Store, all []Backup, progress func(Progress))
 	return damaged, nil
 }
 
+// Spoils returns the ids of the backups among all that contain the file, which Verify has reported.
+func (e *DamagedError) Spoils(all []Backup) (ids []string) {
+	for _, b := range all {
+		if slices.ContainsFunc(b.Files, func(f api.SnapshotFile) bool { return objectName(f.Sum) == e.Name }) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
 // Read copies a file of a backup to w. A *DamagedError reports that it is missing, or not what it was: what w has then
 // is of no use.
 func Read(ctx context.Context, s Store, f api.SnapshotFile, w io.Writer) (err error) {
@@ -388,7 +396,7 @@ func copyAll(w io.Writer, r io.Reader) (int64, error) {
 	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, make([]byte, copyBytes))
 }
 
-// Copy copies a backup to another store. Files that are there already are not copied again.
+// Copy copies a backup to another store. Files that are there already are checked, and copied only if they are damaged.
 func Copy(ctx context.Context, to, from Store, b Backup, progress func(Progress)) (Backup, error) {
 	return Save(ctx, to, b.Snapshot, Stored(from), b.TakenAt, progress)
 }
@@ -407,51 +415,4 @@ func (s stored) Open(ctx context.Context, f api.SnapshotFile) (io.ReadCloser, er
 		return nil, &DamagedError{f.Name, "it is missing"}
 	}
 	return r, err
-}
-
-// Pruned is what Prune removed.
-type Pruned struct {
-	Backups []Backup
-	Files   int
-	Bytes   int64
-}
-
-// Prune removes all backups but the newest keep, and the files that no other backup contains. Files that are younger
-// than a day stay: a backup that is being written may need them. dry: it only says what it would do.
-func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pruned, error) {
-	all, err := List(ctx, s)
-	if err != nil {
-		return Pruned{}, err
-	}
-	out := Pruned{Backups: all[min(keep, len(all)):]}
-	needed := map[string]bool{}
-	for _, b := range all[:min(keep, len(all))] {
-		for _, f := range b.Files {
-			needed[f.Sum] = true
-		}
-	}
-	for _, b := range out.Backups {
-		if !dry {
-			if err := s.Remove(ctx, path.Join(backups, b.ID+suffix)); err != nil {
-				return Pruned{}, fmt.Errorf("remove backup %s: %w", b.Short(), err)
-			}
-		}
-	}
-	files, err := s.List(ctx, objects+"/")
-	if err != nil {
-		return out, err
-	}
-	for _, e := range files {
-		if needed[path.Base(e.Name)] || now.Sub(e.Modified) < spareNew {
-			continue
-		}
-		if !dry {
-			if err := s.Remove(ctx, e.Name); err != nil {
-				return out, fmt.Errorf("remove %s: %w", e.Name, err)
-			}
-		}
-		out.Files++
-		out.Bytes += e.Bytes
-	}
-	return out, nil
 }

@@ -1,0 +1,174 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Commands that change a store announce themselves with a file in locks/, and then look at those of the others. Of two
+// commands, at least one therefore sees the other, on any store that lists a file once it has accepted it.
+//
+//   - A writer's lock has the sums of the files that it needs. It waits for the prunes that it finds before it looks at any file.
+//   - A prune's lock is empty, so that it fits on a full disk. A prune waits for nobody, and spares the files of the writers
+//     that it finds. Thus a writer may run for any time without holding up a prune.
+//
+// The age of a lock is the difference between two times of the store, so the clocks of the commands need not agree.
+const (
+	locks     = "locks"
+	lockWrite = locks + "/write-"
+	lockPrune = locks + "/prune-"
+
+	// A lock is written again every lockRenew. Its owner relies on it for lockValid after that, and the others respect it
+	// for lockExpiry. The difference is the time that a call may still be on its way.
+	lockRenew  = 20 * time.Second
+	lockValid  = 2 * time.Minute
+	lockExpiry = 5 * time.Minute
+	// lockPoll is how often a writer looks whether a prune has ended.
+	lockPoll = time.Second
+	// unlockTimeout bounds the removal of a lock, which also follows an interrupt.
+	unlockTimeout = 10 * time.Second
+)
+
+var lockName = regexp.MustCompile(`^locks/(write|prune)-[A-Z2-7]{26,}$`)
+
+var errLockLost = fmt.Errorf("the lock in the backup store was not renewed for %s, so other commands may have ignored it; run the command again", lockValid)
+
+// lock is a file in locks/ that this process keeps fresh until release.
+type lock struct {
+	store   Store
+	name    string
+	stop    context.CancelFunc
+	renewer sync.WaitGroup
+
+	mu      sync.Mutex
+	renewed time.Time // when the last write that succeeded in time began
+}
+
+// acquire writes a lock of a kind, lockWrite or lockPrune.
+func acquire(ctx context.Context, s Store, kind string, text []byte) (*lock, error) {
+	renewing, stop := context.WithCancel(ctx)
+	l := &lock{store: s, name: kind + rand.Text(), stop: stop, renewed: time.Now()}
+	put := func(ctx context.Context) error { return s.Put(ctx, l.name, bytes.NewReader(text), int64(len(text))) }
+	if err := put(ctx); err != nil {
+		l.release(ctx) // A call that failed may still have had its effect.
+		return nil, fmt.Errorf("lock the backup store: %w", err)
+	}
+	l.renewer.Go(func() {
+		for sleep(renewing, lockRenew) == nil && l.held() == nil {
+			// A lock that has lapsed stays lost, even if it could be written again.
+			if began := time.Now(); put(renewing) == nil && l.held() == nil {
+				l.mu.Lock()
+				l.renewed = began
+				l.mu.Unlock()
+			}
+		}
+	})
+	return l, nil
+}
+
+// held returns nil if the others have had to respect the lock all the time since it was acquired.
+func (l *lock) held() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	// The wall clock counts too, because the monotonic one stands still while a machine is suspended.
+	if max(time.Since(l.renewed), time.Since(l.renewed.Round(0))) >= lockValid {
+		return errLockLost
+	}
+	return nil
+}
+
+func (l *lock) release(ctx context.Context) {
+	l.stop()
+	l.renewer.Wait()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
+	defer cancel()
+	_ = l.store.Remove(ctx, l.name) // If it stays, it expires, and a prune removes it.
+}
+
+// listLocks returns the locks of a store. Their age is measured against own, or against this machine's clock if that is nil.
+func listLocks(ctx context.Context, s Store, own *lock) (live, expired []string, err error) {
+	all, err := s.List(ctx, locks+"/")
+	if err != nil {
+		return nil, nil, fmt.Errorf("list the locks of the backup store: %w", err)
+	}
+	now := time.Now()
+	if own != nil {
+		if err := own.held(); err != nil {
+			return nil, nil, err
+		}
+		i := slices.IndexFunc(all, func(e Entry) bool { return e.Name == own.name })
+		if i < 0 {
+			return nil, nil, fmt.Errorf("the backup store does not list %s, which was just written", own.name)
+		}
+		now = all[i].Modified
+	}
+	for _, e := range all {
+		switch {
+		case !lockName.MatchString(e.Name):
+		case now.Sub(e.Modified) < lockExpiry:
+			live = append(live, e.Name)
+		default:
+			expired = append(expired, e.Name)
+		}
+	}
+	return live, expired, nil
+}
+
+// awaitPrunes returns when the prunes that may not have seen the lock have ended or expired. It calls waiting, unless
+// that is nil, once for each.
+func (l *lock) awaitPrunes(ctx context.Context, waiting func(lock string)) error {
+	live, _, err := listLocks(ctx, l.store, l)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Clone(live) {
+		if !strings.HasPrefix(name, lockPrune) {
+			continue
+		}
+		if waiting != nil {
+			waiting(name)
+		}
+		for slices.Contains(live, name) {
+			if err := sleep(ctx, lockPoll); err != nil {
+				return fmt.Errorf("wait for the prune that holds %s: %w", name, err)
+			}
+			if live, _, err = listLocks(ctx, l.store, l); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// claimed returns the sums of the files that the writers among the locks need.
+func claimed(ctx context.Context, s Store, live []string) (sums []string, err error) {
+	for _, name := range live {
+		if !strings.HasPrefix(name, lockWrite) {
+			continue
+		}
+		text, err := readText(ctx, s, name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // A writer that has ended has left its description, or needs nothing.
+			return nil, err
+		}
+		sums = append(sums, strings.Fields(string(text))...)
+	}
+	return sums, nil
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}

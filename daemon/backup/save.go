@@ -1,0 +1,196 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// checks is how many files of the store are read at the same time before they are reused.
+const checks = 4
+
+// Save is Saver.Save for a caller that needs only the backup.
+func Save(ctx context.Context, to Store, s api.Snapshot, from Source, now time.Time, progress func(Progress)) (Backup, error) {
+	saved, err := (&Saver{To: to, Progress: progress}).Save(ctx, s, from, now)
+	return saved.Backup, err
+}
+
+// Saver saves backups in a store, one at a time.
+type Saver struct {
+	To Store
+	// Progress, unless it is nil, is called for each file that was copied or checked, by one goroutine at a time.
+	Progress func(Progress)
+	// Waiting, unless it is nil, is called with the name of a prune's lock before Save waits for it.
+	Waiting func(lock string)
+
+	mu   sync.Mutex
+	done Progress
+	// unusable has the sums of the stored files that failed their check and are not replaced yet, with true for damage and
+	// false for an error of the store. A snapshot may expire during the checks; the next call then copies these at once.
+	unusable map[string]bool
+}
+
+// Saved is a backup, and what it took to save it.
+type Saved struct {
+	Backup
+	// CheckedBytes is the size of the files that the store had already, and that were read and found to be sound.
+	CheckedBytes int64
+	// Repaired has the names of the store's files that were damaged, and were replaced from the source.
+	Repaired []string
+}
+
+// Save stores a snapshot as a backup. Every file of it has had its sum compared when Save returns nil: a new one on its way
+// into the store, and one that is there already by reading it. Sound files are not transferred again, so that after an
+// error another call goes on where this one ended. Save waits for a prune that is running.
+func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.Time) (Saved, error) {
+	if err := check(s); err != nil {
+		return Saved{}, err
+	}
+	var files []api.SnapshotFile
+	var names []string
+	var sums []byte
+	v.done = Progress{Bytes: s.Bytes, Total: s.Bytes}
+	seen := map[string]bool{} // A snapshot may have two files of the same content.
+	for _, f := range s.Files {
+		if f.Bytes > 0 && !seen[f.Sum] {
+			seen[f.Sum] = true
+			files, names, sums = append(files, f), append(names, objectName(f.Sum)), append(sums, f.Sum+"\n"...)
+			v.done.Bytes -= f.Bytes
+		}
+	}
+	l, err := acquire(ctx, v.To, lockWrite, sums)
+	if err != nil {
+		return Saved{}, err
+	}
+	defer l.release(ctx)
+	if err := l.awaitPrunes(ctx, v.Waiting); err != nil {
+		return Saved{}, err
+	}
+	out := Saved{Backup: Backup{Snapshot: s, TakenAt: now.UTC().Truncate(time.Millisecond)}}
+	if err := v.store(ctx, from, files, &out); err != nil {
+		return Saved{}, err
+	}
+	// All files are synced: an earlier command may have copied one and ended before Sync.
+	if err := v.To.Sync(ctx, names); err != nil {
+		return Saved{}, err
+	}
+	// Older versions prune without a look at the locks.
+	has, err := contents(ctx, v.To)
+	if err != nil {
+		return Saved{}, err
+	}
+	if !complete(out.Backup, has) {
+		return Saved{}, errors.New("files of the backup were removed from the store while it was saved; run the command again")
+	}
+	if err := describe(ctx, l, out.Backup); err != nil {
+		return Saved{}, err
+	}
+	return out, nil
+}
+
+// describe writes the description, which makes the files a backup.
+func describe(ctx context.Context, l *lock, b Backup) error {
+	text, err := json.MarshalIndent(b, "", "  ")
+	if err != nil {
+		return err
+	}
+	if err := l.held(); err != nil {
+		return err
+	}
+	name := descriptionName(b.ID)
+	if err := l.store.Put(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
+		return err
+	}
+	if err := l.store.Sync(ctx, []string{name}); err != nil {
+		return err
+	}
+	return l.held()
+}
+
+// store sees to it that the store has a sound copy of each file.
+func (v *Saver) store(ctx context.Context, from Source, files []api.SnapshotFile, out *Saved) error {
+	has, err := contents(ctx, v.To)
+	if err != nil {
+		return err
+	}
+	if v.unusable == nil {
+		v.unusable = map[string]bool{}
+	}
+	var missing, present, failed []api.SnapshotFile
+	for _, f := range files {
+		e, stored := has[f.Sum]
+		if stored && e.Bytes != f.Bytes {
+			v.unusable[f.Sum] = true
+		}
+		if _, unusable := v.unusable[f.Sum]; unusable || !stored {
+			missing = append(missing, f)
+		} else {
+			present = append(present, f)
+		}
+	}
+	// The missing files are first, because a member keeps a snapshot only while it is read.
+	if err := v.transfer(ctx, from, missing, out); err != nil {
+		return err
+	}
+	var checking errgroup.Group
+	checking.SetLimit(checks)
+	for _, f := range present {
+		checking.Go(func() error {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			err := Read(ctx, v.To, f, io.Discard)
+			v.mu.Lock()
+			defer v.mu.Unlock()
+			if err != nil { // A file that cannot be read is of no more use than one with a wrong sum.
+				_, v.unusable[f.Sum] = errors.AsType[*DamagedError](err)
+				failed = append(failed, f)
+				return nil
+			}
+			out.CheckedBytes += f.Bytes
+			v.advance(f)
+			return nil
+		})
+	}
+	if err := checking.Wait(); err != nil {
+		return err
+	}
+	if err := v.transfer(ctx, from, failed, out); err != nil {
+		return fmt.Errorf("replace a file of the store that is damaged or cannot be read: %w", err)
+	}
+	return nil
+}
+
+func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotFile, out *Saved) error {
+	return Transfer(ctx, from, files, func(ctx context.Context, f api.SnapshotFile, r io.Reader) error {
+		if err := v.To.Put(ctx, objectName(f.Sum), r, f.Bytes); err != nil {
+			return err
+		}
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		if v.unusable[f.Sum] {
+			out.Repaired = append(out.Repaired, objectName(f.Sum))
+		}
+		delete(v.unusable, f.Sum)
+		out.NewBytes += f.Bytes
+		v.advance(f)
+		return nil
+	})
+}
+
+// advance reports that a file is done. The caller holds mu.
+func (v *Saver) advance(f api.SnapshotFile) {
+	v.done.Bytes += f.Bytes
+	if v.Progress != nil {
+		v.Progress(v.done)
+	}
+}
