@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -93,7 +93,8 @@ func newBackupSaveCmd(f *ctl.Factory) *cobra.Command {
 
 It contains everything that was acknowledged before the command began. The data comes from
 a follower, which gives way to the writes of clients. If the command is interrupted, the
-next one continues: files that were copied are not copied again.
+next one continues: files that were copied are not copied again. A file that the store
+has already is read and checked, and replaced if it is damaged.
 
 Each shard comes from a member that has a copy of it. If none responds, no backup is saved.
 
@@ -121,7 +122,9 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		return output.Document{}, err
 	}
 	start := time.Now()
-	var b backup.Backup
+	var b backup.Saved
+	var done int64
+	saver := o.saver(store, &done)
 	for copied := int64(-1); ; {
 		s, err := c.Snapshot(ctx)
 		if err != nil {
@@ -130,8 +133,8 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
 			return output.Document{}, err
 		}
-		var done int64
-		b, err = backup.Save(ctx, store, s.Snapshot, s, time.Now(), o.progress(&done))
+		done = 0
+		b, err = saver.Save(ctx, s.Snapshot, s, time.Now())
 		if err == nil {
 			break
 		}
@@ -141,7 +144,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
 		copied = done
 	}
-	return backupDocument(savedBackup{b, time.Since(start).Milliseconds()}), nil
+	return backupDocument(b, time.Since(start)), nil
 }
 
 // otherCluster is the check that a store has no newer backup of another cluster.
@@ -150,7 +153,8 @@ const otherCluster = "other_cluster"
 // sameCluster refuses a store whose newest backup is of another cluster: it would hide those of that cluster, which a restore and
 // "backup prune" then leave out.
 func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id string) error {
-	all, err := backup.List(ctx, store)
+	c, err := backup.Scan(ctx, store)
+	all := c.Backups
 	if err != nil || len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
 		return nil // a store that cannot be read at all is an error of what follows
 	}
@@ -159,6 +163,13 @@ func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id 
 		Detail: fmt.Sprintf("the newest backup in %s is of cluster %s, and this is cluster %s; after a restore, which makes a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
 		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},
 	}
+}
+
+// saver returns what saves in a store, shows its progress, and keeps that in done.
+func (o *backupOptions) saver(to backup.Store, done *int64) *backup.Saver {
+	return &backup.Saver{To: to, Progress: o.progress(done), Waiting: func(lock string) {
+		o.f.Note("waiting for a prune of the store; if it was killed, " + lock + " expires within 5 minutes")
+	}}
 }
 
 // progress shows how far a transfer is, now and then, and keeps it in done.
@@ -176,13 +187,22 @@ func (o *backupOptions) progress(done *int64) func(backup.Progress) {
 // savedBackup is what backup save prints.
 type savedBackup struct {
 	backup.Backup
-	TookMS int64 `json:"took_ms"`
+	TookMS       int64    `json:"took_ms"`
+	CheckedBytes int64    `json:"checked_bytes"`      // of the files that the store had, and that were read again
+	Repaired     []string `json:"repaired,omitempty"` // files of the store
 }
 
-func backupDocument(b savedBackup) output.Document {
+func backupDocument(saved backup.Saved, took time.Duration) output.Document {
+	b := savedBackup{saved.Backup, took.Milliseconds(), saved.CheckedBytes, saved.Repaired}
 	return output.Document{Kind: "backup", Value: b, Names: []string{b.ID}, View: func(bool) output.View {
-		took := age(b.TookMS)
-		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  all files verified", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), took)}
+		checked := "all files verified"
+		if b.CheckedBytes > 0 {
+			checked += ", " + words.Bytes(b.CheckedBytes) + " by reading the store"
+		}
+		if len(b.Repaired) > 0 {
+			checked += "; " + count(len(b.Repaired), "damaged file") + " repaired"
+		}
+		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  %s", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), age(b.TookMS), checked)}
 	}}
 }
 
@@ -210,24 +230,35 @@ type backupList struct {
 }
 
 func runBackupList(ctx context.Context, o *backupOptions) (output.Document, error) {
-	all, err := o.list(ctx)
+	_, c, err := o.scan(ctx)
 	if err != nil {
 		return output.Document{}, err
 	}
-	return backupsDocument(all), nil
+	if len(c.Backups) == 0 {
+		return output.Document{}, &c.Damaged[0]
+	}
+	o.noteDamage(c)
+	return backupsDocument(c.Backups), nil
 }
 
-// list returns the backups of a store that exists.
-func (o *backupOptions) list(ctx context.Context) ([]backup.Backup, error) {
+// scan opens a store that has at least one description, which may be damaged, and reads them.
+func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog, error) {
 	store, err := openStore(o.Store)
 	if err != nil {
-		return nil, err
+		return nil, backup.Catalog{}, err
 	}
-	all, err := backup.List(ctx, store)
-	if err == nil && len(all) == 0 {
+	c, err := backup.Scan(ctx, store)
+	if err == nil && len(c.Backups)+len(c.Damaged) == 0 {
 		err = &ctl.NotFoundError{Kind: "backup store", Name: o.Store, Try: []string{"tidalctl backup save " + words.Quote(o.Store)}}
 	}
-	return all, err
+	return store, c, err
+}
+
+// noteDamage names the backups that a command leaves out.
+func (o *backupOptions) noteDamage(c backup.Catalog) {
+	for _, d := range c.Damaged {
+		o.f.Note(d.Name + " is damaged and was left out; replace it with a copy, or remove it")
+	}
 }
 
 func backupsDocument(all []backup.Backup) output.Document {
@@ -246,6 +277,7 @@ func newBackupVerifyCmd(f *ctl.Factory) *cobra.Command {
 		Use:   "verify STORE [ID]",
 		Short: "Read every file of the backups and compare its checksum",
 		Long: `Read every file of the backups in a store, or of one of them, and compare its checksum.
+A damaged file is listed with every backup that it spoils.
 
 Exit 0: all are sound. 12: a file is damaged or missing.`,
 		Example:     "  tidalctl backup verify /backups/orders\n  tidalctl backup verify /backups/orders 7c1f20aa",
@@ -263,36 +295,49 @@ type verifiedBackups struct {
 }
 
 type damagedFile struct {
-	File   string `json:"file"`
-	Detail string `json:"detail"`
+	File    string   `json:"file"`
+	Detail  string   `json:"detail"`
+	Backups []string `json:"backups"` // the ids of all that it spoils
 }
 
 func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, error) {
-	all, err := o.list(ctx)
+	store, c, err := o.scan(ctx)
 	if err != nil {
 		return output.Document{}, err
 	}
-	store, err := openStore(o.Store)
-	if err == nil && o.ID != "" {
-		var one backup.Backup
-		one, err = backup.Find(ctx, store, o.ID)
-		all = []backup.Backup{one}
+	if o.ID != "" {
+		one, err := backup.Find(ctx, store, o.ID)
 		if missing, ok := errors.AsType[*backup.NotFoundError](err); ok {
 			err = &ctl.NotFoundError{Kind: "backup", Name: o.ID, Nearest: missing.Has, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
 		}
+		if d, ok := errors.AsType[*backup.DamagedError](err); ok {
+			c = backup.Catalog{Damaged: []backup.DamagedError{*d}}
+		} else if err != nil {
+			return output.Document{}, err
+		} else {
+			c = backup.Catalog{Backups: []backup.Backup{one}}
+		}
 	}
-	if err != nil {
-		return output.Document{}, err
+	out := verifiedBackups{Backups: len(c.Backups) + len(c.Damaged), Damaged: []damagedFile{}}
+	for _, d := range c.Damaged {
+		out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail, []string{strings.TrimSuffix(path.Base(d.Name), ".json")}})
 	}
 	var done int64
-	damaged, err := backup.Verify(ctx, store, all, o.progress(&done))
+	damaged, err := backup.Verify(ctx, store, c.Backups, o.progress(&done))
+	if err == nil && len(damaged) > 0 {
+		c, err = backup.Scan(ctx, store) // A file may spoil other backups too, or have been pruned with its own meanwhile.
+	}
 	if err != nil {
 		return output.Document{}, err
 	}
-	out := verifiedBackups{OK: len(damaged) == 0, Backups: len(all), Damaged: []damagedFile{}}
 	for _, d := range damaged {
-		out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail})
+		if spoiled := d.Spoils(c.Backups); len(spoiled) > 0 {
+			out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail, spoiled})
+		} else if o.ID != "" {
+			return output.Document{}, fmt.Errorf("backup %s was pruned while it was read", o.ID)
+		}
 	}
+	out.OK = len(out.Damaged) == 0
 	return verifiedDocument(out), nil
 }
 
@@ -305,9 +350,9 @@ func verifiedDocument(v verifiedBackups) output.Document {
 		out := output.View{Headline: count(v.Backups, "backup") + ", all files are sound"}
 		if !v.OK {
 			out.Headline = fmt.Sprintf("%s, %s damaged or missing", count(v.Backups, "backup"), count(len(v.Damaged), "file"))
-			t := table("file", "detail")
+			t := table("file", "spoils", "detail")
 			for _, d := range v.Damaged {
-				t.Rows = append(t.Rows, []string{d.File, d.Detail})
+				t.Rows = append(t.Rows, []string{d.File, strings.Join(namesOf(d.Backups, func(id string) string { return id[:8] }), " "), d.Detail})
 			}
 			out.Sections = []output.Section{t}
 		}
@@ -349,14 +394,15 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 	}
 	start := time.Now()
 	b, err := backup.Find(ctx, from, id)
-	if err == nil {
-		var done int64
-		b, err = backup.Copy(ctx, to, from, b, o.progress(&done))
-	}
 	if err != nil {
 		return output.Document{}, err
 	}
-	return backupDocument(savedBackup{b, time.Since(start).Milliseconds()}), nil
+	var done int64
+	saved, err := o.saver(to, &done).Save(ctx, b.Snapshot, backup.Stored(from), b.TakenAt)
+	if err != nil {
+		return output.Document{}, err
+	}
+	return backupDocument(saved, time.Since(start)), nil
 }
 
 func newBackupPruneCmd(f *ctl.Factory) *cobra.Command {
@@ -366,8 +412,8 @@ func newBackupPruneCmd(f *ctl.Factory) *cobra.Command {
 		Short: "Remove all backups but the newest N",
 		Long: `Remove all backups but the newest N, and the files that only they contain.
 
-Files that no backup contains stay for a day, because a backup that is being saved may
-need them.`,
+A backup that lacks files does not count as one of the N. Files that a running save or
+copy needs stay, and so do those that are younger than a day and those of other programs.`,
 		Example:     "  tidalctl backup prune /backups/orders --keep 14 --dry-run",
 		Annotations: ctl.ImpactDestroy.Annotation(),
 		Args:        cobra.ExactArgs(1),
@@ -392,22 +438,20 @@ func runBackupPrune(ctx context.Context, o *backupOptions) (output.Document, err
 	if o.Keep < 1 {
 		return output.Document{}, badArgument(fmt.Sprintf("--keep is %d; expected the number of backups to keep, at least 1", o.Keep), "tidalctl backup prune "+words.Quote(o.Store)+" --keep 14 --dry-run")
 	}
-	all, err := o.list(ctx)
+	store, c, err := o.scan(ctx)
 	if err != nil {
 		return output.Document{}, err
 	}
+	o.noteDamage(c)
+	all := c.Backups
 	if old := len(all) - min(o.Keep, len(all)); old > 0 && !o.DryRun {
 		question := fmt.Sprintf("Remove %s of %d?", count(old, "backup"), len(all))
 		if err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines("They cannot be restored after that.")); err != nil {
 			return output.Document{}, err
 		}
 	}
-	store, err := openStore(o.Store)
-	if err != nil {
-		return output.Document{}, err
-	}
 	p, err := backup.Prune(ctx, store, o.Keep, time.Now(), o.DryRun)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		return output.Document{}, ctl.Failed("not everything was removed; run the command again", err)
 	}
 	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes}

@@ -79,6 +79,41 @@ func TestBackup_ListVerifyPrune(t *testing.T) {
 	}
 }
 
+func TestBackup_NamesAndRepairsDamage(t *testing.T) {
+	t.Parallel()
+	dir, sound := storedBackup(t), storedBackup(t)
+	for _, id := range []string{"02", "03"} {
+		if _, err := backup.Save(t.Context(), backup.Dir{Path: dir}, snapshotOf("c", id), one, time.Now(), func(backup.Progress) {}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	sum := snapshotOf("c", "01").Files[0].Sum
+	for _, name := range []string{"objects/" + sum[:2] + "/" + sum, "backups/" + strings.Repeat("03", 16) + ".json"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("onE"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		args string
+		exit int
+		says string
+	}{
+		{"verify " + dir + " 01", 12, "02020202 01010101"},
+		{"verify " + dir, 12, "3 backups, 2 files damaged"},
+		{"verify " + dir + " 03", 12, "1 backup, 1 file damaged"},
+		{"list " + dir, 0, "03.json is damaged"},
+		{"copy " + sound + " " + dir, 0, "1 damaged file repaired"},
+		{"copy " + sound + " " + dir, 0, "3 B by reading the store"},
+		{"verify " + dir + " 02", 0, "all files are sound"},
+		{"prune " + dir + " --keep 1 --yes", 0, "1 backup and 0 files"},
+	} {
+		exit, out, errs := run(t, []string{dead(t)}, append([]string{"backup"}, strings.Fields(c.args)...)...)
+		if exit != c.exit || !strings.Contains(out+errs, c.says) {
+			t.Errorf("tidalctl backup %s: exit %d, want %d and %q\n%s%s", c.args, exit, c.exit, c.says, out, errs)
+		}
+	}
+}
+
 // A backup of another cluster would hide those in the store, until they are pruned. A restored cluster is another one, on purpose.
 func TestBackupSave_KeepsClustersApart(t *testing.T) {
 	t.Parallel()
