@@ -387,7 +387,8 @@ func Read(ctx context.Context, s Store, f api.SnapshotFile, w io.Writer) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	_, err = copyAll(w, verified(r, f))
+	buffer := make([]byte, min(max(f.Bytes, 1), copyBytes)) // A save reads every file, and many are small.
+	_, err = io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{verified(r, f)}, buffer)
 	return err
 }
 
