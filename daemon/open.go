@@ -155,7 +155,12 @@ func (e *RestoreError) Unwrap() error { return e.Err }
 // openBackup finds the backup that this member is to begin with; nil: it begins without, or has data already.
 func (d *Daemon) openBackup() (*restore.Backup, error) {
 	place := d.opts.Config.Restore
-	if place == "" || len(d.dir.Member().Groups) > 0 {
+	if place == "" {
+		return nil, nil
+	}
+	if len(d.dir.Member().Groups) > 0 {
+		d.log.Warn("--restore is ignored because the data directory has data; remove the flag, or to restore, start every member with an empty directory",
+			"backup", place, "data_dir", d.opts.Config.DataDir)
 		return nil, nil
 	}
 	b, err := restore.Open(context.Background(), place)
