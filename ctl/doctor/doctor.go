@@ -45,9 +45,10 @@ type Input struct {
 
 // Backups is what is known of the cluster's backups.
 type Backups struct {
-	Store  string    // empty: no context names it
-	Newest time.Time // zero: there is none
-	Err    error     // the store was not read
+	Store   string    // empty: no context names it
+	Newest  time.Time // zero: there is none
+	Err     error     // the store cannot be read, which fails the check
+	Pending bool      // the store has not been read yet
 }
 
 // Check is one property of a cluster that has a limit.
@@ -296,10 +297,12 @@ func settling(s Input) measured {
 func backupAge(s Input) measured {
 	b := s.Backups
 	switch {
+	case b.Pending:
+		return measured{detail: "the store has not been read yet"}
 	case b.Store == "":
 		return measured{detail: "no context names the store: tidalctl help contexts"}
 	case b.Err != nil:
-		return measured{detail: b.Err.Error()}
+		return measured{missing: true, detail: b.Err.Error(), command: "tidalctl backup list {store}"}
 	case b.Newest.IsZero():
 		return measured{missing: true, detail: "there is none of this cluster"}
 	}

@@ -105,6 +105,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"requests fail at the limit", failing(5, 5, 5, 5, 5), ""},
 		{"requests keep failing", failing(0, 0, 6, 6, 6), "requests_fail page 3 tidalctl status\n"},
 		{"an old backup", func(s *doctor.Input) { s.Backups.Newest = s.Backups.Newest.Add(-time.Millisecond) }, "backup_age ticket 93600001 tidalctl backup save /b\n"},
+		{"a store that cannot be read", func(s *doctor.Input) { s.Backups.Err = errors.New("no such bucket") }, "backup_age ticket -1 tidalctl backup list /b\n"},
 		{"no backup", func(s *doctor.Input) { s.Backups.Newest = time.Time{} }, "backup_age ticket -1 tidalctl backup save /b\n"},
 		{"an upgrade that has stopped", func(s *doctor.Input) { s.Regions[2].Version = new("1.4.3") }, "versions_differ ticket 2 tidalctl version\n"},
 	} {
@@ -139,7 +140,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 	t.Parallel()
 	s := sound()
-	s.Backups.Err = errors.New("no such bucket")
+	s.Backups.Pending = true
 	for i := range s.Regions {
 		s.Regions[i] = api.Region{Name: s.Regions[i].Name}
 	}

@@ -54,9 +54,6 @@ func (ChecksTab) Problem(in TabInput) Problem {
 			return Problem{findingSeverity(f), "The check " + f.Check + " fails."}
 		}
 	}
-	if backups, _ := DataOf[BackupsReport](in.Report()); backups.Error != "" {
-		return Problem{Warn, "The backups cannot be read."}
-	}
 	return Problem{}
 }
 
@@ -66,7 +63,7 @@ func examine(in TabInput) []doctor.Finding {
 	backups := doctor.Backups{Store: report.Store}
 	switch own := report.of(in.Status.ClusterID); {
 	case !polled:
-		backups = doctor.Backups{Store: "STORE", Err: errors.New("the store has not been read yet")}
+		backups = doctor.Backups{Pending: true}
 	case report.Error != "":
 		backups.Err = errors.New(report.Error)
 	case len(own) > 0:
