@@ -415,6 +415,16 @@ func (cl *clients) answers(m *member) {
 	}
 }
 
+// acknowledgedBefore collects the writes that m has acknowledged in the turn in which it failed. One turn takes several
+// inputs, and those before the failure have their effects.
+func (cl *clients) acknowledgedBefore(m *member) {
+	for _, o := range cl.open {
+		if o.member == m && o.outcome == waiting && o.call != nil && !o.read {
+			cl.poll(o)
+		}
+	}
+}
+
 func (cl *clients) poll(o *op) {
 	m := o.member
 	if o.call != nil {

@@ -480,6 +480,7 @@ func (m *member) driverFailed(err error) {
 		m.look()
 		return
 	}
+	c.clients.acknowledgedBefore(m)
 	m.failed = err
 	m.noteExpelled()
 	stage := "?"
