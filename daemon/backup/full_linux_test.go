@@ -24,7 +24,7 @@ func TestSave_ContinuesOnceTheDiskHasRoom(t *testing.T) {
 	})
 	store := Dir{Path: filepath.Join(disk, "store")}
 	f := files{"1.sst": strings.Repeat("1", 400<<10), "2.sst": strings.Repeat("2", 400<<10), "3.sst": strings.Repeat("3", 400<<10)}
-	s := snapshotOf(1, f, "1.sst", "2.sst", "3.sst") // two are copied at the same time, so one of them has room
+	s := snapshotOf(1, f, "1.sst", "2.sst", "3.sst")
 	if _, err := Save(t.Context(), store, s, f, day, quiet); !errors.Is(err, unix.ENOSPC) {
 		t.Fatalf("a backup to a full disk: %v", err)
 	}
@@ -36,11 +36,17 @@ func TestSave_ContinuesOnceTheDiskHasRoom(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+	// The files are written at the same time. Usually one or two of them had room, but seldom none.
+	stored, err := contents(t.Context(), store)
+	if err != nil {
+		t.Fatal(err)
+	}
+	missing := s.Bytes - int64(len(stored))*400<<10
 	if err := unix.Mount("tidal", disk, "tmpfs", unix.MS_REMOUNT, "size=4m"); err != nil {
 		t.Fatal(err)
 	}
 	b, err := Save(t.Context(), store, s, f, day, quiet)
-	if err != nil || b.NewBytes == 0 || b.NewBytes == s.Bytes {
-		t.Errorf("%d of %d bytes copied again, %v", b.NewBytes, s.Bytes, err)
+	if err != nil || b.NewBytes == 0 || b.NewBytes != missing {
+		t.Errorf("%d bytes were copied, and %d were missing: %v", b.NewBytes, missing, err)
 	}
 }
