@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // Snapshot is the state of a member at one index, in files that do not change.
 type Snapshot struct {
 	ID        string         `json:"id"` // 32 hex digits; equal ids mean equal files
@@ -10,6 +12,14 @@ type Snapshot struct {
 	Index     uint64         `json:"index"` // everything up to it is in the files
 	Bytes     int64          `json:"bytes"`
 	Files     []SnapshotFile `json:"files"`
+
+	// History has hex digits that name the log to which Index belongs. A recovery and a restore each begin another one. Members of
+	// version 0.1.0 leave it out, and the two times too.
+	History string `json:"history,omitempty"`
+	// Stamp is the time of the last entry, by the cluster's clock. No write in the files is later.
+	Stamp time.Time `json:"stamp,omitzero"`
+	// Until is a time of that clock: every write that was acknowledged before it is in the files.
+	Until time.Time `json:"until,omitzero"`
 }
 
 // SnapshotFile is one file of a snapshot.

@@ -159,6 +159,10 @@ type verifier struct {
 	err  error  // the damage, once it is found
 }
 
+// Verified returns a reader of r that returns a *DamagedError, in place of the last bytes at the latest, unless r has the size
+// and the sum of f.
+func Verified(r io.Reader, f api.SnapshotFile) io.Reader { return verified(r, f) }
+
 func verified(r io.Reader, f api.SnapshotFile) *verifier {
 	return &verifier{r: r, h: blake3.New(), file: f}
 }

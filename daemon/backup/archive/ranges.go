@@ -1,0 +1,143 @@
+package archive
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// Range is a part of the history of a cluster in which every moment and index can be restored. Both ends belong to it.
+type Range struct {
+	ClusterID  string    `json:"cluster_id"`
+	History    string    `json:"history"`
+	From       time.Time `json:"from"`
+	To         time.Time `json:"to"`
+	FirstIndex uint64    `json:"first_index"`
+	LastIndex  uint64    `json:"last_index"`
+}
+
+func (r Range) String() string {
+	// The seconds are rounded inwards, so that what is shown can be restored.
+	from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
+	if from.After(to) {
+		from, to = r.From, r.To
+	}
+	return fmt.Sprintf("%s to %s (index %d to %d)", from.UTC().Format(time.RFC3339Nano), to.UTC().Format(time.RFC3339Nano), r.FirstIndex, r.LastIndex)
+}
+
+func (r Range) covers(t Target) bool {
+	if t.Index > 0 {
+		return r.FirstIndex <= t.Index && t.Index <= r.LastIndex
+	}
+	return !t.Moment.Before(r.From) && !t.Moment.After(r.To)
+}
+
+// Plan is a full backup and the log that continues it.
+type Plan struct {
+	Backup backup.Backup
+	// Segments are in the order of the log. Each begins at or before the end of the one before it, so some entries may come twice.
+	// They may go beyond the target.
+	Segments []Segment
+	// Range is what the backup and the segments cover.
+	Range Range
+}
+
+// Continue returns b with all of the log that follows it without a gap. segments must be in the order of List. False: no
+// segment continues b.
+func Continue(b backup.Backup, segments []Segment) (Plan, bool) {
+	from := b.Until
+	if b.Stamp.After(from) {
+		from = b.Stamp
+	}
+	p := Plan{Backup: b, Range: Range{ClusterID: b.ClusterID, History: b.History, From: from, To: from, FirstIndex: b.Index, LastIndex: b.Index}}
+	if b.History == "" || from.IsZero() {
+		return p, false
+	}
+	r := &p.Range
+	next, _ := slices.BinarySearchFunc(segments, b.History, func(s Segment, history string) int { return strings.Compare(s.History, history) })
+	for {
+		// Of the segments that begin within what is covered, the one that goes furthest is taken.
+		best := Segment{Last: r.LastIndex, Until: r.To}
+		for ; next < len(segments) && segments[next].History == b.History && segments[next].After <= r.LastIndex; next++ {
+			if s := segments[next]; s.Last > best.Last || s.Last == best.Last && s.Until.After(best.Until) {
+				best = s
+			}
+		}
+		if best.History == "" {
+			return p, len(p.Segments) > 0
+		}
+		p.Segments, r.LastIndex = append(p.Segments, best), best.Last
+		if best.Until.After(r.To) {
+			r.To = best.Until
+		}
+	}
+}
+
+// Ranges returns what can be restored from the backups and the segments of a store, the newest first. A backup that no
+// segment continues is in no range.
+func Ranges(backups []backup.Backup, segments []Segment) []Range {
+	var each []Range
+	for _, b := range backups {
+		if p, ok := Continue(b, segments); ok {
+			each = append(each, p.Range)
+		}
+	}
+	slices.SortFunc(each, func(a, b Range) int { return a.From.Compare(b.From) })
+	var all []Range
+	for _, r := range each {
+		i := slices.IndexFunc(all, func(o Range) bool {
+			return o.History == r.History && r.FirstIndex <= o.LastIndex && !r.From.After(o.To)
+		})
+		if i < 0 {
+			all = append(all, r)
+			continue
+		}
+		all[i].FirstIndex, all[i].LastIndex = min(all[i].FirstIndex, r.FirstIndex), max(all[i].LastIndex, r.LastIndex)
+		if r.To.After(all[i].To) {
+			all[i].To = r.To
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Range) int { return b.To.Compare(a.To) })
+	return all
+}
+
+// UncoveredError reports a target that is in no range of a store.
+type UncoveredError struct {
+	Target Target
+	Ranges []Range // the newest first
+}
+
+func (e *UncoveredError) Error() string {
+	if len(e.Ranges) == 0 {
+		return fmt.Sprintf("%s cannot be restored: the store has no log, which tidalctl backup follow copies; name a full backup instead", e.Target)
+	}
+	var each []string
+	for _, r := range e.Ranges {
+		each = append(each, r.String())
+	}
+	return fmt.Sprintf("%s cannot be restored: the store covers %s", e.Target, strings.Join(each, ", and "))
+}
+
+// Choose returns the plan with the newest backup that leads to a target, which must be one that needs the log. backups has
+// the newest first, and segments is in the order of List. Error: *UncoveredError.
+func Choose(backups []backup.Backup, segments []Segment, t Target) (Plan, error) {
+	var latest Plan
+	for _, b := range backups {
+		p, continued := Continue(b, segments)
+		switch {
+		case t.Latest:
+			if p.Range.To.After(latest.Range.To) || latest.Backup.ID == "" {
+				latest = p
+			}
+		case continued && p.Range.covers(t), t.Index > 0 && t.Index == b.Index:
+			return p, nil
+		}
+	}
+	if latest.Backup.ID != "" {
+		return latest, nil
+	}
+	return Plan{}, &UncoveredError{Target: t, Ranges: Ranges(backups, segments)}
+}

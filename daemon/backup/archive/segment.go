@@ -1,0 +1,113 @@
+// Package archive keeps the log of a cluster in a backup store, and decides what can be restored from it.
+//
+//	log/HISTORY/AFTER-LAST-UNTIL-BLAKE3    one segment: the entries after index AFTER, up to LAST
+//
+// The name says all that is needed to plan a restore, so one listing replaces a description for each segment. A full
+// backup and the segments that continue it make a range, each moment of which can be restored.
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// directory has the segments of a store.
+const directory = "log"
+
+// Segment is a file with the committed log entries in (After, Last], which may be none.
+type Segment struct {
+	History     string // see api.Snapshot
+	After, Last uint64
+	// Until is a time of the cluster, in whole milliseconds. No write that was acknowledged before it follows Last.
+	Until time.Time
+	Sum   string // BLAKE3, in 64 hex digits
+	Bytes int64
+}
+
+// Name returns the name of the segment in a store. The numbers are padded, so that names sort like indexes.
+func (s Segment) Name() string {
+	return fmt.Sprintf("%s/%s/%020d-%020d-%013d-%s", directory, s.History, s.After, s.Last, s.Until.UnixMilli(), s.Sum)
+}
+
+func (s Segment) file() api.SnapshotFile {
+	return api.SnapshotFile{Name: s.Name(), Bytes: s.Bytes, Sum: s.Sum}
+}
+
+var segmentName = regexp.MustCompile(`^log/([0-9a-f]{8,64})/([0-9]{20})-([0-9]{20})-([0-9]{13})-([0-9a-f]{64})$`)
+
+// parseName returns the segment with a name, without its size; false: it is the file of another program.
+func parseName(name string) (Segment, bool) {
+	m := segmentName.FindStringSubmatch(name)
+	if m == nil {
+		return Segment{}, false
+	}
+	after, errAfter := strconv.ParseUint(m[2], 10, 64)
+	last, errLast := strconv.ParseUint(m[3], 10, 64)
+	until, errUntil := strconv.ParseInt(m[4], 10, 64)
+	s := Segment{History: m[1], After: after, Last: last, Until: time.UnixMilli(until).UTC(), Sum: m[5]}
+	return s, errors.Join(errAfter, errLast, errUntil) == nil && after <= last
+}
+
+// List returns the segments of a store, ordered by history, After, Last and Until.
+func List(ctx context.Context, from backup.Store) ([]Segment, error) {
+	files, err := from.List(ctx, directory+"/")
+	if err != nil {
+		return nil, fmt.Errorf("list the log in the backup store: %w", err)
+	}
+	var all []Segment
+	for _, e := range files {
+		if s, ok := parseName(e.Name); ok {
+			s.Bytes = e.Bytes
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, compare)
+	return all, nil
+}
+
+func compare(a, b Segment) int {
+	return cmp.Or(strings.Compare(a.History, b.History), cmp.Compare(a.After, b.After), cmp.Compare(a.Last, b.Last), a.Until.Compare(b.Until))
+}
+
+// Put stores a segment, which is durable then. If r does not have its size and sum, the store does not change, and the
+// error is a *backup.DamagedError.
+func Put(ctx context.Context, to backup.Store, s Segment, r io.Reader) error {
+	name := s.Name()
+	if _, ok := parseName(name); !ok {
+		return fmt.Errorf("invalid segment %q", name)
+	}
+	if err := to.Put(ctx, name, backup.Verified(r, s.file()), s.Bytes); err != nil {
+		return fmt.Errorf("store %s: %w", name, err)
+	}
+	return to.Sync(ctx, []string{name})
+}
+
+// Read copies a segment to w. A *backup.DamagedError reports that it is missing, or not what it was: what w has then is of
+// no use.
+func Read(ctx context.Context, from backup.Store, s Segment, w io.Writer) (err error) {
+	r, err := from.Open(ctx, s.Name())
+	if errors.Is(err, fs.ErrNotExist) {
+		return &backup.DamagedError{Name: s.Name(), Detail: "it is missing"}
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	if s.Bytes == 0 { // Every segment has a header, and there would be no last byte at which to compare the sum.
+		return &backup.DamagedError{Name: s.Name(), Detail: "it is empty"}
+	}
+	_, err = io.Copy(w, backup.Verified(r, s.file()))
+	return err
+}

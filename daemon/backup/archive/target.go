@@ -1,0 +1,58 @@
+package archive
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// Target is what a restore is to reach. At most one field is set; the zero Target is the newest full backup.
+type Target struct {
+	ID     string    // the beginning of the id of a full backup
+	Moment time.Time // every entry that was stamped up to it
+	Index  uint64    // every entry up to it
+	Latest bool      // the end of the newest range
+}
+
+// NeedsLog reports whether t is more than a full backup.
+func (t Target) NeedsLog() bool { return !t.Moment.IsZero() || t.Index > 0 || t.Latest }
+
+// String returns what follows the @ in STORE@TARGET.
+func (t Target) String() string {
+	switch {
+	case t.Latest:
+		return "latest"
+	case t.Index > 0:
+		return "index=" + strconv.FormatUint(t.Index, 10)
+	case !t.Moment.IsZero():
+		return t.Moment.UTC().Format(time.RFC3339Nano)
+	}
+	return t.ID
+}
+
+// Split splits STORE@TARGET. The target is the id of a backup, a time as in RFC 3339, index=N, or latest. A time needs its
+// zone, because the members of a cluster may be in different ones.
+func Split(place string) (store string, t Target, err error) {
+	store, text := backup.Split(place)
+	if number, ok := strings.CutPrefix(text, "index="); ok {
+		if t.Index, err = strconv.ParseUint(strings.ReplaceAll(number, ",", ""), 10, 64); err != nil || t.Index == 0 {
+			return "", Target{}, fmt.Errorf("the index is %q; expected a number from 1", number)
+		}
+		return store, t, nil
+	}
+	switch {
+	case text == "latest":
+		t.Latest = true
+	case strings.Trim(text, "0123456789abcdef") == "":
+		t.ID = text
+	default:
+		t.Moment, err = time.Parse(time.RFC3339Nano, strings.ToUpper(strings.Replace(text, " ", "T", 1)))
+		if err != nil || t.Moment.IsZero() {
+			return "", Target{}, fmt.Errorf("%q follows the @; expected the id of a backup, a time with its zone such as 2026-12-25T14:02:59Z, index=N, or latest", text)
+		}
+	}
+	return store, t, nil
+}
