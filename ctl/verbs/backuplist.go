@@ -1,0 +1,58 @@
+package verbs
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newBackupListCmd(f *ctl.Factory) *cobra.Command {
+	o := &backupOptions{f: f}
+	return &cobra.Command{
+		Use:         "list [STORE]",
+		Short:       "List the backups in a store, the newest first",
+		Long:        "List the backups in a store, the newest first. The default is the store of the context.",
+		Example:     "  tidalctl backup list /backups/orders",
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if args = append(args, f.Backups())[:1]; args[0] == "" {
+				return badArgument("want tidalctl backup list STORE, or a context that names its store", "tidalctl help contexts")
+			}
+			return o.run("the backups were not listed", runBackupList)(cmd, args)
+		},
+	}
+}
+
+// backupList is what backup list prints.
+type backupList struct {
+	Backups []backup.Backup `json:"backups"`
+}
+
+func runBackupList(ctx context.Context, o *backupOptions) (output.Document, error) {
+	_, c, err := o.scan(ctx)
+	if err != nil {
+		return output.Document{}, err
+	}
+	if len(c.Backups) == 0 {
+		return output.Document{}, &c.Damaged[0]
+	}
+	o.noteDamage(c)
+	return backupsDocument(c.Backups), nil
+}
+
+func backupsDocument(all []backup.Backup) output.Document {
+	return output.Document{Kind: "backup-list", Value: backupList{all}, Names: namesOf(all, func(b backup.Backup) string { return b.ID }), View: func(bool) output.View {
+		t := table("backup", "taken", "index>", "size>", "new>", "version")
+		for _, b := range all {
+			t.Rows = append(t.Rows, []string{b.Short(), b.TakenAt.Truncate(time.Second).Format(time.RFC3339), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), b.Version})
+		}
+		return output.View{Sections: []output.Section{t}}
+	}}
+}

@@ -1,0 +1,120 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newBackupSaveCmd(f *ctl.Factory) *cobra.Command {
+	o := &backupOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "save STORE",
+		Short: "Save a backup of the cluster",
+		Long: `Save a backup of the cluster in a directory or a bucket.
+
+It contains everything that was acknowledged before the command began. The data comes from
+a follower, which gives way to the writes of clients. If the command is interrupted, the
+next one continues: files that were copied are not copied again. A file that the store
+has already is read and checked, and replaced if it is damaged.
+
+Each shard comes from a member that has a copy of it. If none responds, no backup is saved.
+
+A store is for one cluster. The command refuses a store whose newest backup is of another
+one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
+store of the old one.`,
+		Example:     "  tidalctl backup save /backups/orders",
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.ExactArgs(1),
+		RunE:        o.run("no backup was saved", runBackupSave),
+	}
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
+	flagWords(cmd, "override", otherCluster)
+	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
+	return withPreview(f, cmd, o.previewSave)
+}
+
+func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
+	store, err := openStore(o.Store)
+	if err != nil {
+		return output.Document{}, err
+	}
+	c, err := o.f.Client(client.ReadTimeout)
+	if err != nil {
+		return output.Document{}, err
+	}
+	start := time.Now()
+	var b backup.Saved
+	var done int64
+	saver := o.saver(store, &done)
+	for copied := int64(-1); ; {
+		s, err := c.Snapshot(ctx)
+		if err != nil {
+			return output.Document{}, err
+		}
+		if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
+			return output.Document{}, err
+		}
+		done = 0
+		b, err = saver.Save(ctx, s.Snapshot, s, time.Now())
+		if err == nil {
+			break
+		}
+		if _, gone := errors.AsType[*client.SnapshotError](err); !gone || ctx.Err() != nil || done <= copied {
+			return output.Document{}, err
+		}
+		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
+		copied = done
+	}
+	return backupDocument(b, time.Since(start)), nil
+}
+
+// otherCluster is the check that a store has no newer backup of another cluster.
+const otherCluster = "other_cluster"
+
+// sameCluster refuses a store whose newest backup is of another cluster: it would hide those of that cluster, which a restore and
+// "backup prune" then leave out.
+func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id string) error {
+	c, err := backup.Scan(ctx, store)
+	all := c.Backups
+	if err != nil || len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
+		return nil // a store that cannot be read at all is an error of what follows
+	}
+	return &ctl.RefusedError{
+		Code:   otherCluster,
+		Detail: fmt.Sprintf("the newest backup in %s is of cluster %s, and this is cluster %s; after a restore, which makes a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
+		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},
+	}
+}
+
+// savedBackup is what backup save prints.
+type savedBackup struct {
+	backup.Backup
+	TookMS       int64    `json:"took_ms"`
+	CheckedBytes int64    `json:"checked_bytes"`      // of the files that the store had, and that were read again
+	Repaired     []string `json:"repaired,omitempty"` // files of the store
+}
+
+func backupDocument(saved backup.Saved, took time.Duration) output.Document {
+	b := savedBackup{saved.Backup, took.Milliseconds(), saved.CheckedBytes, saved.Repaired}
+	return output.Document{Kind: "backup", Value: b, Names: []string{b.ID}, View: func(bool) output.View {
+		checked := "all files verified"
+		if b.CheckedBytes > 0 {
+			checked += ", " + words.Bytes(b.CheckedBytes) + " by reading the store"
+		}
+		if len(b.Repaired) > 0 {
+			checked += "; " + count(len(b.Repaired), "damaged file") + " repaired"
+		}
+		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  %s", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), age(b.TookMS), checked)}
+	}}
+}
