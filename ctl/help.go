@@ -167,7 +167,7 @@ func contextsText() string {
       endpoints: [https://db-1:9501, https://db-2:9501, https://db-3:9501]
       token_file: prod.key          # relative paths begin at this file's directory
       tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key}
-      backup: /backups/prod         # doctor checks the age of the newest backup
+      backup: /backups/prod         # the default of "backup"; doctor checks it
       protected: true               # a change needs "-c prod" on the command line
 
 The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,

@@ -50,6 +50,9 @@ To restore a backup, start every member of a new cluster with an empty data dire
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
 	cmd.AddCommand(newBackupSaveCmd(f), newBackupListCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f))
+	for _, sub := range cmd.Commands() {
+		defaultToContextStore(f, sub)
+	}
 	return cmd
 }
 

@@ -44,7 +44,9 @@ func (t *consoleTool) Actions(kind, name string, args []string) []tui.Action {
 			continue
 		}
 		line := a.Command.CommandPath()
-		if a.Args != "" {
+		if store := t.f.Backups(); line == "tidalctl backup save" && store != "" {
+			line += " " + joinLine([]string{store})
+		} else if a.Args != "" {
 			line += " " + strings.ReplaceAll(strings.TrimLeft(a.Args, " "), "{}", joinLine(args))
 		}
 		actions = append(actions, tui.Action{Title: strings.ReplaceAll(a.Title, "{}", name), About: strings.TrimPrefix(line, "tidalctl "), Line: line})
