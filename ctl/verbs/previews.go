@@ -169,7 +169,7 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	if err != nil {
 		return nil, err
 	}
-	if err := mayOperate(ctx, c, *s.Leader); err != nil {
+	if err := c.MaySnapshot(ctx); err != nil {
 		return nil, err
 	}
 	if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {

@@ -15,10 +15,11 @@ const (
 	Write   Role = "write"   // writing data
 	Operate Role = "operate" // changing the cluster
 	Publish Role = "publish" // publishing events to a fleet hub
+	Backup  Role = "backup"  // copying snapshots and the log, and finding the members that have them
 )
 
 // Roles returns all roles.
-func Roles() []Role { return []Role{Read, Write, Operate, Publish} }
+func Roles() []Role { return []Role{Read, Write, Operate, Publish, Backup} }
 
 // Principal is an API key without its secret.
 type Principal struct {

@@ -79,7 +79,7 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 		why = "the header Authorization does not have the form Bearer KEY"
 	case !known:
 		why = "this member does not know the key of the request"
-	case !key.Has(rt.role):
+	case !rt.permits(key):
 		keyName, code, why = key.Name, api.CodeNotAllowed, fmt.Sprintf("the key %s does not have it", key)
 	default:
 		return key.Name, nil

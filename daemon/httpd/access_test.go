@@ -41,7 +41,7 @@ func TestServer_EveryRouteNeedsItsRole(t *testing.T) {
 				t.Errorf("%s %s without a key: %q, want %q in it", rt.Method, path, p.Detail, want)
 			}
 			for _, r := range auth.Roles() {
-				if r == rt.Role {
+				if r == rt.Role || r == auth.Backup && rt.ForBackups {
 					continue
 				}
 				p := wantProblem(t, n.do(rt.Method, path, "", "Authorization", "Bearer "+string(r),

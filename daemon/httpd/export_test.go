@@ -6,13 +6,14 @@ import "github.com/tidaldb/tidal/daemon/auth"
 type RouteRow struct {
 	Method, Path, Runs string
 	Role               auth.Role
+	ForBackups         bool
 }
 
 // Routes returns the table of routes.
 func Routes() []RouteRow {
 	var all []RouteRow
 	for _, rt := range new(Server).routes() {
-		all = append(all, RouteRow{rt.method, rt.path, rt.class.String(), rt.role})
+		all = append(all, RouteRow{rt.method, rt.path, rt.class.String(), rt.role, rt.forBackups()})
 	}
 	return all
 }

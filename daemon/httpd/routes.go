@@ -64,6 +64,17 @@ func (rt route) forCandidates() bool {
 	return rt.path == "/cluster/join" || rt.path == "/cluster/status/local"
 }
 
+// forBackups reports whether the role backup permits a route, too. A backup reads snapshots and the log, and needs the status
+// and the roster to choose the members that they come from.
+func (rt route) forBackups() bool {
+	return rt.method == "GET" && (rt.path == "/cluster/status" || rt.path == "/cluster/members" || strings.HasPrefix(rt.path, "/cluster/snapshot"))
+}
+
+// permits reports whether a key may use a route that needs one.
+func (rt route) permits(key auth.Principal) bool {
+	return key.Has(rt.role) || rt.forBackups() && key.Has(auth.Backup)
+}
+
 // forMembers reports whether only members may call a route.
 func (rt route) forMembers() bool {
 	return strings.HasPrefix(rt.path, "/internal/") || rt.path == pathExchangeJSON

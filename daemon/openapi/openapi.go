@@ -27,6 +27,7 @@ type Route struct {
 	Like         string    // the path whose description applies: Path or, for the sharded collection, Path without its prefix
 	Params       []string  // of the query
 	Role         auth.Role // that a key needs; empty: the route needs no key
+	ForBackups   bool      // the role backup permits it, too
 	Stream       bool      // the body has one JSON object a line
 }
 
@@ -143,7 +144,11 @@ func operationOf(components schema.Components, rt Route, d described, known map[
 		op["requestBody"] = object{"required": true, "content": object{media: content}}
 	}
 	if rt.Role != "" {
-		op["security"] = []object{{}, {"key": []auth.Role{rt.Role}}}
+		security := []object{{}, {"key": []auth.Role{rt.Role}}}
+		if rt.ForBackups {
+			security = append(security, object{"key": []auth.Role{auth.Backup}})
+		}
+		op["security"] = security
 	}
 	answers := object{"default": object{"$ref": "#/components/responses/Problem"}}
 	for status, value := range d.answers {
