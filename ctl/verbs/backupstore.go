@@ -44,8 +44,9 @@ func defaultToContextStore(f *ctl.Factory, cmd *cobra.Command) {
 		case store == "" && name == "verify" && len(args) == 1 && backupID.MatchString(args[0]):
 			return run(cmd, args) // Without a default, the argument can only be a directory.
 		case store == "":
-			if _, err := f.Context(); err != nil {
-				return err
+			_, err := f.ContextInUse()
+			if _, none := errors.AsType[*ctl.ActionError](err); err != nil && !none {
+				return err // The file of contexts is unusable, or lacks the one that was named.
 			}
 			return badArgument("want tidalctl backup "+name+" STORE, or a context that names its store", "tidalctl help contexts")
 		}
