@@ -45,15 +45,41 @@ type Plan struct {
 	Range Range
 }
 
+// begin returns the plan that has no log.
+func begin(b backup.Backup) Plan {
+	from := later(b.Until, b.Stamp)
+	return Plan{Backup: b, Range: Range{ClusterID: b.ClusterID, History: b.History, From: from, To: from, FirstIndex: b.Index, LastIndex: b.Index}}
+}
+
+func (p *Plan) add(s Segment) {
+	p.Segments, p.Range.LastIndex, p.Range.To = append(p.Segments, s), s.Last, later(p.Range.To, s.Until)
+}
+
+// end returns the time that the plan reaches. A backup of version 0.1.0 has only the time at which it was taken.
+func (p Plan) end() time.Time {
+	if p.Range.To.IsZero() {
+		return p.Backup.TakenAt
+	}
+	return p.Range.To
+}
+
+// Follows reports whether s has entries or moments after b, in the same history. There may be a gap between the two.
+func (s Segment) Follows(b backup.Backup) bool {
+	return s.History == b.History && (s.Last > b.Index || s.Last == b.Index && s.Until.After(later(b.Until, b.Stamp)))
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
 // Continue returns b with all of the log that follows it without a gap. segments must be in the order of List. False: no
 // segment continues b.
 func Continue(b backup.Backup, segments []Segment) (Plan, bool) {
-	from := b.Until
-	if b.Stamp.After(from) {
-		from = b.Stamp
-	}
-	p := Plan{Backup: b, Range: Range{ClusterID: b.ClusterID, History: b.History, From: from, To: from, FirstIndex: b.Index, LastIndex: b.Index}}
-	if b.History == "" || from.IsZero() {
+	p := begin(b)
+	if b.History == "" || p.Range.From.IsZero() {
 		return p, false
 	}
 	r := &p.Range
@@ -69,10 +95,7 @@ func Continue(b backup.Backup, segments []Segment) (Plan, bool) {
 		if best.History == "" {
 			return p, len(p.Segments) > 0
 		}
-		p.Segments, r.LastIndex = append(p.Segments, best), best.Last
-		if best.Until.After(r.To) {
-			r.To = best.Until
-		}
+		p.add(best)
 	}
 }
 
@@ -104,6 +127,34 @@ func Ranges(backups []backup.Backup, segments []Segment) []Range {
 	return all
 }
 
+// subtract returns the parts of the ranges that none of others covers, the newest first. Times have whole milliseconds.
+func subtract(ranges, others []Range) []Range {
+	for _, o := range others {
+		var rest []Range
+		for _, r := range ranges {
+			if r.History != o.History || o.To.Before(r.From) || o.From.After(r.To) {
+				rest = append(rest, r)
+				continue
+			}
+			if o.To.Before(r.To) || o.LastIndex < r.LastIndex {
+				after := r
+				after.FirstIndex, after.From = min(max(o.LastIndex+1, r.FirstIndex), r.LastIndex), r.To
+				if o.To.Before(r.To) {
+					after.From = o.To.Add(time.Millisecond)
+				}
+				rest = append(rest, after)
+			}
+			if o.From.After(r.From) || o.FirstIndex > r.FirstIndex {
+				before := r
+				before.LastIndex, before.To = min(max(o.FirstIndex, r.FirstIndex+1)-1, r.LastIndex), later(r.From, o.From.Add(-time.Millisecond))
+				rest = append(rest, before)
+			}
+		}
+		ranges = rest
+	}
+	return ranges
+}
+
 // UncoveredError reports a target that is in no range of a store.
 type UncoveredError struct {
 	Target Target
@@ -129,7 +180,11 @@ func Choose(backups []backup.Backup, segments []Segment, t Target) (Plan, error)
 		p, continued := Continue(b, segments)
 		switch {
 		case t.Latest:
-			if p.Range.To.After(latest.Range.To) || latest.Backup.ID == "" {
+			further := p.end().After(latest.end())
+			if b.History != "" && b.History == latest.Backup.History && p.Range.LastIndex != latest.Range.LastIndex {
+				further = p.Range.LastIndex > latest.Range.LastIndex // Several entries may have the same time.
+			}
+			if further || latest.Backup.ID == "" {
 				latest = p
 			}
 		case continued && p.Range.covers(t), t.Index > 0 && t.Index == b.Index:

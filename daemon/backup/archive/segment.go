@@ -62,6 +62,34 @@ func parseName(name string) (Segment, bool) {
 
 // List returns the segments of a store, ordered by history, After, Last and Until.
 func List(ctx context.Context, from backup.Store) ([]Segment, error) {
+	// A listing is not atomic: it may miss both a merged segment and those that it has replaced. So a gap counts only if
+	// the next listing has it too.
+	var before []gap
+	for attempt := 1; ; attempt++ {
+		all, err := list(ctx, from)
+		now := gaps(all)
+		if err != nil || attempt == mergeAttempts || !slices.ContainsFunc(now, func(g gap) bool { return !slices.Contains(before, g) }) {
+			return all, err
+		}
+		before = now
+	}
+}
+
+// gaps returns the gaps between segments, which are in the order of List.
+func gaps(segments []Segment) (all []gap) {
+	var reached Segment
+	for _, s := range segments {
+		if s.History == reached.History && s.After > reached.Last {
+			all = append(all, gap{s.History, reached.Last, s.After})
+		}
+		if s.History != reached.History || s.Last > reached.Last {
+			reached = s
+		}
+	}
+	return all
+}
+
+func list(ctx context.Context, from backup.Store) ([]Segment, error) {
 	files, err := from.List(ctx, directory+"/")
 	if err != nil {
 		return nil, fmt.Errorf("list the log in the backup store: %w", err)
@@ -78,15 +106,15 @@ func List(ctx context.Context, from backup.Store) ([]Segment, error) {
 }
 
 func compare(a, b Segment) int {
-	return cmp.Or(strings.Compare(a.History, b.History), cmp.Compare(a.After, b.After), cmp.Compare(a.Last, b.Last), a.Until.Compare(b.Until))
+	return cmp.Or(strings.Compare(a.History, b.History), cmp.Compare(a.After, b.After), cmp.Compare(a.Last, b.Last), a.Until.Compare(b.Until), strings.Compare(a.Sum, b.Sum))
 }
 
 // Put stores a segment, which is durable then. If r does not have its size and sum, the store does not change, and the
 // error is a *backup.DamagedError.
 func Put(ctx context.Context, to backup.Store, s Segment, r io.Reader) error {
 	name := s.Name()
-	if _, ok := parseName(name); !ok {
-		return fmt.Errorf("invalid segment %q", name)
+	if _, ok := parseName(name); !ok || s.Bytes <= 0 {
+		return fmt.Errorf("invalid segment %q of %d bytes", name, s.Bytes)
 	}
 	if err := to.Put(ctx, name, backup.Verified(r, s.file()), s.Bytes); err != nil {
 		return fmt.Errorf("store %s: %w", name, err)

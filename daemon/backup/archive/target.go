@@ -50,7 +50,7 @@ func Split(place string) (store string, t Target, err error) {
 		t.ID = text
 	default:
 		t.Moment, err = time.Parse(time.RFC3339Nano, strings.ToUpper(strings.Replace(text, " ", "T", 1)))
-		if err != nil || t.Moment.IsZero() {
+		if year := t.Moment.UTC().Year(); err != nil || year < 1970 || year > 9999 {
 			return "", Target{}, fmt.Errorf("%q follows the @; expected the id of a backup, a time with its zone such as 2026-12-25T14:02:59Z, index=N, or latest", text)
 		}
 	}

@@ -1,0 +1,138 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// Damage is a segment that is not what it was, or a part of the log that is missing.
+type Damage struct {
+	backup.DamagedError
+	// Spoils has the moments whose restore fails because of it, the newest first.
+	Spoils []Range
+}
+
+// Verify reads the segments of a store that follow one of the backups, and looks for gaps before them. It returns how many
+// it has read, and the damage. progress may be nil.
+func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, progress func(backup.Progress)) (int, []Damage, error) {
+	wanted := func(s Segment) bool { return slices.ContainsFunc(backups, s.Follows) }
+	found := map[string]*backup.DamagedError{} // by name; nil: sound
+	var segments []Segment
+	// A segment that has gone was pruned or merged, so a failure is followed by another listing, whose new segments are read too.
+	for attempt, failed := 0, true; failed; attempt++ {
+		var err error
+		if segments, err = List(ctx, from); err != nil {
+			return 0, nil, err
+		}
+		if attempt == mergeAttempts {
+			break
+		}
+		unread := slices.DeleteFunc(slices.Clone(segments), func(s Segment) bool {
+			_, read := found[s.Name()]
+			return read || !wanted(s)
+		})
+		m := &meter{report: progress, Progress: backup.Progress{Total: Plan{Segments: unread}.LogBytes()}}
+		failed = false
+		for _, s := range unread {
+			m.begin(s)
+			err := Read(ctx, from, s, m)
+			damage, damaged := errors.AsType[*backup.DamagedError](err)
+			if err != nil && !damaged {
+				return 0, nil, err
+			}
+			found[s.Name()], failed = damage, failed || damaged
+		}
+	}
+	// The descriptions are read after the segments, because a follower stores a backup before the log that continues it.
+	c, err := backup.Scan(ctx, from)
+	if err != nil {
+		return 0, nil, err
+	}
+	var all []Damage
+	count := 0
+	for _, s := range segments {
+		damage, read := found[s.Name()]
+		if read {
+			count++
+		}
+		if damage != nil {
+			all = append(all, Damage{backup.DamagedError{Name: s.Name(), Detail: damage.Detail}, spoils(c.Backups, segments, s)})
+		}
+	}
+	if len(c.Damaged) > 0 { // The log after a gap may continue that backup.
+		return count, all, nil
+	}
+	for _, g := range missing(c.Backups, segments) {
+		if slices.ContainsFunc(backups, Segment{History: g.History, After: g.After, Last: g.Last}.Follows) {
+			all = append(all, g.damage(c.Backups, segments))
+		}
+	}
+	return count, all, nil
+}
+
+// spoils returns the moments for which Choose returns a plan that needs s. backups has the newest first.
+func spoils(backups []backup.Backup, segments []Segment, s Segment) (spoiled []Range) {
+	var newer []Range
+	for _, b := range backups {
+		p, continued := Continue(b, segments)
+		if !continued {
+			continue
+		}
+		if i := slices.Index(p.Segments, s); i >= 0 {
+			sound := begin(b)
+			for _, before := range p.Segments[:i] {
+				sound.add(before)
+			}
+			spoiled = append(spoiled, subtract([]Range{p.Range}, append(slices.Clip(newer), sound.Range))...)
+		}
+		newer = append(newer, p.Range)
+	}
+	return spoiled
+}
+
+// gap is a part of a history, (After, Last], that no segment has although one begins after it.
+type gap struct {
+	History     string
+	After, Last uint64
+}
+
+// missing returns the gaps that follow a backup. A gap that ends with another backup is none: the follower has begun again
+// there. segments is in the order of List.
+func missing(backups []backup.Backup, segments []Segment) (all []gap) {
+	var history string
+	var reached uint64 // by a backup or by the log after it; 0: there is no backup so far
+	for _, s := range segments {
+		if s.History != history {
+			history, reached = s.History, 0
+		}
+		for _, b := range backups {
+			if b.History == history && b.Index <= s.Last {
+				reached = max(reached, b.Index)
+			}
+		}
+		if reached == 0 {
+			continue
+		}
+		if s.After > reached {
+			all = append(all, gap{history, reached, s.After})
+		}
+		reached = max(reached, s.Last)
+	}
+	return all
+}
+
+func (g gap) damage(backups []backup.Backup, segments []Segment) Damage {
+	filled := append(slices.Clone(segments), Segment{History: g.History, After: g.After, Last: g.Last})
+	slices.SortFunc(filled, compare)
+	return Damage{
+		backup.DamagedError{
+			Name:   fmt.Sprintf("%s/%s/%020d-%020d-*", directory, g.History, g.After, g.Last),
+			Detail: fmt.Sprintf("the entries from %d to %d are missing", g.After+1, g.Last),
+		},
+		subtract(Ranges(backups, filled), Ranges(backups, segments)),
+	}
+}
