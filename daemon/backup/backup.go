@@ -14,7 +14,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -248,6 +247,9 @@ func Scan(ctx context.Context, s Store) (Catalog, error) {
 		if !strings.HasSuffix(e.Name, suffix) {
 			continue
 		}
+		if strings.HasPrefix(e.Name, EncryptedMarker) {
+			return Catalog{}, ErrEncrypted
+		}
 		text, err := readText(ctx, s, e.Name)
 		if errors.Is(err, fs.ErrNotExist) { // pruned meanwhile
 			continue
@@ -255,10 +257,7 @@ func Scan(ctx context.Context, s Store) (Catalog, error) {
 		if err != nil {
 			return Catalog{}, err
 		}
-		var b Backup
-		if err = json.Unmarshal(text, &b); err == nil {
-			err = check(b.Snapshot)
-		}
+		b, err := decodeDescription(text)
 		if err == nil {
 			c.Backups = append(c.Backups, b)
 		} else if descriptionPattern.MatchString(e.Name) {
@@ -385,15 +384,11 @@ func (e *DamagedError) Spoils(all []Backup) (ids []string) {
 
 // Read copies a file of a backup to w. A *DamagedError reports that it is missing, or not what it was: what w has then
 // is of no use.
-func Read(ctx context.Context, s Store, f api.SnapshotFile, w io.Writer) (err error) {
-	r, err := Stored(s).Open(ctx, f)
-	if err != nil {
-		return err
+func Read(ctx context.Context, s Store, f api.SnapshotFile, w io.Writer) error {
+	if f.Bytes == 0 { // the store has no file for it
+		return nil
 	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	buffer := make([]byte, min(max(f.Bytes, 1), copyBytes)) // A save reads every file, and many are small.
-	_, err = io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{verified(r, f)}, buffer)
-	return err
+	return ReadFile(ctx, s, objectName(f.Sum), f, w)
 }
 
 // copyAll copies r to w in large pieces.

@@ -80,7 +80,11 @@ func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pru
 			return out, err
 		}
 	}
-	if d, ok := s.(interface{ unfinished() ([]Entry, error) }); ok {
+	kept, err := Beneath(ctx, s)
+	if err != nil {
+		return out, err
+	}
+	if d, ok := kept.(interface{ unfinished() ([]Entry, error) }); ok {
 		left, err := d.unfinished()
 		if err != nil {
 			return out, err

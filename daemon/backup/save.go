@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -99,7 +98,7 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 
 // describe writes the description, which makes the files a backup.
 func describe(ctx context.Context, l *lock, b Backup) error {
-	text, err := json.MarshalIndent(b, "", "  ")
+	text, err := encodeDescription(b)
 	if err != nil {
 		return err
 	}
@@ -171,10 +170,7 @@ func (v *Saver) store(ctx context.Context, from Source, files []api.SnapshotFile
 }
 
 func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotFile, out *Saved) error {
-	return Transfer(ctx, from, files, func(ctx context.Context, f api.SnapshotFile, r io.Reader) error {
-		if err := v.To.Put(ctx, objectName(f.Sum), r, f.Bytes); err != nil {
-			return err
-		}
+	copied := func(f api.SnapshotFile) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if v.unusable[f.Sum] {
@@ -183,6 +179,25 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 		delete(v.unusable, f.Sum)
 		out.NewBytes += f.Bytes
 		v.advance(f)
+	}
+	if source, ok := from.(stored); ok {
+		for len(files) > 0 {
+			adopted, err := Adopt(ctx, v.To, source.from, objectName(files[0].Sum), files[0].Bytes)
+			if err != nil {
+				return fmt.Errorf("copy %s: %w", files[0].Name, err)
+			}
+			if !adopted {
+				break
+			}
+			copied(files[0])
+			files = files[1:]
+		}
+	}
+	return Transfer(ctx, from, files, func(ctx context.Context, f api.SnapshotFile, r io.Reader) error {
+		if err := v.To.Put(ctx, objectName(f.Sum), r, f.Bytes); err != nil {
+			return err
+		}
+		copied(f)
 		return nil
 	})
 }

@@ -1,0 +1,344 @@
+// Package crypt encrypts the files of a backup store with age. Only tidalctl links it.
+//
+//	backups/encrypted-ID.json         the marker, which names the recipients
+//	encrypted/backups/recipients-ID   a copy of it
+//	encrypted/…                       a store of the usual layout, with all but backups/ and locks/ encrypted
+//
+// Files keep the names of their plaintexts, so a save finds those that the store has. The recipients of a store never
+// change, so each of them can restore every backup in it.
+package crypt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// subtree has the files of an encrypted store, where a version without encryption neither replaces nor removes them.
+const subtree = "encrypted/"
+
+// Keys is what a command knows of the encryption of a store. Every field may be nil.
+type Keys struct {
+	// Recipients are those that the store must have. An empty store gets them with its first file.
+	Recipients *Recipients
+	// Default is for an empty store if Recipients is nil.
+	Default *Recipients
+	// Identities decrypt the files. One of them must belong to a recipient, unless the store is plain.
+	Identities *Identities
+	// Warn is told what is wrong with a store that can still be used.
+	Warn func(string)
+}
+
+// Store is a backup.Store that is encrypted if the one beneath it says so, and plain otherwise. It finds out with its first call.
+type Store struct {
+	root backup.Store
+	keys Keys
+	mode atomic.Pointer[mode]
+}
+
+var _ backup.Encrypting = (*Store)(nil)
+
+// mode is what a store has turned out to be.
+type mode struct {
+	recipients *Recipients  // nil: it is plain
+	files      backup.Store // the root, or its subtree
+	empty      bool
+	// settled is set once this command may write without another look at the markers.
+	settled atomic.Bool
+}
+
+// New returns the store that is kept in root.
+func New(root backup.Store, keys Keys) *Store { return &Store{root: root, keys: keys} }
+
+func (s *Store) resolve(ctx context.Context) (*mode, error) {
+	if m := s.mode.Load(); m != nil {
+		return m, nil
+	}
+	v, err := look(ctx, s.root)
+	if err != nil {
+		return nil, err
+	}
+	m := &mode{files: s.root}
+	if v.encrypted {
+		err = s.resolveEncrypted(ctx, v, m)
+	} else {
+		err = s.resolvePlain(ctx, v, m)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if m.recipients != nil {
+		m.files = below{s.root}
+		if d, ok := s.root.(backup.Dir); ok {
+			m.files = backup.Dir{Path: filepath.Join(d.Path, subtree)}
+		}
+	}
+	s.mode.CompareAndSwap(nil, m)
+	return s.mode.Load(), nil
+}
+
+func (s *Store) resolvePlain(ctx context.Context, v survey, m *mode) (err error) {
+	var has string
+	if len(v.plain) > 0 {
+		has = v.plain[0]
+		m.settled.Store(true)
+	} else if s.keys.Recipients != nil || s.keys.Default != nil {
+		if has, err = plainFile(ctx, s.root); err != nil {
+			return err
+		}
+	}
+	switch m.empty = has == ""; {
+	case m.empty && s.keys.Recipients != nil:
+		m.recipients = s.keys.Recipients
+	case m.empty:
+		m.recipients = s.keys.Default
+	case s.keys.Recipients != nil:
+		return notEmpty(has)
+	}
+	return nil
+}
+
+func (s *Store) resolveEncrypted(ctx context.Context, v survey, m *mode) error {
+	sound, want := 0, s.keys.Recipients
+	for _, name := range v.markers {
+		r, err := readMarker(ctx, s.root, name)
+		switch {
+		case err != nil:
+			return err
+		case r == nil:
+			continue
+		case want != nil && r.id != want.id:
+			return fmt.Errorf("the backup store is encrypted for %s, not for %s; the recipients of a store never change, so use an empty store for others", r, want)
+		}
+		m.recipients, sound = r, sound+1
+	}
+	if m.recipients == nil {
+		m.recipients = want
+	}
+	if m.recipients == nil {
+		return errors.New("the backup store is encrypted, but the files that name its recipients are damaged or missing; tidalctl backup save or copy with the same recipients writes them again")
+	}
+	if !v.only(m.recipients) {
+		return fmt.Errorf("the backup store names different sets of recipients in %s; remove the files that are not of its own", strings.Join(v.markers, ", "))
+	}
+	if ids := s.keys.Identities; ids != nil && !ids.open(m.recipients) {
+		return fmt.Errorf("the identity is that of %s, but the backup store is encrypted for %s", listKeys(ids.public), m.recipients)
+	}
+	names := m.recipients.markers()
+	m.settled.Store(sound == len(names))
+	if s.keys.Warn != nil && sound < len(names) {
+		s.keys.Warn(strings.Join(names, " or ") + " is damaged or missing; the next save writes it again")
+	}
+	if s.keys.Warn != nil && len(v.plain) > 0 {
+		s.keys.Warn("an older tidalctl has saved " + v.plain[0] + " in this store without encryption; it is left out, so remove it and all of objects/")
+	}
+	return nil
+}
+
+// Recipients returns those for which the store is encrypted, or will be; nil: it is plain.
+func (s *Store) Recipients(ctx context.Context) (*Recipients, error) {
+	m, err := s.resolve(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return m.recipients, nil
+}
+
+// encrypts reports whether the file name is kept encrypted.
+func (m *mode) encrypts(name string) bool {
+	return m.recipients != nil && !strings.HasPrefix(name, "backups/") && !strings.HasPrefix(name, "locks/")
+}
+
+// Put implements backup.Store.
+func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) error {
+	m, err := s.resolve(ctx)
+	if err != nil {
+		return err
+	}
+	if m.encrypts(name) {
+		if r, err = m.recipients.encrypt(name, r, size); err != nil {
+			return err
+		}
+		size = m.recipients.storedSize(size)
+	}
+	return s.put(ctx, m, name, r, size)
+}
+
+// put stores a file as it is to be kept.
+func (s *Store) put(ctx context.Context, m *mode, name string, r io.Reader, size int64) error {
+	switch {
+	case m.settled.Load() || strings.HasPrefix(name, "locks/prune-"): // A prune must work on a full disk.
+		return m.files.Put(ctx, name, r, size)
+	case m.recipients != nil:
+		if err := mark(ctx, s.root, m); err != nil {
+			return fmt.Errorf("mark the backup store as encrypted: %w", err)
+		}
+		m.settled.Store(true)
+		return m.files.Put(ctx, name, r, size)
+	}
+	// The store was empty, so another command may have encrypted it since. See mark for the order.
+	isLock := strings.HasPrefix(name, "locks/")
+	if isLock {
+		if err := m.files.Put(ctx, name, r, size); err != nil {
+			return err
+		}
+	}
+	v, err := look(ctx, s.root)
+	if err == nil && v.encrypted {
+		s.mode.Store(nil) // A caller that tries again finds the recipients.
+		if err = errChanged; isLock {
+			err = errors.Join(err, m.files.Remove(ctx, name))
+		}
+	}
+	if err != nil || isLock {
+		return err
+	}
+	if err := m.files.Put(ctx, name, r, size); err != nil {
+		return err
+	}
+	m.settled.Store(true)
+	return nil
+}
+
+// Open implements backup.Store. An encrypted file needs an identity, or the error is a *NoIdentityError. Since age authenticates
+// what it decrypts, the sum of the ciphertext is not compared: its damage alone does not prevent a restore.
+func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	m, err := s.resolve(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !m.encrypts(name) {
+		return m.files.Open(ctx, name)
+	}
+	if s.keys.Identities == nil {
+		return nil, &NoIdentityError{m.recipients}
+	}
+	file, err := m.files.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := m.recipients.ciphertext(name, file).decrypt(s.keys.Identities)
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{plain, file}, nil
+}
+
+// NoIdentityError reports that a file had to be decrypted, and no identity was given.
+type NoIdentityError struct{ Recipients *Recipients }
+
+func (e *NoIdentityError) Error() string {
+	return fmt.Sprintf("the backup store is encrypted for %s; pass --identity with the file of such a key", e.Recipients)
+}
+
+// openStored opens a file that must be there, as it is kept.
+func (m *mode) openStored(ctx context.Context, name string) (io.ReadCloser, error) {
+	file, err := m.files.Open(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, &backup.DamagedError{Name: name, Detail: "it is missing"}
+	}
+	return file, err
+}
+
+// Check implements backup.Encrypting. It compares the sum of the ciphertext, and with an identity that of the plaintext too.
+func (s *Store) Check(ctx context.Context, name string, f api.SnapshotFile) (_ bool, err error) {
+	m, err := s.resolve(ctx)
+	if err != nil || !m.encrypts(name) {
+		return false, err
+	}
+	file, err := m.openStored(ctx, name)
+	if err != nil {
+		return true, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	c := m.recipients.ciphertext(name, file)
+	if s.keys.Identities != nil {
+		plain, err := c.decrypt(s.keys.Identities)
+		if err == nil {
+			_, err = io.Copy(io.Discard, backup.Verified(plain, f))
+		}
+		if err != nil {
+			return true, err
+		}
+	}
+	return true, c.finish(m.recipients.storedSize(f.Bytes))
+}
+
+// Adopt implements backup.Encrypting. It declines if from has an identity, because a copy that decrypts checks more.
+func (s *Store) Adopt(ctx context.Context, from backup.Store, name string, size int64) (_ bool, err error) {
+	other, ok := from.(*Store)
+	if !ok || other.keys.Identities != nil {
+		return false, nil
+	}
+	source, err := other.resolve(ctx)
+	if err != nil {
+		return false, err
+	}
+	m, err := s.resolve(ctx)
+	if err != nil || !m.encrypts(name) || !source.encrypts(name) || m.recipients.id != source.recipients.id {
+		return false, err
+	}
+	file, err := source.openStored(ctx, name)
+	if err != nil {
+		return true, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	c, stored := m.recipients.ciphertext(name, file), m.recipients.storedSize(size)
+	return true, s.put(ctx, m, name, m.recipients.withSum(name, c, func() error { return c.finish(stored) }), stored)
+}
+
+// Beneath implements backup.Encrypting.
+func (s *Store) Beneath(ctx context.Context) (backup.Store, error) {
+	m, err := s.resolve(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return m.files, nil
+}
+
+// List implements backup.Store. The sizes are those of the plaintexts.
+func (s *Store) List(ctx context.Context, prefix string) ([]backup.Entry, error) {
+	m, err := s.resolve(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, err := m.files.List(ctx, prefix)
+	for i, e := range all {
+		if m.encrypts(e.Name) {
+			all[i].Bytes = m.recipients.plainSize(e.Bytes)
+		} else if m.recipients == nil && markerName.MatchString(e.Name) {
+			s.mode.Store(nil) // A caller that tries again finds the recipients.
+			return nil, errChanged
+		}
+	}
+	return all, err
+}
+
+// Sync implements backup.Store.
+func (s *Store) Sync(ctx context.Context, names []string) error {
+	files, err := s.Beneath(ctx)
+	if err != nil {
+		return err
+	}
+	return files.Sync(ctx, names)
+}
+
+// Remove implements backup.Store.
+func (s *Store) Remove(ctx context.Context, name string) error {
+	files, err := s.Beneath(ctx)
+	if err != nil {
+		return err
+	}
+	return files.Remove(ctx, name)
+}

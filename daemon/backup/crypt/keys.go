@@ -1,0 +1,148 @@
+package crypt
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+	"github.com/zeebo/blake3"
+)
+
+// maxKeysBytes bounds a file of recipients. A post-quantum one has about 2 kB.
+const maxKeysBytes = 1 << 20
+
+// Recipients is a set of public keys of age.
+type Recipients struct {
+	names []string // sorted
+	keys  []age.Recipient
+	id    [32]byte // the BLAKE3 of names
+	// overhead is the size of an empty file in the store. It is constant, because a header has stanzas of fixed sizes.
+	overhead int64
+}
+
+// ParseRecipients returns the set of the keys among lines, which may also be empty or comments; nil if there are none. An error
+// never repeats a line that may be a secret.
+func ParseRecipients(lines []string) (*Recipients, error) {
+	r := &Recipients{}
+	for _, line := range lines {
+		switch line = strings.TrimSpace(line); {
+		case line == "" || line[0] == '#':
+		case strings.Contains(strings.ToUpper(line), "AGE-SECRET-KEY-"):
+			return nil, errors.New("a recipient is a secret key; expected its public key, which age-keygen -y prints")
+		case !strings.HasPrefix(line, "age1"):
+			return nil, errors.New("a recipient does not begin with age1; expected a public key of age-keygen, not one of SSH")
+		default:
+			r.names = append(r.names, line)
+		}
+	}
+	if len(r.names) == 0 {
+		return nil, nil
+	}
+	slices.Sort(r.names)
+	r.names = slices.Compact(r.names)
+	for _, name := range r.names {
+		key, err := age.ParseRecipients(strings.NewReader(name))
+		if err != nil {
+			return nil, fmt.Errorf("the recipient %.70q is not a public key of age-keygen; keys of plugins are not supported", name)
+		}
+		r.keys = append(r.keys, key...)
+	}
+	r.id = blake3.Sum256([]byte(strings.Join(r.names, "\n")))
+	empty, err := age.EncryptReader(strings.NewReader(""), r.keys...)
+	if err != nil {
+		return nil, err
+	}
+	n, err := io.Copy(io.Discard, empty)
+	r.overhead = n + sumBytes
+	return r, err
+}
+
+// ReadRecipients returns the lines of a file of recipients, which must have at least one.
+func ReadRecipients(path string) ([]string, error) {
+	text, err := readKeys(path)
+	if err != nil {
+		return nil, err
+	}
+	lines := strings.Split(text, "\n")
+	r, err := ParseRecipients(lines)
+	if err == nil && r == nil {
+		err = errors.New("it has no recipient")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return lines, nil
+}
+
+// Names returns the keys, sorted; none for a nil set.
+func (r *Recipients) Names() []string {
+	if r == nil {
+		return nil
+	}
+	return slices.Clone(r.names)
+}
+
+func (r *Recipients) String() string { return listKeys(r.names) }
+
+// listKeys returns keys for a message. Those of X25519 are whole, and post-quantum ones are cut.
+func listKeys(names []string) string {
+	names = slices.Clone(names)
+	for i, name := range names {
+		if len(name) > 62 {
+			names[i] = name[:61] + "…"
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// Identities has the secret keys of a file.
+type Identities struct {
+	keys   []age.Identity
+	public []string
+}
+
+// ReadIdentities reads a file of age-keygen. An error never repeats a part of it.
+func ReadIdentities(path string) (*Identities, error) {
+	text, err := readKeys(path)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := age.ParseIdentities(strings.NewReader(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s is not an identity file; expected what age-keygen writes, without a passphrase", path)
+	}
+	ids := &Identities{keys: keys}
+	for _, key := range keys {
+		switch key := key.(type) {
+		case *age.X25519Identity:
+			ids.public = append(ids.public, key.Recipient().String())
+		case *age.HybridIdentity:
+			ids.public = append(ids.public, key.Recipient().String())
+		}
+	}
+	return ids, nil
+}
+
+func (ids *Identities) open(r *Recipients) bool {
+	return slices.ContainsFunc(ids.public, func(name string) bool { return slices.Contains(r.names, name) })
+}
+
+func readKeys(path string) (string, error) {
+	if strings.Contains(strings.ToUpper(path), "AGE-SECRET-KEY-") {
+		return "", errors.New("a secret key was given; expected the name of a file")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = f.Close() }()
+	text, err := io.ReadAll(io.LimitReader(f, maxKeysBytes+1))
+	if err == nil && len(text) > maxKeysBytes {
+		err = fmt.Errorf("%s has more than %d bytes; expected a file of keys", path, maxKeysBytes)
+	}
+	return string(text), err
+}
