@@ -39,7 +39,7 @@ type Store struct {
 // Open returns the store at place, s3://BUCKET/PREFIX, and makes no request. Credentials come from the environment
 // (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY), the profile in the files of the AWS tools, or the role of the machine.
 // AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's endpoint_url names another service than that of AWS, and
-// AWS_REGION the region.
+// AWS_REGION the region, as does the profile for such a service.
 func Open(place string) (*Store, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(place, Scheme), "/")
 	if bucket == "" {
@@ -56,7 +56,7 @@ func Open(place string) (*Store, error) {
 		return nil, fmt.Errorf("open %s: %w", place, err)
 	}
 	s := &Store{chain: &chain{sources: sources}, bucket: bucket, prefix: strings.Trim(prefix, "/")}
-	options := &minio.Options{Secure: endpoint.Scheme == "https", Region: os.Getenv("AWS_REGION"), Creds: credentials.New(s.chain)}
+	options := &minio.Options{Secure: endpoint.Scheme == "https", Region: chooseRegion(os.Getenv, profile, endpoint), Creds: credentials.New(s.chain)}
 	if endpoint.Path != "" {
 		transport, err := minio.DefaultTransport(options.Secure)
 		if err != nil {

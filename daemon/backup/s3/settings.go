@@ -13,12 +13,16 @@ import (
 	"gopkg.in/ini.v1"
 )
 
+// awsHost is the endpoint of AWS, which leads to buckets in all regions.
+const awsHost = "s3.amazonaws.com"
+
 // profile is what the files of the AWS tools say of the profile in use.
 type profile struct {
 	name            string
 	found           bool
 	endpoint        string // for S3 if the profile has one, or else for all services
 	ignoreEndpoints bool
+	region          string
 	err             error // The files cannot be read, or lack the profile that AWS_PROFILE names.
 }
 
@@ -41,7 +45,7 @@ func readProfile(getenv func(string) string, home string) profile {
 	setting := func(name string) string {
 		return cmp.Or(keys.Section(p.name).Key(name).String(), config.Section(section).Key(name).String())
 	}
-	p.endpoint = setting("endpoint_url")
+	p.endpoint, p.region = setting("endpoint_url"), setting("region")
 	p.ignoreEndpoints = strings.EqualFold(setting("ignore_configured_endpoint_urls"), "true")
 	if name := setting("services"); name != "" {
 		if !config.HasSection("services " + name) {
@@ -80,7 +84,7 @@ func readFile(named, home, base string) (*ini.File, error) {
 
 // chooseEndpoint returns the address of the service, with the precedence that the AWS tools give its settings.
 func chooseEndpoint(getenv func(string) string, p profile) (*url.URL, error) {
-	aws := &url.URL{Scheme: "https", Host: "s3.amazonaws.com"}
+	aws := &url.URL{Scheme: "https", Host: awsHost}
 	if ignore := getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"); strings.EqualFold(ignore, "true") || ignore == "" && p.ignoreEndpoints {
 		return aws, nil
 	}
@@ -96,6 +100,17 @@ func chooseEndpoint(getenv func(string) string, p profile) (*url.URL, error) {
 		return parseEndpoint(fmt.Sprintf("endpoint_url of the AWS profile %q", p.name), p.endpoint)
 	}
 	return aws, nil
+}
+
+// chooseRegion returns the region for which requests are signed; empty: the bucket is asked for it.
+//
+// For AWS itself the profile's region does not count. It is the default for new resources, and a bucket may be in any other:
+// the AWS tools then follow a redirect, but minio keeps to a region that it was given.
+func chooseRegion(getenv func(string) string, p profile, endpoint *url.URL) string {
+	if endpoint.Host == awsHost {
+		return getenv("AWS_REGION")
+	}
+	return cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.region)
 }
 
 func parseEndpoint(setting, value string) (*url.URL, error) {

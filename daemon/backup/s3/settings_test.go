@@ -75,6 +75,26 @@ func TestChooseEndpoint(t *testing.T) {
 	}
 }
 
+func TestChooseRegion(t *testing.T) {
+	for env, want := range map[string]string{
+		"AWS_PROFILE=plain AWS_ENDPOINT_URL=http://a.test":                        "eu-west-1",
+		"AWS_PROFILE=plain AWS_ENDPOINT_URL=http://a.test AWS_DEFAULT_REGION=old": "old",
+		"AWS_PROFILE=plain AWS_ENDPOINT_URL=http://a.test AWS_REGION=garage":      "garage",
+		"AWS_PROFILE=plain AWS_REGION=us-west-2":                                  "us-west-2",
+		"AWS_PROFILE=plain":                                                       "", // The bucket may be in another region of AWS.
+		"":                                                                        "",
+	} {
+		getenv, p := settings(t, env, config)
+		endpoint, err := chooseEndpoint(getenv, p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := chooseRegion(getenv, p, endpoint); got != want {
+			t.Errorf("%q: %q, want %q", env, got, want)
+		}
+	}
+}
+
 func TestChooseSources(t *testing.T) {
 	for _, c := range []struct{ env, config, want string }{
 		{"AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b", config, "the environment;"},
