@@ -307,6 +307,7 @@ func (m model) draw() model {
 	m.screen = viewmodel.Build(state, m.choices, e)
 	labels := m.labels()
 	m.screen.Admit(labels)
+	m.screen.Recovery = m.recoveryPoint()
 	if m.current > 0 {
 		m.page = viewmodel.BuildTab(m.tabs[m.current].Tab, m.input(m.current, false), &m.screen, e)
 		m.screen.Typing, m.screen.Filter = m.page.Filtering, m.page.Filter

@@ -71,6 +71,18 @@ func (m model) labels() []viewmodel.TabLabel {
 	return labels
 }
 
+// recoveryPoint returns the recovery point for the first tab, from the polls of the tab Checks.
+func (m model) recoveryPoint() viewmodel.Cell {
+	for i, t := range m.tabs {
+		if checks, ok := t.Tab.(viewmodel.ChecksTab); ok && m.current == 0 && !m.screen.Old {
+			if in := m.input(i, false); in.Status != nil {
+				return checks.RecoveryPoint(in)
+			}
+		}
+	}
+	return viewmodel.Cell{}
+}
+
 // bodyHeight is the height below the bar of tabs.
 func (m model) bodyHeight() int {
 	if view.HasTabBar(m.width, m.height) {

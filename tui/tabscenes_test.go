@@ -86,6 +86,9 @@ func sceneReports(trouble bool, at time.Time) []viewmodel.Report {
 			ID: id, ClusterID: "7f3a9c12d4e8b06f", TakenAt: at.Add(-age - time.Duration(i)*24*time.Hour), Index: uint64(47-6*i) * 1_000_003, Bytes: 3700 << 20, NewBytes: 212 << 20,
 		})
 	}
+	if !trouble {
+		backups.Logs = []viewmodel.LogSummary{{ClusterID: "7f3a9c12d4e8b06f", From: backups.Backups[2].TakenAt, To: at.Add(-4 * time.Second), LastIndex: 48_251_000}}
+	}
 	return []viewmodel.Report{{Query: viewmodel.Query{Tab: "operations"}, At: at, Data: ops}, {Query: viewmodel.Query{Tab: "checks"}, At: at, Data: backups}}
 }
 

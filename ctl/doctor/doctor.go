@@ -43,14 +43,6 @@ type Input struct {
 	Backups Backups
 }
 
-// Backups is what is known of the cluster's backups.
-type Backups struct {
-	Store   string    // empty: no context names it
-	Newest  time.Time // zero: there is none
-	Err     error     // the store cannot be read, which fails the check
-	Pending bool      // the store has not been read yet
-}
-
 // Check is one property of a cluster that has a limit.
 type Check struct {
 	Name     string
@@ -71,6 +63,7 @@ type measured struct {
 	value   *int64 // of the member with the worst one; nil: not known
 	missing bool   // there is nothing to measure, which is worse than any value
 	unused  bool   // the cluster does not have what the check is about, which is good
+	minor   bool   // if the check fails, that is only a warning
 	members []string
 	detail  string
 	command string // in the place of that of the check, if the check fails
@@ -121,6 +114,8 @@ func Checks() []Check {
 		{Name: "certificate_expires", Severity: Ticket, Unit: MS, Limit: certificateNotice.Milliseconds(), Least: true, Command: "tidalctl status", measure: ofUpkeep(certificates)},
 		{Name: "hub_not_copied", Severity: Ticket, Unit: MS, Limit: time.Minute.Milliseconds(), Command: "tidalctl fleet status", measure: ofUpkeep(hubSource)},
 		{Name: "backup_age", Severity: Ticket, Unit: MS, Limit: (26 * time.Hour).Milliseconds(), Command: "tidalctl backup save {store}", measure: backupAge},
+		{Name: "recovery_point", Severity: Ticket, Unit: MS, Limit: time.Minute.Milliseconds(), Command: "tidalctl backup follow {store}", measure: recoveryPoint},
+		{Name: "backup_store", Severity: Ticket, Unit: Count, Command: "tidalctl backup list {store}", measure: backupStore},
 		{Name: "unsettled", Severity: Ticket, Unit: Count, Command: "tidalctl history", measure: settling},
 		{Name: "versions_differ", Severity: Ticket, Unit: Count, Limit: 1, Command: "tidalctl version", measure: versions},
 		{Name: "faults", Severity: Ticket, Unit: Count, Command: "tidalctl heal --all", measure: reasons("fault_injected")},
@@ -153,6 +148,9 @@ func (c Check) judge(m measured) Finding {
 		f.OK = new(*m.value >= c.Limit)
 	case m.value != nil:
 		f.OK = new(*m.value <= c.Limit)
+	}
+	if f.Bad() && m.minor {
+		f.Severity = Warning
 	}
 	if f.Bad() && m.command != "" {
 		f.Command = m.command
@@ -291,22 +289,6 @@ func settling(s Input) measured {
 		}
 	}
 	return m
-}
-
-// backupAge measures the time since the newest backup, by the clock of the member that gave the status.
-func backupAge(s Input) measured {
-	b := s.Backups
-	switch {
-	case b.Pending:
-		return measured{detail: "the store has not been read yet"}
-	case b.Store == "":
-		return measured{detail: "no context names the store: tidalctl help contexts"}
-	case b.Err != nil:
-		return measured{missing: true, detail: b.Err.Error(), command: "tidalctl backup list {store}"}
-	case b.Newest.IsZero():
-		return measured{missing: true, detail: "there is none of this cluster"}
-	}
-	return measured{value: new(max(s.At.Sub(b.Newest).Milliseconds(), 0)), detail: b.Store}
 }
 
 func versions(s Input) measured {

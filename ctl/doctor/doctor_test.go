@@ -105,8 +105,17 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"requests fail at the limit", failing(5, 5, 5, 5, 5), ""},
 		{"requests keep failing", failing(0, 0, 6, 6, 6), "requests_fail page 3 tidalctl status\n"},
 		{"an old backup", func(s *doctor.Input) { s.Backups.Newest = s.Backups.Newest.Add(-time.Millisecond) }, "backup_age ticket 93600001 tidalctl backup save /b\n"},
-		{"a store that cannot be read", func(s *doctor.Input) { s.Backups.Err = errors.New("no such bucket") }, "backup_age ticket -1 tidalctl backup list /b\n"},
-		{"no backup", func(s *doctor.Input) { s.Backups.Newest = time.Time{} }, "backup_age ticket -1 tidalctl backup save /b\n"},
+		{"a store that cannot be read", func(s *doctor.Input) { s.Backups.Err = errors.New("no such bucket") }, "backup_age ticket -1 tidalctl backup list /b\nrecovery_point unknown\nbackup_store unknown\n"},
+		{"a follower that keeps up", func(s *doctor.Input) { s.Backups.LogEnd = s.At.Add(-time.Minute) }, ""},
+		{"a follower that is behind", func(s *doctor.Input) { s.Backups.LogEnd = s.At.Add(-61 * time.Second) }, "recovery_point ticket 61000 tidalctl backup follow /b\n"},
+		{"a store that was read a while ago", func(s *doctor.Input) {
+			s.Backups.LogEnd, s.Backups.ReadAgo = s.At.Add(-100*time.Second), 95*time.Second
+		}, ""},
+		{"a full backup after the follower stopped", func(s *doctor.Input) { s.Backups.LogEnd, s.Backups.Newest = s.At.Add(-time.Hour), s.At }, "recovery_point ticket 3600000 tidalctl backup follow /b\n"},
+		{"a follower that stopped days ago", func(s *doctor.Input) { s.Backups.LogEnd = s.At.Add(-100 * time.Hour) }, "recovery_point warning 360000000 tidalctl backup follow /b\n"},
+		{"a newer backup of another cluster", func(s *doctor.Input) { s.Backups.Other = "d" }, "backup_store ticket 1 tidalctl backup list /b\n"},
+		{"damaged descriptions", func(s *doctor.Input) { s.Backups.Damaged = []string{"a", "b"} }, "backup_store ticket 2 tidalctl backup verify /b\n"},
+		{"no backup", func(s *doctor.Input) { s.Backups.Newest = time.Time{} }, "backup_age ticket -1 tidalctl backup save /b\nrecovery_point unknown\n"},
 		{"an upgrade that has stopped", func(s *doctor.Input) { s.Regions[2].Version = new("1.4.3") }, "versions_differ ticket 2 tidalctl version\n"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -116,7 +125,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			got := ""
 			for _, f := range doctor.Examine(s) {
 				if f.OK == nil {
-					t.Errorf("%s measured nothing", f.Check)
+					got += f.Check + " unknown\n"
 				}
 				if strings.Contains(f.Command, "{") {
 					t.Errorf("%s: %q cannot be pasted", f.Check, f.Command)
@@ -150,7 +159,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied backup_age versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied backup_age recovery_point backup_store versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -30,6 +30,9 @@ PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait u
 morning. Each alert for Prometheus has a check of the same name: no_leader is TidalNoLeader.
 WARNING: a setting works but is unsafe; it does not change the exit code.
 
+If the context names a backup store, recovery_point shows the latest moment that can be
+restored, and fails if the log that "backup follow" copies is more than a minute behind.
+
 Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
 is critical or unknown.`,
 		Example:     "  tidalctl doctor\n  tidalctl doctor -o json",
@@ -37,9 +40,9 @@ is critical or unknown.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
-			found := make(chan func(string) doctor.Backups, 1)
+			found := make(chan viewmodel.BackupsReport, 1)
 			go func() { // ends with ctx or, if the server of a mounted directory is gone, with the process: nothing ends such a read
-				found <- findBackups(ctx, f.Backups())
+				found <- listBackups(ctx, f.Backups())
 			}()
 			s, source, err := readStatus(cmd.Context(), f, true)
 			if err != nil {
@@ -48,12 +51,12 @@ is critical or unknown.`,
 			var backups doctor.Backups
 			limit := f.Timeout(client.ReadTimeout)
 			select {
-			case of := <-found:
-				backups = of(s.ClusterID)
+			case report := <-found:
+				backups = report.For(s.ClusterID)
 			case <-time.After(limit):
 				backups = doctor.Backups{Store: f.Backups(), Err: fmt.Errorf("%s has not responded for %s", f.Backups(), limit)}
 			}
-			a := doctorAnswer{doctor.Examine(doctor.Input{Status: s, Backups: backups}), seenBy(source, &s)}
+			a := doctorAnswer{Checks: doctor.Examine(doctor.Input{Status: s, Backups: backups}), RecoveryPoint: backups.RecoveryPoint().UTC(), asSeen: seenBy(source, &s)}
 			for i := range a.Checks {
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
 			}
@@ -66,28 +69,11 @@ is critical or unknown.`,
 	}
 }
 
-// findBackups reads the backups in a store, and returns what finds the newest one of a cluster among them.
-func findBackups(ctx context.Context, place string) func(cluster string) doctor.Backups {
-	found := doctor.Backups{Store: place}
-	var all []backup.Backup
-	if place != "" {
-		store, err := openStore(place)
-		if err == nil {
-			all, err = backup.List(ctx, store)
-		}
-		found.Err = err
-	}
-	return func(cluster string) doctor.Backups {
-		if i := slices.IndexFunc(all, func(b backup.Backup) bool { return b.ClusterID == cluster }); i >= 0 {
-			found.Newest = all[i].TakenAt
-		}
-		return found
-	}
-}
-
 // doctorAnswer is what doctor prints.
 type doctorAnswer struct {
 	Checks []doctor.Finding `json:"checks"`
+	// RecoveryPoint is the latest moment to which the context's store can restore the cluster.
+	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
 	asSeen
 }
 

@@ -9,13 +9,15 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // pollTimeout bounds one poll of a tab.
 const pollTimeout = 20 * time.Second
+
+// storeFresh is how long a read of the backup store answers the polls. A bucket charges for each listing.
+const storeFresh = 50 * time.Second
 
 // tabPoller fetches what the tabs of top show beyond the status.
 type tabPoller struct {
@@ -26,6 +28,7 @@ type tabPoller struct {
 	data  dataPoller
 	// storeRead has an element while the store of the backups is being read, so that reads that hang do not pile up.
 	storeRead chan struct{}
+	stored    viewmodel.BackupsReport // the last read; it belongs to the sender of that element
 }
 
 func newTabPoller(f *ctl.Factory, c *client.Client) *tabPoller {
@@ -83,9 +86,15 @@ func (p *tabPoller) backups(ctx context.Context) viewmodel.BackupsReport {
 		return late
 	}
 	read := make(chan viewmodel.BackupsReport, 1)
-	go func() { // It ends with ctx or, if the server of a mounted directory is gone, with the process.
+	go func() { // It ends after pollTimeout or, if the server of a mounted directory is gone, with the process.
 		defer func() { <-p.storeRead }()
-		read <- listBackups(ctx, place)
+		if p.stored.Store != place || time.Since(p.stored.ReadAt) >= storeFresh {
+			// A change of the tab cancels the poll. The read continues, so that the next poll need not begin another.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollTimeout)
+			defer cancel()
+			p.stored = listBackups(ctx, place)
+		}
+		read <- p.stored
 	}()
 	select {
 	case report := <-read:
@@ -93,22 +102,6 @@ func (p *tabPoller) backups(ctx context.Context) viewmodel.BackupsReport {
 	case <-ctx.Done():
 		return late
 	}
-}
-
-func listBackups(ctx context.Context, place string) viewmodel.BackupsReport {
-	report := viewmodel.BackupsReport{Store: place}
-	var all []backup.Backup
-	store, err := openStore(place)
-	if err == nil {
-		all, err = backup.List(ctx, store)
-	}
-	if err != nil {
-		report.Error = err.Error()
-	}
-	for _, b := range all {
-		report.Backups = append(report.Backups, viewmodel.BackupSummary{ID: b.ID, ClusterID: b.ClusterID, TakenAt: b.TakenAt, Index: b.Index, Bytes: b.Bytes, NewBytes: b.NewBytes})
-	}
-	return report
 }
 
 // drillPlans returns the built-in drills with the steps that they would take on a cluster.

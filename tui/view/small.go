@@ -76,7 +76,12 @@ func (f *frame) top() []string {
 	badge := " " + f.badge() + " "
 	numbers := f.arithmetic() + " "
 	leader, origin := f.leadership(), f.caveat()
-	if origin == "" && w < barHasAll {
+	if origin == "" && f.Recovery.Text != "" {
+		origin = f.recovery()
+		if w < barHasAll {
+			origin += f.Dim.Render(f.Dot) + f.clock()
+		}
+	} else if origin == "" && w < barHasAll {
 		origin = f.source() + f.Dim.Render(f.Dot) + f.clock()
 	}
 	if textWidth(leader+origin)+3 > w {
@@ -108,6 +113,17 @@ func (f *frame) caveat() string {
 // leadership says which member leads, and how far the log is.
 func (f *frame) leadership() string {
 	return f.leader() + f.Dim.Render(f.Dot+"term ") + f.Term + f.Dim.Render(f.Dot+"commit ") + f.Commit
+}
+
+// recovery says how old the recovery point is. It is empty if the context names no store.
+func (f *frame) recovery() string {
+	switch {
+	case f.Recovery.Text == "":
+		return ""
+	case f.Recovery.Tone == viewmodel.ToneWarn:
+		return f.severity(viewmodel.Warn).Render("recovery point " + f.Recovery.Text)
+	}
+	return f.Dim.Render("recovery point ") + f.Recovery.Text
 }
 
 // nextKeys says what can be done with the command that helps.

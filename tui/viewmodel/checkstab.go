@@ -2,7 +2,6 @@ package viewmodel
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,23 +15,6 @@ import (
 // ChecksTab shows the findings of doctor and the backups. The findings are computed from the status on the screen,
 // so they cannot contradict it; only the store of the backups is polled.
 type ChecksTab struct{}
-
-// BackupsReport is the result of a poll of the tab.
-type BackupsReport struct {
-	Store   string          `json:"store,omitempty"` // empty: the context names none
-	Error   string          `json:"error,omitempty"` // why the store was not read
-	Backups []BackupSummary `json:"backups"`         // newest first
-}
-
-// BackupSummary is a backup without its files.
-type BackupSummary struct {
-	ID        string    `json:"id"`
-	ClusterID string    `json:"cluster_id"`
-	TakenAt   time.Time `json:"taken_at"`
-	Index     uint64    `json:"index"`
-	Bytes     int64     `json:"bytes"`
-	NewBytes  int64     `json:"new_bytes"`
-}
 
 // Title implements Tab.
 func (ChecksTab) Title() string { return "Checks" }
@@ -59,27 +41,12 @@ func (ChecksTab) Problem(in TabInput) Problem {
 
 // examine returns the findings, worst first.
 func examine(in TabInput) []doctor.Finding {
-	report, polled := DataOf[BackupsReport](in.Report())
-	backups := doctor.Backups{Store: report.Store}
-	switch own := report.of(in.Status.ClusterID); {
-	case !polled:
-		backups = doctor.Backups{Pending: true}
-	case report.Error != "":
-		backups.Err = errors.New(report.Error)
-	case len(own) > 0:
-		backups.Newest = own[0].TakenAt
-	}
-	findings := doctor.Examine(doctor.Input{Status: *in.Status, Backups: backups})
+	findings := doctor.Examine(doctor.Input{Status: *in.Status, Backups: backupsOf(in)})
 	urgency := func(f doctor.Finding) int {
 		return slices.Index([]bool{findingSeverity(f) == Crit, f.Fails(), f.Bad(), f.OK == nil, true}, true)
 	}
 	slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return urgency(a) - urgency(b) })
 	return findings
-}
-
-// of returns the backups of one cluster.
-func (r BackupsReport) of(cluster string) []BackupSummary {
-	return slices.DeleteFunc(slices.Clone(r.Backups), func(b BackupSummary) bool { return b.ClusterID != cluster })
 }
 
 func findingSeverity(f doctor.Finding) Severity {
@@ -132,7 +99,7 @@ func (ChecksTab) Page(in TabInput) Page {
 	p.Detail = func(r Row) []Section {
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
 		sections := []Section{findingSection(f)}
-		if in.Open && f.Check == "backup_age" {
+		if in.Open && (strings.HasPrefix(f.Check, "backup_") || f.Check == "recovery_point") {
 			return append(sections, backups)
 		}
 		return append(sections, measuredSection(in.Status), findingHistory(in, f), eventsSection(in))
@@ -250,41 +217,6 @@ func measuredSection(st *api.Status) Section {
 			cells[4] = Cell{Text: *r.Version}
 		}
 		s.Rows = append(s.Rows, Row{Cells: cells})
-	}
-	return s
-}
-
-// backupsSection lists the backups of this cluster, after the point to which it can be restored.
-func backupsSection(in TabInput) Section {
-	s := Section{Title: "backups"}
-	report, polled := DataOf[BackupsReport](in.Report())
-	own := report.of(in.Status.ClusterID)
-	s.Remark = report.Store
-	if age := in.Now.Sub(in.Report().At); polled && report.Store != "" && age > 30*time.Second {
-		s.Remark += ", as of " + words.Age(age) + " ago"
-	}
-	switch {
-	case !polled:
-		s.Lines = []Line{noteLine("The store has not been read yet.")}
-	case report.Store == "":
-		s.Lines = []Line{textLine("", "Backups appear here when the context names their store."), commandLine("", "tidalctl help contexts")}
-	case report.Error != "":
-		s.Lines = []Line{{Cell: Cell{Text: "The store was not read: " + report.Error, Tone: ToneWarn}}}
-	case len(own) == 0:
-		s.Lines = []Line{textLine("", "The store has no backup of this cluster."), commandLine("", "tidalctl backup save "+words.Quote(report.Store))}
-	default:
-		point := own[0].TakenAt.UTC().Format("2006-01-02 15:04:05Z") + ", " + wholeSeconds(in.Status.At.Sub(own[0].TakenAt)) + " ago"
-		if last := in.Status.RelayLogLen; last != nil && *last >= own[0].Index {
-			point += "; " + counted(int(*last-own[0].Index), "log entry", "log entries") + " since"
-		}
-		s.Lines = []Line{{"recovery point", Cell{Text: point, Tone: ToneStrong}}}
-		s.Columns = []Column{{Title: "BACKUP"}, {Title: "TAKEN", Flex: true}, {Title: "AGO", Right: true}, {Title: "INDEX", Right: true, Drop: 2}, {Title: "SIZE", Right: true}, {Title: "NEW", Right: true, Drop: 1}}
-		for _, b := range own {
-			s.Rows = append(s.Rows, Row{Cells: []Cell{
-				{Text: b.ID[:min(8, len(b.ID))]}, {Text: b.TakenAt.UTC().Format("2006-01-02 15:04Z")}, {Text: wholeSeconds(in.Status.At.Sub(b.TakenAt)), Tone: ToneDim},
-				{Text: words.Count(b.Index)}, {Text: words.Bytes(b.Bytes)}, {Text: words.Bytes(b.NewBytes), Tone: ToneDim},
-			}})
-		}
 	}
 	return s
 }

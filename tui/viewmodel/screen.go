@@ -50,6 +50,7 @@ type Screen struct {
 	Leader   string
 	Term     string
 	Commit   string
+	Recovery Cell // the age of the recovery point; no text: the context names no store
 
 	From         string // the member that was asked; how old that is, where it is old
 	FromSeverity Severity

@@ -1,0 +1,109 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// followerRetired is how long after the end of the log a full backup shows that the cluster is backed up without a follower now.
+const followerRetired = 24 * time.Hour
+
+// Backups is what is known of the cluster's backups.
+type Backups struct {
+	Store   string    // empty: no context names it
+	Newest  time.Time // when the newest whole backup was taken; zero: there is none
+	Err     error     // the store cannot be read, which fails the check
+	Pending bool      // the store has not been read yet
+
+	Until   time.Time     // up to which the newest whole backup has every write; zero: Newest
+	LogEnd  time.Time     // of the newest range; zero: no follower has copied the log
+	ReadAgo time.Duration // how long before the status the store was read
+	Other   string        // the cluster of the store's newest backup, if that is not this one
+	Damaged []string      // the descriptions that cannot be understood
+}
+
+// RecoveryPoint returns the latest moment to which the cluster can be restored; zero: there is none.
+func (b Backups) RecoveryPoint() time.Time {
+	if full := cmp.Or(b.Until, b.Newest); full.After(b.LogEnd) {
+		return full
+	}
+	return b.LogEnd
+}
+
+// unread says why nothing is known of the store; empty: it was read.
+func (b Backups) unread() string {
+	switch {
+	case b.Pending:
+		return "the store has not been read yet"
+	case b.Store == "":
+		return "no context names the store: tidalctl help contexts"
+	case b.Err != nil:
+		return "the store cannot be read"
+	}
+	return ""
+}
+
+// backupAge measures the time since the newest backup, by the clock of the member that gave the status.
+func backupAge(s Input) measured {
+	b := s.Backups
+	switch {
+	case b.Err != nil && !b.Pending:
+		return measured{missing: true, detail: b.Err.Error(), command: "tidalctl backup list {store}"}
+	case b.unread() != "":
+		return measured{detail: b.unread()}
+	case b.Newest.IsZero():
+		return measured{missing: true, detail: "there is none of this cluster"}
+	}
+	return measured{value: new(max(s.At.Sub(b.Newest).Milliseconds(), 0)), detail: b.Store}
+}
+
+// recoveryPoint measures how far the log in the store was behind the cluster when the store was read. Without a follower it only
+// names the recovery point, because backupAge limits the age of a full backup.
+func recoveryPoint(s Input) measured {
+	b := s.Backups
+	point := b.RecoveryPoint().UTC().Format(time.RFC3339)
+	switch {
+	case b.unread() != "":
+		return measured{detail: b.unread()}
+	case b.RecoveryPoint().IsZero():
+		return measured{detail: "there is no backup of this cluster"}
+	case b.LogEnd.IsZero():
+		return measured{unused: true, detail: point + ", the newest backup; the log is not copied"}
+	}
+	m := measured{
+		value:  new(max((s.At.Sub(b.LogEnd) - b.ReadAgo).Milliseconds(), 0)),
+		minor:  b.Newest.Sub(b.LogEnd) > followerRetired,
+		detail: point + ", the end of the copied log",
+	}
+	if b.RecoveryPoint().After(b.LogEnd) {
+		m.detail = point + ", the newest backup; the copied log ends at " + b.LogEnd.UTC().Format(time.RFC3339)
+	}
+	return m
+}
+
+// backupStore counts the damaged descriptions, and a newest backup of another cluster, which a restore would choose.
+func backupStore(s Input) measured {
+	b := s.Backups
+	if b.unread() != "" {
+		return measured{detail: b.unread()}
+	}
+	m := measured{value: new(int64(len(b.Damaged)))}
+	var details []string
+	if b.Other != "" {
+		*m.value++
+		details = append(details, fmt.Sprintf("the newest backup is of cluster %s, and this is cluster %s", b.Other, words.Or(s.ClusterID)))
+	}
+	if len(b.Damaged) > 0 {
+		detail := b.Damaged[0] + " is damaged"
+		if more := len(b.Damaged) - 1; more > 0 {
+			detail = fmt.Sprintf("%s and %d more are damaged", b.Damaged[0], more)
+		}
+		details, m.command = append(details, detail), "tidalctl backup verify {store}"
+	}
+	m.detail = strings.Join(details, "; ")
+	return m
+}

@@ -1,0 +1,151 @@
+package viewmodel
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// BackupsReport is what a backup store contains. It is the result of a poll of the tab Checks.
+type BackupsReport struct {
+	Store   string          `json:"store,omitempty"`   // empty: the context names none
+	Error   string          `json:"error,omitempty"`   // why the store was not read
+	ReadAt  time.Time       `json:"read_at,omitzero"`  // on the clock of this machine; polls in between repeat a report
+	Backups []BackupSummary `json:"backups"`           // the whole ones, newest first
+	Logs    []LogSummary    `json:"logs,omitempty"`    // newest first
+	Damaged []string        `json:"damaged,omitempty"` // the names of descriptions
+}
+
+// BackupSummary is a backup without its files.
+type BackupSummary struct {
+	ID        string    `json:"id"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	Until     time.Time `json:"until,omitzero"` // see api.Snapshot
+	Index     uint64    `json:"index"`
+	Bytes     int64     `json:"bytes"`
+	NewBytes  int64     `json:"new_bytes"`
+}
+
+// LogSummary is a range of moments that can be restored.
+type LogSummary struct {
+	ClusterID string    `json:"cluster_id"`
+	From      time.Time `json:"from"`
+	To        time.Time `json:"to"`
+	LastIndex uint64    `json:"last_index"`
+}
+
+// of returns the backups of one cluster.
+func (r BackupsReport) of(cluster string) []BackupSummary {
+	return slices.DeleteFunc(slices.Clone(r.Backups), func(b BackupSummary) bool { return b.ClusterID != cluster })
+}
+
+// logOf returns the newest range of a cluster, or the zero LogSummary.
+func (r BackupsReport) logOf(cluster string) LogSummary {
+	if i := slices.IndexFunc(r.Logs, func(l LogSummary) bool { return l.ClusterID == cluster }); i >= 0 {
+		return r.Logs[i]
+	}
+	return LogSummary{}
+}
+
+// For returns what the checks of a cluster need.
+func (r BackupsReport) For(cluster string) doctor.Backups {
+	b := doctor.Backups{Store: r.Store}
+	if r.Error != "" {
+		b.Err = errors.New(r.Error)
+		return b
+	}
+	b.LogEnd, b.Damaged = r.logOf(cluster).To, r.Damaged
+	if own := r.of(cluster); len(own) > 0 {
+		b.Newest, b.Until = own[0].TakenAt, own[0].Until
+	}
+	if len(r.Backups) > 0 && r.Backups[0].ClusterID != cluster {
+		b.Other = r.Backups[0].ClusterID
+	}
+	return b
+}
+
+// backupsOf returns what the last poll found of the cluster on the screen.
+func backupsOf(in TabInput) doctor.Backups {
+	report, polled := DataOf[BackupsReport](in.Report())
+	if !polled {
+		return doctor.Backups{Pending: true}
+	}
+	b := report.For(in.Status.ClusterID)
+	b.ReadAgo = max(0, in.Now.Sub(cmp.Or(report.ReadAt, in.Report().At)))
+	return b
+}
+
+// recoveryAge says how old the recovery point is. The end of a copied log moves on between two reads of the store, so its age
+// is that at the last read.
+func recoveryAge(b doctor.Backups, now time.Time) string {
+	age := now.Sub(b.RecoveryPoint())
+	if b.RecoveryPoint().Equal(b.LogEnd) {
+		return wholeSeconds(age-b.ReadAgo) + " behind"
+	}
+	return wholeSeconds(age) + " ago"
+}
+
+// RecoveryPoint returns the recovery point for the first tab. Its text is empty if the context names no store, or that has not
+// been read yet.
+func (ChecksTab) RecoveryPoint(in TabInput) Cell {
+	switch b := backupsOf(in); {
+	case b.Store == "":
+		return Cell{}
+	case b.Err != nil:
+		return Cell{Text: "unknown", Tone: ToneWarn}
+	case b.RecoveryPoint().IsZero():
+		return Cell{Text: "none", Tone: ToneWarn}
+	case slices.ContainsFunc(examine(in), func(f doctor.Finding) bool {
+		return f.Bad() && (f.Check == "recovery_point" || f.Check == "backup_age" && b.LogEnd.IsZero())
+	}):
+		return Cell{Text: recoveryAge(b, in.Status.At), Tone: ToneWarn}
+	default:
+		return Cell{Text: recoveryAge(b, in.Status.At)}
+	}
+}
+
+// backupsSection lists the backups of this cluster, after the point to which it can be restored.
+func backupsSection(in TabInput) Section {
+	const moment = "2006-01-02 15:04:05Z"
+	s := Section{Title: "backups"}
+	report, polled := DataOf[BackupsReport](in.Report())
+	own := report.of(in.Status.ClusterID)
+	s.Remark = report.Store
+	found, log := backupsOf(in), report.logOf(in.Status.ClusterID)
+	if report.Store != "" && found.ReadAgo > 30*time.Second {
+		s.Remark += ", as of " + words.Age(found.ReadAgo) + " ago"
+	}
+	switch {
+	case !polled:
+		s.Lines = []Line{noteLine("The store has not been read yet.")}
+	case report.Store == "":
+		s.Lines = []Line{textLine("", "Backups appear here when the context names their store."), commandLine("", "tidalctl help contexts")}
+	case report.Error != "":
+		s.Lines = []Line{{Cell: Cell{Text: "The store was not read: " + report.Error, Tone: ToneWarn}}}
+	case len(own) == 0:
+		s.Lines = []Line{textLine("", "The store has no backup of this cluster."), commandLine("", "tidalctl backup save "+words.Quote(report.Store))}
+	default:
+		point := found.RecoveryPoint().UTC().Format(moment) + ", " + recoveryAge(found, in.Status.At)
+		if last, index := in.Status.RelayLogLen, max(own[0].Index, log.LastIndex); last != nil && *last >= index {
+			point += "; " + counted(int(*last-index), "log entry", "log entries") + " since"
+		}
+		s.Lines = []Line{{"recovery point", Cell{Text: point, Tone: ToneStrong}}}
+		if !log.To.IsZero() {
+			from := log.From.Add(time.Second - 1) // rounded up, so that the second that is shown can be restored
+			s.Lines = append(s.Lines, textLine("any moment", from.UTC().Format(moment)+" to "+log.To.UTC().Format(moment)))
+		}
+		s.Columns = []Column{{Title: "BACKUP"}, {Title: "TAKEN", Flex: true}, {Title: "AGO", Right: true}, {Title: "INDEX", Right: true, Drop: 2}, {Title: "SIZE", Right: true}, {Title: "NEW", Right: true, Drop: 1}}
+		for _, b := range own {
+			s.Rows = append(s.Rows, Row{Cells: []Cell{
+				{Text: b.ID[:min(8, len(b.ID))]}, {Text: b.TakenAt.UTC().Format("2006-01-02 15:04Z")}, {Text: wholeSeconds(in.Status.At.Sub(b.TakenAt)), Tone: ToneDim},
+				{Text: words.Count(b.Index)}, {Text: words.Bytes(b.Bytes)}, {Text: words.Bytes(b.NewBytes), Tone: ToneDim},
+			}})
+		}
+	}
+	return s
+}
