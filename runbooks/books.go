@@ -143,10 +143,24 @@ func restoreBackup() Runbook {
 	const store = "/backups/orders"
 	return Runbook{
 		Name: "restore-a-backup",
-		Goal: "Begin a new cluster with the newest backup.",
-		When: "If the data of all members is lost, or a mistake has spoiled it. What was written after the backup is lost. Stop the old members first.",
+		Goal: "Begin a new cluster with a backup, or with the state at a moment before a mistake.",
+		When: "If the data of all members is lost, or a mistake has spoiled it. Later writes are lost.\n\n" +
+			"`tidalctl backup restore " + store + "@2026-12-25T14:02:59Z` checks that the store covers a moment, and prints the steps for it; it changes nothing. " +
+			"The steps below restore the newest full backup. If `tidalctl backup follow` has copied the log, give every member the same target in `TIDAL_RESTORE` instead: " +
+			"`" + store + "@latest` loses the least, and `" + store + "@2026-12-25T14:02:59Z` has no write after that moment. " +
+			"[Restore](../docs/restore.md) has the details, also for buckets and Kubernetes.\n\n" +
+			"A member that has data ignores `TIDAL_RESTORE`. Move the data aside and do not delete it until the new cluster has been checked: it may have the only copy of the later writes. " +
+			"The disk needs room for both. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
-			steps := []Step{{Name: "read every file of the backups", Command: "tidalctl backup verify " + store, Within: joinWithin}}
+			steps := []Step{
+				{Name: "see which backups and moments can be restored", Command: "tidalctl backup list " + store, Within: time.Minute},
+				{Name: "read every file of the backups", Command: "tidalctl backup verify " + store, Within: joinWithin},
+				{Name: "stop the follower, if there is one, and any job that saves or prunes", Command: "systemctl stop tidal-backup-follow", Within: time.Minute},
+				{
+					Name:    "on every machine, before any member starts again, stop the member and move its data aside",
+					Command: "systemctl stop tidald && mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)", Within: time.Minute,
+				},
+			}
 			for _, m := range s.Regions {
 				steps = append(steps, Step{
 					Name: "on its machine, start " + m.Name + " with an empty directory", Command: a.Start(m.Name, "--restore "+store), Within: time.Minute,
@@ -155,6 +169,10 @@ func restoreBackup() Runbook {
 			steps[len(steps)-1].Until, steps[len(steps)-1].Within = []string{"healthy"}, joinWithin // they wait for each other
 			return append(steps, Step{
 				Name: "save the first backup of the new cluster, where the old one saved its own", Command: "tidalctl backup save " + store + " --override=other_cluster", Within: joinWithin,
+			}, Step{
+				Name: "on every machine, remove the setting, so that a member with a new disk does not begin with the backup", Command: "sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env", Within: time.Minute,
+			}, Step{
+				Name: "start the follower and the jobs again", Command: "systemctl start tidal-backup-follow", Within: time.Minute,
 			}), nil
 		},
 	}
