@@ -46,6 +46,7 @@ archives:
       - {src: completions/tidalctl.*, info: *file}
       - {src: man/*.1, info: *file}
       - {src: deploy/systemd/tidald.service, info: *file}
+      - {src: deploy/systemd/tidal-backup-follow.service, info: *file}
       - {src: deploy/systemd/tidal.yaml, strip_parent: true, info: *file}
 
 nfpms:
@@ -65,6 +66,7 @@ nfpms:
     contents:
       - {src: man/*.1, dst: /usr/share/man/man1/}
       - {src: deploy/systemd/tidald.service, dst: /usr/lib/systemd/system/tidald.service}
+      - {src: deploy/systemd/tidal-backup-follow.service, dst: /usr/lib/systemd/system/tidal-backup-follow.service}
       - {src: deploy/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/tidal.conf}
       - {src: deploy/systemd/needrestart.conf, dst: /etc/needrestart/conf.d/tidald.conf, type: config|noreplace, packager: deb}
       - {dst: /etc/tidal, type: dir}

@@ -9,6 +9,7 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   # - backup-cronjob.yaml   # needs a bucket
+  # - backup-follow.yaml    # needs it too, and a key with the role backup
 components:
   # - monitoring   # needs the Prometheus Operator
 patches:

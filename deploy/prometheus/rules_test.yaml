@@ -62,6 +62,39 @@ tests:
           - exp_labels: {severity: ticket, namespace: never, cronjob: tidal-backup}
             exp_annotations: {summary: "The last backup in namespace never was saved 1d 3h 0m 0s ago. The log of its job says why.", command: "tidalctl backup save {store}"}
 
+  - name: of four followers, one works, one has no pod, one fetches nothing, and one was turned off
+    interval: 1m
+    input_series:
+      - {series: 'kube_deployment_spec_replicas{namespace="well", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'kube_deployment_status_replicas_available{namespace="well", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'tidal_member_info{namespace="well"}', values: '1x20'}
+      - {series: 'tidal_httpd_requests_total{namespace="well", route="GET /cluster/snapshot", status="200"}', values: '0+10x20'}
+      - {series: 'kube_deployment_spec_replicas{namespace="down", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'kube_deployment_status_replicas_available{namespace="down", deployment="tidal-backup-follow"}', values: '0x20'}
+      - {series: 'tidal_member_info{namespace="down"}', values: '1x20'}
+      - {series: 'tidal_httpd_requests_total{namespace="down", route="GET /cluster/snapshot", status="200"}', values: '0+10x20'}
+      - {series: 'kube_deployment_spec_replicas{namespace="stuck", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'kube_deployment_status_replicas_available{namespace="stuck", deployment="tidal-backup-follow"}', values: '1x20'}
+      - {series: 'tidal_member_info{namespace="stuck"}', values: '1x20'}
+      - {series: 'tidal_httpd_requests_total{namespace="stuck", route="GET /cluster/snapshot", status="200"}', values: '7x20'}
+      - {series: 'kube_deployment_spec_replicas{namespace="off", deployment="tidal-backup-follow"}', values: '0x20'}
+      - {series: 'kube_deployment_status_replicas_available{namespace="off", deployment="tidal-backup-follow"}', values: '0x20'}
+      - {series: 'tidal_member_info{namespace="off"}', values: '1x20'}
+      - {series: 'tidal_httpd_requests_total{namespace="off", route="GET /cluster/snapshot", status="200"}', values: '7x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: TidalRecoveryPoint}
+      - eval_time: 10m
+        alertname: TidalRecoveryPoint
+        exp_alerts:
+          - exp_labels: {severity: ticket, namespace: down}
+            exp_annotations:
+              summary: The log of the cluster in namespace down is not being copied. The log of the Deployment tidal-backup-follow says why.
+              command: tidalctl backup follow {store}
+          - exp_labels: {severity: ticket, namespace: stuck}
+            exp_annotations:
+              summary: The log of the cluster in namespace stuck is not being copied. The log of the Deployment tidal-backup-follow says why.
+              command: tidalctl backup follow {store}
+
   - name: a is cut off, and b and c are connected to each other; then c fails too
     interval: 1m
     input_series:

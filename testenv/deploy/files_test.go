@@ -193,13 +193,15 @@ func TestFiles_SuitTheirPrograms(t *testing.T) {
 	if err := os.WriteFile(dashboard, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	unit := files + "systemd/tidald.service"
+	unit, follower := files+"systemd/tidald.service", files+"systemd/tidal-backup-follow.service"
 	for _, c := range [][]string{
 		{"promtool", "check", "rules", "--lint=none", dashboard},
 		{"promtool", "check", "rules", "--lint-fatal", files + "prometheus/rules.yaml"},
 		{"promtool", "test", "rules", files + "prometheus/rules_test.yaml"},
 		{"systemd-analyze", "verify", "--man=no", unit},
 		{"systemd-analyze", "security", "--offline=true", "--threshold=20", unit},
+		{"systemd-analyze", "verify", "--man=no", follower},
+		{"systemd-analyze", "security", "--offline=true", "--threshold=20", follower},
 	} {
 		t.Run(strings.Join(c[:3], " "), func(t *testing.T) {
 			t.Parallel()
@@ -208,7 +210,7 @@ func TestFiles_SuitTheirPrograms(t *testing.T) {
 			}
 			out, err := exec.CommandContext(t.Context(), c[0], c[1:]...).CombinedOutput()
 			lines := slices.DeleteFunc(strings.Split(string(out), "\n"), func(line string) bool {
-				return line == "" || strings.Contains(line, "/usr/bin/tidald is not executable") // it is not installed here
+				return line == "" || strings.Contains(line, "/usr/bin/tidald is not executable") || strings.Contains(line, "/usr/bin/tidalctl is not executable") // it is not installed here
 			})
 			// verify returns 0 for a key that does not exist, and prints a line.
 			if c[1] == "verify" && len(lines) > 0 || c[1] != "verify" && err != nil {

@@ -28,6 +28,7 @@ type manifests struct {
 	members    apps.StatefulSet
 	disruption policy.PodDisruptionBudget
 	backup     batch.CronJob
+	follower   apps.Deployment
 	monitor    monitoring.PodMonitor
 	rule       monitoring.PrometheusRule
 	network    networking.NetworkPolicy
@@ -73,7 +74,7 @@ func build(t *testing.T, all bool) manifests {
 		into := map[string]any{
 			"v1 Service": &service, "v1 ConfigMap": &config,
 			"apps/v1 StatefulSet": &m.members, "policy/v1 PodDisruptionBudget": &m.disruption,
-			"batch/v1 CronJob": &m.backup, "networking.k8s.io/v1 NetworkPolicy": &m.network,
+			"batch/v1 CronJob": &m.backup, "apps/v1 Deployment": &m.follower, "networking.k8s.io/v1 NetworkPolicy": &m.network,
 			"monitoring.coreos.com/v1 PodMonitor": &m.monitor, "monitoring.coreos.com/v1 PrometheusRule": &m.rule,
 		}[o.GetApiVersion()+" "+o.GetKind()]
 		if into == nil {
@@ -92,7 +93,7 @@ func build(t *testing.T, all bool) manifests {
 
 // Objects refer to each other by names and labels, which no type checks.
 func TestManifests_FitTogether(t *testing.T) {
-	if plain := build(t, false); len(plain.members.Spec.Template.Spec.InitContainers) > 0 || plain.backup.Name != "" {
+	if plain := build(t, false); len(plain.members.Spec.Template.Spec.InitContainers) > 0 || plain.backup.Name != "" || plain.follower.Name != "" {
 		t.Error("members restore a backup, or save one, although nothing was added")
 	}
 	m := build(t, true)
@@ -152,14 +153,21 @@ func TestManifests_FitTogether(t *testing.T) {
 	}
 	job := m.backup.Spec.JobTemplate.Spec.Template
 	for k, v := range m.members.Spec.Selector.MatchLabels {
-		if job.Labels[k] == v {
+		if job.Labels[k] == v || m.follower.Spec.Template.Labels[k] == v {
 			t.Errorf("the Services and the disruption budget select the pods of the backup: %s=%s", k, v)
 		}
 	}
-	for _, c := range append(job.Spec.InitContainers, job.Spec.Containers...) {
+	commands, store := "", job.Spec.InitContainers[0].Command[3]
+	for _, c := range append(append(job.Spec.InitContainers, job.Spec.Containers...), m.follower.Spec.Template.Spec.Containers...) {
+		if commands += c.Command[2] + " "; c.Command[3] != store {
+			t.Errorf("%s uses the store %s, want %s", c.Name, c.Command[3], store)
+		}
 		if c.Image != tidald.Image || len(c.VolumeMounts) != 1 {
 			t.Errorf("the backup: %s runs image %s with %d volumes, want %s and the keys", c.Name, c.Image, len(c.VolumeMounts), tidald.Image)
 		}
+	}
+	if want := "save verify prune follow "; commands != want {
+		t.Errorf("the job and the follower run %q, want %q", commands, want)
 	}
 	if !strings.Contains(tidald.Image, ":") || strings.HasSuffix(tidald.Image, ":latest") {
 		t.Errorf("image %s has no version", tidald.Image)

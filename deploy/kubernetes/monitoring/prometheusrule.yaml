@@ -134,6 +134,19 @@ spec:
             summary: "The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. The log of its job says why."
             command: tidalctl backup save {store}
 
+        - alert: TidalRecoveryPoint   # of the Deployment in deploy/kubernetes: it has no pod, or no member has sent it any log
+          expr: |
+            max by (namespace) (kube_deployment_spec_replicas{deployment="tidal-backup-follow"}) > 0
+            and on (namespace) (
+              max by (namespace) (kube_deployment_status_replicas_available{deployment="tidal-backup-follow"}) == 0
+              or count by (namespace) (tidal_member_info)
+                unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0)
+          for: 5m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment tidal-backup-follow says why."
+            command: tidalctl backup follow {store}
+
         - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong
           expr: min by (job, peer) (abs(tidal_peer_clock_skew_seconds)) > 0.5
           for: 10m
