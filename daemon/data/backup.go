@@ -9,10 +9,7 @@ import (
 	"io"
 	"time"
 
-	"go.etcd.io/raft/v3"
-
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -33,51 +30,50 @@ type Backups interface {
 // Snapshot returns the files of this member's state, with everything that was acknowledged before the call. They are
 // offered for some minutes. It returns when they are made and summed, or with ctx.
 //
-// In a cluster with shards, of must name a part: state, shard-N, or log-N for the log after index N. See backup.Join.
+// In a cluster with shards, of must name a part: state, shard-N, or log-N for the log after index N. See backup.Join. Every
+// cluster offers log-N, and log for the end of the log, without entries. maxBytes is only for these two, see logAfter.
 //
 // Errors: *api.Problem, *api.NotFoundError, those of a linearizable read.
-func (d *Data) Snapshot(ctx context.Context, of string) (api.Snapshot, error) {
+func (d *Data) Snapshot(ctx context.Context, of string, maxBytes int64) (api.Snapshot, error) {
 	number, isShard := backup.NumberOf(of, backup.PartShard)
 	after, isLog := backup.NumberOf(of, backup.PartLog)
-	if of != "" && of != backup.PartState && !isShard && !isLog {
-		return api.Snapshot{}, api.BadField("of", "is %q; expected state, shard-NUMBER or log-INDEX", of)
+	isLog = isLog || of == backup.PartLog
+	switch {
+	case of != "" && of != backup.PartState && !isShard && !isLog:
+		return api.Snapshot{}, api.BadField("of", "is %q; expected state, shard-NUMBER, log or log-INDEX", of)
+	case maxBytes > 0 && !isLog:
+		return api.Snapshot{}, api.BadField("max_bytes", "is %d, but only the log can be read in pieces", maxBytes)
 	}
-	r, err := d.opts.Replica()
-	if err != nil {
-		return api.Snapshot{}, err
-	}
-	if err := d.await(ctx, r, Read{Linearizable: true}); err != nil {
-		return api.Snapshot{}, err
-	}
-	view := r.View()
-	at := view.Position().Applied
-	p, err := apply.Placement(view)
-	view.Close()
+	end, err := d.logEnd(ctx)
+	p, least := end.placement, end.Applied.Index
+	var s api.Snapshot
 	switch {
 	case err != nil:
-		return api.Snapshot{}, err
-	case of == "" && p.Version > 0:
-		return api.Snapshot{}, needsParts()
-	case of != "" && p.Version == 0, isShard && (number < 1 || number > uint64(len(p.Shards))):
-		return api.Snapshot{}, api.BadField("of", "is %q, and this cluster has %d shards", of, len(p.Shards))
-	case isLog:
-		s, _, err := d.logSnapshot(ctx, snapshot.Entries{After: after, Last: at.Index})
-		s.Term = at.Term
-		return s, cmp.Or(err, resetAfter(p, after))
-	case isShard:
-		s, err := d.stage(ctx, func() (*snapshot.Lease, error) { return d.opts.Backups.Stage(ctx, int(number), at.Index) })
-		if err != nil {
-			err = api.NewProblem(api.CodeShardUnavailable, err.Error())
-		}
 		return s, err
+	case of == backup.PartLog:
+		return d.logAfter(ctx, end, least, maxBytes)
+	case isLog:
+		return d.logAfter(ctx, end, after, maxBytes)
+	case of == "" && p.Version > 0:
+		return s, needsParts()
+	case of != "" && p.Version == 0, isShard && (number < 1 || number > uint64(len(p.Shards))):
+		return s, api.BadField("of", "is %q, and this cluster has %d shards", of, len(p.Shards))
+	case isShard:
+		if s, err = d.stage(ctx, func() (*snapshot.Lease, error) { return d.opts.Backups.Stage(ctx, int(number), least) }); err != nil {
+			return s, api.NewProblem(api.CodeShardUnavailable, err.Error())
+		}
+	default:
+		if s, err = d.stage(ctx, func() (*snapshot.Lease, error) { return d.opts.Member.Stage(least) }); err != nil {
+			return s, err
+		}
 	}
-	s, err := d.stage(ctx, func() (*snapshot.Lease, error) { return d.opts.Member.Stage(at.Index) })
-	if err == nil && of == "" { // the first sharded collection may be younger than the call
+	if of == "" { // the first sharded collection may be younger than the call
 		if p, err = d.Shards.placement(); p.Version > 0 {
 			err = needsParts()
 		}
 	}
-	return s, err
+	s.History, s.Until = end.history, end.until
+	return s, cmp.Or(err, d.sameHistory(end))
 }
 
 func needsParts() error {
@@ -92,30 +88,6 @@ func resetAfter(p shard.Placement, index uint64) error {
 		}
 	}
 	return nil
-}
-
-// logSnapshot returns the snapshot that consists of log entries, without its term, and what writes its one file. Error:
-// *api.NotFoundError.
-func (d *Data) logSnapshot(ctx context.Context, e snapshot.Entries) (s api.Snapshot, write func(io.Writer) error, err error) {
-	r, err := d.opts.Backups.Replica()
-	if err != nil {
-		return s, nil, err
-	}
-	view := r.View()
-	applied := e.After <= e.Last && e.Last <= view.Position().Applied.Index
-	view.Close()
-	if applied {
-		s, err = e.Snapshot(ctx, r.Entries)
-	}
-	if !applied || errors.Is(err, raft.ErrCompacted) {
-		return s, nil, &api.NotFoundError{What: "log", Name: fmt.Sprintf("from index %d to %d", e.After, e.Last)}
-	}
-	m := d.opts.Member.Status()
-	s.ClusterID, s.Member, s.Version = m.Cluster.String(), m.Name, m.Version
-	return s, func(w io.Writer) error {
-		_, err := e.Write(ctx, r.Entries, w)
-		return err
-	}, err
 }
 
 // stage calls lend until that has made a snapshot, and lists its files.
@@ -152,11 +124,7 @@ func (d *Data) SnapshotFile(ctx context.Context, id, name string) (size int64, w
 		return 0, nil, api.BadField("id", "is %q; expected 32 hex digits", id)
 	}
 	if e, ok := snapshot.ParseEntries(name); ok && d.opts.Backups != nil {
-		s, write, err := d.logSnapshot(ctx, e)
-		if err == nil && s.ID != id {
-			err = &api.NotFoundError{What: "snapshot", Name: id}
-		}
-		return s.Bytes, write, err
+		return d.logFile(ctx, id, e)
 	}
 	poll := time.NewTicker(stagePoll)
 	defer poll.Stop()

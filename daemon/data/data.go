@@ -13,6 +13,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -64,6 +65,8 @@ type Options struct {
 	Shards ShardOptions
 	// Backups has the parts of a backup besides the replicated state. nil: there are no shards.
 	Backups Backups
+	// KeepLog asks the member to keep its log from an index on, for a backup that follows it. nil: it is not asked.
+	KeepLog func(index uint64)
 	// AwaitCapabilities holds back a write, at most for limit, while the log is about to activate capabilities. nil: no write waits.
 	AwaitCapabilities func(ctx context.Context, limit time.Duration) error
 
@@ -87,6 +90,8 @@ type Data struct {
 	name     string // of this member; constant
 	searches *searches
 	metrics  *metrics
+
+	listedLog atomic.Pointer[api.Snapshot] // the last result of logAfter; read-only
 }
 
 // New makes what reads and writes on a member.

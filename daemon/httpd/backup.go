@@ -6,12 +6,15 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
 const (
 	snapshotWithin = 30 * time.Minute // how long a snapshot may take to be made: its member reads every file once
 	fileWithin     = time.Hour        // how long one of its files may take
+	maxLogBytes    = 1 << 30          // the largest max_bytes
 )
 
 // getSnapshot has this member make a snapshot of its state, and lists its files.
@@ -19,16 +22,24 @@ func (s *reads) getSnapshot(w http.ResponseWriter, r *request) error {
 	if err := extend(w, snapshotWithin); err != nil {
 		return err
 	}
-	out, err := s.data.Snapshot(r.Context(), r.URL.Query().Get("of"))
+	maxBytes, err := r.params.uint("max_bytes", 0, 1, maxLogBytes)
 	if err != nil {
 		return err
 	}
-	s.auditBackup(r, out.ID)
+	out, err := s.data.Snapshot(r.Context(), r.URL.Query().Get("of"), int64(maxBytes))
+	if err != nil {
+		return err
+	}
+	s.auditBackup(r, out.ID, out.Files[0].Name)
 	return writeJSON(w, http.StatusOK, out)
 }
 
 // auditBackup records a request for a snapshot, or for one of its files: any key that knows the id can fetch those.
-func (s *reads) auditBackup(r *request, id string) {
+// All pieces of the log count as one download, because a backup that follows it asks for one every few seconds.
+func (s *reads) auditBackup(r *request, id, file string) {
+	if _, isLog := snapshot.ParseEntries(file); isLog {
+		id = backup.PartLog
+	}
 	s.audit.Downloaded(auth.KeyName(r.Context()), journal.DataDownloaded{What: journal.DownloadBackup, Name: id, Client: hostOf(r.RemoteAddr)})
 }
 
@@ -38,7 +49,7 @@ func (s *reads) getSnapshotFile(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	s.auditBackup(r, r.PathValue("id"))
+	s.auditBackup(r, r.PathValue("id"), r.PathValue("file"))
 	if err := extend(w, fileWithin); err != nil {
 		return err
 	}

@@ -153,7 +153,7 @@ func (s *Server) routes() []route {
 		{"GET", "/cluster/ops/{id}", here, nil, 0, auth.Read, "200", s.commands.getOperation},
 		{"GET", "/cluster/recover", here, nil, 0, auth.Read, "200", s.commands.getRecover},
 		{"POST", "/cluster/recover", here, nil, api.MaxRecoverPlanBytes, auth.Operate, "200", s.commands.postRecover},
-		{"GET", "/cluster/snapshot", here, []string{"of"}, 0, auth.Operate, "200, the files of a new snapshot", s.reads.getSnapshot},
+		{"GET", "/cluster/snapshot", here, []string{"of", "max_bytes"}, 0, auth.Operate, "200, the files of a new snapshot", s.reads.getSnapshot},
 		{"GET", "/cluster/snapshot/{id}/{file}", here, nil, 0, auth.Operate, "200, one of them", s.reads.getSnapshotFile},
 		{"GET", "/cluster/events", here, []string{"after", "limit", "follow"}, 0, auth.Read, "200, one event a line", s.reports.events},
 		{"GET", "/feeds", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeeds},

@@ -104,8 +104,8 @@ func (s *supplier) probeAgain(o *Opening, peer ident.MemberID) {
 	o.Replica.SnapDone(peer)
 }
 
-// feedsNeed returns the first log entry that is kept for the consumers of change feeds; 0: none is. A disk that is almost
-// full is for writes: the feeds expire before the member refuses any.
+// feedsNeed returns the first log entry that is kept for the consumers of change feeds, and for a backup that follows the
+// log; 0: none is. A disk that is almost full is for writes: the feeds expire before the member refuses any.
 func (s *supplier) feedsNeed(o *Opening) uint64 {
 	if d := s.opts.Space.Now(); d.FreeBytes < 2*d.ReserveBytes {
 		return 0
@@ -113,6 +113,9 @@ func (s *supplier) feedsNeed(o *Opening) uint64 {
 	index, needed, err := feed.NeedFrom(o.Replica, s.opts.ClusterID)
 	if err != nil {
 		s.opts.Logger.Error("the checkpoints of change feeds were not read", slog.Any("err", err))
+	}
+	if followed := o.Stager.Followed(); followed > 0 && (!needed || followed < index) {
+		index, needed = followed, true
 	}
 	if !needed {
 		return 0

@@ -233,3 +233,10 @@ func (l *Local) Staged(id snapshot.ID) (*snapshot.Lease, error) {
 	}
 	return nil, snapshot.ErrClosed
 }
+
+// KeepLog asks for the log from index on to be kept for a backup, see snapshot.Stager.Follow.
+func (l *Local) KeepLog(index uint64) {
+	if o := l.sound(); o != nil {
+		o.Stager.Follow(index)
+	}
+}

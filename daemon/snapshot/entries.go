@@ -39,22 +39,43 @@ type Entries struct{ After, Last uint64 }
 // ParseEntries returns the entries that a file with this name has; false: it is another file.
 func ParseEntries(name string) (e Entries, ok bool) {
 	_, err := fmt.Sscanf(name, entriesName, &e.After, &e.Last)
-	return e, err == nil && e.After <= e.Last && name == e.name()
+	return e, err == nil && e.After <= e.Last && name == e.Name()
 }
 
-func (e Entries) name() string { return fmt.Sprintf(entriesName, e.After, e.Last) }
+// Name returns the name of the file.
+func (e Entries) Name() string { return fmt.Sprintf(entriesName, e.After, e.Last) }
 
 // Snapshot reads the entries, and returns id, index, size and file of a snapshot that consists of them.
 func (e Entries) Snapshot(ctx context.Context, from EntrySource) (api.Snapshot, error) {
+	return e.Prefix(ctx, from, 0, func(*pb.Entry) {})
+}
+
+// Prefix is Snapshot, but ends with the first entry that brings the file to maxBytes, unless that is 0. The term is set only
+// if it ends early. each is called with every entry that the file has.
+func (e Entries) Prefix(ctx context.Context, from EntrySource, maxBytes int64, each func(*pb.Entry)) (api.Snapshot, error) {
 	h := blake3.New()
-	size, err := e.Write(ctx, from, h)
+	var term uint64
+	taken := int64(len(entriesHeader))
+	size, err := e.write(ctx, from, h, func(x *pb.Entry) bool {
+		each(x)
+		if taken += int64(entryFixed + len(x.GetData())); maxBytes == 0 || taken < maxBytes {
+			return true
+		}
+		term, e.Last = x.GetTerm(), x.GetIndex()
+		return false
+	})
 	sum := h.Sum(nil)
-	file := api.SnapshotFile{Name: e.name(), Bytes: size, Sum: hex.EncodeToString(sum)}
-	return api.Snapshot{ID: ID(sum).String(), Index: e.Last, Bytes: size, Files: []api.SnapshotFile{file}}, err
+	file := api.SnapshotFile{Name: e.Name(), Bytes: size, Sum: hex.EncodeToString(sum)}
+	return api.Snapshot{ID: ID(sum).String(), Term: term, Index: e.Last, Bytes: size, Files: []api.SnapshotFile{file}}, err
 }
 
 // Write writes the file and returns its size. It runs at a low priority, except while it reads the log, whose lock writes need.
 func (e Entries) Write(ctx context.Context, from EntrySource, w io.Writer) (size int64, err error) {
+	return e.write(ctx, from, w, func(*pb.Entry) bool { return true })
+}
+
+// write is Write, which ends after the first entry for which more returns false.
+func (e Entries) write(ctx context.Context, from EntrySource, w io.Writer, more func(*pb.Entry) bool) (size int64, err error) {
 	b := []byte(entriesHeader)
 	for done := e.After; ; {
 		nice.Do(func() { _, err = w.Write(b) })
@@ -71,6 +92,10 @@ func (e Entries) Write(ctx context.Context, from EntrySource, w io.Writer) (size
 			b = binary.LittleEndian.AppendUint64(b, x.GetIndex())
 			b = binary.LittleEndian.AppendUint32(append(b, byte(x.GetType())), uint32(len(x.GetData())))
 			b = append(b, x.GetData()...)
+			if !more(x) {
+				e.Last = x.GetIndex()
+				break
+			}
 		}
 		done += uint64(len(entries))
 	}
@@ -81,7 +106,7 @@ func (e Entries) Read(file io.Reader, each func([]*pb.Entry) error) error {
 	r := bufio.NewReader(file)
 	header := make([]byte, len(entriesHeader))
 	if _, err := io.ReadFull(r, header); err != nil || string(header) != entriesHeader {
-		return errors.Join(fmt.Errorf("%s begins with %q, expected %q", e.name(), header, entriesHeader), err)
+		return errors.Join(fmt.Errorf("%s begins with %q, expected %q", e.Name(), header, entriesHeader), err)
 	}
 	var run []*pb.Entry
 	size := 0
@@ -91,7 +116,7 @@ func (e Entries) Read(file io.Reader, each func([]*pb.Entry) error) error {
 			err = fmt.Errorf("it has index %d", x.GetIndex())
 		}
 		if err != nil {
-			return fmt.Errorf("read entry %d of %s: %w", done+1, e.name(), err)
+			return fmt.Errorf("read entry %d of %s: %w", done+1, e.Name(), err)
 		}
 		if run, size = append(run, x), size+entryFixed+len(x.GetData()); size < entriesBytes && done+1 < e.Last {
 			continue
@@ -102,7 +127,7 @@ func (e Entries) Read(file io.Reader, each func([]*pb.Entry) error) error {
 		run, size = nil, 0
 	}
 	if _, err := r.ReadByte(); !errors.Is(err, io.EOF) {
-		return errors.Join(fmt.Errorf("%s does not end after its last entry", e.name()), err)
+		return errors.Join(fmt.Errorf("%s does not end after its last entry", e.Name()), err)
 	}
 	return nil
 }

@@ -97,6 +97,7 @@ type Stager struct {
 		sums      map[string]File // of the tables of the newest artifact, by name; read-only
 		current   *artifact       // offered to further consumers; nil: none
 		pins      pins
+		followed  pin // see Follow
 	}
 }
 
@@ -320,6 +321,9 @@ func (l *Lease) Snapshot(member, version string) api.Snapshot {
 	s := api.Snapshot{
 		ID: l.a.id.String(), ClusterID: m.Cluster.String(), Member: member, Version: version,
 		Term: m.Position.Applied.Term, Index: m.Position.Applied.Index, Bytes: m.Bytes(), Files: make([]api.SnapshotFile, len(m.Files)),
+	}
+	if m.Position.Stamp != 0 {
+		s.Stamp = time.UnixMilli(m.Position.Stamp.Millis()).UTC()
 	}
 	for i, f := range m.Files {
 		s.Files[i] = api.SnapshotFile{Name: f.Name, Bytes: f.Bytes, Sum: hex.EncodeToString(f.Sum[:])}

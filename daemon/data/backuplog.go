@@ -1,0 +1,160 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// logEnd is a position that has every write that a majority acknowledged before until.
+type logEnd struct {
+	state.Position
+	placement shard.Placement
+	history   string // see api.Snapshot
+	until     time.Time
+}
+
+// logEnd finds the end of the log with a linearizable read, so a member that is cut off returns an error.
+func (d *Data) logEnd(ctx context.Context) (logEnd, error) {
+	until := time.UnixMilli(d.opts.LogTime().UnixMilli()).UTC()
+	r, err := d.opts.Replica()
+	if err == nil {
+		err = d.await(ctx, r, Read{Linearizable: true})
+	}
+	if err != nil {
+		return logEnd{}, err
+	}
+	end, err := d.appliedEnd(r)
+	end.until = until
+	return end, err
+}
+
+func (d *Data) appliedEnd(r Replica) (logEnd, error) {
+	view := r.View()
+	p, errPlacement := apply.Placement(view)
+	roster, errRoster := apply.Roster(view)
+	end := logEnd{Position: view.Position(), placement: p, history: historyName(d.opts.Member.Status().Cluster, roster.History)}
+	return end, errors.Join(errPlacement, errRoster, view.Close())
+}
+
+// historyName returns the value of api.Snapshot.History.
+func historyName(cluster ident.ClusterID, h ident.History) string {
+	if h == (ident.History{}) {
+		return cluster.String()
+	}
+	return fmt.Sprintf("%s%08x%016x", cluster, h.Epoch, h.Nonce)
+}
+
+// sameHistory returns an error if the cluster was recovered since end was found: what was read meanwhile may be of either history.
+func (d *Data) sameHistory(end logEnd) error {
+	r, err := d.opts.Replica()
+	if err != nil {
+		return err
+	}
+	now, err := d.appliedEnd(r)
+	if err == nil && now.history != end.history {
+		err = api.NewProblem(api.CodeNotReady, "the cluster was recovered while the snapshot was made; try again")
+	}
+	return err
+}
+
+// logAfter returns the snapshot that consists of the log between an index and end. If maxBytes is not 0, it ends early with the
+// entry that brings it to that size, and the member keeps the log after the index for the caller's next request.
+func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes int64) (api.Snapshot, error) {
+	if err := resetAfter(end.placement, after); err != nil {
+		return api.Snapshot{}, err
+	}
+	e := snapshot.Entries{After: after, Last: end.Applied.Index}
+	from, err := d.logSource(e)
+	if err != nil {
+		return api.Snapshot{}, err
+	}
+	if maxBytes > 0 && d.opts.KeepLog != nil {
+		d.opts.KeepLog(after + 1)
+	}
+	var stamp ident.Stamp
+	s, err := e.Prefix(ctx, from, maxBytes, func(x *pb.Entry) {
+		if found, ok := command.StampOf(x.GetData()); ok && x.GetType() == pb.EntryNormal {
+			stamp = found
+		}
+	})
+	if err != nil {
+		return api.Snapshot{}, logError(e, err)
+	}
+	m := d.opts.Member.Status()
+	s.ClusterID, s.Member, s.Version, s.History, s.Until = m.Cluster.String(), m.Name, m.Version, end.history, end.until
+	if s.Index == e.Last {
+		s.Term, stamp = end.Applied.Term, end.Stamp
+	} else { // The next entry may have the same millisecond, but no earlier one.
+		s.Until = time.UnixMilli(min(max(stamp.Millis()-1, 0), end.until.UnixMilli())).UTC()
+	}
+	if stamp != 0 {
+		s.Stamp = time.UnixMilli(stamp.Millis()).UTC()
+	}
+	d.listedLog.Store(&s)
+	return s, d.sameHistory(end)
+}
+
+// logFile is SnapshotFile for a snapshot that logAfter has returned.
+func (d *Data) logFile(ctx context.Context, id string, e snapshot.Entries) (size int64, write func(io.Writer) error, err error) {
+	from, err := d.logSource(e)
+	if err != nil {
+		return 0, nil, err
+	}
+	// The file is usually the one that was listed last. Its size is known then, without reading the entries once more.
+	s := d.listedLog.Load()
+	if s == nil || s.ID != id || s.Files[0].Name != e.Name() {
+		made, err := e.Snapshot(ctx, from)
+		if err != nil {
+			return 0, nil, logError(e, err)
+		}
+		s = &made
+	}
+	if s.ID != id {
+		return 0, nil, &api.NotFoundError{What: "snapshot", Name: id}
+	}
+	return s.Bytes, func(w io.Writer) error {
+		_, err := e.Write(ctx, from, w)
+		return err
+	}, nil
+}
+
+// logSource returns what reads the entries. Error: *api.NotFoundError, unless they are applied and still in the log.
+func (d *Data) logSource(e snapshot.Entries) (snapshot.EntrySource, error) {
+	if d.opts.Backups == nil {
+		return nil, logError(e, raft.ErrCompacted)
+	}
+	r, err := d.opts.Backups.Replica()
+	if err != nil {
+		return nil, err
+	}
+	view := r.View()
+	applied := view.Position().Applied.Index
+	if err := view.Close(); err != nil {
+		return nil, err
+	}
+	if e.After > e.Last || e.Last > applied || e.After < e.Last && e.After+1 < r.FirstIndex() {
+		return nil, logError(e, raft.ErrCompacted)
+	}
+	return r.Entries, nil
+}
+
+func logError(e snapshot.Entries, err error) error {
+	if errors.Is(err, raft.ErrCompacted) {
+		return &api.NotFoundError{What: "log", Name: fmt.Sprintf("from index %d to %d", e.After, e.Last)}
+	}
+	return err
+}
