@@ -39,6 +39,10 @@ type clusterContext struct {
 	} `yaml:"tls"`
 	Backup string `yaml:"backup"` // the store of its backups
 
+	// The public keys of age for which its backups are encrypted.
+	BackupRecipients     []string `yaml:"backup_recipients"`
+	BackupRecipientsFile string   `yaml:"backup_recipients_file"`
+
 	// Protected: a change needs the name of the context on the command line.
 	Protected bool `yaml:"protected"`
 }
@@ -83,7 +87,7 @@ func readContexts(path string) (file contextsFile, err error) {
 		if c.Name == "" || len(c.Endpoints) == 0 {
 			return file, &ConfigError{path, fmt.Errorf("context %d (%q) needs a name and endpoints", i+1, c.Name)}
 		}
-		for _, p := range []*string{&c.TokenFile, &c.TLS.CAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.Backup} {
+		for _, p := range []*string{&c.TokenFile, &c.TLS.CAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.Backup, &c.BackupRecipientsFile} {
 			if *p != "" && !filepath.IsAbs(*p) && !strings.Contains(*p, "://") {
 				*p = filepath.Join(filepath.Dir(path), *p)
 			}
@@ -207,4 +211,17 @@ func (f *Factory) Backups() string {
 		return ""
 	}
 	return c.Backup
+}
+
+// BackupRecipients returns the public keys for which the context has its backups encrypted, and the files with more of them.
+// The error reports a file of contexts that cannot be used, which may name some.
+func (f *Factory) BackupRecipients() (keys, files []string, err error) {
+	c, err := f.context()
+	if c == nil {
+		return nil, nil, err
+	}
+	if c.BackupRecipientsFile != "" {
+		files = []string{c.BackupRecipientsFile}
+	}
+	return c.BackupRecipients, files, err
 }

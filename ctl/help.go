@@ -168,6 +168,7 @@ func contextsText() string {
       token_file: prod.key          # relative paths begin at this file's directory
       tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key}
       backup: /backups/prod         # the default of "backup"; doctor checks it
+      backup_recipients_file: prod.recipients   # encrypts backups; or backup_recipients: [age1...]
       protected: true               # a change needs "-c prod" on the command line
 
 The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,

@@ -28,6 +28,8 @@ type backupOptions struct {
 	Yes    bool
 	DryRun bool
 
+	Keys backupKeys
+
 	Override []string // checks
 }
 
@@ -56,8 +58,8 @@ To restore a backup, start every member of a new cluster with an empty data dire
 	return cmd
 }
 
-// openStore opens a directory, or a bucket.
-func openStore(place string) (backup.Store, error) {
+// openRoot opens a directory or a bucket, with its files as they are kept.
+func openRoot(place string) (backup.Store, error) {
 	if strings.HasPrefix(place, s3.Scheme) {
 		return s3.Open(place)
 	}
@@ -78,7 +80,7 @@ func (o *backupOptions) run(notDone string, do func(context.Context, *backupOpti
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
-		return finish(o.f, d)
+		return finish(o.f, o.Keys.explain(ctx, d))
 	}
 }
 
@@ -103,7 +105,7 @@ func (o *backupOptions) progress(done *int64) func(backup.Progress) {
 
 // scan opens a store that has at least one description, which may be damaged, and reads them.
 func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog, error) {
-	store, err := openStore(o.Store)
+	store, err := o.Keys.openSource(o.f, o.Store)
 	if err != nil {
 		return nil, backup.Catalog{}, err
 	}

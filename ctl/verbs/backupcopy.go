@@ -13,7 +13,7 @@ import (
 
 func newBackupCopyCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
-	return withPreview(f, &cobra.Command{
+	return withPreview(f, o.Keys.addIdentity(o.Keys.addRecipients(&cobra.Command{
 		Use:   "copy STORE[@ID] STORE",
 		Short: "Copy a backup to another store",
 		Long: `Copy a backup, the newest if no id is given, from a directory or a bucket to another.
@@ -23,16 +23,16 @@ Members are restored from a directory: copy a backup from a bucket to it first.`
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(2),
 		RunE:        o.run("the backup was not copied", runBackupCopy),
-	}, previewCopy)
+	})), o.previewCopy)
 }
 
 func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, error) {
 	place, id := backup.Split(o.Store)
-	from, err := openStore(place)
+	from, err := o.Keys.openSource(o.f, place)
 	if err != nil {
 		return output.Document{}, err
 	}
-	to, err := openStore(o.ID)
+	to, err := o.Keys.openCopy(ctx, o.f, from, o.ID)
 	if err != nil {
 		return output.Document{}, err
 	}

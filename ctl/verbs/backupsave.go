@@ -41,11 +41,11 @@ store of the old one.`,
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	flagWords(cmd, "override", otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
-	return withPreview(f, cmd, o.previewSave)
+	return withPreview(f, o.Keys.addRecipients(cmd), o.previewSave)
 }
 
 func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
-	store, err := openStore(o.Store)
+	store, err := o.Keys.openTarget(o.f, o.Store)
 	if err != nil {
 		return output.Document{}, err
 	}

@@ -17,7 +17,7 @@ import (
 
 func newBackupVerifyCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
-	return &cobra.Command{
+	return o.Keys.addIdentity(&cobra.Command{
 		Use:   "verify STORE [ID]",
 		Short: "Read every file of the backups and compare its checksum",
 		Long: `Read every file of the backups in a store, or of one of them, and compare its checksum.
@@ -28,7 +28,7 @@ Exit 0: all are sound. 12: a file is damaged or missing.`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.RangeArgs(1, 2),
 		RunE:        o.run("the backups were not verified", runBackupVerify),
-	}
+	})
 }
 
 // verifiedBackups is what backup verify prints.

@@ -26,6 +26,7 @@ type drillOptions struct {
 	JUnit   string // a directory; empty: none
 	Restart string // the command that restarts a member
 	Backup  string // STORE or STORE@ID, for restore; empty: the store of the context
+	Keys    backupKeys
 	Yes     bool
 }
 
@@ -97,6 +98,7 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 	flags.BoolVar(&o.Local, "local", false, "start a cluster on this machine for the drills")
 	flags.StringVar(&o.JUnit, "junit", "", "write a JUnit file for each drill into this `directory`")
 	flags.StringVar(&o.Restart, "exec", "", "`command` that restarts a member, for rolling-restart; see \"tidalctl rolling restart --help\"")
+	o.Keys.addIdentity(cmd)
 	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID; for restore")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
 	ctl.Offer(cmd,

@@ -25,7 +25,10 @@ func (o *drillOptions) findBackup(ctx context.Context) (backup.Store, backup.Bac
 	if place == "" {
 		return nil, backup.Backup{}, badArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
 	}
-	store, err := openStore(place)
+	store, err := o.Keys.openSource(o.f, place)
+	if err == nil {
+		err = o.Keys.mustDecrypt(ctx, store)
+	}
 	if err != nil {
 		return nil, backup.Backup{}, err
 	}
@@ -79,8 +82,8 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 // startRestored starts a member on this machine with a backup. stop ends it and removes its data, also after an error.
 func (o *drillOptions) startRestored(ctx context.Context, store backup.Store, b backup.Backup, within time.Duration) (endpoint string, stop func(), err error) {
 	stop = func() {}
-	dir, ok := store.(backup.Dir)
-	if !ok { // members are restored from directories
+	dir, ok := plainDir(ctx, store)
+	if !ok { // members are restored from plain directories
 		copied, err := os.MkdirTemp(o.f.Env("TMPDIR"), "tidal-restore-")
 		if err != nil {
 			return "", stop, err

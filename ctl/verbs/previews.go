@@ -153,7 +153,7 @@ func (o *benchOptions) preview(ctx context.Context, f *ctl.Factory) ([]api.Check
 // previewSave has no snapshot made, which would read all data of a member.
 func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.Check, error) {
 	o.Store = args[0]
-	store, err := openStore(o.Store)
+	store, err := o.Keys.openTarget(o.f, o.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -184,13 +184,13 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	return withEffect(checks, allPass(checks), "a backup would be saved in %s; only files that it lacks would be copied", o.Store), nil
 }
 
-func previewCopy(ctx context.Context, args []string) ([]api.Check, error) {
+func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.Check, error) {
 	place, id := backup.Split(args[0])
-	from, err := openStore(place)
+	from, err := o.Keys.openSource(o.f, place)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := openStore(args[1]); err != nil {
+	if _, err := o.Keys.openCopy(ctx, o.f, from, args[1]); err != nil {
 		return nil, err
 	}
 	b, err := backup.Find(ctx, from, id)

@@ -112,7 +112,11 @@ func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old 
 		old, files = p.Retention.Decide(c, old, func(b Backup) bool { return complete(b, has) })
 	}
 	_, unused := expendable(Without(c.Backups, old), math.MaxInt, has, append(spared, c.named...))
-	if d, ok := p.Store.(Dir); ok {
+	kept, err := Beneath(ctx, p.Store)
+	if err != nil {
+		return nil, nil, err
+	}
+	if d, ok := kept.(Dir); ok {
 		for _, find := range []func() ([]Entry, error){d.unfinished, d.unfinishedSegments} {
 			left, err := find()
 			if err != nil {

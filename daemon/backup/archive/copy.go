@@ -68,7 +68,7 @@ func CopyLog(ctx context.Context, to, from backup.Store, p Plan, t Target, waiti
 	out.Plan, err = walk(ctx, from, p, t, progress, func(s Segment, meter io.Writer) error {
 		damaged := false
 		if has[s.Name()] {
-			err := Read(ctx, to, s, meter)
+			err := verify(ctx, to, s, meter)
 			if err == nil {
 				out.CheckedBytes += s.Bytes
 				return nil
@@ -88,7 +88,7 @@ func CopyLog(ctx context.Context, to, from backup.Store, p Plan, t Target, waiti
 
 // Check reads the segments that a restore to t needs from p. Error: *backup.DamagedError. progress may be nil.
 func Check(ctx context.Context, from backup.Store, p Plan, t Target, progress func(backup.Progress)) error {
-	_, err := walk(ctx, from, p, t, progress, func(s Segment, meter io.Writer) error { return Read(ctx, from, s, meter) })
+	_, err := walk(ctx, from, p, t, progress, func(s Segment, meter io.Writer) error { return verify(ctx, from, s, meter) })
 	return err
 }
 
@@ -127,6 +127,12 @@ func walk(ctx context.Context, from backup.Store, p Plan, t Target, progress fun
 }
 
 func copySegment(ctx context.Context, to, from backup.Store, s Segment, meter io.Writer) error {
+	if adopted, err := backup.Adopt(ctx, to, from, s.Name(), s.Bytes); err != nil {
+		return err
+	} else if adopted {
+		_, _ = meter.Write(nil) // This only reports the progress.
+		return to.Sync(ctx, []string{s.Name()})
+	}
 	r, w := io.Pipe()
 	read := make(chan error, 1)
 	go func() {

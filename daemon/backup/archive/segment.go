@@ -123,8 +123,11 @@ func Put(ctx context.Context, to backup.Store, s Segment, r io.Reader) error {
 }
 
 // Read copies a segment to w. A *backup.DamagedError reports that it is missing, or not what it was: what w has then is of
-// no use.
+// no use. If w is io.Discard, an encrypted store needs no identity.
 func Read(ctx context.Context, from backup.Store, s Segment, w io.Writer) (err error) {
+	if w == io.Discard && s.Bytes > 0 {
+		return backup.ReadFile(ctx, from, s.Name(), s.file(), w)
+	}
 	r, err := from.Open(ctx, s.Name())
 	if errors.Is(err, fs.ErrNotExist) {
 		return &backup.DamagedError{Name: s.Name(), Detail: "it is missing"}
@@ -138,4 +141,15 @@ func Read(ctx context.Context, from backup.Store, s Segment, w io.Writer) (err e
 	}
 	_, err = io.Copy(w, backup.Verified(r, s.file()))
 	return err
+}
+
+// verify is Read for a caller that wants only the progress, and so needs no identity for an encrypted store.
+func verify(ctx context.Context, from backup.Store, s Segment, meter io.Writer) error {
+	if e, ok := from.(backup.Encrypting); ok {
+		if checked, err := e.Check(ctx, s.Name(), s.file()); checked || err != nil {
+			_, _ = meter.Write(nil) // This only reports the progress.
+			return err
+		}
+	}
+	return Read(ctx, from, s, meter)
 }

@@ -39,7 +39,7 @@ func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, pro
 		failed = false
 		for _, s := range unread {
 			m.begin(s)
-			err := Read(ctx, from, s, m)
+			err := verify(ctx, from, s, m)
 			damage, damaged := errors.AsType[*backup.DamagedError](err)
 			if err != nil && !damaged {
 				return 0, nil, err

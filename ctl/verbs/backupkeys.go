@@ -1,0 +1,196 @@
+package verbs
+
+import (
+	"context"
+	"path"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
+)
+
+// backupKeys has the flags for encrypted stores.
+type backupKeys struct {
+	Recipients      []string
+	RecipientsFiles []string
+	Identity        string // a file
+
+	checked backup.Store // the store that was opened last, which is the one whose files the command checks
+}
+
+// addRecipients gives a command that writes to a store the flags that name its recipients.
+func (k *backupKeys) addRecipients(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringArrayVar(&k.Recipients, "recipient", nil, "encrypt an empty store for this public `key` of age; any other store must have exactly these")
+	cmd.Flags().StringArrayVar(&k.RecipientsFiles, "recipients-file", nil, "like --recipient, with a `file` of one key a line")
+	flagWords(cmd, "recipient")
+	flagFiles(cmd, "recipients-file")
+	return cmd
+}
+
+// addIdentity gives a command that reads a store the flag with which it decrypts.
+func (k *backupKeys) addIdentity(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringVar(&k.Identity, "identity", "", "decrypt the store with the secret key in this `file` of age-keygen")
+	flagFiles(cmd, "identity")
+	return cmd
+}
+
+// flagFiles lets the shell complete a flag with the names of files.
+func flagFiles(cmd *cobra.Command, flag string) {
+	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)); err != nil {
+		panic(err) // The flag was just defined.
+	}
+}
+
+// recipients returns those of the flags, or else those of the context if inherit is set; nil: none are named.
+func (k *backupKeys) recipients(f *ctl.Factory, inherit bool) (*crypt.Recipients, error) {
+	keys, files, where := k.Recipients, k.RecipientsFiles, "--recipient or --recipients-file"
+	if len(keys)+len(files) == 0 && inherit {
+		var err error
+		if keys, files, err = f.BackupRecipients(); err != nil {
+			return nil, err
+		}
+		where = "the context's backup_recipients"
+	}
+	// An unset variable in a script must not lead to a plain store, or to one that lacks a recipient.
+	for _, key := range keys {
+		if r, err := crypt.ParseRecipients([]string{key}); r == nil && err == nil {
+			return nil, badKeys(where + ": a recipient is empty; expected a public key of age-keygen")
+		}
+	}
+	keys = slices.Clone(keys)
+	for _, file := range files {
+		lines, err := crypt.ReadRecipients(file)
+		if err != nil {
+			return nil, badKeys(where + ": " + err.Error())
+		}
+		keys = append(keys, lines...)
+	}
+	r, err := crypt.ParseRecipients(keys)
+	if err != nil {
+		return nil, badKeys(where + ": " + err.Error())
+	}
+	return r, nil
+}
+
+func badKeys(detail string) error { return badArgument(detail, "tidalctl backup copy --help") }
+
+// openStore opens a directory or a bucket, for a command that needs no keys.
+func openStore(place string) (backup.Store, error) { return new(backupKeys).open(place, crypt.Keys{}) }
+
+func (k *backupKeys) open(place string, keys crypt.Keys) (backup.Store, error) {
+	root, err := openRoot(place)
+	if err != nil {
+		return nil, err
+	}
+	k.checked = crypt.New(root, keys)
+	return k.checked, nil
+}
+
+// openSource opens a store to read it, with the identity if there is one.
+func (k *backupKeys) openSource(f *ctl.Factory, place string) (backup.Store, error) {
+	keys := crypt.Keys{Warn: f.Note}
+	if k.Identity != "" {
+		var err error
+		if keys.Identities, err = crypt.ReadIdentities(k.Identity); err != nil {
+			return nil, badKeys("--identity: " + err.Error())
+		}
+	}
+	return k.open(place, keys)
+}
+
+// openTarget opens a store for the data of a cluster. The recipients of the context count wherever that goes.
+func (k *backupKeys) openTarget(f *ctl.Factory, place string) (backup.Store, error) {
+	r, err := k.recipients(f, true)
+	if err != nil {
+		return nil, err
+	}
+	return k.open(place, crypt.Keys{Recipients: r, Warn: f.Note})
+}
+
+// openCopy opens the store that a copy goes to. The recipients of the context count only for its own store, since a copy is
+// also how a backup is decrypted. Without an identity, an empty store gets the recipients of the source.
+func (k *backupKeys) openCopy(ctx context.Context, f *ctl.Factory, from backup.Store, place string) (backup.Store, error) {
+	r, err := k.recipients(f, sameStore(place, f.Backups()))
+	if err != nil {
+		return nil, err
+	}
+	keys := crypt.Keys{Recipients: r, Warn: f.Note}
+	source, err := recipientsOf(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	if source == nil || k.Identity != "" {
+		return k.open(place, keys)
+	}
+	keys.Default = source
+	to, err := k.open(place, keys)
+	if err != nil {
+		return nil, err
+	}
+	if r, err = recipientsOf(ctx, to); err == nil && !slices.Equal(r.Names(), source.Names()) {
+		err = &crypt.NoIdentityError{Recipients: source}
+	}
+	return to, err
+}
+
+// sameStore reports whether two places are one, however a directory or the end of a prefix is written.
+func sameStore(a, b string) bool {
+	clean := func(place string) string {
+		if dir, err := backup.Open(place); err == nil {
+			return dir.(backup.Dir).Path
+		}
+		return path.Clean(place)
+	}
+	return clean(a) == clean(b)
+}
+
+// recipientsOf returns those for which a store is encrypted; nil: it is plain.
+func recipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, error) {
+	if s, ok := store.(*crypt.Store); ok {
+		return s.Recipients(ctx)
+	}
+	return nil, nil
+}
+
+// explain adds to the headline of a command that has compared sums that its store is encrypted, and what it could check there.
+func (k *backupKeys) explain(ctx context.Context, d output.Document) output.Document {
+	r, _ := recipientsOf(ctx, k.checked) // The command has used the store, so the answer is known.
+	if r == nil || d.View == nil || d.Kind != "backup" && d.Kind != "backup-verify" {
+		return d
+	}
+	text, view := "; encrypted for "+count(len(r.Names()), "recipient"), d.View
+	if d.Kind == "backup-verify" && k.Identity != "" {
+		text += ", checked by decrypting"
+	} else {
+		text += ", stored files checked by the sums of their ciphertext"
+	}
+	d.View = func(wide bool) output.View {
+		v := view(wide)
+		v.Headline += text
+		return v
+	}
+	return d
+}
+
+// plainDir returns the directory of a store if a member can be restored from it.
+func plainDir(ctx context.Context, store backup.Store) (backup.Dir, bool) {
+	if r, err := recipientsOf(ctx, store); r != nil || err != nil {
+		return backup.Dir{}, false
+	}
+	kept, _ := backup.Beneath(ctx, store) // It fails only where recipientsOf does.
+	dir, ok := kept.(backup.Dir)
+	return dir, ok
+}
+
+// mustDecrypt returns an error that names the recipients if a store is encrypted and there is no identity.
+func (k *backupKeys) mustDecrypt(ctx context.Context, store backup.Store) error {
+	r, err := recipientsOf(ctx, store)
+	if r != nil && k.Identity == "" {
+		return &crypt.NoIdentityError{Recipients: r}
+	}
+	return err
+}
