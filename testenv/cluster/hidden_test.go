@@ -33,6 +33,12 @@ type hidden struct {
 // operatorKey is the API key of a hidden cluster, which has all roles.
 const operatorKey = "q7Zk2mV9xR4tLw8bN3cY6hJ1pD5sF0gA"
 
+// These keys of a hidden cluster have one role each.
+const (
+	backupKey = "m4Tn8cW1zK6vB9xQ2rH5jL7dP0sG3fYe"
+	readerKey = "e2Hs5uJ8aN1wC4yV7kR0tM3bX6qZ9gDf"
+)
+
 // withOperatorKey sends requests with operatorKey.
 type withOperatorKey struct{}
 
@@ -68,7 +74,7 @@ func startHidden(t *testing.T, behind ...string) *hidden {
 		h.Members = append(h.Members, api.DevMember{Name: name, HTTP: "http://" + bind, GRPC: grpc})
 	}
 	h.write("peer.key", "0123456789abcdefghijklmnopqrstuv")
-	h.write("keys", "operator read,write,operate,publish "+operatorKey+"\n")
+	h.write("keys", "operator read,write,operate,publish "+operatorKey+"\nbackup backup "+backupKey+"\nreader read "+readerKey+"\n")
 	h.write("token", operatorKey)
 	h.write("tidal.yaml", topology)
 	for _, m := range h.Members {
