@@ -168,6 +168,7 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 		return nil, &RestoreError{Place: place, Err: err}
 	}
 	b.ShardCopies = d.opts.Config.Shards.Copies
+	b.Announce(d.log)
 	return b, nil
 }
 

@@ -59,7 +59,7 @@ func newDev() *cobra.Command {
 	f.StringVar(&o.Dir, "dir", "", "where the data is kept and taken up again (default: a temporary directory, removed at the end)")
 	f.BoolVar(&o.Empty, "empty", false, "load no sample data")
 	f.BoolVar(&o.Load, "load", false, "keep clients reading and writing, with a sharded collection and a consumer of a change feed")
-	f.StringVar(&o.Restore, "restore", "", "begin with the backup `DIRECTORY@ID` in the place of the sample data")
+	f.StringVar(&o.Restore, "restore", "", "in the place of the sample data, begin with the newest full backup in `DIRECTORY`, or with DIRECTORY@ID, @TIME, @index=N or @latest")
 	f.DurationVar(&o.For, "for", 0, "stop after this long (default: at Ctrl-C)")
 	f.StringArrayVar(&o.Set, "set", nil, "a setting of the configuration file, as block.key=value; may be repeated")
 	f.StringVar(&restart, "restart", restart, "on: start a member that died again after 2s; off: leave it")

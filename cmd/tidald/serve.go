@@ -66,7 +66,7 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 	f.StringVar(&flags.AdvertiseGRPC, "advertise-grpc", "", "`HOST:PORT` where other members reach this one (TIDAL_ADVERTISE_GRPC)")
 	f.StringVar(&flags.AdvertiseHTTP, "advertise-http", "", "`HOST:PORT` where it is reached for HTTP (TIDAL_ADVERTISE_HTTP)")
 	f.BoolVar(&flags.AwaitJoin, "await-join", false, "only listen until \"tidalctl join\" names a seed (TIDAL_AWAIT_JOIN)")
-	f.StringVar(&flags.Restore, "restore", "", "begin a new cluster with the backup `DIRECTORY@ID`; a member that has data ignores it (TIDAL_RESTORE)")
+	f.StringVar(&flags.Restore, "restore", "", "begin a new cluster with the newest full backup in `DIRECTORY`, or with DIRECTORY@ID, @TIME, @index=N or @latest; a member that has data ignores it (TIDAL_RESTORE)")
 	f.BoolVar(&flags.Rejoin, "rejoin", false, "join although a member of this name was removed (TIDAL_REJOIN)")
 }
 

@@ -37,7 +37,7 @@ type Options struct {
 	Dir         string // kept and taken up again; empty: a temporary directory, removed at the end
 	Empty       bool   // load no sample
 	Load        bool   // keep clients reading and writing the sample
-	Restore     string // DIRECTORY@ID of a backup to begin with, in the place of the sample; empty: none
+	Restore     string // DIRECTORY@TARGET of the data to begin with, in the place of the sample; empty: none
 	For         time.Duration
 	Restart     bool // start a child that died again, after restartDelay
 	JSON        bool // print api.DevReady as one line on Out; words go to Err
@@ -124,6 +124,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := writeConfig(dir, file, members, settings); err != nil {
 		return err
 	}
+
+	o.Restore = pinRestore(ctx, o.Restore, o.Err)
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

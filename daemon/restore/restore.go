@@ -1,4 +1,4 @@
-// Package restore makes the first data of a new cluster from a backup.
+// Package restore makes the first data of a new cluster from a backup, and from the log that continues it.
 //
 // A restore is a birth with data: every declared member starts with an empty directory and the same backup, and they
 // make one cluster, with an id and members of its own. What the backup says of its former cluster is left out.
@@ -11,20 +11,24 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/blake3"
+	pb "go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -32,32 +36,27 @@ import (
 // newer.
 const Gap = 1_000_000_000
 
-// Backup is the backup that a cluster begins with.
+// Backup is the data that a cluster begins with: a full backup, and the log that continues it up to an index.
 type Backup struct {
 	backup.Backup
+	// Upto is the last index of the former cluster that is restored. It is at least that of the full backup.
+	Upto uint64
 	// ShardCopies is the setting shards.copies; 0: its default.
 	ShardCopies int
 
-	from backup.Store
-}
-
-// Open finds the backup that place names: DIRECTORY@ID, or DIRECTORY for the newest one.
-func Open(ctx context.Context, place string) (*Backup, error) {
-	dir, id := backup.Split(place)
-	store, err := backup.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	b, err := backup.Find(ctx, store, id)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
-	}
-	return &Backup{Backup: b, from: store}, nil
+	from     backup.Store
+	target   archive.Target
+	segments []archive.Segment // of the store; none if the target is a full backup
+	others   []backup.Backup   // from which the log leads to Upto too, the newest first
+	warnings []string
 }
 
 // Topology returns the digest of a topology file and of this backup. It is in the record by which a cluster is made, so
 // members that begin with different data, or would place its shards differently, do not make one.
 func (b *Backup) Topology(file [32]byte) [32]byte {
+	if b.target.NeedsLog() && b.History != "" { // These determine the data, whichever full backup a member begins with.
+		return blake3.Sum256(fmt.Appendf(file[:], "%s@%d/%d", b.History, b.Upto, b.ShardCopies))
+	}
 	all := append(file[:], b.ID...)
 	if len(b.Part(backup.PartState)) > 0 {
 		all = append(all, byte(b.ShardCopies))
@@ -67,18 +66,51 @@ func (b *Backup) Topology(file [32]byte) [32]byte {
 
 // Create makes a state from the backup in o.Dir, with the members of g, and the copies of shards that c selects. It returns the
 // position of all of them, which are durable then. After an error the caller must remove the contents of o.Dir.
-func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (state.Position, error) {
-	at, err := b.create(ctx, o, g, c)
-	if err != nil {
-		return at, fmt.Errorf("restore backup %s: %w", b.Short(), err)
+//
+// If the target is in the log and the full backup is of no use, Create tries the earlier ones that the log continues.
+func (b *Backup) Create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return at, nil
+	var failures []error
+	for bases := b.bases(); ; bases = bases[1:] {
+		a := attempt{Backup: bases[0], of: b, earlier: bases[1:], log: &logReader{from: b.from, base: bases[0], segments: b.segments}}
+		o.Logger.Info("restore is copying a full backup", "backup", a.Short(), "index", a.Index, "bytes", a.Bytes)
+		if at, err = a.create(ctx, o, g, c); err == nil {
+			o.Logger.Info("restored", "backup", a.Short(), "index", b.Upto, "last_write", timeOf(at.Stamp), "first_index", at.Applied.Index)
+			return at, nil
+		}
+		failures = append(failures, fmt.Errorf("restore backup %s: %w", a.Short(), err))
+		if len(a.earlier) == 0 || !ofBase(err) {
+			return at, errors.Join(failures...)
+		}
+		o.Logger.Warn("restore is trying an earlier full backup", "backup", a.Short(), "error", err)
+		if err := o.FS.RemoveAll(o.Dir); err != nil {
+			return at, errors.Join(append(failures, err)...)
+		}
+	}
 }
 
-func (b *Backup) create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
+// ofBase reports whether err is a fault of one full backup, which another one may not have.
+func ofBase(err error) bool {
+	_, log := errors.AsType[*unreadableError](err) // an earlier backup needs the same entries
+	_, damaged := errors.AsType[*backup.DamagedError](err)
+	_, differs := errors.AsType[*apply.MismatchError](err)
+	_, lacks := errors.AsType[*lacksShardError](err)
+	return !log && (damaged || differs || lacks)
+}
+
+// attempt is a restore from one full backup.
+type attempt struct {
+	backup.Backup
+	of      *Backup
+	earlier []backup.Backup // which are tried if this one fails
+	log     *logReader
+}
+
+func (b attempt) create(ctx context.Context, o state.Options, g membership.Genesis, c Copies) (at state.Position, err error) {
 	files := b.Part(backup.PartState)
-	inParts := len(files) > 0
-	if !inParts {
+	if len(files) == 0 {
 		files = b.Files
 	}
 	store, err := b.open(ctx, o, files)
@@ -86,20 +118,19 @@ func (b *Backup) create(ctx context.Context, o state.Options, g membership.Genes
 		return at, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	if inParts {
-		if err := b.advance(ctx, store); err != nil {
-			return at, err
-		}
+	saved, err := b.advance(ctx, store, o.Logger)
+	if err != nil {
+		return at, err
 	}
 	view := store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	was := view.Position()
 	at = state.Position{Applied: ident.EntryID{Term: 1, Index: was.Applied.Index + Gap}, Stamp: was.Stamp, Conf: g.ConfState()}
-	p, err := b.place(view, g)
+	p, err := b.of.place(view, g)
 	if err != nil {
 		return at, err
 	}
-	if err := (shards{from: b, replicated: view, placement: p, at: at}).create(ctx, o, c); err != nil {
+	if err := (shards{from: b, replicated: view, saved: saved, placement: p, at: at}).create(ctx, o, c); err != nil {
 		return at, err
 	}
 	batch := store.NewBatch()
@@ -114,8 +145,36 @@ func (b *Backup) create(ctx context.Context, o state.Options, g membership.Genes
 	return at, err
 }
 
+// advance brings the replicated state to the target. It returns the placement that the state had before.
+func (b attempt) advance(ctx context.Context, store *state.Store, log *slog.Logger) (saved shard.Placement, err error) {
+	at := store.Position().Applied.Index
+	if len(b.Part(backup.PartState)) > 0 {
+		files := b.Part(backup.PartLog)
+		if len(files) != 1 {
+			return saved, fmt.Errorf("it has %d files of the log, expected 1", len(files))
+		}
+		if own, ok := snapshot.ParseEntries(files[0].Name); !ok || at < own.After || at > own.Last || own.Last != b.Index {
+			return saved, fmt.Errorf("its log, %s, does not lead from index %d to %d", files[0].Name, at, b.Index)
+		}
+	}
+	view := store.NewView()
+	saved, err = apply.Placement(view)
+	if err := errors.Join(err, view.Close()); err != nil || at >= b.of.Upto {
+		return saved, err
+	}
+	// The machine has no LogFirst, so the state keeps the void records of all these entries for the shards.
+	m, err := apply.New(store)
+	if err != nil {
+		return saved, err
+	}
+	log.Info("restore is applying the log", "to", "state", "index", at, "entries_left", b.of.Upto-at)
+	return saved, b.log.read(ctx, at, b.of.Upto, withProgress(log, "state", b.of.Upto, func(entries []*pb.Entry) error {
+		return m.Apply([]*apply.Run{{Entries: entries}})
+	}))
+}
+
 // open makes a store of files in o.Dir, and opens it.
-func (b *Backup) open(ctx context.Context, o state.Options, files []api.SnapshotFile) (*state.Store, error) {
+func (b attempt) open(ctx context.Context, o state.Options, files []api.SnapshotFile) (*state.Store, error) {
 	if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -165,7 +224,7 @@ func replaceCluster(view *state.View, batch *state.Batch, r membership.Roster, p
 
 // copy copies files of b to o.Dir. While the disk writes them, it compares the data with their digest: the blocks of
 // the tables were verified when the backup was saved, and the checksums of the files show that they are the same.
-func (b *Backup) copy(ctx context.Context, o state.Options, all []api.SnapshotFile) error {
+func (b attempt) copy(ctx context.Context, o state.Options, all []api.SnapshotFile) error {
 	var syncs errgroup.Group
 	atOnce := len(all)
 	if o.Foreground { // file operations have a fixed order
@@ -188,7 +247,7 @@ func (b *Backup) copy(ctx context.Context, o state.Options, all []api.SnapshotFi
 	}
 	var err error
 	for files := range slices.Chunk(all, atOnce) {
-		if err = backup.Transfer(ctx, backup.Stored(b.from), files, put); err != nil {
+		if err = backup.Transfer(ctx, backup.Stored(b.of.from), files, put); err != nil {
 			break
 		}
 	}

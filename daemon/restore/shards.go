@@ -4,64 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"log/slog"
+	"runtime"
 	"slices"
 	"strconv"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/shard"
-	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// The parts of a backup with shards are at different indexes, see backup.Join. A member applies the log of the backup first to
-// the replicated state, which determines the void records, and then to each shard that it is to hold.
+// The parts of a backup with shards are at different indexes, see backup.Join. A member applies the log first to the
+// replicated state, which determines the void records, the schemas and the placement at the target. Then it reads the log once
+// more, for all shards that it is to hold.
 
 // Copies says which copies of shards a restore makes, and where. The zero value makes none.
 type Copies struct {
 	Of  ident.MemberID // the member that is restored
 	Dir string         // gets shard N in Dir/N, as package copies expects it; what was there is deleted
-}
-
-// replay calls each with the log entries of the backup that follow the position of store.
-func (b *Backup) replay(ctx context.Context, store *state.Store, each func([]*pb.Entry) error) (err error) {
-	files, at := b.Part(backup.PartLog), store.Position().Applied.Index
-	if len(files) != 1 {
-		return fmt.Errorf("it has %d files of the log, expected 1", len(files))
-	}
-	log, ok := snapshot.ParseEntries(files[0].Name)
-	if !ok || at < log.After || at > log.Last || log.Last != b.Index {
-		return fmt.Errorf("its log, %s, does not lead from index %d to %d", files[0].Name, at, b.Index)
-	}
-	if err := backup.Read(ctx, b.from, files[0], io.Discard); err != nil { // no damaged entry is applied
-		return err
-	}
-	r, err := backup.Stored(b.from).Open(ctx, files[0])
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	return log.Read(r, func(entries []*pb.Entry) error {
-		entries = slices.DeleteFunc(entries, func(e *pb.Entry) bool { return e.GetIndex() <= at })
-		if len(entries) == 0 || ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		return each(entries)
-	})
-}
-
-// advance brings the replicated state to the index of the backup.
-func (b *Backup) advance(ctx context.Context, store *state.Store) error {
-	m, err := apply.New(store)
-	if err != nil {
-		return err
-	}
-	return b.replay(ctx, store, func(entries []*pb.Entry) error { return m.Apply([]*apply.Run{{Entries: entries}}) })
 }
 
 // place returns the placement of the shards in view on the members of g; the zero Placement if there are none.
@@ -79,9 +46,6 @@ func (b *Backup) place(view *state.View, g membership.Genesis) (shard.Placement,
 	}
 	p.Version++
 	for i, s := range shard.New(len(p.Shards), members, shard.Wanted(b.ShardCopies, len(members))).Shards {
-		if len(b.Part(shardPart(i+1))) == 0 {
-			return p, fmt.Errorf("it lacks shard %d of %d", i+1, len(p.Shards))
-		}
 		p.Shards[i].Members = s.Members
 	}
 	return p, nil
@@ -89,16 +53,70 @@ func (b *Backup) place(view *state.View, g membership.Genesis) (shard.Placement,
 
 func shardPart(number int) string { return backup.Numbered(backup.PartShard, uint64(number)) }
 
+// lacksShardError reports that neither a full backup nor the log has the data with which a shard begins.
+type lacksShardError struct {
+	number, of int
+	begin      uint64 // the index after which the shard was reset; 0: the backup has no copy of it
+}
+
+func (e *lacksShardError) Error() string {
+	if e.begin > 0 {
+		return fmt.Sprintf("shard %d was reset to the writes after index %d, which precedes this backup", e.number, e.begin)
+	}
+	return fmt.Sprintf("it lacks shard %d of %d", e.number, e.of)
+}
+
 // shards makes the copies of one member.
 type shards struct {
-	from       *Backup
-	replicated *state.View // at the index of the backup
+	from       attempt
+	replicated *state.View     // at the target
+	saved      shard.Placement // in the replicated state of the full backup
 	placement  shard.Placement
 	at         state.Position // at which the new cluster begins
 }
 
+// beginsEmpty reports whether a shard is made from the log alone, and not from its copy in the full backup. That is so if it was
+// created or reset since.
+func (s shards) beginsEmpty(number int, log *slog.Logger) (bool, error) {
+	begin := s.placement.Shards[number-1].Begin()
+	copied := len(s.from.Part(shardPart(number))) > 0
+	if copied && s.saved.Version > 0 && s.saved.Shards[number-1].Begin() == begin {
+		return false, nil
+	}
+	voids, err := apply.VoidSpan(s.replicated)
+	switch {
+	case err != nil:
+		return false, err
+	case voids.After <= begin.Index && s.from.log.reaches(begin.Index):
+		return true, nil
+	case !copied:
+		return false, &lacksShardError{number: number, of: len(s.placement.Shards)}
+	case slices.ContainsFunc(s.from.earlier, func(b backup.Backup) bool { return stateIndex(b) <= begin.Index }):
+		return false, &lacksShardError{number: number, begin: begin.Index}
+	}
+	// The writes that the reset dropped cannot be told from those that it kept. To refuse the restore would lose all later ones.
+	log.Warn("a shard was reset to writes that precede the log in the store; it is restored with the earlier writes too", "shard", number, "reset_after", begin.Index)
+	return false, nil
+}
+
+// openCopy is the copy of a shard while the log is applied to it.
+type openCopy struct {
+	number  int
+	store   *state.Store
+	copy    *apply.Copy
+	applied uint64
+	effects []apply.Effect // of the current entries
+}
+
 // create makes the copies, which are durable then. o configures their stores, except for the directory.
-func (s shards) create(ctx context.Context, o state.Options, c Copies) error {
+func (s shards) create(ctx context.Context, o state.Options, c Copies) (err error) {
+	// All members decide about all shards, so that they begin with the same full backup or fail together.
+	empty := make([]bool, len(s.placement.Shards))
+	for i := range empty {
+		if empty[i], err = s.beginsEmpty(i+1, o.Logger); err != nil {
+			return err
+		}
+	}
 	held := s.placement.HeldBy(c.Of)
 	if len(held) == 0 {
 		return nil
@@ -106,46 +124,109 @@ func (s shards) create(ctx context.Context, o state.Options, c Copies) error {
 	if err := o.FS.RemoveAll(c.Dir); err != nil {
 		return fmt.Errorf("remove what an earlier attempt left: %w", err)
 	}
+	var copies []*openCopy
+	defer func() {
+		for _, x := range copies {
+			err = errors.Join(err, x.store.Close()) // which flushes it
+		}
+	}()
 	for _, n := range held {
 		o.Dir = o.FS.PathJoin(c.Dir, strconv.Itoa(n))
-		if err := s.createOne(ctx, o, n); err != nil {
+		x := &openCopy{number: n}
+		if x.store, err = s.open(ctx, o, n, empty[n-1]); err == nil {
+			copies, x.applied = append(copies, x), x.store.Position().Applied.Index
+			x.copy, err = apply.NewCopy(x.store)
+		}
+		if err == nil && x.applied > s.from.of.Upto {
+			err = fmt.Errorf("its copy is at index %d, which is beyond %d", x.applied, s.from.of.Upto)
+		}
+		if err != nil {
 			return fmt.Errorf("shard %d: %w", n, err)
+		}
+	}
+	if err := s.advance(ctx, o, copies); err != nil {
+		return err
+	}
+	for _, x := range copies {
+		at := x.store.Position()
+		at.Applied, at.Conf = s.at.Applied, s.at.Conf
+		batch := x.store.NewBatch()
+		if err := errors.Join(batch.Commit(at), batch.Close()); err != nil {
+			return fmt.Errorf("shard %d: %w", x.number, err)
 		}
 	}
 	return nil
 }
 
-func (s shards) createOne(ctx context.Context, o state.Options, number int) (err error) {
-	store, err := s.from.open(ctx, o, s.from.Part(shardPart(number)))
-	if err != nil {
-		return err
+// open makes the store of a shard in o.Dir, and opens it.
+func (s shards) open(ctx context.Context, o state.Options, number int, empty bool) (*state.Store, error) {
+	if !empty {
+		return s.from.open(ctx, o, s.from.Part(shardPart(number)))
 	}
-	defer func() { err = errors.Join(err, store.Close()) }() // which flushes it
-	if err := s.advance(ctx, store, number); err != nil {
-		return err
+	if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
+		return nil, err
 	}
-	at := store.Position()
-	at.Applied, at.Conf = s.at.Applied, s.at.Conf
-	batch := store.NewBatch()
-	return errors.Join(batch.Commit(at), batch.Close())
+	at := state.Position{Applied: s.placement.Shards[number-1].Begin(), Conf: s.at.Conf}
+	if err := state.Create(o, at, func(*state.Batch) error { return nil }); err != nil {
+		return nil, err
+	}
+	return state.Open(o)
 }
 
-// advance brings the copy of a shard to the index of the backup.
-func (s shards) advance(ctx context.Context, store *state.Store, number int) error {
+// advance brings the copies to the target.
+func (s shards) advance(ctx context.Context, o state.Options, copies []*openCopy) error {
 	schemas, err := apply.LoadSchemas(s.replicated)
 	if err != nil {
 		return err
 	}
-	c, err := apply.NewCopy(store)
-	if err != nil {
-		return err
+	upto := s.from.of.Upto
+	after, byNumber := upto, make([]*openCopy, len(s.placement.Shards)+1)
+	for _, x := range copies {
+		after, byNumber[x.number] = min(after, x.applied), x
 	}
-	return s.from.replay(ctx, store, func(entries []*pb.Entry) error {
+	atOnce := runtime.GOMAXPROCS(0)
+	if o.Foreground { // file operations have a fixed order
+		atOnce = 1
+	}
+	return s.from.log.read(ctx, after, upto, withProgress(o.Logger, "shards", upto, func(entries []*pb.Entry) error {
 		last := entries[len(entries)-1]
-		voids, err := apply.Voids(s.replicated, entries[0].GetIndex(), last.GetIndex()+1)
+		at := ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()}
+		voids, err := apply.Voids(s.replicated, entries[0].GetIndex(), at.Index+1)
 		if err != nil {
 			return err
 		}
-		return c.Replay(entries, voids, schemas, s.placement, number)
-	})
+		for _, e := range entries {
+			err := apply.Effects(e, voids[e.GetIndex()], schemas, func(slot int, effect apply.Effect) {
+				to := copies
+				if slot != apply.AllSlots {
+					to = byNumber[s.placement.Of(byte(slot)):][:1]
+				}
+				for _, x := range to {
+					if x != nil && e.GetIndex() > x.applied {
+						x.effects = append(x.effects, effect)
+					}
+				}
+			})
+			if err != nil {
+				return fmt.Errorf("read entry %d: %w", e.GetIndex(), err)
+			}
+		}
+		var all errgroup.Group
+		all.SetLimit(atOnce)
+		for _, x := range copies {
+			if len(x.effects) > 0 || at.Index == upto && x.applied < upto { // The last batch stores the schemas in any case.
+				all.Go(func() error { return x.apply(schemas, at) })
+			}
+		}
+		return all.Wait()
+	}))
+}
+
+func (x *openCopy) apply(schemas apply.Schemas, at ident.EntryID) error {
+	if err := x.copy.Apply(x.effects, schemas, at); err != nil {
+		return fmt.Errorf("shard %d: %w", x.number, err)
+	}
+	clear(x.effects) // they keep their entries in memory
+	x.effects, x.applied = x.effects[:0], at.Index
+	return nil
 }

@@ -1,0 +1,120 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// Location is where the data for a target is in a store.
+type Location struct {
+	// Plan has no segments if the target is a full backup.
+	Plan
+	// Target is the one that was asked for, except that a number which begins no id has become an index.
+	Target Target
+	// Backups and Log have all that the store had, in the order of backup.Scan and of List. They are empty if the target is a
+	// full backup.
+	Backups []backup.Backup
+	Log     []Segment
+}
+
+// GapError reports that a store lacks the log entries in (After, Last], although it has later ones.
+type GapError struct {
+	History     string
+	After, Last uint64
+}
+
+func (e *GapError) Error() string {
+	return fmt.Sprintf("%s/%s lacks the segment with the entries %d to %d", directory, e.History, e.After+1, e.Last)
+}
+
+// GapAfter returns the first gap that follows index after in a history; nil: the log ends there, or goes on. segments must be
+// in the order of List.
+func GapAfter(segments []Segment, history string, after uint64) *GapError {
+	i := slices.IndexFunc(segments, func(s Segment) bool { return s.History == history && s.Last > after })
+	if i < 0 || segments[i].After <= after {
+		return nil
+	}
+	return &GapError{History: history, After: after, Last: segments[i].After}
+}
+
+// Locate finds a target in a store. It reads the descriptions and the names of the segments. Errors: those of backup.Find; an
+// *UncoveredError, together with a *GapError if a missing segment is the cause. Latest is refused if the store has data that is
+// newer than what can be restored.
+func Locate(ctx context.Context, from backup.Store, t Target) (Location, error) {
+	if t.NeedsLog() {
+		return locateInLog(ctx, from, t)
+	}
+	b, err := backup.Find(ctx, from, t.ID)
+	index, notNumber := strconv.ParseUint(t.ID, 10, 64)
+	if _, none := errors.AsType[*backup.NotFoundError](err); !none || notNumber != nil || t.ID[0] == '0' {
+		return Location{Plan: Plan{Backup: b}, Target: t}, err
+	}
+	l, errLog := locateInLog(ctx, from, Target{Index: index})
+	if errLog != nil {
+		return Location{}, fmt.Errorf("%w; and %w", err, errLog)
+	}
+	if slices.ContainsFunc(l.Backups, func(b backup.Backup) bool { return strings.HasPrefix(b.ID, t.ID) }) { // several ids begin with it
+		return Location{}, err
+	}
+	return l, nil
+}
+
+func locateInLog(ctx context.Context, from backup.Store, t Target) (Location, error) {
+	// The log is listed first, because a full backup is saved before the segments that continue it.
+	log, err := List(ctx, from)
+	if err != nil {
+		return Location{}, err
+	}
+	c, err := backup.Scan(ctx, from)
+	if err != nil {
+		return Location{}, err
+	}
+	p, err := chooseWhole(c, log, t)
+	return Location{Plan: p, Target: t, Backups: c.Backups, Log: log}, err
+}
+
+// chooseWhole is Choose, with an error that says what is damaged or missing.
+func chooseWhole(c backup.Catalog, log []Segment, t Target) (Plan, error) {
+	p, err := Choose(c.Backups, log, t)
+	if err == nil && t.Latest && (len(c.Damaged) > 0 || slices.ContainsFunc(log, p.lacks)) {
+		err = &UncoveredError{Target: t, Ranges: Ranges(c.Backups, log)}
+	}
+	if err == nil {
+		return p, nil
+	}
+	if len(c.Damaged) > 0 {
+		err = fmt.Errorf("%w; the description of a backup is damaged: %w", err, &c.Damaged[0])
+	}
+	for _, b := range c.Backups { // the newest one that precedes the target
+		p, _ := Continue(b, log)
+		if b.Index > t.Index && t.Index > 0 || p.Range.From.After(t.Moment) && !t.Moment.IsZero() {
+			continue
+		}
+		if gap := GapAfter(log, b.History, p.Range.LastIndex); gap != nil {
+			err = fmt.Errorf("%w; %w", err, gap)
+		}
+		break
+	}
+	return Plan{}, err
+}
+
+// lacks reports whether a segment goes beyond the end of the plan.
+func (p Plan) lacks(s Segment) bool {
+	if s.History == p.Range.History {
+		return s.Last > p.Range.LastIndex
+	}
+	return s.Until.After(p.end())
+}
+
+// Further returns the range that continues the full backup b; false: the store has no later entry that can be restored.
+func Further(ctx context.Context, from backup.Store, b backup.Backup) (Range, bool, error) {
+	log, err := List(ctx, from)
+	p, _ := Continue(b, log)
+	return p.Range, p.Range.LastIndex > b.Index, err
+}
