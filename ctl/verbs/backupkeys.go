@@ -40,9 +40,7 @@ func (k *backupKeys) addIdentity(cmd *cobra.Command) *cobra.Command {
 
 // flagFiles lets the shell complete a flag with the names of files.
 func flagFiles(cmd *cobra.Command, flag string) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)); err != nil {
-		panic(err) // The flag was just defined.
-	}
+	completeFlag(cmd, flag, cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault))
 }
 
 // recipients returns those of the flags, or else those of the context if inherit is set; nil: none are named.

@@ -20,6 +20,9 @@ var ErrEncrypted = errors.New("the backup store is encrypted, and members have n
 // which the daemon does not link.
 type Encrypting interface {
 	Store
+	// Prepare does what the first Put would do first, which takes several calls: it finds out whether the store is
+	// encrypted, and if write is set, makes it so where that is asked for.
+	Prepare(ctx context.Context, write bool) error
 	// Check reads the file name, which should have the contents of f, and returns a *DamagedError if it is not sound.
 	// False: the store is not encrypted, and nothing was read.
 	Check(ctx context.Context, name string, f api.SnapshotFile) (bool, error)

@@ -48,8 +48,10 @@ var errCall = errors.New("the call failed")
 
 func (p process) call(verb, name string, effect func()) error {
 	// The fate of a call depends neither on the order of goroutines nor on the random names of locks.
-	if strings.HasPrefix(name, "locks/") {
+	if strings.Contains(name, "locks/") {
 		name = "locks/"
+	} else if strings.Contains(name, "backups/") && !descriptionPattern.MatchString(strings.TrimPrefix(name, "encrypted/")) {
+		name = "backups/" // nor on the keys of an encrypted store
 	}
 	h := fnv.New64a()
 	_, _ = fmt.Fprint(h, verb, name, time.Now().UnixNano())
@@ -126,17 +128,18 @@ func TestStore_CommandsDoNotHarmEachOther(t *testing.T) {
 	t.Parallel()
 	checked := 0
 	for seed := range uint64(40) {
-		synctest.Test(t, func(t *testing.T) { checked += interleave(t, seed) })
+		synctest.Test(t, func(t *testing.T) { checked += Interleave(t, seed, "", func(s Store) Store { return s }) })
 	}
 	if checked < 100 {
 		t.Errorf("only %d backups were checked", checked)
 	}
 }
 
-// interleave runs commands on one store for some days, and returns how many backups it has checked.
-func interleave(t *testing.T, seed uint64) (checked int) {
+// Interleave runs commands on one store for some days, and returns how many backups it has checked. Each command reaches the
+// store through open, which keeps its files below prefix.
+func Interleave(t *testing.T, seed uint64, prefix string, open func(Store) Store) (checked int) {
 	r, ctx, m := rand.New(rand.NewPCG(seed, 0)), t.Context(), newMemory()
-	sound := process{memory: m}
+	sound := open(process{memory: m})
 	f := files{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5", "f": "6"}
 	var id byte
 	for range 4 {
@@ -162,21 +165,21 @@ func interleave(t *testing.T, seed uint64) (checked int) {
 				var err error
 				switch kind {
 				case 0, 1:
-					_, err = Prune(ctx, p, keep, time.Now(), false)
+					_, err = Prune(ctx, open(p), keep, time.Now(), false)
 				case 2:
-					from := process{memory: newMemory()}
+					from := open(process{memory: newMemory()})
 					if b, err = Save(ctx, from, s, f, time.Now(), quiet); err == nil {
-						b, err = Copy(ctx, p, from, b, quiet)
+						b, err = Copy(ctx, open(p), from, b, quiet)
 					}
 				default:
-					b, err = Save(ctx, p, s, f, time.Now(), quiet)
+					b, err = Save(ctx, open(p), s, f, time.Now(), quiet)
 				}
 				if err != nil && p.failOneIn == 0 && p.killedAt.IsZero() && p.pausedAt.IsZero() {
 					t.Errorf("seed %d: a command without faults failed: %v", seed, err)
 				}
 				m.mu.Lock()
 				defer m.mu.Unlock()
-				if name := "backups/" + b.ID + ".json"; err == nil && m.files[name].data != nil {
+				if name := prefix + "backups/" + b.ID + ".json"; err == nil && m.files[name].data != nil {
 					m.saved[name] = b
 				}
 			})
@@ -199,11 +202,14 @@ func interleave(t *testing.T, seed uint64) (checked int) {
 		t.Errorf("seed %d: all backups were pruned", seed)
 	}
 	for _, b := range all {
-		delete(m.files, "backups/"+b.ID+".json")
+		delete(m.files, prefix+"backups/"+b.ID+".json")
 		for _, f := range b.Files {
-			delete(m.files, objectName(f.Sum))
+			delete(m.files, prefix+objectName(f.Sum))
 		}
 	}
+	maps.DeleteFunc(m.files, func(name string, _ memoryFile) bool {
+		return strings.HasPrefix(name, EncryptedMarker) || strings.HasPrefix(name, prefix+"backups/recipients-")
+	})
 	if len(m.files) > 0 {
 		t.Errorf("seed %d: left: %v", seed, slices.Sorted(maps.Keys(m.files)))
 	}

@@ -55,6 +55,11 @@ type lock struct {
 
 // acquire writes a lock of a kind, lockWrite or lockPrune.
 func acquire(ctx context.Context, s Store, kind string, text []byte) (*lock, error) {
+	if e, ok := s.(Encrypting); ok { // This must not use up the time for which the lock is valid.
+		if err := e.Prepare(ctx, kind != lockPrune); err != nil {
+			return nil, err
+		}
+	}
 	renewing, stop := context.WithCancel(ctx)
 	l := &lock{store: s, name: kind + rand.Text(), stop: stop, renewed: time.Now()}
 	put := func(ctx context.Context) error { return s.Put(ctx, l.name, bytes.NewReader(text), int64(len(text))) }

@@ -157,6 +157,19 @@ func (m *mode) encrypts(name string) bool {
 	return m.recipients != nil && !strings.HasPrefix(name, "backups/") && !strings.HasPrefix(name, "locks/")
 }
 
+// Prepare implements backup.Encrypting.
+func (s *Store) Prepare(ctx context.Context, write bool) error {
+	m, err := s.resolve(ctx)
+	if err != nil || !write || m.recipients == nil || m.settled.Load() {
+		return err
+	}
+	if err := mark(ctx, s.root, m); err != nil {
+		return fmt.Errorf("mark the backup store as encrypted: %w", err)
+	}
+	m.settled.Store(true)
+	return nil
+}
+
 // Put implements backup.Store.
 func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) error {
 	m, err := s.resolve(ctx)
@@ -178,10 +191,9 @@ func (s *Store) put(ctx context.Context, m *mode, name string, r io.Reader, size
 	case m.settled.Load() || strings.HasPrefix(name, "locks/prune-"): // A prune must work on a full disk.
 		return m.files.Put(ctx, name, r, size)
 	case m.recipients != nil:
-		if err := mark(ctx, s.root, m); err != nil {
-			return fmt.Errorf("mark the backup store as encrypted: %w", err)
+		if err := s.Prepare(ctx, true); err != nil {
+			return err
 		}
-		m.settled.Store(true)
 		return m.files.Put(ctx, name, r, size)
 	}
 	// The store was empty, so another command may have encrypted it since. See mark for the order.

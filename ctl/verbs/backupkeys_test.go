@@ -1,0 +1,61 @@
+package verbs_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+)
+
+func TestBackup_Encrypted(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	names := []string{"PLAIN", storedBackup(t), "DIR", dir}
+	for _, name := range []string{"A", "B"} {
+		key, err := age.GenerateX25519Identity()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for file, text := range map[string]string{name + ".key": key.String(), name + ".pub": key.Recipient().String()} {
+			if err := os.WriteFile(filepath.Join(dir, file), []byte("# a comment\n"+text+"\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		names = append(names, "PUB_"+name, key.Recipient().String(), "SECRET_"+name, key.String())
+	}
+	expand := strings.NewReplacer(names...).Replace
+	for _, c := range []struct {
+		args string
+		exit int
+		says string
+	}{
+		{"backup copy PLAIN DIR/a --recipient PUB_A", 0, "encrypted for 1 recipient"},
+		{"backup copy PLAIN DIR/a", 0, "0 B of it new"},
+		{"backup list DIR/a", 0, "01010101"},
+		{"backup prune DIR/a --keep 1", 0, "0 backups"},
+		{"backup verify DIR/a", 0, "checked by the sums of their ciphertext"},
+		{"backup verify DIR/a --identity DIR/A.key", 0, "checked by decrypting"},
+		{"backup verify DIR/a --identity DIR/B.key", 1, "encrypted for PUB_A"},
+		{"backup copy DIR/a PLAIN", 1, "encrypted for PUB_A; pass --identity"},
+		{"drill run restore --backup DIR/a", 1, "encrypted for PUB_A; pass --identity"},
+		{"backup copy PLAIN DIR/a --recipient PUB_B", 1, "not for PUB_B"},
+		{"backup copy DIR/a DIR/mirror", 0, "encrypted for 1 recipient"},
+		{"backup copy DIR/mirror DIR/both --identity DIR/A.key --recipient PUB_A --recipients-file DIR/B.pub", 0, "encrypted for 2 recipients"},
+		{"backup copy DIR/both DIR/restore --identity DIR/B.key", 0, "3 B of it new"},
+		{"backup copy DIR/restore PLAIN", 0, "0 B of it new"},
+		{"backup save DIR/x --recipient=", 64, "a recipient is empty"},
+		{"backup save DIR/x --recipient age1typo", 64, `"age1typo" is not a public key`},
+		{"backup save DIR/x --recipient SECRET_A", 64, "is a secret key"},
+		{"backup save DIR/x --recipients-file DIR/A.key", 64, "is a secret key"},
+		{"backup verify DIR/a --identity SECRET_A", 64, "expected the name of a file"},
+		{"backup verify DIR/a --identity DIR/A.pub", 64, "is not an identity file"},
+	} {
+		exit, out, errs := run(t, []string{dead(t)}, strings.Fields(expand(c.args))...)
+		said := strings.Join(strings.Fields(out+errs), " ")
+		if exit != c.exit || !strings.Contains(said, expand(c.says)) || strings.Contains(said, "AGE-SECRET-KEY") {
+			t.Errorf("tidalctl %s: exit %d, want %d and %q\n%s%s", c.args, exit, c.exit, c.says, out, errs)
+		}
+	}
+}
