@@ -12,6 +12,10 @@ spec:
         - name: fetch
           image: tidal
           command: [/usr/bin/tidalctl, backup, copy, "s3://your-bucket/tidal@7c1f20aa", /restore]
+          # For an encrypted store, enable this line and the two that name the volume "identity", after
+          #   kubectl -n tidal create secret generic tidal-backup-identity --from-file=identity=backup.key
+          # Only this container gets the key. Delete the Secret once the cluster runs.
+          # args: [--identity, /identity/identity]
           envFrom:
             - secretRef: {name: tidal-backup}
           resources:
@@ -23,6 +27,7 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: restore, mountPath: /restore}
+            # - {name: identity, mountPath: /identity, readOnly: true}
       containers:
         - name: tidald
           env:
@@ -30,6 +35,7 @@ spec:
           volumeMounts:
             - {name: restore, mountPath: /restore}
       volumes:
+        # - {name: identity, secret: {secretName: tidal-backup-identity}}
         - name: restore   # deleted with the pod
           ephemeral:
             volumeClaimTemplate:
