@@ -167,6 +167,9 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 	if err != nil {
 		return nil, &RestoreError{Place: place, Err: err}
 	}
+	if len(b.MissingShards) > 0 {
+		d.log.Warn("the backup is PARTIAL: the shards that it lacks begin EMPTY, and their items must be written again", "backup", place, "missing_shards", b.MissingShards)
+	}
 	b.ShardCopies = d.opts.Config.Shards.Copies
 	b.Announce(d.log)
 	return b, nil

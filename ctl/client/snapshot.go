@@ -52,6 +52,15 @@ func (e *SnapshotError) Unwrap() error { return e.Err }
 // Snapshot has a member make a snapshot of its state, a follower if one responds, and returns what reads its files. It
 // contains everything that was acknowledged before the call. A member that stops responding is given up for the next one.
 func (c *Client) Snapshot(ctx context.Context) (*SnapshotReader, error) {
+	return c.snapshot(ctx, false)
+}
+
+// PartialSnapshot is Snapshot, but leaves out the shards of which no member makes a snapshot. backup.MissingShards names them.
+func (c *Client) PartialSnapshot(ctx context.Context) (*SnapshotReader, error) {
+	return c.snapshot(ctx, true)
+}
+
+func (c *Client) snapshot(ctx context.Context, partial bool) (*SnapshotReader, error) {
 	s, _, err := c.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -62,7 +71,7 @@ func (c *Client) Snapshot(ctx context.Context) (*SnapshotReader, error) {
 	}
 	slices.SortStableFunc(places, func(a, b Place) int { return snapshotRank(s, a) - snapshotRank(s, b) })
 	if len(s.Shards) > 0 {
-		return c.snapshotInParts(ctx, places, s.Shards)
+		return c.snapshotInParts(ctx, places, s.Shards, partial)
 	}
 	return c.snapshotOf(ctx, places, "", nil)
 }

@@ -17,7 +17,7 @@ const partsAttempts = 3
 
 // snapshotInParts is Snapshot for a cluster with shards, see backup.Join. The member that makes the snapshot of the replicated
 // state keeps the log after it, for as long as it offers that snapshot.
-func (c *Client) snapshotInParts(ctx context.Context, places []Place, shards []api.Shard) (*SnapshotReader, error) {
+func (c *Client) snapshotInParts(ctx context.Context, places []Place, shards []api.Shard, partial bool) (*SnapshotReader, error) {
 	for attempt := 1; ; attempt++ {
 		state, err := c.snapshotOf(ctx, places, backup.PartState, nil)
 		if err != nil {
@@ -32,6 +32,13 @@ func (c *Client) snapshotInParts(ctx context.Context, places []Place, shards []a
 			})
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
+			}
+			if p, refused := errors.AsType[*ProblemError](err); refused && refusesCaller(p.Problem) {
+				return nil, p
+			}
+			if err != nil && partial {
+				copies = append(copies, api.Snapshot{})
+				continue
 			}
 			if e, ok := errors.AsType[*UnreachableError](err); ok && e.Member != "" { // the shard is available, but not from here
 				return nil, e

@@ -28,7 +28,8 @@ type backupOptions struct {
 	Yes    bool
 	DryRun bool
 
-	Keys backupKeys
+	Keys    backupKeys
+	Partial bool
 
 	Override []string // checks
 }
@@ -110,7 +111,7 @@ func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog,
 		return nil, backup.Catalog{}, err
 	}
 	c, err := backup.Scan(ctx, store)
-	if err == nil && len(c.Backups)+len(c.Damaged) == 0 {
+	if err == nil && len(c.All())+len(c.Damaged) == 0 {
 		err = &ctl.NotFoundError{Kind: "backup store", Name: o.Store, Try: []string{"tidalctl backup save " + words.Quote(o.Store)}}
 	}
 	return store, c, err

@@ -40,11 +40,11 @@ func runBackupList(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
-	if len(c.Backups) == 0 {
+	if len(c.All()) == 0 {
 		return output.Document{}, &c.Damaged[0]
 	}
 	o.noteDamage(c)
-	return backupsDocument(c.Backups), nil
+	return backupsDocument(c.All()), nil
 }
 
 func backupsDocument(all []backup.Backup) output.Document {
@@ -53,6 +53,6 @@ func backupsDocument(all []backup.Backup) output.Document {
 		for _, b := range all {
 			t.Rows = append(t.Rows, []string{b.Short(), b.TakenAt.Truncate(time.Second).Format(time.RFC3339), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), b.Version})
 		}
-		return output.View{Sections: []output.Section{t}}
+		return output.View{Sections: []output.Section{t}, Notes: partialNotes(all)}
 	}}
 }

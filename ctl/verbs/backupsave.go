@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -28,7 +31,9 @@ a follower, which gives way to the writes of clients. If the command is interrup
 next one continues: files that were copied are not copied again. A file that the store
 has already is read and checked, and replaced if it is damaged.
 
-Each shard comes from a member that has a copy of it. If none responds, no backup is saved.
+Each shard comes from a member that has a copy of it. If none responds, no backup is saved,
+unless --partial is given: then the rest is saved, and the exit code is 3. A partial backup
+never takes the place of a whole one, and is restored only by its id.
 
 A store is for one cluster. The command refuses a store whose newest backup is of another
 one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
@@ -39,6 +44,7 @@ store of the old one.`,
 		RunE:        o.run("no backup was saved", runBackupSave),
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
+	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
 	flagWords(cmd, "override", otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
 	return withPreview(f, o.Keys.addRecipients(cmd), o.previewSave)
@@ -58,7 +64,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	var done int64
 	saver := o.saver(store, &done)
 	for copied := int64(-1); ; {
-		s, err := c.Snapshot(ctx)
+		s, err := o.snapshot(ctx, c)
 		if err != nil {
 			return output.Document{}, err
 		}
@@ -76,7 +82,45 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
 		copied = done
 	}
-	return backupDocument(b, time.Since(start)), nil
+	d := backupDocument(b, time.Since(start))
+	if len(b.MissingShards) > 0 {
+		d.Exit = ctl.ExitPartial
+	}
+	return d, nil
+}
+
+// snapshot has the members make the snapshot that is saved.
+func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client.SnapshotReader, error) {
+	if o.Partial {
+		return c.PartialSnapshot(ctx)
+	}
+	s, err := c.Snapshot(ctx)
+	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == api.CodeShardUnavailable {
+		p.Problem.Detail += "; --partial saves the rest"
+	}
+	return s, err
+}
+
+// lacks says which shards a partial backup lacks; empty: it is whole.
+func lacks(b backup.Backup) string {
+	if len(b.MissingShards) == 0 {
+		return ""
+	}
+	what := "PARTIAL: without shard "
+	if len(b.MissingShards) > 1 {
+		what = "PARTIAL: without the shards "
+	}
+	return what + strings.Join(namesOf(b.MissingShards, strconv.Itoa), ", ")
+}
+
+// partialNotes has a line for each partial backup among all.
+func partialNotes(all []backup.Backup) (notes []string) {
+	for _, b := range all {
+		if what := lacks(b); what != "" {
+			notes = append(notes, b.Short()+" is "+what)
+		}
+	}
+	return notes
 }
 
 // otherCluster is the check that a store has no newer backup of another cluster.
@@ -86,7 +130,7 @@ const otherCluster = "other_cluster"
 // "backup prune" then leave out.
 func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id string) error {
 	c, err := backup.Scan(ctx, store)
-	all := c.Backups
+	all := c.All()
 	if err != nil || len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
 		return nil // a store that cannot be read at all is an error of what follows
 	}
@@ -114,6 +158,9 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 		}
 		if len(b.Repaired) > 0 {
 			checked += "; " + count(len(b.Repaired), "damaged file") + " repaired"
+		}
+		if len(b.MissingShards) > 0 {
+			checked += "; " + lacks(b.Backup)
 		}
 		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  %s", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), age(b.TookMS), checked)}
 	}}

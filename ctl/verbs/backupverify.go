@@ -62,12 +62,12 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 			c = backup.Catalog{Backups: []backup.Backup{one}}
 		}
 	}
-	out := verifiedBackups{Backups: len(c.Backups) + len(c.Damaged), Damaged: []damagedFile{}}
+	out := verifiedBackups{Backups: len(c.All()) + len(c.Damaged), Damaged: []damagedFile{}}
 	for _, d := range c.Damaged {
 		out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail, []string{strings.TrimSuffix(path.Base(d.Name), ".json")}})
 	}
 	var done int64
-	damaged, err := backup.Verify(ctx, store, c.Backups, o.progress(&done))
+	damaged, err := backup.Verify(ctx, store, c.All(), o.progress(&done))
 	if err == nil && len(damaged) > 0 {
 		c, err = backup.Scan(ctx, store) // A file may spoil other backups too, or have been pruned with its own meanwhile.
 	}
@@ -75,7 +75,7 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 		return output.Document{}, err
 	}
 	for _, d := range damaged {
-		if spoiled := d.Spoils(c.Backups); len(spoiled) > 0 {
+		if spoiled := d.Spoils(c.All()); len(spoiled) > 0 {
 			out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail, spoiled})
 		} else if o.ID != "" {
 			return output.Document{}, fmt.Errorf("backup %s was pruned while it was read", o.ID)

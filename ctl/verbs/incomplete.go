@@ -11,6 +11,10 @@ import (
 // missingFrom returns what the value of a document lacks, one reason a line.
 func missingFrom(value any) (reasons []string) {
 	switch v := value.(type) {
+	case savedBackup:
+		for _, n := range v.MissingShards {
+			reasons = append(reasons, fmt.Sprintf("shard %d was unavailable, so the backup lacks its items", n))
+		}
 	case api.SearchAnswer:
 		for _, s := range v.UnavailableShards {
 			reason := fmt.Sprintf("shard %d did not respond, so its items are missing", s.Shard)

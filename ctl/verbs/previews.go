@@ -178,7 +178,7 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	checks := []api.Check{leader, passed("store", "%s can be read, and has %s", o.Store, count(len(has), "file"))}
 	for _, shard := range s.Shards {
 		if !slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady }) {
-			checks = append(checks, api.Check{Code: "shards", Detail: fmt.Sprintf("no copy of shard %d is ready", shard.Shard)})
+			checks = append(checks, api.Check{Code: "shards", OK: o.Partial, Detail: fmt.Sprintf("no copy of shard %d is ready; --partial saves the rest", shard.Shard)})
 		}
 	}
 	return withEffect(checks, allPass(checks), "a backup would be saved in %s; only files that it lacks would be copied", o.Store), nil

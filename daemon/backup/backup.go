@@ -54,6 +54,8 @@ type Backup struct {
 	TakenAt time.Time `json:"taken_at"`
 	// NewBytes is the size of the files that no earlier backup had.
 	NewBytes int64 `json:"new_bytes"`
+	// MissingShards has the shards that a partial backup lacks.
+	MissingShards []int `json:"missing_shards,omitempty"`
 }
 
 // Entry is a file in a store.
@@ -217,8 +219,10 @@ func check(s api.Snapshot) error {
 
 // Catalog is what the descriptions in a store say.
 type Catalog struct {
-	// Backups has those with a sound description, the newest first.
+	// Backups has the whole ones with a sound description, the newest first.
 	Backups []Backup
+	// Partial has those that lack shards, likewise.
+	Partial []Backup
 	// Damaged has the descriptions that cannot be understood.
 	Damaged []DamagedError
 
@@ -226,7 +230,7 @@ type Catalog struct {
 	named []string
 }
 
-// List returns the backups of a store, the newest first. If descriptions are damaged, it returns the other backups
+// List returns the whole backups of a store, the newest first. If descriptions are damaged, it returns the other backups
 // together with a *DamagedError for the first of them.
 func List(ctx context.Context, s Store) ([]Backup, error) {
 	c, err := Scan(ctx, s)
@@ -275,6 +279,7 @@ func Scan(ctx context.Context, s Store) (Catalog, error) {
 	})
 	// A description that somebody has copied is still one backup.
 	c.Backups = slices.CompactFunc(c.Backups, func(a, b Backup) bool { return a.ID == b.ID })
+	c.setPartialApart()
 	return c, nil
 }
 
@@ -307,7 +312,7 @@ func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("%q matches several backups: %s", e.ID, strings.Join(e.Has, ", "))
 }
 
-// Find returns the backup whose id begins with id; empty: the newest. A *DamagedError reports that a damaged description
+// Find returns the backup whose id begins with id; empty: the newest whole one. A *DamagedError reports that a damaged description
 // may be the one that is meant. Without an id any may be, because its time is unknown.
 func Find(ctx context.Context, s Store, id string) (Backup, error) {
 	c, err := Scan(ctx, s)
@@ -326,8 +331,11 @@ func Find(ctx context.Context, s Store, id string) (Backup, error) {
 	if id == "" && len(all) > 0 {
 		return all[0], nil
 	}
+	if id == "" && len(c.Partial) > 0 {
+		return Backup{}, fmt.Errorf("the store has only partial backups, which lack shards, so name one: the newest is %s", c.Partial[0].Short())
+	}
 	var has []string
-	match := slices.DeleteFunc(slices.Clone(all), func(b Backup) bool {
+	match := slices.DeleteFunc(c.All(), func(b Backup) bool {
 		has = append(has, b.Short())
 		return !strings.HasPrefix(b.ID, id)
 	})

@@ -14,7 +14,7 @@ const checksumField = "checksum"
 
 // encodeDescription returns the file that describes b.
 func encodeDescription(b Backup) ([]byte, error) {
-	text, err := json.Marshal(b)
+	text, err := json.Marshal(descriptionOf(b))
 	if err != nil {
 		return nil, err
 	}
@@ -23,14 +23,14 @@ func encodeDescription(b Backup) ([]byte, error) {
 		return nil, err
 	}
 	return json.MarshalIndent(struct {
-		Backup
+		description
 		Checksum string `json:"checksum"`
-	}{b, sum}, "", "  ")
+	}{descriptionOf(b), sum}, "", "  ")
 }
 
 // decodeDescription returns the backup that a file describes, or what is wrong with it.
 func decodeDescription(text []byte) (Backup, error) {
-	var b Backup
+	var b description
 	if err := json.Unmarshal(text, &b); err != nil {
 		return Backup{}, err
 	}
@@ -41,7 +41,7 @@ func decodeDescription(text []byte) (Backup, error) {
 	if err == nil && stated != nil && stated != sum {
 		err = fmt.Errorf("its checksum is %s, not %.64q", sum, fmt.Sprint(stated))
 	}
-	return b, err
+	return b.backup(), err
 }
 
 // sumOfFields returns the checksum that a description should have, and the one that it states, or nil. The sum is over compact

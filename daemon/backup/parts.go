@@ -50,8 +50,8 @@ func (b Backup) Part(name string) (files []api.SnapshotFile) {
 	return files
 }
 
-// Join makes one snapshot of the parts; shards has shard N at N-1. They must be of one term: a recovery between two of
-// them, after which the same indexes mean other entries, begins another one.
+// Join makes one snapshot of the parts; shards has shard N at N-1, or the zero Snapshot to leave it out. They must be of one
+// term: a recovery between two of them, after which the same indexes mean other entries, begins another one.
 func Join(state api.Snapshot, shards []api.Snapshot, log api.Snapshot) (api.Snapshot, error) {
 	// The log is first, because a member keeps it for the shortest time.
 	names, parts := []string{PartLog, PartState}, append([]api.Snapshot{log, state}, shards...)
@@ -63,6 +63,9 @@ func Join(state api.Snapshot, shards []api.Snapshot, log api.Snapshot) (api.Snap
 	var ids []byte
 	for i, p := range parts {
 		switch {
+		case p.ClusterID == "" && len(p.Files) == 0 && strings.HasPrefix(names[i], PartShard):
+			all.Files, ids = append(all.Files, missingFile(names[i])), append(ids, names[i]...)
+			continue
 		case p.ClusterID != state.ClusterID:
 			return api.Snapshot{}, fmt.Errorf("%s is of cluster %s, and the state of cluster %s", names[i], p.ClusterID, state.ClusterID)
 		case p.Term != state.Term:

@@ -65,7 +65,9 @@ func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pru
 	if err != nil {
 		return Pruned{}, err
 	}
-	old, unused := expendable(c.Backups, keep, has, append(spared, c.named...))
+	partial, needed := c.expendablePartial(keep, has)
+	old, unused := expendable(c.Backups, keep, has, slices.Concat(spared, c.named, needed))
+	old = append(old, partial...)
 
 	var out Pruned
 	var removed []string

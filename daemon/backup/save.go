@@ -74,7 +74,7 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 	if err := l.awaitPrunes(ctx, v.Waiting); err != nil {
 		return Saved{}, err
 	}
-	out := Saved{Backup: Backup{Snapshot: s, TakenAt: now.UTC().Truncate(time.Millisecond)}}
+	out := Saved{Backup: Backup{Snapshot: s, TakenAt: now.UTC().Truncate(time.Millisecond), MissingShards: MissingShards(s)}}
 	if err := v.store(ctx, from, files, &out); err != nil {
 		return Saved{}, err
 	}

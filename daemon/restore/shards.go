@@ -76,8 +76,11 @@ type shards struct {
 }
 
 // beginsEmpty reports whether a shard is made from the log alone, and not from its copy in the full backup. That is so if it was
-// created or reset since.
+// created or reset since. One that a partial backup lacks stays empty.
 func (s shards) beginsEmpty(number int, log *slog.Logger) (bool, error) {
+	if slices.Contains(s.from.MissingShards, number) {
+		return true, nil
+	}
 	begin := s.placement.Shards[number-1].Begin()
 	copied := len(s.from.Part(shardPart(number))) > 0
 	if copied && s.saved.Version > 0 && s.saved.Shards[number-1].Begin() == begin {
@@ -167,6 +170,9 @@ func (s shards) open(ctx context.Context, o state.Options, number int, empty boo
 		return nil, err
 	}
 	at := state.Position{Applied: s.placement.Shards[number-1].Begin(), Conf: s.at.Conf}
+	if slices.Contains(s.from.MissingShards, number) {
+		at.Applied = s.replicated.Position().Applied
+	}
 	if err := state.Create(o, at, func(*state.Batch) error { return nil }); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,92 @@
+package backup
+
+import (
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A partial backup lacks shards that were unavailable. It has an empty file for each of them, missing.shard-3, because the
+// names of the files survive a copy by any version.
+//
+// Version 0.1.0 knows no partial backups, and would prune whole ones in their favour. So the description has its time in
+// partial_at, and a taken_at of the year 1, which makes it the oldest backup for that version.
+const partMissing = "missing"
+
+// missingFile returns the file that stands for a part that is left out.
+func missingFile(part string) api.SnapshotFile {
+	sum := blake3.Sum256(nil)
+	return api.SnapshotFile{Name: partMissing + "." + part, Sum: hex.EncodeToString(sum[:])}
+}
+
+// MissingShards returns the numbers of the shards that a snapshot lacks; none if it is whole.
+func MissingShards(s api.Snapshot) (numbers []int) {
+	for _, f := range (Backup{Snapshot: s}).Part(partMissing) {
+		if n, ok := NumberOf(f.Name, PartShard); ok {
+			numbers = append(numbers, int(n))
+		}
+	}
+	return numbers
+}
+
+// description is a backup as its JSON file has it.
+type description struct {
+	Backup
+	PartialAt time.Time `json:"partial_at,omitzero"`
+}
+
+func descriptionOf(b Backup) description {
+	d := description{Backup: b}
+	if len(b.MissingShards) > 0 {
+		d.PartialAt, d.TakenAt = b.TakenAt, time.Time{}
+	}
+	return d
+}
+
+func (d description) backup() Backup {
+	if d.MissingShards = MissingShards(d.Snapshot); !d.PartialAt.IsZero() {
+		d.TakenAt = d.PartialAt
+	}
+	return d.Backup
+}
+
+// All returns the whole and the partial backups, the newest first.
+func (c Catalog) All() []Backup {
+	all := slices.Concat(c.Backups, c.Partial)
+	slices.SortStableFunc(all, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	return all
+}
+
+// setPartialApart moves the partial backups from c.Backups to c.Partial.
+func (c *Catalog) setPartialApart() {
+	c.Backups = slices.DeleteFunc(c.Backups, func(b Backup) bool {
+		if len(b.MissingShards) > 0 {
+			c.Partial = append(c.Partial, b)
+		}
+		return len(b.MissingShards) > 0
+	})
+}
+
+// expendablePartial returns the partial backups that keep newer backups of either kind replace, and the sums of the files of
+// the other partial ones.
+func (c Catalog) expendablePartial(keep int, has map[string]Entry) (old []Backup, needed []string) {
+	for _, b := range c.All() {
+		switch {
+		case len(b.MissingShards) == 0:
+		case keep <= 0:
+			old = append(old, b)
+		default:
+			for _, f := range b.Files {
+				needed = append(needed, f.Sum)
+			}
+		}
+		if complete(b, has) {
+			keep--
+		}
+	}
+	return old, needed
+}
