@@ -1,5 +1,5 @@
 // Command tidald is the daemon: one member of a cluster (serve), or a whole cluster on this machine
-// (dev). Its exit codes are those of tidalctl: 0 done, 1 failed, 5 not found, 12 damaged (wal verify, inspect),
+// (dev). Its exit codes are those of tidalctl: 0 done, 1 failed, 5 not found, 6 refused, 12 damaged (wal verify, inspect),
 // 64 usage, 78 configuration.
 package main
 
@@ -23,6 +23,7 @@ var version = buildinfo.Unreleased
 const (
 	exitFailed   = 1
 	exitNotFound = 5
+	exitRefused  = 6
 	exitDiffers  = 12
 	exitUsage    = 64
 	exitConfig   = 78
@@ -65,7 +66,7 @@ func newRoot() *cobra.Command {
 	root.Version = buildinfo.Read(version).Version
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(newServe(), newDev(), newConfig(), newWAL(), newInspect(), newVersion(), newDocs())
+	root.AddCommand(newServe(), newDev(), newConfig(), newWAL(), newInspect(), newRestoreShard(), newVersion(), newDocs())
 	return root
 }
 

@@ -7,7 +7,7 @@
 //
 // The copies of a new shard begin without data. Later, a member fetches a snapshot of another member's copy (fetch.go), and goes
 // on from there with its own log. If that log begins too late, or no copy is left to fetch, it replays the logs of other
-// members (replay.go). Meanwhile it is not ready (ready.go).
+// members (replay.go). Meanwhile it is not ready (ready.go). An operator can hand it a copy from a backup (restored.go).
 //
 // What it guarantees: a copy reflects exactly one index of the log. A copy that cannot continue, or that is damaged,
 // serves nothing, and its data is replaced only by a complete copy. A copy is deleted only when a placement that is newer
@@ -133,6 +133,8 @@ type Manager struct {
 	fetches fetches
 
 	newcomer newcomer
+	// offers has the shards of which a restored copy waits for the placement to name this member.
+	offers atomic.Pointer[[]int]
 
 	mu struct {
 		sync.RWMutex

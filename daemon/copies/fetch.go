@@ -93,6 +93,9 @@ func (f *fetches) round(ctx context.Context) {
 		return
 	}
 	blocked, failed := m.finish()
+	if err := m.serveDesk(ctx, r); err != nil {
+		failed = fmt.Errorf("look for restored copies: %w", err)
+	}
 	all := m.all()
 	lacking := slices.DeleteFunc(m.Placement().HeldBy(m.opts.Self()), func(n int) bool {
 		h := find(all, n)

@@ -13,17 +13,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// Reports returns how far the healthy copies of this member are. There are none while its replica is closed: they
+// Reports returns how far the healthy copies of this member are, and its offers. There are none while its replica is closed: they
 // cannot continue then.
 func (m *Manager) Reports() []peer.CopyReport {
-	all := m.all()
-	if len(all) == 0 {
+	all, reports := m.all(), m.offered()
+	if len(all)+len(reports) == 0 {
 		return nil
 	}
 	if _, err := m.opts.Replica(); err != nil {
 		return nil
 	}
-	var reports []peer.CopyReport
 	for _, h := range all {
 		if h.alive() {
 			var r peer.CopyReport

@@ -284,6 +284,9 @@ func (d *Dir) OutboxDir() string { return d.path.of(outboxName) }
 // ShardsDir is where the copies of shards are; it may not be there.
 func (d *Dir) ShardsDir() string { return d.path.of(shardsName) }
 
+// ShardsDirOf is Dir.ShardsDir for the data directory at path, which another process may have open.
+func ShardsDirOf(fs vfs.FS, path string) string { return paths{fs: fs, root: path}.of(shardsName) }
+
 // Member returns the identity as it is on the disk. Its slices are read-only.
 func (d *Dir) Member() Member {
 	d.mu.RLock()

@@ -97,7 +97,7 @@ func New(opts Options) *Coordinator {
 	c.observer = observer{opts: &c.opts, approved: &c.approved, pending: m.pending, seen: map[ident.MemberID]sighting{}}
 	c.leader = leader{
 		opts: &c.opts, requests: &c.requests, approved: &c.approved, observer: &c.observer, removals: &c.removals,
-		refused: m.refusedRosters, confirmed: c.confirmed, shards: shards{copies: opts.Copies.Holders, laggards: opts.Copies.Laggards, leaving: map[ident.MemberID]time.Time{}},
+		refused: m.refusedRosters, confirmed: c.confirmed, shards: shards{copies: opts.Copies.Holders, laggards: opts.Copies.Laggards, offers: opts.Copies.Offers, leaving: map[ident.MemberID]time.Time{}},
 	}
 	return c
 }

@@ -33,6 +33,8 @@ type Copies interface {
 	Holders(p shard.Placement, number int) []copies.Holder
 	// Laggards returns the members whose copies hold the log back for too long.
 	Laggards() []ident.MemberID
+	// Offers reports whether a member has a restored copy of a shard, and waits for the placement to name it.
+	Offers(member ident.MemberID, number int) bool
 	// LongestLog returns the earliest entry after which the log of a member that responds begins.
 	LongestLog(ctx context.Context) (ident.EntryID, error)
 }
@@ -128,6 +130,7 @@ type shards struct {
 	since     uint64          // the last entry that this member had applied when it found the placement
 	copies    func(p shard.Placement, number int) []copies.Holder
 	laggards  func() []ident.MemberID
+	offers    func(member ident.MemberID, number int) bool
 	// leaving are the members that are to be removed. Until then, their copies move to others.
 	leaving map[ident.MemberID]time.Time
 }
@@ -197,9 +200,24 @@ func (s *shards) next(v membership.View, first uint64) membership.Record {
 		})
 	}
 	if !changed {
-		return membership.Record{}
+		return s.acceptOffer(v)
 	}
 	return membership.Record{Placement: next.Encode(), Does: "copies of shards move"}
+}
+
+// acceptOffer returns the record that gives a shard without copies to a member that has restored it, or an empty one.
+func (s *shards) acceptOffer(v membership.View) membership.Record {
+	for i, x := range s.placement.Shards {
+		if len(s.respond(v, i+1)) > 0 {
+			continue
+		}
+		for _, m := range v.Roster.Members {
+			if m.Role == membership.RoleVoter && !slices.Contains(x.Members, m.ID) && s.offers(m.ID, i+1) {
+				return membership.Record{Placement: s.placement.With(i+1, m.ID).Encode(), Does: fmt.Sprintf("shard %d is restored on %s", i+1, m.Name)}
+			}
+		}
+	}
+	return membership.Record{}
 }
 
 // respond returns the healthy copies of a shard whose members respond.

@@ -160,6 +160,15 @@ func (p Placement) Next(target [][]ident.MemberID, ready func(number int, m iden
 	return next, changed
 }
 
+// With returns the placement after p in which a shard has a copy on one more member.
+func (p Placement) With(number int, m ident.MemberID) Placement {
+	p.Version++
+	p.Shards = slices.Clone(p.Shards)
+	s := &p.Shards[number-1]
+	s.Members = slices.Sorted(slices.Values(append(slices.Clip(s.Members), m)))
+	return p
+}
+
 // Rebuild returns the placement after p in which each shard for which lost is true gets a member of its target, unless it has
 // one already; false: there is nothing to change. The member makes its copy from the log.
 func (p Placement) Rebuild(target [][]ident.MemberID, lost func(number int) bool) (Placement, bool) {

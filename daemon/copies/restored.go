@@ -1,0 +1,228 @@
+package copies
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// A shard without copies can be made from a backup by another process on the machine of a running member. The two talk through
+// the directory of the copies, so neither needs the credentials of the other:
+//
+//	N.asked       the process asks about shard N
+//	N.answer      the member's reply
+//	N.restoring   the process works here
+//	N.restored    a complete copy, which the member takes over like a fetched one and continues from the logs
+//
+// If the placement does not name the member for the shard, it offers the copy to the leader, as a report without an index.
+// A member that starts removes all of these files.
+const (
+	asked     = ".asked"
+	answered  = ".answer"
+	restoring = ".restoring"
+	restored  = ".restored"
+
+	maxAnswerBytes = 1 << 20
+	// deskPoll is how often the process looks for the reply.
+	deskPoll = 50 * time.Millisecond
+)
+
+type answer struct {
+	Refusal string `json:",omitempty"`
+	Loss    shard.Loss
+}
+
+// serveDesk replies to questions, and takes over, offers or deletes restored copies.
+func (m *Manager) serveDesk(ctx context.Context, r Replica) error {
+	o, p := &m.opts, m.Placement()
+	if p.Version == 0 {
+		return nil
+	}
+	names, err := o.FS.List(o.Dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	var offers []int
+	for _, name := range names {
+		number, kind, _ := strings.Cut(name, ".")
+		n, other := strconv.Atoi(number)
+		switch {
+		case other != nil || n < 1:
+		case "."+kind == asked:
+			err = errors.Join(err, m.reply(ctx, r, n))
+		case "."+kind != restored:
+		case n > len(p.Shards) || m.responding(p, n) != 0:
+			o.Logger.Warn("restored copy of a shard deleted, because another copy responds", slog.Int("shard", n))
+			err = errors.Join(err, o.dropRestored(n))
+		case slices.Contains(p.Members(n), o.Self()):
+			o.Logger.Info("copy of a shard restored from a backup", slog.Int("shard", n))
+			err = errors.Join(err, o.FS.Rename(o.dir(n)+restored, o.dir(n)+received))
+		default:
+			offers = append(offers, n)
+		}
+	}
+	m.offers.Store(&offers)
+	return err
+}
+
+// dropRestored deletes a restored copy. It renames it first, so that no later round takes what is left of it for a copy.
+func (o *Options) dropRestored(n int) error {
+	temp := o.dir(n) + restored + beginning
+	if err := o.FS.RemoveAll(temp); err != nil {
+		return err
+	}
+	if err := o.FS.Rename(o.dir(n)+restored, temp); err != nil {
+		return err
+	}
+	return o.FS.RemoveAll(temp)
+}
+
+// responding returns a member with a sound copy of a shard; 0: none responds.
+func (k *known) responding(p shard.Placement, n int) ident.MemberID {
+	for _, h := range k.Holders(p, n) {
+		if !h.Late {
+			return h.Member
+		}
+	}
+	return 0
+}
+
+func (m *Manager) reply(ctx context.Context, r Replica, n int) error {
+	var a answer
+	var err error
+	if a.Loss, err = m.loss(ctx, r, n); err != nil {
+		a = answer{Refusal: err.Error()}
+	}
+	text, err := json.Marshal(a)
+	if err == nil {
+		err = durable.WriteFile(m.opts.FS, m.opts.dir(n)+answered, text)
+	}
+	return errors.Join(err, m.opts.FS.RemoveAll(m.opts.dir(n)+asked))
+}
+
+// loss describes a shard without copies, or returns why this member takes no restored copy of it.
+func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error) {
+	view := r.View()
+	p, errPlacement := apply.Placement(view)
+	roster, errRoster := apply.Roster(view)
+	if err := errors.Join(errPlacement, errRoster, view.Close()); err != nil {
+		return shard.Loss{}, err
+	}
+	if n > len(p.Shards) {
+		return shard.Loss{}, fmt.Errorf("there is no shard %d; the shards are numbered from 1 to %d", n, len(p.Shards))
+	}
+	if id := m.responding(p, n); id != 0 {
+		holder, _ := roster.Member(id)
+		return shard.Loss{}, fmt.Errorf("shard %d has a sound copy on %s, from which other members get theirs", n, holder.Name)
+	}
+	if me, _ := roster.Member(m.opts.Self()); me.Role != membership.RoleVoter {
+		return shard.Loss{}, errors.New("this member is no voter, and only voters hold copies")
+	}
+	base, err := m.LongestLog(ctx)
+	return shard.Loss{Number: n, Cluster: m.opts.Cluster().String(), History: roster.History.String(), Placement: p, LogAfter: base}, err
+}
+
+// offered returns the reports by which this member offers restored copies. No member takes them for those of a sound copy,
+// because they are before the first entry of every shard.
+func (m *Manager) offered() (reports []peer.CopyReport) {
+	if offers := m.offers.Load(); offers != nil {
+		for _, n := range *offers {
+			reports = append(reports, peer.CopyReport{Shard: n})
+		}
+	}
+	return reports
+}
+
+// Offers reports whether a member has a restored copy of a shard, and waits for the placement to name it.
+func (k *known) Offers(member ident.MemberID, number int) bool {
+	offer := func(r peer.CopyReport) bool { return r.Shard == number && r.Applied == 0 }
+	if member == k.self() {
+		return slices.ContainsFunc(k.own(), offer)
+	}
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	r := k.mu.peers[member]
+	return k.now().Sub(r.at) <= lateAfter && slices.ContainsFunc(r.copies, offer)
+}
+
+// Desk is where another process hands a restored copy of a shard to a running member. One process at a time may use it.
+type Desk struct {
+	FS    vfs.FS
+	Dir   string // as in Options
+	Shard int
+}
+
+func (d Desk) path(suffix string) string { return d.FS.PathJoin(d.Dir, strconv.Itoa(d.Shard)+suffix) }
+
+// WorkDir returns a directory in which the process may make the copy. The caller creates and removes it.
+func (d Desk) WorkDir() string { return d.path(restoring) }
+
+// RefusedError is the reason for which a member takes no restored copy.
+type RefusedError struct{ Reason string }
+
+func (e *RefusedError) Error() string { return e.Reason }
+
+// Ask waits until the member has said what a copy must fit. Errors: *RefusedError, the cause of ctx, those of the disk.
+func (d Desk) Ask(ctx context.Context) (_ shard.Loss, err error) {
+	tidy := func() error { return errors.Join(d.FS.RemoveAll(d.path(asked)), d.FS.RemoveAll(d.path(answered))) }
+	if err := tidy(); err != nil {
+		return shard.Loss{}, err
+	}
+	defer func() { err = errors.Join(err, tidy()) }()
+	if err := durable.WriteFile(d.FS, d.path(asked), nil); err != nil {
+		return shard.Loss{}, err
+	}
+	if err := d.awaitGone(ctx, asked); err != nil {
+		return shard.Loss{}, err
+	}
+	text, err := durable.ReadFile(d.FS, d.path(answered), maxAnswerBytes)
+	var a answer
+	if err == nil {
+		err = json.Unmarshal(text, &a)
+	}
+	if err == nil && a.Refusal != "" {
+		err = &RefusedError{a.Refusal}
+	}
+	return a.Loss, err
+}
+
+// HandOver gives the member the complete and durable copy in dir, and waits until it has taken it, or has deleted it because
+// another copy responds. After the cause of ctx, the member may still take it.
+func (d Desk) HandOver(ctx context.Context, dir string) error {
+	// A copy that an earlier process has left here is as good.
+	if err := d.FS.Rename(dir, d.path(restored)); err != nil && !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	return d.awaitGone(ctx, restored)
+}
+
+func (d Desk) awaitGone(ctx context.Context, suffix string) error {
+	for {
+		if _, err := d.FS.Stat(d.path(suffix)); errors.Is(err, os.ErrNotExist) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(deskPoll):
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// UnfitError says why a store cannot bring a lost shard back with all its writes.
+type UnfitError struct{ Reason string }
+
+func (e *UnfitError) Error() string { return e.Reason }
+
+func unfit(format string, args ...any) error { return &UnfitError{fmt.Sprintf(format, args...)} }
+
+// LostShard makes one copy of a shard for the cluster that has lost it. Unlike a restored cluster, the copy keeps its indexes, so
+// that a member continues it from the logs like any old copy.
+type LostShard struct {
+	// Plan has the backup, and only the segments that are needed to reach the logs of the cluster.
+	Plan archive.Plan
+
+	loss shard.Loss
+	from backup.Store
+}
+
+// OpenLostShard finds the newest backup in a store from which a lost shard can be made. Error: *UnfitError, those of the store.
+func OpenLostShard(ctx context.Context, from backup.Store, loss shard.Loss) (*LostShard, error) {
+	c, err := backup.Scan(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	segments, err := archive.List(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := planLoss(c.All(), segments, loss)
+	if err != nil {
+		return nil, err
+	}
+	return &LostShard{Plan: plan, loss: loss, from: from}, nil
+}
+
+// planLoss chooses among backups, the newest first. A backup is of use if it has the shard as it last began, or is so old that the
+// log after it has all writes of the shard.
+func planLoss(backups []backup.Backup, segments []archive.Segment, loss shard.Loss) (archive.Plan, error) {
+	if len(backups) == 0 {
+		return archive.Plan{}, unfit("the store has no backups")
+	}
+	s, ours, reached := loss.Shard(), false, uint64(0)
+	for _, b := range backups {
+		if b.ClusterID != loss.Cluster {
+			continue
+		}
+		ours = true
+		if b.Index > s.Begin().Index && (b.Index < s.First.Index || len(b.Part(shardPart(loss.Number))) == 0) {
+			continue
+		}
+		p, _ := archive.Continue(b, segments)
+		if reached = max(reached, p.Range.LastIndex); p.Range.LastIndex < loss.Needs() {
+			continue
+		}
+		needed := 0
+		for p.Range.LastIndex = b.Index; p.Range.LastIndex < loss.Needs(); needed++ {
+			p.Range.LastIndex = p.Segments[needed].Last
+		}
+		p.Segments = p.Segments[:needed]
+		return p, nil
+	}
+	switch {
+	case !ours:
+		return archive.Plan{}, unfit("the store has backups of cluster %s, and this is cluster %s", backups[0].ClusterID, loss.Cluster)
+	case reached == 0:
+		return archive.Plan{}, unfit("no backup in the store has shard %d as it began at index %d", loss.Number, s.First.Index)
+	}
+	return archive.Plan{}, unfit("there is a gap: the store has shard %d up to index %d, and the logs of the members that respond continue only a copy at index %d or later",
+		loss.Number, reached, loss.Needs())
+}
+
+// Create makes the copy in o.Dir, which is durable then. It also makes the replicated state of the backup in scratch, because
+// only that determines which records of the log were void. The caller removes scratch, and o.Dir after an error. progress is
+// called with each index that was reached. Errors: *UnfitError, *backup.DamagedError, those of the store and the disk.
+func (l *LostShard) Create(ctx context.Context, o state.Options, scratch string, progress func(index uint64)) error {
+	if err := l.create(ctx, o, scratch, progress); err != nil {
+		return fmt.Errorf("backup %s: %w", l.Plan.Backup.Short(), err)
+	}
+	return state.Inspect(o.FS, o.Dir, func(v *state.View) error { return apply.Scrub(v, nil) })
+}
+
+func (l *LostShard) create(ctx context.Context, o state.Options, scratch string, progress func(uint64)) (err error) {
+	b := attempt{Backup: l.Plan.Backup, of: &Backup{from: l.from}}
+	files, beside := b.Part(backup.PartState), o
+	if beside.Dir = scratch; len(files) == 0 {
+		files = b.Files
+	}
+	r := lostReplay{loss: l.loss}
+	if r.replicated, err = b.open(ctx, beside, files); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.replicated.Close()) }()
+	if err := r.sameHistory(); err != nil {
+		return err
+	}
+	if r.machine, err = apply.New(r.replicated); err != nil {
+		return err
+	}
+	if s := l.loss.Shard(); b.Index > s.Begin().Index {
+		r.store, err = b.open(ctx, o, b.Part(shardPart(l.loss.Number)))
+	} else if err = state.Create(o, state.Position{Applied: s.Begin(), Conf: r.replicated.Position().Conf}, func(*state.Batch) error { return nil }); err == nil {
+		r.store, err = state.Open(o)
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.store.Close()) }()
+	if r.copy, err = apply.NewCopy(r.store); err != nil {
+		return err
+	}
+	log := &logReader{from: l.from, base: b.Backup, segments: l.Plan.Segments}
+	err = log.read(ctx, r.replicated.Position().Applied.Index, l.Plan.Range.LastIndex, func(entries []*pb.Entry) error {
+		defer progress(entries[len(entries)-1].GetIndex())
+		return r.apply(entries)
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.sameShard(); err != nil {
+		return err
+	}
+	_, err = r.store.Flush()
+	return err
+}
+
+// lostReplay applies the log to the replicated state and to the copy in step.
+type lostReplay struct {
+	loss              shard.Loss
+	replicated, store *state.Store
+	machine           *apply.Machine
+	copy              *apply.Copy
+}
+
+// sameHistory refuses a state from before a recovery, after which the same indexes mean other entries.
+func (r *lostReplay) sameHistory() error {
+	view := r.replicated.NewView()
+	roster, err := apply.Roster(view)
+	if err := errors.Join(err, view.Close()); err != nil {
+		return err
+	}
+	if was := roster.History.String(); was != r.loss.History {
+		return unfit("it is of history %s, and the cluster has history %s since it was recovered", was, r.loss.History)
+	}
+	return nil
+}
+
+// sameShard refuses a copy of a shard that has begun again since the member described it.
+func (r *lostReplay) sameShard() error {
+	view := r.replicated.NewView()
+	p, err := apply.Placement(view)
+	if err := errors.Join(err, view.Close()); err != nil {
+		return err
+	}
+	if n := r.loss.Number; n > len(p.Shards) || p.Shards[n-1].First != r.loss.Shard().First {
+		return unfit("its shard %d is not the one that began at index %d", n, r.loss.Shard().First.Index)
+	}
+	return nil
+}
+
+func (r *lostReplay) apply(entries []*pb.Entry) (err error) {
+	if err := r.machine.Apply([]*apply.Run{{Entries: entries}}); err != nil {
+		return err
+	}
+	at := r.store.Position().Applied.Index // The copy in a backup is ahead of its state.
+	next := slices.DeleteFunc(entries, func(e *pb.Entry) bool { return e.GetIndex() <= at })
+	if len(next) == 0 {
+		return nil
+	}
+	view := r.replicated.NewView()
+	defer func() { err = errors.Join(err, view.Close()) }()
+	schemas, err := apply.LoadSchemas(view)
+	if err != nil {
+		return err
+	}
+	voids, err := apply.Voids(view, next[0].GetIndex(), next[len(next)-1].GetIndex()+1)
+	if err != nil {
+		return err
+	}
+	return r.copy.Replay(next, voids, schemas, r.loss.Placement, r.loss.Number)
+}

@@ -1,0 +1,99 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/restore"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// deskPatience is how long RestoreShard waits for the member, which looks for its files every second.
+const deskPatience = time.Minute
+
+// ShardRestore says which shard RestoreShard makes, from what and for whom.
+type ShardRestore struct {
+	Shard   int // from 1
+	From    backup.Store
+	DataDir string // of a voter that is running
+	// DryRun makes and checks the copy, and then deletes it.
+	DryRun bool
+	// Say is called with a sentence about each step.
+	Say func(string)
+}
+
+// RestoreShard makes a copy of a shard that has none, from a backup and the log in its store, and hands it to a running member.
+// That continues it from the logs of the cluster, so the shard has every acknowledged write. RestoreShard does not wait for this.
+//
+// Errors: *copies.RefusedError, *restore.UnfitError, *backup.DamagedError, those of the store and the disk.
+func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
+	fs := vfs.Default
+	desk := copies.Desk{FS: fs, Dir: datadir.ShardsDirOf(fs, o.DataDir), Shard: o.Shard}
+	if err := ownedByCaller(desk.Dir); err != nil {
+		return err
+	}
+	lock, err := fs.Lock(desk.WorkDir() + ".lock")
+	if err != nil {
+		return fmt.Errorf("another command may be restoring shard %d here: %w", o.Shard, err)
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+
+	asking, cancel := context.WithTimeoutCause(ctx, deskPatience, fmt.Errorf("the member in %s has not replied for %s; it must be running, with this version", o.DataDir, deskPatience))
+	defer cancel()
+	loss, err := desk.Ask(asking)
+	if err != nil {
+		return err
+	}
+	lost, err := restore.OpenLostShard(ctx, o.From, loss)
+	if err != nil {
+		return err
+	}
+	b, last := lost.Plan.Backup, lost.Plan.Range.LastIndex
+	o.Say(fmt.Sprintf("Backup %s has index %d, the store's log leads from there to index %d, and the members have the rest.", b.Short(), b.Index, last))
+
+	if err := fs.RemoveAll(desk.WorkDir()); err != nil {
+		return fmt.Errorf("remove what an earlier attempt left: %w", err)
+	}
+	if err := fs.MkdirAll(desk.WorkDir(), 0o700); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, fs.RemoveAll(desk.WorkDir())) }()
+	to := state.Options{FS: fs, Dir: fs.PathJoin(desk.WorkDir(), "copy"), Logger: slog.New(slog.DiscardHandler), Bulky: entity.BulkyTables()}
+	said := time.Now()
+	err = lost.Create(ctx, to, fs.PathJoin(desk.WorkDir(), "state"), func(index uint64) {
+		if time.Since(said) >= 2*time.Second {
+			said = time.Now()
+			o.Say(fmt.Sprintf("At index %d of %d.", index, last))
+		}
+	})
+	if err != nil || o.DryRun {
+		return err
+	}
+	handing, cancel := context.WithTimeoutCause(ctx, deskPatience, fmt.Errorf(
+		"the member has not taken the copy for %s, and will once a leader of this version gives it the shard; see tidalctl shards", deskPatience))
+	defer cancel()
+	return desk.HandOver(handing, to.Dir)
+}
+
+// ownedByCaller refuses the directory of another user, whose member could not open the files that this process makes.
+func ownedByCaller(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return fmt.Errorf("this is not the data directory of a member with shards: %w", err)
+	}
+	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Geteuid() {
+		return &copies.RefusedError{Reason: fmt.Sprintf("%s belongs to user %d, and this is user %d; run the command as the user of the member", dir, s.Uid, os.Geteuid())}
+	}
+	return nil
+}
