@@ -109,14 +109,18 @@ healthy again, and every member has each acknowledged write.
 		}
 		text += "```\n"
 	}
-	disks := ReplaceDisks()
+	disks, moment := ReplaceDisks(), RestoreToMoment()
 	return text + fmt.Sprintf("\n## %s\n\n%s:\n\n```\n%s\n```\n", disks.Name, disks.Goal, disks.Runs) + fmt.Sprintf(`
 The drill writes %d items to a sharded collection, and waits until the logs have dropped the first of them. Then, while
 clients write, it kills each member in turn, empties its data directory and starts it again. Between two disks it waits only for
 the member's /readyz, as Kubernetes does when it upgrades nodes. A missing item, or a shard that stays unavailable, counts as lost
 writes. The drill is not one of "all", and only runs on a cluster that it starts itself: it deletes nothing outside a new
 directory in $TMPDIR.
-`, disks.Items)
+`, disks.Items) + fmt.Sprintf("\n## %s\n\n%s:\n\n```\n%s\n```\n", moment.Name, moment.Goal, moment.Runs) + fmt.Sprintf(`
+A client keeps a ledger of numbered items, in a replicated and a sharded collection. The drill saves a full backup in $TMPDIR, follows
+the log, and deletes the first %d items. Then it [restores](../docs/restore.md) a second cluster to the second before the deletion,
+and reads every item of the ledger there. A write within %s of that moment may be on either side of it. The drill is not one of "all".
+`, mistakes, clockDoubt)
 }
 
 func TestPages_AreCurrent(t *testing.T) {

@@ -51,6 +51,8 @@ type Args struct {
 
 	Index uint64 // of the backup that the cluster began with, for the drill restore
 	Disks Disks  // of the cluster, for the drill replace-disks
+	// Mistake is the client of the drill restore-to-a-moment.
+	Mistake *Mistake
 
 	// What follows is for runbooks that no command runs: Start and Stop return what starts and stops tidald on the machine
 	// of a member, New names members to add.

@@ -25,7 +25,7 @@ type drillOptions struct {
 	Local   bool
 	JUnit   string // a directory; empty: none
 	Restart string // the command that restarts a member
-	Backup  string // STORE or STORE@ID, for restore; empty: the store of the context
+	Backup  string // STORE or STORE@TARGET, for restore; empty: the store of the context
 	Keys    backupKeys
 	Yes     bool
 }
@@ -45,8 +45,8 @@ func newDrillRunCmd(f *ctl.Factory) *cobra.Command {
 	o := &drillOptions{f: f}
 	var list strings.Builder
 	names := []cobra.Completion{cobra.CompletionWithDesc("all", "All of them, one after the other")}
-	for _, d := range append(runbooks.Drills(), runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore()) {
-		fmt.Fprintf(&list, "  %-16s %s\n", d.Name, strings.TrimPrefix(d.Goal, "Show that "))
+	for _, d := range append(runbooks.Drills(), runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore(), runbooks.RestoreToMoment()) {
+		fmt.Fprintf(&list, "  %-19s %s\n", d.Name, strings.TrimPrefix(d.Goal, "Show that "))
 		names = append(names, cobra.CompletionWithDesc(d.Name, d.Goal))
 	}
 	cmd := &cobra.Command{
@@ -67,7 +67,10 @@ It deletes nothing but the directories of the cluster that it has started, in $T
 
 restore is not one of all: it starts a member on this machine, in $TMPDIR, with the newest
 backup of --backup or of the context. The member compares every file and the digest of its
-data with the backup before it serves.
+data with the backup before it serves. STORE@TIME, @index=N and @latest apply the log too.
+
+restore-to-a-moment is not one of all: it needs --local. It follows the log into a store
+in $TMPDIR, deletes items, and restores a second cluster to the second before that.
 
 Your own command is a drill that passes if it exits with 0. It finds the cluster in
 TIDALCTL_ENDPOINTS, and can use tidalctl.
@@ -83,6 +86,7 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
   tidalctl drill run leader-loss
   tidalctl drill run replace-disks --local
   tidalctl drill run restore --backup /backups/orders
+  tidalctl drill run restore-to-a-moment --local
   tidalctl drill run --local -- ./pull-the-plug.sh`,
 		Annotations:       ctl.ImpactFault.Annotation(),
 		Args:              cobra.ArbitraryArgs,
@@ -99,7 +103,7 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 	flags.StringVar(&o.JUnit, "junit", "", "write a JUnit file for each drill into this `directory`")
 	flags.StringVar(&o.Restart, "exec", "", "`command` that restarts a member, for rolling-restart; see \"tidalctl rolling restart --help\"")
 	o.Keys.addIdentity(cmd)
-	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID; for restore")
+	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID, @TIME, @index=N or @latest; for restore")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
 	ctl.Offer(cmd,
 		ctl.Action{On: "drill", Rank: 10, Title: "Run the drill {}", Args: "{}"},
@@ -117,7 +121,8 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 // no "--".
 func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 	drills, restore, scale, disks := runbooks.Drills(), runbooks.Restore(), runbooks.Scale(), runbooks.ReplaceDisks()
-	names := []string{"all", restore.Name, scale.Name, disks.Name}
+	moment := runbooks.RestoreToMoment()
+	names := []string{"all", restore.Name, moment.Name, scale.Name, disks.Name}
 	for _, d := range drills {
 		names = append(names, d.Name)
 	}
@@ -134,6 +139,10 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 		return []runbooks.Runbook{scale}, nil
 	case slices.Equal(args, []string{disks.Name}):
 		return []runbooks.Runbook{disks}, nil
+	case slices.Equal(args, []string{moment.Name}):
+		return []runbooks.Runbook{moment}, nil
+	case slices.Contains(args, moment.Name):
+		return nil, badArgument(moment.Name+" starts a second cluster: run it alone", moment.Runs)
 	case slices.Contains(args, disks.Name):
 		return nil, badArgument(disks.Name+" replaces the members: run it alone", disks.Runs)
 	case slices.Contains(args, scale.Name):
@@ -170,6 +179,8 @@ func (o *drillOptions) check() error {
 	case o.Local:
 	case d.Runs == runbooks.Scale().Runs:
 		return badArgument("scale-3-5-3 starts and removes members, so it needs --local", d.Runs)
+	case d.Runs == runbooks.RestoreToMoment().Runs:
+		return badArgument(d.Name+" deletes items and starts a second cluster, so it needs --local", d.Runs, "tidalctl drill run restore --backup /backups/orders@latest")
 	case d.DeletesData:
 		return badArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs)
 	case o.Restart == "" && slices.ContainsFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Name == "rolling-restart" }):
@@ -245,6 +256,13 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 		if err := o.f.Confirm(ctx, o.Yes, "Run this?", o.summary(c)); err != nil {
 			return ctl.Failed(notDone, err)
 		}
+	}
+	if o.Drills[0].Runs == runbooks.RestoreToMoment().Runs {
+		report, err := o.restoreToMoment(ctx, endpoints, c)
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		return o.finish(drillAnswer{[]runbooks.Report{report}}, o.keep(report))
 	}
 	var a drillAnswer
 	for _, d := range o.Drills {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -16,35 +17,50 @@ import (
 // restoreWithin bounds the start of a member with a backup.
 const restoreWithin = 2 * time.Hour
 
-// findBackup returns the backup to restore, and its store.
-func (o *drillOptions) findBackup(ctx context.Context) (backup.Store, backup.Backup, error) {
-	place, id := backup.Split(o.Backup)
+// findBackup returns the data to restore, and its store.
+func (o *drillOptions) findBackup(ctx context.Context) (backup.Store, archive.Location, error) {
+	place, target, err := archive.Split(o.Backup)
+	if err != nil {
+		return nil, archive.Location{}, badArgument("--backup: "+err.Error(), "tidalctl backup list")
+	}
 	if place == "" {
 		place = o.f.Backups()
 	}
 	if place == "" {
-		return nil, backup.Backup{}, badArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
+		return nil, archive.Location{}, badArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
 	}
 	store, err := o.Keys.openSource(o.f, place)
 	if err == nil {
 		err = o.Keys.mustDecrypt(ctx, store)
 	}
 	if err != nil {
-		return nil, backup.Backup{}, err
+		return nil, archive.Location{}, err
 	}
-	b, err := backup.Find(ctx, store, id)
+	l, err := archive.Locate(ctx, store, target)
 	if err != nil {
-		return nil, backup.Backup{}, fmt.Errorf("%s: %w", place, err)
+		return nil, archive.Location{}, fmt.Errorf("%s: %w", place, err)
 	}
-	return store, b, nil
+	return store, l, nil
+}
+
+// pinned returns a target that stays the data at l while the store grows.
+func pinned(l archive.Location) archive.Target {
+	switch {
+	case len(l.Segments) == 0:
+		return archive.Target{ID: l.Backup.ID}
+	case l.Target.Latest:
+		return archive.Target{Index: l.Range.LastIndex}
+	}
+	return l.Target
 }
 
 // restore starts a member with a backup and runs the drill on it. An error says why there is nothing to restore.
 func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runbooks.Report, error) {
-	store, b, err := o.findBackup(ctx)
+	store, l, err := o.findBackup(ctx)
 	if err != nil {
 		return runbooks.Report{}, err
 	}
+	b, target := l.Backup, pinned(l)
 	o.begin(book)
 
 	within := o.f.Timeout(restoreWithin)
@@ -53,7 +69,10 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 		Name: "start a member with the backup", Verdict: runbooks.Pass, LimitMS: within.Milliseconds(),
 		Detail: fmt.Sprintf("%s, index %s, taken %s", b.Short(), words.Count(b.Index), b.TakenAt.UTC().Format(time.RFC3339)),
 	}
-	endpoint, stop, err := o.startRestored(ctx, store, b, within)
+	if target.NeedsLog() {
+		started.Detail += ", and the log up to " + target.String()
+	}
+	endpoint, stop, err := o.startRestored(ctx, store, l, within)
 	defer stop()
 	if refused, ok := errors.AsType[*ctl.RefusedError](err); ok { // tidald is not installed
 		return report, refused
@@ -72,7 +91,7 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 		if err != nil {
 			return report, err
 		}
-		rest := newRun(o.f, []string{endpoint}, c, book, runbooks.Args{Index: b.Index}).Do(ctx)
+		rest := newRun(o.f, []string{endpoint}, c, book, runbooks.Args{Index: max(b.Index, target.Index)}).Do(ctx)
 		report.Verdict, report.Steps, report.Writes = rest.Verdict, append(report.Steps, rest.Steps...), rest.Writes
 	}
 	report.TookMS = time.Since(report.StartedAt).Milliseconds()
@@ -80,7 +99,7 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 }
 
 // startRestored starts a member on this machine with a backup. stop ends it and removes its data, also after an error.
-func (o *drillOptions) startRestored(ctx context.Context, store backup.Store, b backup.Backup, within time.Duration) (endpoint string, stop func(), err error) {
+func (o *drillOptions) startRestored(ctx context.Context, store backup.Store, l archive.Location, within time.Duration) (endpoint string, stop func(), err error) {
 	stop = func() {}
 	dir, ok := plainDir(ctx, store)
 	if !ok { // members are restored from plain directories
@@ -90,11 +109,14 @@ func (o *drillOptions) startRestored(ctx context.Context, store backup.Store, b 
 		}
 		stop = func() { _ = os.RemoveAll(copied) } // what stays is in the directory for temporary files
 		dir = backup.Dir{Path: copied}
-		if _, err := backup.Copy(ctx, dir, store, b, func(backup.Progress) {}); err != nil {
+		if _, err := backup.Copy(ctx, dir, store, l.Backup, func(backup.Progress) {}); err != nil {
+			return "", stop, err
+		}
+		if _, err := archive.CopyLog(ctx, dir, store, l.Plan, pinned(l), func(string) {}, nil); err != nil {
 			return "", stop, err
 		}
 	}
-	members, end, err := startLocal(ctx, o.f.Env, 1, within, "--restart", "off", "--restore", dir.Path+"@"+b.ID)
+	members, end, err := startLocal(ctx, o.f.Env, 1, within, "--restart", "off", "--restore", dir.Path+"@"+pinned(l).String())
 	if err != nil {
 		return "", stop, err
 	}

@@ -267,11 +267,15 @@ func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
 	if restores := o.Drills[0].Name == runbooks.Restore().Name; restores || o.Local {
 		does := effect("a cluster would be started on this machine for %s, and removed afterwards", names)
 		if restores {
-			_, b, err := o.findBackup(ctx)
+			_, l, err := o.findBackup(ctx)
 			if err != nil {
 				return nil, err
 			}
-			does = effect("a member would be started on this machine with the backup %s, and removed afterwards", b.Short())
+			data := l.Backup.Short()
+			if target := pinned(l); target.NeedsLog() {
+				data += " and the log up to " + target.String()
+			}
+			does = effect("a member would be started on this machine with the backup %s, and removed afterwards", data)
 		}
 		exe, err := findTidald()
 		return []api.Check{passed("tidald", "the program is %s", exe), does}, err

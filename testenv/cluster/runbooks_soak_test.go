@@ -137,6 +137,17 @@ func TestSoak_DrillReplaceDisks(t *testing.T) {
 	}
 }
 
+// A cluster is restored to the second before a wrong deletion, and the drill leaves neither its store nor a cluster behind.
+func TestSoak_DrillRestoreToAMoment(t *testing.T) {
+	tmp := t.TempDir()
+	if out := localDrill(t, "restore-to-a-moment", tmp); !strings.Contains(out, " acknowledged, 0 lost, 0 unknown") {
+		t.Error("the drill did not count the writes")
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) != 0 {
+		t.Errorf("the directory for temporary files contains %v (%v)", left, err)
+	}
+}
+
 // localDrill runs a drill that must pass, with tmp as its directory for temporary files, and returns its output.
 func localDrill(t *testing.T, name, tmp string) string {
 	t.Helper()

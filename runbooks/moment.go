@@ -1,0 +1,220 @@
+package runbooks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Archive gives a drill a backup store of its own for a cluster that was started for it.
+type Archive interface {
+	// Save saves a full backup.
+	Save(ctx context.Context) error
+	// Follow begins to copy the log, which goes on until the drill has ended.
+	Follow(ctx context.Context) error
+	// Reached waits until the store can restore an index.
+	Reached(ctx context.Context, index uint64) error
+	// Restore starts a new cluster as the old one was at a moment, and returns a client of it.
+	Restore(ctx context.Context, moment time.Time) (*client.Client, error)
+}
+
+const (
+	// mistakes is how many items of the ledger restore-to-a-moment deletes.
+	mistakes = 2 * enough
+	// entryRest is the time between two items of the ledger, each of which the audit reads.
+	entryRest = 25 * time.Millisecond
+	// clockDoubt is how far the clock of a cluster may be from that of the machine on which all its members run.
+	clockDoubt = 200 * time.Millisecond
+)
+
+// RestoreToMoment is the drill of a wrong deletion. It starts a second cluster, so it needs Args.Mistake, and `drill run all`
+// leaves it out.
+func RestoreToMoment() Runbook {
+	return Runbook{
+		Name: "restore-to-a-moment", Goal: "Show that a restore to the second before a wrong deletion has every earlier write and no later one",
+		Runs: "tidalctl drill run restore-to-a-moment --local", Drill: true, Sharded: true,
+		Plan: func(_ api.Status, a Args) ([]Step, error) {
+			m := a.Mistake
+			if m == nil {
+				return nil, errors.New("the drill needs a cluster that was started for it")
+			}
+			return []Step{
+				{Name: "save a full backup", Do: m.Archive.Save, Writes: enough, Within: time.Minute},
+				{Name: "follow the log", Do: m.Archive.Follow, Writes: enough, Within: time.Minute},
+				{Name: "delete items of the ledger by mistake", Do: m.delete, Writes: enough, Within: time.Minute},
+				{Name: "the store has the deletion", Do: m.archived, Within: time.Minute},
+				{Name: "restore to the second before the deletion", Do: m.restore, Within: 2 * time.Minute},
+			}, nil
+		},
+	}
+}
+
+// Mistake is the client of the drill restore-to-a-moment. It keeps a ledger: it writes numbered items, one at a time and in turn to a
+// replicated and a sharded collection, and notes when each was sent and acknowledged. It implements Writes, for one run.
+type Mistake struct {
+	Client  *client.Client
+	Archive Archive
+
+	place        client.Place
+	stop         context.CancelFunc
+	running      sync.WaitGroup
+	acknowledged atomic.Uint64
+	entries      []entry // of the goroutine that writes, until it has ended
+	last         uint64  // the highest index that was acknowledged to it
+
+	moment   time.Time
+	restored *client.Client
+}
+
+// entry is one write of a ledger.
+type entry struct {
+	sent, acknowledged time.Time // the second is zero if the write failed
+	restored           bool
+}
+
+// entryOf returns the collection and the id of item n of a ledger.
+func entryOf(n int) (string, string) {
+	return []string{collection, shardedCollection}[n%2], fmt.Sprint("entry-", n)
+}
+
+// Start creates the collections and begins to write. It is the Write of a Run.
+func (m *Mistake) Start(ctx context.Context) (Writes, error) {
+	places, err := m.Client.Places(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m.place = places[0]
+	for _, name := range []string{collection, shardedCollection} {
+		schema := api.Schema{HalfLife: "24h", Signals: map[string]api.SignalType{signal: {Weight: 1}}, Sharded: name == shardedCollection}
+		if _, err := m.Client.WriteAt(ctx, m.place, http.MethodPut, "collections/"+name, schema); err != nil {
+			return nil, fmt.Errorf("make the collection %s: %w", name, err)
+		}
+	}
+	ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
+	m.running.Go(func() { m.write(ctx) })
+	return m, nil
+}
+
+func (m *Mistake) write(ctx context.Context) {
+	for ctx.Err() == nil {
+		in, id := entryOf(len(m.entries))
+		e := entry{sent: time.Now()}
+		if index, err := m.Client.WriteAt(ctx, m.place, http.MethodPost, "items", map[string]string{"collection": in, "id": id}); err == nil {
+			e.acknowledged, m.last = time.Now(), max(m.last, index)
+			m.acknowledged.Add(1)
+		}
+		m.entries = append(m.entries, e)
+		_ = pause(ctx, entryRest) // the loop ends with ctx
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// Acknowledged implements Writes.
+func (m *Mistake) Acknowledged() uint64 { return m.acknowledged.Load() }
+
+// delete deletes the first items as the next second but one begins, so that clients write both before and after the moment.
+func (m *Mistake) delete(ctx context.Context) error {
+	m.moment = time.Now().Truncate(time.Second).Add(time.Second)
+	if err := pause(ctx, time.Until(m.moment.Add(time.Second))); err != nil {
+		return err
+	}
+	for n := range mistakes {
+		in, id := entryOf(n)
+		if _, err := m.Client.WriteAt(ctx, m.place, http.MethodDelete, "items/"+id+"?collection="+in, nil); err != nil {
+			return fmt.Errorf("delete %s: %w", id, err)
+		}
+	}
+	return nil
+}
+
+// archived ends the writes, the last of which follow the deletion, and waits until the store has them.
+func (m *Mistake) archived(ctx context.Context) error {
+	m.stop()
+	m.running.Wait()
+	return m.Archive.Reached(ctx, m.last)
+}
+
+func (m *Mistake) restore(ctx context.Context) (err error) {
+	m.restored, err = m.Archive.Restore(ctx, m.moment)
+	return err
+}
+
+// Audit implements Writes. It compares the restored cluster with the ledger, and asks its members in turn.
+func (m *Mistake) Audit(ctx context.Context) (Count, error) {
+	m.stop()
+	m.running.Wait()
+	if m.restored == nil {
+		return Count{Acknowledged: m.Acknowledged()}, errors.New("no cluster was restored")
+	}
+	members, _, err := m.restored.Members(ctx)
+	if err != nil {
+		return Count{}, err
+	}
+	for n := range m.entries {
+		name := members.Roster.Members[n%len(members.Roster.Members)].Name
+		if m.entries[n].restored, err = m.has(ctx, name, n); err != nil {
+			return Count{}, fmt.Errorf("%s did not say what it has: %w", name, err)
+		}
+	}
+	return judgeLedger(m.entries, m.moment), nil
+}
+
+// has reports whether a restored member has item n.
+func (m *Mistake) has(ctx context.Context, member string, n int) (bool, error) {
+	in, id := entryOf(n)
+	for {
+		_, _, err := m.restored.Item(ctx, in, id, member, 0)
+		if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeNotFound {
+			return false, nil
+		}
+		if err == nil || !client.Transient(err) || pause(ctx, pollInterval) != nil {
+			return err == nil, err
+		}
+	}
+}
+
+// judgeLedger counts the writes that a restore to a moment must have, and those that it has wrongly. A write near the moment may be on
+// either side of it, unless a later one was restored.
+func judgeLedger(entries []entry, moment time.Time) (c Count) {
+	newest := -1 // that was rightly restored
+	for n, e := range entries {
+		if e.restored && !e.sent.After(moment.Add(clockDoubt)) {
+			newest = n
+		}
+	}
+	var last time.Time
+	for n, e := range entries {
+		switch {
+		case e.sent.After(moment.Add(clockDoubt)):
+			if e.restored {
+				c.Extra++
+			}
+		case e.acknowledged.IsZero():
+			c.Unknown++
+		case n <= newest || e.acknowledged.Before(moment.Add(-clockDoubt)):
+			if c.Acknowledged++; !e.restored {
+				c.Lost++
+			}
+			if !last.IsZero() {
+				c.LongestPauseMS = max(c.LongestPauseMS, e.acknowledged.Sub(last).Milliseconds())
+			}
+			last = e.acknowledged
+		}
+	}
+	return c
+}
