@@ -150,6 +150,14 @@ func (s *source) refuses(target string, want ...string) {
 	}
 }
 
+func TestMoment_IncludesTheWriteWithItsOwnStamp(t *testing.T) {
+	t.Parallel()
+	s, _ := threeSegments(t)
+	stamp := s.past[15].stamp
+	s.restores(stamp.Format(time.RFC3339Nano), 15, 1)
+	s.restores(stamp.Add(-time.Microsecond).In(time.FixedZone("", 3600)).Format(time.RFC3339Nano), 14, 1)
+}
+
 func TestMoment_ADamagedOrMissingSegmentIsNamed(t *testing.T) {
 	t.Parallel()
 	s, segments := threeSegments(t)
