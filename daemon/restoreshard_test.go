@@ -154,19 +154,22 @@ func TestRestoreShard_BringsEveryAcknowledgedWriteBack(t *testing.T) {
 			stored := l.follow(store, b, b.Index+1) // Segments may overlap.
 			l.untilCopies(archived)
 			l.refused(store, "has a sound copy on")
-			for pad := strings.Repeat("0,", 10_000); ; {
-				compacted := true
-				for _, d := range l.running {
-					replica, err := d.member.Replica()
-					compacted = compacted && err == nil && replica.FirstIndex() > archived
-				}
-				if compacted {
-					break
-				}
-				l.must(l.names[0], "POST", "/items", fmt.Sprintf(`{"id":"filler","pad":[%s0]}`, pad), nil)
-				stored = l.follow(store, b, stored)
-				l.untilCopies(stored)
+			for _, name := range l.names { // A member keeps the log after a snapshot that it offers.
+				l.stops[name]()
 			}
+			l.start(l.names...)
+			l.agree()
+			l.untilCopies(archived)
+			l.until("all logs to be compacted", func() error {
+				l.must(l.names[0], "POST", "/items", fmt.Sprintf(`{"id":"filler","pad":[%s0]}`, strings.Repeat("0,", 10_000)), nil)
+				stored = l.follow(store, b, stored)
+				for name, d := range l.running {
+					if replica, err := d.member.Replica(); err != nil || replica.FirstIndex() <= archived {
+						return fmt.Errorf("%s has index %d in its log", name, archived)
+					}
+				}
+				return nil
+			})
 			index := l.write()
 			l.untilCopies(index)
 			holders := l.status(l.names[0]).Shards[lostShard-1].Copies

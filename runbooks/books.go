@@ -144,7 +144,7 @@ func restoreBackup() Runbook {
 	return Runbook{
 		Name: "restore-a-backup",
 		Goal: "Begin a new cluster with a backup, or with the state at a moment before a mistake.",
-		When: "If the data of all members is lost, or a mistake has spoiled it. Later writes are lost.\n\n" +
+		When: "If the data of all members is lost, or a mistake has spoiled it. Later writes are lost. If only a shard has lost its copies, keep the cluster and run `tidald restore-shard NUMBER STORE` on the machine of a voter.\n\n" +
 			"`tidalctl backup restore " + store + "@2026-12-25T14:02:59Z` checks that the store covers a moment, and prints the steps for it; it changes nothing. " +
 			"The steps below restore the newest full backup. If `tidalctl backup follow` has copied the log, give every member the same target in `TIDAL_RESTORE` instead: " +
 			"`" + store + "@latest` loses the least, and `" + store + "@2026-12-25T14:02:59Z` has no write after that moment. " +

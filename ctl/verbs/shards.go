@@ -58,8 +58,9 @@ longest log in the cluster still has, and gives up the earlier ones.
 
 This is the last resort. If a member that has a copy may come back, start it instead: all
 items are there again. If a log has all writes of the shard, the cluster rebuilds the shard
-automatically. Until the reset, feeds and searches name the shard as unavailable, and the
-log grows, because nothing else contains the shard's latest writes.
+automatically. With a backup store that has the log, "tidald restore-shard" brings all its
+writes back; after a reset it no longer can. Until then, feeds and searches name the shard
+as unavailable, and the log grows, because nothing else contains the shard's latest writes.
 
 The command is refused while a copy of the shard responds. Members that still have an old
 copy move it to shards/kept in their data directory, where it stays until you delete it.`,
@@ -79,7 +80,7 @@ copy move it to shards/kept in their data directory, where it stays until you de
 					Doubt:  "it is unknown whether shard " + args[0] + " was reset",
 					Target: fmt.Sprint(number),
 					Summary: func(_ context.Context, s *api.Status) []string {
-						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + "."}
+						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + ".", restoreInstead(number)}
 					},
 					Do: func(ctx context.Context) (api.ShardReset, client.Source, error) {
 						return c.ResetShard(ctx, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation})
@@ -108,6 +109,11 @@ func checkShard(ctx context.Context, f *ctl.Factory, number int) error {
 	p := api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no shard %d; the shards are numbered from 1 to %d", number, len(s.Shards)))
 	p.Try = "tidalctl shards"
 	return refusal(source, p)
+}
+
+// restoreInstead points to the way that gives up no writes.
+func restoreInstead(number int) string {
+	return fmt.Sprintf("To keep all writes, if a backup store has them, run instead on the machine of a voter: tidald restore-shard %d STORE", number)
 }
 
 // heldBy names the members that have copies of a shard, if s says it.
@@ -141,6 +147,9 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 		}
 		if r.KeptAfter > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
+		}
+		if r.KeptAfter > 0 && r.DryRun {
+			v.Notes = append(v.Notes, restoreInstead(r.Shard))
 		}
 		return v
 	}}

@@ -117,7 +117,7 @@ func missingShardAdvice(st *api.Status) Advice {
 		return slices.ContainsFunc(st.Regions, func(r api.Region) bool { return r.Name == c.Member })
 	}
 	mayReturn := func(c api.ShardCopy) bool { return c.State == api.CopyUnreachable && onMember(c) }
-	var orphans []int
+	var orphans, emptied []int
 	for i, ready := range api.ReadyCopies(st.Shards) {
 		switch s := st.Shards[i]; {
 		case ready > 0:
@@ -125,13 +125,18 @@ func missingShardAdvice(st *api.Status) Advice {
 			return start
 		case !slices.ContainsFunc(s.Copies, onMember):
 			orphans = append(orphans, s.Shard)
+		default:
+			emptied = append(emptied, s.Shard)
 		}
+	}
+	if len(orphans) == 0 && len(emptied) > 0 {
+		return Advice{fmt.Sprintf("Unless the logs rebuild shard %d, tidald restore-shard makes it from a backup. To see its copies:", emptied[0]), "tidalctl shards"}
 	}
 	if len(orphans) == 0 {
 		return start
 	}
 	return Advice{
-		fmt.Sprintf("All members that held shard %d were removed. To see what a reset would keep:", orphans[0]),
+		fmt.Sprintf("All members that held shard %d were removed. tidald restore-shard makes it from a backup. To see what a reset would keep instead:", orphans[0]),
 		fmt.Sprintf("tidalctl shards reset %d --dry-run", orphans[0]),
 	}
 }
