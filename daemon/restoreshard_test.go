@@ -231,6 +231,12 @@ func (l *shardLoss) savesTheRest(index uint64) {
 		l.t.Error("a whole backup was made without the shard")
 	}
 	restored := &shardLoss{regions: startRestored(l.t, store.Path+"@"+b.ID, "eu-west")}
+	for _, id := range l.itemsOfLostShard() {
+		restored.until("a write to the empty shard", func() error {
+			_, err := restored.do("eu-west", "POST", "/items", fmt.Sprintf(`{"id":%q,"collection":"parts"}`, id), nil)
+			return err
+		})
+	}
 	index = restored.viewAll(l.writes + 1)
 	for i := range viewed {
 		id, want := fmt.Sprint("f", i), uint64(l.writes+1)
