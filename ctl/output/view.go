@@ -30,6 +30,9 @@ type Section struct {
 	Columns []Column
 	Rows    [][]string // each as long as Columns
 
+	// Lines follow the title, indented. They are neither cut nor edited, so they can be commands for another machine.
+	Lines []string
+
 	// Verbatim is set if the cells are users' text, in which Printer.Edit must not change anything.
 	Verbatim bool
 }
@@ -74,6 +77,9 @@ func (p *Printer) text(v View) ([]byte, error) {
 	for _, s := range v.Sections {
 		if s.Title != "" {
 			b.WriteString("\n" + p.Clean(s.Title) + "\n")
+		}
+		for _, line := range s.Lines {
+			b.WriteString(gap + p.Clean(line) + "\n")
 		}
 		lines, err := p.lines(s)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,6 +33,8 @@ type backupOptions struct {
 	Partial bool
 
 	Override []string // checks
+
+	noting sync.Mutex // Several files are transferred at the same time.
 }
 
 func newBackupCmd(f *ctl.Factory) *cobra.Command {
@@ -45,14 +48,15 @@ A store keeps every file once, under its checksum, whatever the number of backup
 contain it. So each backup is complete, and only new files are copied.
 
 A bucket is s3://BUCKET/PREFIX. Its credentials come from the environment or the files of
-the AWS tools; AWS_ENDPOINT_URL names another store that speaks the protocol of S3.
+the AWS tools. AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the endpoint_url of the profile, in
+this order, names another store that speaks the protocol of S3.
 
-To restore a backup, start every member of a new cluster with an empty data directory and
-"tidald serve --restore DIRECTORY@ID". Copy one from a bucket first.`,
+With the log in the store, any moment between the backups can be restored too.
+"tidalctl backup restore STORE@MOMENT" checks that, and prints the steps.`,
 		Example:     "  tidalctl backup save /backups/orders\n  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
-	cmd.AddCommand(newBackupSaveCmd(f), newBackupListCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f))
+	cmd.AddCommand(newBackupSaveCmd(f), newBackupListCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
 	for _, sub := range cmd.Commands() {
 		defaultToContextStore(f, sub)
 	}
@@ -87,7 +91,7 @@ func (o *backupOptions) run(notDone string, do func(context.Context, *backupOpti
 
 // saver returns what saves in a store, shows its progress, and keeps that in done.
 func (o *backupOptions) saver(to backup.Store, done *int64) *backup.Saver {
-	return &backup.Saver{To: to, Progress: o.progress(done), Waiting: func(lock string) {
+	return &backup.Saver{To: metered(to, o.note), Progress: o.progress(done), Waiting: func(lock string) {
 		o.f.Note("waiting for a prune of the store; if it was killed, " + lock + " expires within 5 minutes")
 	}}
 }
@@ -99,9 +103,16 @@ func (o *backupOptions) progress(done *int64) func(backup.Progress) {
 		*done = p.Bytes
 		if time.Since(last) >= showEvery && p.Total > 0 {
 			last = time.Now()
-			o.f.Note(fmt.Sprintf("%s of %s, %d %%", words.Bytes(p.Bytes), words.Bytes(p.Total), p.Bytes*100/p.Total))
+			o.note(fmt.Sprintf("%s of %s, %d %%", words.Bytes(p.Bytes), words.Bytes(p.Total), p.Bytes*100/p.Total))
 		}
 	}
+}
+
+// note is Factory.Note for any goroutine.
+func (o *backupOptions) note(line string) {
+	o.noting.Lock()
+	defer o.noting.Unlock()
+	o.f.Note(line)
 }
 
 // scan opens a store that has at least one description, which may be damaged, and reads them.

@@ -2,6 +2,7 @@ package verbs
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -9,14 +10,19 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 func newBackupCopyCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
 	return withPreview(f, o.Keys.addIdentity(o.Keys.addRecipients(&cobra.Command{
-		Use:   "copy STORE[@ID] STORE",
+		Use:   "copy STORE[@ID|MOMENT] STORE",
 		Short: "Copy a backup to another store",
 		Long: `Copy a backup, the newest if no id is given, from a directory or a bucket to another.
+
+With a time and its zone, index=N or latest after the @, the command copies the full backup
+and the log that a restore to that target needs.
 
 Members are restored from a directory: copy a backup from a bucket to it first.`,
 		Example:     "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
@@ -27,7 +33,10 @@ Members are restored from a directory: copy a backup from a bucket to it first.`
 }
 
 func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, error) {
-	place, id := backup.Split(o.Store)
+	place, t, err := splitTarget(o.Store)
+	if err != nil {
+		return output.Document{}, err
+	}
 	from, err := o.Keys.openSource(o.f, place)
 	if err != nil {
 		return output.Document{}, err
@@ -37,14 +46,28 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 		return output.Document{}, err
 	}
 	start := time.Now()
-	b, err := backup.Find(ctx, from, id)
+	p, err := planRestore(ctx, from, place, t)
 	if err != nil {
 		return output.Document{}, err
 	}
 	var done int64
-	saved, err := o.saver(to, &done).Save(ctx, b.Snapshot, backup.Stored(from), b.TakenAt)
+	saver := o.saver(to, &done)
+	saved, err := saver.Save(ctx, p.Backup.Snapshot, backup.Stored(from), p.Backup.TakenAt)
 	if err != nil {
 		return output.Document{}, err
 	}
-	return backupDocument(saved, time.Since(start)), nil
+	log, err := archive.CopyLog(ctx, to, from, p, t, saver.Waiting, saver.Progress)
+	if err != nil {
+		return output.Document{}, ctl.Failed("the full backup was copied, but not all of its log", err)
+	}
+	saved.CheckedBytes, saved.Repaired = saved.CheckedBytes+log.CheckedBytes, append(saved.Repaired, log.Repaired...)
+	d := backupDocument(saved, time.Since(start))
+	if view := d.View; len(log.Segments) > 0 {
+		d.View = func(wide bool) output.View {
+			v := view(wide)
+			v.Notes = append(v.Notes, fmt.Sprintf("with %s of %s: %s", count(len(log.Segments), "log segment"), words.Bytes(log.LogBytes()), log.Range))
+			return v
+		}
+	}
+	return d, nil
 }

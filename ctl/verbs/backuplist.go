@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -17,7 +18,7 @@ func newBackupListCmd(f *ctl.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:         "list [STORE]",
 		Short:       "List the backups in a store, the newest first",
-		Long:        "List the backups in a store, the newest first. The default is the store of the context.",
+		Long:        "List the backups in a store, the newest first, and the ranges of moments that can be\nrestored with its log. The default is the store of the context.",
 		Example:     "  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.MaximumNArgs(1),
@@ -33,10 +34,11 @@ func newBackupListCmd(f *ctl.Factory) *cobra.Command {
 // backupList is what backup list prints.
 type backupList struct {
 	Backups []backup.Backup `json:"backups"`
+	Ranges  []archive.Range `json:"ranges"` // the newest first
 }
 
 func runBackupList(ctx context.Context, o *backupOptions) (output.Document, error) {
-	_, c, err := o.scan(ctx)
+	store, c, err := o.scan(ctx)
 	if err != nil {
 		return output.Document{}, err
 	}
@@ -44,15 +46,23 @@ func runBackupList(ctx context.Context, o *backupOptions) (output.Document, erro
 		return output.Document{}, &c.Damaged[0]
 	}
 	o.noteDamage(c)
-	return backupsDocument(c.All()), nil
+	segments, err := archive.List(ctx, store)
+	if err != nil {
+		return output.Document{}, err
+	}
+	return backupsDocument(c.All(), archive.Ranges(c.Backups, segments)), nil
 }
 
-func backupsDocument(all []backup.Backup) output.Document {
-	return output.Document{Kind: "backup-list", Value: backupList{all}, Names: namesOf(all, func(b backup.Backup) string { return b.ID }), View: func(bool) output.View {
+func backupsDocument(all []backup.Backup, ranges []archive.Range) output.Document {
+	return output.Document{Kind: "backup-list", Value: backupList{all, append([]archive.Range{}, ranges...)}, Names: namesOf(all, func(b backup.Backup) string { return b.ID }), View: func(bool) output.View {
 		t := table("backup", "taken", "index>", "size>", "new>", "version")
 		for _, b := range all {
 			t.Rows = append(t.Rows, []string{b.Short(), b.TakenAt.Truncate(time.Second).Format(time.RFC3339), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), b.Version})
 		}
-		return output.View{Sections: []output.Section{t}, Notes: partialNotes(all)}
+		v := output.View{Sections: []output.Section{t}, Notes: partialNotes(all)}
+		if len(ranges) > 0 {
+			v.Sections = append(v.Sections, rangesTable("Moments that can be restored", ranges))
+		}
+		return v
 	}}
 }

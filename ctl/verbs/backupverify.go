@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -21,7 +22,8 @@ func newBackupVerifyCmd(f *ctl.Factory) *cobra.Command {
 		Use:   "verify STORE [ID]",
 		Short: "Read every file of the backups and compare its checksum",
 		Long: `Read every file of the backups in a store, or of one of them, and compare its checksum.
-A damaged file is listed with every backup that it spoils.
+The log that follows them is read too. A damaged file is listed with every backup that it
+spoils, and a damaged or missing segment of the log with the moments.
 
 Exit 0: all are sound. 12: a file is damaged or missing.`,
 		Example:     "  tidalctl backup verify /backups/orders\n  tidalctl backup verify /backups/orders 7c1f20aa",
@@ -33,15 +35,17 @@ Exit 0: all are sound. 12: a file is damaged or missing.`,
 
 // verifiedBackups is what backup verify prints.
 type verifiedBackups struct {
-	OK      bool          `json:"ok"`
-	Backups int           `json:"backups"`
-	Damaged []damagedFile `json:"damaged"`
+	OK       bool          `json:"ok"`
+	Backups  int           `json:"backups"`
+	Damaged  []damagedFile `json:"damaged"`
+	Segments int           `json:"segments"` // of the log
 }
 
 type damagedFile struct {
-	File    string   `json:"file"`
-	Detail  string   `json:"detail"`
-	Backups []string `json:"backups"` // the ids of all that it spoils
+	File    string          `json:"file"`
+	Detail  string          `json:"detail"`
+	Backups []string        `json:"backups"`           // the ids of all that it spoils
+	Moments []archive.Range `json:"moments,omitempty"` // that a segment of the log spoils
 }
 
 func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -64,10 +68,11 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 	}
 	out := verifiedBackups{Backups: len(c.All()) + len(c.Damaged), Damaged: []damagedFile{}}
 	for _, d := range c.Damaged {
-		out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail, []string{strings.TrimSuffix(path.Base(d.Name), ".json")}})
+		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{strings.TrimSuffix(path.Base(d.Name), ".json")}})
 	}
 	var done int64
-	damaged, err := backup.Verify(ctx, store, c.All(), o.progress(&done))
+	whole := c.Backups
+	damaged, err := backup.Verify(ctx, metered(store, o.note), c.All(), o.progress(&done))
 	if err == nil && len(damaged) > 0 {
 		c, err = backup.Scan(ctx, store) // A file may spoil other backups too, or have been pruned with its own meanwhile.
 	}
@@ -76,10 +81,18 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 	}
 	for _, d := range damaged {
 		if spoiled := d.Spoils(c.All()); len(spoiled) > 0 {
-			out.Damaged = append(out.Damaged, damagedFile{d.Name, d.Detail, spoiled})
+			out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: spoiled})
 		} else if o.ID != "" {
 			return output.Document{}, fmt.Errorf("backup %s was pruned while it was read", o.ID)
 		}
+	}
+	segments, inLog, err := archive.Verify(ctx, store, whole, o.progress(&done))
+	if err != nil {
+		return output.Document{}, err
+	}
+	out.Segments = segments
+	for _, d := range inLog {
+		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{}, Moments: d.Spoils})
 	}
 	out.OK = len(out.Damaged) == 0
 	return verifiedDocument(out), nil
@@ -91,15 +104,29 @@ func verifiedDocument(v verifiedBackups) output.Document {
 		exit = ctl.ExitDiffers
 	}
 	return output.Document{Kind: "backup-verify", Value: v, Exit: exit, View: func(bool) output.View {
-		out := output.View{Headline: count(v.Backups, "backup") + ", all files are sound"}
-		if !v.OK {
-			out.Headline = fmt.Sprintf("%s, %s damaged or missing", count(v.Backups, "backup"), count(len(v.Damaged), "file"))
-			t := table("file", "spoils", "detail")
-			for _, d := range v.Damaged {
-				t.Rows = append(t.Rows, []string{d.File, strings.Join(namesOf(d.Backups, func(id string) string { return id[:8] }), " "), d.Detail})
-			}
-			out.Sections = []output.Section{t}
+		read := count(v.Backups, "backup")
+		if v.Segments > 0 {
+			read += " and " + count(v.Segments, "log segment")
+		}
+		if v.OK {
+			return output.View{Headline: read + ", all files are sound"}
+		}
+		out := output.View{Headline: fmt.Sprintf("%s, %s damaged or missing", read, count(len(v.Damaged), "file")), Sections: []output.Section{damageTable(v.Damaged)}}
+		for _, d := range v.Damaged {
+			out.Notes = append(out.Notes, rangeLines("cannot be restored: ", d.Moments, "")...)
 		}
 		return out
 	}}
+}
+
+func damageTable(damaged []damagedFile) output.Section {
+	t := table("file", "spoils", "detail")
+	for _, d := range damaged {
+		spoils := strings.Join(namesOf(d.Backups, func(id string) string { return id[:8] }), " ")
+		if len(d.Backups) == 0 {
+			spoils = "the log"
+		}
+		t.Rows = append(t.Rows, []string{d.File, spoils, d.Detail})
+	}
+	return t
 }

@@ -40,6 +40,7 @@ func completeNames(f *ctl.Factory, all []*cobra.Command) {
 		"backup copy":                 completeBackup(f),
 		"backup list":                 firstArgument(completeStore(f)),
 		"backup prune":                firstArgument(completeStore(f)),
+		"backup restore":              firstArgument(completeBackup(f)),
 		"backup save":                 firstArgument(completeStore(f)),
 		"backup verify":               completeStoreAndID(f),
 		"bench --collection":          oneOf(collections),

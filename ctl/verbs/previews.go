@@ -13,7 +13,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/forward"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -185,7 +184,10 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 }
 
 func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.Check, error) {
-	place, id := backup.Split(args[0])
+	place, t, err := splitTarget(args[0])
+	if err != nil {
+		return nil, err
+	}
 	from, err := o.Keys.openSource(o.f, place)
 	if err != nil {
 		return nil, err
@@ -193,11 +195,15 @@ func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.C
 	if _, err := o.Keys.openCopy(ctx, o.f, from, args[1]); err != nil {
 		return nil, err
 	}
-	b, err := backup.Find(ctx, from, id)
+	p, err := planRestore(ctx, from, place, t)
 	if err != nil {
 		return nil, err
 	}
-	return []api.Check{effect("the backup %s, of %s, would be copied to %s", b.Short(), words.Bytes(b.Bytes), args[1])}, nil
+	what := p.Backup.Short()
+	if t.NeedsLog() {
+		what += " with " + count(len(p.Segments), "log segment")
+	}
+	return []api.Check{effect("the backup %s, of %s, would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil
 }
 
 func previewRecover(f *ctl.Factory) preview {

@@ -50,6 +50,7 @@ func documentKinds() []documentKind {
 		{"backup", "A backup that was saved: backup save, backup copy.", savedBackup{}},
 		{"backup-list", "The backups in a directory: backup list.", backupList{}},
 		{"backup-verify", "Damaged files of backups: backup verify.", verifiedBackups{}},
+		{"backup-restore", "The steps of a restore: backup restore.", restorePlan{}},
 		{"backup-prune", "Backups that were removed: backup prune.", prunedBackups{}},
 		{"cleared", "Old data that was removed: quarantine clear.", clearedAnswer{}},
 		{"member-change", "A change of the membership, or its checks: members promote, remove, replace.", memberChangeAnswer{}},

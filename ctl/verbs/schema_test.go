@@ -118,6 +118,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl backup list":      {"backup list " + stored, "backup list " + t.TempDir()},
 		"tidalctl backup verify":    {"backup verify " + stored, "backup verify " + stored + " 01"},
 		"tidalctl backup copy":      {"backup copy " + stored + " " + t.TempDir(), "backup copy " + stored + "@ff " + t.TempDir()},
+		"tidalctl backup restore":   {"backup restore " + stored, "backup restore " + stored + "@index=9"},
 		"tidalctl backup prune":     {"backup prune " + stored + " --keep 1 --dry-run", "backup prune " + stored},
 		"tidalctl recover plan":     {"recover plan --out " + filepath.Join(t.TempDir(), "plan.json")},
 		"tidalctl recover apply":    {"recover apply --confirm us-west " + survivorPlan(t, "127.0.0.1:1"), "recover apply --confirm us-west " + survivorPlan(t, survivor(t).addr)},

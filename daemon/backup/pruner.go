@@ -108,10 +108,11 @@ func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old 
 		return nil, nil, err
 	}
 	old, _ = expendable(c.Backups, p.Keep, has, nil)
-	if p.Retention != nil {
+	partial, _ := c.expendablePartial(p.Keep, has)
+	if old = append(old, partial...); p.Retention != nil {
 		old, files = p.Retention.Decide(c, old, func(b Backup) bool { return complete(b, has) })
 	}
-	_, unused := expendable(Without(c.Backups, old), math.MaxInt, has, append(spared, c.named...))
+	_, unused := expendable(Without(c.All(), old), math.MaxInt, has, append(spared, c.named...))
 	kept, err := Beneath(ctx, p.Store)
 	if err != nil {
 		return nil, nil, err

@@ -55,6 +55,7 @@ func (r *retention) List(ctx context.Context) (err error) {
 func (r *retention) Decide(c backup.Catalog, old []backup.Backup, complete func(backup.Backup) bool) ([]backup.Backup, []backup.Entry) {
 	if !r.since.IsZero() {
 		old = backup.Without(old, neededSince(c.Backups, r.segments, r.since, complete))
+		old = backup.Without(old, neededSince(c.Partial, nil, r.since, complete))
 	}
 	kept := backup.Without(c.Backups, old)
 	var files []backup.Entry

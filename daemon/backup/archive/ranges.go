@@ -19,13 +19,18 @@ type Range struct {
 	LastIndex  uint64    `json:"last_index"`
 }
 
-func (r Range) String() string {
-	// The seconds are rounded inwards, so that what is shown can be restored.
-	from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
+// Seconds returns the ends in UTC, rounded inwards so that both are in the range. One without a whole second is not rounded.
+func (r Range) Seconds() (from, to time.Time) {
+	from, to = r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
 	if from.After(to) {
 		from, to = r.From, r.To
 	}
-	return fmt.Sprintf("%s to %s (index %d to %d)", from.UTC().Format(time.RFC3339Nano), to.UTC().Format(time.RFC3339Nano), r.FirstIndex, r.LastIndex)
+	return from.UTC(), to.UTC()
+}
+
+func (r Range) String() string {
+	from, to := r.Seconds()
+	return fmt.Sprintf("%s to %s (index %d to %d)", from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano), r.FirstIndex, r.LastIndex)
 }
 
 func (r Range) covers(t Target) bool {

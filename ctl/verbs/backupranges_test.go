@@ -1,0 +1,142 @@
+package verbs_test
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+)
+
+// storeLog stores the log of four days from the first, with 100 entries in each segment of a day, and a backup at the beginning
+// of each of the first three. It returns the segments.
+func storeLog(t *testing.T, store backup.Store, first time.Time) (segments []archive.Segment) {
+	t.Helper()
+	for day := range 4 {
+		s := snapshotOf("c", fmt.Sprintf("%02d", day+1))
+		s.History, s.Index, s.Until = "0123abcd", uint64(100*day+100), first.AddDate(0, 0, day)
+		var err error
+		if day < 3 {
+			_, err = backup.Save(t.Context(), store, s, one, s.Until, nil)
+		}
+		entries := fmt.Sprint("day ", day)
+		sum := blake3.Sum256([]byte(entries))
+		segment := archive.Segment{History: s.History, After: s.Index, Last: s.Index + 100, Until: s.Until.AddDate(0, 0, 1), Sum: hex.EncodeToString(sum[:]), Bytes: int64(len(entries))}
+		if err := errors.Join(err, archive.Put(t.Context(), store, segment, strings.NewReader(entries))); err != nil {
+			t.Fatal(err)
+		}
+		segments = append(segments, segment)
+	}
+	return segments
+}
+
+var newYear = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// backupSays runs a backup command without a cluster, and checks its exit code and that it prints each text.
+func backupSays(t *testing.T, args string, want int, texts ...string) {
+	t.Helper()
+	exit, out, errs := run(t, []string{dead(t)}, append([]string{"backup"}, strings.Fields(args)...)...)
+	for _, text := range texts {
+		if exit != want || !strings.Contains(out+errs, text) {
+			t.Errorf("tidalctl backup %s: exit %d, want %d and %q\n%s%s", args, exit, want, text, out, errs)
+		}
+	}
+}
+
+func TestBackupCopy_TakesTheLogThatATargetNeeds(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	storeLog(t, backup.Dir{Path: dir}, newYear)
+	backupSays(t, "list "+dir, 0, "2020-01-01T00:00:00Z  2020-01-05T00:00:00Z          100         500")
+	backupSays(t, "list -o json "+dir, 0, `"last_index": 500`)
+	for target, covers := range map[string]string{
+		"2020-01-02T12:00:00Z": "2020-01-02T00:00:00Z  2020-01-03T00:00:00Z",
+		"2020-01-03T23:59:59Z": "2020-01-03T00:00:00Z  2020-01-05T00:00:00Z", // An entry of that second may be in the next segment.
+		"index=400":            "2020-01-03T00:00:00Z  2020-01-04T00:00:00Z",
+		"latest":               "2020-01-03T00:00:00Z  2020-01-05T00:00:00Z",
+	} {
+		to := t.TempDir()
+		backupSays(t, "copy --dry-run "+dir+"@"+target+" "+to, 0, "log segment")
+		backupSays(t, "copy "+dir+"@"+target+" "+to, 0, "log segment")
+		backupSays(t, "list "+to, 0, covers)
+		backupSays(t, "restore "+to+"@"+target, 0, "can be restored")
+	}
+	backupSays(t, "copy "+dir+"@2020-01-06T00:00:00Z "+t.TempDir(), 6, "covers 2020-01-01T00:00:00Z to 2020-01-05T00:00:00Z")
+	backupSays(t, "copy "+dir+"@2020-01-02T00:00:00 "+t.TempDir(), 64, "a time with its zone")
+}
+
+func TestBackupPrune_RespectsTheRanges(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	first := time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -4)
+	storeLog(t, backup.Dir{Path: dir}, first)
+	day := func(n int) string { return first.AddDate(0, 0, n).Format(time.RFC3339) }
+	backupSays(t, "prune --keep 1 --dry-run "+dir, 0, "2 backups and 2 files", day(0)+" to ", "(index 100 to 299)")
+	backupSays(t, "prune --keep 3 --keep-within 1h --yes "+dir, 0, "0 backups and 0 files")
+	backupSays(t, "prune --keep-within 2d12h --yes "+dir, 0, "1 backup and 1 file", "(index 100 to 199)")
+	backupSays(t, "list "+dir, 0, day(1)+"  "+day(4))
+	backupSays(t, "verify "+dir, 0, "2 backups and 3 log segments, all files are sound")
+	for _, period := range []string{"7", "0d", "-1h", "1d-25h", "999999d", "d"} {
+		backupSays(t, "prune --yes --keep-within="+period+" "+dir, 64, "expected a period")
+	}
+	backupSays(t, "prune --yes --keep=-1 --keep-within=1d "+dir, 64, "--keep is -1")
+}
+
+func TestBackupVerify_NamesTheMomentsThatDamageSpoils(t *testing.T) {
+	t.Parallel()
+	dir, sound := t.TempDir(), t.TempDir()
+	segments := storeLog(t, backup.Dir{Path: dir}, newYear)
+	storeLog(t, backup.Dir{Path: sound}, newYear)
+	if err := os.WriteFile(filepath.Join(dir, segments[1].Name()), []byte("day X"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	backupSays(t, "verify "+dir, 12, "2020-01-02T00:00:01Z to 2020-01-02T23:59:59Z (index 201 to 299)")
+	backupSays(t, "verify "+dir+" 03", 0, "all files are sound")
+	backupSays(t, "restore "+dir+"@index=250", 12, "cannot be restored")
+	backupSays(t, "restore "+dir+"@index=350", 0, "can be restored")
+	backupSays(t, "copy "+dir+"@index=250 "+t.TempDir(), 1, "its BLAKE3 is")
+	backupSays(t, "copy "+sound+"@index=250 "+dir, 0, "1 damaged file repaired")
+	if err := os.Remove(filepath.Join(dir, segments[2].Name())); err != nil {
+		t.Fatal(err)
+	}
+	backupSays(t, "verify "+dir, 12, "the entries from 301 to 400 are missing", "(index 301 to 500)")
+}
+
+func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), `it's $HOME; "x"`)
+	storeLog(t, backup.Dir{Path: dir}, newYear)
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderMember, "us-east")
+		_ = json.NewEncoder(w).Encode(api.Members{ClusterID: "c", Roster: api.Roster{Members: []api.Member{{Name: "us-east", HTTPAddr: r.Host}}}})
+	}))
+	defer s.Close()
+	exit, out, errs := run(t, []string{s.URL}, "backup", "restore", dir+"@latest")
+	if exit != 0 || !strings.HasPrefix(out, "index=500 can be restored: backup 03030303 and 2 log segments") || !strings.Contains(out, "each member (us-east)") {
+		t.Fatalf("exit %d\n%s%s", exit, out, errs)
+	}
+	t.Log(out)
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip(err)
+	}
+	// Between double quotes, an EnvironmentFile has the escapes of a shell.
+	_, setting, _ := strings.Cut(out, "printf ")
+	setting, _, _ = strings.Cut(setting, " | sudo tee")
+	got, err := exec.CommandContext(t.Context(), "sh", "-c", `eval "$(printf `+setting+`)"; printf %s "$TIDAL_RESTORE"`).Output()
+	if want := dir + "@index=500"; err != nil || string(got) != want {
+		t.Errorf("the members would restore %q, want %q: %v", got, want, err)
+	}
+}
