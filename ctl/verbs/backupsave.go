@@ -130,9 +130,16 @@ const otherCluster = "other_cluster"
 // "backup prune" then leave out.
 func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id string) error {
 	c, err := backup.Scan(ctx, store)
-	all := c.All()
-	if err != nil || len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
+	if err != nil {
 		return nil // a store that cannot be read at all is an error of what follows
+	}
+	return o.acceptsCluster(id, c.All())
+}
+
+// acceptsCluster is sameCluster for the backups of a store, the newest first.
+func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
+	if len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
+		return nil
 	}
 	return &ctl.RefusedError{
 		Code:   otherCluster,

@@ -42,6 +42,7 @@ func completeNames(f *ctl.Factory, all []*cobra.Command) {
 		"backup prune":                firstArgument(completeStore(f)),
 		"backup restore":              firstArgument(completeBackup(f)),
 		"backup save":                 firstArgument(completeStore(f)),
+		"backup follow":               firstArgument(completeStore(f)),
 		"backup verify":               completeStoreAndID(f),
 		"bench --collection":          oneOf(collections),
 		"context show":                firstArgument(oneOf(contextNames(f))),

@@ -127,7 +127,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	faulted := (&faulty{faults: api.Faults{Faults: west, Acked: []string{"us-west"}, Failed: []string{}, Errors: []api.MemberError{}}}).start(t)
 	exchanging := (&reconciling{answer: brings(2, 1, "0a0b")}).start(t)
 	endpoints := []string{hub(t), exchanging, faulted, survivor(t).url, member(t, "ok"), member(t, "degraded"), member(t, "unknown"), refusing(t, api.CodeOverloaded), cluster.members[0].url, moving, (&changing{steps: joining()[5:]}).start(t), (&mending{verified: api.Verified{Members: []api.VerifiedRow{}}}).start(t), dead(t)}
-	without := []string{"tidalctl", "tidalctl completion", "tidalctl docs man", "tidalctl feeds follow", "tidalctl fleet top", "tidalctl feeds forward"}
+	without := []string{"tidalctl", "tidalctl completion", "tidalctl docs man", "tidalctl feeds follow", "tidalctl backup follow", "tidalctl fleet top", "tidalctl feeds forward"}
 	io, _, _ := iostreams.Test()
 	root := ctl.NewRoot(newFactory(t, io, nil), verbs.All)
 	walk(root, func(_ []string, cmd *cobra.Command) {

@@ -20,6 +20,8 @@ type Snapshot struct {
 	Stamp time.Time `json:"stamp,omitzero"`
 	// Until is a time of that clock: every write that was acknowledged before it is in the files.
 	Until time.Time `json:"until,omitzero"`
+	// ShardsBegan is the index of the last entry that created or reset a shard. Only a snapshot of the log has it.
+	ShardsBegan uint64 `json:"shards_began,omitempty"`
 }
 
 // SnapshotFile is one file of a snapshot.

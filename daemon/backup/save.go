@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"sync"
 	"time"
 
@@ -90,10 +91,29 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 	if !complete(out.Backup, has) {
 		return Saved{}, errors.New("files of the backup were removed from the store while it was saved; run the command again")
 	}
+	if out.Until, err = earliestUntil(ctx, v.To, s); err != nil {
+		return Saved{}, err
+	}
 	if err := describe(ctx, l, out.Backup); err != nil {
 		return Saved{}, err
 	}
 	return out, nil
+}
+
+// earliestUntil returns the Until with which a snapshot is to be described. An idle cluster offers the same snapshot again with a
+// later one, which would drop the moments between the two from the range that begins with the backup.
+func earliestUntil(ctx context.Context, in Store, s api.Snapshot) (time.Time, error) {
+	if s.Until.IsZero() {
+		return s.Until, nil
+	}
+	text, err := readText(ctx, in, descriptionName(s.ID))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return time.Time{}, err
+	}
+	if old, err := decodeDescription(text); err == nil && old.History == s.History && !old.Until.IsZero() && old.Until.Before(s.Until) {
+		return old.Until, nil
+	}
+	return s.Until, nil
 }
 
 // describe writes the description, which makes the files a backup.

@@ -73,8 +73,9 @@ func (d *Data) sameHistory(end logEnd) error {
 
 // logAfter returns the snapshot that consists of the log between an index and end. If maxBytes is not 0, it ends early with the
 // entry that brings it to that size, and the member keeps the log after the index for the caller's next request.
+// Otherwise the snapshot is a part of a backup, whose copies of shards must not be from before a reset.
 func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes int64) (api.Snapshot, error) {
-	if err := resetAfter(end.placement, after); err != nil {
+	if err := resetAfter(end.placement, after); err != nil && maxBytes == 0 {
 		return api.Snapshot{}, err
 	}
 	e := snapshot.Entries{After: after, Last: end.Applied.Index}
@@ -103,6 +104,9 @@ func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes 
 	}
 	if stamp != 0 {
 		s.Stamp = time.UnixMilli(stamp.Millis()).UTC()
+	}
+	for _, x := range end.placement.Shards {
+		s.ShardsBegan = max(s.ShardsBegan, x.First.Index)
 	}
 	d.listedLog.Store(&s)
 	return s, d.sameHistory(end)

@@ -100,6 +100,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	lines := map[string]map[string]int{
 		"backup copy":      {"DIR/store DIR/copy": 0, "DIR/store@ffffffffffff DIR/copy": 1},
 		"backup prune":     {"DIR/store --keep 1": 0},
+		"backup follow":    {"DIR/store": 0, "DIR/new": 0},
 		"backup save":      {"DIR/store": 0, "DIR/new": 0},
 		"bench":            {"--for 10ms": 0, "--collection none": 5, "--clients 0": 64},
 		"context use":      {"here": 0, "none": 5},

@@ -1,0 +1,182 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+)
+
+// logSilence is how long a member may send nothing before the next one is asked for the log. A member without a majority
+// refuses a little earlier.
+const logSilence = 4 * time.Second
+
+var (
+	// ErrLogGone reports that a member does not have the log after an index, and no other member has sent it.
+	ErrLogGone = errors.New("the members do not have that part of the log")
+	// ErrLogUnsupported reports that every member is too old to offer its log.
+	ErrLogUnsupported = errors.New("the members are too old to offer their log; upgrade them, and use tidalctl backup save until then")
+)
+
+// LogReader reads the committed log for a backup. It stays with one member, at first a follower, until that fails. It is not
+// safe for concurrent use.
+type LogReader struct {
+	c       *Client
+	places  []Place         // as last known, in the order in which they are asked
+	from    *SnapshotReader // the member that responded last; nil: none did
+	silence time.Duration
+}
+
+// LogReader returns a reader of the cluster's log.
+func (c *Client) LogReader() *LogReader { return &LogReader{c: c, silence: logSilence} }
+
+// End returns the end of the log as a snapshot without entries. Errors: those of Read.
+func (l *LogReader) End(ctx context.Context) (api.Snapshot, error) {
+	s, _, err := l.read(ctx, url.Values{"of": {backup.PartLog}})
+	return s, err
+}
+
+// Read returns the log after an index, as a snapshot and its one file, whose checksum is right. It has everything that was
+// acknowledged before the call, unless it ends early with the entry that brings it to maxBytes. Errors: ErrLogGone,
+// ErrLogUnsupported, *ProblemError, *UnreachableError.
+func (l *LogReader) Read(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
+	return l.read(ctx, url.Values{"of": {backup.Numbered(backup.PartLog, after)}, "max_bytes": {strconv.FormatInt(maxBytes, 10)}})
+}
+
+func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot, file []byte, err error) {
+	var endpoints []string
+	var failed []outcome[api.Snapshot]
+	asked := map[string]bool{}
+	ask := func(member string, route func() (*url.URL, error)) bool {
+		start, address := time.Now(), member
+		asked[member] = true
+		var at *url.URL
+		if at, err = route(); err == nil {
+			r := &SnapshotReader{c: l.c, member: member, at: at}
+			if s, file, err = r.readLog(ctx, query, l.silence); err == nil {
+				l.from, l.silence = r, max(logSilence, min(l.silence, 2*time.Since(start)))
+				return true
+			}
+			address = addressOf(at)
+		}
+		failed, endpoints = append(failed, outcome[api.Snapshot]{endpoint: len(endpoints), err: err, took: time.Since(start)}), append(endpoints, address)
+		return false
+	}
+	if r := l.from; r != nil && ask(r.member, func() (*url.URL, error) { return r.at, nil }) {
+		return s, file, nil
+	}
+	l.from = nil
+	// The members that are known come first: the endpoints may lead only to the one that has just failed.
+	for _, renew := range []bool{false, true} {
+		if renew {
+			if err := l.findMembers(ctx); err != nil && len(failed) == 0 {
+				return s, nil, err
+			}
+		}
+		for _, p := range l.places {
+			if ctx.Err() != nil {
+				return s, nil, context.Cause(ctx)
+			}
+			if !asked[p.Member] && ask(p.Member, func() (*url.URL, error) { return l.c.logRoute(ctx, p) }) {
+				return s, file, nil
+			}
+		}
+	}
+	if slices.ContainsFunc(failed, func(f outcome[api.Snapshot]) bool { return errors.Is(f.err, errLogSilent) }) {
+		l.silence = min(2*l.silence, snapshotSilence) // The members may be slow, and not dead.
+	}
+	return api.Snapshot{}, nil, logVerdict(endpoints, failed)
+}
+
+// logRoute returns the address of a member that is most likely to lead to it each time.
+func (c *Client) logRoute(ctx context.Context, p Place) (*url.URL, error) {
+	routes, err := c.routes(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	return routes[len(routes)-1], nil
+}
+
+func (l *LogReader) findMembers(ctx context.Context) error {
+	places, err := l.c.Places(ctx)
+	if err != nil {
+		return err
+	}
+	if s, _, err := l.c.Status(ctx); err == nil { // Without a status, any order will do.
+		slices.SortStableFunc(places, func(a, b Place) int { return snapshotRank(s, a) - snapshotRank(s, b) })
+	}
+	l.places = places
+	return nil
+}
+
+// logVerdict returns the error of a request that every member has failed.
+func logVerdict(endpoints []string, failed []outcome[api.Snapshot]) error {
+	var others []outcome[api.Snapshot]
+	for _, f := range failed {
+		p, refused := errors.AsType[*ProblemError](f.err)
+		switch {
+		case refused && p.Problem.Code == api.CodeNotFound:
+			return fmt.Errorf("%w: %w", ErrLogGone, p)
+		case !refused || p.Problem.Code != api.CodeBadRequest && p.Problem.Code != api.CodeNoRoute:
+			others = append(others, f)
+		}
+	}
+	if len(others) == 0 && len(failed) > 0 {
+		return ErrLogUnsupported
+	}
+	// While keys are replaced, one member may refuse a key that the others accept.
+	for _, f := range others {
+		if p, refused := errors.AsType[*ProblemError](f.err); refused && !refusesCaller(p.Problem) {
+			return p
+		}
+	}
+	return verdict(endpoints, others)
+}
+
+var errLogSilent = fmt.Errorf("no response in time: %w", context.DeadlineExceeded)
+
+// readLog asks the member for a snapshot of its log, and reads the file if the query has a size for it.
+func (r *SnapshotReader) readLog(ctx context.Context, query url.Values, silence time.Duration) (s api.Snapshot, file []byte, err error) {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	idle := time.AfterFunc(silence, func() { end(errLogSilent) })
+	defer idle.Stop()
+	target := r.at.JoinPath("cluster", "snapshot")
+	target.RawQuery = query.Encode()
+	body, err := r.get(ctx, target, "application/json")
+	if err == nil {
+		err = errors.Join(json.NewDecoder(body).Decode(&s), body.Close())
+	}
+	switch {
+	case err != nil:
+		return s, nil, cause(ctx, err)
+	case s.History == "" || s.Until.IsZero() || len(s.Files) != 1 || s.Bytes != s.Files[0].Bytes:
+		return s, nil, &foreignError{"the response is not a snapshot of the log"}
+	case !query.Has("max_bytes"):
+		return s, nil, nil
+	}
+	idle.Reset(silence)
+	if body, err = r.get(ctx, r.at.JoinPath("cluster", "snapshot", s.ID, s.Files[0].Name), "application/octet-stream"); err != nil {
+		return s, nil, cause(ctx, err)
+	}
+	defer func() { _ = body.Close() }() // The checksum tells whether the file is whole.
+	var all bytes.Buffer
+	all.Grow(int(min(max(s.Bytes, 0), 64<<20)) + bytes.MinRead)
+	for from := backup.Verified(body, s.Files[0]); err == nil; {
+		idle.Reset(silence)
+		_, err = io.CopyN(&all, from, 32<<10)
+	}
+	if !errors.Is(err, io.EOF) {
+		return s, nil, cause(ctx, err)
+	}
+	return s, all.Bytes(), nil
+}
