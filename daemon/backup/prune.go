@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -23,92 +22,7 @@ type Pruned struct {
 // than a day stay, and so do those of other programs, damaged descriptions, and the files that these still name.
 // dry: it only says what it would do.
 func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pruned, error) {
-	var l *lock
-	if !dry {
-		var err error
-		if l, err = acquire(ctx, s, lockPrune, nil); err != nil {
-			return Pruned{}, err
-		}
-		defer l.release(ctx)
-	}
-	remove := func(name string) error {
-		if dry {
-			return nil
-		}
-		err := context.Cause(ctx)
-		if err == nil {
-			err = l.held()
-		}
-		if err == nil {
-			err = s.Remove(ctx, name)
-		}
-		if err != nil {
-			return fmt.Errorf("remove %s: %w", name, err)
-		}
-		return nil
-	}
-
-	// The locks are read before the descriptions, because a writer removes its lock after it has written its description.
-	live, expired, err := listLocks(ctx, s, l)
-	if err != nil {
-		return Pruned{}, err
-	}
-	spared, err := claimed(ctx, s, live)
-	if err != nil {
-		return Pruned{}, err
-	}
-	c, err := Scan(ctx, s)
-	if err != nil {
-		return Pruned{}, err
-	}
-	has, err := contents(ctx, s)
-	if err != nil {
-		return Pruned{}, err
-	}
-	partial, needed := c.expendablePartial(keep, has)
-	old, unused := expendable(c.Backups, keep, has, slices.Concat(spared, c.named, needed))
-	old = append(old, partial...)
-
-	var out Pruned
-	var removed []string
-	for _, b := range old {
-		if err := remove(descriptionName(b.ID)); err != nil {
-			return out, err
-		}
-		out.Backups, removed = append(out.Backups, b), append(removed, descriptionName(b.ID))
-	}
-	if !dry && len(removed) > 0 { // A power loss must not bring back a description without its files.
-		if err := s.Sync(ctx, removed); err != nil {
-			return out, err
-		}
-	}
-	kept, err := Beneath(ctx, s)
-	if err != nil {
-		return out, err
-	}
-	if d, ok := kept.(interface{ unfinished() ([]Entry, error) }); ok {
-		left, err := d.unfinished()
-		if err != nil {
-			return out, err
-		}
-		unused = append(unused, left...)
-	}
-	for _, e := range unused {
-		if now.Sub(e.Modified) < spareNew {
-			continue
-		}
-		if err := remove(e.Name); err != nil {
-			return out, err
-		}
-		out.Files++
-		out.Bytes += e.Bytes
-	}
-	for _, name := range expired {
-		if err := remove(name); err != nil {
-			return out, err
-		}
-	}
-	return out, nil
+	return (&Pruner{Store: s, Keep: keep, Dry: dry}).Prune(ctx, now)
 }
 
 // expendable returns the backups after the newest keep that are complete, and the files of has that neither another
@@ -136,13 +50,13 @@ func expendable(all []Backup, keep int, has map[string]Entry, spared []string) (
 	return old, unused
 }
 
-var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks)/\.new-[0-9]+$`)
+var unfinishedName = regexp.MustCompile(`^(objects/[0-9a-f]{2}|backups|locks|log/[0-9a-f]{8,64})/\.new-[0-9]+$`)
 
 // unfinished returns the temporary files of Put, which List hides and a killed command leaves behind.
 func (d Dir) unfinished() ([]Entry, error) {
 	root := os.DirFS(d.Path)
 	var all []Entry
-	for _, dir := range []string{objects + "/??", backups, locks} {
+	for _, dir := range []string{objects + "/??", backups, locks, "log/*"} {
 		names, err := fs.Glob(root, dir+"/.new-*")
 		if err != nil {
 			return nil, err

@@ -3,10 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"math"
-	"os"
-	"regexp"
 	"slices"
 	"time"
 )
@@ -118,13 +115,11 @@ func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old 
 		return nil, nil, err
 	}
 	if d, ok := kept.(Dir); ok {
-		for _, find := range []func() ([]Entry, error){d.unfinished, d.unfinishedSegments} {
-			left, err := find()
-			if err != nil {
-				return nil, nil, err
-			}
-			unused = append(unused, left...)
+		left, err := d.unfinished()
+		if err != nil {
+			return nil, nil, err
 		}
+		unused = append(unused, left...)
 	}
 	return old, append(files, slices.DeleteFunc(unused, func(e Entry) bool { return now.Sub(e.Modified) < spareNew })...), nil
 }
@@ -170,20 +165,4 @@ func AwaitPrunes(ctx context.Context, s Store, waiting func(lock string)) error 
 func Complete(ctx context.Context, s Store, b Backup) (bool, error) {
 	has, err := contents(ctx, s)
 	return err == nil && complete(b, has), err
-}
-
-var unfinishedSegmentName = regexp.MustCompile(`^log/[0-9a-f]{8,64}/\.new-[0-9]+$`)
-
-// unfinishedSegments returns the temporary files that killed commands have left in the log of package archive.
-func (d Dir) unfinishedSegments() ([]Entry, error) {
-	root := os.DirFS(d.Path)
-	names, err := fs.Glob(root, "log/*/.new-*")
-	var all []Entry
-	for _, name := range names {
-		// A file that has gone was finished meanwhile.
-		if info, err := fs.Stat(root, name); err == nil && unfinishedSegmentName.MatchString(name) {
-			all = append(all, Entry{Name: name, Bytes: info.Size(), Modified: info.ModTime()})
-		}
-	}
-	return all, err
 }
