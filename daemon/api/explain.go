@@ -80,7 +80,7 @@ func healthExplanations() []Explanation {
 		{"no_quorum", nil, "No majority of the voters responds", "Writes have stopped. They continue as soon as enough voters are started again.",
 			[]string{status, "start tidald on the members that are down", "if their data is lost: tidalctl recover plan --out plan.json"}},
 		{"shard_unavailable", nil, "No copy of a shard responds", "Feeds and searches of sharded collections lack its items, and name it.",
-			[]string{"tidalctl shards", "start tidald on the members that hold it", "if all their disks are lost: tidalctl shards reset NUMBER"}},
+			[]string{"tidalctl shards", "start tidald on the members that hold it", "if all their disks are lost: tidald restore-shard NUMBER STORE", "if there is no backup either: tidalctl shards reset NUMBER"}},
 		{"member_quarantined", nil, "A replica is quarantined", "Its disk has failed, or its data cannot be trusted, so it serves no reads. Usually it opens its data again, or gets new data from another member, automatically.",
 			[]string{"tidalctl quarantine show NAME"}},
 		{"member_unreachable", nil, "A member does not respond", "Its process has ended, the network to it is interrupted, or it has another peer key.",

@@ -71,22 +71,15 @@ func (c *Catalog) setPartialApart() {
 	})
 }
 
-// expendablePartial returns the partial backups that keep newer backups of either kind replace, and the sums of the files of
-// the other partial ones.
-func (c Catalog) expendablePartial(keep int, has map[string]Entry) (old []Backup, needed []string) {
+// expendablePartial returns the partial backups that keep newer backups of either kind replace.
+func (c Catalog) expendablePartial(keep int, has map[string]Entry) (old []Backup) {
 	for _, b := range c.All() {
-		switch {
-		case len(b.MissingShards) == 0:
-		case keep <= 0:
+		if len(b.MissingShards) > 0 && keep <= 0 {
 			old = append(old, b)
-		default:
-			for _, f := range b.Files {
-				needed = append(needed, f.Sum)
-			}
 		}
 		if complete(b, has) {
 			keep--
 		}
 	}
-	return old, needed
+	return old
 }

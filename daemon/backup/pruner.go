@@ -105,8 +105,7 @@ func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old 
 		return nil, nil, err
 	}
 	old, _ = expendable(c.Backups, p.Keep, has, nil)
-	partial, _ := c.expendablePartial(p.Keep, has)
-	if old = append(old, partial...); p.Retention != nil {
+	if old = append(old, c.expendablePartial(p.Keep, has)...); p.Retention != nil {
 		old, files = p.Retention.Decide(c, old, func(b Backup) bool { return complete(b, has) })
 	}
 	_, unused := expendable(Without(c.All(), old), math.MaxInt, has, append(spared, c.named...))
