@@ -63,7 +63,6 @@ func ingestIntoStore(b *testing.B, c *Cluster, ctl, store string, sharded bool, 
 		_, err := c.Do(http.MethodPut, m, "/collections/films", schema, new(json.RawMessage))
 		return err
 	})
-	healthy(c)
 	first := c.save(b.Context(), ctl, store)
 	var lines bytes.Buffer
 	for i := range records {
