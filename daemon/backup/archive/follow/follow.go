@@ -129,9 +129,6 @@ func (f *follower) finish(ctx context.Context) error {
 	if f.full.stop() {
 		f.listed = time.Time{} // The backup may have been completed.
 	}
-	if f.view.history == "" {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopWithin)
 	defer cancel()
 	for pause := time.Duration(0); pause == 0; {
@@ -140,11 +137,11 @@ func (f *follower) finish(ctx context.Context) error {
 			return fmt.Errorf("copy the end of the log: %w", err)
 		}
 	}
-	if p, based := f.view.chain(); based {
-		f.Log("stopped; the store covers " + p.Range.String())
-	} else {
-		f.Log("stopped before a full backup was complete, so the newest writes cannot be restored")
+	p, based := f.view.chain()
+	if !based {
+		return errors.New("stopped before a full backup was complete, so the newest writes cannot be restored")
 	}
+	f.Log(fmt.Sprintf("stopped; the store reaches to %s (index %d)", p.Range.To.Format(time.RFC3339), p.Range.LastIndex))
 	return nil
 }
 

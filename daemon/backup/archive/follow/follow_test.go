@@ -2,6 +2,7 @@ package follow
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
@@ -225,4 +227,30 @@ func TestRun_EndsIfTheStoreIsRefused(t *testing.T) {
 			t.Errorf("Run = %v, and it wrote %d files", err, len(p.files))
 		}
 	})
+}
+
+func TestRun_FailsIfItStopsWithNothingToRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &process{world: newWorld(1)}
+		for name, c := range map[string]Cluster{"no member responds": unreachable{p}, "the full backup never ends": stalled{p}} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			err := Run(ctx, Options{Cluster: c, Store: p, Log: func(string) {}, Accept: func(string, []backup.Backup) error { return nil }})
+			if cancel(); err == nil {
+				t.Errorf("%s: Run reports success", name)
+			}
+		}
+	})
+}
+
+type unreachable struct{ Cluster }
+
+func (unreachable) End(context.Context) (api.Snapshot, error) {
+	return api.Snapshot{}, errors.New("no endpoint responded")
+}
+
+type stalled struct{ Cluster }
+
+func (stalled) Save(ctx context.Context) (backup.Backup, error) {
+	<-ctx.Done()
+	return backup.Backup{}, ctx.Err()
 }
