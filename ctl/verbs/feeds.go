@@ -8,13 +8,11 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/forward"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -325,47 +323,4 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 		return nil
 	})
 	return ctl.Failed(notRead, err)
-}
-
-func newFeedsForwardCmd(f *ctl.Factory) *cobra.Command {
-	var secretFile string
-	cmd := &cobra.Command{
-		Use:   "forward FEED URL",
-		Short: "Send the changes of a feed to a webhook, or write them to files",
-		Long: `Send the changes of a feed to another system, until Ctrl-C. The checkpoint of the feed
-moves when the target has the changes. If the target fails, they are sent again until it
-accepts them, so it can get a change twice, but never misses one.
-
-A URL of http or https gets POST requests with up to 100 changes each, as CloudEvents 1.0
-batches, signed as in Standard Webhooks with the secret in --secret-file.
-
-With a URL like file:///var/lib/changes, changes are written to numbered files with one
-JSON object a line. The newest ones are in the file "partial". When it has 64 MiB or is 10
-minutes old, the next change begins another one. A numbered file never changes.`,
-		Example: `  tidalctl feeds forward search https://search.example/changes --secret-file /etc/tidal/webhook.key
-  tidalctl feeds forward training file:///var/lib/changes`,
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			to, err := forward.To(args[0], args[1], secretFile)
-			if err != nil {
-				return badArgument(err.Error(), "tidalctl feeds forward --help")
-			}
-			if err := f.Confirm(cmd.Context(), true, "", nil); err != nil { // it moves the checkpoint
-				return ctl.Failed("the feed "+args[0]+" was not forwarded", err)
-			}
-			notDone := "the feed " + args[0] + " is no longer forwarded"
-			c, err := f.Client(f.Timeout(0))
-			if err != nil {
-				return ctl.Failed(notDone, err)
-			}
-			report := func(what string, err error) { f.Report(ctl.Failed(what, err), ctl.ImpactRead) }
-			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), c); err != nil {
-				return ctl.Failed(notDone, err)
-			}
-			return nil
-		},
-	}
-	cmd.Flags().StringVar(&secretFile, "secret-file", "", "the `file` with the secret that signs the requests")
-	return withPreview(f, cmd, previewForward(f, &secretFile))
 }
