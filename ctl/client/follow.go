@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -39,6 +40,14 @@ type Batch struct {
 	Changes []api.Change
 	// Position is that of the last change or later. A Follow that begins after it continues without a gap.
 	Position string
+
+	// Rewound marks the first batch after the feed was rewound or created again. After is then the new checkpoint, and not
+	// the position of the batch before.
+	Rewound bool
+	// Failing, which is nil without FeedQuery.Checkpoint, shows operators why handle cannot accept the batch yet. handle calls
+	// it after each failed attempt, with an error whose text has no secret; the next checkpoint clears it. If the result is
+	// not nil, the feed was rewound: handle should give up the batch and return that error, and Follow continues.
+	Failing func(error) error
 }
 
 // GapError reports that lines of a feed were lost on their way.
@@ -65,12 +74,15 @@ var errFeedIdle = fmt.Errorf("no line for %s", feedIdle)
 // If a connection is lost, Follow continues on another member after the last batch that handle has accepted: no change
 // is left out, and none is passed twice. Other errors: *UnreachableError if no member responds at the beginning, and a
 // *ProblemError that no other member can solve, such as api.CodeCompacted. Follow never skips changes.
+//
+// A member that is silent or cut off from the majority counts as a lost connection. If the feed is rewound, Follow continues
+// at the new checkpoint, unless q has a position of its own and stores no checkpoint.
 func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) error) error {
 	endpoints, err := c.members(ctx)
 	if err != nil {
 		return err
 	}
-	stored := checkpoint{client: c, query: q}
+	stored := checkpoint{client: c, query: q, ownPosition: q.After != "" && !q.Checkpoint}
 	defer stored.finish(ctx)
 	pause, listed, configured := followAgain, time.Now(), c.endpoints
 	for try := 0; ; try++ {
@@ -83,9 +95,12 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		try = c.nextResponding(ctx, endpoints, try)
 		var failed error // of handle
 		start, at := time.Now(), endpoints[try]
-		err := c.followAt(ctx, at, q, func(b Batch) error {
+		err := c.followAt(ctx, at, q, stored.opened, func(b Batch) error {
+			if b.Rewound = stored.rewound; q.Checkpoint {
+				b.Failing = func(err error) error { return stored.failing(ctx, err) }
+			}
 			if failed = handle(b); failed == nil {
-				pause, q.After = followAgain, b.Position
+				pause, q.After, stored.rewound = followAgain, b.Position, false
 				failed = stored.reach(ctx, b.Position)
 			}
 			if failed == nil && time.Since(listed) >= rosterEvery {
@@ -100,6 +115,17 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 			}
 			return failed
 		})
+		if isRewound(err) {
+			if !stored.ownPosition {
+				q.After = ""
+				stored.rewind()
+			}
+			if err := sleepFor(ctx, followAgain); err != nil {
+				return err
+			}
+			try-- // the member is not at fault
+			continue
+		}
 		if failed != nil {
 			return failed
 		}
@@ -116,12 +142,20 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		if q.Lost != nil {
 			q.Lost(err)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause + rand.N(pause)):
+		if err := sleepFor(ctx, pause+rand.N(pause)); err != nil {
+			return err
 		}
 		pause = min(2*pause, followAgainMax)
+	}
+}
+
+// sleepFor returns nil after d, or the cause of ctx.
+func sleepFor(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
 	}
 }
 
@@ -135,45 +169,6 @@ func (c *Client) nextResponding(ctx context.Context, endpoints []*url.URL, try i
 	all.prefer(try)
 	_ = all.preferAwake(ctx) // if none responds, the stream reports why
 	return all.order()[0]
-}
-
-// checkpoint stores the progress of a consumer.
-type checkpoint struct {
-	client     *Client
-	query      FeedQuery
-	at, stored string // the position that was reached, and the one that was stored
-	last       time.Time
-}
-
-// checkpointEvery is the least time between two checkpoints.
-const checkpointEvery = time.Second
-
-// reach notes a position, and stores it if it is time. Only an error that no repetition can solve is returned.
-func (p *checkpoint) reach(ctx context.Context, position string) error {
-	if p.at = position; !p.query.Checkpoint || p.at == p.stored || time.Since(p.last) < checkpointEvery {
-		return nil
-	}
-	p.last = time.Now()
-	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
-	defer cancel()
-	_, _, err := p.client.Checkpoint(ctx, p.query.Feed, api.Checkpoint{After: p.at})
-	if err == nil {
-		p.stored = p.at
-		return nil
-	}
-	if refused, ok := errors.AsType[*ProblemError](err); ok && !refused.otherMayAnswer() {
-		return refused
-	}
-	if p.query.Lost != nil {
-		p.query.Lost(err)
-	}
-	return nil // the next one contains this one
-}
-
-// finish stores what was reached last, also after ctx has ended.
-func (p *checkpoint) finish(ctx context.Context) {
-	p.last = time.Time{}
-	_ = p.reach(context.WithoutCancel(ctx), p.at)
 }
 
 // members returns where members can be asked, the client's own endpoints first.
@@ -199,8 +194,8 @@ func with(all []*url.URL, u *url.URL) []*url.URL {
 	return append(all, u)
 }
 
-// followAt reads one stream to its end, and returns why it ended.
-func (c *Client) followAt(ctx context.Context, endpoint *url.URL, q FeedQuery, handle func(Batch) error) error {
+// followAt reads one stream to its end, and returns why it ended. opened may refuse the stream by its epoch.
+func (c *Client) followAt(ctx context.Context, endpoint *url.URL, q FeedQuery, opened func(epoch uint64) error, handle func(Batch) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	idle := time.AfterFunc(feedIdle+EndpointTimeout, func() { cancel(errFeedIdle) })
@@ -221,6 +216,10 @@ func (c *Client) followAt(ctx context.Context, endpoint *url.URL, q FeedQuery, h
 		return err
 	}
 	defer resp.Body.Close()
+	epoch, _ := strconv.ParseUint(resp.Header.Get(api.HeaderFeedEpoch), 10, 64) // 0: the member knows no epochs
+	if err := opened(epoch); err != nil {
+		return err
+	}
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(nil, maxLineBytes)
 	b := Batch{Position: q.After}

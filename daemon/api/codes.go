@@ -38,6 +38,8 @@ const (
 	CodeMethodNotAllowed   Code = "method_not_allowed"
 	CodeCompacted          Code = "compacted"
 	CodeHistoryChanged     Code = "history_changed"
+	CodeRewound            Code = "rewound"
+	CodeCutOff             Code = "cut_off"
 	CodeOperationReused    Code = "operation_reused"
 	CodeNotVoter           Code = "not_voter"
 	CodeTargetUnreachable  Code = "target_unreachable"
@@ -117,6 +119,8 @@ func Codes() []CodeSpec {
 		{CodeMethodNotAllowed, http.StatusMethodNotAllowed, 64, "The route does not support this method", false, EffectNone},
 		{CodeCompacted, http.StatusGone, 5, "What the request asks for is no longer stored", false, EffectNone},
 		{CodeHistoryChanged, http.StatusGone, 5, "The position belongs to another history of the data", false, EffectNone},
+		{CodeRewound, http.StatusConflict, 6, "The change feed was rewound, or created again", false, EffectNone},
+		{CodeCutOff, http.StatusServiceUnavailable, 124, "The member is cut off from the majority, and may lack changes", true, EffectNone},
 		{CodeOperationReused, http.StatusConflict, 6, "The operation id belongs to another request", false, EffectNone},
 		{CodeNotVoter, http.StatusConflict, 6, "The member is not a voter", false, EffectNone},
 		{CodeTargetUnreachable, http.StatusConflict, 6, "The member does not respond to the leader", true, EffectNone},

@@ -53,7 +53,10 @@ type Subscription struct {
 	End        bool   `json:"end,omitempty"`
 }
 
-// MaxNoteBytes bounds the note of a checkpoint.
+// HeaderFeedEpoch, in the response of GET /feeds/{name}/events, is the Epoch of the checkpoint when the reading began.
+const HeaderFeedEpoch = "Tidal-Feed-Epoch"
+
+// MaxNoteBytes bounds the note of a checkpoint, and its error.
 const MaxNoteBytes = 200
 
 // MaxConsumers bounds the API keys that a change feed names as its consumers.
@@ -100,6 +103,12 @@ type FeedRequest struct {
 type Checkpoint struct {
 	After string `json:"after"`          // a position: everything up to it was processed
 	Note  string `json:"note,omitempty"` // of the consumer, at most 200 bytes
+	// Error is why the consumer makes no progress, at most 200 bytes. With it, After may be empty, which keeps the position.
+	// The next checkpoint without it clears it.
+	Error string `json:"error,omitempty"`
+	// Epoch grows whenever the feed is created or rewound. A checkpoint that names an earlier one is refused with CodeRewound.
+	// 0: not known.
+	Epoch uint64 `json:"epoch,omitempty"`
 	// At is when the checkpoint was stored. The leader sets it.
 	At *time.Time `json:"at,omitempty"`
 }

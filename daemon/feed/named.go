@@ -8,9 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/raft/v3"
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -126,76 +123,6 @@ func NeedFrom(replica Replica, cluster ident.ClusterID) (index uint64, needed bo
 	return index, needed, err
 }
 
-// List returns the state of every feed on this member, the default feed first.
-func (s *Source) List() ([]api.Feed, error) {
-	log, err := s.look()
-	if err != nil {
-		return nil, err
-	}
-	defer log.view.Close()
-	all, err := stored(log.view)
-	all = append([]api.Feed{{Name: api.DefaultFeed}}, all...)
-	for i := range all {
-		s.describe(log, &all[i])
-	}
-	return all, err
-}
-
-// Show returns the state of a feed on this member; *NotFoundError if there is none.
-func (s *Source) Show(name string) (api.Feed, error) {
-	log, err := s.look()
-	if err != nil {
-		return api.Feed{}, err
-	}
-	defer log.view.Close()
-	f, err := find(log.view, name)
-	if err == nil {
-		s.describe(log, &f)
-	}
-	return f, err
-}
-
-// describe adds to f what follows from the log.
-func (s *Source) describe(l log, f *api.Feed) {
-	var read bool
-	f.State, f.HeldBy, read = s.streams.state(f.Name)
-	f.Oldest, f.Newest = l.oldest.String(), l.end.String()
-	if f.Checkpoint == nil {
-		return
-	}
-	p, err := change.ParsePosition(f.Checkpoint.After)
-	if err == nil {
-		err = l.expired(p)
-	}
-	if err != nil {
-		f.State, f.HeldBy = api.FeedExpired, err.Error()
-		return
-	}
-	f.Lag = new(l.end.Index + 1 - min(p.Next(), l.end.Index+1))
-	first, idle, err := s.firstChange(*f, l.end)
-	if idle {
-		*f.Lag = 0
-	}
-	if *f.Lag == 0 {
-		f.LagMS = new(int64(0))
-	} else if err == nil {
-		f.LagMS, err = l.ageFrom(first)
-	}
-	pending, bad := s.schemaToConfirm(l, *f)
-	err = errors.Join(err, bad)
-	switch stored := f.Checkpoint.At; {
-	case f.Paused:
-		f.State, f.HeldBy = api.FeedPaused, "an operator"
-	case err != nil:
-		f.State, f.HeldBy = api.FeedFailed, err.Error()
-	case f.State != api.FeedNormal:
-	case pending != "":
-		f.State, f.HeldBy = api.FeedBlocked, pending
-	case !read && !idle && stored != nil && time.Since(*stored) >= unreadAfter:
-		f.State, f.HeldBy = api.FeedUnread, "no client reads it on this member, and its checkpoint is from "+stored.Format(time.RFC3339)
-	}
-}
-
 // Put returns the write that creates the feed called name, or changes its settings. A new feed without After begins at
 // the end of the log. The caller leads: the write depends on the feeds that there are.
 func (s *Source) Put(name string, settings api.FeedSettings, after string) (write []byte, err error) {
@@ -307,6 +234,17 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 		return nil, api.BadField("name", "the feed %s has no checkpoint; create a feed of your own with tidalctl feeds create", name)
 	case len(c.Note) > api.MaxNoteBytes:
 		return nil, api.BadField("note", "has %d bytes, limit %d", len(c.Note), api.MaxNoteBytes)
+	case len(c.Error) > api.MaxNoteBytes:
+		return nil, api.BadField("error", "has %d bytes, limit %d", len(c.Error), api.MaxNoteBytes)
+	}
+	var b command.Builder
+	if c.Error != "" && (c.After == "" || c.After == f.Checkpoint.After) { // a report alone, which is no progress
+		if c.Error == f.Checkpoint.Error {
+			return nil, nil
+		}
+		f.Checkpoint.Error = c.Error
+		add(&b, checkpoints, name, f.Checkpoint)
+		return b.Bytes(), nil
 	}
 	if err := log.accepts(c.After); err != nil {
 		return nil, err
@@ -315,65 +253,14 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 	if err != nil {
 		return nil, err
 	}
-	if to, _ := change.ParsePosition(c.After); c.Note == f.Checkpoint.Note && pending == "" {
+	if to, _ := change.ParsePosition(c.After); c.Note == f.Checkpoint.Note && c.Error == f.Checkpoint.Error && pending == "" {
 		if _, idle, err := s.firstChange(f, to); err != nil || idle {
 			return nil, err
 		}
 	}
-	var b command.Builder
 	c.At = new(time.Now().UTC())
 	add(&b, checkpoints, name, c)
 	return b.Bytes(), nil
-}
-
-// firstChange looks for the first change of f after its checkpoint, up to a position. It returns the index of the change's log
-// entry, or idle if there is none. If the position is idleEntries ahead or more, it reads nothing, and returns the first entry
-// after the checkpoint.
-func (s *Source) firstChange(f api.Feed, to change.Position) (index uint64, idle bool, err error) {
-	from, err := change.ParsePosition(f.Checkpoint.After)
-	if err != nil || from.Row != to.Row || from.History != to.History || to.Index < from.Index || to.Index-from.Index >= idleEntries {
-		return from.Next(), false, nil
-	}
-	r := &Reader{source: s, at: from, Query: Query{Feed: api.DefaultFeed, Filter: filterOf(f.FeedSettings)}}
-	for more := true; more && r.at.Compare(to) < 0; {
-		var changes []*change.Line
-		if changes, more, err = r.Read(1); err != nil {
-			return 0, false, err
-		}
-		if len(changes) > 0 {
-			return changes[0].Position.Index, changes[0].Position.Compare(to) > 0, nil
-		}
-	}
-	return 0, true, nil
-}
-
-// ageFrom returns the age in milliseconds of the first write in the log from an index on. It returns nil if the next entries have
-// none, or if the log has dropped them meanwhile. The time of a change cannot serve instead, because a client may date a signal back.
-func (l *log) ageFrom(index uint64) (*int64, error) {
-	const entries, bytes = 64, 16 << 10 // Entries without writes are rare and small.
-	if index > l.end.Index {
-		return nil, nil
-	}
-	run, err := l.replica.Entries(index, min(index+entries, l.end.Index+1), bytes)
-	if errors.Is(err, raft.ErrCompacted) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the log from index %d on: %w", index, err)
-	}
-	for _, e := range run {
-		if e.GetType() != pb.EntryNormal {
-			continue
-		}
-		entry, err := command.Decode(e.GetData())
-		if err != nil {
-			return nil, fmt.Errorf("decode entry %d: %w", e.GetIndex(), err)
-		}
-		if entry.Kind == command.KindWrites {
-			return new(max(0, time.Now().UnixMilli()-entry.Stamp.Millis())), nil
-		}
-	}
-	return nil, nil
 }
 
 func filterOf(s api.FeedSettings) change.Filter {

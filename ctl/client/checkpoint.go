@@ -1,0 +1,139 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// checkpointEvery is the least time between two checkpoints, and between two reports of an error.
+	checkpointEvery = time.Second
+	// newErrorEvery is the least time before a report replaces the text of another. Each new text is an entry of the log.
+	newErrorEvery = 10 * time.Second
+)
+
+var (
+	errRewound      = errors.New("the feed was rewound")
+	errBeforeRewind = errors.New("the member has not applied the last rewind of the feed yet")
+)
+
+// isRewound reports whether err says that the position of a consumer is from before a rewind.
+func isRewound(err error) bool {
+	refused, ok := errors.AsType[*ProblemError](err)
+	return ok && refused.Problem.Code == api.CodeRewound || errors.Is(err, errRewound)
+}
+
+// checkpoint stores the progress of a consumer, and keeps track of the epoch that it belongs to.
+type checkpoint struct {
+	client      *Client
+	query       FeedQuery
+	ownPosition bool // the caller's position does not depend on the checkpoint
+
+	at, stored string // the position that was reached, and the one that was stored
+	last       time.Time
+
+	epoch   uint64 // of at; 0: not known
+	ended   uint64 // the last epoch that a rewind has ended
+	rewound bool   // no batch was accepted since a rewind
+
+	failure           string // the error that the feed shows
+	failed, triedLast time.Time
+}
+
+// opened takes the epoch of a new stream, or returns why the stream must not be read.
+func (p *checkpoint) opened(epoch uint64) error {
+	switch {
+	case epoch == 0 || p.ownPosition:
+		return nil
+	case epoch <= p.ended || epoch < p.epoch:
+		return errBeforeRewind
+	case p.epoch != 0 && epoch > p.epoch:
+		return errRewound
+	}
+	p.epoch = epoch
+	return nil
+}
+
+// rewind forgets the progress.
+func (p *checkpoint) rewind() {
+	*p = checkpoint{client: p.client, query: p.query, ended: max(p.ended, p.epoch), rewound: true}
+}
+
+// reach notes a position, and stores it if it is time. Only an error that no repetition can solve is returned.
+func (p *checkpoint) reach(ctx context.Context, position string) error {
+	if p.at = position; !p.query.Checkpoint || p.at == p.stored && p.failure == "" || time.Since(p.last) < checkpointEvery {
+		return nil
+	}
+	p.last = time.Now()
+	err := p.store(ctx, api.Checkpoint{After: p.at})
+	if err == nil {
+		p.stored, p.failure = p.at, ""
+		return nil
+	}
+	if refused, ok := errors.AsType[*ProblemError](err); ok && !refused.otherMayAnswer() {
+		return refused
+	}
+	if p.query.Lost != nil {
+		p.query.Lost(err)
+	}
+	return nil // the next one contains this one
+}
+
+// failing implements Batch.Failing. It also stores the progress before the failure.
+func (p *checkpoint) failing(ctx context.Context, cause error) error {
+	if cause == nil || time.Since(p.triedLast) < checkpointEvery {
+		return nil
+	}
+	text := strings.ToValidUTF8(cause.Error(), "?")
+	text = strings.ToValidUTF8(text[:min(len(text), api.MaxNoteBytes)], "")
+	if p.failure != "" && time.Since(p.failed) < newErrorEvery {
+		text = p.failure // which writes nothing, but finds out about a rewind
+	}
+	c := api.Checkpoint{Error: text}
+	if p.at != p.stored {
+		c.After = p.at
+	}
+	p.triedLast = time.Now()
+	switch err := p.store(ctx, c); {
+	case isRewound(err):
+		return err
+	case err == nil:
+		if p.stored = p.at; text != p.failure {
+			p.failure, p.failed = text, time.Now()
+		}
+	}
+	return nil // the next attempt reports again
+}
+
+// store sends c with the epoch. A leader of an earlier release knows neither that nor errors, and gets the error as a note.
+func (p *checkpoint) store(ctx context.Context, c api.Checkpoint) error {
+	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
+	defer cancel()
+	c.Epoch = p.epoch
+	_, _, err := p.client.Checkpoint(ctx, p.query.Feed, c)
+	if refused, ok := errors.AsType[*ProblemError](err); !ok || refused.Problem.Field != "epoch" && refused.Problem.Field != "error" {
+		return err
+	}
+	if c.After == "" {
+		f, _, err := p.client.Feed(ctx, p.query.Feed)
+		if err != nil || f.Checkpoint == nil || f.Checkpoint.Note == c.Error {
+			return err
+		}
+		c.After = f.Checkpoint.After
+	}
+	_, _, err = p.client.Checkpoint(ctx, p.query.Feed, api.Checkpoint{After: c.After, Note: c.Error})
+	return err
+}
+
+// finish stores what was reached last, also after ctx has ended. An error that the feed shows remains.
+func (p *checkpoint) finish(ctx context.Context) {
+	if p.at == p.stored {
+		return
+	}
+	p.last = time.Time{}
+	_ = p.reach(context.WithoutCancel(ctx), p.at)
+}
