@@ -9,7 +9,7 @@ package forward
 import (
 	"context"
 	"errors"
-	"net/http"
+	"math/rand/v2"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -52,7 +52,7 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 		f.Report("a connection was lost; continuing on another member", err)
 	}}
 	return from.Follow(ctx, q, func(b client.Batch) error {
-		for changes := range slices.Chunk(b.Changes, 100) {
+		for changes := range slices.Chunk(b.Changes, batchSize(f.Target)) {
 			if err := f.deliver(ctx, changes); err != nil {
 				return err
 			}
@@ -65,8 +65,8 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 func (f Forwarder) deliver(ctx context.Context, changes []api.Change) error {
 	for pause := f.Pause; ; pause = min(2*pause, max(time.Minute, f.Pause)) {
 		err := f.Target.send(ctx, changes)
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, ErrGone) {
+			return err
 		}
 		if pause == f.Pause && ctx.Err() == nil {
 			f.Report("the target did not accept changes; they are sent again until it does", err)
@@ -74,7 +74,7 @@ func (f Forwarder) deliver(ctx context.Context, changes []api.Change) error {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(pause):
+		case <-time.After(pause + rand.N(pause/4+1)):
 		}
 	}
 }
@@ -87,11 +87,6 @@ func To(feed, to, secretFile string) (Target, error) {
 		return &files{dir: u.Path, now: time.Now}, nil
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return nil, errors.New("the target is neither a URL of http or https, nor one like file:///var/lib/changes") // it may contain a password
-	case secretFile == "":
-		return nil, errors.New("a webhook needs --secret-file: its requests are signed")
 	}
-	if _, err := readSecret(secretFile); err != nil {
-		return nil, err
-	}
-	return &webhook{url: to, feed: feed, secretFile: secretFile, http: &http.Client{Timeout: 30 * time.Second}, now: time.Now}, nil
+	return Webhook(feed, to, WebhookOptions{SecretFiles: []string{secretFile}})
 }

@@ -2,97 +2,280 @@ package forward
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
-	"os"
+	"reflect"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// readSecret returns the key with which requests to a webhook are signed.
-func readSecret(file string) ([]byte, error) {
-	secret, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("--secret-file: %v", err)
+// The defaults and limits of WebhookOptions.
+const (
+	DefaultRequestTimeout = 30 * time.Second
+	DefaultBatchSize      = 100
+	MaxBatchSize          = 10_000
+	DefaultBatchBytes     = 256 << 10
+	MaxBatchBytes         = 64 << 20
+)
+
+// smallerFor is how long requests stay smaller after one was refused for its size. The receiver's limit may be raised, or the
+// size may not have been the reason.
+const smallerFor = time.Minute
+
+// ErrGone is in the error with which Forwarder.Run ends when a webhook responds with 410 Gone.
+var ErrGone = errors.New("it wants no more changes")
+
+var (
+	errTooLarge = errors.New("responded with HTTP 413 Content Too Large")
+	errHungUp   = errors.New("closed the connection without a response")
+)
+
+// WebhookOptions are the settings of a webhook. A number that is 0 has its default.
+type WebhookOptions struct {
+	// SecretFiles have the keys that sign each request; at least one is needed. They are read again for each request.
+	SecretFiles []string
+	// Header is sent with each request.
+	Header http.Header
+	// HeaderFiles have further headers, a line "Name: value" each. They are read again for each request.
+	HeaderFiles []string
+	// Timeout bounds one request, from the connection to the response.
+	Timeout time.Duration
+	// BatchSize bounds the changes of a request, up to MaxBatchSize.
+	BatchSize int
+	// BatchBytes bounds the body of a request, up to MaxBatchBytes. A change that is larger is sent alone.
+	BatchBytes int
+}
+
+// webhook gets changes as CloudEvents, in the way of the Standard Webhooks specification.
+type webhook struct {
+	url                      *url.URL
+	feed                     string
+	secretFiles, headerFiles []*settingsFile
+	fixed                    http.Header
+	timeout                  time.Duration
+	batchSize, batchBytes    int
+	// transport is used without a client, which would follow redirects and name the URL in its errors.
+	transport http.RoundTripper
+
+	pace pace
+	// smaller replaces batchBytes until smallerUntil.
+	smaller      int
+	smallerUntil time.Time
+	// hangsUp: the receiver has closed the connection since it last responded. tooLargeHangsUp: it seems to do so for the size.
+	hangsUp, tooLargeHangsUp bool
+
+	// failed are the changes of a send that has failed, done is how many of them have arrived, and next is the request that has not.
+	failed []api.Change
+	done   int
+	next   message
+}
+
+// Webhook returns the target that posts the changes of a feed to a URL of http or https. It checks the options and reads their
+// files, but contacts nobody. No error repeats a secret, the value of a header, or more of the URL than its host.
+func Webhook(feed, to string, o WebhookOptions) (Target, error) {
+	u, err := url.Parse(to)
+	switch {
+	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
+		return nil, errors.New("the URL of a webhook must begin with http:// or https:// and a host")
+	case len(o.SecretFiles) == 0 || slices.Contains(o.SecretFiles, ""):
+		return nil, errors.New("a webhook needs --secret-file: its requests are signed")
+	case o.Timeout < 0:
+		return nil, fmt.Errorf("--request-timeout %s: expected a positive duration", o.Timeout)
+	case o.BatchSize < 0 || o.BatchSize > MaxBatchSize:
+		return nil, fmt.Errorf("--batch-size %d: expected 1 to %d", o.BatchSize, MaxBatchSize)
+	case o.BatchBytes < 0 || o.BatchBytes > MaxBatchBytes:
+		return nil, fmt.Errorf("--batch-bytes %d: expected 1 to %d", o.BatchBytes, MaxBatchBytes)
 	}
-	key := bytes.TrimSpace(secret)
-	if encoded, ok := bytes.CutPrefix(key, []byte("whsec_")); ok { // the form of Standard Webhooks
-		if key, err = base64.StdEncoding.DecodeString(string(encoded)); err != nil {
-			return nil, fmt.Errorf("--secret-file: after whsec_, %s is not base64", file)
+	w := &webhook{
+		url: u, feed: feed, fixed: http.Header{},
+		timeout:    cmp.Or(o.Timeout, DefaultRequestTimeout),
+		batchSize:  cmp.Or(o.BatchSize, DefaultBatchSize),
+		batchBytes: cmp.Or(o.BatchBytes, DefaultBatchBytes),
+		transport: &http.Transport{
+			Proxy:                  http.ProxyFromEnvironment,
+			IdleConnTimeout:        90 * time.Second,
+			MaxResponseHeaderBytes: 1 << 20,
+			ForceAttemptHTTP2:      true,
+			// A connection of HTTP/2 outlasts a timeout, so a dead one would get every retry.
+			HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
+		},
+	}
+	for name, values := range o.Header {
+		for _, value := range values {
+			if err := checkHeader(name, value); err != nil {
+				return nil, err
+			}
+			w.fixed.Add(name, value)
 		}
 	}
-	if len(key) < 24 {
-		return nil, fmt.Errorf("--secret-file: the secret in %s has %d bytes, expected at least 24", file, len(key))
+	for _, path := range o.SecretFiles {
+		w.secretFiles = append(w.secretFiles, &settingsFile{path: path})
 	}
-	return key, nil
+	for _, path := range o.HeaderFiles {
+		w.headerFiles = append(w.headerFiles, &settingsFile{path: path})
+	}
+	if _, err := w.request(context.Background(), message{}); err != nil {
+		return nil, err
+	}
+	return w, nil
 }
 
-// webhook gets changes as CloudEvents.
-type webhook struct {
-	url, feed  string
-	secretFile string // read for each request, as the secret may be replaced
-	http       *http.Client
-	now        func() time.Time
-}
-
-// cloudEvent is an event of CloudEvents 1.0 in JSON.
-type cloudEvent struct {
-	SpecVersion string     `json:"specversion"`
-	ID          string     `json:"id"`
-	Source      string     `json:"source"`
-	Type        string     `json:"type"`
-	Subject     string     `json:"subject,omitempty"`
-	Time        *time.Time `json:"time,omitempty"`
-	Data        api.Change `json:"data"`
+// batchSize returns the most changes that a target gets at a time.
+func batchSize(t Target) int {
+	if w, ok := t.(*webhook); ok {
+		return w.batchSize
+	}
+	return DefaultBatchSize
 }
 
 func (w *webhook) last() (string, error) { return "", nil }
 
+// send posts changes in as many requests as they need. If it is called with the same changes after an error, it continues with the
+// very request that failed.
 func (w *webhook) send(ctx context.Context, changes []api.Change) error {
-	events := make([]cloudEvent, len(changes))
-	for i, c := range changes {
-		events[i] = cloudEvent{"1.0", c.ID, "/feeds/" + url.PathEscape(w.feed), "tidal." + c.Kind, c.Item, c.At, c}
+	if !reflect.DeepEqual(changes, w.failed) {
+		w.done, w.next = 0, message{}
 	}
-	body, err := json.Marshal(events)
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	key, err := readSecret(w.secretFile)
-	if err != nil {
-		return err
-	}
-	id, at := changes[0].ID, strconv.FormatInt(w.now().Unix(), 10)
-	mac := hmac.New(sha256.New, key)
-	fmt.Fprintf(mac, "%s.%s.%s", id, at, body)
-	req.Header.Set("Content-Type", "application/cloudevents-batch+json; charset=UTF-8")
-	req.Header.Set("Webhook-Id", id)
-	req.Header.Set("Webhook-Timestamp", at)
-	req.Header.Set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
-	resp, err := w.http.Do(req)
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		err = e.Err // without the URL: its path and query are the secret of many webhooks
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", req.URL.Host, err)
-	}
-	defer resp.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10)) // so that the connection can be used again
-	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return fmt.Errorf("%s responded with HTTP %s", req.URL.Host, resp.Status)
+	w.failed = nil
+	for w.done < len(changes) {
+		if err := w.advance(ctx, changes[w.done:]); err != nil {
+			w.failed = slices.Clone(changes)
+			return err
+		}
 	}
 	return nil
+}
+
+// advance sends one request with the first changes of rest. It returns nil if they have arrived, or if fewer are to be tried.
+func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
+	if w.next.changes == 0 {
+		limit := w.batchBytes
+		if time.Now().Before(w.smallerUntil) {
+			limit = w.smaller
+		}
+		if w.next, err = pack(w.feed, rest[:min(len(rest), w.batchSize)], limit); err != nil {
+			return err
+		}
+	}
+	m := w.next
+	err = w.post(ctx, m)
+	hungUp, again := errors.Is(err, errHungUp), w.hangsUp
+	w.hangsUp = hungUp
+	switch {
+	case err == nil:
+		w.done, w.next = w.done+m.changes, message{}
+		return nil
+	case !hungUp && !errors.Is(err, errTooLarge):
+		return err
+	case m.changes == 1:
+		w.tooLargeHangsUp, w.smallerUntil = false, time.Time{} // dividing has not helped
+		return fmt.Errorf("%w; the feed waits at the change %s, which is sent alone and has %d bytes", err, cmp.Or(rest[0].ID, "of a snapshot"), len(m.body))
+	case hungUp && !again && !w.tooLargeHangsUp:
+		return err // a receiver that restarts does this too, and may have the request: it gets the same id once more
+	}
+	// Many servers close the connection on a body that is too large, and the reset overtakes their 413.
+	w.tooLargeHangsUp = hungUp
+	w.smaller, w.smallerUntil, w.next = len(m.body)/2, time.Now().Add(smallerFor), message{}
+	return nil
+}
+
+// request returns the request for a message, signed for this moment.
+func (w *webhook) request(ctx context.Context, m message) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url.String(), bytes.NewReader(m.body))
+	if err != nil {
+		return nil, errors.New("the URL of the webhook is invalid") // err would repeat it
+	}
+	id, timestamp := m.id(), strconv.FormatInt(time.Now().Unix(), 10)
+	signature, err := sign(w.secretFiles, id, timestamp, m.body)
+	if err != nil {
+		return nil, err
+	}
+	if req.Header, err = w.header(); err != nil {
+		return nil, err
+	}
+	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)
+	if user := w.url.User; user != nil && req.Header.Get("Authorization") == "" {
+		password, _ := user.Password()
+		req.SetBasicAuth(user.Username(), password)
+	}
+	req.Header.Set("Webhook-Id", id)
+	req.Header.Set("Webhook-Timestamp", timestamp)
+	req.Header.Set("Webhook-Signature", signature)
+	return req, nil
+}
+
+// post makes one attempt to deliver a message. Its errors name only the host: the path and the query are the secret of many
+// webhooks, and the text of a response may repeat them.
+func (w *webhook) post(ctx context.Context, m message) error {
+	if err := w.pace.wait(ctx); err != nil {
+		return err
+	}
+	attempt, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	var connected atomic.Bool
+	req, err := w.request(httptrace.WithClientTrace(attempt, &httptrace.ClientTrace{
+		GetConn: func(string) { connected.Store(false) },
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	}), m)
+	if err != nil {
+		return err
+	}
+	host := w.url.Host
+	resp, err := w.transport.RoundTrip(req)
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case attempt.Err() != nil:
+		return fmt.Errorf("%s did not respond within %s (--request-timeout)", host, w.timeout)
+	case connected.Load():
+		return fmt.Errorf("%s %w (%v)", host, errHungUp, rootCause(err))
+	default:
+		return fmt.Errorf("%s: %w", host, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	asked := w.pace.answered(time.Now(), resp.StatusCode, resp.Header)
+	// Reading the body lets the connection be used again, which is not worth a long wait.
+	defer time.AfterFunc(time.Second, cancel).Stop()
+	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10))
+	return verdict(host, resp.StatusCode, asked)
+}
+
+// rootCause returns the innermost error. The outer ones name the local port, which would make each failure look like a new one.
+func rootCause(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}
+
+// verdict returns nil for a status that means delivery, or else what the operator needs to know. asked is its Retry-After.
+func verdict(host string, status int, asked time.Duration) error {
+	what := fmt.Sprintf("%s responded with HTTP %d", host, status)
+	if text := http.StatusText(status); text != "" {
+		what += " " + text
+	}
+	switch {
+	case status/100 == 2:
+		return nil
+	case status == http.StatusGone:
+		return fmt.Errorf("%s: %w", what, ErrGone)
+	case status == http.StatusRequestEntityTooLarge:
+		return fmt.Errorf("%s %w", host, errTooLarge)
+	case status/100 == 3:
+		return fmt.Errorf("%s; redirects are not followed, so forward to the final URL", what)
+	case asked > 0:
+		return fmt.Errorf("%s and asks to wait %s", what, asked.Round(time.Second))
+	}
+	return errors.New(what)
 }

@@ -57,7 +57,6 @@ func TestForward_ToAWebhook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	to.(*webhook).http = s.Client() // a parallel test closes the connections of the default transport
 	all, reported := someChanges(250), 0
 	f := Forwarder{Report: func(string, error) { reported++ }, Feed: "search", Target: to, Pause: time.Microsecond}
 	if err := f.Run(t.Context(), all); err != nil {

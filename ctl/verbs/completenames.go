@@ -60,6 +60,7 @@ func completeNames(f *ctl.Factory, all []*cobra.Command) {
 		"feeds follow --kind":         several(kinds, ","),
 		"feeds follow --mode":         oneOf(modes),
 		"feeds forward":               firstArgument(oneOf(ownFeeds)),
+		"feeds forward --header-file": files,
 		"feeds forward --secret-file": files,
 		"feeds pause":                 firstArgument(oneOf(ownFeeds)),
 		"feeds remove":                firstArgument(oneOf(ownFeeds)),

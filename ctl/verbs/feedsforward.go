@@ -1,6 +1,9 @@
 package verbs
 
 import (
+	"cmp"
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,7 +13,14 @@ import (
 )
 
 func newFeedsForwardCmd(f *ctl.Factory) *cobra.Command {
-	var secretFile string
+	var hook webhookFlags
+	target := func(args []string) (forward.Target, error) {
+		if scheme, _, _ := strings.Cut(strings.ToLower(args[1]), ":"); scheme == "http" || scheme == "https" {
+			return hook.target(args[0], args[1], f.Env)
+		}
+		to, err := forward.To(args[0], args[1], "")
+		return to, cmp.Or(err, hook.refuse())
+	}
 	cmd := &cobra.Command{
 		Use:   "forward FEED URL",
 		Short: "Send the changes of a feed to a webhook, or write them to files",
@@ -18,8 +28,10 @@ func newFeedsForwardCmd(f *ctl.Factory) *cobra.Command {
 moves when the target has the changes. If the target fails, they are sent again until it
 accepts them, so it can get a change twice, but never misses one.
 
-A URL of http or https gets POST requests with up to 100 changes each, as CloudEvents 1.0
-batches, signed as in Standard Webhooks with the secret in --secret-file.
+A URL of http or https gets POST requests with CloudEvents 1.0 batches, signed as in
+Standard Webhooks with each secret in --secret-file. Only a 2xx response is delivery, and
+redirects are not followed. A request that is too large is divided. 410 Gone ends the
+command with exit code 6.
 
 With a URL like file:///var/lib/changes, changes are written to numbered files with one
 JSON object a line. The newest ones are in the file "partial". When it has 64 MiB or is 10
@@ -29,7 +41,7 @@ minutes old, the next change begins another one. A numbered file never changes.`
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			to, err := forward.To(args[0], args[1], secretFile)
+			to, err := target(args)
 			if err != nil {
 				return badArgument(err.Error(), "tidalctl feeds forward --help")
 			}
@@ -43,11 +55,14 @@ minutes old, the next change begins another one. A numbered file never changes.`
 			}
 			report := func(what string, err error) { f.Report(ctl.Failed(what, err), ctl.ImpactRead) }
 			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), c); err != nil {
+				if errors.Is(err, forward.ErrGone) {
+					err = &ctl.RefusedError{Code: "webhook_gone", Detail: err.Error() + "; the feed and its checkpoint remain", Try: []string{"tidalctl feeds list"}}
+				}
 				return ctl.Failed(notDone, err)
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&secretFile, "secret-file", "", "the `file` with the secret that signs the requests")
-	return withPreview(f, cmd, previewForward(f, &secretFile))
+	hook.addTo(cmd.Flags())
+	return withPreview(f, cmd, previewForward(f, target))
 }

@@ -86,9 +86,9 @@ func checkpointOf(feed api.Feed) string {
 }
 
 // previewForward contacts no target, because a webhook cannot tell a trial from a delivery.
-func previewForward(f *ctl.Factory, secretFile *string) preview {
+func previewForward(f *ctl.Factory, target func(args []string) (forward.Target, error)) preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
-		if _, err := forward.To(args[0], args[1], *secretFile); err != nil {
+		if _, err := target(args); err != nil {
 			return nil, badArgument(err.Error(), "tidalctl feeds forward --help")
 		}
 		c, err := f.Client(f.Timeout(0))

@@ -1,0 +1,216 @@
+package forward
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	minSecretBytes = 24 // as Standard Webhooks requires
+	// maxSettingsBytes bounds a file with secrets or headers, so that a wrong path is an error and does not fill the memory.
+	maxSettingsBytes = 64 << 10
+)
+
+// signer returns one entry of the header webhook-signature for the content "id.timestamp.body".
+type signer func(content []byte) string
+
+// settingsFile is a file with secrets or headers. It is read for each request, so that it can be replaced at any time.
+type settingsFile struct {
+	path string
+	pipe []byte // what a pipe, such as a shell's <(…), has given; it gives nothing a second time
+}
+
+// read returns the content without the encoding marks of Windows editors.
+func (s *settingsFile) read() ([]byte, error) {
+	if s.pipe != nil {
+		return s.pipe, nil
+	}
+	file, err := os.Open(s.path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	b, err := io.ReadAll(io.LimitReader(file, maxSettingsBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(b) > maxSettingsBytes {
+		return nil, fmt.Errorf("%s has more than %d bytes", s.path, maxSettingsBytes)
+	}
+	b = bytes.TrimPrefix(fromUTF16(b), []byte("\ufeff"))
+	if info, err := file.Stat(); err == nil && !info.Mode().IsRegular() {
+		s.pipe = b
+	}
+	return b, nil
+}
+
+// fromUTF16 converts ASCII text that PowerShell has saved as UTF-16. Anything else may be a binary secret, and remains as it is.
+func fromUTF16(b []byte) []byte {
+	rest, ok := bytes.CutPrefix(b, []byte{0xff, 0xfe})
+	if !ok {
+		return b
+	}
+	var text []byte
+	for pair := range slices.Chunk(rest, 2) {
+		if len(pair) < 2 || pair[0] >= utf8.RuneSelf || pair[1] != 0 {
+			return b
+		}
+		text = append(text, pair[0])
+	}
+	return text
+}
+
+var (
+	// keyLine matches a line with keys in the form of Standard Webhooks, also in quotes or as in a .env file.
+	keyLine = regexp.MustCompile(`^(?:export\s+)?(?:\w+\s*=\s*)?["']?(wh(?:sec|sk|pk)_[^#]*?)["']?\s*(?:#.*)?$`)
+	// wrappedLine matches a key that openssl or base64 has broken after 64 or 76 characters.
+	wrappedLine = regexp.MustCompile(`^wh(?:sec|sk)_(?:[A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})+$`)
+	base64Line  = regexp.MustCompile(`^[A-Za-z0-9+/]*=*$`)
+)
+
+// parseKeys returns a signer for each key in a file. Its errors never repeat the content.
+func parseKeys(content []byte) ([]signer, error) {
+	content = bytes.TrimSpace(content)
+	if bytes.HasPrefix(content, []byte("-----BEGIN ")) {
+		return parsePEM(content)
+	}
+	lines := strings.Split(string(content), "\n")
+	for i := range lines {
+		lines[i] = strings.TrimSpace(lines[i])
+	}
+	signers, err := parseKeyLines(lines)
+	if slices.ContainsFunc(lines, keyLine.MatchString) {
+		return signers, err
+	}
+	// A file without a prefix is one secret, whatever bytes it has. If its lines are secrets too, it is unknown which the
+	// receiver has, and further signatures do no harm.
+	whole, err := symmetric(content)
+	if err != nil {
+		return nil, err
+	}
+	if len(lines) == 1 || !utf8.Valid(content) {
+		signers = nil
+	}
+	return append([]signer{whole}, signers...), nil
+}
+
+// parseKeyLines reads lines that have keys, a plain secret, a comment or nothing.
+func parseKeyLines(lines []string) ([]signer, error) {
+	var signers []signer
+	for i := 0; i < len(lines); i++ {
+		line, number := lines[i], i+1
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		for wrappedLine.MatchString(line) && i+1 < len(lines) && lines[i+1] != "" && base64Line.MatchString(lines[i+1]) {
+			i++
+			line += lines[i]
+		}
+		keys := []string{line}
+		if m := keyLine.FindStringSubmatch(line); m != nil {
+			keys = strings.Fields(m[1])
+		}
+		for _, key := range keys {
+			s, err := parseKey(key)
+			if err != nil {
+				return nil, fmt.Errorf("line %d: %w", number, err)
+			}
+			signers = append(signers, s)
+		}
+	}
+	return signers, nil
+}
+
+// parseKey reads whsec_…, whsk_… or a plain secret.
+func parseKey(text string) (signer, error) {
+	prefix, encoded, _ := strings.Cut(text, "_")
+	switch prefix {
+	case "whpk":
+		return nil, errors.New("whpk_ is the public key, which is for the receiver; expected the secret key, whsk_")
+	case "whsec", "whsk":
+	default:
+		return symmetric([]byte(text))
+	}
+	key, err := base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(encoded, "=")))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the text after %s_ is not base64", prefix)
+	case prefix == "whsec":
+		return symmetric(key)
+	case len(key) != ed25519.SeedSize && len(key) != ed25519.PrivateKeySize:
+		return nil, fmt.Errorf("the key after whsk_ has %d bytes, expected %d or %d", len(key), ed25519.SeedSize, ed25519.PrivateKeySize)
+	}
+	private := ed25519.NewKeyFromSeed(key[:ed25519.SeedSize])
+	if !bytes.HasPrefix(private, key) {
+		return nil, errors.New("the second half of the key after whsk_ is not the public key of its first half")
+	}
+	return asymmetric(private), nil
+}
+
+// parsePEM reads Ed25519 keys as openssl genpkey writes them.
+func parsePEM(content []byte) ([]signer, error) {
+	var signers []signer
+	for len(content) > 0 {
+		block, rest := pem.Decode(content)
+		if block == nil {
+			return nil, errors.New("it has text that is not PEM; keys of another form need a file of their own")
+		}
+		key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+		private, ok := key.(ed25519.PrivateKey)
+		if err != nil || !ok {
+			return nil, errors.New("it has a PEM block that is not an unencrypted Ed25519 private key in PKCS #8")
+		}
+		signers, content = append(signers, asymmetric(private)), bytes.TrimSpace(rest)
+	}
+	return signers, nil
+}
+
+func symmetric(secret []byte) (signer, error) {
+	if len(secret) < minSecretBytes {
+		return nil, fmt.Errorf("the secret has %d bytes, expected at least %d", len(secret), minSecretBytes)
+	}
+	return func(content []byte) string {
+		mac := hmac.New(sha256.New, secret)
+		mac.Write(content)
+		return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	}, nil
+}
+
+func asymmetric(key ed25519.PrivateKey) signer {
+	return func(content []byte) string {
+		return "v1a," + base64.StdEncoding.EncodeToString(ed25519.Sign(key, content))
+	}
+}
+
+// sign returns the header webhook-signature, with an entry for each key that the files have now.
+func sign(files []*settingsFile, id, timestamp string, body []byte) (string, error) {
+	content := append([]byte(id+"."+timestamp+"."), body...)
+	var entries []string
+	for _, file := range files {
+		text, err := file.read()
+		if err != nil {
+			return "", fmt.Errorf("--secret-file: %w", err)
+		}
+		signers, err := parseKeys(text)
+		if err != nil {
+			return "", fmt.Errorf("--secret-file %s: %w", file.path, err)
+		}
+		for _, s := range signers {
+			entries = append(entries, s(content))
+		}
+	}
+	return strings.Join(entries, " "), nil
+}

@@ -1,0 +1,70 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	// minGap and maxGap bound the time between two requests to a receiver that is overloaded.
+	minGap = 50 * time.Millisecond
+	maxGap = 5 * time.Second
+	// maxRetryAfter keeps one wrong header from stopping a feed until it expires.
+	maxRetryAfter = time.Hour
+)
+
+// pace decides when a receiver may get its next request. It outlasts a failure: full speed right after the first success would
+// overload the receiver again.
+type pace struct {
+	gap  time.Duration
+	next time.Time
+}
+
+// answered takes a response into account, and returns how long its Retry-After asks to wait.
+func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Duration) {
+	switch {
+	case status == http.StatusTooManyRequests, status == http.StatusBadGateway, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
+		p.gap = min(max(2*p.gap, minGap), maxGap)
+	case status/100 == 2:
+		if p.gap = p.gap * 3 / 4; p.gap < minGap/4 {
+			p.gap = 0
+		}
+	}
+	if status/100 != 2 {
+		asked = retryAfter(now, h)
+	}
+	wait := max(p.gap, asked)
+	p.next = now.Add(wait + rand.N(wait/10+1)) // forwarders that were told the same time do not return together
+	return asked
+}
+
+// wait returns when the next request may be sent, or with the cause of ctx.
+func (p *pace) wait(ctx context.Context) error {
+	if d := time.Until(p.next); d > 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(d):
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// retryAfter reads the header Retry-After, which has seconds or a date. It returns 0 for a missing or invalid one.
+func retryAfter(now time.Time, h http.Header) time.Duration {
+	value := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
+	}
+	at, err := http.ParseTime(value)
+	if err != nil {
+		return 0
+	}
+	if theirs, err := http.ParseTime(h.Get("Date")); err == nil { // the receiver's clock may differ from ours
+		now = theirs
+	}
+	return min(max(at.Sub(now), 0), maxRetryAfter)
+}
