@@ -3,6 +3,7 @@ package forward
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
@@ -20,8 +21,9 @@ const (
 // pace decides when a receiver may get its next request. It outlasts a failure: full speed right after the first success would
 // overload the receiver again.
 type pace struct {
-	gap  time.Duration
-	next time.Time
+	gap    time.Duration
+	next   time.Time
+	status int // of the last response
 }
 
 // answered takes a response into account, and returns how long its Retry-After asks to wait.
@@ -38,17 +40,23 @@ func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Du
 		asked = retryAfter(now, h)
 	}
 	wait := max(p.gap, asked)
+	p.status = status
 	p.next = now.Add(wait + rand.N(wait/10+1)) // forwarders that were told the same time do not return together
 	return asked
 }
 
-// wait returns when the next request may be sent, or with the cause of ctx.
+// wait returns nil when the next request may be sent. It interrupts a long wait with an error, so that the forwarder reports that
+// it is still there and learns of a rewind.
 func (p *pace) wait(ctx context.Context) error {
-	if d := time.Until(p.next); d > 0 {
+	d := time.Until(p.next)
+	if d > 0 {
 		select {
 		case <-ctx.Done():
-		case <-time.After(d):
+		case <-time.After(min(d, time.Minute)):
 		}
+	}
+	if ctx.Err() == nil && d > time.Minute {
+		return fmt.Errorf("the webhook responded with HTTP %d and a Retry-After; the next attempt is at %s", p.status, p.next.UTC().Format(time.RFC3339))
 	}
 	return context.Cause(ctx)
 }
