@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"time"
 
@@ -26,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/events/mysql"
 	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/httpd"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
@@ -346,6 +349,10 @@ func (d *Daemon) makeSurface() error {
 		return nil
 	})
 	feeds := &feed.Source{Replica: func() (feed.Replica, error) { return d.member.Replica() }, Cluster: d.self.Cluster}
+	feeds.AdvanceInterval, feeds.Logger = c.Feeds.AdvanceInterval, d.log
+	feeds.Scans = scan.New(scan.Limits{
+		Workers: cmp.Or(c.Feeds.ScanWorkers, max(runtime.GOMAXPROCS(0)/2, 1)), CatchUpPercent: cmp.Or(c.Feeds.CatchUpPercent, 10),
+	}, d.registry)
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}

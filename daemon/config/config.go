@@ -174,9 +174,13 @@ type Clock struct {
 	MaxDrift time.Duration
 }
 
-// Feeds bounds what is kept for the consumers of change feeds.
+// Feeds bounds what is kept and done for the consumers of change feeds.
 type Feeds struct {
 	RetainBytes int64 // bytes of log after the oldest checkpoint
+
+	ScanWorkers     int           // scans of the log that run at once; 0: half the cores
+	CatchUpPercent  int           // of the workers' time, for consumers that catch up while writes run
+	AdvanceInterval time.Duration // how long a stream in throughput mode gathers changes
 }
 
 // Outbox limits the writes that a member accepts without the leader (ack=local).
@@ -302,7 +306,12 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		Forward:     doc.forward(ps),
 		Status:      Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},
 		Clock:       Clock{MaxDrift: doc.Clock.MaxDrift.within(ps, "clock.max_drift", 500*time.Millisecond, time.Millisecond, time.Minute)},
-		Feeds:       Feeds{RetainBytes: int64(doc.Feeds.RetainBytes.within(ps, "feeds.retain_bytes", 1<<30, 64<<10, 1<<44))},
+		Feeds: Feeds{
+			RetainBytes:     int64(doc.Feeds.RetainBytes.within(ps, "feeds.retain_bytes", 1<<30, 64<<10, 1<<44)),
+			ScanWorkers:     doc.Feeds.ScanWorkers.zeroOr(ps, "feeds.scan_workers", 0, 1, 256),
+			CatchUpPercent:  doc.Feeds.CatchUpPercent.within(ps, "feeds.catch_up_percent", 10, 1, 100),
+			AdvanceInterval: doc.Feeds.AdvanceInterval.within(ps, "feeds.advance_interval", 100*time.Millisecond, time.Millisecond, time.Second),
+		},
 		Outbox: Outbox{
 			MaxBytes:  int64(doc.Outbox.MaxBytes.within(ps, "outbox.max_bytes", 64<<20, 1<<20, 1<<30)),
 			Retention: doc.Outbox.Retention.within(ps, "outbox.retention", 7*24*time.Hour, time.Hour, 10*365*24*time.Hour),

@@ -67,7 +67,10 @@ type document struct {
 		MaxDrift setting[time.Duration] `yaml:"max_drift"`
 	} `yaml:"clock"`
 	Feeds struct {
-		RetainBytes setting[size] `yaml:"retain_bytes"`
+		RetainBytes     setting[size]          `yaml:"retain_bytes"`
+		ScanWorkers     setting[int]           `yaml:"scan_workers"`
+		CatchUpPercent  setting[int]           `yaml:"catch_up_percent"`
+		AdvanceInterval setting[time.Duration] `yaml:"advance_interval"`
 	} `yaml:"feeds"`
 	Events struct {
 		Cluster     setting[string]            `yaml:"cluster"`
@@ -267,7 +270,8 @@ func keys() []string {
 		"shards", "count", "copies", "recopy_after", "deadline", "state", "cache",
 		"election", "tick", "heartbeat_ticks", "election_ticks",
 		"forward", "connect", "request", "fan_out",
-		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "events", "cluster", "labels", "publish", "retain",
+		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "scan_workers", "catch_up_percent", "advance_interval",
+		"events", "cluster", "labels", "publish", "retain",
 		"poll_interval", "safety_scan_interval", "mysql", "addr", "database", "user", "password_file", "kubernetes", "outbox", "max_bytes", "retention", "drills", "enabled", "max_duration",
 		"auth", "peer_key_file", "key_file", "metrics", "bind",
 		"tls", "cert_file", "ca_file", "client_ca_file", "require_client_cert",

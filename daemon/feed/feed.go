@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -21,7 +23,8 @@ import (
 const (
 	// scanBytes is about how much of the log one Read decodes.
 	scanBytes = 1 << 20
-	// resolvedEvery is how long Next waits at most, and gatherFor how long it waits for more changes in throughput mode.
+	// resolvedEvery is how long Next waits at most, and gatherFor how long it waits for more changes in throughput mode,
+	// unless Source.AdvanceInterval is set.
 	resolvedEvery = time.Second
 	gatherFor     = 100 * time.Millisecond
 	// aheadWait is how long Open waits for a position that is ahead of this member.
@@ -44,8 +47,16 @@ type Source struct {
 	Replica func() (Replica, error) // as long as it is open
 	Cluster func() ident.ClusterID
 
+	// Scans gives readers their turns. With nil, every reader scans at once, so what it returns does not depend on a clock.
+	Scans *scan.Scheduler
+	// AdvanceInterval is how long a stream in throughput mode gathers changes, at most a second; zero: 100 ms.
+	AdvanceInterval time.Duration
+	Logger          *slog.Logger // nil: nothing is logged
+
 	streams    streams
-	recent     recent
+	recent     recent // for readers at the end of the log
+	past       recent // for those that catch up, so that the others never wait for its lock
+	failures   failures
 	subscribed atomic.Int64 // subscriptions of all gateways
 }
 
@@ -81,6 +92,7 @@ type Reader struct {
 	left    int       // of Limit
 	sent    time.Time // when Next returned last
 	read    time.Time // when it read last
+	turns   turns
 
 	returned time.Time // when lines were returned that are not sent yet; zero: there are none. Guarded by source.streams
 }
@@ -92,6 +104,7 @@ func (r *Reader) InSnapshot() bool { return r.at.Row != "" }
 func (r *Reader) Close() {
 	if r.source.streams.remove(r); !r.source.streams.any() {
 		r.source.recent.clear()
+		r.source.past.clear()
 	}
 }
 
@@ -123,6 +136,7 @@ func (s *Source) Open(ctx context.Context, q Query) (*Reader, error) {
 		if !ok {
 			if err == nil && q.Follow {
 				s.streams.add(r)
+				s.logNewStream(r)
 			}
 			return r, err
 		}
@@ -159,6 +173,7 @@ func (r *Reader) begin(log log, named api.Feed) error {
 		r.at.Index = max(log.oldest.Index, r.at.Index-min(r.at.Index, uint64(r.Limit)))
 	}
 	r.resolved = r.at
+	r.mode, r.turns.near = cmp.Or(r.Mode, named.Mode), !r.InSnapshot() && r.at.Index+nearEntries >= log.end.Index
 	if err := log.covers(r.at); err != nil {
 		return err
 	}
@@ -181,6 +196,7 @@ type log struct {
 	view    *state.View
 	// oldest is the position after which the log is complete; end is that of the applied index.
 	oldest, end change.Position
+	behind      bool // it is read to catch up
 }
 
 // look returns what there is to read now. The caller closes the view.
@@ -280,6 +296,7 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	if r.at.Next() > log.end.Index {
 		return nil, false, nil
 	}
+	log.behind = r.turns.behind
 	run, err := r.source.entries(log, r.at, filters...)
 	if errors.Is(err, raft.ErrCompacted) { // since look
 		log.oldest.Index = min(log.replica.FirstIndex()-1, log.end.Index)
@@ -357,7 +374,7 @@ func (r *Reader) Next(ctx context.Context) (lines []*change.Line, err error) {
 		lines, err = r.follow(ctx)
 		r.source.streams.answered(ctx, r, err)
 	} else {
-		lines, err = r.page()
+		lines, err = r.page(ctx)
 	}
 	if r.Bare {
 		for i, line := range lines {
@@ -369,8 +386,12 @@ func (r *Reader) Next(ctx context.Context) (lines []*change.Line, err error) {
 
 func (r *Reader) follow(ctx context.Context) ([]*change.Line, error) {
 	for {
-		r.read = time.Now()
-		changes, more, err := r.Read(0)
+		if r.turns.idle {
+			if err := r.wait(ctx); err != nil {
+				return nil, err
+			}
+		}
+		changes, _, err := r.scanUntilDue(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -378,17 +399,15 @@ func (r *Reader) follow(ctx context.Context) ([]*change.Line, error) {
 			r.sent = time.Now()
 			return append(changes, r.Resolved()), nil
 		}
-		if !more {
-			if err := r.wait(ctx); err != nil {
-				return nil, err
-			}
-		}
 	}
 }
 
-func (r *Reader) page() ([]*change.Line, error) {
+func (r *Reader) page(ctx context.Context) ([]*change.Line, error) {
 	for r.left > 0 {
-		changes, more, err := r.Read(r.left)
+		changes, more, ran, err := r.scan(ctx, r.left)
+		if !ran {
+			return nil, context.Cause(ctx)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -419,7 +438,7 @@ func (r *Reader) wait(ctx context.Context) error {
 		return err
 	}
 	if r.mode != api.ModeLowLatency || r.stopped {
-		gathered, cancel := context.WithDeadline(due, r.read.Add(gatherFor))
+		gathered, cancel := context.WithDeadline(due, r.read.Add(r.source.advanceInterval()))
 		defer cancel()
 		<-gathered.Done()
 	}

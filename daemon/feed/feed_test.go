@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
@@ -54,6 +55,7 @@ func newReplica(t testing.TB) *replica {
 	}
 	r := &replica{first: 2, applied: make(chan struct{})}
 	r.feeds = &feed.Source{Replica: func() (feed.Replica, error) { return r, nil }, Cluster: func() ident.ClusterID { return ident.ClusterID{1} }}
+	r.feeds.Scans = scan.New(scan.Limits{Workers: 1, CatchUpPercent: 100}, nil)
 	var err error
 	if r.store, err = state.Open(opts); err != nil {
 		t.Fatal(err)

@@ -1,10 +1,12 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -27,6 +29,8 @@ type Gateway struct {
 	sweep  *Reader // nil: none runs
 	subs   subscriptions
 	ahead  time.Time // since when subscriptions wait for this member to reach their position; zero: none does
+
+	deferred bool // the sweep did not get its turn
 
 	write func([]byte) error
 	out   []byte
@@ -116,15 +120,16 @@ func (g *Gateway) remove(name string) {
 
 // Next sends what there is, and waits a moment if that is nothing. Errors: those of Reader.Next, and of write.
 func (g *Gateway) Next(ctx context.Context) error {
-	g.tail.read = time.Now()
-	lines, more, err := g.tail.Read(0)
+	lines, more, err := g.tail.scanUntilDue(ctx)
 	if err != nil {
 		return err
 	}
 	for _, line := range lines {
 		g.subs.each(line, current, func(sub *subscription) { g.send(sub, line) })
 	}
-	if err := g.catchUp(); err != nil {
+	now, stop := context.WithCancel(ctx)
+	stop() // the lines of the tail do not wait for the turn of the sweep
+	if err := g.catchUp(now); err != nil {
 		return err
 	}
 	if g.sent > 0 || time.Since(g.tail.sent) >= resolvedEvery {
@@ -132,19 +137,37 @@ func (g *Gateway) Next(ctx context.Context) error {
 		g.out = append(g.out, g.tail.Resolved().Text...)
 		g.sent = 0
 	}
-	if g.flush(); g.err != nil || more || g.sweep != nil && !g.sweep.stopped {
+	if g.flush(); g.err != nil || more || g.sweep != nil && !g.sweep.stopped && !g.deferred {
 		return g.err
 	}
-	moment, cancel := context.WithTimeout(ctx, gatherFor) // then there may be more subscriptions
+	moment, cancel := context.WithTimeout(ctx, max(gatherFor, g.source.advanceInterval())) // then there may be more subscriptions
 	defer cancel()
+	if g.sweep != nil && g.deferred {
+		return cmp.Or(g.awaitSweep(moment), context.Cause(ctx))
+	}
 	if err := g.tail.wait(moment); err != nil && moment.Err() == nil {
 		return err
 	}
 	return context.Cause(ctx)
 }
 
-// catchUp sends the next part of what subscriptions have missed.
-func (g *Gateway) catchUp() error {
+// awaitSweep waits for the turn of the sweep and takes it, unless the tail has something to read first or ctx ends.
+func (g *Gateway) awaitSweep(ctx context.Context) error {
+	turn, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		_ = g.tail.wait(turn) // an error of the replica comes again with the next scan
+	})
+	err := g.catchUp(turn)
+	cancel()
+	watching.Wait()
+	g.flush()
+	return cmp.Or(err, g.err)
+}
+
+// catchUp sends the next part of what subscriptions have missed, if the sweep gets its turn before ctx ends.
+func (g *Gateway) catchUp(ctx context.Context) error {
 	if g.sweep == nil {
 		if g.subs.waiting == 0 {
 			return nil
@@ -157,7 +180,10 @@ func (g *Gateway) catchUp() error {
 		g.sweep = &Reader{source: g.source, Query: g.tail.Query, at: from}
 	}
 	g.sweep.until = g.tail.at
-	lines, _, err := g.sweep.Read(0)
+	lines, _, ran, err := g.sweep.scan(ctx, 0)
+	if g.deferred = !ran; g.deferred {
+		return nil
+	}
 	if lost, ok := errors.AsType[*CompactedError](err); ok {
 		g.lose(lost)
 		return nil

@@ -75,20 +75,26 @@ func (r *recent) clear() {
 // entries returns the log entries after a position as lines: at least one. Those that are read for a single reader have
 // only the lines that match all filters. Errors: raft.ErrCompacted, those of the replica and of the log.
 func (s *Source) entries(l log, after change.Position, filters ...change.Filter) ([]entry, error) {
-	shared := s.streams.any()
-	s.recent.mu.Lock()
-	run, older := s.recent.get(l.replica, after)
+	shared, cache := s.streams.any(), &s.recent
+	if l.behind {
+		if run := s.newest(after); len(run) > 0 {
+			return run, nil
+		}
+		cache = &s.past
+	}
+	cache.mu.Lock()
+	run, older := cache.get(l.replica, after)
 	if len(run) > 0 || older || !shared {
-		s.recent.mu.Unlock()
+		cache.mu.Unlock()
 		if len(run) > 0 {
 			return run, nil
 		}
 		return l.read(after.Next(), filters...)
 	}
-	defer s.recent.mu.Unlock() // others that want the same entries wait for them
+	defer cache.mu.Unlock() // others that want the same entries wait for them
 	run, err := l.read(after.Next())
 	if err == nil {
-		s.recent.add(l, run)
+		cache.add(l, run)
 	}
 	return run, err
 }
@@ -105,9 +111,13 @@ func (s *Source) newest(after change.Position) []entry {
 	return run
 }
 
-// read reads entries of the log from index lo on: at least one, up to about scanBytes.
+// read reads entries of the log from index lo on: at least one, up to about scanBytes or catchUpBytes.
 func (l *log) read(lo uint64, filters ...change.Filter) ([]entry, error) {
-	entries, err := l.replica.Entries(lo, l.end.Index+1, scanBytes)
+	quota := uint64(scanBytes)
+	if l.behind {
+		quota = catchUpBytes
+	}
+	entries, err := l.replica.Entries(lo, l.end.Index+1, quota)
 	if errors.Is(err, raft.ErrCompacted) {
 		return nil, err
 	}

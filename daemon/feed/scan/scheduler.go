@@ -1,0 +1,103 @@
+package scan
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Scheduler runs a Machine with the clock. It is safe for concurrent use, and has a timer only while a reader waits.
+type Scheduler struct {
+	deferred *prometheus.CounterVec
+
+	mu      sync.Mutex
+	machine Machine
+	timer   *time.Timer
+}
+
+// New returns a Scheduler. It registers its metric with reg, unless that is nil.
+func New(limits Limits, reg prometheus.Registerer) *Scheduler {
+	s := &Scheduler{machine: Machine{Limits: limits}, deferred: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "tidal_feed_dropped_scans_total",
+		Help: "Scans of change feeds that could not start at once and ran later, by reason: busy, writes or backoff. No change is dropped.",
+	}, []string{"reason"})}
+	for _, why := range []Reason{Busy, Writes, Backoff} {
+		s.deferred.WithLabelValues(string(why))
+	}
+	if reg != nil {
+		reg.MustRegister(s.deferred)
+	}
+	return s
+}
+
+// Run notifies d, waits for a worker and calls scan, which must not wait for a client. If ctx ends first, ran is false
+// and d keeps its place for the next call; a worker that is free is taken even if ctx has ended. again reports that d is
+// queued, so that its reader should not wait for the log. Calls with the same d must not overlap.
+func (s *Scheduler) Run(ctx context.Context, d *Dispatcher, feed string, class Class, scan func() Result) (ran, again bool) {
+	if !s.await(ctx, d, feed, class) {
+		return false, true
+	}
+	result := Result{Failed: true}
+	defer func() { // also after a panic, which the HTTP server survives
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		now := time.Now()
+		s.machine.Finish(d, result, now)
+		again = d.state == Queued
+		s.dispatch(now)
+	}()
+	result = scan()
+	return true, false
+}
+
+// await reports whether d has got a worker.
+func (s *Scheduler) await(ctx context.Context, d *Dispatcher, feed string, class Class) bool {
+	s.mu.Lock()
+	if d.granted == nil {
+		d.granted = make(chan struct{}, 1)
+	}
+	now := time.Now()
+	s.machine.Notify(d)
+	s.machine.Attend(d, feed, class)
+	s.dispatch(now)
+	why := s.machine.Deferred(d, now)
+	s.mu.Unlock()
+	if why != "" {
+		s.deferred.WithLabelValues(string(why)).Inc()
+	}
+	select {
+	case <-d.granted:
+		return true
+	case <-ctx.Done():
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d.state != Queued {
+		<-d.granted
+		return true
+	}
+	s.machine.Leave(d)
+	s.dispatch(time.Now())
+	return false
+}
+
+// dispatch starts all scans that can start, and sets the timer for the others. The caller holds mu.
+func (s *Scheduler) dispatch(now time.Time) {
+	d, again := s.machine.Start(now)
+	for ; d != nil; d, again = s.machine.Start(now) {
+		d.granted <- struct{}{}
+	}
+	if s.timer != nil {
+		s.timer.Stop()
+		s.timer = nil
+	}
+	if !again.IsZero() {
+		s.timer = time.AfterFunc(again.Sub(now), func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.dispatch(time.Now())
+		})
+	}
+}

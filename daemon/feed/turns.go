@@ -1,0 +1,89 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/feed/scan"
+)
+
+const (
+	// nearEntries is how far before the end of the log a reader may begin and still have its first scan there.
+	nearEntries = 64
+	// behindAfter is how long a reader may fail to reach the end of the log before it counts as catching up. A burst of
+	// writes does not cost a reader its priority.
+	behindAfter = 3 * time.Second
+	// catchUpBytes replaces scanBytes for a reader that catches up, so that it takes a processor for milliseconds at a time.
+	catchUpBytes = 64 << 10
+)
+
+// turns is what a Reader knows about its scans.
+type turns struct {
+	dispatcher scan.Dispatcher
+	near       bool      // it began near the end of the log, and has not scanned yet
+	atEnd      time.Time // when a scan last reached the end of the log
+	behind     bool      // the last scan was one that catches up
+	idle       bool      // the last scan left nothing to read
+}
+
+// scan is Read in the reader's turn. If ctx ends before that, ran is false and nothing was read. Then more is true.
+func (r *Reader) scan(ctx context.Context, limit int) (lines []*change.Line, more, ran bool, err error) {
+	t, s := &r.turns, r.source
+	read := func() scan.Result {
+		r.read = time.Now()
+		lines, more, err = r.Read(limit)
+		_, refused := errors.AsType[api.ClientError](err)
+		result := scan.Result{Interrupted: more, Failed: err != nil && !refused, Applied: max(r.seen, r.at.Index)}
+		for _, line := range lines {
+			result.Bytes += len(line.Text)
+		}
+		return result
+	}
+	if s.Scans == nil {
+		read()
+		t.idle = !more && err == nil
+		return lines, more, true, err
+	}
+	class := scan.Throughput
+	if t.behind = !t.near && time.Since(t.atEnd) > behindAfter; t.behind {
+		class = scan.CatchUp
+	} else if r.mode == api.ModeLowLatency {
+		class = scan.LowLatency
+	}
+	ran, again := s.Scans.Run(ctx, &t.dispatcher, r.Feed, class, read)
+	if t.idle = !again && err == nil; !ran {
+		return nil, true, false, nil
+	}
+	t.near = false
+	if err != nil {
+		s.logFailedScan(r, err)
+	} else if !more && !r.stopped {
+		if t.atEnd = time.Now(); t.behind {
+			s.past.clear() // or it would stay ahead of all who catch up later
+		}
+	}
+	return lines, more, true, err
+}
+
+// scanUntilDue is scan for a stream. It waits for its turn only until a resolved line is due. Errors: those of Read, the
+// cause of ctx.
+func (r *Reader) scanUntilDue(ctx context.Context) (lines []*change.Line, more bool, err error) {
+	due := r.sent.Add(resolvedEvery)
+	if r.sent.IsZero() { // the first lines should be the changes, if there are any
+		due = time.Now().Add(resolvedEvery)
+	}
+	turn, cancel := context.WithDeadline(ctx, due)
+	defer cancel()
+	lines, more, ran, err := r.scan(turn, 0)
+	if !ran {
+		err = context.Cause(ctx)
+	}
+	return lines, more, err
+}
+
+// advanceInterval is how long a reader in throughput mode gathers changes.
+func (s *Source) advanceInterval() time.Duration { return cmp.Or(s.AdvanceInterval, gatherFor) }
