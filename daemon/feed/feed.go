@@ -259,7 +259,8 @@ func (l *log) expired(p change.Position) error {
 // it returns none. It stops after limit lines; 0: no limit. If more is false, the reader is at the end of the log. Errors:
 // *HistoryError, *CompactedError, those of the replica and of the log.
 func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
-	if r.Feed == api.DefaultFeed && r.at.Row == "" { // whose settings never change
+	// The log may go on behind what is in memory. A stream finds that out when it waits, but a page would end early.
+	if r.Follow && r.Feed == api.DefaultFeed && r.at.Row == "" { // whose settings never change
 		if run := r.source.newest(r.at); len(run) > 0 {
 			r.mode = r.Mode
 			return r.take(run, limit, nil, r.Filter), r.at.Next() <= run[len(run)-1].index, nil

@@ -157,3 +157,16 @@ func TestReader_GathersForTheAdvanceInterval(t *testing.T) {
 		}
 	})
 }
+
+// A stream that has not read the newest changes yet does not hide them from a page.
+func TestReader_APageReachesBeyondWhatStreamsHaveRead(t *testing.T) {
+	t.Parallel()
+	r, _ := scheduled(t)
+	if _, err := r.reader(t, feed.Query{Follow: true, After: position(100)}).Next(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.put("new")
+	if got := r.page(t, feed.Query{After: position(100), Limit: 10}); len(got) != 2 {
+		t.Errorf("got %+v, want 2 changes", got)
+	}
+}
