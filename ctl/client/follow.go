@@ -44,6 +44,8 @@ type Batch struct {
 	// Rewound marks the first batch after the feed was rewound or created again. After is then the new checkpoint, and not
 	// the position of the batch before.
 	Rewound bool
+	// Epoch is that of the checkpoint which the batch follows: a rewind changes it. 0: it is not known.
+	Epoch uint64
 	// Failing, which is nil without FeedQuery.Checkpoint, shows operators why handle cannot accept the batch yet. handle calls
 	// it after each failed attempt, with an error whose text has no secret; the next checkpoint clears it. If the result is
 	// not nil, the feed was rewound: handle should give up the batch and return that error, and Follow continues.
@@ -96,7 +98,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		var failed error // of handle
 		start, at := time.Now(), endpoints[try]
 		err := c.followAt(ctx, at, q, stored.opened, func(b Batch) error {
-			if b.Rewound = stored.rewound; q.Checkpoint {
+			if b.Rewound, b.Epoch = stored.rewound, stored.epoch; q.Checkpoint {
 				b.Failing = func(err error) error { return stored.failing(ctx, err) }
 			}
 			if failed = handle(b); failed == nil {

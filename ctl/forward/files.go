@@ -1,140 +1,184 @@
 package forward
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
 const (
-	partialFile  = "partial"
 	maxFileBytes = 64 << 20
 	maxFileAge   = 10 * time.Minute
+	// lockEvery is how often a forwarder that waits for a directory tries its lock.
+	lockEvery = 200 * time.Millisecond
 )
 
-// files writes changes to numbered files in a directory. The directory is the record of what was written: after a crash, it
-// continues after the last whole line.
+// describer is a Follower that can be asked about its cluster, as *client.Client can.
+type describer interface {
+	Members(context.Context) (api.Members, client.Source, error)
+	Feed(context.Context, string) (api.Feed, client.Source, error)
+}
+
+// files writes changes to numbered files in a directory. The stream always begins at the checkpoint. What the directory has beyond it,
+// because a forwarder was killed before it could confirm, is left out unless the feed was rewound.
 type files struct {
 	dir string
 	now func() time.Time
 
-	partial *os.File // nil: not open
-	size    int64
-	since   time.Time
+	// Between open and close:
+	cluster  describer // nil: it cannot be asked
+	lock     *os.File
+	out      *directory
+	begun    bool // a batch has arrived
+	skipping bool // the stream has not passed the end of the files yet
 }
 
-// numbered returns the names of the complete files, in their order.
-func (f *files) numbered() ([]string, error) {
-	names, err := filepath.Glob(filepath.Join(f.dir, "[0-9]*.ndjson"))
-	slices.Sort(names)
-	return names, err
-}
+// take allows many changes, because each call of send costs a sync.
+func (f *files) take(changes []api.Change) int { return min(len(changes), 1000) }
 
-// last removes a line that a crash has cut off.
-func (f *files) last() (string, error) {
-	if err := os.MkdirAll(f.dir, 0o755); err != nil {
-		return "", err
-	}
-	path := filepath.Join(f.dir, partialFile)
-	id, size, err := lastLine(path)
-	if err == nil {
-		err = os.Truncate(path, size)
-	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return "", err
-	}
-	names, err := f.numbered()
-	if err != nil || id != "" || len(names) == 0 {
-		return id, err
-	}
-	id, _, err = lastLine(names[len(names)-1])
-	return id, err
-}
-
-// lastLine returns the id in the last whole line of a file, and the size of the file up to there.
-func lastLine(path string) (id string, size int64, err error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", 0, err
-	}
-	defer file.Close()
-	for lines := bufio.NewReader(file); ; {
-		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			return id, size, nil
-		}
-		var c api.Change
-		if err = cmp.Or(err, json.Unmarshal(line, &c)); err != nil {
-			return "", 0, fmt.Errorf("read %s: %w", path, err)
-		}
-		id, size = c.ID, size+int64(len(line))
-	}
-}
-
-func (f *files) send(_ context.Context, changes []api.Change) error {
-	path := filepath.Join(f.dir, partialFile)
-	if f.partial != nil && (f.size >= maxFileBytes || f.now().Sub(f.since) >= maxFileAge) {
-		if err := f.complete(path); err != nil {
-			return err
-		}
-	}
-	if f.partial == nil {
-		file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+// open waits until the directory has no other writer, and takes it.
+func (f *files) open(ctx context.Context, feed string, from Follower, report func(string, error)) error {
+	var id string
+	if f.cluster, _ = from.(describer); f.cluster != nil {
+		members, _, err := f.cluster.Members(ctx)
 		if err != nil {
 			return err
 		}
-		f.partial, f.since = file, f.now()
+		id = members.ClusterID
+		// A misspelled feed must not become the owner.
+		if named, _, err := f.cluster.Feed(ctx, feed); err != nil {
+			return err
+		} else if named.Checkpoint == nil {
+			return fmt.Errorf("the feed %s has no checkpoint; create a feed of your own with tidalctl feeds create", feed)
+		}
 	}
-	before, err := f.partial.Seek(0, io.SeekEnd)
+	if err := os.MkdirAll(f.dir, 0o755); err != nil {
+		return err
+	}
+	lock, err := os.OpenFile(filepath.Join(f.dir, lockFile), os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return err
 	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	for _, c := range changes {
-		if err := enc.Encode(c); err != nil {
-			return err
-		}
+	if err = f.await(ctx, lock, feed, id, report); err == nil {
+		f.out, err = openDirectory(f.dir, feed, id, f.now())
 	}
-	if _, err = f.partial.Write(b.Bytes()); err == nil {
-		err = f.partial.Sync()
+	if err != nil {
+		return errors.Join(err, lock.Close())
 	}
-	if err != nil { // it is sent again
-		return errors.Join(err, f.partial.Truncate(before))
-	}
-	f.size = before + int64(b.Len())
+	f.lock, f.begun = lock, false
 	return nil
 }
 
-// complete gives the partial file its number.
-func (f *files) complete(path string) error {
-	names, err := f.numbered()
+// await returns once it has the lock. Only a forwarder of the same feed waits.
+func (f *files) await(ctx context.Context, lock *os.File, feed, cluster string, report func(string, error)) error {
+	for first := true; ; first = false {
+		if ok, err := tryLock(lock); err != nil {
+			return fmt.Errorf("lock %s: %w", lock.Name(), err)
+		} else if ok {
+			return nil
+		}
+		if err := checkOwner(f.dir, feed, cluster); err != nil {
+			return err
+		}
+		if first {
+			report("the forwarding has not begun; it begins when the other forwarder ends", fmt.Errorf("another forwarder writes to %s", f.dir))
+		}
+		if err := sleep(ctx, lockEvery); err != nil {
+			return err
+		}
+	}
+}
+
+func (f *files) close(ctx context.Context) {
+	f.noteCheckpoint(context.WithoutCancel(ctx))
+	_ = f.lock.Close() // nothing was written to it
+}
+
+// rewound reports whether the feed was rewound between the changes of a directory with this state and the first batch of a stream.
+func rewound(s dirState, b client.Batch) bool {
+	if b.Rewound {
+		return true
+	}
+	if b.Epoch != 0 && (s.Epoch != 0 || s.Confirmed != "") {
+		return b.Epoch != s.Epoch
+	}
+	return s.Confirmed != "" && b.After != "" && !reaches(b.After, s.Confirmed)
+}
+
+// missing returns the changes of b that the files do not have yet.
+func (f *files) missing(b client.Batch) ([]api.Change, error) {
+	if !f.begun || b.Rewound {
+		if rewound(f.out.state, b) {
+			if err := f.out.rewind(); err != nil {
+				return nil, err
+			}
+		}
+		s := f.out.state
+		s.Epoch, s.Confirmed = cmp.Or(b.Epoch, s.Epoch), b.After
+		if err := f.out.save(s); err != nil {
+			return nil, err
+		}
+		f.begun, f.skipping = true, true
+	}
+	if !f.skipping {
+		return b.Changes, nil
+	}
+	var repeated []api.Change
+	before := b.After
+	for i, c := range b.Changes {
+		switch {
+		case c.ID == before: // A snapshot repeats a schema that has changed, under the id of the row before. It may be a newer one.
+			repeated = append(repeated, c)
+		case !f.out.has(c.ID):
+			f.skipping = false
+			return append(repeated, b.Changes[i:]...), nil
+		}
+		before = c.ID
+	}
+	return nil, nil // The next page of the snapshot repeats the schemas again.
+}
+
+func (f *files) send(_ context.Context, changes []api.Change) error {
+	lines, err := encodeLines(changes)
 	if err != nil {
 		return err
 	}
-	next := 1
-	if len(names) > 0 {
-		number, _, _ := strings.Cut(filepath.Base(names[len(names)-1]), ".")
-		if next, err = strconv.Atoi(number); err != nil {
-			return err
-		}
-		next++
+	if err := f.finishIfDue(); err != nil {
+		return err
 	}
-	err = errors.Join(f.partial.Close(), os.Rename(path, filepath.Join(f.dir, fmt.Sprintf("%09d.ndjson", next))))
-	f.partial = nil
-	return err
+	return f.out.add(lines, changes[len(changes)-1].ID, f.now())
+}
+
+func (f *files) upkeep(ctx context.Context) error {
+	f.noteCheckpoint(ctx)
+	return f.finishIfDue()
+}
+
+// finishIfDue finishes the partial file if it is large or old enough.
+func (f *files) finishIfDue() error {
+	if d := f.out; d.state.Finishing || d.size >= maxFileBytes || d.size > 0 && f.now().Sub(d.state.Begun) >= maxFileAge {
+		return d.finish()
+	}
+	return nil
+}
+
+// noteCheckpoint records how far the checkpoint has come, if the members know no epochs. A failure only delays that.
+func (f *files) noteCheckpoint(ctx context.Context) {
+	s := f.out.state
+	if f.cluster == nil || !f.begun || s.Epoch != 0 || f.out.last == "" || reaches(s.Confirmed, f.out.last) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, client.EndpointTimeout)
+	defer cancel()
+	if feed, _, err := f.cluster.Feed(ctx, s.Feed); err == nil && feed.Checkpoint != nil && reaches(feed.Checkpoint.After, s.Confirmed) {
+		s.Confirmed = feed.Checkpoint.After
+		_ = f.out.save(s)
+	}
 }

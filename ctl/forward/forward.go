@@ -1,18 +1,19 @@
-// Package forward sends the changes of a feed to another system: to a webhook, or into files.
+// Package forward sends the changes of a feed to another system: to a webhook, into files, or to a program.
 //
 // A target gets every change at least once and in order. The checkpoint of the feed moves when the target has stored
-// the changes, so a restart continues there. Files also record what they have themselves.
+// the changes, so a restart continues there. Files also record what they have themselves, and get each change once.
 //
 // Callers: tidalctl feeds forward.
 package forward
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"math/rand/v2"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -26,10 +27,21 @@ type Follower interface {
 
 // Target is where the changes of a feed go.
 type Target interface {
-	// last returns the position of the last change that the target has; empty: it does not know.
-	last() (string, error)
+	// take returns how many of the first changes belong in one call of send: at least one.
+	take(changes []api.Change) int
 	// send returns nil once the target has stored the changes.
 	send(ctx context.Context, changes []api.Change) error
+}
+
+// keeper is a target that records what it has, and has work to do between batches.
+type keeper interface {
+	// open comes before every other call, and close after them.
+	open(ctx context.Context, feed string, from Follower, report func(what string, err error)) error
+	close(ctx context.Context)
+	// missing returns the changes of a batch that the target does not have yet.
+	missing(client.Batch) ([]api.Change, error)
+	// upkeep is called regularly, also while there are no changes.
+	upkeep(ctx context.Context) error
 }
 
 // Forwarder sends the changes of a feed to a target.
@@ -42,41 +54,100 @@ type Forwarder struct {
 	Report func(what string, err error)
 }
 
-// Run forwards changes until ctx ends.
+// Run forwards changes until ctx ends. While the target fails, the feed shows its error. Run waits for a directory that another
+// forwarder of the feed writes to, and fails if the directory is that of another feed.
 func (f Forwarder) Run(ctx context.Context, from Follower) error {
-	after, err := f.Target.last()
-	if err != nil {
-		return err
+	if f.Report == nil {
+		f.Report = func(string, error) {}
 	}
-	q := client.FeedQuery{Feed: f.Feed, After: after, Checkpoint: true, Lost: func(err error) {
+	kept, _ := f.Target.(keeper)
+	if kept != nil {
+		if err := kept.open(ctx, f.Feed, from, f.Report); err != nil {
+			return err
+		}
+		defer kept.close(ctx)
+	}
+	q := client.FeedQuery{Feed: f.Feed, Checkpoint: true, Lost: func(err error) {
 		f.Report("a connection was lost; continuing on another member", err)
+		if kept != nil {
+			_ = kept.upkeep(ctx) // the next batch repeats it, and reports a failure
+		}
 	}}
 	return from.Follow(ctx, q, func(b client.Batch) error {
-		for changes := range slices.Chunk(b.Changes, batchSize(f.Target)) {
-			if err := f.deliver(ctx, changes); err != nil {
+		rest := b.Changes
+		if kept != nil {
+			err := f.retry(ctx, b, func() (err error) {
+				if err = kept.upkeep(ctx); err == nil {
+					rest, err = kept.missing(b)
+				}
+				return err
+			})
+			if err != nil {
 				return err
 			}
+		}
+		for len(rest) > 0 {
+			n := f.Target.take(rest)
+			if err := f.retry(ctx, b, func() error { return f.Target.send(ctx, rest[:n]) }); err != nil {
+				return err
+			}
+			rest = rest[n:]
 		}
 		return nil
 	})
 }
 
-// deliver sends changes until the target has them, or ctx ends. It reports the first failure of several.
-func (f Forwarder) deliver(ctx context.Context, changes []api.Change) error {
-	for pause := f.Pause; ; pause = min(2*pause, max(time.Minute, f.Pause)) {
-		err := f.Target.send(ctx, changes)
-		if err == nil || errors.Is(err, ErrGone) {
+// retry repeats a step of a batch until it succeeds, ctx ends, the feed is rewound, or the target is gone. Of several failures with
+// the same text, Report gets the first.
+func (f Forwarder) retry(ctx context.Context, b client.Batch, step func() error) error {
+	var reported string
+	for pause := max(f.Pause, time.Microsecond); ; pause = min(2*pause, max(time.Minute, f.Pause)) {
+		err := step()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if b.Failing != nil {
+			if rewound := b.Failing(err); rewound != nil && !errors.Is(err, ErrGone) {
+				return rewound
+			}
+		}
+		if errors.Is(err, ErrGone) {
 			return err
 		}
-		if pause == f.Pause && ctx.Err() == nil {
+		if err.Error() != reported {
+			reported = err.Error()
 			f.Report("the target did not accept changes; they are sent again until it does", err)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause + rand.N(pause/4+1)):
+		if err := sleep(ctx, pause+rand.N(pause/4+1)); err != nil {
+			return err
 		}
 	}
+}
+
+// sleep returns nil after d, or the cause of ctx.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// encodeLines returns changes as a feed has them, one JSON object a line.
+func encodeLines(changes []api.Change) ([]byte, error) {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	for _, c := range changes {
+		if err := enc.Encode(c); err != nil {
+			return nil, err
+		}
+	}
+	return b.Bytes(), nil
 }
 
 // To returns the target that a URL names. secretFile has the secret that signs the requests to a webhook.

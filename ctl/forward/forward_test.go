@@ -51,3 +51,6 @@ func TestForward_RefusesTargets(t *testing.T) {
 		}
 	}
 }
+
+// after returns the position after the first n changes of someChanges.
+func after(n int) string { return fmt.Sprint("h-", n) }

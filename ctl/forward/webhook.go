@@ -130,15 +130,7 @@ func Webhook(feed, to string, o WebhookOptions) (Target, error) {
 	return w, nil
 }
 
-// batchSize returns the most changes that a target gets at a time.
-func batchSize(t Target) int {
-	if w, ok := t.(*webhook); ok {
-		return w.batchSize
-	}
-	return DefaultBatchSize
-}
-
-func (w *webhook) last() (string, error) { return "", nil }
+func (w *webhook) take(changes []api.Change) int { return min(len(changes), w.batchSize) }
 
 // send posts changes in as many requests as they need. If it is called with the same changes after an error, it continues with the
 // very request that failed.

@@ -14,16 +14,24 @@ import (
 
 func newFeedsForwardCmd(f *ctl.Factory) *cobra.Command {
 	var hook webhookFlags
+	var cmd *cobra.Command
 	target := func(args []string) (forward.Target, error) {
+		if namesCommand(cmd, args) {
+			if err := cmp.Or(hook.refuse("request-timeout", "batch-size", "batch-bytes"), hook.checkLimits()); err != nil {
+				return nil, err
+			}
+			o := hook.options
+			return forward.Command(args[0], args[1:], forward.CommandOptions{Timeout: o.Timeout, BatchSize: o.BatchSize, BatchBytes: o.BatchBytes, Output: f.IO.Err})
+		}
 		if scheme, _, _ := strings.Cut(strings.ToLower(args[1]), ":"); scheme == "http" || scheme == "https" {
 			return hook.target(args[0], args[1], f.Env)
 		}
 		to, err := forward.To(args[0], args[1], "")
 		return to, cmp.Or(err, hook.refuse())
 	}
-	cmd := &cobra.Command{
-		Use:   "forward FEED URL",
-		Short: "Send the changes of a feed to a webhook, or write them to files",
+	cmd = &cobra.Command{
+		Use:   "forward FEED {URL | -- COMMAND...}",
+		Short: "Send the changes of a feed to a webhook, to files or to a command",
 		Long: `Send the changes of a feed to another system, until Ctrl-C. The checkpoint of the feed
 moves when the target has the changes. If the target fails, they are sent again until it
 accepts them, so it can get a change twice, but never misses one.
@@ -35,11 +43,21 @@ command with exit code 6.
 
 With a URL like file:///var/lib/changes, changes are written to numbered files with one
 JSON object a line. The newest ones are in the file "partial". When it has 64 MiB or is 10
-minutes old, the next change begins another one. A numbered file never changes.`,
+minutes old, it gets its number. A numbered file never changes, and can be moved away. A
+directory belongs to one feed; a second forwarder of that feed waits for the first.
+
+A command after -- is run for each batch, without a shell, and gets one JSON object a line
+on its standard input. It has the batch when it has read all of it and exits with 0.`,
 		Example: `  tidalctl feeds forward search https://search.example/changes --secret-file /etc/tidal/webhook.key
-  tidalctl feeds forward training file:///var/lib/changes`,
+  tidalctl feeds forward training file:///var/lib/changes
+  tidalctl feeds forward events -- kcat -P -b kafka:9092 -t changes`,
 		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(2),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if namesCommand(cmd, args) {
+				return nil
+			}
+			return cobra.ExactArgs(2)(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to, err := target(args)
 			if err != nil {
@@ -65,4 +83,16 @@ minutes old, the next change begins another one. A numbered file never changes.`
 	}
 	hook.addTo(cmd.Flags())
 	return withPreview(f, cmd, previewForward(f, target))
+}
+
+// namesCommand reports whether the arguments of feeds forward are a feed and a command. A URL after -- is still a URL.
+func namesCommand(cmd *cobra.Command, args []string) bool {
+	if cmd.ArgsLenAtDash() != 1 {
+		return false
+	}
+	if len(args) != 2 {
+		return true
+	}
+	scheme, _, ok := strings.Cut(strings.ToLower(args[1]), ":")
+	return !ok || scheme != "http" && scheme != "https" && scheme != "file"
 }

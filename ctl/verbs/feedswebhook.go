@@ -27,16 +27,16 @@ func (w *webhookFlags) addTo(flags *pflag.FlagSet) {
 	w.set.StringArrayVar(&w.headers, "header", nil, "send this `header`, like 'X-Team: search'; not for secrets")
 	w.set.StringArrayVar(&o.HeaderFiles, "header-file", nil, "send the headers in this `file`, one a line")
 	w.set.StringArrayVar(&w.variables, "header-env", nil, "send a header from the environment: `NAME=VARIABLE`")
-	w.set.DurationVar(&o.Timeout, "request-timeout", forward.DefaultRequestTimeout, "how long a webhook may take for a request")
-	w.set.IntVar(&o.BatchSize, "batch-size", forward.DefaultBatchSize, "the most `changes` in a request")
-	w.set.IntVar(&o.BatchBytes, "batch-bytes", forward.DefaultBatchBytes, "the most `bytes` in a request with several changes")
+	w.set.DurationVar(&o.Timeout, "request-timeout", forward.DefaultRequestTimeout, "how long a webhook or a command may take for a batch")
+	w.set.IntVar(&o.BatchSize, "batch-size", forward.DefaultBatchSize, "the most `changes` in a batch")
+	w.set.IntVar(&o.BatchBytes, "batch-bytes", forward.DefaultBatchBytes, "the most `bytes` in a batch with several changes")
 	flags.AddFlagSet(w.set)
 }
 
-// refuse returns an error if a flag was given that another target would ignore. --secret-file has always been accepted.
-func (w *webhookFlags) refuse() (err error) {
+// refuse returns an error if a flag was given that another target would ignore: any but those used. --secret-file has always been accepted.
+func (w *webhookFlags) refuse(used ...string) (err error) {
 	w.set.VisitAll(func(flag *pflag.Flag) {
-		if flag.Changed && flag.Name != "secret-file" {
+		if flag.Changed && flag.Name != "secret-file" && !slices.Contains(used, flag.Name) {
 			err = fmt.Errorf("--%s is only for a webhook, and the target is not a URL of http or https", flag.Name)
 		}
 	})
@@ -49,13 +49,8 @@ var variableName = regexp.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
 // target returns the webhook at a URL. env reads the environment.
 func (w *webhookFlags) target(feed, url string, env func(string) string) (forward.Target, error) {
 	o := w.options
-	switch { // 0 would mean the default
-	case o.Timeout == 0:
-		return nil, fmt.Errorf("--request-timeout %s: expected a positive duration", o.Timeout)
-	case o.BatchSize == 0:
-		return nil, fmt.Errorf("--batch-size 0: expected 1 to %d", forward.MaxBatchSize)
-	case o.BatchBytes == 0:
-		return nil, fmt.Errorf("--batch-bytes 0: expected 1 to %d", forward.MaxBatchBytes)
+	if err := w.checkLimits(); err != nil {
+		return nil, err
 	}
 	o.Header = http.Header{}
 	for _, line := range w.headers {
@@ -84,4 +79,18 @@ func (w *webhookFlags) target(feed, url string, env func(string) string) (forwar
 		o.Header.Add(name, value)
 	}
 	return forward.Webhook(feed, url, o)
+}
+
+// checkLimits refuses a limit of 0.
+func (w *webhookFlags) checkLimits() error {
+	o := w.options
+	switch { // 0 would mean the default
+	case o.Timeout == 0:
+		return fmt.Errorf("--request-timeout %s: expected a positive duration", o.Timeout)
+	case o.BatchSize == 0:
+		return fmt.Errorf("--batch-size 0: expected 1 to %d", forward.MaxBatchSize)
+	case o.BatchBytes == 0:
+		return fmt.Errorf("--batch-bytes 0: expected 1 to %d", forward.MaxBatchBytes)
+	}
+	return nil
 }

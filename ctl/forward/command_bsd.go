@@ -1,0 +1,8 @@
+//go:build unix && !linux
+
+package forward
+
+import "syscall"
+
+// dieWithParent does nothing here. If the forwarder is killed, the program reads the end of its input.
+func dieWithParent(*syscall.SysProcAttr) {}
