@@ -139,6 +139,7 @@ stage_compatibility() {
 stage_scenarios() { # the packages with tests that call testenv.Long
   local packages
   packages=$(git grep --untracked -lF 'testenv.Long(' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
+  debian postgresql
   release_programs
   # shellcheck disable=SC2086 # The paths of packages are single words.
   soak -p 1 -skip Soak $packages
