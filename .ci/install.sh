@@ -41,3 +41,18 @@ tool() {
   fi
   export PATH=$PATH:$dir/bin
 }
+
+# mysql_server exports TIDAL_TEST_MYSQLD, the path of MySQL's server, unless it is set or micromamba is missing. PATH does not
+# count, because MariaDB installs a mysqld too.
+mysql_server() {
+  local version=9.6.0 dir
+  [ -z "${TIDAL_TEST_MYSQLD:-}" ] || return 0
+  dir=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/mysql-$version
+  if [ ! -x "$dir/bin/mysqld" ]; then
+    command -v micromamba > /dev/null || return 0
+    echo "installing MySQL $version in $dir"
+    rm -rf "$dir"
+    micromamba create -y -q -p "$dir" --override-channels -c conda-forge "mysql-server=$version" "mysql-client=$version"
+  fi
+  export TIDAL_TEST_MYSQLD=$dir/bin/mysqld
+}

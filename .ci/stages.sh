@@ -194,7 +194,15 @@ stage_containers() {
   soak -run Soak ./testenv/deploy
 }
 
-stage_mysql() { soak -run Soak ./daemon/events/mysql; } # the tests install MariaDB
+stage_mysql() {
+  TIDAL_TEST_MYSQLD="" soak -run Soak ./daemon/events/mysql # the tests install MariaDB
+  mysql_server
+  if [ -z "${TIDAL_TEST_MYSQLD:-}" ]; then
+    echo "skipped: the tests against MySQL need micromamba, or the path of its server in TIDAL_TEST_MYSQLD"
+    return 0
+  fi
+  soak -run Soak -skip 'FleetFigures|TenMinutes' ./daemon/events/mysql
+}
 
 stage_s3() { go -C testenv/s3 test -count=1 ./...; }
 

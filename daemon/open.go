@@ -423,15 +423,22 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 		Publish: publish, HTTP: &http.Client{}, Source: c.MySQL.Addr != "",
 		Now: d.opts.Now, Logger: d.log, Metrics: d.registry,
 	}
+	if o.Source {
+		o.SourceError = func() string { return d.source.Status().Error }
+	}
 	d.hub = events.New(o)
 	if !o.Source {
 		return nil
 	}
 	password := func() (string, error) { return auth.ReadPassword(c.MySQL.PasswordFile) }
+	var verify *mysql.Verify
+	if c.MySQL.Verify {
+		verify = &mysql.Verify{CAFile: c.MySQL.CAFile, ServerName: c.MySQL.ServerName}
+	}
 	_, err := password()
 	if err == nil {
 		d.source, err = mysql.New(mysql.Options{
-			Addr: c.MySQL.Addr, Database: c.MySQL.Database, User: c.MySQL.User, Password: password,
+			Addr: c.MySQL.Addr, Database: c.MySQL.Database, User: c.MySQL.User, Password: password, Verify: verify, TimeZone: c.MySQL.TimeZone,
 			Kubernetes: c.MySQL.Kubernetes, Poll: c.MySQL.Poll, Scan: c.MySQL.Scan, Hub: o,
 		})
 	}

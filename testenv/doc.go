@@ -25,7 +25,8 @@
 //	go test -tags soak -run Soak -v -timeout 10m ./testenv/cluster
 //	go test -tags soak -run Soak_Subscriptions -v -timeout 40m ./testenv/cluster -subscriptions 100000 -subscribed 30m
 //
-// The event hub copies clusters from a MariaDB, which its test installs (root) and starts:
+// The event hub copies clusters from a MariaDB, which its test installs (root) and starts, or from the MySQL whose
+// server is the program in TIDAL_TEST_MYSQLD:
 //
 //	go test -tags soak -run Soak -v ./daemon/events/mysql
 //

@@ -431,6 +431,20 @@ func TestParse_Events(t *testing.T) {
 	}
 }
 
+func TestParse_MySQLCertificateAndZone(t *testing.T) {
+	t.Parallel()
+	const text = `members: [{name: a, grpc_addr: '127.0.0.1:1', http_addr: '127.0.0.1:2'}]
+mysql: {addr: 'db:3306', database: control, user: hub, password_file: pw, kubernetes: prod, ca_file: ca.pem, server_name: sql, time_zone: '-03:30'}`
+	c, err := Parse("/etc/tidal/t.yaml", []byte(text), Flags{}, none)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := c.Events.MySQL
+	if _, offset := time.Unix(0, 0).In(m.TimeZone).Zone(); !m.Verify || m.CAFile != "/etc/tidal/ca.pem" || m.ServerName != "sql" || offset != -210*60 {
+		t.Errorf("%+v with the offset %d s", m, offset)
+	}
+}
+
 // The connection to MySQL is described as a whole, or not at all.
 func TestParse_MySQL(t *testing.T) {
 	t.Parallel()
@@ -440,11 +454,14 @@ func TestParse_MySQL(t *testing.T) {
 		"":                              "",
 		"mysql: {addr: '', user: ''}\n": "",
 		whole:                           "",
-		whole + "events: {publish: 'http://hub:9501'}":      "",
-		whole + "events: {cluster: carts}":                  "t.yaml:3: events.cluster: is not possible with mysql.addr",
-		"mysql:\n  addr: db:3306\n  user: hub\n":            "t.yaml:4: mysql: lacks mysql.database, mysql.password_file, mysql.kubernetes;",
-		strings.Replace(whole, ", kubernetes: prod", "", 1): "t.yaml:2: mysql: lacks mysql.kubernetes;",
-		strings.Replace(whole, "db:3306", "db", 1):          "t.yaml:2: mysql.addr: ",
+		whole + "events: {publish: 'http://hub:9501'}":                   "",
+		strings.Replace(whole, "}", ", tls: yes}", 1):                    "t.yaml:2: mysql.tls: \"yes\" is neither",
+		strings.Replace(whole, "}", ", tls: preferred, ca_file: ca}", 1): "t.yaml:2: mysql.tls: is preferred",
+		strings.Replace(whole, "}", ", time_zone: Local}", 1):            "t.yaml:2: mysql.time_zone: ",
+		whole + "events: {cluster: carts}":                               "t.yaml:3: events.cluster: is not possible with mysql.addr",
+		"mysql:\n  addr: db:3306\n  user: hub\n":                         "t.yaml:4: mysql: lacks mysql.database, mysql.password_file, mysql.kubernetes;",
+		strings.Replace(whole, ", kubernetes: prod", "", 1):              "t.yaml:2: mysql: lacks mysql.kubernetes;",
+		strings.Replace(whole, "db:3306", "db", 1):                       "t.yaml:2: mysql.addr: ",
 	} {
 		c, err := Parse("t.yaml", []byte(members+text), Flags{}, none)
 		switch {

@@ -87,6 +87,10 @@ type document struct {
 		User         setting[string] `yaml:"user"`
 		PasswordFile setting[string] `yaml:"password_file"`
 		Kubernetes   setting[string] `yaml:"kubernetes"`
+		TLS          setting[string] `yaml:"tls"`
+		CAFile       setting[string] `yaml:"ca_file"`
+		ServerName   setting[string] `yaml:"server_name"`
+		TimeZone     setting[string] `yaml:"time_zone"`
 	} `yaml:"mysql"`
 	Outbox struct {
 		MaxBytes  setting[size]          `yaml:"max_bytes"`
@@ -272,7 +276,7 @@ func keys() []string {
 		"forward", "connect", "request", "fan_out",
 		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "scan_workers", "catch_up_percent", "advance_interval",
 		"events", "cluster", "labels", "publish", "retain",
-		"poll_interval", "safety_scan_interval", "mysql", "addr", "database", "user", "password_file", "kubernetes", "outbox", "max_bytes", "retention", "drills", "enabled", "max_duration",
+		"poll_interval", "safety_scan_interval", "mysql", "addr", "database", "user", "password_file", "kubernetes", "server_name", "time_zone", "outbox", "max_bytes", "retention", "drills", "enabled", "max_duration",
 		"auth", "peer_key_file", "key_file", "metrics", "bind",
 		"tls", "cert_file", "ca_file", "client_ca_file", "require_client_cert",
 	}

@@ -30,6 +30,11 @@ type MySQL struct {
 	Kubernetes   string        // only clusters of this Kubernetes cluster
 	Poll         time.Duration // how often new events are read
 	Scan         time.Duration // how often all clusters are compared
+
+	Verify     bool           // TLS is required, and the certificate of the server is verified
+	CAFile     string         // with Verify; empty: the authorities of the system
+	ServerName string         // with Verify; empty: the host of Addr
+	TimeZone   *time.Location // of DATETIME values; nil: that of the server
 }
 
 // Hub is an event hub that receives events from this cluster.
@@ -111,6 +116,19 @@ func (d *document) mysql(ps *problems) MySQL {
 		Poll: d.Events.Poll.within(ps, "events.poll_interval", time.Second, 100*time.Millisecond, time.Hour),
 		Scan: d.Events.Scan.within(ps, "events.safety_scan_interval", 30*time.Second, time.Second, time.Hour),
 	}
+	out.CAFile, out.ServerName = beside(ps.file, m.CAFile.value), m.ServerName.value
+	out.Verify = m.TLS.value == "verify" || out.CAFile != "" || out.ServerName != ""
+	switch v := m.TLS.value; {
+	case v == "preferred" && out.Verify:
+		ps.add(m.TLS.line, "mysql.tls", "is preferred, which verifies nothing, but mysql.ca_file or mysql.server_name is set; expected verify")
+	case v != "" && v != "preferred" && v != "verify":
+		ps.add(m.TLS.line, "mysql.tls", "%q is neither preferred nor verify", v)
+	}
+	if name := m.TimeZone.value; name != "" {
+		if out.TimeZone = timeZone(name); out.TimeZone == nil {
+			ps.add(m.TimeZone.line, "mysql.time_zone", "%q is not UTC, an offset like +02:00, or a zone that this machine knows, like Europe/Berlin", name)
+		}
+	}
 	var missing []string
 	line := 0
 	for _, s := range []struct {
@@ -133,4 +151,16 @@ func (d *document) mysql(ps *problems) MySQL {
 		}
 	}
 	return out
+}
+
+// timeZone returns the zone with a name or an offset, or nil. "Local" is none: it would depend on which member leads.
+func timeZone(name string) *time.Location {
+	if t, err := time.Parse("-07:00", name); err == nil {
+		_, offset := t.Zone()
+		return time.FixedZone(name, offset)
+	}
+	if zone, err := time.LoadLocation(name); err == nil && name != "Local" {
+		return zone
+	}
+	return nil
 }

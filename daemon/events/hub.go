@@ -49,6 +49,8 @@ type Options struct {
 	// Source: the hub copies its clusters from a source, which assigns the ids. It accepts no other events, and serves nothing
 	// until it has read all clusters once.
 	Source bool
+	// SourceError returns why this member cannot read the source, or nothing. It may be nil.
+	SourceError func() string
 	// Publish are other hubs, which receive every event, over HTTP.
 	Publish []Target
 	HTTP    *http.Client // required with Publish
@@ -135,7 +137,11 @@ func (h *Hub) refresh() (applied uint64, err error) {
 	defer s.Close()
 	err = h.mu.window.follow(s)
 	if w := &h.mu.window; err == nil && h.opts.Source && w.hub.Settled == 0 {
-		err = &LoadingError{Clusters: w.hub.Clusters}
+		loading := &LoadingError{Clusters: w.hub.Clusters}
+		if h.opts.SourceError != nil {
+			loading.Reason = h.opts.SourceError()
+		}
+		err = loading
 	}
 	h.mu.generations = slices.DeleteFunc(h.mu.generations, func(g *generation) bool { return g.epoch != h.mu.window.epoch })
 	return s.Applied(), err
@@ -210,9 +216,15 @@ func (e *BehindError) Error() string {
 func (e *BehindError) Problem() *api.Problem { return api.NewProblem(api.CodeIndexTimeout, e.Error()) }
 
 // LoadingError refuses reads while the hub has only some of the clusters of its source.
-type LoadingError struct{ Clusters uint64 }
+type LoadingError struct {
+	Clusters uint64
+	Reason   string // why the last attempt failed; only the leader knows
+}
 
 func (e *LoadingError) Error() string {
+	if e.Reason != "" {
+		return "the event hub cannot read its clusters from MySQL: " + e.Reason
+	}
 	return fmt.Sprintf("the event hub is reading all clusters from MySQL for the first time, and has %d of them so far", e.Clusters)
 }
 

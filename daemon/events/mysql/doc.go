@@ -8,7 +8,7 @@
 //     with READ UNCOMMITTED.
 //   - A scan compares the latest event of each cluster with the hub, and corrects the hub, also to a lower id.
 //   - The first scan of a leader reads every event, in one snapshot of both tables. So does the scan after the largest id has
-//     become smaller: MySQL was restored from a backup then.
+//     become smaller, or the id of the newest event names another one: MySQL was restored from a backup then.
 //
 // Guarantee: when a scan ends, the hub reflects everything that was committed when it began. The package never writes to
 // MySQL.

@@ -144,8 +144,14 @@ func TestSoak_Plan(t *testing.T) {
 	if err := db.check(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	conn, err := db.pool.Conn(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = conn.ExecContext(t.Context(), "SET explain_json_format_version = 1") // only servers that have a second one know it
 	var plan string
-	err = query(t.Context(), db.in, func(r *sql.Rows) error { return r.Scan(&plan) }, "EXPLAIN FORMAT=JSON "+latestQuery, "prod", "", "db-000100")
+	err = query(t.Context(), conn, func(r *sql.Rows) error { return r.Scan(&plan) }, "EXPLAIN FORMAT=JSON "+db.latestQuery(), "prod", "", "db-000100")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +207,7 @@ func TestSoak_LateCommits(t *testing.T) {
 	var writers sync.WaitGroup
 	committed := make([]int, 16)
 	for w := range committed {
-		conn, err := mariadb().root.Conn(t.Context())
+		conn, err := running(t).root.Conn(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -215,6 +221,9 @@ func TestSoak_LateCommits(t *testing.T) {
 				if _, err := conn.ExecContext(t.Context(), "BEGIN; "+insert(name)); err != nil {
 					t.Errorf("insert: %v", err)
 					return
+				}
+				if w == 0 && i == 0 { // on a busy machine, no short transaction may outlast a poll
+					<-time.After(3 * p.opts.Poll)
 				}
 				<-time.After(time.Duration(rand.ExpFloat64() * float64(20*time.Millisecond))) // the transaction does something else
 				if _, err := conn.ExecContext(t.Context(), "COMMIT"); err != nil {
@@ -253,7 +262,7 @@ func TestSoak_TransactionOpenForTenMinutes(t *testing.T) {
 	now := time.Now()
 	c := newCopier(t, p, func() time.Time { return now })
 	c.rest(t)
-	other, err := mariadb().root.Conn(t.Context())
+	other, err := running(t).root.Conn(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -346,7 +355,7 @@ func TestSoak_FleetFigures(t *testing.T) {
 	}
 	began := time.Now()
 	p.fill(t, clusters, 100)
-	t.Logf("MariaDB has %d clusters with 100 events each after %s", clusters, time.Since(began).Round(time.Second))
+	t.Logf("the server has %d clusters with 100 events each after %s", clusters, time.Since(began).Round(time.Second))
 	now := time.Now()
 	c := newCopier(t, p, func() time.Time { return now })
 	began = time.Now()
@@ -378,7 +387,7 @@ func TestSoak_FleetFigures(t *testing.T) {
 		}
 		return n
 	}
-	scan := &database{kubernetes: "prod", in: conn}
+	scan := &database{kubernetes: "prod", in: conn, byCluster: latestIndex}
 	before := read()
 	for after, more := "", true; more; {
 		list, err := scan.page(t.Context(), after, pageClusters)

@@ -87,6 +87,12 @@ type reader struct {
 	known   uint64   // the largest id so far, committed or not
 	highest uint64   // the largest committed one at the last poll
 
+	witnesses []event // the newest events that were read, by id; each poll leaves one
+	trusting  int     // how many more scans may compare only ids
+
+	flawed int   // events since the last scan that were not copied as they are,
+	flaw   event // and the last of them
+
 	loaded         bool  // every event has been compared since the reader began
 	scan           *scan // the one in progress
 	pollAt, scanAt time.Time
@@ -121,6 +127,9 @@ func (r *reader) step(ctx context.Context) (wait time.Duration, err error) {
 // abort ends the scan in progress.
 func (r *reader) abort() {
 	if r.scan != nil {
+		if r.scan.whole && !r.scan.ended {
+			r.trusting = 0
+		}
 		r.scan.done()
 		r.scan = nil
 	}
@@ -135,6 +144,7 @@ func (r *reader) begin(highest, settled uint64) {
 		r.from = settled
 	}
 	r.begun, r.loaded, r.known, r.open = true, false, highest, nil
+	r.highest, r.witnesses = min(r.highest, highest), nil
 }
 
 // poll copies new events, and settles the ids below which none will appear.
@@ -143,11 +153,20 @@ func (r *reader) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	reused, err := r.reused(ctx)
+	if err != nil {
+		return err
+	}
 	highest, err := r.tables.highest(ctx)
 	if err != nil {
 		return err
 	}
-	if !r.begun || highest < r.highest {
+	restored := reused || highest < r.highest
+	if restored {
+		r.opts.Hub.Logger.Warn("MySQL may have been restored: the event hub compares all events again",
+			slog.Bool("id_used_again", reused), slog.Uint64("highest_id", highest), slog.Uint64("highest_id_before", r.highest))
+	}
+	if !r.begun || restored {
 		r.begin(highest, hub.Settled)
 	}
 	earlier, _ := slices.BinarySearch(r.open, r.from)
@@ -164,7 +183,7 @@ func (r *reader) poll(ctx context.Context) error {
 		if found {
 			rest = rest[1:]
 		}
-		newest[e.cluster] = e.id
+		newest[hubName(e.cluster)] = e.id
 		if _, was := slices.BinarySearch(r.open, e.id); was && e.id < r.highest {
 			late++
 		}
@@ -230,12 +249,13 @@ func (r *reader) newer(newest map[string]uint64) (ids []uint64, err error) {
 // take copies events.
 func (r *reader) take(ctx context.Context, ids []uint64) error {
 	for part := range slices.Chunk(ids, writeRecords) {
-		found, err := r.tables.events(ctx, part)
+		found, err := r.fetch(ctx, r.tables, part)
 		if err != nil {
 			return err
 		}
 		var records []command.Record
 		for _, e := range found {
+			r.noteFlaw(e)
 			records = append(records, command.Event{HubEvent: e.hubEvent()})
 		}
 		if err := r.write(ctx, records); err != nil {
@@ -243,6 +263,13 @@ func (r *reader) take(ctx context.Context, ids []uint64) error {
 		}
 	}
 	return nil
+}
+
+// noteFlaw counts an event that is copied with a flaw. The next scan reports them together, as every event may have one.
+func (r *reader) noteFlaw(e event) {
+	if e.flaw() != "" {
+		r.flawed, r.flaw = r.flawed+1, e
+	}
 }
 
 // fits reports whether the hub has the cluster, or room for it.
@@ -264,6 +291,7 @@ type scan struct {
 	tables tables // those of the reader, or a snapshot
 	done   func()
 	whole  bool // compare events, and not only their ids
+	ended  bool // every cluster is compared
 
 	// rows are those of the hub when the scan began, without the clusters that it has met. Later changes of a row are newer
 	// than what the scan finds.
@@ -280,17 +308,20 @@ func (r *reader) beginScan(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
-	next := &scan{tables: r.tables, done: func() {}, whole: !r.loaded, rows: map[string]entity.EventRow{}, began: r.opts.Hub.Now()}
+	next := &scan{tables: r.tables, done: func() {}, whole: !r.loaded || r.trusting == 0, rows: map[string]entity.EventRow{}, began: r.opts.Hub.Now()}
 	err = s.Rows(func(row entity.EventRow) {
 		row.Event = entity.Event{Cluster: strings.Clone(row.Cluster), Labels: strings.Clone(row.Labels)}
 		row.Numbering = ""
 		next.rows[row.Cluster] = row
 	})
-	if err == nil && next.whole {
+	if err == nil && !r.loaded {
 		next.tables, next.done, err = r.tables.snapshot(ctx)
 	}
 	if err == nil {
-		r.scan = next
+		if r.scan = next; next.whole {
+			r.trusting = verifyEvery
+		}
+		r.trusting--
 	}
 	return err
 }
@@ -310,7 +341,7 @@ func (r *reader) page(ctx context.Context) error {
 	was := map[string]entity.EventRow{}
 	var ids []uint64
 	for _, e := range list {
-		c.after = e.cluster
+		c.after, e.cluster = e.cluster, hubName(e.cluster)
 		row := c.rows[e.cluster]
 		switch {
 		case e.id == 0: // nothing is known of the cluster
@@ -324,25 +355,27 @@ func (r *reader) page(ctx context.Context) error {
 		delete(c.rows, e.cluster)
 	}
 	slices.Sort(ids)
-	found, err := c.tables.events(ctx, ids)
+	found, err := r.fetch(ctx, c.tables, ids)
 	if err != nil {
 		return err
 	}
 	var records []command.Record
 	for _, e := range found {
-		row, err := s.Row(e.cluster)
+		cluster := hubName(e.cluster)
+		row, err := s.Row(cluster)
 		if err != nil {
 			return err
 		}
-		next, old := e.hubEvent(), was[e.cluster]
+		next, old := e.hubEvent(), was[cluster]
 		switch {
-		case e.id > old.ID && row.ID >= e.id, row.Exists() && row.ID == e.id && row.Event == next.Event: // the hub has it
+		case e.id > old.ID && row.ID >= e.id, holds(row, next): // the hub has it
 			continue
 		case e.id <= old.ID:
 			next.If = entity.Condition{Given: true, Revision: old.Revision}
-		case !c.whole && e.id < r.from:
+		case r.loaded && e.id < r.from:
 			r.metrics.late.WithLabelValues("scan").Inc()
 		}
+		r.noteFlaw(e)
 		records = append(records, command.Event{HubEvent: next})
 	}
 	c.pages, c.returned = c.pages+1, c.returned+len(list)+len(found)
@@ -362,6 +395,7 @@ func (r *reader) page(ctx context.Context) error {
 
 func (r *reader) endScan() {
 	c, now := r.scan, r.opts.Hub.Now()
+	c.ended = true
 	r.abort()
 	if r.scanAt = now.Add(r.opts.Scan); !r.loaded {
 		r.loaded, r.scanAt = true, now // polls may have left out events with lower ids than the rows that this scan has replaced
@@ -369,6 +403,11 @@ func (r *reader) endScan() {
 	r.metrics.scan.Observe(now.Sub(c.began).Seconds())
 	r.metrics.rows.Set(float64(c.returned))
 	r.metrics.pages.Set(float64(c.pages))
+	if r.flawed > 0 {
+		r.opts.Hub.Logger.Warn("the event hub has shortened or wrapped events from MySQL", slog.Int("events", r.flawed),
+			slog.Uint64("last_id", r.flaw.id), slog.String("cluster", hubName(r.flaw.cluster)), slog.String("reason", r.flaw.flaw()))
+		r.flawed, r.flaw = 0, event{}
+	}
 	if c.without > 0 {
 		r.opts.Hub.Logger.Error("the event hub is full, and lacks clusters that are in MySQL", slog.Int("missing", c.without), slog.Int("limit", entity.MaxHubClusters))
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,24 +19,39 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/tidaldb/tidal/daemon/auth/authtest"
 )
 
-// server is a MariaDB of this test's own, on loopback.
+// server is a MariaDB or a MySQL of this test's own, on loopback. It is five hours ahead of UTC, and has a certificate for db.test.
 type server struct {
 	why  string // the test is skipped; empty: it runs
 	dir  string
 	addr string
+	ca   string // the file of the authority of its certificate
 	cmd  *exec.Cmd
 	root *sql.DB
 }
 
-var mariadb = sync.OnceValue(startServer)
+// mysqld is the path of the server of MySQL 8 or later. If it is empty, the tests use MariaDB.
+var mysqld = os.Getenv("TIDAL_TEST_MYSQLD")
+
+var (
+	shared    = &server{}
+	startOnce sync.Once
+)
+
+// running returns the server that all tests share.
+func running(t testing.TB) *server {
+	startOnce.Do(func() { shared = startServer(t) })
+	return shared
+}
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if s := mariadb(); s.cmd != nil {
+	if s := shared; s.cmd != nil {
 		if err := errors.Join(s.root.Close(), s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait(), os.RemoveAll(s.dir)); err != nil {
-			fmt.Fprintln(os.Stderr, "end MariaDB:", err)
+			fmt.Fprintln(os.Stderr, "end the server:", err)
 			code = 1
 		}
 	}
@@ -60,8 +76,11 @@ func install() string {
 	return ""
 }
 
-func startServer() *server {
-	s := &server{why: install()}
+func startServer(t testing.TB) *server {
+	s := &server{}
+	if mysqld == "" {
+		s.why = install()
+	}
 	if s.why != "" {
 		return s
 	}
@@ -75,20 +94,32 @@ func startServer() *server {
 	s.dir, err = os.MkdirTemp("", "mariadb")
 	fail("make a directory", err)
 	data, socket := filepath.Join(s.dir, "data"), filepath.Join(s.dir, "socket")
-	out, err := exec.Command("mariadb-install-db", "--no-defaults", "--user=root", "--datadir="+data, "--auth-root-authentication-method=normal", "--skip-test-db").CombinedOutput()
+	common := []string{"--no-defaults", "--user=root", "--datadir=" + data}
+	program, own := "mariadbd", []string{"--innodb-log-file-size=1G"}
+	initialize := exec.Command("mariadb-install-db", append(common, "--auth-root-authentication-method=normal", "--skip-test-db")...)
+	if mysqld != "" {
+		program, own = mysqld, []string{"--mysqlx=0", "--skip-log-bin", "--performance-schema=0", "--cte-max-recursion-depth=100000000"}
+		initialize = exec.Command(mysqld, append(common, "--initialize-insecure", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=0")...)
+	}
+	out, err := initialize.CombinedOutput()
 	fail(string(out), err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	fail("find a port", err)
 	s.addr = l.Addr().String()
 	fail("find a port", l.Close())
 	_, port, _ := net.SplitHostPort(s.addr)
-	s.cmd = exec.Command("mariadbd", "--no-defaults", "--user=root", "--datadir="+data, "--socket="+socket, "--port="+port, "--bind-address=127.0.0.1", "--skip-name-resolve",
-		"--innodb-buffer-pool-size=1G", "--innodb-log-file-size=1G", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=0")
+	ca, cert, key := authtest.NewCA(t, s.dir, "authority"), filepath.Join(s.dir, "db.pem"), filepath.Join(s.dir, "db.key")
+	ca.Issue(cert, key, time.Hour, "db.test")
+	s.ca = ca.File
+	s.cmd = exec.Command(program, slices.Concat(common, own, []string{
+		"--socket=" + socket, "--port=" + port, "--bind-address=127.0.0.1", "--skip-name-resolve", "--default-time-zone=+05:00", "--ssl-cert=" + cert, "--ssl-key=" + key,
+		"--innodb-buffer-pool-size=1G", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=0",
+	})...)
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // also if the test is killed
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	fail("make a log", err)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
-	fail("start MariaDB", s.cmd.Start())
+	fail("start the server", s.cmd.Start())
 	c := mysql.NewConfig()
 	c.Net, c.Addr, c.User, c.MultiStatements, c.Logger = "unix", socket, "root", true, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(c)
@@ -128,7 +159,7 @@ type controlPlane struct {
 
 func newControlPlane(t testing.TB) *controlPlane {
 	t.Helper()
-	s := mariadb()
+	s := running(t)
 	if s.why != "" {
 		t.Skip("skipped: " + s.why)
 	}
@@ -160,10 +191,16 @@ func (p *controlPlane) exec(t testing.TB, text string, args ...any) {
 // the indexes at the end.
 func (p *controlPlane) fill(t testing.TB, clusters, events int) {
 	t.Helper()
+	numbers := func(n int) string {
+		if mysqld == "" {
+			return fmt.Sprintf("seq_1_to_%d", n)
+		}
+		return fmt.Sprintf("(WITH RECURSIVE s (seq) AS (SELECT 1 UNION ALL SELECT seq + 1 FROM s WHERE seq < %d) SELECT seq FROM s) numbers", n)
+	}
 	p.exec(t, fmt.Sprintf(`SET unique_checks = 0, foreign_key_checks = 0;
 ALTER TABLE cluster_events DROP KEY idx_namespace_name, DROP KEY idx_namespace_event;
-INSERT INTO clusters (kubernetes, name, labels) SELECT 'prod', CONCAT('db-', LPAD(seq, 6, '0')), '{"region":"eu"}' FROM seq_1_to_%d;
-INSERT INTO cluster_events (kubernetes, name, kind, payload) SELECT 'prod', CONCAT('db-', LPAD(1 + seq * 7919 %% %[1]d, 6, '0')), 'leader_elected', '{"health":"ok","leader":"td-1","term":7}' FROM seq_1_to_%d;
+INSERT INTO clusters (kubernetes, name, labels) SELECT 'prod', CONCAT('db-', LPAD(seq, 6, '0')), '{"region":"eu"}' FROM %s;
+INSERT INTO cluster_events (kubernetes, name, kind, payload) SELECT 'prod', CONCAT('db-', LPAD(1 + seq * 7919 %% %d, 6, '0')), 'leader_elected', '{"health":"ok","leader":"td-1","term":7}' FROM %s;
 ALTER TABLE cluster_events ADD KEY idx_namespace_name (kubernetes, name, event_id), ADD KEY idx_namespace_event (kubernetes, event_id, name);
-SET unique_checks = 1, foreign_key_checks = 1; ANALYZE TABLE clusters, cluster_events`, clusters, clusters*events))
+SET unique_checks = 1, foreign_key_checks = 1; ANALYZE TABLE clusters, cluster_events`, numbers(clusters), clusters, numbers(clusters*events)))
 }

@@ -12,11 +12,15 @@ import (
 // longestPause is the longest one between two attempts to read MySQL.
 const longestPause = 30 * time.Second
 
-// Options configures New. All are required.
+// Options configures New. All are required, except Verify and TimeZone.
 type Options struct {
 	Addr, Database, User string
 	// Password is called for every connection, as the password may be replaced.
 	Password func() (string, error)
+	// Verify requires TLS with a certificate that it accepts. If it is nil, TLS is used if the server offers it, with any certificate.
+	Verify *Verify
+	// TimeZone is that of created_at, if the column is a DATETIME; nil: the zone of the server.
+	TimeZone *time.Location
 
 	Kubernetes string        // the clusters of this Kubernetes cluster are copied
 	Poll       time.Duration // how often new events are read
@@ -33,6 +37,8 @@ type Source struct {
 
 	term   uint64  // of reader
 	reader *reader // nil: this member does not lead, or could not begin
+	// checked is false after an error, because the tables may have changed, or the address may lead to another server.
+	checked bool
 
 	ledSince time.Time // zero: this member does not lead
 	progress atomic.Pointer[progress]
@@ -95,14 +101,17 @@ func (s *Source) lead(term uint64) {
 }
 
 // round does what is due, and returns how long nothing else is.
-func (s *Source) round(ctx context.Context) (time.Duration, error) {
+func (s *Source) round(ctx context.Context) (_ time.Duration, err error) {
+	defer func() { s.checked, err = err == nil, explain(err, &s.opts) }()
 	if s.lead(s.opts.Hub.Term()); s.term == 0 {
 		return s.opts.Poll, nil
 	}
-	if s.reader == nil {
+	if s.reader == nil || !s.checked {
 		if err := s.db.check(ctx); err != nil {
 			return 0, err
 		}
+	}
+	if s.reader == nil {
 		if err := s.opts.Hub.Activate(ctx); err != nil {
 			return 0, err
 		}

@@ -1,0 +1,116 @@
+package mysql
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+const (
+	connectTimeout = 5 * time.Second
+	queryTimeout   = 30 * time.Second // without a byte from the server
+	// connectionAge is when a connection is replaced, so that the pool follows the server's name to another address.
+	connectionAge = 3 * time.Minute
+)
+
+// Verify says how the certificate of the server is verified.
+type Verify struct {
+	CAFile     string // PEM, read for every connection; empty: the authorities of the system
+	ServerName string // empty: the host of the address
+}
+
+func (v *Verify) config(addr string) (*tls.Config, error) {
+	c := &tls.Config{ServerName: v.ServerName, MinVersion: tls.VersionTLS12}
+	if c.ServerName == "" {
+		host, _, err := net.SplitHostPort(addr)
+		if err != nil {
+			return nil, fmt.Errorf("mysql.addr: %w", err)
+		}
+		c.ServerName = host
+	}
+	if v.CAFile != "" {
+		pem, err := os.ReadFile(v.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("mysql.ca_file: %w", err)
+		}
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("mysql.ca_file: %s has no certificate in PEM", v.CAFile)
+		}
+	}
+	return c, nil
+}
+
+func open(o Options) (_ *database, err error) {
+	c := mysql.NewConfig()
+	c.Net, c.Addr, c.DBName, c.User = "tcp", o.Addr, o.Database, o.User
+	c.Timeout, c.ReadTimeout, c.WriteTimeout = connectTimeout, queryTimeout, queryTimeout
+	c.InterpolateParams = true    // a query needs one round trip
+	c.Logger = &mysql.NopLogger{} // the caller reports errors
+	if o.Verify == nil {
+		c.TLSConfig = "preferred" // which also allows a connection without TLS
+	} else if c.TLS, err = o.Verify.config(o.Addr); err != nil {
+		return nil, err
+	}
+	err = c.Apply(mysql.BeforeConnect(func(_ context.Context, c *mysql.Config) (err error) {
+		if c.Passwd, err = o.Password(); err == nil && o.Verify != nil {
+			c.TLS, err = o.Verify.config(o.Addr)
+		}
+		return err
+	}))
+	if err != nil {
+		return nil, fmt.Errorf("connect to MySQL: %w", err)
+	}
+	connector, err := mysql.NewConnector(c)
+	if err != nil {
+		return nil, fmt.Errorf("connect to MySQL: %w", err)
+	}
+	pool := sql.OpenDB(connector)
+	pool.SetMaxIdleConns(2) // one is used by a scan in a snapshot
+	pool.SetConnMaxLifetime(connectionAge)
+	return &database{pool: pool, kubernetes: o.Kubernetes, zone: o.TimeZone, in: pool}, nil
+}
+
+// The numbers of errors, which are the same in MySQL and MariaDB.
+const (
+	erDBAccessDenied     = 1044
+	erAccessDenied       = 1045
+	erBadDB              = 1049
+	erTableAccessDenied  = 1142
+	erColumnAccessDenied = 1143
+	erNoSuchTable        = 1146
+)
+
+// explain puts the setting or the grant to correct before an error that has one.
+func explain(err error, o *Options) error {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("the certificate of MySQL is not trusted; check mysql.ca_file and mysql.server_name: %w", err)
+	}
+	if errors.Is(err, mysql.ErrNoTLS) {
+		return fmt.Errorf("MySQL offers no TLS, so its certificate cannot be verified: %w", err)
+	}
+	refused, ok := errors.AsType[*mysql.MySQLError](err)
+	if !ok {
+		return err
+	}
+	switch refused.Number {
+	case erAccessDenied:
+		return fmt.Errorf("wrong password or user: MySQL refuses %q; check mysql.user and mysql.password_file: %w", o.User, refused)
+	case erBadDB:
+		return fmt.Errorf("unknown database %q; check mysql.database: %w", o.Database, refused)
+	case erDBAccessDenied: // the server does not tell a user without grants which of the two it is
+		return fmt.Errorf("unknown database %q, or %q has no grant on it; check mysql.database, and GRANT SELECT: %w", o.Database, o.User, refused)
+	case erTableAccessDenied, erColumnAccessDenied:
+		return fmt.Errorf("missing grant: %q needs SELECT on clusters and cluster_events in %q: %w", o.User, o.Database, refused)
+	case erNoSuchTable:
+		return fmt.Errorf("missing table: %q needs clusters and cluster_events; check mysql.database: %w", o.Database, refused)
+	}
+	return err
+}

@@ -1,0 +1,110 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// latestIndex is the usual name of the index by cluster.
+const latestIndex = "idx_namespace_name"
+
+// index is one of cluster_events.
+type index struct {
+	name    string
+	columns []string // an expression has an empty name
+	hidden  bool     // INVISIBLE in MySQL, IGNORED in MariaDB: a query that names it fails
+}
+
+func (x index) beginsWith(columns ...string) bool {
+	return len(x.columns) >= len(columns) && slices.Equal(x.columns[:len(columns)], columns)
+}
+
+// chooseIndex returns the name of the index by cluster, or an error if one that the queries need is missing.
+func chooseIndex(all []index) (string, error) {
+	var chosen, hidden string
+	byID := false
+	for _, x := range all {
+		switch {
+		case x.beginsWith("kubernetes", "event_id", "name"):
+			byID = true
+		case !x.beginsWith("kubernetes", "name", "event_id"):
+		case x.hidden:
+			hidden = x.name
+		case chosen == "" || x.name == latestIndex:
+			chosen = x.name
+		}
+	}
+	switch {
+	case chosen == "" && hidden != "":
+		return "", fmt.Errorf("the index %q of cluster_events is invisible or ignored, and no other one is on (kubernetes,name,event_id)", hidden)
+	case chosen == "":
+		return "", errors.New("the table cluster_events lacks an index " + latestIndex + " on (kubernetes,name,event_id)")
+	case !byID:
+		return "", errors.New("the table cluster_events lacks an index on (kubernetes,event_id,name)")
+	}
+	return chosen, nil
+}
+
+// check adapts the queries to the tables. It returns an error if they cannot be read, or lack an index.
+func (d *database) check(ctx context.Context) error {
+	// Unlike information_schema, which only leaves a table out, these queries say why it cannot be read.
+	if _, err := d.typeOf(ctx, "SELECT name, kubernetes, labels FROM clusters LIMIT 0"); err != nil {
+		return err
+	}
+	created, err := d.typeOf(ctx, "SELECT created_at, event_id, kubernetes, name, kind, payload FROM cluster_events LIMIT 0")
+	if err != nil {
+		return err
+	}
+	d.wallClock = d.zone != nil && created != "TIMESTAMP"
+	all, err := d.indexes(ctx)
+	if err == nil {
+		d.byCluster, err = chooseIndex(all)
+	}
+	return err
+}
+
+// typeOf returns the type of the first column of a query.
+func (d *database) typeOf(ctx context.Context, text string) (_ string, err error) {
+	rows, err := d.in.QueryContext(ctx, text)
+	if err != nil {
+		return "", fmt.Errorf("query MySQL: %w", err)
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	types, err := rows.ColumnTypes()
+	if err != nil {
+		return "", fmt.Errorf("query MySQL: %w", err)
+	}
+	return types[0].DatabaseTypeName(), nil
+}
+
+// indexes reads the columns of the result by their names, because each kind and version of server has its own.
+func (d *database) indexes(ctx context.Context) (all []index, err error) {
+	err = query(ctx, d.in, func(r *sql.Rows) error {
+		names, err := r.Columns()
+		if err != nil {
+			return err
+		}
+		values := make([]any, len(names))
+		for i := range values {
+			values[i] = new(sql.NullString)
+		}
+		if err := r.Scan(values...); err != nil {
+			return err
+		}
+		row := map[string]string{}
+		for i, name := range names {
+			row[strings.ToLower(name)] = values[i].(*sql.NullString).String
+		}
+		if len(all) == 0 || all[len(all)-1].name != row["index_name"] {
+			all = append(all, index{name: row["index_name"], hidden: row["is_visible"] == "NO" || row["ignored"] == "YES"})
+		}
+		x := &all[len(all)-1]
+		x.columns = append(x.columns, strings.ToLower(row["column_name"]))
+		return nil
+	}, "SELECT * FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = 'cluster_events' ORDER BY index_name, seq_in_index")
+	return all, err
+}
