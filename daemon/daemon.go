@@ -28,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/events/mysql"
+	"github.com/tidaldb/tidal/daemon/feed/round"
 	"github.com/tidaldb/tidal/daemon/httpd"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/member"
@@ -56,6 +57,8 @@ type Daemon struct {
 	log      *slog.Logger
 	registry *prometheus.Registry
 	beat     beat.Beat // of everything that is done again and again
+
+	feedRounds *round.Monitor
 
 	reloader *auth.Reloader
 	peerKeys *auth.PeerKeys // nil: members have none

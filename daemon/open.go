@@ -91,6 +91,7 @@ func (d *Daemon) Start() error {
 	d.runHub()
 	d.sampleVitals()
 	d.sampleUpkeep()
+	d.runFeedRounds()
 	d.run("HTTP", func() error { return d.http.Serve(d.httpListener) }, d.http.Stop)
 	d.onStop("leadership", func(ctx context.Context) error { // first, while requests can still be forwarded
 		d.member.Leadership().Resign(ctx)
@@ -353,6 +354,7 @@ func (d *Daemon) makeSurface() error {
 	feeds.Scans = scan.New(scan.Limits{
 		Workers: cmp.Or(c.Feeds.ScanWorkers, max(runtime.GOMAXPROCS(0)/2, 1)), CatchUpPercent: cmp.Or(c.Feeds.CatchUpPercent, 10),
 	}, d.registry)
+	d.makeFeedRounds(feeds, cluster)
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}

@@ -70,6 +70,7 @@ const (
 	FeedSlow    = "slow"    // a client does not accept what the member sends
 	FeedBlocked = "blocked" // it sends nothing until its checkpoint has passed a schema change
 	FeedFailed  = "failed"  // it could not be read on this member; clients try again
+	FeedFailing = "failing" // its consumer has reported an error, and no progress since
 	FeedExpired = "expired" // the log no longer has the changes after its checkpoint
 )
 
@@ -113,11 +114,12 @@ type Checkpoint struct {
 	At *time.Time `json:"at,omitempty"`
 }
 
-// Feed is a change feed as one member sees it.
+// Feed is a change feed. Its state, last error and lags in seconds are those of the cluster; the positions, Lag and LagMS are
+// those of the member that responds.
 type Feed struct {
 	Name string `json:"name"`
 	FeedSettings
-	State      string      `json:"state"`             // normal, unread, paused, slow, blocked, failed or expired
+	State      string      `json:"state"`             // normal, unread, paused, slow, blocked, failing, failed or expired
 	HeldBy     string      `json:"held_by,omitempty"` // why it is not normal
 	Checkpoint *Checkpoint `json:"checkpoint"`        // null: the feed has none
 	Lag        *uint64     `json:"lag_entries"`       // log entries after the checkpoint, 0 if none has a change of the feed; null: no checkpoint, or expired
@@ -126,6 +128,17 @@ type Feed struct {
 	// LagMS is the age of the oldest change after the checkpoint; 0 without one. From a lag of 1,000 entries on, it is the age of
 	// the first write after the checkpoint, also one that the feed does not select. Left out: not known.
 	LagMS *int64 `json:"lag_ms,omitempty"`
+	// LastError is the error that the consumer has reported since its last progress. It is the consumer's own text.
+	LastError string `json:"last_error,omitempty"`
+	// Expiring says why the feed is about to expire: it has used 80% of the log that is kept for it, or some members no longer
+	// have its changes. Left out: it is not.
+	Expiring string `json:"expiring,omitempty"`
+	// CheckpointLagSeconds is the largest LagMS of any member, in seconds. ResolvedLagSeconds is the age of the oldest write
+	// that the slowest stream of the feed has not passed; without a stream, it is the checkpoint lag. Both are from the last
+	// round in which every member reported, at LagAt. Left out: there was none with this feed, or it has expired.
+	CheckpointLagSeconds *float64   `json:"checkpoint_lag_seconds,omitempty"`
+	ResolvedLagSeconds   *float64   `json:"resolved_lag_seconds,omitempty"`
+	LagAt                *time.Time `json:"lag_at,omitempty"`
 }
 
 // Feeds is the body of GET /feeds.

@@ -20,6 +20,8 @@ type Upkeep struct {
 	Minutes []RequestCount `json:"minutes,omitempty"`
 	// HubSource is absent unless the member is configured to copy clusters from MySQL.
 	HubSource *HubSource `json:"hub_source,omitempty"`
+	// Feeds is absent while the replica of the member is closed, and on members of earlier versions.
+	Feeds *FeedSummary `json:"feeds,omitempty"`
 }
 
 // RequestCount counts the requests of one minute.

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/feed/round"
 	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -46,6 +47,10 @@ type Replica interface {
 type Source struct {
 	Replica func() (Replica, error) // as long as it is open
 	Cluster func() ident.ClusterID
+	// Rounds has what all members know about the feeds; nil: List and Show give the view of this member.
+	Rounds *round.Monitor
+	// KeepFrom returns the first log entry that would stay if only a percentage of the log for feeds were kept. May be nil.
+	KeepFrom func(percent int64) uint64
 
 	// Scans gives readers their turns. With nil, every reader scans at once, so what it returns does not depend on a clock.
 	Scans *scan.Scheduler
@@ -57,6 +62,7 @@ type Source struct {
 	recent     recent // for readers at the end of the log
 	past       recent // for those that catch up, so that the others never wait for its lock
 	failures   failures
+	backlogs   backlogs
 	subscribed atomic.Int64 // subscriptions of all gateways
 }
 

@@ -13,7 +13,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 )
 
-// List returns the state of every feed on this member, the default feed first.
+// expiringPercent is how much of the log that is kept for it a feed may use before it counts as about to expire.
+const expiringPercent = 80
+
+// atRisk returns the log index below which a checkpoint is about to expire.
+func (s *Source) atRisk() uint64 {
+	if s.KeepFrom == nil {
+		return 0
+	}
+	return s.KeepFrom(expiringPercent)
+}
+
+// List returns the state of every feed, the default feed first.
 func (s *Source) List() ([]api.Feed, error) {
 	log, err := s.look()
 	if err != nil {
@@ -22,13 +33,16 @@ func (s *Source) List() ([]api.Feed, error) {
 	defer func() { _ = log.view.Close() }()
 	all, err := stored(log.view)
 	all = append([]api.Feed{{Name: api.DefaultFeed}}, all...)
+	risk, cluster := s.atRisk(), s.Rounds.Published()
 	for i := range all {
-		s.describe(log, &all[i])
+		if s.describe(log, &all[i], risk); cluster != nil {
+			cluster.Apply(&all[i])
+		}
 	}
 	return all, err
 }
 
-// Show returns the state of a feed on this member; *NotFoundError if there is none.
+// Show returns the state of a feed; *NotFoundError if there is none.
 func (s *Source) Show(name string) (api.Feed, error) {
 	log, err := s.look()
 	if err != nil {
@@ -36,20 +50,25 @@ func (s *Source) Show(name string) (api.Feed, error) {
 	}
 	defer func() { _ = log.view.Close() }()
 	f, err := find(log.view, name)
-	if err == nil {
-		s.describe(log, &f)
+	if err != nil {
+		return f, err
 	}
-	return f, err
+	s.describe(log, &f, s.atRisk())
+	if cluster := s.Rounds.Published(); cluster != nil {
+		cluster.Apply(&f)
+	}
+	return f, nil
 }
 
-// describe adds to f what follows from the log.
-func (s *Source) describe(l log, f *api.Feed) {
+// describe adds to f what follows from the log and the streams of this member. risk is the result of atRisk.
+func (s *Source) describe(l log, f *api.Feed, risk uint64) {
 	var read bool
 	f.State, f.HeldBy, read = s.streams.state(f.Name)
 	f.Oldest, f.Newest = l.oldest.String(), l.end.String()
 	if f.Checkpoint == nil {
 		return
 	}
+	f.LastError = f.Checkpoint.Error
 	p, err := change.ParsePosition(f.Checkpoint.After)
 	if err == nil {
 		err = l.expired(p)
@@ -58,15 +77,18 @@ func (s *Source) describe(l log, f *api.Feed) {
 		f.State, f.HeldBy = api.FeedExpired, err.Error()
 		return
 	}
+	if p.Next() < risk {
+		f.Expiring = fmt.Sprintf("it has used over %d%% of the log that is kept for it", expiringPercent)
+	}
 	f.Lag = new(l.end.Index + 1 - min(p.Next(), l.end.Index+1))
-	first, idle, err := s.firstChange(*f, l.end)
+	oldest, idle, err := s.oldestChange(l, *f, p)
 	if idle {
 		*f.Lag = 0
 	}
 	if *f.Lag == 0 {
 		f.LagMS = new(int64(0))
-	} else if err == nil {
-		f.LagMS, err = l.ageFrom(first)
+	} else if !oldest.IsZero() {
+		f.LagMS = new(ageMS(oldest))
 	}
 	pending, bad := s.schemaToConfirm(l, *f)
 	err = errors.Join(err, bad)
@@ -75,11 +97,13 @@ func (s *Source) describe(l log, f *api.Feed) {
 		f.State, f.HeldBy = api.FeedPaused, "an operator"
 	case err != nil:
 		f.State, f.HeldBy = api.FeedFailed, err.Error()
+	case f.LastError != "" && f.State != api.FeedFailed:
+		f.State, f.HeldBy = api.FeedFailing, f.LastError
 	case f.State != api.FeedNormal:
 	case pending != "":
 		f.State, f.HeldBy = api.FeedBlocked, pending
 	case !read && !idle && stored != nil && time.Since(*stored) >= unreadAfter:
-		f.State, f.HeldBy = api.FeedUnread, "no client reads it on this member, and its checkpoint is from "+stored.Format(time.RFC3339)
+		f.State, f.HeldBy = api.FeedUnread, "no client reads it, and its checkpoint is from "+stored.Format(time.RFC3339)
 	}
 }
 
@@ -104,19 +128,19 @@ func (s *Source) firstChange(f api.Feed, to change.Position) (index uint64, idle
 	return 0, true, nil
 }
 
-// ageFrom returns the age in milliseconds of the first write in the log from an index on. It returns nil if the next entries have
+// firstWrite returns the time of the first write in the log from an index on. It is zero if the next entries have
 // none, or if the log has dropped them meanwhile. The time of a change cannot serve instead, because a client may date a signal back.
-func (l *log) ageFrom(index uint64) (*int64, error) {
+func (l *log) firstWrite(index uint64) (time.Time, error) {
 	const entries, bytes = 64, 16 << 10 // Entries without writes are rare and small.
 	if index > l.end.Index {
-		return nil, nil
+		return time.Time{}, nil
 	}
 	run, err := l.replica.Entries(index, min(index+entries, l.end.Index+1), bytes)
 	if errors.Is(err, raft.ErrCompacted) {
-		return nil, nil
+		return time.Time{}, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the log from index %d on: %w", index, err)
+		return time.Time{}, fmt.Errorf("read the log from index %d on: %w", index, err)
 	}
 	for _, e := range run {
 		if e.GetType() != pb.EntryNormal {
@@ -124,11 +148,11 @@ func (l *log) ageFrom(index uint64) (*int64, error) {
 		}
 		entry, err := command.Decode(e.GetData())
 		if err != nil {
-			return nil, fmt.Errorf("decode entry %d: %w", e.GetIndex(), err)
+			return time.Time{}, fmt.Errorf("decode entry %d: %w", e.GetIndex(), err)
 		}
 		if entry.Kind == command.KindWrites {
-			return new(max(0, time.Now().UnixMilli()-entry.Stamp.Millis())), nil
+			return time.UnixMilli(entry.Stamp.Millis()), nil
 		}
 	}
-	return nil, nil
+	return time.Time{}, nil
 }

@@ -20,17 +20,17 @@ const (
 // streams are the readers that follow feeds on this member, and what is known from them about their feeds.
 type streams struct {
 	mu     sync.Mutex
-	open   map[*Reader]struct{}
-	failed map[string]error // by name of the feed: why it could not be read last
+	open   map[*Reader]uint64 // with the first log entry that each has not passed
+	failed map[string]error   // by name of the feed: why it could not be read last
 }
 
 func (s *streams) add(r *Reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.open == nil {
-		s.open, s.failed = map[*Reader]struct{}{}, map[string]error{}
+		s.open, s.failed = map[*Reader]uint64{}, map[string]error{}
 	}
-	s.open[r] = struct{}{}
+	s.open[r] = r.at.Next()
 }
 
 func (s *streams) remove(r *Reader) {
@@ -51,6 +51,9 @@ func (s *streams) asked(r *Reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.returned = time.Time{}
+	if _, ok := s.open[r]; ok {
+		s.open[r] = r.at.Next()
+	}
 }
 
 // answered notes that r returns lines to send, or the reason why there are none.
@@ -63,6 +66,21 @@ func (s *streams) answered(ctx context.Context, r *Reader, err error) {
 	} else if _, refused := errors.AsType[api.ClientError](err); !refused && ctx.Err() == nil {
 		s.failed[r.Feed] = err
 	}
+}
+
+// slowest counts the streams of a feed, and returns the first log entry that one of them has not sent to its client.
+func (s *streams) slowest(feed string) (count int, next uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for r, at := range s.open {
+		if r.Feed != feed {
+			continue
+		}
+		if count++; count == 1 || at < next {
+			next = at
+		}
+	}
+	return count, next
 }
 
 // state returns the state of a feed as far as its streams show it, with the cause.

@@ -130,6 +130,8 @@ func (s *Server) routes() []route {
 		{"GET", "/cluster/status/local", here, nil, 0, auth.Read, "200", s.reports.localStatus},
 		{"GET", "/cluster/vitals", here, []string{"seconds"}, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getVitals)},
 		{"GET", status.PathSamples, here, []string{"seconds"}, 0, auth.Read, "200; for members alone", s.reports.getSamples},
+		{"GET", status.PathFeedReport, here, nil, 0, auth.Read, "200; for members alone", s.getFeedReport},
+		{"GET", status.PathFeedRound, here, nil, 0, auth.Read, "200; for members alone", s.getFeedRound},
 		{"GET", "/cluster/members", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.members)},
 		{"POST", "/cluster/join", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.join},
 		{"POST", "/cluster/seeds", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.seeds},

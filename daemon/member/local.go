@@ -234,6 +234,14 @@ func (l *Local) Staged(id snapshot.ID) (*snapshot.Lease, error) {
 	return nil, snapshot.ErrClosed
 }
 
+// LogKeepFrom returns the first entry that stays if the log is cut to a number of bytes; 0 if the replica is not sound.
+func (l *Local) LogKeepFrom(bytes int64) uint64 {
+	if o := l.sound(); o != nil {
+		return o.Log.KeepFrom(bytes)
+	}
+	return 0
+}
+
 // KeepLog asks for the log from index on to be kept for a backup, see snapshot.Stager.Follow.
 func (l *Local) KeepLog(index uint64) {
 	if o := l.sound(); o != nil {

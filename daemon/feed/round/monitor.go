@@ -1,0 +1,133 @@
+package round
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// Period is the time between rounds.
+	Period = 2 * time.Second
+	// offset is how long after the beginning of a period members ask for its round. It lets members whose clocks differ a
+	// little get the same one.
+	offset = 250 * time.Millisecond
+)
+
+// Cluster reaches the members. Its methods return after a bounded time.
+type Cluster interface {
+	// Reports returns the names of all members, and the reports of those that respond, including this one.
+	Reports(ctx context.Context) (members []string, reports []Report)
+	// LeaderRound returns the round of the leader; false if this member leads, or the leader gives none.
+	LeaderRound(ctx context.Context) (Round, bool)
+}
+
+// Feeds are the named feeds on this member.
+type Feeds interface {
+	// AnyNamed reports whether there is one. If there is none, changed returns when that may have changed, or ctx ends.
+	AnyNamed() (found bool, changed func(ctx context.Context), err error)
+}
+
+// Monitor keeps the newest round. It is safe for concurrent use, and is a prometheus.Collector.
+type Monitor struct {
+	Cluster Cluster
+	Feeds   Feeds
+	Logger  *slog.Logger
+
+	published atomic.Pointer[Round]
+
+	mu     sync.Mutex // held during a collection, which all callers of the period then share
+	period time.Time  // in which own was collected
+	own    Round
+}
+
+// Published returns the newest round; nil if there is none, or m is nil.
+func (m *Monitor) Published() *Round {
+	if m == nil {
+		return nil
+	}
+	return m.published.Load()
+}
+
+// Summary returns the summary of the newest round; nil if there is none.
+func (m *Monitor) Summary() *api.FeedSummary {
+	if r := m.Published(); r != nil {
+		return r.Summary()
+	}
+	return nil
+}
+
+// Gather returns the round of the present period, for which it asks all members once.
+func (m *Monitor) Gather(ctx context.Context) Round {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	if period := now.Truncate(Period); !period.Equal(m.period) {
+		var previous Round
+		if r := m.Published(); r != nil {
+			previous = *r
+		}
+		// A caller that gives up must not spoil the round for the others.
+		members, reports := m.Cluster.Reports(context.WithoutCancel(ctx))
+		m.period, m.own = period, Merge(previous, members, reports, now)
+	}
+	return m.own
+}
+
+// Run publishes a round every Period until ctx ends. Without named feeds it sends nothing, and waits for the log to grow.
+func (m *Monitor) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		switch found, changed, err := m.Feeds.AnyNamed(); {
+		case err != nil: // The replica is closed, and the other members speak for the feeds.
+			m.published.Store(nil)
+		case !found:
+			m.publish(Round{})
+			changed(ctx)
+		default:
+			r, ok := m.Cluster.LeaderRound(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+			if !ok {
+				r = m.Gather(ctx)
+			}
+			m.publish(r)
+		}
+		select {
+		case <-time.After(time.Until(time.Now().Add(-offset).Truncate(Period).Add(Period + offset))):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// publish replaces the newest round, and logs what has changed.
+func (m *Monitor) publish(next Round) {
+	previous := m.published.Swap(&next)
+	if previous == nil {
+		previous = &Round{}
+	}
+	for _, f := range next.Feeds {
+		before, ok := find(previous.Feeds, f.Name)
+		if !ok {
+			before.State = api.FeedNormal
+		}
+		if f.State != before.State {
+			level := slog.LevelWarn
+			if f.State == api.FeedNormal || f.State == api.FeedPaused {
+				level = slog.LevelInfo
+			}
+			m.Logger.Log(context.Background(), level, "change feed changed its state",
+				slog.String("feed", f.Name), slog.String("state", f.State), slog.String("was", before.State), slog.String("cause", f.HeldBy))
+		}
+		if f.Expiring != "" && before.Expiring == "" {
+			m.Logger.Warn("change feed is about to expire", slog.String("feed", f.Name), slog.String("cause", f.Expiring))
+		}
+	}
+	if len(next.Unreported) > 0 && len(previous.Unreported) == 0 {
+		m.Logger.Info("the lag of change feeds is not renewed until all members report", slog.Any("unreported", next.Unreported))
+	}
+}

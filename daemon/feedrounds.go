@@ -1,0 +1,36 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/feed/round"
+	"github.com/tidaldb/tidal/daemon/status"
+)
+
+// makeFeedRounds makes what publishes the condition of the named change feeds.
+func (d *Daemon) makeFeedRounds(feeds *feed.Source, cluster *status.Cluster) {
+	d.feedRounds = &round.Monitor{Cluster: status.Feeds{Cluster: cluster, Measure: feeds.Report}, Feeds: feeds, Logger: d.log}
+	d.registry.MustRegister(d.feedRounds)
+	feeds.Rounds = d.feedRounds
+	feeds.KeepFrom = func(percent int64) uint64 {
+		c := d.opts.Config
+		kept := max(c.Feeds.RetainBytes, c.Replication.LogKeep)
+		if disk := d.member.Status().Disk; disk.FreeBytes < 2*disk.ReserveBytes { // Then no log is kept for feeds.
+			kept = c.Replication.LogKeep
+		}
+		return d.member.LogKeepFrom(kept / 100 * percent)
+	}
+}
+
+// runFeedRounds publishes rounds until the daemon stops.
+func (d *Daemon) runFeedRounds() {
+	ctx, cancel := context.WithCancel(context.Background())
+	d.run("rounds of change feeds", func() error {
+		d.feedRounds.Run(ctx)
+		return nil
+	}, func(context.Context) error {
+		cancel()
+		return nil
+	})
+}

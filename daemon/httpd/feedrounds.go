@@ -1,0 +1,27 @@
+package httpd
+
+import (
+	"net/http"
+
+	"github.com/tidaldb/tidal/daemon/status"
+)
+
+// getFeedReport gives another member the report of this one on the change feeds.
+func (s *Server) getFeedReport(w http.ResponseWriter, r *request) error {
+	if !r.marked {
+		return noRoute(r)
+	}
+	report, err := status.Feeds{Cluster: s.opts.Cluster, Measure: s.opts.Feeds.Report}.Report()
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, report)
+}
+
+// getFeedRound gives another member the round that this one has gathered.
+func (s *Server) getFeedRound(w http.ResponseWriter, r *request) error {
+	if !r.marked || s.opts.Feeds.Rounds == nil {
+		return noRoute(r)
+	}
+	return writeJSON(w, http.StatusOK, s.opts.Feeds.Rounds.Gather(r.Context()))
+}
