@@ -159,7 +159,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied backup_age recovery_point backup_store versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied feed_expired feed_failing feed_expiring feed_behind backup_age recovery_point backup_store versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

@@ -40,10 +40,11 @@ func newFeedsListCmd(f *ctl.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the change feeds with their checkpoints",
-		Long: `List the change feeds as one member sees them. The lag is the number of log entries after
-the checkpoint, or 0 if they contain no change of the feed. With -o wide, the last column
-says why a feed is not "normal". A feed is "expired" if the log no longer has the changes
-after its checkpoint: its consumer has to read the data again.`,
+		Long: `List the change feeds. LAG is the number of log entries after the checkpoint, or 0 if they
+contain no change of the feed. BEHIND is the age of the oldest change that the consumer has
+not confirmed, and TROUBLE is its last error. With -o wide, the last column says why a feed
+is not "normal". A feed is "expired" if the log no longer has the changes after its
+checkpoint: its consumer has to read the data again.`,
 		Example:     "  tidalctl feeds list\n  tidalctl feeds list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -60,7 +61,7 @@ type feedsAnswer struct {
 
 func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Document {
 	return output.Document{Kind: "feeds", Value: feedsAnswer{all, healthOf(s)}, Names: namesOf(all.Feeds, func(f api.Feed) string { return f.Name }), View: func(wide bool) output.View {
-		t := table("feed", "state", "lag>", "checkpoint", "note")
+		t := table("feed", "state", "lag>", "checkpoint", "note", "behind>", "trouble")
 		if wide {
 			t.Columns = append(t.Columns, output.Column{Title: "consumers"}, output.Column{Title: "held by"})
 		}
@@ -75,7 +76,11 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 			if f.Checkpoint != nil {
 				after, note = f.Checkpoint.After, cmp.Or(f.Checkpoint.Note, note)
 			}
-			row := []string{f.Name, f.State, lag, after, note}
+			behind := "-"
+			if f.Checkpoint != nil {
+				behind = checkpointLag(f)
+			}
+			row := []string{f.Name, f.State, lag, after, note, behind, cmp.Or(feedTrouble(f), "-")}
 			if wide {
 				row = append(row, cmp.Or(strings.Join(f.Consumers, ","), "-"), cmp.Or(f.HeldBy, "-"))
 			}

@@ -19,8 +19,9 @@ func newFeedsShowCmd(f *ctl.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "show FEED",
 		Short: "Show the settings and the checkpoint of a change feed",
-		Long: `Show the settings and the checkpoint of a change feed, as one member sees them. That member
-has the changes from the oldest position to the newest: "feeds rewind" accepts these.`,
+		Long: `Show the settings and the checkpoint of a change feed, with its state, its consumer's last
+error and its lag. The member that responds has the changes from the oldest position to the
+newest: "feeds rewind" accepts these.`,
 		Example:     "  tidalctl feeds show search\n  tidalctl feeds show search -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(1),
@@ -32,6 +33,22 @@ has the changes from the oldest position to the newest: "feeds rewind" accepts t
 	}
 }
 
+// checkpointLag returns the lag on which the members agree or, until there is one, that of the member that has responded.
+func checkpointLag(f api.Feed) string {
+	if f.CheckpointLagSeconds != nil {
+		return words.Seconds(f.CheckpointLagSeconds)
+	}
+	return words.AgeOf(f.LagMS)
+}
+
+// feedTrouble returns the consumer's last error and the warning of an expiry; empty: there is neither.
+func feedTrouble(f api.Feed) string {
+	if f.Expiring == "" {
+		return f.LastError
+	}
+	return strings.TrimSuffix("about to expire; "+f.LastError, "; ")
+}
+
 // feedAnswer is what feeds show prints.
 type feedAnswer struct {
 	api.Feed
@@ -40,10 +57,13 @@ type feedAnswer struct {
 
 func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Document {
 	return output.Document{Kind: "feed", Value: feedAnswer{f, seenBy(source, s)}, Names: []string{f.Name}, View: func(bool) output.View {
-		var lag, behind, stored, note string
+		var lag, behind, resolved, lagAt, stored, note string
 		if p := f.Checkpoint; p != nil {
 			lag, note = words.CountOf(f.Lag), p.Note
-			behind = words.AgeOf(f.LagMS)
+			behind, resolved = checkpointLag(f), words.Seconds(f.ResolvedLagSeconds)
+			if f.LagAt != nil {
+				lagAt = f.LagAt.UTC().Format(time.RFC3339)
+			}
 			if p.At != nil {
 				stored = p.At.UTC().Format(time.RFC3339)
 			}
@@ -51,7 +71,9 @@ func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Docume
 		all := func(names []string) string { return cmp.Or(strings.Join(names, ","), "all") }
 		v := headOf(s)
 		v.Sections = details(
-			"feed", f.Name, "state", f.State, "held by", f.HeldBy, "lag in entries", lag, "lag in time", behind, "checkpoint", checkpointOf(f), "stored", stored, "note", note,
+			"feed", f.Name, "state", f.State, "held by", f.HeldBy, "last error", f.LastError, "expiring", f.Expiring,
+			"lag in entries", lag, "lag in time", behind, "resolved lag", resolved, "lag as of", lagAt,
+			"checkpoint", checkpointOf(f), "stored", stored, "note", note,
 			"oldest position", f.Oldest, "newest position", f.Newest, "collections", all(f.Collections), "kinds", all(f.Kinds),
 			"item", f.Item, "prefix", f.Prefix, "user", f.User, "part", f.Part, "mode", cmp.Or(f.Mode, api.ModeThroughput),
 			"hold on schema", yesOrDash(f.HoldOnSchema), "consumers", strings.Join(f.Consumers, ","),

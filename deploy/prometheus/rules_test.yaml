@@ -167,6 +167,42 @@ tests:
           - exp_labels: {severity: ticket, job: tidal, instance: b}
             exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl status}
 
+  - name: change feeds are in trouble; each alerts once, and a paused one may be behind
+    interval: 1m
+    input_series:
+      - {series: 'tidal_feed_state{job="tidal", instance="a", feed="old", state="expired"}', values: '1x10'}
+      - {series: 'tidal_feed_state{job="tidal", instance="b", feed="old", state="expired"}', values: '1x10'}
+      - {series: 'tidal_feed_state{job="tidal", instance="a", feed="hook", state="failing"}', values: '1x10'}
+      - {series: 'tidal_feed_state{job="tidal", instance="a", feed="held", state="paused"}', values: '1x10'}
+      - {series: 'tidal_feed_state{job="tidal", instance="a", feed="fine", state="normal"}', values: '1x10'}
+      - {series: 'tidal_feed_expiring{job="tidal", instance="a", feed="held"}', values: '1x10'}
+      - {series: 'tidal_feed_expiring{job="tidal", instance="a", feed="fine"}', values: '0x10'}
+      - {series: 'tidal_feed_checkpoint_lag_seconds{job="tidal", instance="a", feed="hook"}', values: '601x10'}
+      - {series: 'tidal_feed_checkpoint_lag_seconds{job="tidal", instance="a", feed="held"}', values: '9000x10'}
+      - {series: 'tidal_feed_checkpoint_lag_seconds{job="tidal", instance="a", feed="fine"}', values: '600x10'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: TidalFeedFailing}   # a consumer retries
+      - eval_time: 1m
+        alertname: TidalFeedExpired
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, feed: old}
+            exp_annotations: {summary: "The change feed old of tidal has expired: its consumer has missed changes, and must begin again with a snapshot.", command: tidalctl feeds list}
+      - eval_time: 5m
+        alertname: TidalFeedFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, feed: hook}
+            exp_annotations: {summary: "The change feed hook of tidal is failing: its consumer reports an error, or a member cannot read it.", command: tidalctl feeds list}
+      - eval_time: 1m
+        alertname: TidalFeedExpiring
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, feed: held}
+            exp_annotations: {summary: "The change feed held of tidal is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.", command: tidalctl feeds list}
+      - eval_time: 5m
+        alertname: TidalFeedBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, feed: hook}
+            exp_annotations: {summary: "The change feed hook of tidal has changes that its consumer has not confirmed for over ten minutes.", command: tidalctl feeds list}
+
   - name: shards are in trouble; only one member reports it
     interval: 1m
     input_series:

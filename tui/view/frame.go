@@ -78,7 +78,7 @@ func (f *frame) severity(s viewmodel.Severity) theme.Style {
 
 func (f *frame) badge() string {
 	style := f.BadgeOK
-	switch f.Severity {
+	switch max(f.Severity, f.Admitted) {
 	case viewmodel.Warn:
 		style = f.BadgeWarn
 	case viewmodel.Crit:

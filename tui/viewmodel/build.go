@@ -46,6 +46,7 @@ func Build(s State, c Choices, e Setting) Screen {
 	b.source()
 	b.out.Headline = b.headline()
 	b.out.Next = b.advice()
+	b.feeds()
 	if e.Commands != nil {
 		b.connect(e.Commands)
 	}

@@ -30,5 +30,9 @@ var checkMeanings = map[string]struct{ calm, text string }{
 	"reload_failed":       {"all key files are in use", "A member could not use a changed file of keys or certificates. It continues with the earlier content."},
 	"certificate_expires": {"no certificate expires soon", "Measures the time until the first certificate of a member expires. Connections that need it fail from then on."},
 	"hub_not_copied":      {"the hub reads its source", "Measures how long the leader of an event hub is overdue with reading MySQL. Its view of the fleet is that much out of date."},
+	"feed_expired":        {"no change feed has expired", "The log no longer has the changes after the checkpoint of a feed. Its consumer has missed them, and must begin again with a snapshot."},
+	"feed_failing":        {"no change feed is failing", "The consumer of a feed reports an error, or a member cannot read the feed. No change is lost until the feed expires."},
+	"feed_expiring":       {"no change feed expires soon", "A feed has used 80% of the log that is kept for it. Let its consumer catch up, or raise feeds.retain_bytes."},
+	"feed_behind":         {"consumers of feeds keep up", "Measures the age of the oldest change that a consumer has not confirmed. Paused feeds do not count."},
 	"unnamed_keys":        {"no API key lacks a name", "An API key without a name permits everything, and events cannot say who used it."},
 }

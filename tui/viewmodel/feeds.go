@@ -44,7 +44,7 @@ func (FeedsTab) Problem(in TabInput) (worst Problem) {
 	report, _ := DataOf[FeedsReport](in.Report())
 	for _, f := range report.Feeds {
 		if s := feedSeverity(f); s > worst.Severity {
-			worst = Problem{Severity: s, Sentence: "The change feed " + f.Name + " " + feedTrouble(f.State) + "."}
+			worst = Problem{Severity: s, Sentence: "The change feed " + f.Name + " " + feedTrouble(f) + "."}
 		}
 	}
 	return worst
@@ -53,21 +53,26 @@ func (FeedsTab) Problem(in TabInput) (worst Problem) {
 func feedSeverity(f api.Feed) Severity {
 	switch f.State {
 	case api.FeedNormal, api.FeedPaused:
-		return Info
-	case api.FeedExpired, api.FeedFailed:
+		if f.Expiring == "" {
+			return Info
+		}
+	case api.FeedExpired, api.FeedFailed, api.FeedFailing:
 		return Crit
 	}
 	return Warn
 }
 
-func feedTrouble(state string) string {
-	switch state {
+func feedTrouble(f api.Feed) string {
+	if f.Expiring != "" && feedSeverity(f) != Crit {
+		return "is about to expire"
+	}
+	switch f.State {
 	case api.FeedExpired, api.FeedFailed:
-		return "has " + state
+		return "has " + f.State
 	case api.FeedUnread:
 		return "is not being read"
 	}
-	return "is " + state
+	return "is " + f.State
 }
 
 // Page implements Tab.
@@ -92,7 +97,7 @@ func (FeedsTab) Page(in TabInput) Page {
 		}},
 		Legend: []string{
 			"LAG is the age of the oldest change that the consumer has not confirmed.",
-			"ENTRIES counts the log entries after the checkpoint; NOTE is the consumer's.",
+			"ENTRIES counts the log entries after the checkpoint; NOTE is the consumer's note or error.",
 			"The newest changes are read without moving the checkpoint.",
 		},
 	}
@@ -125,6 +130,12 @@ func feedRow(f api.Feed, lags []float64) Row {
 	if f.Checkpoint != nil {
 		note = Cell{Text: f.Checkpoint.Note}
 	}
+	switch {
+	case f.LastError != "":
+		note = Cell{Text: f.LastError, Tone: ToneOf(Crit)}
+	case f.Expiring != "":
+		note = Cell{Text: "about to expire", Tone: ToneOf(Warn)}
+	}
 	state := feedState(f)
 	spark := Cell{Tone: state.Tone}
 	if f.LagMS != nil {
@@ -138,7 +149,7 @@ func feedRow(f api.Feed, lags []float64) Row {
 
 func feedState(f api.Feed) Cell {
 	severity := feedSeverity(f)
-	if f.State == api.FeedPaused {
+	if f.State == api.FeedPaused && severity == Info {
 		return Cell{Text: f.State, Mark: MarkUp, Tone: ToneDim}
 	}
 	return Cell{Text: f.State, Tone: ToneOf(severity), Mark: [...]Mark{Info: MarkUp, Warn: MarkSlow, Crit: MarkDown}[severity]}
@@ -160,6 +171,10 @@ func feedLag(f api.Feed) string {
 func feedAdvice(f api.Feed) Advice {
 	name := words.Quote(f.Name)
 	switch f.State {
+	case api.FeedFailing:
+		return Advice{Text: "Repair the consumer or its target. The feed keeps the changes meanwhile."}
+	case api.FeedFailed:
+		return Advice{"A member cannot read its log, and clients try another one:", "tidalctl doctor"}
 	case api.FeedPaused:
 		return Advice{"Members keep the log for it until it is resumed:", "tidalctl feeds resume " + name}
 	case api.FeedExpired:
@@ -170,6 +185,9 @@ func feedAdvice(f api.Feed) Advice {
 		return Advice{Text: "Look at the consumer: it is connected, but does not read."}
 	case api.FeedBlocked:
 		return Advice{Text: "The feed continues when its consumer has confirmed the schema change."}
+	}
+	if f.Expiring != "" {
+		return Advice{Text: "Let its consumer catch up, or raise feeds.retain_bytes."}
 	}
 	return Advice{}
 }
@@ -186,6 +204,10 @@ func feedFacts(f api.Feed, now time.Time) Section {
 		state.Text += ": " + f.HeldBy
 	}
 	s.Lines = append(s.Lines, Line{Label: "state", Cell: state})
+	if f.State != api.FeedFailing { // Otherwise the state has it.
+		add("last error", f.LastError)
+	}
+	add("expiring", f.Expiring)
 	next := feedAdvice(f)
 	if f.Checkpoint == nil {
 		next = Advice{"A feed of your own has a checkpoint, and shows its consumer's lag:", "tidalctl feeds create NAME"}
@@ -193,6 +215,13 @@ func feedFacts(f api.Feed, now time.Time) Section {
 	add("next", next.Text)
 	if next.Command != "" {
 		s.Lines = append(s.Lines, Line{Label: " ", Cell: Cell{Text: next.Command, Tone: ToneCommand}})
+	}
+	if f.CheckpointLagSeconds != nil && f.ResolvedLagSeconds != nil {
+		text := "checkpoint " + words.Seconds(f.CheckpointLagSeconds) + ", resolved " + words.Seconds(f.ResolvedLagSeconds)
+		if f.LagAt != nil && now.Sub(*f.LagAt) > 2*hiddenFeedsPeriod {
+			text += ", as of " + words.Age(now.Sub(*f.LagAt)) + " ago"
+		}
+		add("lag", text)
 	}
 	add("selects", feedSelection(f.FeedSettings))
 	if c := f.Checkpoint; c != nil {

@@ -45,6 +45,8 @@ type Screen struct {
 	Cluster  string
 	Level    string // of the health, upper case
 	Severity Severity
+	// Admitted is the severity of a problem outside the members' health that has replaced Level.
+	Admitted Severity
 	Headline []string // sentences: what is wrong, and what that means
 	Quorum   Quorum
 	Leader   string

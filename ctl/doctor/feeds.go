@@ -1,0 +1,55 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// ofFeeds makes a measurement of the summary of the named change feeds.
+func ofFeeds(measure func(*api.FeedSummary) measured) func(Input) measured {
+	return func(s Input) measured {
+		switch summary := s.FeedSummary(); {
+		case summary == nil:
+			return measured{detail: "no member reports it"}
+		case summary.Feeds == 0:
+			return measured{unused: true, detail: "there are no named change feeds"}
+		default:
+			return measure(summary)
+		}
+	}
+}
+
+func expiredFeeds(s *api.FeedSummary) measured  { return countFeeds(s.Expired) }
+func failingFeeds(s *api.FeedSummary) measured  { return countFeeds(s.Failing) }
+func expiringFeeds(s *api.FeedSummary) measured { return countFeeds(s.Expiring) }
+
+func countFeeds(c api.FeedCount) measured {
+	m := measured{value: new(int64(c.Count))}
+	if c.Count > 0 {
+		m.detail, m.command = c.First+": "+c.Cause, "tidalctl feeds show "+words.Quote(c.First)
+	}
+	if c.Count > 1 {
+		m.detail, m.command = fmt.Sprintf("%s; and %d more", m.detail, c.Count-1), "tidalctl feeds list"
+	}
+	return m
+}
+
+// feedLag measures the largest checkpoint lag of a feed that is not paused.
+func feedLag(s *api.FeedSummary) measured {
+	missing := "not reported by " + strings.Join(s.Unreported, ", ")
+	if s.LagAt == nil {
+		return measured{detail: missing}
+	}
+	m := measured{value: new(s.LagMS), detail: s.Laggard}
+	if s.Laggard != "" {
+		m.command = "tidalctl feeds show " + words.Quote(s.Laggard)
+	}
+	if len(s.Unreported) > 0 {
+		m.detail = strings.TrimSpace(m.detail + " as of " + s.LagAt.UTC().Format(time.RFC3339) + "; since then " + missing)
+	}
+	return m
+}

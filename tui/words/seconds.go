@@ -1,0 +1,17 @@
+package words
+
+import (
+	"fmt"
+	"time"
+)
+
+// Seconds writes a number of seconds like Age, but with tenths below one second; Unknown for nil.
+func Seconds(s *float64) string {
+	switch {
+	case s == nil:
+		return Unknown
+	case *s > 0 && *s < 1:
+		return fmt.Sprintf("0.%ds", int(*s*10))
+	}
+	return Age(time.Duration(*s * float64(time.Second)))
+}
