@@ -57,7 +57,9 @@ func BenchmarkCatchingUp(b *testing.B) {
 			writeBefore, eventBefore = writeAfter, eventAfter
 		}
 		stop := l.catchUp(from)
-		time.Sleep(time.Second) // the period that is measured
+		measured, cancel := context.WithTimeout(b.Context(), time.Second)
+		<-measured.Done()
+		cancel()
 		b.Logf("without writes, catching up at %.0f MB/s; the goal for both ratios is at most 1.5", stop())
 		slices.Sort(writes)
 		slices.Sort(events)
