@@ -422,7 +422,7 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 		},
 		Retain:  events.Retain{Age: c.Retain, Bytes: uint64(c.RetainBytes)},
 		Self:    events.Self{Cluster: c.Cluster, Labels: c.Labels, Status: cluster.Status},
-		Publish: publish, HTTP: &http.Client{}, Source: c.MySQL.Addr != "",
+		Publish: publish, HTTP: d.hubClient(), Contact: d.leaderContact, Source: c.MySQL.Addr != "",
 		Now: d.opts.Now, Logger: d.log, Metrics: d.registry,
 	}
 	if o.Source {

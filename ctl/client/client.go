@@ -183,18 +183,23 @@ type Source struct {
 // get reads path from the endpoint that responds first. A response that is not a T in JSON counts as none: another program
 // listens there.
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, Source, error) {
-	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (value T, _ Source, _ error) {
-		target := endpoint.JoinPath(path)
-		target.RawQuery = query.Encode()
-		header, body, err := c.fetch(ctx, target)
-		if err != nil {
-			return value, Source{}, err
-		}
-		if err := json.Unmarshal(body, &value); err != nil {
-			return value, Source{}, &foreignError{fmt.Sprintf("the response is not a valid response of %s: %v", path, err)}
-		}
-		return value, sourceOf(endpoint, header), nil
+	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (T, Source, error) {
+		return getAt[T](ctx, c, endpoint, path, query)
 	})
+}
+
+// getAt reads path from one endpoint.
+func getAt[T any](ctx context.Context, c *Client, endpoint *url.URL, path string, query url.Values) (value T, _ Source, _ error) {
+	target := endpoint.JoinPath(path)
+	target.RawQuery = query.Encode()
+	header, body, err := c.fetch(ctx, target)
+	if err != nil {
+		return value, Source{}, err
+	}
+	if err := json.Unmarshal(body, &value); err != nil {
+		return value, Source{}, &foreignError{fmt.Sprintf("the response is not a valid response of %s: %v", path, err)}
+	}
+	return value, sourceOf(endpoint, header), nil
 }
 
 // getAll reads path from every member that can be found, and returns their addresses and the responses.

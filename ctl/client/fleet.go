@@ -16,14 +16,17 @@ type FleetQuery struct {
 	Limit int    // rows; 0: the default
 }
 
-// FleetStatus counts the clusters of the event hub by health.
+// FleetStatus counts the clusters of the event hub by health. If the member that responds is cut off, it asks the others. The
+// result has Stale if no member is current.
 func (c *Client) FleetStatus(ctx context.Context, q FleetQuery) (api.FleetStatus, Source, error) {
-	return get[api.FleetStatus](ctx, c, "/fleet/status", values("by", q.By, "match", q.Match, "limit", numberOr(q.Limit)))
+	return getCurrent(ctx, c, "/fleet/status", values("by", q.By, "match", q.Match, "limit", numberOr(q.Limit)),
+		func(s api.FleetStatus) *api.FleetStale { return s.Stale })
 }
 
 // ClusterHistory reads the events of a cluster, the newest first. after is the Next of a history that was read before.
 func (c *Client) ClusterHistory(ctx context.Context, cluster, after string, limit int) (api.ClusterHistory, Source, error) {
-	return get[api.ClusterHistory](ctx, c, clusterPath(cluster)+"/events", values("after", after, "limit", numberOr(limit)))
+	return getCurrent(ctx, c, clusterPath(cluster)+"/events", values("after", after, "limit", numberOr(limit)),
+		func(h api.ClusterHistory) *api.FleetStale { return h.Stale })
 }
 
 // ForgetCluster removes a cluster from the event hub, and returns its last event. Errors as of Promote.
@@ -50,9 +53,10 @@ func (c *Client) EventsPage(ctx context.Context, q EventsQuery) (api.EventsPage,
 	return p, err
 }
 
-// EventChanges reads the clusters that have changed after a cursor.
+// EventChanges reads the clusters that have changed after a cursor. It leaves a member that is cut off, as FleetStatus does.
 func (c *Client) EventChanges(ctx context.Context, after string, limit int) (api.EventsPage, error) {
-	p, _, err := get[api.EventsPage](ctx, c, "/api/v2/events/changes", values("after", after, "limit", numberOr(limit)))
+	p, _, err := getCurrent(ctx, c, "/api/v2/events/changes", values("after", after, "limit", numberOr(limit)),
+		func(p api.EventsPage) *api.FleetStale { return p.Stale })
 	return p, err
 }
 

@@ -46,7 +46,8 @@ type EventMirror struct {
 		sync.RWMutex
 		shown map[string]api.ClusterEvent // by cluster; nil: nothing yet
 		at    eventsPosition
-		seen  time.Time // when the hub was in this state or a later one
+		seen  time.Time       // when the hub was in this state or a later one
+		stale *api.FleetStale // of the last consistent response
 	}
 }
 
@@ -76,6 +77,14 @@ func (m *EventMirror) Age() (time.Duration, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return time.Since(m.mu.seen), m.mu.shown != nil
+}
+
+// Stale returns why the hub itself said, in its last complete response, that its data may lack changes; nil: it was current.
+// Age includes the time for which the data has been stale.
+func (m *EventMirror) Stale() *api.FleetStale {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.mu.stale
 }
 
 // Run follows the hub until ctx ends, and returns its cause, or the first error that no repetition can solve.
@@ -146,13 +155,14 @@ func (m *EventMirror) Step(ctx context.Context) (current bool, err error) {
 	if !p.Complete {
 		return false, nil
 	}
-	m.show(at)
+	m.show(at, p.Stale)
 	return true, nil
 }
 
 // show makes the consistent state that was read visible, unless it is older than the visible one.
-func (m *EventMirror) show(at eventsPosition) {
+func (m *EventMirror) show(at eventsPosition, stale *api.FleetStale) {
 	m.mu.Lock()
+	m.mu.stale = stale
 	to := m.next
 	if to == nil {
 		to = m.mu.shown
@@ -171,7 +181,13 @@ func (m *EventMirror) show(at eventsPosition) {
 		return
 	}
 	changed = changed || m.mu.at != at
-	m.mu.shown, m.next, m.mu.at, m.mu.seen = to, nil, at, time.Now()
+	m.mu.shown, m.next, m.mu.at = to, nil, at
+	switch {
+	case stale == nil:
+		m.mu.seen = time.Now()
+	case stale.Since != nil && stale.Since.After(m.mu.seen):
+		m.mu.seen = *stale.Since
+	}
 	m.mu.Unlock()
 	if changed && m.opts.Changed != nil {
 		m.opts.Changed()

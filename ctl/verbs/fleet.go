@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -44,7 +45,10 @@ unknown health, then degraded ones. SINCE is the time for which a cluster has ha
 health. A cluster is "unknown" if it has sent nothing for longer than it announced.
 
 The exit code is 0 if there was a response. With --exit-code, it is the health of the worst
-cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.`,
+cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.
+
+If the member that responds is cut off, the others are asked. If none is current, or the hub
+cannot read its MySQL, the output says since when the data is stale, and --exit-code gives 11.`,
 		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region --match 'carts-*,region=eu'\n  tidalctl fleet status --exit-code",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,7 +66,7 @@ cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.`,
 	flags.StringVar(&q.By, "by", "", "count by the value of this `label`, too")
 	flags.StringVar(&q.Match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
 	flags.IntVar(&q.Limit, "limit", 0, "show up to this many clusters")
-	flags.BoolVar(&exitCode, "exit-code", false, "exit with 10 if a cluster is degraded, 11 if one is critical or unknown")
+	flags.BoolVar(&exitCode, "exit-code", false, "exit with 10 if a cluster is degraded, 11 if one is critical or unknown or the data is stale")
 	return cmd
 }
 
@@ -70,6 +74,7 @@ cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.`,
 func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Document {
 	return output.Document{Kind: "fleet", Value: s, Names: namesOf(s.Rows, func(r api.ClusterEvent) string { return r.Cluster }), View: func(wide bool) output.View {
 		v := output.View{Level: s.Health, Headline: fleetHeadline(s.Counts)}
+		markStale(&v, s.Stale, at)
 		if len(s.Groups) > 0 {
 			v.Sections = append(v.Sections, groupRows(s))
 		}
@@ -104,6 +109,18 @@ func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Docume
 		}
 		return v
 	}}
+}
+
+// markStale says in a view that its data is stale, if it is.
+func markStale(v *output.View, stale *api.FleetStale, at time.Time) {
+	if stale == nil {
+		return
+	}
+	if v.Level != api.HealthCritical {
+		v.Level = api.HealthUnknown
+	}
+	v.Headline += " (stale)"
+	v.Notes = append(v.Notes, viewmodel.StaleNotice(*stale, at))
 }
 
 // fleetHeadline is like "3 clusters: 1 critical, 1 unknown".
@@ -198,6 +215,7 @@ func clusterDocument(h api.ClusterHistory) output.Document {
 		if len(h.Events) > 0 {
 			v.Level, v.Headline = cmp.Or(h.Events[0].Health, api.HealthUnknown), h.Cluster
 		}
+		markStale(&v, h.Stale, time.Now())
 		if h.Next != "" {
 			v.Notes = append(v.Notes, "there are older events: --after "+words.Quote(h.Next))
 		}

@@ -30,7 +30,8 @@ func newFleetTopCmd(f *ctl.Factory) *cobra.Command {
 "tidalctl top", and "?" explains them. If a context has the name of the selected cluster,
 enter opens "tidalctl top" for it; leaving that screen returns to the fleet.
 
-If the hub does not respond, the screen shows the last known values, with their age.`,
+If the hub does not respond, the screen shows the last known values, with their age.
+It also says if the data of the hub is stale, and since when.`,
 		Example:     "  tidalctl fleet top\n  tidalctl fleet top --match region=eu",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -166,7 +167,7 @@ func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error
 			return nil, err
 		}
 		s.begun = true
-		return viewmodel.WorstOfFleet(status), nil
+		return viewmodel.WorstOfFleet(status).Stale(status.Stale), nil
 	}
 	for current := false; !current; {
 		var err error
@@ -175,7 +176,7 @@ func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error
 		}
 	}
 	if !s.advanced && s.list != nil {
-		return s.list, nil
+		return s.list.Stale(s.mirror.Stale()), nil
 	}
 	var changes []api.ClusterEvent
 	if s.reloaded {
@@ -191,7 +192,7 @@ func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error
 	}
 	clear(s.changed)
 	s.list, s.reloaded, s.advanced = s.index.Apply(changes, s.full), false, false
-	return s.list, nil
+	return s.list.Stale(s.mirror.Stale()), nil
 }
 
 // History implements tui.FleetSource.

@@ -59,6 +59,19 @@ type ClusterEvent struct {
 	Removed bool              `json:"removed,omitempty"`
 }
 
+// Causes of a FleetStale.
+const (
+	StaleMember = "member" // the member is cut off from the leader, or far behind it; another member may be current
+	StaleSource = "source" // the hub cannot read MySQL, so no member is current
+)
+
+// FleetStale says that a response of the event hub may lack changes.
+type FleetStale struct {
+	Cause  string     `json:"cause"`           // StaleMember or StaleSource
+	Since  *time.Time `json:"since,omitempty"` // when the data was last known to be current; absent: not since the member started
+	Detail string     `json:"detail"`          // for people
+}
+
 // ClusterEvents is the body of GET /api/v1/events: every cluster, ordered by id.
 type ClusterEvents struct {
 	Epoch         string         `json:"epoch"`
@@ -66,6 +79,8 @@ type ClusterEvents struct {
 	Events        []ClusterEvent `json:"events"`
 	// Full: the hub has the maximum number of clusters and refuses others, which are therefore missing here.
 	Full bool `json:"full,omitempty"`
+	// Stale is set if the response may lack changes.
+	Stale *FleetStale `json:"stale,omitempty"`
 }
 
 // EventsPage is the body of GET /api/v2/events, a page of a generation ordered by cluster, and of
@@ -83,11 +98,13 @@ type EventsPage struct {
 	Complete   bool   `json:"complete"` // with this page, the client has a consistent state
 	// Full: the hub has the maximum number of clusters and refuses others, which are therefore missing here.
 	Full bool `json:"full,omitempty"`
+	// Stale is set if the response may lack changes.
+	Stale *FleetStale `json:"stale,omitempty"`
 }
 
 // FleetStatus is the body of GET /fleet/status.
 type FleetStatus struct {
-	Health string         `json:"health"` // that of the worst cluster; unknown: there is none
+	Health string         `json:"health"` // that of the worst cluster; unknown: there is none, or Stale is set and none is critical
 	Counts map[string]int `json:"counts"` // clusters by health
 	By     string         `json:"by,omitempty"`
 	Groups []FleetGroup   `json:"groups,omitempty"` // by the value of the label By
@@ -95,6 +112,8 @@ type FleetStatus struct {
 	More   int            `json:"more"`             // clusters that are not in Rows
 	// Full: the hub has the maximum number of clusters and refuses others, which are therefore missing here.
 	Full bool `json:"full,omitempty"`
+	// Stale is set if the response may lack changes.
+	Stale *FleetStale `json:"stale,omitempty"`
 }
 
 // FleetKeyRequest is the body of POST /fleet/keys.
@@ -120,4 +139,6 @@ type ClusterHistory struct {
 	Events  []ClusterEvent `json:"events"`
 	// Next is the value of after for the events before these. Empty: there are none, or they are no longer stored.
 	Next string `json:"next"`
+	// Stale is set if the response may lack changes.
+	Stale *FleetStale `json:"stale,omitempty"`
 }

@@ -37,6 +37,7 @@ type material struct {
 	cert     tls.Certificate
 	peers    *x509.CertPool // nil: the system's
 	clients  *x509.CertPool // nil: clients need no certificate
+	outside  *x509.CertPool // for servers outside the cluster: peers and the system's; nil: the system's
 	notAfter time.Time
 }
 
@@ -103,6 +104,15 @@ func (f TLSFiles) load() (*material, error) {
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
+	}
+	if f.CA != "" {
+		var err error
+		if m.outside, err = x509.SystemCertPool(); err != nil { // a container may have none
+			m.outside = x509.NewCertPool()
+		}
+		if err := addTo(m.outside, f.CA); err != nil {
+			return nil, err
+		}
 	}
 	return m, f.suitsMembers(m)
 }

@@ -44,6 +44,9 @@ type Options struct {
 	// Term returns the term in which this member leads; 0: it does not lead.
 	Term func() uint64
 
+	// Contact returns what this member knows of the leader. It must not block. nil: the member is always current.
+	Contact func() Contact
+
 	Retain Retain
 	Self   Self
 	// Source: the hub copies its clusters from a source, which assigns the ids. It accepts no other events, and serves nothing
@@ -96,11 +99,13 @@ type Hub struct {
 	opts    Options
 	metrics *metrics
 	watch   watch
+	age     age
 
 	mu struct {
 		sync.Mutex
 		window      window
 		generations []*generation // the newest last
+		rebuilt     []*generation // those of other members, the one that was read last at the end
 	}
 }
 
@@ -135,7 +140,12 @@ func (h *Hub) refresh() (applied uint64, err error) {
 		return 0, err
 	}
 	defer s.Close()
-	err = h.mu.window.follow(s)
+	return s.Applied(), h.follow(s)
+}
+
+// follow brings the window to the state s. REQUIRES: mu held.
+func (h *Hub) follow(s State) error {
+	err := h.mu.window.follow(s)
 	if w := &h.mu.window; err == nil && h.opts.Source && w.hub.Settled == 0 {
 		loading := &LoadingError{Clusters: w.hub.Clusters}
 		if h.opts.SourceError != nil {
@@ -143,8 +153,9 @@ func (h *Hub) refresh() (applied uint64, err error) {
 		}
 		err = loading
 	}
-	h.mu.generations = slices.DeleteFunc(h.mu.generations, func(g *generation) bool { return g.epoch != h.mu.window.epoch })
-	return s.Applied(), err
+	ended := func(g *generation) bool { return g.epoch != h.mu.window.epoch }
+	h.mu.generations, h.mu.rebuilt = slices.DeleteFunc(h.mu.generations, ended), slices.DeleteFunc(h.mu.rebuilt, ended)
+	return err
 }
 
 // snapshot returns the present state of the window as a generation. REQUIRES: mu held.
@@ -185,7 +196,8 @@ func (h *Hub) newest() (*generation, error) {
 
 // expire forgets the generations that no client reads. REQUIRES: mu held.
 func (h *Hub) expire(now time.Time) {
-	h.mu.generations = slices.DeleteFunc(h.mu.generations, func(g *generation) bool { return now.Sub(g.read) >= generationIdle })
+	idle := func(g *generation) bool { return now.Sub(g.read) >= generationIdle }
+	h.mu.generations, h.mu.rebuilt = slices.DeleteFunc(h.mu.generations, idle), slices.DeleteFunc(h.mu.rebuilt, idle)
 }
 
 // RestartError refuses a position that is no longer valid here.
@@ -206,7 +218,10 @@ func (e *RestartError) Problem() *api.Problem {
 }
 
 // BehindError refuses a position that this member has not reached.
-type BehindError struct{ Want, Have uint64 }
+type BehindError struct {
+	Want, Have uint64
+	applied    uint64 // log index of Have
+}
 
 func (e *BehindError) Error() string {
 	return fmt.Sprintf("this member has applied the events up to revision %d, and the cursor needs revision %d; ask another member", e.Have, e.Want)
@@ -248,7 +263,7 @@ type PageQuery struct {
 	Limit           int
 }
 
-// Page returns a page of a generation. Errors: *RestartError, those of Options.State.
+// Page returns a page of a generation, which any member may have begun. Errors: *RestartError, *BehindError, those of Options.State.
 func (h *Hub) Page(q PageQuery) (Page, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -266,12 +281,16 @@ func (h *Hub) Page(q PageQuery) (Page, error) {
 		}
 	}
 	if g == nil {
-		return Page{}, h.restart(q.Epoch)
+		var err error
+		if g, err = h.foreign(q.Epoch, q.Snapshot); err != nil {
+			return Page{}, err
+		}
 	}
 	g.read = h.opts.Now()
 	i, _ := slices.BinarySearchFunc(g.rows, q.Cursor+"\x00", func(r *row, c string) int { return strings.Compare(r.cluster, c) })
 	end := min(len(g.rows), i+q.Limit)
 	p := pageOf(g.position, g.rows[i:end])
+	p.stale = h.Stale()
 	if p.complete = end == len(g.rows); !p.complete {
 		p.next = g.rows[end-1].cluster
 	}
@@ -302,7 +321,7 @@ func (h *Hub) All() (Page, error) {
 	g := h.snapshot()
 	slices.SortFunc(g.rows, func(a, b *row) int { return cmp.Compare(a.id, b.id) })
 	p := pageOf(g.position, g.rows)
-	p.complete = true
+	p.complete, p.stale = true, h.Stale()
 	return p, nil
 }
 
@@ -334,6 +353,7 @@ func (h *Hub) changes(after string, limit int) (p Page, applied uint64, err erro
 	}
 	rows, more := w.after(c.after, limit)
 	p = pageOf(w.position, rows)
+	p.stale = h.Stale()
 	if p.complete = !more; more {
 		p.next = cursor{w.epoch, rows[len(rows)-1].revision, w.hub.Revision}.String()
 	}
@@ -346,6 +366,7 @@ type Stream struct {
 	after string
 	limit int
 	sent  time.Time // when Next returned last
+	ended error     // why there are no more pages
 }
 
 // Follow begins a stream after a cursor. Pages have up to limit rows.
@@ -353,9 +374,13 @@ func (h *Hub) Follow(after string, limit int) *Stream {
 	return &Stream{hub: h, after: after, limit: limit}
 }
 
-// Next returns the next page: as soon as there are changes, and at least once a second. Errors: those of Changes, the cause
+// Next returns the next page: as soon as there are changes, and at least once a second. On a member that is cut off, the
+// page that says so is the last one, so that the client goes to another. Errors: those of Changes and Page.CutOff, the cause
 // of ctx.
 func (s *Stream) Next(ctx context.Context) (Page, error) {
+	if s.ended != nil {
+		return Page{}, s.ended
+	}
 	for {
 		began := time.Now()
 		p, applied, err := s.hub.changes(s.after, s.limit)
@@ -363,7 +388,7 @@ func (s *Stream) Next(ctx context.Context) (Page, error) {
 			return p, err
 		}
 		if len(p.rows) > 0 || time.Since(s.sent) >= resolvedEvery {
-			s.sent, s.after = time.Now(), p.next
+			s.sent, s.after, s.ended = time.Now(), p.next, p.CutOff()
 			return p, nil
 		}
 		due, cancel := context.WithDeadline(ctx, s.sent.Add(resolvedEvery))

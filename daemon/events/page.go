@@ -1,10 +1,13 @@
 package events
 
 import (
+	"encoding/json"
 	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // Page is a part of a state of the hub, an api.EventsPage.
@@ -17,6 +20,7 @@ type Page struct {
 	next     string
 	complete bool
 	full     bool
+	stale    *api.FleetStale
 }
 
 // pageOf returns a page with some rows of a state, after which changes begin.
@@ -28,9 +32,21 @@ func pageOf(at position, rows []*row) Page {
 	return p
 }
 
-// Tag identifies the state of the hub.
+// Tag identifies the state of the hub, and whether it is stale: a client that polls must learn of that, too.
 func (p Page) Tag() string {
-	return `"` + p.epoch.String() + "-" + strconv.FormatUint(p.revision, 10) + `"`
+	tag := p.epoch.String() + "-" + strconv.FormatUint(p.revision, 10)
+	if p.stale != nil {
+		tag += "-stale-" + p.stale.Cause
+	}
+	return `"` + tag + `"`
+}
+
+// CutOff returns an *api.Problem if the page is stale and another member may be current, and otherwise nil.
+func (p Page) CutOff() error {
+	if p.stale == nil || p.stale.Cause != api.StaleMember {
+		return nil
+	}
+	return api.NewProblem(api.CodeNotReady, p.stale.Detail+"; ask another member")
 }
 
 // Next returns the cursor after the page.
@@ -65,6 +81,10 @@ func (p Page) Whole() []byte {
 func (p Page) appendEnd(b []byte) []byte {
 	if p.full {
 		b = append(b, `,"full":true`...)
+	}
+	if p.stale != nil {
+		stale, _ := json.Marshal(p.stale) // texts and a time of the present cannot fail
+		b = append(append(b, `,"stale":`...), stale...)
 	}
 	return append(b, "}\n"...)
 }

@@ -69,6 +69,16 @@ func (h *Hub) Publish(ctx context.Context, body []byte, may func(cluster string)
 					continue
 				}
 			}
+			if s.Hub().Clusters >= entity.MaxHubClusters { // publishers repeat what is refused, which must not fill the log
+				r, err := s.Row(e.Cluster)
+				if err != nil {
+					return api.Published{}, err
+				}
+				if !r.Exists() {
+					refuse(i, api.CodeTooManyClusters, fmt.Sprintf("the hub has %d clusters, which is the limit, and %q is not one of them; tidalctl fleet forget removes old ones", entity.MaxHubClusters, api.Shortened(e.Cluster)))
+					continue
+				}
+			}
 			records = append(records, command.Event{HubEvent: Published(e)})
 			events = append(events, i)
 			continue

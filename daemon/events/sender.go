@@ -43,6 +43,10 @@ type sender struct {
 	next   uint64 // revision to send next
 	beat   time.Time
 	failed string // the last error that was logged
+
+	audited time.Time       // when the other hub was last asked about the clusters that need no heartbeats
+	futile  map[string]lack // by cluster: what sending its event again has not repaired
+	retried time.Time       // when futile was emptied
 }
 
 // run sends until ctx ends.
@@ -112,7 +116,9 @@ func (s *sender) deliver(ctx context.Context, events []api.PublishedEvent) error
 		return nil
 	}
 	for _, r := range out.Refused {
-		s.leftOut(events[r.Record], r.Detail)
+		if r.Record >= 0 && r.Record < len(events) { // another server may respond with anything
+			s.leftOut(events[r.Record], r.Detail)
+		}
 	}
 	return err
 }
@@ -143,27 +149,30 @@ func (s *sender) locate(ctx context.Context) error {
 	return nil
 }
 
-// heartbeat reports the clusters that are not silent, three times within the shortest time that any has announced.
+// heartbeat reports the clusters that are not silent, three times within the shortest time that any has announced. The
+// responses show whether the other hub has lost events.
 func (s *sender) heartbeat(ctx context.Context) error {
 	shortest := uint64(time.Minute.Milliseconds())
+	now := s.hub.opts.Now()
+	audit := now.Sub(s.audited) >= auditEvery
 	live, err := s.clusters(func(r entity.EventRow) bool {
 		if r.Expect == 0 || r.Kind == api.SilentEvent {
-			return false
+			return audit && r.Kind != api.SilentEvent
 		}
 		shortest = min(shortest, r.Expect)
 		return true
 	})
-	now := s.hub.opts.Now()
 	if err != nil || now.Sub(s.beat) < time.Duration(shortest)*time.Millisecond/3 {
 		return err
 	}
-	for part := range slices.Chunk(live, batch) {
-		if _, err := s.post(ctx, part); err != nil {
-			return err
-		}
+	lacks, err := s.probe(ctx, live)
+	if err != nil {
+		return err
 	}
-	s.beat = now
-	return nil
+	if s.beat = now; audit {
+		s.audited = now
+	}
+	return s.repair(ctx, lacks, now)
 }
 
 // clusters returns a heartbeat for each existing cluster that is wanted.
@@ -280,4 +289,14 @@ func (s *sender) post(ctx context.Context, events []api.PublishedEvent) (out api
 		return out, fmt.Errorf("HTTP status %d: %w", resp.StatusCode, p)
 	}
 	return out, json.Unmarshal(answer, &out)
+}
+
+// CheckRedirect is for Options.HTTP. It follows only redirects that repeat the request. After the others the client would
+// send a GET, whose success would count as the delivery of the events.
+func CheckRedirect(req *http.Request, via []*http.Request) error {
+	const most = 10
+	if req.Method != http.MethodPost || len(via) >= most {
+		return http.ErrUseLastResponse
+	}
+	return nil
 }

@@ -57,6 +57,9 @@ func (h *Hub) Status(q StatusQuery) (api.FleetStatus, error) {
 			out.Health = x.name
 		}
 	}
+	if out.Stale = h.Stale(); out.Stale != nil && out.Health != api.HealthCritical {
+		out.Health = api.HealthUnknown // also for clients that do not know the field stale
+	}
 	for value, g := range groups {
 		out.Groups = append(out.Groups, api.FleetGroup{Value: value, Counts: named(*g)})
 	}
@@ -126,7 +129,7 @@ func matcher(terms string) (func(*row) bool, error) {
 
 // History returns the events of a cluster, the newest first: from the revision before on, 0 for the latest.
 func (h *Hub) History(cluster string, before uint64, limit int) (api.ClusterHistory, error) {
-	out := api.ClusterHistory{Cluster: cluster, Events: []api.ClusterEvent{}}
+	out := api.ClusterHistory{Cluster: cluster, Events: []api.ClusterEvent{}, Stale: h.Stale()}
 	s, err := h.opts.State()
 	if err != nil {
 		return out, err

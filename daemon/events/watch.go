@@ -82,6 +82,9 @@ func (h *Hub) Run(ctx context.Context) {
 		s := &sender{hub: h, target: t, client: h.opts.HTTP}
 		senders.Go(func() { s.run(ctx) })
 	}
+	if h.opts.Contact != nil {
+		senders.Go(func() { h.watchAge(ctx) })
+	}
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
 	for {

@@ -75,7 +75,7 @@ func (s *fleet) eventsPage(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	began := time.Now()
-	p, err := s.hub.Page(events.PageQuery{Epoch: r.params["epoch"], Snapshot: r.params["snapshot"], Cursor: r.params["cursor"], Limit: int(limit)})
+	p, err := s.hub.AwaitPage(r.Context(), events.PageQuery{Epoch: r.params["epoch"], Snapshot: r.params["snapshot"], Cursor: r.params["cursor"], Limit: int(limit)})
 	if err != nil {
 		return err
 	}
@@ -101,6 +101,9 @@ func (s *fleet) eventChanges(w http.ResponseWriter, r *request) error {
 	if !follow {
 		s.sendPage(w, p, began)
 		return nil
+	}
+	if err := p.CutOff(); err != nil {
+		return err
 	}
 	done, err := s.follower()
 	if err != nil {

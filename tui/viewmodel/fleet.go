@@ -126,6 +126,8 @@ func BuildFleet(s FleetState, now time.Time, height int) Fleet {
 	switch {
 	case s.Failed != nil:
 		f.Notice = "values from " + words.Age(now.Sub(s.ReadAt)) + " ago; " + f.Notice
+	case list.stale != nil:
+		f.Notice, f.Shared.Old = StaleNotice(*list.stale, now), true
 	case list.Len() < list.counts.total():
 		f.Notice = "these are the " + words.Count(uint64(list.Len())) + " worst clusters; the others are being read"
 	case list.full:
@@ -135,7 +137,7 @@ func BuildFleet(s FleetState, now time.Time, height int) Fleet {
 	if f.Total = words.Count(uint64(list.counts.total())) + " clusters"; list.counts.total() == 1 {
 		f.Total = "1 cluster"
 	}
-	if len(f.Healths) > 0 {
+	if len(f.Healths) > 0 && (list.stale == nil || f.Healths[0].Name == api.HealthCritical) {
 		f.Shared.Level, f.Shared.Severity = strings.ToUpper(f.Healths[0].Name), f.Healths[0].Severity
 	}
 	for _, g := range list.groups {
@@ -146,6 +148,14 @@ func BuildFleet(s FleetState, now time.Time, height int) Fleet {
 		f.addSelection(s, now)
 	}
 	return f
+}
+
+// StaleNotice says since when the data of a hub is stale, and why.
+func StaleNotice(s api.FleetStale, now time.Time) string {
+	if s.Since == nil {
+		return "stale for an unknown time: " + s.Detail
+	}
+	return fmt.Sprintf("stale since %s (%s ago): %s", s.Since.UTC().Format(time.RFC3339), words.Age(now.Sub(*s.Since)), s.Detail)
 }
 
 // healths returns the healths that any cluster has, the worst first.

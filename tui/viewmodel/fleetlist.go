@@ -50,6 +50,17 @@ type FleetList struct {
 	groups                 []fleetGroup // the worst first
 	nameBytes, valuesBytes int          // of the longest so far, so that columns keep their width while the list scrolls
 	full                   bool
+	stale                  *api.FleetStale
+}
+
+// Stale returns the list with the reason why it may lack changes; with nil, the list itself.
+func (l *FleetList) Stale(why *api.FleetStale) *FleetList {
+	if why == nil {
+		return l
+	}
+	marked := *l
+	marked.stale = why
+	return &marked
 }
 
 // fleetGroup counts the clusters that have one value of a label.

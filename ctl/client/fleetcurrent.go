@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+var errCutOff = errors.New("the member is cut off from the leader")
+
+// getCurrent is get for the event hub. If a member says that it is cut off, or is behind the request, the other endpoints are
+// asked, and then the members that are not among the endpoints. If none is current, the result is the least stale response.
+func getCurrent[T any](ctx context.Context, c *Client, path string, query url.Values, staleOf func(T) *api.FleetStale) (T, Source, error) {
+	var mu sync.Mutex
+	var best *outcome[T]
+	ask := func(ctx context.Context, endpoint *url.URL) (T, Source, error) {
+		value, source, err := getAt[T](ctx, c, endpoint, path, query)
+		stale := staleOf(value)
+		if err != nil || stale == nil || stale.Cause != api.StaleMember {
+			return value, source, err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if best == nil || later(stale, staleOf(best.value)) {
+			best = &outcome[T]{value: value, source: source}
+		}
+		return value, source, errCutOff
+	}
+	value, source, err := race(ctx, c, ask)
+	problem, refused := errors.AsType[*api.Problem](err)
+	behind := refused && problem.Code == api.CodeIndexTimeout
+	if err == nil || best == nil && !behind {
+		return value, source, err
+	}
+	if members := c.ofMembers(ctx); members != nil {
+		value, source, err := race(ctx, members, ask)
+		if p, ok := errors.AsType[*api.Problem](err); err == nil || ok && p.Code == api.CodeRestart {
+			return value, source, err
+		}
+	}
+	if best == nil || errors.Is(ctx.Err(), context.Canceled) {
+		return value, source, err
+	}
+	return best.value, best.source, nil
+}
+
+// later reports whether a was current at a later time than b.
+func later(a, b *api.FleetStale) bool {
+	return a.Since != nil && (b.Since == nil || a.Since.After(*b.Since))
+}
+
+// ofMembers returns a client whose endpoints are the members that can be reached; nil: there are none.
+func (c *Client) ofMembers(ctx context.Context) *Client {
+	ctx, cancel := context.WithTimeout(ctx, min(c.timeout, EndpointTimeout))
+	defer cancel()
+	places, _ := c.Places(ctx) // without them, the caller uses what it has
+	routes := make([]*url.URL, len(places))
+	var finding sync.WaitGroup
+	for i, p := range places {
+		if p.router != nil {
+			finding.Go(func() { routes[i], _ = c.lastRoute(ctx, p) })
+		}
+	}
+	finding.Wait()
+	var found []*url.URL
+	for _, route := range routes {
+		if route != nil {
+			found = append(found, route)
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return c.at(found...)
+}
