@@ -106,9 +106,11 @@ func rewound(s dirState, b client.Batch) bool {
 	if b.Rewound {
 		return true
 	}
-	if b.Epoch != 0 && (s.Epoch != 0 || s.Confirmed != "") {
-		return b.Epoch != s.Epoch
+	// After an upgrade, a feed of a release without epochs has the epoch 1.
+	if b.Epoch != 0 && (s.Epoch != 0 || s.Confirmed != "") && b.Epoch != max(s.Epoch, 1) {
+		return true
 	}
+	// A leader of such a release rewinds without a new epoch.
 	return s.Confirmed != "" && b.After != "" && !reaches(b.After, s.Confirmed)
 }
 

@@ -139,10 +139,10 @@ func TestFiles_AreFinishedByAgeAndShipped(t *testing.T) {
 	s := newShelf(t)
 	s.forward(span(1, 0, 2))
 	s.now = s.now.Add(maxFileAge - time.Second)
-	s.forward(span(1, 2, 3))
+	s.forward(span(1, 0, 3))
 	s.want("partial: i1 i2 i3")
 	s.now = s.now.Add(time.Second) // neither a restart nor silence keeps a file open
-	s.forward(span(1, 3, 3))
+	s.forward(span(1, 0, 3), span(1, 3, 3))
 	s.want("1: i1 i2 i3")
 	must(t, os.Remove(filepath.Join(s.dir, "000000001.ndjson")))
 	s.forward(span(1, 0, 4))
@@ -202,7 +202,7 @@ func TestFiles_FollowARewind(t *testing.T) {
 		"to a snapshot":    {[][]client.Batch{{span(1, 0, 3)}, {snapshot}, {snapshot}}, "1: i1 i2 i3; partial: i2 i3"},
 		"after an upgrade": {[][]client.Batch{{span(0, 0, 3)}, {span(2, 1, 3)}}, "1: i1 i2 i3; partial: i2 i3"},
 		"without epochs":   {[][]client.Batch{{span(0, 0, 3)}, {span(0, 1, 3)}}, "1: i1 i2 i3; partial: i2 i3"},
-		"after a recovery": {[][]client.Batch{{span(1, 0, 3)}, {recovered}}, "partial: i1 i2 i3 i2 i3"},
+		"after a recovery": {[][]client.Batch{{span(1, 0, 3)}, {recovered}}, "1: i1 i2 i3; partial: i2 i3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShelf(t)
@@ -212,6 +212,14 @@ func TestFiles_FollowARewind(t *testing.T) {
 			s.want(tc.want)
 		})
 	}
+}
+
+func TestFiles_AnUpgradeIsNoRewind(t *testing.T) {
+	t.Parallel()
+	s := newShelf(t)
+	s.forward(span(0, 0, 2))
+	s.forward(span(1, 0, 3))
+	s.want("partial: i1 i2 i3")
 }
 
 func TestFiles_BelongToOneFeed(t *testing.T) {
