@@ -18,7 +18,7 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep: &api.Upkeep{DiskBytesPerHour: new(int64(0))},
+			Upkeep: &api.Upkeep{Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0))},
 		}
 	}
 	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)

@@ -167,6 +167,38 @@ spec:
             summary: "The event hub of {{ $labels.job }} has read nothing from MySQL for {{ $value | humanizeDuration }}, and shows an old state. The log of its leader says why."
             command: tidalctl fleet status
 
+        - alert: TidalFeedExpired
+          expr: max by (job, feed) (tidal_feed_state{state="expired"}) == 1
+          for: 1m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} has expired: its consumer has missed changes, and must begin again with a snapshot."
+            command: tidalctl feeds list
+
+        - alert: TidalFeedFailing
+          expr: max by (job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
+          for: 5m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} is failing: its consumer reports an error, or a member cannot read it."
+            command: tidalctl feeds list
+
+        - alert: TidalFeedExpiring
+          expr: max by (job, feed) (tidal_feed_expiring) == 1
+          for: 1m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} is about to expire. Let its consumer catch up, or raise feeds.retain_bytes."
+            command: tidalctl feeds list
+
+        - alert: TidalFeedBehind
+          expr: max by (job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (job, feed) tidal_feed_state{state="paused"}
+          for: 5m
+          labels: {severity: ticket}
+          annotations:
+            summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} has changes that its consumer has not confirmed for over ten minutes."
+            command: tidalctl feeds list
+
         - alert: TidalCertificateExpires
           expr: 0 < tidal_auth_certificate_expiry_timestamp_seconds < time() + 14 * 86400
           labels: {severity: ticket}
