@@ -355,6 +355,7 @@ func (d *Daemon) makeSurface() error {
 		Workers: cmp.Or(c.Feeds.ScanWorkers, max(runtime.GOMAXPROCS(0)/2, 1)), CatchUpPercent: cmp.Or(c.Feeds.CatchUpPercent, 10),
 	}, d.registry)
 	d.makeFeedRounds(feeds, cluster)
+	feeds.Snapshots = feed.Snapshots{KeepLog: d.member.KeepLogForFeed, Shards: d.data.Shards.Pages}
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}

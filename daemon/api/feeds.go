@@ -17,6 +17,13 @@ const (
 	KindEnd        = "end"      // the member ends the stream
 )
 
+// KindInteraction is a line which says that a user has interacted with an item, in a snapshot or from a copy. Only a request with
+// include=IncludeInteractions gets such lines.
+const KindInteraction = "interaction"
+
+// IncludeInteractions is the value of the parameter include that asks for lines of KindInteraction.
+const IncludeInteractions = "interactions"
+
 // Modes of a change feed.
 const (
 	ModeThroughput = "throughput"  // events are sent in batches, about ten times a second
@@ -170,6 +177,10 @@ type Change struct {
 
 	Totals map[string]Total `json:"totals,omitempty"` // by signal
 	Phase  string           `json:"phase,omitempty"`  // of a snapshot: begin or end
+
+	// UserHash and Salt, of an interaction, are 32 hex digits each: the cluster does not store the user's id, but its hash with that salt.
+	UserHash string `json:"user_hash,omitempty"`
+	Salt     string `json:"salt,omitempty"`
 
 	// AsOf, of a row of a snapshot, is the log index that it reflects: changes up to there are in it.
 	AsOf uint64 `json:"as_of,omitempty"`

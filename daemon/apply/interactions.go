@@ -62,7 +62,11 @@ func (w *writer) interact(c *entity.Collection, user string, r *cachedRow) error
 	if r.row.Number == 0 {
 		return nil // the item does not exist, or the log does not use numbers yet
 	}
-	key := userKey{c.ID, w.generation(c), w.salt().User(user)}
+	return w.remind(c, userKey{c.ID, w.generation(c), w.salt().User(user)}, r)
+}
+
+// remind makes the item of r, which has a number, the newest one in the record of a user.
+func (w *writer) remind(c *entity.Collection, key userKey, r *cachedRow) error {
 	u, err := w.itemsOf(key)
 	if err != nil {
 		return err

@@ -279,6 +279,11 @@ func (w *writer) effect(r command.Records) (err error) {
 	case command.RecordDelete:
 		d := r.Delete()
 		_, err = w.clear(schemas[d.Collection], d)
+	case command.RecordInteraction:
+		i := r.Interaction()
+		if c := schemas[i.Collection]; !c.NoInteractions && w.id.Index >= c.InteractionsFrom {
+			_, err = w.storeInteraction(c, i)
+		}
 	case command.RecordTotals:
 		t := r.Totals()
 		c := schemas[t.Collection]

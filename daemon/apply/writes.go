@@ -179,6 +179,8 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.trimEvents(records.EventTrim()), nil
 	case command.RecordEventForget:
 		return w.forgetCluster(records.EventForget())
+	case command.RecordInteraction:
+		return w.interaction(records.Interaction())
 	case command.RecordTotals:
 		return w.totals(records.Totals())
 	case command.RecordCollection, command.RecordSharded:

@@ -1,9 +1,11 @@
 package change
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,8 +72,12 @@ func (w *walker) write(records command.Records, stamp ident.Stamp) {
 	}
 }
 
-// Matches reports whether c matches all filters, and is of a collection that clients see.
+// Matches reports whether c matches all filters, and is of a collection that clients see. One of the filters has to ask for
+// an interaction.
 func Matches(c *api.Change, filters ...Filter) bool {
+	if c.Kind == api.KindInteraction && len(filters) > 0 && !slices.ContainsFunc(filters, func(f Filter) bool { return f.Interactions }) {
+		return false
+	}
 	for i := range filters {
 		if !filters[i].Match(c) {
 			return false
@@ -109,6 +115,9 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 	case command.RecordDeleteUser:
 		r := records.DeleteUser()
 		c.Kind, c.Collection, c.User = api.KindDeleteUser, r.Collection, r.User
+	case command.RecordInteraction:
+		r := records.Interaction()
+		c = interaction(r.Collection, r.Item, r.Salt, r.User, cmp.Or(r.At, stamp.Millis()))
 	case command.RecordTotals:
 		r := records.Totals()
 		c.Kind, c.Collection, c.Item, c.Totals = api.KindTotals, r.Collection, r.Item, map[string]api.Total{}

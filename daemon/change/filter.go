@@ -23,6 +23,8 @@ type Filter struct {
 
 	// Schemas selects all schema changes of the collections, whatever else the filter selects.
 	Schemas bool
+	// Interactions adds the lines of that kind, whatever Kinds has.
+	Interactions bool
 }
 
 // Match reports whether c belongs to the feed.
@@ -34,10 +36,38 @@ func (f *Filter) Match(c *api.Change) bool {
 		return true
 	}
 	everyItem := c.Kind == api.KindDeleteUser // the user may have sent signals for any of them
-	return (len(f.Kinds) == 0 || slices.Contains(f.Kinds, c.Kind)) &&
+	return f.hasKind(c.Kind) &&
 		(everyItem || (f.Item == "" || f.Item == c.Item) && strings.HasPrefix(c.Item, f.Prefix)) &&
-		(f.User == "" || f.User == c.User) &&
+		(f.User == "" || f.User == c.User || hashes(c, f.User)) &&
 		(c.Item == "" || f.Part.Has(c.Item)) // a change without an item concerns every part
+}
+
+// hasKind reports whether f selects a kind. Whoever can learn of a user also learns that the user was deleted.
+func (f *Filter) hasKind(kind string) bool {
+	switch {
+	case len(f.Kinds) == 0, kind == api.KindInteraction, slices.Contains(f.Kinds, kind):
+		return true
+	case kind == api.KindDeleteUser:
+		return f.Interactions || slices.Contains(f.Kinds, api.KindSignal) || slices.Contains(f.Kinds, api.KindHardNeg)
+	}
+	return false
+}
+
+// MayMatch reports whether the filters select any changes of a kind in a collection.
+func MayMatch(kind, collection string, filters ...Filter) bool {
+	coarse := make([]Filter, len(filters))
+	for i, f := range filters {
+		coarse[i] = Filter{Collections: f.Collections, Kinds: f.Kinds, Interactions: f.Interactions}
+	}
+	return Matches(&api.Change{Kind: kind, Collection: collection}, coarse...)
+}
+
+// Collections returns the names that a list with commas selects. A name can contain commas, so the whole list is one of them.
+func Collections(list string) []string {
+	if !strings.Contains(list, ",") {
+		return []string{list}
+	}
+	return append(strings.Split(list, ","), list)
 }
 
 // Bare returns c without its data: what changed, but not to what.
@@ -45,5 +75,5 @@ func Bare(c api.Change) api.Change {
 	if c.IsMessage() {
 		return c
 	}
-	return api.Change{ID: c.ID, At: c.At, Kind: c.Kind, Collection: c.Collection, Item: c.Item, User: c.User, AsOf: c.AsOf}
+	return api.Change{ID: c.ID, At: c.At, Kind: c.Kind, Collection: c.Collection, Item: c.Item, User: c.User, UserHash: c.UserHash, Salt: c.Salt, AsOf: c.AsOf}
 }

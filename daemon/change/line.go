@@ -63,6 +63,8 @@ func text(c *api.Change) []byte {
 		b = appendFloat(append(b, `,"weight":`...), c.Weight, 64)
 	}
 	b = appendField(b, `,"op":`, c.Op)
+	b = appendField(b, `,"user_hash":`, c.UserHash)
+	b = appendField(b, `,"salt":`, c.Salt)
 	if c.AsOf != 0 {
 		b = strconv.AppendUint(append(b, `,"as_of":`...), c.AsOf, 10)
 	}

@@ -13,7 +13,9 @@ func Row(key, value []byte, collections map[entity.CollectionID]entity.Collectio
 	kind, id, item, user := entity.ParseDataKey(key)
 	if kind == entity.DataCollection {
 		s, err := entity.DecodeCollection(entity.CollectionName(key), value)
-		return api.Change{Kind: api.KindSchema, Collection: s.Name, Schema: schema(s.Schema)}, err == nil, err
+		c = api.Change{Kind: api.KindSchema, Collection: s.Name, Schema: schema(s.Schema)}
+		c.Schema.Sharded = s.Sharded
+		return c, err == nil, err
 	}
 	in := collections[id]
 	c = api.Change{Collection: in.Name, Item: item, User: user}

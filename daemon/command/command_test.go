@@ -61,6 +61,9 @@ func drawRecord(t *rapid.T) command.Record {
 		return command.EventTrim{HubTrim: entity.HubTrim{History: rapid.Uint64().Draw(t, "history"), Settled: rapid.Uint64().Draw(t, "settled")}}
 	case uint8(command.RecordEventForget):
 		return command.EventForget{HubForget: entity.HubForget{Cluster: text("cluster"), If: drawCondition(t), Tombstone: rapid.Bool().Draw(t, "tombstone")}}
+	case uint8(command.RecordInteraction):
+		salt := entity.MakeSalt(raw("salt"))
+		return command.Interaction{Collection: collection, Item: text("item"), Salt: salt, User: salt.User(text("user")), At: rapid.Int64().Draw(t, "at")}
 	case uint8(command.RecordTotals):
 		totals := command.Totals{Collection: collection, Item: text("item")}
 		for range rapid.IntRange(0, 3).Draw(t, "types") {

@@ -272,6 +272,8 @@ func (r *Records) Record() Record {
 		return r.d.eventForget()
 	case RecordTotals:
 		return r.d.totals()
+	case RecordInteraction:
+		return r.d.interaction()
 	default:
 		return r.Collection()
 	}
@@ -299,6 +301,9 @@ func (r Records) Subject() (collection, item string) {
 	case RecordTotals:
 		t := r.Totals()
 		return t.Collection, t.Item
+	case RecordInteraction:
+		i := r.Interaction()
+		return i.Collection, i.Item
 	case RecordDeleteUser:
 		return r.DeleteUser().Collection, ""
 	}
@@ -346,6 +351,8 @@ func Inspect(write []byte) Facts {
 	for n := 0; r.Next(); n++ {
 		f.Keyed = f.Keyed || r.key != nil
 		switch r.kind {
+		case RecordInteraction:
+			f.Needs |= ident.CapCopies
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordCollection:
@@ -449,6 +456,8 @@ func (d *decoder) skip(kind RecordKind) {
 		d.eventForget()
 	case RecordTotals:
 		d.totals()
+	case RecordInteraction:
+		d.interaction()
 	default:
 		d.Fail(&UnknownKindError{What: "record kind", Number: uint64(kind)})
 	}

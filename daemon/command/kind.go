@@ -43,6 +43,8 @@ const (
 	RecordEventForget RecordKind = 13
 	RecordSharded     RecordKind = 14 // a RecordCollection that makes a sharded collection
 	RecordTotals      RecordKind = 16 // the totals of an item, from a copy
+
+	RecordInteraction RecordKind = 17 // of a user with an item, from a copy
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -87,6 +89,7 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordEventForget), "event_forget", ident.CapEvents},
 		{ScopeRecord, uint8(RecordSharded), "sharded", ident.CapShards},
 		{ScopeRecord, uint8(RecordTotals), "totals", ident.CapBase},
+		{ScopeRecord, uint8(RecordInteraction), "interaction", ident.CapCopies},
 	}
 }
 

@@ -18,8 +18,8 @@ type Write struct {
 	Records []Record
 }
 
-// Record is a Signal, an Item, an Embedding, a HardNeg, a Delete, a Collection, a Totals, or one of these as a Keyed; or an
-// Outbox, an OutboxForget or an Index, which only members send; or an Event, an EventTrim or an EventForget.
+// Record is a Signal, an Item, an Embedding, a HardNeg, a Delete, a Collection, a Totals, an Interaction, or one of these as
+// a Keyed; or an Outbox, an OutboxForget or an Index, which only members send; or an Event, an EventTrim or an EventForget.
 type Record interface {
 	append(b []byte) []byte
 }
@@ -141,6 +141,7 @@ type SignalTotal struct {
 //	forget    13 | condition | tombstone u8 | cluster |
 //	sharded   14 | as collection |
 //	totals    16 | collection | item | count uvarint | total … |
+//	interaction 17 | collection | item | salt 16 | user 16 | at svarint, Unix ms |
 //	total      | type | count uvarint | weight uvarint, milli | at svarint, Unix ms |
 //	type       | weight uvarint, milli | name |
 //	attribute  | type u8 | name |

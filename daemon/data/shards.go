@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -108,6 +109,8 @@ type ShardQuery struct {
 	Search *query.SearchRequest `json:"search,omitempty"`
 
 	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
+
+	Range *change.Range `json:"range,omitempty"` // of keys, for the snapshot of a change feed
 }
 
 // ShardTop asks for the first items of a shard, at most Limit after the first Skip.
@@ -133,12 +136,14 @@ type ShardPart struct {
 	Traits     *query.Traits       `json:"traits,omitempty"`
 	Found      *query.SearchResult `json:"found,omitempty"`
 	Overlap    *query.Overlap      `json:"overlap,omitempty"`
+	Page       *change.Page        `json:"page,omitempty"`
 }
 
 // answers reports whether p has what q asks for: an older binary may not know that.
 func (p *ShardPart) answers(q ShardQuery) bool {
 	return (q.Feed == nil || p.Feed != nil) && (q.Words == nil && q.Terms == nil || p.Statistics != nil) &&
-		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil)
+		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil) &&
+		(q.Range == nil || p.Page != nil)
 }
 
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
@@ -358,6 +363,9 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Feed = new(query.Ranking)
 		*out.Feed, err = query.FeedOf(view, c, r)
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
+	case q.Range != nil:
+		out.Page = new(change.Page)
+		*out.Page, err = change.ReadPage(view, *q.Range, top.Limit, room/4) // JSON is larger
 	case q.Overlap != nil:
 		out.Overlap = new(query.Overlap)
 		*out.Overlap, err = query.OverlapOf(view, c, *q.Overlap)

@@ -197,3 +197,14 @@ func InteractionsUser(key []byte) (u User) {
 func InteractionsBounds(c CollectionID, from, to uint32) (lower, upper []byte) {
 	return AppendInteractionsKey(nil, c, from, User{}), AppendInteractionsKey(nil, c, to, User{})
 }
+
+// InteractionsKeyBytes is the length of a key of AppendInteractionsKey.
+const InteractionsKeyBytes = 1 + 4 + 4 + len(User{})
+
+// ParseInteractionsKey returns the collection and the generation in a key of AppendInteractionsKey; false for any other key.
+func ParseInteractionsKey(key []byte) (c CollectionID, generation uint32, ok bool) {
+	if len(key) != InteractionsKeyBytes || key[0] != tableInteractions {
+		return 0, 0, false
+	}
+	return CollectionID(binary.BigEndian.Uint32(key[1:])), binary.BigEndian.Uint32(key[1+4:]), true
+}

@@ -185,6 +185,14 @@ func DataBounds() (lower, upper []byte) {
 	return []byte{tableCollection}, []byte{tableHardNeg + 1}
 }
 
+// DataInteractions are the interactions of users. Their keys come after DataBounds, and ParseDataKey does not know them.
+const DataInteractions DataKind = tableInteractions
+
+// Bounds returns the half-open range of a collection's keys of this kind, which is not DataCollection. Neither bound is a key.
+func (k DataKind) Bounds(c CollectionID) (lower, upper []byte) {
+	return binary.BigEndian.AppendUint32([]byte{byte(k)}, uint32(c)), after(byte(k), c)
+}
+
 // ParseDataKey returns the parts of a key: the collection, except for DataCollection, whose name is in the key, the item,
 // and the user of a hard negative. Other keys are DataOther.
 func ParseDataKey(key []byte) (kind DataKind, c CollectionID, item, user string) {

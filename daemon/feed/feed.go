@@ -58,6 +58,8 @@ type Source struct {
 	AdvanceInterval time.Duration
 	Logger          *slog.Logger // nil: nothing is logged
 
+	Snapshots Snapshots
+
 	streams    streams
 	recent     recent // for readers at the end of the log
 	past       recent // for those that catch up, so that the others never wait for its lock
@@ -89,6 +91,7 @@ type Reader struct {
 	until    change.Position // Read does not go beyond; zero: the end of the log
 	resolved change.Position // the last one that Resolved returned
 	events   uint64          // returned since then
+	needs    span            // of the log, after a snapshot
 
 	mode string          // in force
 	held change.Position // a schema change, after which nothing is returned before the checkpoint has passed it
@@ -364,6 +367,7 @@ func (r *Reader) ends(p change.Position) bool {
 func (r *Reader) Resolved() *change.Line {
 	c := change.MakeLine(api.Change{Kind: api.KindResolved, After: r.resolved.String(), Events: new(r.events)}, r.at)
 	r.resolved, r.events = r.at, 0
+	r.keepLog()
 	return c
 }
 

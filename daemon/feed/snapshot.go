@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
@@ -14,13 +16,68 @@ import (
 // snapshotRows is about how many rows of a snapshot one Read returns.
 const snapshotRows = 1000
 
+// Snapshots is what snapshots need beside the replica.
+type Snapshots struct {
+	// KeepLog asks the member to keep its log from an index on for some minutes, as far as it keeps any for feeds. nil: it is not asked.
+	KeepLog func(index uint64)
+	// Shards returns a page of a range of keys from every shard, each as of the index least or later, and with about limit pairs
+	// together. It returns within a deadline of its own. It is required if there are sharded collections.
+	Shards func(collection string, keys change.Range, least uint64, limit int) ([]change.Page, error)
+}
+
+// span is the log entries from first to last.
+type span struct{ first, last uint64 }
+
+// keepLog keeps the log that a snapshot needs until the reader has the changes that came while the rows were read.
+func (r *Reader) keepLog() {
+	if keep := r.source.Snapshots.KeepLog; keep != nil && r.needs.first != 0 && (r.InSnapshot() || r.at.Index < r.needs.last) {
+		keep(r.needs.first)
+	}
+}
+
+// section is a range of keys whose rows are all in the replica, or all in shards.
+type section struct {
+	change.Range
+	of entity.Collection // zero: the schemas
+}
+
+// sections returns the parts of a snapshot that the filters may select, in the order of their keys. Consumers rely on that order.
+func sections(collections map[entity.CollectionID]entity.Collection, filters []change.Filter) []section {
+	lower, upper := entity.CollectionBounds()
+	all := []section{{Range: change.Range{Lower: lower, Upper: upper}}}
+	ids := slices.Sorted(maps.Keys(collections))
+	for _, kind := range []struct {
+		data entity.DataKind
+		line string
+	}{
+		{entity.DataItem, api.KindItem}, {entity.DataRow, api.KindTotals}, {entity.DataEmbedding, api.KindEmbedding},
+		{entity.DataHardNeg, api.KindHardNeg}, {entity.DataInteractions, api.KindInteraction},
+	} {
+		for _, id := range ids {
+			if c := collections[id]; change.MayMatch(kind.line, c.Name, filters...) {
+				lower, upper := kind.data.Bounds(id)
+				all = append(all, section{change.Range{Lower: lower, Upper: upper}, c})
+			}
+		}
+	}
+	return all
+}
+
 // readSnapshot returns the next rows of a snapshot. Each call reads another view, so that none stays open while a client
-// reads. What changes meanwhile has an index above the one at which the snapshot began, and follows in the log.
+// reads. What changes meanwhile has an index above the one at which the snapshot began, and follows in the log. After an error,
+// the position is as before.
 func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (rows []*change.Line, err error) {
 	if limit <= 0 || limit > snapshotRows {
 		limit = snapshotRows
 	}
 	asOf := log.end.Index
+	r.needs = span{r.at.Next(), asOf}
+	r.keepLog()
+	defer func(before change.Position) {
+		if err != nil {
+			r.at = before
+		}
+	}(r.at)
 	if r.at.Row == change.BeginSnapshot {
 		r.at.Row += "\x00" // still before every row
 		rows = append(rows, change.MakeLine(api.Change{Kind: api.KindSnapshot, Phase: "begin", AsOf: asOf}, r.at))
@@ -29,38 +86,49 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range collections {
-		if c.Sharded && !slices.ContainsFunc(filters, func(f change.Filter) bool {
-			return len(f.Collections) > 0 && !slices.Contains(f.Collections, c.Name)
-		}) {
-			return nil, api.NewProblem(api.CodeSharded, fmt.Sprintf(
-				"collection %q is sharded, and a change feed cannot begin with its data: select replicated collections, or begin at a position", c.Name))
-		}
-	}
-	if rows, err = r.changedSchemas(log, rows, filters); err != nil {
+	salt, _, err := apply.Salt(log.view)
+	if err != nil {
 		return nil, err
 	}
-	_, upper := entity.DataBounds()
-	it := log.view.Iter(append([]byte(r.at.Row), 0), upper) // right after the last row
-	defer func() { err = errors.Join(err, it.Close()) }()
-	at, bytes := r.at, 0
-	for ok := it.First(); ok; ok = it.Next() {
-		if len(rows) >= limit || bytes >= scanBytes {
-			r.at = at
+	changed, err := r.changedSchemas(log, nil, filters)
+	if err != nil {
+		return nil, err
+	}
+	limit += len(changed) // otherwise small pages would never get past them
+	rows = append(rows, changed...)
+	room := scanBytes
+	for _, s := range sections(collections, filters) {
+		keys, ok := s.After(r.at.Row)
+		if !ok {
+			continue
+		}
+		if len(rows) >= limit || room <= 0 {
 			return rows, nil
 		}
-		at.Row, bytes = string(it.Key()), bytes+len(it.Value())
-		row, visible, err := change.Row(it.Key(), append([]byte(nil), it.Value()...), collections)
+		var page change.Page
+		if s.of.Sharded {
+			page, err = r.readShards(log, s.of, keys, limit-len(rows))
+		} else {
+			page, err = change.ReadPage(log.view, keys, limit-len(rows), room)
+		}
 		if err != nil {
-			return nil, fmt.Errorf("read the data at key %x: %w", it.Key(), err)
+			return nil, err
 		}
-		if visible && change.Matches(&row, filters...) {
-			row.AsOf = asOf
-			rows = append(rows, change.MakeLine(row, at))
+		for _, pair := range page.Pairs {
+			if len(rows) >= limit {
+				return rows, nil
+			}
+			room -= pair.Bytes()
+			if rows, r.at, err = pair.AppendRows(rows, r.at, collections, salt, filters...); err != nil {
+				return nil, fmt.Errorf("read the data at key %x: %w", pair.Key, err)
+			}
 		}
-	}
-	if err := it.Error(); err != nil {
-		return nil, err
+		if page.More {
+			return rows, nil
+		}
+		if r.at.Row = string(s.Upper); s.of.Sharded {
+			return rows, nil // the shards may have been ahead of the view, and as_of never decreases
+		}
 	}
 	r.at.Row = "" // the log follows
 	return append(rows, change.MakeLine(api.Change{Kind: api.KindSnapshot, Phase: "end", AsOf: asOf}, r.at)), nil

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -62,20 +63,25 @@ type subscriptions struct {
 }
 
 func (s *subscription) key() key {
+	collection := s.collection
+	if strings.Contains(collection, ",") {
+		collection = "" // a list is found like all collections
+	}
 	switch {
 	case s.item != "":
-		return key{byItem, s.collection, s.item}
+		return key{byItem, collection, s.item}
 	case s.user != "":
-		return key{byUser, s.collection, s.user}
+		return key{byUser, collection, s.user}
 	case s.prefix != "":
-		return key{byPrefix, s.collection, s.prefix}
+		return key{byPrefix, collection, s.prefix}
 	}
-	return key{byCollection, s.collection, ""}
+	return key{byCollection, collection, ""}
 }
 
 func (s *subscription) selects(c *api.Change) bool {
-	return (s.collection == "" || s.collection == c.Collection) && (s.item == "" || s.item == c.Item) &&
-		strings.HasPrefix(c.Item, s.prefix) && (s.user == "" || s.user == c.User)
+	everyItem := c.Kind == api.KindDeleteUser
+	return (s.collection == "" || s.collection == c.Collection || slices.Contains(change.Collections(s.collection), c.Collection)) &&
+		(everyItem || (s.item == "" || s.item == c.Item) && strings.HasPrefix(c.Item, s.prefix)) && (s.user == "" || s.user == c.User)
 }
 
 // at returns the position of s.
@@ -149,6 +155,14 @@ func (s *subscriptions) remove(name string) bool {
 // the line has.
 func (s *subscriptions) each(line *change.Line, in phase, do func(*subscription)) {
 	c := &line.Change
+	if c.Kind == api.KindDeleteUser && s.used[byItem]+s.used[byPrefix] > 0 { // it concerns every item, so no key finds them
+		s.in(in, func(sub *subscription) {
+			if sub.selects(c) && line.Position.Compare(sub.at(line.Position.History)) > 0 {
+				do(sub)
+			}
+		})
+		return
+	}
 	visit := func(k key) {
 		i, ok := s.first[k]
 		for ok && i != none {

@@ -22,7 +22,7 @@ import (
 )
 
 // feedParams select what a client receives of a change feed.
-var feedParams = []string{"after", "limit", "follow", "mode", "collection", "kind", "item", "prefix", "user", "part", "data"}
+var feedParams = []string{"after", "limit", "follow", "mode", "collection", "kind", "item", "prefix", "user", "part", "data", "include"}
 
 // changeFeeds serves /feeds.
 type changeFeeds struct {
@@ -245,8 +245,16 @@ func feedQuery(r *request) (q feed.Query, err error) {
 		}
 	}
 	if c, given := r.params["collection"]; given {
-		q.Collections = []string{c}
+		if strings.Trim(c, ",") == "" {
+			return q, api.BadField("collection", "names no collection; expected a name, or several with commas")
+		}
+		q.Collections = change.Collections(c)
 	}
+	include, err := r.params.choice("include", api.IncludeInteractions)
+	if err != nil {
+		return q, err
+	}
+	q.Interactions = include != ""
 	q.Item, q.Prefix, q.User = r.params["item"], r.params["prefix"], r.params["user"]
 	if q.Part, err = change.ParsePart(r.params["part"]); err != nil {
 		return q, api.BadField("part", "%v", err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/record"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -153,6 +154,8 @@ type stream struct {
 	ack     string
 	copies  bool  // the lines are those of a change feed
 	put     begin // parts into the log
+
+	activated bool // the log takes copied interactions
 
 	in    *bufio.Reader
 	d     record.Decoder
@@ -325,6 +328,12 @@ func (st *stream) begin(ctx context.Context, p *part) {
 	}
 	w := proxy.Write{Data: p.out.Bytes(), Ack: st.ack}
 	p.begun = time.Now()
+	if st.copies && !st.activated && command.Inspect(w.Data).Needs.Has(ident.CapCopies) {
+		if p.err = st.s.activate(ctx, ident.CapCopies); p.err != nil {
+			return
+		}
+		st.activated = true
+	}
 	for {
 		if p.wait, p.err = st.put(ctx, w); p.err == nil {
 			return

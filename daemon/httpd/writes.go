@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/record"
@@ -24,6 +25,7 @@ type writes struct {
 	idle     time.Duration   // how long a stream of records may be silent
 	draining context.Context // ends when the server begins to stop
 	metrics  *metrics
+	activate func(context.Context, ident.Capabilities) error
 }
 
 // written is a write that is in the log, wherever it was put there.

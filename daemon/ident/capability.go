@@ -40,8 +40,11 @@ const CapErasure Capabilities = 1 << 7
 // from the first reset on.
 const CapReset Capabilities = 1 << 8
 
+// CapCopies is the record of an interaction that was copied from another cluster. The log has it from the first such record on.
+const CapCopies Capabilities = 1 << 10
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapCopies
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -74,6 +77,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "erasure")
 		case b == CapReset:
 			names = append(names, "reset")
+		case b == CapCopies:
+			names = append(names, "copies")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}

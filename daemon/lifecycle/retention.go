@@ -114,8 +114,10 @@ func (s *supplier) feedsNeed(o *Opening) uint64 {
 	if err != nil {
 		s.opts.Logger.Error("the checkpoints of change feeds were not read", slog.Any("err", err))
 	}
-	if followed := o.Stager.Followed(); followed > 0 && (!needed || followed < index) {
-		index, needed = followed, true
+	for _, wish := range []uint64{o.Stager.Followed(), o.Stager.Wanted()} {
+		if wish > 0 && (!needed || wish < index) {
+			index, needed = wish, true
+		}
 	}
 	if !needed {
 		return 0

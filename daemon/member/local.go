@@ -242,6 +242,13 @@ func (l *Local) LogKeepFrom(bytes int64) uint64 {
 	return 0
 }
 
+// KeepLogForFeed asks for the log from index on to be kept for the snapshot of a change feed, see snapshot.Stager.Want.
+func (l *Local) KeepLogForFeed(index uint64) {
+	if o := l.sound(); o != nil {
+		o.Stager.Want(index)
+	}
+}
+
 // KeepLog asks for the log from index on to be kept for a backup, see snapshot.Stager.Follow.
 func (l *Local) KeepLog(index uint64) {
 	if o := l.sound(); o != nil {

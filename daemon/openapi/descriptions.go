@@ -152,6 +152,7 @@ func parameters() map[string]object {
 		"cursor":      text("the next_cursor of the page before"),
 		"by":          text("count the clusters also by the value of this label"),
 		"match":       text("only clusters that match all terms, separated by commas: label=value, or a pattern of names like carts-*"),
+		"include":     text("interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds"),
 		"prefix":      text("only changes of items whose ids begin with this"),
 		"lines":       choice("feed: the lines are those of a change feed, to copy a cluster", "feed"),
 		"part":        text("only changes of one part of the ids of items, like 2/4"),

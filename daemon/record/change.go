@@ -63,8 +63,13 @@ func (d *Decoder) Change(line []byte) (err error) {
 		if !d.copied.row(of, asOf) {
 			return nil
 		}
-	} else if skip, err := d.copied.skips(of, index); skip || err != nil {
+	} else if skip, err := d.copied.skips(of, index); err != nil {
 		return err
+	} else if skip {
+		return d.interactAgain(of)
+	}
+	if kind == api.KindInteraction {
+		return d.interaction(d.found)
 	}
 	return d.change(kind, d.found, len(line))
 }
@@ -297,6 +302,7 @@ type copied struct {
 	// deleted has the items that were deleted after the state that their row shows. What the snapshot contains of them
 	// is gone from the copy, so that every later change counts.
 	deleted map[place]bool
+	salt    entity.Salt // of the interactions in the snapshot; zero: it has none
 }
 
 // view says which state the rows show, from an item on.
@@ -346,7 +352,7 @@ func (c *copied) skips(p place, index uint64) (bool, error) {
 		return false, nil
 	}
 	switch p.kind {
-	case api.KindHardNeg, api.KindDeleteUser: // whose order in the log decides
+	case api.KindHardNeg, api.KindDeleteUser, api.KindInteraction: // whose order in the log decides
 		return false, nil
 	case api.KindSignal:
 		return index <= c.shown(api.KindTotals, p), nil

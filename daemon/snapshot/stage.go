@@ -97,7 +97,8 @@ type Stager struct {
 		sums      map[string]File // of the tables of the newest artifact, by name; read-only
 		current   *artifact       // offered to further consumers; nil: none
 		pins      pins
-		followed  pin // see Follow
+		followed  pin                  // see Follow
+		wanted    map[uint64]time.Time // when snapshots of change feeds last needed the log from an entry on
 	}
 }
 

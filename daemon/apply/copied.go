@@ -1,0 +1,64 @@
+package apply
+
+import (
+	"cmp"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// interaction stores an interaction that was copied from another cluster.
+func (w *writer) interaction(i command.Interaction) (done, error) {
+	c, refused := w.collection(i.Collection)
+	if refused != nil {
+		return done{refused: refused}, nil
+	}
+	if err := entity.CheckID(i.Item); err != nil {
+		return refuse(command.CodeBadRequest, "item: %v", err), nil
+	}
+	switch salt := &w.m.interactions.salt; {
+	case i.Salt == entity.Salt{}:
+		return refuse(command.CodeBadRequest, "salt: is zero"), nil
+	case c.NoInteractions:
+		return done{void: true}, nil
+	case *salt == entity.Salt{}:
+		*salt, w.salted = i.Salt, true
+	case *salt != i.Salt:
+		return refuse(command.CodeBadRequest, "salt: this cluster hashes its users with another one; copy interactions into a cluster that has had no signal with a user"), nil
+	}
+	if !c.InUse {
+		c.InUse = true
+		w.changed(c)
+	}
+	if !c.Sharded {
+		return w.storeInteraction(c, i)
+	}
+	if c.InteractionsFrom == 0 {
+		c.InteractionsFrom, c.Salt = w.id.Index, i.Salt
+		w.changed(c)
+	}
+	return done{}, nil
+}
+
+// storeInteraction is interaction for an accepted record. The generations advance only as far as those of the other cluster had,
+// so that a copy of a quiet collection does not forget what its source still knows.
+func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (done, error) {
+	r, err := w.row(c.ID, i.Item)
+	if err != nil || r.row.Number == 0 {
+		return done{void: true}, err
+	}
+	now := w.stamp.Millis()
+	generation := entity.GenerationOf(min(cmp.Or(i.At, now), now), c.HalfLife)
+	g, ok := w.m.interactions.generations[c.ID]
+	switch {
+	case !ok:
+		w.m.interactions.generations[c.ID] = &generations{Generations: entity.Generations{Current: generation}}
+	case generation > g.Current:
+		w.advance(c.ID, g, generation)
+	case g.Current > entity.GenerationOf(now, c.HalfLife): // deleteInteractions has skipped generations
+		generation = g.Current
+	case generation+1 < g.Current:
+		return done{void: true}, nil // it has expired here
+	}
+	return done{}, w.remind(c, userKey{c.ID, generation, i.User}, r)
+}

@@ -1,0 +1,91 @@
+package change
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// The record of a user becomes one row for each item, so that lines stay short and each belongs to one shard. The Position.Row of
+// these rows is the key of the record and a counter; that of the last one is the key and afterUser. The record may have another
+// order when a consumer resumes within it, so it is sent again from its beginning, which does no harm. The counter goes on.
+const (
+	counterBytes = 4
+	afterUser    = "\xff"
+)
+
+// withinUser returns the parts of a Position.Row within the record of a user; false for any other.
+func withinUser(row string) (key []byte, counter uint32, ok bool) {
+	if len(row) != entity.InteractionsKeyBytes+counterBytes {
+		return nil, 0, false
+	}
+	key = []byte(row[:entity.InteractionsKeyBytes])
+	_, _, ok = entity.ParseInteractionsKey(key)
+	return key, binary.BigEndian.Uint32([]byte(row[len(key):])), ok
+}
+
+func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection, generation uint32, salt entity.Salt, filters []Filter) ([]*Line, Position) {
+	var counter uint32
+	if key, n, ok := withinUser(at.Row); ok && slices.Equal(key, p.Key) {
+		counter = n
+	}
+	began := int64(generation) * entity.GenerationHalfLives * c.HalfLife.Milliseconds()
+	row := interaction(c.Name, "", salt, entity.InteractionsUser(p.Key), began)
+	row.AsOf = p.AsOf
+	end := at
+	end.Row = string(p.Key) + afterUser
+	for i, item := range p.Items {
+		if row.Item = item; !Matches(&row, filters...) {
+			continue
+		}
+		counter++
+		if at.Row = string(binary.BigEndian.AppendUint32(slices.Clip(p.Key), counter)); i == len(p.Items)-1 {
+			at = end
+		}
+		rows = append(rows, MakeLine(row, at))
+	}
+	return rows, end
+}
+
+// interaction returns a line of that kind; at is in Unix milliseconds.
+func interaction(collection, item string, salt entity.Salt, user entity.User, at int64) api.Change {
+	return api.Change{
+		At: new(time.UnixMilli(at).UTC()), Kind: api.KindInteraction, Collection: collection, Item: item,
+		UserHash: hex.EncodeToString(user[:]), Salt: hex.EncodeToString(salt[:]),
+	}
+}
+
+// hashes reports whether c is an interaction of the user with this id.
+func hashes(c *api.Change, user string) bool {
+	salt, err := hex.DecodeString(c.Salt)
+	if err != nil || len(salt) != len(entity.Salt{}) {
+		return false
+	}
+	hash := entity.Salt(salt).User(user)
+	return hex.EncodeToString(hash[:]) == c.UserHash
+}
+
+// itemsIn returns the ids of the items in a record of interactions that still exist, oldest first.
+func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []string, err error) {
+	numbers, err := entity.AppendInteractions(nil, record, entity.MaxInteractions)
+	if err != nil {
+		return nil, err
+	}
+	var key []byte
+	for _, n := range slices.Backward(numbers) {
+		key = entity.AppendNumberKey(key[:0], c, n)
+		id, ok, err := view.Get(key)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			ids = append(ids, string(id))
+		}
+	}
+	return ids, nil
+}

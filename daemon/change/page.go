@@ -1,0 +1,89 @@
+package change
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// Range is a half-open range of keys. Members exchange it, Page and Pair as JSON, so the names of their fields never change.
+type Range struct {
+	Lower []byte `json:"lower"`
+	Upper []byte `json:"upper"`
+}
+
+// Page is the first pairs of a Range, ascending by key.
+type Page struct {
+	Pairs []Pair `json:"pairs"`
+	More  bool   `json:"more,omitempty"` // the range has others
+}
+
+// Pair is a pair of the replicated state or of a shard, from which rows of a snapshot are made.
+type Pair struct {
+	Key   []byte `json:"key"`
+	Value []byte `json:"value,omitempty"`
+	// Items stands for the Value of a user's interactions, whose numbers mean nothing elsewhere: the ids, oldest first.
+	Items []string `json:"items,omitempty"`
+	AsOf  uint64   `json:"as_of"` // the log index that the pair reflects
+}
+
+// Bytes returns about the size of p.
+func (p Pair) Bytes() int {
+	n := len(p.Key) + len(p.Value)
+	for _, id := range p.Items {
+		n += len(id) + 3
+	}
+	return n
+}
+
+// After returns the part of r that a snapshot has not sent at a Position.Row; false if there is none.
+func (r Range) After(row string) (Range, bool) {
+	next := append([]byte(row), 0)
+	if key, _, ok := withinUser(row); ok {
+		next = key
+	}
+	if bytes.Compare(next, r.Lower) > 0 {
+		r.Lower = next
+	}
+	return r, bytes.Compare(r.Lower, r.Upper) < 0
+}
+
+// ReadPage returns the first pairs in a range: at most limit, and no more once they have room bytes, but at least one.
+func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err error) {
+	asOf := view.Position().Applied.Index
+	it := view.Iter(keys.Lower, keys.Upper)
+	defer func() { err = errors.Join(err, it.Close()) }()
+	for ok := it.First(); ok; ok = it.Next() {
+		if n := len(page.Pairs); n > 0 && (n >= limit || room <= 0) {
+			page.More = true
+			break
+		}
+		p := Pair{Key: bytes.Clone(it.Key()), AsOf: asOf}
+		if c, _, ok := entity.ParseInteractionsKey(p.Key); !ok {
+			p.Value = bytes.Clone(it.Value())
+		} else if p.Items, err = itemsIn(view, c, it.Value()); err != nil {
+			return Page{}, fmt.Errorf("read the interactions at key %x: %w", p.Key, err)
+		}
+		page.Pairs, room = append(page.Pairs, p), room-p.Bytes()
+	}
+	return page, it.Error()
+}
+
+// AppendRows appends the rows of p that match all filters, and returns the position after them. at is the position before.
+// collections has the schemas by id, and salt is that of the cluster.
+func (p Pair) AppendRows(rows []*Line, at Position, collections map[entity.CollectionID]entity.Collection, salt entity.Salt, filters ...Filter) ([]*Line, Position, error) {
+	if c, generation, ok := entity.ParseInteractionsKey(p.Key); ok {
+		rows, at = p.appendInteractions(rows, at, collections[c], generation, salt, filters)
+		return rows, at, nil
+	}
+	at.Row = string(p.Key)
+	row, visible, err := Row(p.Key, p.Value, collections)
+	if visible && Matches(&row, filters...) {
+		row.AsOf = p.AsOf
+		rows = append(rows, MakeLine(row, at))
+	}
+	return rows, at, err
+}

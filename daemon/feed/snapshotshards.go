@@ -1,0 +1,148 @@
+package feed
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// readShards returns the first pairs in a range of a sharded collection, as if they came from one store.
+//
+// Consumers rely on as_of never decreasing, and take that of a row for the keys after it that have no row. But each shard is
+// read at an index of its own, at or after the end of the log. So a pair that has not changed since the end of the log gets that
+// index, and the page ends with the first pair that has: the next page is read after its index.
+func (r *Reader) readShards(l log, c entity.Collection, keys change.Range, limit int) (change.Page, error) {
+	pages, err := r.source.Snapshots.Shards(c.Name, keys, l.end.Index, limit)
+	if err != nil {
+		return change.Page{}, err
+	}
+	page, newest := merge(pages), l.end.Index
+	for _, p := range page.Pairs {
+		newest = max(newest, p.AsOf)
+	}
+	if newest == l.end.Index {
+		return joinUsers(page), nil
+	}
+	changed, err := r.changedSince(l, c.Name, newest)
+	if err != nil || changed.schema { // the rows may need a schema that was not sent yet
+		return change.Page{More: true}, err
+	}
+	return joinUsers(changed.cut(page, l.end.Index)), nil
+}
+
+// merge returns the pairs of all pages, up to the last key that all of them are complete for.
+func merge(pages []change.Page) (all change.Page) {
+	var last []byte
+	for _, p := range pages {
+		all.Pairs = append(all.Pairs, p.Pairs...)
+		if n := len(p.Pairs); p.More && (!all.More || bytes.Compare(p.Pairs[n-1].Key, last) < 0) {
+			all.More, last = true, p.Pairs[n-1].Key
+		}
+	}
+	all.Pairs = slices.DeleteFunc(all.Pairs, func(p change.Pair) bool { return all.More && bytes.Compare(p.Key, last) > 0 })
+	slices.SortStableFunc(all.Pairs, func(a, b change.Pair) int { return bytes.Compare(a.Key, b.Key) })
+	return all
+}
+
+// joinUsers makes one pair of the records that several shards have of a user. It has the lowest of their indexes: an
+// interaction can be applied twice.
+func joinUsers(page change.Page) change.Page {
+	joined := page.Pairs[:0]
+	for _, p := range page.Pairs {
+		if n := len(joined); n > 0 && bytes.Equal(joined[n-1].Key, p.Key) {
+			joined[n-1].Items, joined[n-1].AsOf = append(joined[n-1].Items, p.Items...), min(joined[n-1].AsOf, p.AsOf)
+			continue
+		}
+		joined = append(joined, p)
+	}
+	page.Pairs = joined
+	return page
+}
+
+// touched is what some entries of the log have changed in a collection.
+type touched struct {
+	items  map[string]bool
+	users  map[string]bool // by id, and by hash in hex
+	schema bool
+}
+
+// cut gives the index asOf to the pairs before the first one that was touched, and ends the page with that one.
+func (t touched) cut(page change.Page, asOf uint64) change.Page {
+	for i, p := range page.Pairs {
+		_, _, item, user := entity.ParseDataKey(p.Key)
+		if _, _, ok := entity.ParseInteractionsKey(p.Key); ok {
+			hash := entity.InteractionsUser(p.Key)
+			user = hex.EncodeToString(hash[:])
+		}
+		if t.items[item] || t.users[user] {
+			page.Pairs = slices.DeleteFunc(page.Pairs, func(o change.Pair) bool { return bytes.Compare(o.Key, p.Key) > 0 })
+			page.More = true
+			break
+		}
+		page.Pairs[i].AsOf = asOf
+	}
+	return page
+}
+
+// changedSince returns what has changed in a collection after the end of l, up to an index at least.
+func (r *Reader) changedSince(l log, collection string, upto uint64) (touched, error) {
+	t := touched{items: map[string]bool{}, users: map[string]bool{}}
+	ctx, cancel := context.WithTimeout(context.Background(), aheadWait)
+	defer cancel()
+	_ = l.replica.WaitApplied(ctx, upto) // whatever ends it, look says what is there now
+	now, err := r.source.look()
+	if err != nil {
+		return t, err
+	}
+	defer now.view.Close()
+	if err := now.covers(l.end); err != nil {
+		return t, err
+	}
+	if now.end.Index < upto {
+		return t, &AheadError{After: change.Position{History: l.end.History, Index: upto, Record: change.Whole}, Applied: now.end.Index, Waited: aheadWait}
+	}
+	salt, _, err := apply.Salt(now.view)
+	if err != nil {
+		return t, err
+	}
+	now.end.Index = upto
+	for next := l.end.Next(); next <= upto; {
+		run, err := now.read(next, change.Filter{Collections: []string{collection}, Interactions: true})
+		if errors.Is(err, raft.ErrCompacted) {
+			return t, &CompactedError{After: r.at, Oldest: l.end}
+		}
+		if err != nil {
+			return t, err
+		}
+		for _, e := range run {
+			for _, line := range e.lines {
+				t.add(&line.Change, salt)
+			}
+			next = e.index + 1
+		}
+	}
+	return t, nil
+}
+
+func (t *touched) add(c *api.Change, salt entity.Salt) {
+	t.schema = t.schema || c.Kind == api.KindSchema
+	if c.Item != "" {
+		t.items[c.Item] = true
+	}
+	if c.UserHash != "" {
+		t.users[c.UserHash] = true
+	}
+	if c.User != "" {
+		hash := salt.User(c.User)
+		t.users[c.User], t.users[hex.EncodeToString(hash[:])] = true, true
+	}
+}

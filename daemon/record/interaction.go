@@ -1,0 +1,73 @@
+package record
+
+import (
+	"encoding/hex"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// interaction adds the record of a line of that kind.
+func (d *Decoder) interaction(fields []field) (err error) {
+	var i command.Interaction
+	var others []field
+	for _, f := range fields {
+		switch f.name {
+		case "at":
+			i.At, err = d.time(f)
+			i.At = command.ObservedAt(i.At)
+		case "salt":
+			i.Salt, err = d.hash(f)
+		case "user_hash":
+			i.User, err = d.hash(f)
+		default:
+			others = append(others, f)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	of, err := d.only(others, "collection", "item")
+	switch {
+	case err != nil:
+		return err
+	case i.Salt == entity.Salt{}:
+		return d.missing("salt")
+	case i.User == entity.User{}:
+		return d.missing("user_hash")
+	}
+	i.Collection, i.Item, d.copied.salt = of.collection, of.item, i.Salt
+	d.Out.Add(i)
+	return nil
+}
+
+// hash reads 32 hex digits.
+func (d *Decoder) hash(f field) ([16]byte, error) {
+	text, err := d.id(f)
+	if err != nil {
+		return [16]byte{}, err
+	}
+	b, err := hex.DecodeString(text)
+	if err != nil || len(b) != 16 {
+		return [16]byte{}, api.BadField(f.name, "%q is not 32 hex digits", api.Shortened(text))
+	}
+	return [16]byte(b), nil
+}
+
+// interactAgain handles a change that the snapshot contains. Of a signal, the interaction is repeated: the changes before it that
+// were not left out may have deleted the user, created the item, or made another item the newest one.
+func (d *Decoder) interactAgain(of place) error {
+	if of.kind != api.KindSignal || d.copied.salt == (entity.Salt{}) {
+		return nil
+	}
+	user, err := d.take("user")
+	if err != nil || user == "" {
+		return err
+	}
+	if err := api.CheckWritable("collection", of.collection); err != nil {
+		return err
+	}
+	d.Out.Add(command.Interaction{Collection: of.collection, Item: of.item, Salt: d.copied.salt, User: d.copied.salt.User(user)})
+	return nil
+}
