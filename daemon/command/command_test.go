@@ -502,6 +502,9 @@ func fixtures() map[string][]fixture {
 		"payloads-totals.txt": {
 			{"totals", writes(one(command.Totals{Item: "alien", Types: []command.SignalTotal{{Type: "view", Count: 300, Milli: 1 << 40, At: 1_760_000_000_000}}}))},
 		},
+		"payloads-copies.txt": {
+			{"interaction", writes(one(command.Interaction{Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, At: 1_760_000_000_000}))},
+		},
 		"payloads-shards.txt": {
 			{"placement", command.EncodePlacement([]byte{1, 2, 3})},
 			{"sharded", writes(one(command.Collection{Name: "films", Schema: schema, Sharded: true}))},

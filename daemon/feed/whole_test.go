@@ -40,7 +40,7 @@ func TestSnapshot_KeepsItsLog(t *testing.T) {
 		}
 	}
 	kept = nil
-	if r.page(t, feed.Query{Limit: 10}); kept != nil {
+	if r.page(t, feed.Query{After: position(1), Limit: 10}); kept != nil {
 		t.Errorf("without a snapshot the log was kept from %v", kept)
 	}
 }
@@ -53,7 +53,7 @@ func TestReader_ReportsDeletedUsers(t *testing.T) {
 	r.write(command.Write{Records: []command.Record{command.HardNeg{Item: "a", User: "ada", Hide: true}}})
 	r.write(command.Write{Records: []command.Record{command.DeleteUser{User: "ada"}}})
 	for kind, want := range map[string]bool{api.KindSignal: true, api.KindHardNeg: true, api.KindItem: false} {
-		changes := r.page(t, feed.Query{Limit: 10, Filter: change.Filter{Kinds: []string{kind}, Item: "a"}})
+		changes := r.page(t, feed.Query{After: position(1), Limit: 10, Filter: change.Filter{Kinds: []string{kind}, Item: "a"}})
 		if slices.ContainsFunc(changes, func(c api.Change) bool { return c.Kind == api.KindDeleteUser }) != want {
 			t.Errorf("kind=%s has %+v, want the deletion: %t", kind, changes, want)
 		}
