@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/testenv"
 )
 
 // changePage returns a page of the default feed: its changes, its text and its last line.
@@ -63,7 +62,6 @@ func (r *regions) tastes(collection string) (all []string) {
 // A snapshot in small pages from alternating members, with writes between them, and then the log, make a copy with the same
 // items, totals and personal feeds. Later signals and deletions of users have the same effect in both clusters.
 func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	source, other := startRegions(t, "us-east", "us-west", "ap-south"), startRegions(t, "eu-west")
 	collections := []string{"parts", "whole"}
