@@ -85,7 +85,7 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 		}
 	}
 	var lines string
-	for i := range 30 {
+	for i := range 31 { // nobody views the last one, which is deleted: a copy has no interactions with deleted items
 		lines += both(`"kind":"item","id":"f%d","title":"<%d>"`, i, i)
 	}
 	for n := range 60 {
@@ -110,7 +110,7 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 		if inSnapshot = strings.Contains(after, "@"); inSnapshot && n < 12 {
 			lines = view(n%12, n*7%30)
 			if n == 1 {
-				lines = both(`"kind":"delete_user","user":"u3"`) + view(3, 29) + both(`"kind":"delete","item":"f4"`)
+				lines = both(`"kind":"delete_user","user":"u3"`) + view(3, 29) + both(`"kind":"delete","item":"f30"`)
 			}
 			write(source, "", lines)
 		}
