@@ -356,12 +356,13 @@ func (d *Daemon) makeSurface() error {
 	}, d.registry)
 	d.makeFeedRounds(feeds, cluster)
 	feeds.Snapshots = feed.Snapshots{KeepLog: d.member.KeepLogForFeed, Shards: d.data.Shards.Pages}
+	feeds.AllFence = func() bool { return len(d.member.Roster().Lacking(1 << 9)) == 0 }
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}
 	h := httpd.Options{
 		Self: d.self, Cluster: cluster, Data: d.data, Ops: d.ops, Client: d.proxy,
-		Request: c.Forward.Request, Feeds: feeds, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
+		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	d.audit = journal.NewAudit(d.journal)
 	h.Audit, h.Activate = d.audit, d.member.Changes().Activate

@@ -32,6 +32,9 @@ type FeedQuery struct {
 
 	// Lost is called with the reason when a connection is lost, before Follow continues elsewhere. nil: it is not.
 	Lost func(error)
+	// Stranded is called with the last reason when every member has failed in turn, for example because none has a majority.
+	// Follow keeps trying, and calls it again only after it has had a batch. nil: it is not called.
+	Stranded func(error)
 }
 
 // Batch is the changes between two positions of a feed, in order. It may contain none.
@@ -87,6 +90,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 	stored := checkpoint{client: c, query: q, ownPosition: q.After != "" && !q.Checkpoint}
 	defer stored.finish(ctx)
 	pause, listed, configured := followAgain, time.Now(), c.endpoints
+	failures := 0 // since the last batch
 	for try := 0; ; try++ {
 		if try == len(endpoints) { // some may have joined or moved since
 			if now, err := c.members(ctx); err == nil {
@@ -98,6 +102,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		var failed error // of handle
 		start, at := time.Now(), endpoints[try]
 		err := c.followAt(ctx, at, q, stored.opened, func(b Batch) error {
+			failures = 0
 			if b.Rewound, b.Epoch = stored.rewound, stored.epoch; q.Checkpoint {
 				b.Failing = func(err error) error { return stored.failing(ctx, err) }
 			}
@@ -143,6 +148,9 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		}
 		if q.Lost != nil {
 			q.Lost(err)
+		}
+		if failures++; failures == len(endpoints)+1 && q.Stranded != nil { // the first failure may be that of a restart
+			q.Stranded(err)
 		}
 		if err := sleepFor(ctx, pause+rand.N(pause)); err != nil {
 			return err

@@ -120,12 +120,13 @@ func checkFeedName(name string) error {
 
 func newFeedsCreateCmd(f *ctl.Factory) *cobra.Command {
 	var req api.FeedRequest
+	var yes bool
 	cmd := &cobra.Command{
 		Use:   "create FEED",
 		Short: "Create a change feed, or replace its settings",
 		Long: `Create a change feed with a checkpoint of its own. It begins at the end of the log, or
 after the position of --after; --after snapshot sends all data first. If the feed exists,
-its settings are replaced, and its checkpoint remains.
+its settings are replaced, and its checkpoint remains, unless --after rewinds it.
 
 With --hold-on-schema, nothing is sent after a schema change until the checkpoint has passed
 it, so that the consumer can prepare for data of the new form. To divide the work among four
@@ -139,7 +140,11 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := confirmSkip(cmd.Context(), f, args[0], req.After, yes); err != nil {
+				return err
+			}
 			return changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+				warnOfCollections(ctx, f, c, req.Collections)
 				return c.PutFeed(ctx, args[0], req)
 			})
 		},
@@ -155,6 +160,7 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 	flags.BoolVar(&req.HoldOnSchema, "hold-on-schema", false, "wait for the checkpoint after each schema change")
 	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
 	flags.StringVar(&req.After, "after", "", "begin after this `position`")
+	flags.BoolVar(&yes, "yes", false, usageSkip)
 	return withPreview(f, cmd, previewFeed(f, &req, true, func(now api.Feed) string {
 		return "the settings of the feed " + now.Name + " would be replaced, and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
 	}))
@@ -194,33 +200,6 @@ func newFeedsPauseCmd(f *ctl.Factory, use, short string, paused bool) *cobra.Com
 			return "the feed " + now.Name + " would send no more changes; members would keep the log after " + checkpointOf(now)
 		}
 		return "the feed " + now.Name + " would send its changes again; its checkpoint is " + checkpointOf(now)
-	}))
-}
-
-func newFeedsRewindCmd(f *ctl.Factory) *cobra.Command {
-	var to api.FeedRequest
-	cmd := &cobra.Command{
-		Use:   "rewind FEED --after POSITION",
-		Short: "Move the checkpoint of a feed",
-		Long: `Move the checkpoint of a feed to a position, so that its consumer gets the changes after it
-again. Streams that are open continue where they are: restart the consumer.`,
-		Example:     "  tidalctl feeds rewind search --after 7f3a91c2-2390",
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(1),
-		PreRunE: func(*cobra.Command, []string) error {
-			if to.After == "" {
-				return badArgument("--after is missing: it is the new checkpoint", "tidalctl feeds rewind --help")
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.After = to.After })
-		},
-	}
-	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint, the id of a line")
-	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 30, Title: "Rewind {}", Args: "{} --after "})
-	return withPreview(f, cmd, previewFeed(f, &to, false, func(now api.Feed) string {
-		return "the checkpoint of the feed " + now.Name + " would move from " + checkpointOf(now) + " to " + to.After
 	}))
 }
 
@@ -265,7 +244,7 @@ func newFeedsFollowCmd(f *ctl.Factory) *cobra.Command {
 The id of each line is its position in the feed, which is the same on every member.
 --after continues after such a position; without it, the output begins at the checkpoint of
 the feed or, if it has none, with changes near the end of the log. The checkpoint does not
-move. If a member fails, the output continues from another member, without
+move. If a member fails or is cut off, the output continues from another member, without
 a gap and without a repetition. A line of the kind "resolved" means that the output is
 complete up to its id.`,
 		Example: `  tidalctl feeds follow default
@@ -312,6 +291,9 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 	out := json.NewEncoder(output.JSONLines(f.IO.Out))
 	out.SetEscapeHTML(false)
 	lost := false // once a member is lost, until another one responds
+	q.Stranded = func(err error) {
+		f.Report(ctl.Failed("no member can send the newest changes; still trying", err), ctl.ImpactRead)
+	}
 	q.Lost = func(err error) {
 		if !lost {
 			f.Report(ctl.Failed("a connection was lost; continuing on another member", err), ctl.ImpactRead)
@@ -319,7 +301,9 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 		lost = true
 	}
 	err = c.Follow(ctx, q, func(b client.Batch) error {
-		lost = false
+		if lost = false; b.Rewound {
+			f.Note("the feed " + q.Feed + " was rewound; continuing after " + b.After)
+		}
 		resolved := api.Change{ID: b.Position, Kind: api.KindResolved, After: b.After, Events: new(uint64(len(b.Changes)))}
 		for _, change := range append(b.Changes, resolved) {
 			if err := out.Encode(change); err != nil {

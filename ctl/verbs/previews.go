@@ -70,8 +70,16 @@ func previewFeed(f *ctl.Factory, req *api.FeedRequest, creates bool, does func(a
 		if err := c.CheckFeed(ctx, *req); err != nil {
 			return api.Check{}, err
 		}
+		warnOfCollections(ctx, f, c, req.Collections)
 		if isNew {
 			return effect("the feed %s would be created, with its checkpoint at %s", name, cmp.Or(req.After, "the end of the log")), nil
+		}
+		skipped, err := skippedBy(ctx, c, now, req.After)
+		if err != nil {
+			return api.Check{}, err
+		}
+		if skipped != "" {
+			return effect("%s, which skips %s", does(now), skipped), nil
 		}
 		return effect("%s", does(now)), nil
 	})

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
@@ -78,7 +77,9 @@ func find(view *state.View, name string) (api.Feed, error) {
 	}
 	f.Checkpoint = &api.Checkpoint{}
 	if err == nil {
-		_, err = read(view, checkpoints, name, f.Checkpoint)
+		var p progress
+		p, err = progressOf(view, name)
+		*f.Checkpoint = p.Checkpoint
 	}
 	if err != nil {
 		return f, fmt.Errorf("read the change feed %q: %w", name, err)
@@ -167,9 +168,9 @@ func (s *Source) Put(name string, settings api.FeedSettings, after string) (writ
 		after = log.end.String()
 	}
 	if after != "" {
-		add(&b, checkpoints, name, api.Checkpoint{After: after, At: new(time.Now().UTC())})
+		err = s.beginEpoch(&b, log, name, after, exists)
 	}
-	return b.Bytes(), nil
+	return b.Bytes(), err
 }
 
 // accepts returns nil if a feed can continue after a position.
@@ -212,54 +213,17 @@ func (s *Source) Remove(name string) (write []byte, err error) {
 	if err := checkFeed(name, api.FeedSettings{}); err != nil {
 		return nil, err
 	}
-	var b command.Builder
-	b.Add(command.Delete{Collection: feeds, ID: name})
-	b.Add(command.Delete{Collection: checkpoints, ID: name})
-	return b.Bytes(), nil
-}
-
-// Checkpoint returns the write that stores the progress of a consumer; nil if that can wait: the checkpoint passes no
-// change, and is not far from the stored one.
-func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err error) {
 	log, err := s.look()
 	if err != nil {
 		return nil, err
 	}
-	defer log.view.Close()
-	f, err := find(log.view, name)
-	switch {
-	case err != nil:
-		return nil, err
-	case f.Checkpoint == nil:
-		return nil, api.BadField("name", "the feed %s has no checkpoint; create a feed of your own with tidalctl feeds create", name)
-	case len(c.Note) > api.MaxNoteBytes:
-		return nil, api.BadField("note", "has %d bytes, limit %d", len(c.Note), api.MaxNoteBytes)
-	case len(c.Error) > api.MaxNoteBytes:
-		return nil, api.BadField("error", "has %d bytes, limit %d", len(c.Error), api.MaxNoteBytes)
-	}
+	defer func() { _ = log.view.Close() }()
 	var b command.Builder
-	if c.Error != "" && (c.After == "" || c.After == f.Checkpoint.After) { // a report alone, which is no progress
-		if c.Error == f.Checkpoint.Error {
-			return nil, nil
-		}
-		f.Checkpoint.Error = c.Error
-		add(&b, checkpoints, name, f.Checkpoint)
-		return b.Bytes(), nil
-	}
-	if err := log.accepts(c.After); err != nil {
+	if err := endEpoch(&b, log, name); err != nil {
 		return nil, err
 	}
-	pending, err := s.schemaToConfirm(log, f)
-	if err != nil {
-		return nil, err
-	}
-	if to, _ := change.ParsePosition(c.After); c.Note == f.Checkpoint.Note && c.Error == f.Checkpoint.Error && pending == "" {
-		if _, idle, err := s.firstChange(f, to); err != nil || idle {
-			return nil, err
-		}
-	}
-	c.At = new(time.Now().UTC())
-	add(&b, checkpoints, name, c)
+	b.Add(command.Delete{Collection: feeds, ID: name})
+	b.Add(command.Delete{Collection: checkpoints, ID: name})
 	return b.Bytes(), nil
 }
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +35,9 @@ type changeFeeds struct {
 
 	activate func(context.Context, ident.Capabilities) error
 	audit    *journal.Audit
+
+	majority *majority
+	locks    *feedLocks
 }
 
 func (s *changeFeeds) getFeeds(w http.ResponseWriter, _ *request) error {
@@ -58,6 +61,11 @@ func (s *changeFeeds) putFeed(w http.ResponseWriter, r *request) error {
 	if err := record.Object(r.body, &req); err != nil {
 		return err
 	}
+	unlock, err := s.lock(r.Context(), name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	write, err := s.source.Put(name, req.FeedSettings, req.After)
 	if err != nil {
 		return err
@@ -77,6 +85,11 @@ func (s *changeFeeds) putFeed(w http.ResponseWriter, r *request) error {
 // deleteFeed answers with the feed as it was.
 func (s *changeFeeds) deleteFeed(w http.ResponseWriter, r *request) error {
 	name := r.PathValue("name")
+	unlock, err := s.lock(r.Context(), name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	f, err := s.source.Show(name)
 	if err != nil {
 		return err
@@ -97,17 +110,12 @@ func (s *changeFeeds) postCheckpoint(w http.ResponseWriter, r *request) error {
 	if err := record.Object(r.body, &c); err != nil {
 		return err
 	}
-	if err := s.source.MayCheckpoint(name, auth.KeyName(r.Context())); err != nil {
-		return err
-	}
-	write, err := s.source.Checkpoint(name, c)
+	res, err := s.checkpoint(r.Context(), name, c)
 	if err != nil {
 		return err
 	}
-	if write != nil {
-		if _, err := s.writeFeed(w, r, write); err != nil {
-			return err
-		}
+	if res.ID.Index != 0 {
+		setReflected(w.Header(), res.ID.Term, res.ID.Index)
 	}
 	return s.feedState(w, http.StatusOK, name)
 }
@@ -122,12 +130,17 @@ func (s *changeFeeds) feedState(w http.ResponseWriter, status int, name string) 
 
 // writeFeed puts a write about a feed into the log.
 func (s *changeFeeds) writeFeed(w http.ResponseWriter, r *request, write []byte) (proxy.Written, error) {
-	res, err := s.data.Write(r.Context(), proxy.Write{Data: write})
-	if err == nil && len(res.Refused) > 0 {
-		err = refused(res.Refused[0])
-	}
+	res, err := s.write(r.Context(), write)
 	if err == nil {
 		setReflected(w.Header(), res.ID.Term, res.ID.Index)
+	}
+	return res, err
+}
+
+func (s *changeFeeds) write(ctx context.Context, write []byte) (proxy.Written, error) {
+	res, err := s.data.Write(ctx, proxy.Write{Data: write})
+	if err == nil && len(res.Refused) > 0 {
+		err = refused(res.Refused[0])
 	}
 	return res, err
 }
@@ -147,6 +160,14 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 	}
 	ctx, cancel := s.until(r.Context())
 	defer cancel(nil)
+	reached := s.majority.reached(ctx)
+	fence, err := s.source.Fence(q.Feed)
+	if _, unknown := errors.AsType[*feed.NotFoundError](err); unknown && !reached { // the majority may have created it
+		return cutOff(s.self.Name())
+	}
+	if err != nil {
+		return err
+	}
 	reader, err := s.source.Open(ctx, q)
 	if lost, ok := errors.AsType[*feed.CompactedError](err); ok && !r.marked {
 		return s.feedOfOther(ctx, w, r, lost)
@@ -155,14 +176,22 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	defer reader.Close()
-	if reader.InSnapshot() {
+	snapshot := reader.InSnapshot()
+	guarded := guardedReader{feeds: s, reader: reader, fence: fence, cutOff: !reached}
+	if err := guarded.begin(ctx); err != nil {
+		return err
+	}
+	if reached && fence.TakenUpBy(q.After) {
+		s.takeUp(ctx, r, q.Feed, fence)
+	}
+	if epoch := fence.Epoch(); epoch != 0 {
+		w.Header().Set(api.HeaderFeedEpoch, strconv.FormatUint(epoch, 10))
+	}
+	if snapshot {
 		s.audit.Downloaded(auth.KeyName(ctx), journal.DataDownloaded{What: journal.DownloadFeed, Name: q.Feed, Client: hostOf(r.RemoteAddr)})
 	}
 	return linesFor(w, r).follow(func() ([]line, bool) {
-		changes, err := reader.Next(ctx)
-		if err != nil && !errors.Is(err, io.EOF) {
-			changes = append(changes, reader.End(api.ProblemOf(err)))
-		}
+		changes, more := guarded.next(ctx)
 		batch := make([]line, len(changes))
 		for i, c := range changes {
 			batch[i] = line{id: c.ID, text: c.Text}
@@ -170,7 +199,7 @@ func (s *changeFeeds) feedEvents(w http.ResponseWriter, r *request) error {
 				s.metrics.feedChanges.Inc()
 			}
 		}
-		return batch, err == nil
+		return batch, more
 	})
 }
 

@@ -61,6 +61,8 @@ type Options struct {
 	Request time.Duration
 	// Feeds is where change feeds read. Required.
 	Feeds *feed.Source
+	// Election is the election timeout. A member that has no majority for several of them tells the readers of feeds.
+	Election time.Duration
 
 	// Events is the event hub. Required.
 	Events *events.Hub
@@ -149,7 +151,8 @@ func New(opts Options) *Server {
 	s.reads = &reads{opts.Data, opts.Audit}
 	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat}
 	s.commands = &commands{s.forward, opts.Ops}
-	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request, opts.Activate, opts.Audit}
+	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request, opts.Activate, opts.Audit,
+		newMajority(draining, opts.Data.CatchUp, opts.Election), &feedLocks{}}
 	s.fleet = &fleet{followers: following, hub: opts.Events, access: opts.Access}
 	s.mux = s.newMux(s.routes())
 

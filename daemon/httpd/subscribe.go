@@ -38,6 +38,9 @@ func (s *changeFeeds) subscribe(w http.ResponseWriter, r *request) error {
 	defer in.interrupt(errEnded)
 	ctx, cancel := s.until(r.Context())
 	defer cancel(nil)
+	if !s.majority.reached(ctx) {
+		return cutOff(s.self.Name())
+	}
 	gateway, err := s.source.Gateway(ctx, q, func(lines []byte) error {
 		if err := writePieces(w, lines); err != nil {
 			return err
@@ -66,6 +69,9 @@ func (s *changeFeeds) subscribe(w http.ResponseWriter, r *request) error {
 	for err == nil {
 		if err = take(requests, gateway); err == nil {
 			err = gateway.Next(ctx)
+		}
+		if err == nil && s.majority.lost() {
+			err = cutOff(s.self.Name())
 		}
 		s.metrics.feedChanges.Add(float64(gateway.TakeSent()))
 	}

@@ -89,7 +89,7 @@ func (s *session) operate() {
 	s.until("feeds follow changes", func(out string) bool { return strings.Contains(out, "godfather") })
 	s.until("feeds forward changes file://"+s.Dir+"/changes", func(string) bool { return s.contains("changes", "godfather") })
 	newest := s.run("feeds list -o template={{(index·.feeds·0).newest}}")
-	s.run("feeds rewind changes --after " + newest)
+	s.run("feeds rewind changes --yes --after " + newest)
 	s.run("feeds pause changes")
 	s.run("feeds resume changes")
 	s.run("feeds remove changes --confirm=changes")

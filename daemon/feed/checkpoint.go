@@ -1,0 +1,231 @@
+package feed
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// Each creation and each rewind of a feed begins an epoch. It is an item of its own, which consumers never write. A checkpoint
+// of another epoch does not count, so one that was on its way into the log during a rewind cannot undo it.
+const epochs = api.ReservedPrefix + "epochs"
+
+const (
+	// firstEpoch is that of a feed from a release without epochs.
+	firstEpoch = 1
+	// removedFor is how long the name of a removed feed is remembered at least, to fence its consumer if it is created again.
+	removedFor = 24 * time.Hour
+)
+
+// progress is a checkpoint as it is stored. The item of an epoch is the progress that it began with.
+type progress struct {
+	api.Checkpoint
+	// Fenced: no consumer has taken up this epoch yet, so a checkpoint that names no epoch comes from an earlier one.
+	Fenced bool `json:"fenced,omitempty"`
+	// Removed marks the epoch of a feed that no longer exists.
+	Removed bool `json:"removed,omitempty"`
+}
+
+// progressOf returns the checkpoint that counts for the feed called name, which exists.
+func progressOf(view *state.View, name string) (progress, error) {
+	var p progress
+	if _, err := read(view, checkpoints, name, &p); err != nil {
+		return p, err
+	}
+	began := progress{Checkpoint: api.Checkpoint{Epoch: firstEpoch}}
+	if _, err := read(view, epochs, name, &began); err != nil {
+		return p, err
+	}
+	if p.Epoch != 0 && p.Epoch != began.Epoch && began.After != "" { // a leader of an earlier release stores no epoch
+		return began, nil
+	}
+	p.Epoch = began.Epoch
+	return p, nil
+}
+
+// nextEpoch returns an epoch above all that the name has had, and whether one of them is remembered.
+func nextEpoch(l log, name string) (epoch uint64, known bool, err error) {
+	var last progress
+	known, err = read(l.view, epochs, name, &last)
+	return max(last.Epoch, l.end.Index, firstEpoch) + 1, known, err
+}
+
+func addEpoch(b *command.Builder, name string, p progress) {
+	b.Add(command.Collection{Name: epochs, Schema: entity.DefaultCollection().Schema})
+	add(b, epochs, name, p)
+}
+
+// beginEpoch adds to b what puts the checkpoint of a feed at a position, whatever its consumer does.
+func (s *Source) beginEpoch(b *command.Builder, l log, name, after string, exists bool) error {
+	epoch, known, err := nextEpoch(l, name)
+	p := progress{Checkpoint: api.Checkpoint{After: after, Epoch: epoch, At: new(time.Now().UTC())}}
+	p.Fenced = (exists || known) && (s.AllFence == nil || s.AllFence())
+	addEpoch(b, name, p)
+	add(b, checkpoints, name, p)
+	return err
+}
+
+// endEpoch adds to b the mark that a feed was removed, and drops the marks that have served their time.
+func endEpoch(b *command.Builder, l log, name string) error {
+	if err := forgetRemoved(b, l.view); err != nil {
+		return err
+	}
+	epoch, _, err := nextEpoch(l, name)
+	addEpoch(b, name, progress{Checkpoint: api.Checkpoint{Epoch: epoch, At: new(time.Now().UTC())}, Removed: true})
+	return err
+}
+
+func forgetRemoved(b *command.Builder, view *state.View) (err error) {
+	const atOnce = 16 // Each removal adds one mark.
+	c, ok, err := collection(view, epochs)
+	if err != nil || !ok {
+		return err
+	}
+	prefix := entity.AppendItemKey(nil, c, "")
+	it := view.Iter(prefix, entity.AppendItemKey(nil, c+1, ""))
+	defer func() { err = errors.Join(err, it.Close()) }()
+	for ok, left := it.First(), atOnce; ok && left > 0; ok = it.Next() {
+		var p progress
+		name := string(it.Key()[len(prefix):])
+		if _, err := read(view, epochs, name, &p); err != nil {
+			return err
+		}
+		if p.Removed && p.At != nil && time.Since(*p.At) > removedFor {
+			b.Add(command.Delete{Collection: epochs, ID: name})
+			left--
+		}
+	}
+	return nil
+}
+
+// RewoundError refuses a checkpoint, or ends a stream, from before the last rewind of its feed.
+type RewoundError struct {
+	Name string
+	To   string // the checkpoint
+}
+
+func (e *RewoundError) Error() string {
+	return fmt.Sprintf("the change feed %q was rewound or created again, and its checkpoint is %s: read it again from there, without after", e.Name, e.To)
+}
+
+// Problem implements api.ClientError.
+func (e *RewoundError) Problem() *api.Problem { return api.NewProblem(api.CodeRewound, e.Error()) }
+
+// Line returns the message that ends a stream. Its id is the checkpoint, where a client that reconnects has to continue.
+func (e *RewoundError) Line() *change.Line {
+	to, _ := change.ParsePosition(e.To) // checked when it was stored
+	return change.MakeLine(api.Change{Kind: api.KindEnd, Problem: e.Problem()}, to)
+}
+
+// Fence is the epoch of a feed at one moment. The zero Fence is that of the default feed, which is never rewound.
+type Fence struct {
+	name string
+	at   progress
+}
+
+// Fence returns the present epoch of a feed. Errors: *NotFoundError, those of the replica.
+func (s *Source) Fence(name string) (Fence, error) {
+	if name == api.DefaultFeed {
+		return Fence{}, nil
+	}
+	log, err := s.look()
+	if err != nil {
+		return Fence{}, err
+	}
+	defer func() { _ = log.view.Close() }()
+	if ok, err := read(log.view, feeds, name, &struct{}{}); err != nil {
+		return Fence{}, err
+	} else if !ok {
+		return Fence{}, &NotFoundError{name}
+	}
+	p, err := progressOf(log.view, name)
+	return Fence{name, p}, err
+}
+
+// Epoch returns the number of the epoch; 0 for the default feed.
+func (f Fence) Epoch() uint64 { return f.at.Epoch }
+
+// TakenUpBy reports whether a reader that begins after a position is the first of this epoch. It has to store a checkpoint with
+// the epoch and no position, or those without an epoch are refused.
+func (f Fence) TakenUpBy(after string) bool {
+	if after == api.AfterSnapshot {
+		p, err := change.ParsePosition(f.at.After)
+		return f.at.Fenced && err == nil && p.Row != ""
+	}
+	return f.at.Fenced && (after == "" || after == f.at.After)
+}
+
+// Within returns a *RewoundError if the epoch of f is over. Other errors: those of Fence.
+func (s *Source) Within(f Fence) error {
+	if f.name == "" {
+		return nil
+	}
+	now, err := s.Fence(f.name)
+	if err == nil && now.Epoch() != f.Epoch() {
+		return &RewoundError{f.name, now.at.After}
+	}
+	return err
+}
+
+// Checkpoint returns the write that stores the progress of a consumer; nil if that can wait: the checkpoint passes no
+// change, and is not far from the stored one. It returns a *RewoundError for a consumer of an earlier epoch.
+func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err error) {
+	log, err := s.look()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = log.view.Close() }()
+	f, err := find(log.view, name)
+	switch {
+	case err != nil:
+		return nil, err
+	case f.Checkpoint == nil:
+		return nil, api.BadField("name", "the feed %s has no checkpoint; create a feed of your own with tidalctl feeds create", name)
+	case len(c.Note) > api.MaxNoteBytes:
+		return nil, api.BadField("note", "has %d bytes, limit %d", len(c.Note), api.MaxNoteBytes)
+	case len(c.Error) > api.MaxNoteBytes:
+		return nil, api.BadField("error", "has %d bytes, limit %d", len(c.Error), api.MaxNoteBytes)
+	}
+	was, err := progressOf(log.view, name)
+	if err != nil {
+		return nil, err
+	}
+	if c.Epoch != 0 && c.Epoch != was.Epoch {
+		return nil, &RewoundError{name, was.After}
+	}
+	next := was
+	next.Error, next.Fenced = c.Error, was.Fenced && c.Epoch == 0
+	unchanged := next == was
+	var b command.Builder
+	if c.After == "" && (c.Error != "" || c.Epoch != 0) || c.After == was.After && c.Error != "" { // no progress, so At remains
+		if unchanged {
+			return nil, nil
+		}
+		add(&b, checkpoints, name, next)
+		return b.Bytes(), nil
+	}
+	if err := log.accepts(c.After); err != nil {
+		return nil, err
+	}
+	if next.Fenced && c.After != was.After {
+		return nil, &RewoundError{name, was.After}
+	}
+	pending, err := s.schemaToConfirm(log, f)
+	if err != nil {
+		return nil, err
+	}
+	if to, _ := change.ParsePosition(c.After); unchanged && c.Note == was.Note && pending == "" {
+		if _, idle, err := s.firstChange(f, to); err != nil || idle {
+			return nil, err
+		}
+	}
+	next.After, next.Note, next.At = c.After, c.Note, new(time.Now().UTC())
+	add(&b, checkpoints, name, next)
+	return b.Bytes(), nil
+}

@@ -1,0 +1,129 @@
+package httpd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/daemon/proxy"
+)
+
+// feedLocks put the writes about one feed in order. Feeds share them by the hash of their names.
+type feedLocks [64]sync.Mutex
+
+// lock lets the leader compute a write from the state of a feed: that state is the newest, also just after an election, and
+// remains so until unlock.
+func (s *changeFeeds) lock(ctx context.Context, name string) (unlock func(), err error) {
+	mu := &s.locks[int(crc32.ChecksumIEEE([]byte(name))%uint32(len(s.locks)))]
+	mu.Lock()
+	if err := s.data.CatchUp(ctx); err != nil {
+		mu.Unlock()
+		return nil, err
+	}
+	return mu.Unlock, nil
+}
+
+// checkpoint stores c on the leader, and returns its entry; zero if there was nothing to store.
+func (s *changeFeeds) checkpoint(ctx context.Context, name string, c api.Checkpoint) (res proxy.Written, err error) {
+	unlock, err := s.lock(ctx, name)
+	if err != nil {
+		return res, err
+	}
+	defer unlock()
+	if err := s.source.MayCheckpoint(name, auth.KeyName(ctx)); err != nil {
+		return res, err
+	}
+	fence, err := s.source.Fence(name)
+	if err != nil {
+		return res, err
+	}
+	write, err := s.source.Checkpoint(name, c)
+	if err != nil || write == nil {
+		return res, err
+	}
+	if res, err = s.write(ctx, write); err != nil {
+		return res, err
+	}
+	return res, s.source.Within(fence) // A rewind whose request timed out may have taken effect first.
+}
+
+// takeUp tells the leader that the client of r reads a rewound feed from its checkpoint, so that its checkpoints count although
+// they name no epoch. If that fails, the reading goes on: the client's checkpoint is refused, and it reads again.
+func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence feed.Fence) {
+	c := api.Checkpoint{Epoch: fence.Epoch()}
+	_ = s.router.OnLeader(ctx, false, func() error {
+		_, err := s.checkpoint(ctx, name, c)
+		return err
+	}, func(l proxy.Leader) (err error) {
+		post := s.forwarded(r)
+		post.Method, post.URI = http.MethodPost, "/feeds/"+url.PathEscape(name)+"/checkpoint"
+		post.Header.Del("Accept")
+		if post.Body, err = json.Marshal(c); err == nil {
+			_, err = s.router.ToLeader(r.forwarding(), l, post, r.patience())
+		}
+		return err
+	})
+}
+
+// guardedReader ends a stream or a page when its feed is rewound, or when it would look current on a member that is cut off.
+// Such a member still sends the changes that it has.
+type guardedReader struct {
+	feeds  *changeFeeds
+	reader *feed.Reader
+	fence  feed.Fence
+	cutOff bool // when the request arrived
+
+	first []*change.Line // read by begin
+}
+
+// begin returns an error if the member is cut off and has no change to send.
+func (g *guardedReader) begin(ctx context.Context) (err error) {
+	if !g.cutOff {
+		return nil
+	}
+	if g.first, err = g.reader.Next(ctx); err != nil || onlyResolved(g.first) {
+		return cutOff(g.feeds.self.Name())
+	}
+	return nil
+}
+
+// next returns the next lines, and whether more follow.
+func (g *guardedReader) next(ctx context.Context) (lines []*change.Line, more bool) {
+	var err error
+	if lines, g.first = g.first, nil; lines == nil {
+		lines, err = g.reader.Next(ctx)
+	}
+	done := errors.Is(err, io.EOF)
+	if done {
+		err = nil
+	}
+	// The epoch is checked after the reading, so that no line is from after the rewind.
+	over := g.feeds.source.Within(g.fence)
+	if rewound, ok := errors.AsType[*feed.RewoundError](over); ok {
+		return []*change.Line{rewound.Line()}, false
+	}
+	switch {
+	case err != nil:
+	case over != nil:
+		err = over
+	case done && g.cutOff, g.reader.Follow && g.feeds.majority.lost() && onlyResolved(lines):
+		err = cutOff(g.feeds.self.Name())
+	default:
+		return lines, !done
+	}
+	return append(lines, g.reader.End(api.ProblemOf(err))), false
+}
+
+func onlyResolved(lines []*change.Line) bool {
+	return !slices.ContainsFunc(lines, func(l *change.Line) bool { return l.Kind != api.KindResolved })
+}

@@ -1,0 +1,102 @@
+package httpd
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// confirmEvery is how often a member with readers of feeds asks the majority.
+	confirmEvery = time.Second
+	// confirmWait is how long a request waits for the majority. It is less than the Go client lets a stream be silent.
+	confirmWait = 4 * time.Second
+	// cutOffElections is after how many election timeouts without a majority a member is cut off. An election with one split
+	// vote takes up to four.
+	cutOffElections = 5
+)
+
+// majority finds out whether this member is cut off. It asks with linearizable reads, which a deposed leader cannot complete
+// either. All readers share one probe, and none runs without readers.
+type majority struct {
+	ctx     context.Context // ends the probe
+	catchUp func(context.Context) error
+	limit   time.Duration // of a probe
+
+	mu      sync.Mutex
+	probing chan struct{} // closed when the probe ends; nil: none runs
+	began   time.Time     // of the last probe that succeeded
+	ended   time.Time     // of the last probe
+	failed  bool
+}
+
+func newMajority(ctx context.Context, catchUp func(context.Context) error, election time.Duration) *majority {
+	return &majority{ctx: ctx, catchUp: catchUp, limit: cutOffElections * max(election, time.Second)}
+}
+
+// look begins a probe if one is due. It returns the last verdict and, if that is too old to rely on, the probe to wait for.
+func (m *majority) look() (cutOff bool, pending <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.probing == nil && (m.failed || time.Since(m.began) >= confirmEvery) {
+		m.failed = m.failed && time.Since(m.ended) < 2*confirmEvery
+		m.probing = make(chan struct{})
+		go m.probe()
+	}
+	if m.failed || time.Since(m.began) < 2*confirmEvery {
+		return m.failed, nil
+	}
+	return false, m.probing
+}
+
+func (m *majority) probe() {
+	const again = 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(m.ctx, m.limit)
+	defer cancel()
+	var began time.Time
+	confirmed := false
+	for !confirmed && ctx.Err() == nil {
+		began = time.Now()
+		if confirmed = m.catchUp(ctx) == nil; !confirmed {
+			select {
+			case <-ctx.Done():
+			case <-time.After(again):
+			}
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.failed, m.ended = !confirmed, time.Now(); confirmed {
+		m.began = began
+	}
+	close(m.probing)
+	m.probing = nil
+}
+
+// lost reports whether the majority has been away for longer than an election takes. It does not wait.
+func (m *majority) lost() bool {
+	cutOff, _ := m.look()
+	return cutOff
+}
+
+// reached reports whether the majority has confirmed this member lately, or does so within confirmWait.
+func (m *majority) reached(ctx context.Context) bool {
+	cutOff, pending := m.look()
+	if pending == nil {
+		return !cutOff
+	}
+	select {
+	case <-pending:
+		return !m.lost()
+	case <-time.After(confirmWait):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// cutOff is what the readers of feeds are told. Its status makes every released client continue on another member.
+func cutOff(member string) *api.Problem {
+	return api.NewProblem(api.CodeCutOff, member+" cannot confirm with a majority that it has the newest changes; continue on another member")
+}
