@@ -356,7 +356,7 @@ func (d *Daemon) makeSurface() error {
 	}, d.registry)
 	d.makeFeedRounds(feeds, cluster)
 	feeds.Snapshots = feed.Snapshots{KeepLog: d.member.KeepLogForFeed, Shards: d.data.Shards.Pages}
-	feeds.AllFence = func() bool { return len(d.member.Roster().Lacking(1 << 9)) == 0 }
+	feeds.AllFence = func() bool { return len(d.member.Roster().Lacking(ident.CapFence)) == 0 }
 	if err := d.makeHub(cluster); err != nil {
 		return err
 	}

@@ -40,11 +40,15 @@ const CapErasure Capabilities = 1 << 7
 // from the first reset on.
 const CapReset Capabilities = 1 << 8
 
+// CapFence is that a member tells the leader when a consumer takes up a rewound feed. It is never activated, since the log
+// needs nothing new: the leader only looks whether every member has it.
+const CapFence Capabilities = 1 << 9
+
 // CapCopies is the record of an interaction that was copied from another cluster. The log has it from the first such record on.
 const CapCopies Capabilities = 1 << 10
 
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapCopies
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -75,6 +79,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "consumers")
 		case b == CapErasure:
 			names = append(names, "erasure")
+		case b == CapFence:
+			names = append(names, "fence")
 		case b == CapReset:
 			names = append(names, "reset")
 		case b == CapCopies:
