@@ -72,7 +72,7 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 		if kept != nil {
 			_ = kept.upkeep(ctx) // the next batch repeats it, and reports a failure
 		}
-	}}
+	}, Stranded: func(err error) { f.Report("no member can send the newest changes; still trying", err) }}
 	return from.Follow(ctx, q, func(b client.Batch) error {
 		rest := b.Changes
 		if kept != nil {

@@ -120,7 +120,7 @@ func Codes() []CodeSpec {
 		{CodeCompacted, http.StatusGone, 5, "What the request asks for is no longer stored", false, EffectNone},
 		{CodeHistoryChanged, http.StatusGone, 5, "The position belongs to another history of the data", false, EffectNone},
 		{CodeRewound, http.StatusConflict, 6, "The change feed was rewound, or created again", false, EffectNone},
-		{CodeCutOff, http.StatusServiceUnavailable, 124, "The member is cut off from the majority, and may lack changes", true, EffectNone},
+		{CodeCutOff, http.StatusServiceUnavailable, 8, "The member is cut off from the majority, and may lack changes", true, EffectNone},
 		{CodeOperationReused, http.StatusConflict, 6, "The operation id belongs to another request", false, EffectNone},
 		{CodeNotVoter, http.StatusConflict, 6, "The member is not a voter", false, EffectNone},
 		{CodeTargetUnreachable, http.StatusConflict, 6, "The member does not respond to the leader", true, EffectNone},
