@@ -75,12 +75,12 @@ func (d *Data) sameHistory(end logEnd) error {
 // entry that brings it to that size, and the member keeps the log after the index for the caller's next request.
 // Otherwise the snapshot is a part of a backup, whose copies of shards must not be from before a reset.
 func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes int64) (api.Snapshot, error) {
-	if err := resetAfter(end.placement, after); err != nil && maxBytes == 0 {
-		return api.Snapshot{}, err
-	}
 	e := snapshot.Entries{After: after, Last: end.Applied.Index}
 	from, err := d.logSource(e)
 	if err != nil {
+		return api.Snapshot{}, err
+	}
+	if err := resetAfter(end.placement, after); err != nil && maxBytes == 0 {
 		return api.Snapshot{}, err
 	}
 	if maxBytes > 0 && d.opts.KeepLog != nil {
