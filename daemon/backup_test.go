@@ -135,7 +135,7 @@ func TestBackup_OfShardsBesideWritesIsRestoredAtOneIndex(t *testing.T) {
 	}
 }
 
-// Requests for all data are refused rather than leave out the shards. A change feed of replicated collections begins with theirs.
+// Requests for all data include the shards, or are refused.
 func TestShards_SnapshotsLeaveOutNothing(t *testing.T) {
 	t.Parallel()
 	r := startRegions(t, "us-east")
@@ -148,7 +148,7 @@ func TestShards_SnapshotsLeaveOutNothing(t *testing.T) {
 	}{
 		{"/feeds/default/events?after=snapshot&collection=default", 200, `"kind":"totals"`},
 		{"/feeds/default/events?after=snapshot&collection=default", 200, `"phase":"end"`},
-		{"/feeds/default/events?after=snapshot", 200, "select replicated collections"}, // in the line that ends the stream
+		{"/feeds/default/events?after=snapshot", 200, `"collection":"parts","item":"f23"`},
 		{"/cluster/snapshot", 409, "several parts"},
 		{"/cluster/snapshot?of=all", 400, "expected state"},
 		{"/cluster/snapshot?of=shard-9", 400, "has 8 shards"},

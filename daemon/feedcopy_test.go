@@ -139,10 +139,20 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 	if body := other.ingestLines("?lines=feed", foreign); !strings.Contains(body, `"refused":1`) {
 		t.Errorf("an interaction with another salt: %s", body)
 	}
+}
 
-	source.stops["us-east"]()
-	source.stops["us-west"]()
-	if _, text, last := source.changePage("ap-south", "after=snapshot&limit=1000&collection=parts"); last.Problem == nil ||
+// With one copy of each shard, a member can fail with its shards while the majority goes on.
+func TestFeeds_ASnapshotDoesNotEndWithoutAShard(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, "", "shards: {copies: 1}\n", "us-east", "us-west", "ap-south")
+	r.must("us-east", "PUT", "/collections/parts", `{"sharded":true}`, nil)
+	down := "us-west"
+	if leader := r.status(down).Leader; leader != nil && *leader == down { // An election would only make the test slower.
+		down = "us-east"
+	}
+	r.feedOf("ap-south", "consistency=linearizable")
+	r.stops[down]()
+	if _, text, last := r.changePage("ap-south", "after=snapshot&limit=1000&collection=parts"); last.Problem == nil ||
 		last.Problem.Code != api.CodeShardUnavailable || !last.Problem.Retryable || strings.Contains(text, `"phase":"end"`) {
 		t.Errorf("a snapshot without some shards: %s", text)
 	}

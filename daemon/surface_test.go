@@ -69,7 +69,11 @@ func startWith(t testing.TB, backup, settings string, names ...string) *regions 
 // start starts members with a topology file that lists all of them where they are now.
 func (r *regions) start(names ...string) {
 	r.t.Helper()
-	file := steady + r.settings + "drills: {enabled: true}\nmembers:\n"
+	file := steady
+	if strings.Contains(r.settings, "shards:") { // A block may be there only once.
+		file, _, _ = strings.Cut(steady, "shards:")
+	}
+	file += r.settings + "drills: {enabled: true}\nmembers:\n"
 	for _, name := range r.names {
 		file += fmt.Sprintf("  - {name: %s, http_addr: %q, grpc_addr: %q}\n", name, r.at[name].http, r.at[name].grpc)
 	}
