@@ -126,7 +126,7 @@ func newFeedsCreateCmd(f *ctl.Factory) *cobra.Command {
 		Short: "Create a change feed, or replace its settings",
 		Long: `Create a change feed with a checkpoint of its own. It begins at the end of the log, or
 after the position of --after; --after snapshot sends all data first. If the feed exists,
-its settings are replaced, and its checkpoint remains, unless --after rewinds it.
+its settings are replaced; a pause remains, and so does the checkpoint without --after.
 
 With --hold-on-schema, nothing is sent after a schema change until the checkpoint has passed
 it, so that the consumer can prepare for data of the new form. To divide the work among four
@@ -145,6 +145,11 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 			}
 			return changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 				warnOfCollections(ctx, f, c, req.Collections)
+				now, source, err := c.Feed(ctx, args[0])
+				if err != nil && !refusedWith(err, api.CodeNotFound) {
+					return now, source, err
+				}
+				req.Paused = now.Paused // Only "feeds resume" ends a pause.
 				return c.PutFeed(ctx, args[0], req)
 			})
 		},
@@ -235,7 +240,7 @@ func newFeedsRemoveCmd(f *ctl.Factory) *cobra.Command {
 
 func newFeedsFollowCmd(f *ctl.Factory) *cobra.Command {
 	var q client.FeedQuery
-	filter := map[string]*string{}
+	filter := map[string]*[]string{}
 	cmd := &cobra.Command{
 		Use:   "follow FEED",
 		Short: "Print changes as they take effect, one JSON object a line",
@@ -255,9 +260,12 @@ complete up to its id.`,
 		Args:        cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Feed, q.Only = args[0], url.Values{}
-			for name, value := range filter {
-				if *value != "" {
-					q.Only.Set(name, *value)
+			for name, values := range filter {
+				if len(*values) > 1 && name != "collection" && name != "kind" {
+					return badArgument(fmt.Sprintf("--%s is given %d times; expected it once", name, len(*values)), "tidalctl feeds follow --help")
+				}
+				if value := strings.Join(*values, ","); value != "" {
+					q.Only.Set(name, value)
 				}
 			}
 			return followFeed(cmd.Context(), f, q)
@@ -266,17 +274,17 @@ complete up to its id.`,
 	flags := cmd.Flags()
 	flags.StringVar(&q.After, "after", "", "start after this `position`, the id of a line")
 	for name, usage := range map[string]string{
-		"collection": "only changes in this collection",
+		"collection": "only changes in these `collections`, separated by commas",
 		"kind":       "only changes of these `kinds`, separated by commas",
 		"item":       "only changes of the item with this `id`",
-		"include":    "interactions: also what users have interacted with, for a copy of the cluster",
-		"prefix":     "only changes of items whose ids begin with this",
-		"user":       "only changes by this user",
-		"mode":       "throughput, or low-latency to receive each change at once",
+		"include":    "`interactions`: also what users have interacted with, for a copy of the cluster",
+		"prefix":     "only changes of items whose ids begin with this `text`",
+		"user":       "only changes by this `user`",
+		"mode":       "the `mode`: throughput, or low-latency to receive each change at once",
 		"part":       "only one `part` of the ids of items, like 2/4",
-		"data":       "none: only what changed, without the data",
+		"data":       "`none`: only what changed, without the data",
 	} {
-		filter[name] = flags.String(name, "", usage)
+		filter[name] = flags.StringArray(name, nil, usage)
 	}
 	return cmd
 }

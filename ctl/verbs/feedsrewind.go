@@ -35,7 +35,7 @@ again. Its open streams end, and checkpoints from before the rewind are refused.
 forward" and the Go client continue at the new checkpoint by themselves.
 
 If the position is after changes that the consumer has not confirmed, the command says how
-many it would skip, and asks.`,
+many it would skip, and asks. --after snapshot does not ask, since it sends their result.`,
 		Example:     "  tidalctl feeds rewind search --after 7f3a91c2-2390",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.ExactArgs(1),
@@ -62,7 +62,7 @@ many it would skip, and asks.`,
 
 // confirmSkip asks before the checkpoint of the feed called name moves to after, if that skips unread changes.
 func confirmSkip(ctx context.Context, f *ctl.Factory, name, after string, yes bool) error {
-	if err := checkFeedName(name); err != nil || after == "" || after == api.AfterSnapshot {
+	if err := checkFeedName(name); err != nil || after == "" {
 		return err
 	}
 	notDone := "the feed " + name + " was not changed"
@@ -81,7 +81,9 @@ func confirmSkip(ctx context.Context, f *ctl.Factory, name, after string, yes bo
 		return ctl.Failed(notDone, err)
 	}
 	skipped, err := skippedBy(ctx, c, now, after)
-	if err == nil && skipped != "" {
+	if err == nil && skipped != "" && after == api.AfterSnapshot {
+		f.Note("the snapshot replaces " + skipped + ": it has their result, but no single signals or deletions")
+	} else if err == nil && skipped != "" {
 		f.Note("moving the checkpoint of the feed " + name + " to " + after + " skips " + skipped)
 		err = f.Confirm(ctx, yes, "Skip them?", ctl.Lines("The consumer will not get what is skipped."))
 	}
@@ -98,8 +100,15 @@ func refusedWith(err error, code api.Code) bool {
 
 // skippedBy describes what the consumer of a feed would never get if its checkpoint moved to after; empty: nothing.
 func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after string) (string, error) {
-	if after == "" || after == api.AfterSnapshot || feed.Checkpoint == nil {
+	if after == "" || feed.Checkpoint == nil {
 		return "", nil
+	}
+	if after == api.AfterSnapshot {
+		// A snapshot has the result of the unread changes, but not each signal or deletion. An expired feed has lost them already.
+		if feed.State == api.FeedExpired || strings.Contains(feed.Checkpoint.After, "@") {
+			return "", nil
+		}
+		after = feed.Newest
 	}
 	to, err := parseFeedPosition(after)
 	if err != nil {

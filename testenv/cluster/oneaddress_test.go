@@ -78,6 +78,8 @@ func (s *session) operate() {
 
 	s.run("backup save store")
 	s.run("backup list store")
+	s.run("backup follow store --timeout 3s", "the store reaches to")
+	s.run("backup restore store@latest", "can be restored")
 	s.run("backup verify store")
 	s.run("backup copy store copy")
 	s.run("backup prune copy --keep 1 --dry-run")
@@ -90,8 +92,13 @@ func (s *session) operate() {
 	s.until("feeds forward changes file://"+s.Dir+"/changes", func(string) bool { return s.contains("changes", "godfather") })
 	newest := s.run("feeds list -o template={{(index·.feeds·0).newest}}")
 	s.run("feeds rewind changes --yes --after " + newest)
+	s.post("/items", `{"id":"unread"}`)
+	s.healthy()
 	s.run("feeds pause changes")
+	s.run("feeds create changes --mode low-latency", "paused")
 	s.run("feeds resume changes")
+	s.exits(ctl.ExitUsage, "feeds follow changes --item a --item b", "--item is given 2 times")
+	s.until("feeds follow changes --kind item --kind delete", func(out string) bool { return strings.Contains(out, `"unread"`) })
 	s.run("feeds remove changes --confirm=changes")
 
 	s.run("fleet status", "pg-17")
