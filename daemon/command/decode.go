@@ -355,9 +355,13 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapCopies
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
-		case RecordCollection:
-			if c := r.Collection(); c.Schema.NeedsSearch() {
+		case RecordCollection, RecordSharded:
+			c := r.Collection()
+			if !c.Sharded && c.Schema.NeedsSearch() {
 				f.Needs |= ident.CapSearch
+			}
+			if c.Schema.Extras() != nil {
+				f.Needs |= ident.CapFinding
 			}
 		}
 		if r.kind != RecordSignal {
@@ -526,9 +530,9 @@ func (d *decoder) schema() Collection {
 		d.Failf("half-life of %d ms", ms)
 	}
 	n := d.Uvarint()
-	searched := n&schemaSearched != 0
+	searched, extras := n&schemaSearched != 0, n&schemaExtras != 0
 	c.Schema.NoInteractions = n&schemaNoInteractions != 0
-	if n &^= schemaSearched | schemaNoInteractions; n <= entity.MaxDimension {
+	if n &^= schemaSearched | schemaNoInteractions | schemaExtras; n <= entity.MaxDimension {
 		c.Schema.Dimension = int(n)
 	} else {
 		d.Failf("dimension %d, limit %d", n, entity.MaxDimension)
@@ -541,6 +545,9 @@ func (d *decoder) schema() Collection {
 	}
 	if searched {
 		c.Schema.Search = d.search()
+	}
+	if extras {
+		c.Schema.ReadExtras(&d.Reader)
 	}
 	return c
 }

@@ -167,6 +167,7 @@ const (
 	writeKeyed = 1
 
 	schemaNoInteractions = 1 << 13
+	schemaExtras         = 1 << 14 // optional settings end the record, see entity.Schema.Extras
 	schemaSearched       = 1 << 16
 )
 
@@ -250,6 +251,10 @@ func (c Collection) append(b []byte) []byte {
 	if c.Schema.NoInteractions {
 		dimension |= schemaNoInteractions
 	}
+	extras := c.Schema.Extras()
+	if extras != nil {
+		dimension |= schemaExtras
+	}
 	b = binary.AppendUvarint(b, dimension)
 	b = binary.AppendUvarint(b, uint64(len(c.Schema.Types)))
 	for _, t := range c.Schema.Types {
@@ -267,7 +272,7 @@ func (c Collection) append(b []byte) []byte {
 			b = appendText(binary.AppendUvarint(b, uint64(f.Weight)), f.Name)
 		}
 	}
-	return b
+	return append(b, extras...)
 }
 
 func (t Totals) append(b []byte) []byte {

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -109,11 +110,13 @@ func (c *Collection) Declare(want Schema) (changed bool, err error) {
 			}
 		}
 	}
+	next.copyExtras(&want)
 	if err := c.mayBecome(next, want); err != nil {
 		return false, err
 	}
 	changed = c.ID == 0 || next.HalfLife != c.HalfLife || next.Dimension != c.Dimension || next.NoInteractions != c.NoInteractions ||
-		!slices.Equal(next.Types, c.Types) || !slices.Equal(next.Attributes, c.Attributes) || !next.Search.equal(c.Search)
+		!slices.Equal(next.Types, c.Types) || !slices.Equal(next.Attributes, c.Attributes) || !next.Search.equal(c.Search) ||
+		!bytes.Equal(next.Extras(), c.Extras())
 	*c = next
 	return changed, nil
 }
@@ -212,6 +215,8 @@ func CheckID(id string) error {
 //
 //	| interactions from uvarint | salt 16 bytes |
 //
+// With flag 16, which needs the capability finding, optional settings end the record; see extra.
+//
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
 //
@@ -225,6 +230,7 @@ const (
 	collectionNoInteractions = 2
 	collectionSharded        = 4
 	collectionSalted         = 8
+	collectionExtras         = 16
 )
 
 // Encode returns the record of c, which must be valid.
@@ -248,6 +254,10 @@ func (c Collection) Encode() []byte {
 	if c.InteractionsFrom != 0 {
 		flags |= collectionSalted
 	}
+	tail := c.Extras()
+	if tail != nil {
+		flags |= collectionExtras
+	}
 	b = binary.AppendUvarint(append(b, flags), c.Version)
 	b = binary.AppendUvarint(b, uint64(c.Dimension))
 	if c.InteractionsFrom != 0 {
@@ -264,7 +274,7 @@ func (c Collection) Encode() []byte {
 	if c.Search != nil {
 		b = c.Search.append(b)
 	}
-	return b
+	return append(b, tail...)
 }
 
 // DecodeCollection decodes the record of the collection called name. The result shares no memory with b. Errors:
@@ -276,9 +286,10 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 	if ms := d.U64(); ms <= math.MaxInt64/uint64(time.Millisecond) {
 		c.HalfLife = time.Duration(ms) * time.Millisecond
 	}
+	var flags byte
 	if c.Version, c.InUse = 1, true; version > collectionVersion1 {
-		flags := d.U8()
-		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted) != 0 {
+		flags = d.U8()
+		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted|collectionExtras) != 0 {
 			d.Failf("unknown flags %#x", flags)
 		}
 		c.InUse, c.Version = flags&collectionInUse != 0, d.Uvarint()
@@ -300,6 +311,9 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 	}
 	if version == collectionSearched {
 		c.Search = readSearch(&d)
+	}
+	if flags&collectionExtras != 0 {
+		c.ReadExtras(&d)
 	}
 	if err := finish(&d, "collection"); err != nil {
 		return Collection{}, err
@@ -342,6 +356,7 @@ func (s *Schema) Clone() Schema {
 	for _, a := range s.Attributes {
 		c.Attributes = append(c.Attributes, Attribute{strings.Clone(a.Name), a.Type})
 	}
+	c.copyExtras(s)
 	return c
 }
 

@@ -47,12 +47,16 @@ const CapFence Capabilities = 1 << 9
 // CapCopies is the record of an interaction that was copied from another cluster. The log has it from the first such record on.
 const CapCopies Capabilities = 1 << 10
 
+// CapFinding is version 2 of the analysis of texts, the optional settings of a schema, and what members ask of shards beyond the
+// searches of 0.1.0.
+const CapFinding Capabilities = 1 << 11
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding
 
 // Has reports whether c holds every bit of want.
 func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
@@ -85,6 +89,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "reset")
 		case b == CapCopies:
 			names = append(names, "copies")
+		case b == CapFinding:
+			names = append(names, "finding")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}
