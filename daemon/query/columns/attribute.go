@@ -1,0 +1,156 @@
+package columns
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Attribute is the column of one attribute: a dictionary of raw JSON scalars, and the codes of each item's values.
+//
+// Codes depend on the history of the member, so no answer may depend on their order. The dictionary may hold values that no
+// item has any more. Values are distinct as bytes: 1 and 1.0 have different codes.
+type Attribute struct {
+	next uint32
+	// A cell is 0 for an item without values, 2·code+1 for one with a single value, and otherwise twice the position in lists
+	// of its first code.
+	cells array[uint32]
+	table
+	dictionary *dictionary
+}
+
+// table is what cells refer to. It only grows, so each version of a column keeps the beginning that it knows.
+type table struct {
+	text    []byte   // the values, one after the other
+	ends    []int    // of each value in text
+	singles []uint32 // singles[code] is code, so that Codes need not allocate
+	lists   []uint32 // each is its length and then its codes
+}
+
+// dictionary is shared by the versions of a column. Only the one that is being made uses it.
+type dictionary struct {
+	table
+	path    string
+	codes   map[string]uint32
+	scratch []uint32
+}
+
+// Len returns the size of the dictionary. All codes are below it.
+func (a *Attribute) Len() int { return len(a.ends) }
+
+// Value returns the raw JSON scalar with a code. The caller must not change it.
+func (a *Attribute) Value(code uint32) []byte {
+	start, end := 0, a.ends[code]
+	if code > 0 {
+		start = a.ends[code-1]
+	}
+	return a.text[start:end:end]
+}
+
+// Codes returns the codes of the distinct values of item n, in the order of the item; none if it has no value or does not
+// exist. The caller must not change them.
+func (a *Attribute) Codes(n uint32) []uint32 { return a.codesOf(a.cells.get(n)) }
+
+func (t *table) codesOf(cell uint32) []uint32 {
+	at := cell / 2
+	switch {
+	case cell == 0:
+		return nil
+	case cell%2 == 1:
+		return t.singles[at : at+1 : at+1]
+	}
+	end := at + t.lists[at-1]
+	return t.lists[at:end:end]
+}
+
+// Select returns the items that have a value for which holds is true. It calls holds once for each value of the dictionary.
+// The caller may change the set.
+func (a *Attribute) Select(holds func(raw []byte) bool) text.Set {
+	set := text.NewSet(a.next)
+	held, some := make([]uint8, a.Len()), false
+	for code := range held {
+		if holds(a.Value(uint32(code))) {
+			held[code], some = 1, true
+		}
+	}
+	if !some {
+		return set
+	}
+	for i := range set { // a word of the set covers one leaf
+		leaf := a.cells.leaf(uint32(i) * fan)
+		if leaf == nil {
+			continue
+		}
+		var word uint64
+		for bit, cell := range leaf {
+			if cell%2 == 1 {
+				word |= uint64(held[cell/2]) << bit
+				continue
+			}
+			for _, code := range a.codesOf(cell) {
+				word |= uint64(held[code]) << bit
+			}
+		}
+		set[i] = word
+	}
+	return set
+}
+
+// buildAttribute reads all items.
+func buildAttribute(c *Columns, path string) (*Attribute, error) {
+	d := &dictionary{path: path, codes: map[string]uint32{}}
+	a, none := &Attribute{dictionary: d}, &Attribute{}
+	err := c.eachItem(func(n uint32, item entity.Item) { a.cells.set(&none.cells, n, d.cell(item.Attrs, 0)) })
+	a.table = d.table
+	return a, err
+}
+
+// cell returns the cell for an item with these attributes. former is its cell so far, whose list is used again if it fits.
+func (d *dictionary) cell(attrs []byte, former uint32) uint32 {
+	codes := d.scratch[:0]
+	value, _ := entity.AttributeOf(attrs, entity.AppendString(nil, d.path))
+	for raw := range entity.Elements(value) {
+		if raw[0] == 'n' || raw[0] == '{' || raw[0] == '[' {
+			continue
+		}
+		code, ok := d.codes[string(raw)]
+		if !ok {
+			code = uint32(len(d.ends))
+			d.codes[string(raw)] = code
+			d.text = append(d.text, raw...)
+			d.ends, d.singles = append(d.ends, len(d.text)), append(d.singles, code)
+		}
+		codes = append(codes, code)
+	}
+	d.scratch = codes
+	switch codes = distinct(codes); {
+	case len(codes) == 0:
+		return 0
+	case len(codes) == 1:
+		return 2*codes[0] + 1
+	case slices.Equal(codes, d.codesOf(former)):
+		return former
+	}
+	d.lists = append(append(d.lists, uint32(len(codes))), codes...)
+	return 2 * uint32(len(d.lists)-len(codes))
+}
+
+// distinct removes the repetitions from codes, and keeps their order.
+func distinct(codes []uint32) []uint32 {
+	const short = 32 // up to here a search is faster than a map
+	var seen map[uint32]bool
+	if len(codes) > short {
+		seen = make(map[uint32]bool, len(codes))
+	}
+	kept := codes[:0]
+	for _, code := range codes {
+		if seen[code] || seen == nil && slices.Contains(kept, code) {
+			continue
+		}
+		if kept = append(kept, code); seen != nil {
+			seen[code] = true
+		}
+	}
+	return kept
+}
