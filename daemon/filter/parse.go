@@ -1,0 +1,240 @@
+package filter
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// maxRanges bounds the ranges of a condition, each of which is compared with every value.
+const maxRanges = 256
+
+const spaces = " \t\r\n"
+
+// Error reports what is wrong with the text of a filter, and where.
+type Error struct {
+	Position   int // in bytes, from 0
+	Detail     string
+	Suggestion string // what to write instead
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("at position %d: %s; %s", e.Position, e.Detail, e.Suggestion)
+}
+
+// Problem implements api.ClientError.
+func (e *Error) Problem() *api.Problem { return api.BadField("filter", "%v", e) }
+
+// Parse reads a filter like
+//
+//	genre:Drama|Comedy, rating:7.., year<2000, brand.name:*, -distributor:"Paramount, Inc."
+//
+// Conditions are separated by commas and alternatives by |; .. makes a range, * is any value and - negates. Spaces around
+// names, values and bounds are ignored. A text in quotes, with \ before a quote or a \, is never taken for an operator.
+// Errors: *Error.
+func Parse(s string) (f Filter, err error) {
+	for i, r := range s {
+		if r == utf8.RuneError && !strings.HasPrefix(s[i:], string(utf8.RuneError)) {
+			return nil, &Error{i, "a byte that is not UTF-8", "encode the filter as UTF-8"}
+		}
+	}
+	p := parser{s: s}
+	if p.skipSpaces(); p.at == len(s) {
+		return nil, nil
+	}
+	for {
+		start := p.at
+		c, err := p.condition()
+		if err != nil {
+			return nil, err
+		}
+		if f = append(f, c); len(f) > MaxConditions {
+			return nil, &Error{start, fmt.Sprintf("more than %d conditions", MaxConditions), "join the values of one attribute, as in -id:a|b|c"}
+		}
+		if !p.take(",") { // nothing but a comma or the end follows a condition
+			return f, nil
+		}
+	}
+}
+
+type parser struct {
+	s  string
+	at int
+}
+
+// token is a name, a value or a bound.
+type token struct {
+	text   string
+	at     int
+	quoted bool
+}
+
+func (t token) missing() bool { return t.text == "" && !t.quoted }
+
+func (p *parser) skipSpaces() { p.at = len(p.s) - len(strings.TrimLeft(p.s[p.at:], spaces)) }
+
+// take reads prefix and the spaces after it, if it is next.
+func (p *parser) take(prefix string) bool {
+	if !strings.HasPrefix(p.s[p.at:], prefix) {
+		return false
+	}
+	p.at += len(prefix)
+	p.skipSpaces()
+	return true
+}
+
+func (p *parser) sees(prefixes ...string) bool {
+	for _, prefix := range prefixes {
+		if strings.HasPrefix(p.s[p.at:], prefix) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *parser) condition() (c Condition, err error) {
+	c.Not = p.take("-")
+	name, err := p.token(":", ",", "|", "<", ">", "=", "!=")
+	if err != nil {
+		return c, err
+	}
+	if name.missing() {
+		return c, &Error{name.at, "an attribute is missing", "a condition looks like genre:Drama"}
+	}
+	if err := foreignName(name); err != nil {
+		return c, err
+	}
+	c.Attribute = name.text
+	switch {
+	case p.sees("!=", "<>"):
+		return c, &Error{p.at, fmt.Sprintf("%s is no operator", p.s[p.at:p.at+2]), negateHint}
+	case p.sees("="):
+		return c, &Error{p.at, "= is no operator", "write a colon, as in genre:Drama, or compare with >= or <="}
+	case p.sees("<", ">"):
+		if err := p.alternative(&c); err != nil {
+			return c, err
+		}
+		if p.sees("|") {
+			return c, &Error{p.at, "| after a comparison", "alternatives follow a colon, as in year:<1950|>2000"}
+		}
+		return c, nil
+	case !p.take(":"):
+		return c, &Error{p.at, fmt.Sprintf("expected a colon and a value after %q", c.Attribute),
+			"write genre:Drama|Comedy for either value, genre:* for any, and quotes around a value with a comma"}
+	}
+	for {
+		if err := p.alternative(&c); err != nil {
+			return c, err
+		}
+		if !p.take("|") {
+			return c, nil
+		}
+	}
+}
+
+// alternative reads a value, a range or a comparison, and adds it to c.
+func (p *parser) alternative(c *Condition) error {
+	start := p.at
+	if p.sees("<>") {
+		return &Error{start, "<> is no operator", negateHint}
+	}
+	for _, operator := range []string{">=", "<=", ">", "<"} {
+		if !p.take(operator) {
+			continue
+		}
+		bound, err := p.bound(c)
+		switch {
+		case err != nil:
+			return err
+		case bound.missing():
+			return &Error{bound.at, "a bound is missing after " + operator, "a comparison looks like rating>=7"}
+		case operator[0] == '>':
+			return c.addRange(start, Range{From: bound.text, Above: operator == ">"})
+		}
+		return c.addRange(start, Range{To: bound.text, Below: operator == "<"})
+	}
+	first, err := p.token(",", "|", "..")
+	if err != nil {
+		return err
+	}
+	if err := foreignValue(first, c); err != nil {
+		return err
+	}
+	switch {
+	case p.sees("..."):
+		return &Error{p.at, "more than two dots", "a range looks like 7..9" + orQuote}
+	case p.take(".."):
+		if err := checkBound(first); err != nil {
+			return err
+		}
+		last, err := p.bound(c)
+		if err != nil {
+			return err
+		}
+		return c.addRange(start, Range{From: first.text, To: last.text})
+	case first.missing():
+		return &Error{start, fmt.Sprintf("a value of %q is missing", c.Attribute), `write * for any value, or "" for the empty text`}
+	case first.text == "*" && !first.quoted:
+		c.Any = true
+	default:
+		c.Values = append(c.Values, first.text)
+	}
+	return nil
+}
+
+// bound reads the bound that ends a range or a comparison.
+func (p *parser) bound(c *Condition) (token, error) {
+	t, err := p.token(",", "|", "..")
+	if err == nil {
+		err = foreignValue(t, c)
+	}
+	if err == nil {
+		err = checkBound(t)
+	}
+	if err == nil && p.sees("..") {
+		err = &Error{p.at, "a bound too many", "a range looks like 7..9, and two conditions like rating>7,rating<9"}
+	}
+	return t, err
+}
+
+func (c *Condition) addRange(at int, r Range) error {
+	switch x := r.interval(); {
+	case r.From == "" && r.To == "":
+		return &Error{at, "a range without bounds", "write * for any value"}
+	case r.From != "" && r.To != "" && x.compare(&x.from, &x.to) > 0:
+		return &Error{at, fmt.Sprintf("the range is empty, because %q is above %q", r.From, r.To), "write the lower bound first" + orQuote}
+	case len(c.Ranges) == maxRanges:
+		return &Error{at, fmt.Sprintf("more than %d ranges in a condition", maxRanges), "join those that touch"}
+	}
+	c.Ranges = append(c.Ranges, r)
+	return nil
+}
+
+// token reads a text up to one of ends, or a quoted one that is followed by one of them.
+func (p *parser) token(ends ...string) (token, error) {
+	t := token{at: p.at, quoted: p.sees(`"`)}
+	if !t.quoted {
+		for p.at < len(p.s) && !p.sees(ends...) {
+			p.at++
+		}
+		t.text = strings.TrimRight(p.s[t.at:p.at], spaces)
+		return t, nil
+	}
+	var b strings.Builder
+	for p.at++; p.at < len(p.s) && p.s[p.at] != '"'; p.at++ {
+		if p.s[p.at] == '\\' && p.at+1 < len(p.s) {
+			p.at++
+		}
+		b.WriteByte(p.s[p.at])
+	}
+	if !p.take(`"`) {
+		return t, &Error{t.at, "a quote that does not end", `close it, and write \" for a quote within quotes`}
+	}
+	if p.at < len(p.s) && !p.sees(ends...) {
+		return t, &Error{p.at, "text after a quote", joinHint}
+	}
+	t.text = b.String()
+	return t, nil
+}
