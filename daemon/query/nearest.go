@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"sort"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -22,20 +24,48 @@ const (
 
 // near is an item whose embedding may be similar.
 type near struct {
-	id       string
-	number   uint32
+	id     string
+	number uint32
+	cosine float64
+}
+
+// estimated is an item with the estimate of its code.
+type estimated struct {
 	estimate int64
-	cosine   float64
+	number   uint32
 }
 
 // nearest returns the items whose embeddings are most similar to v, best first, without excluded ones: at most limit.
-func (f *feed) nearest(v []byte, limit int) (all []near, err error) {
+func (f *feed) nearest(v []byte, limit int) ([]near, error) {
 	q, ok := vector.NewQuery(v)
 	if !ok {
 		return nil, nil
 	}
-	top := make([]near, 0, limit) // sorted by falling estimate, then by rising number
-	size := vector.CodeBytes(len(v) / entity.FloatBytes)
+	best, err := f.bestCodes(q, vector.CodeBytes(len(v)/entity.FloatBytes), limit)
+	if err != nil {
+		return nil, err
+	}
+	top, angles := make([]near, len(best)), vector.NewAngles(v)
+	for i, x := range best {
+		id, err := f.ownerOfCode(x.number)
+		if err != nil {
+			return nil, err
+		}
+		e, err := f.embedding(id)
+		if err != nil {
+			return nil, err
+		}
+		top[i] = near{id: id, number: x.number, cosine: angles.Cosine(e)}
+	}
+	slices.SortFunc(top, func(a, b near) int { return cmp.Or(cmp.Compare(b.cosine, a.cosine), cmp.Compare(a.id, b.id)) })
+	return top, nil
+}
+
+// bestCodes scans all codes, of size bytes each. It returns at most limit items that are not excluded, by falling estimate
+// and then by rising number.
+func (f *feed) bestCodes(q *vector.Query, size, limit int) (best []estimated, err error) {
+	best = make([]estimated, 0, limit)
+	least := int64(math.MinInt64) // Numbers rise, so an item must exceed the last estimate of a full list.
 	it := f.view.Iter(entity.CodesBounds(f.c))
 	defer func() { err = errors.Join(err, it.Close()) }()
 	for ok := it.First(); ok; ok = it.Next() {
@@ -43,48 +73,56 @@ func (f *feed) nearest(v []byte, limit int) (all []near, err error) {
 		if err := vector.CheckBlock(block, size); err != nil {
 			return nil, err
 		}
-		for place, code := range vector.Codes(block, size) {
-			x := near{number: first + uint32(place), estimate: q.Estimate(code)}
-			if len(top) == limit && x.estimate <= top[limit-1].estimate { // numbers rise
-				continue
-			}
-			if f.selects != nil && !f.selects(x.number) {
-				continue
-			}
-			if x.id, ok, err = f.itemOf(x.number); err != nil {
+		for place, estimate := range q.Above(block, &least) {
+			number := first + uint32(place)
+			if admitted, err := f.admitsCode(number); err != nil {
 				return nil, err
-			} else if !ok {
-				return nil, fmt.Errorf("an embedding of item %d, which does not exist", x.number)
-			}
-			if excluded, err := f.excluded(Ranked{ID: x.id, number: x.number}); err != nil {
-				return nil, err
-			} else if excluded {
+			} else if !admitted {
 				continue
 			}
-			if f.keeps != nil {
-				r := Ranked{ID: x.id}
-				if err := f.document(&r); err != nil {
-					return nil, err
-				}
-				if !f.keeps(r.Attrs) {
-					continue
-				}
+			at := sort.Search(len(best), func(i int) bool { return best[i].estimate < estimate })
+			best = slices.Insert(best[:min(len(best), limit-1)], at, estimated{estimate, number})
+			if len(best) == limit {
+				least = best[limit-1].estimate
 			}
-			at, _ := slices.BinarySearchFunc(top, x, func(a, b near) int {
-				return cmp.Or(cmp.Compare(b.estimate, a.estimate), cmp.Compare(a.number, b.number))
-			})
-			top = slices.Insert(top[:min(len(top), limit-1)], at, x)
 		}
 	}
-	for i := range top {
-		e, err := f.embedding(top[i].id)
-		if err != nil {
-			return nil, err
-		}
-		top[i].cosine = vector.Cosine(v, e)
+	return best, nil
+}
+
+// admitsCode reports whether the item with a code may be in the result. It reads the store only if the number cannot
+// decide that.
+func (f *feed) admitsCode(number uint32) (bool, error) {
+	if f.seen[number] || f.selects != nil && !f.selects(number) {
+		return false, nil
 	}
-	slices.SortFunc(top, func(a, b near) int { return cmp.Or(cmp.Compare(b.cosine, a.cosine), cmp.Compare(a.id, b.id)) })
-	return top, nil
+	if f.keeps == nil && len(f.hides) == 0 && len(f.pending.Hides) == 0 {
+		return true, nil
+	}
+	id, err := f.ownerOfCode(number)
+	if err != nil {
+		return false, err
+	}
+	r := Ranked{ID: id, number: number}
+	if excluded, err := f.excluded(r); err != nil || excluded {
+		return false, err
+	}
+	if f.keeps == nil {
+		return true, nil
+	}
+	if err := f.document(&r); err != nil {
+		return false, err
+	}
+	return f.keeps(r.Attrs), nil
+}
+
+// ownerOfCode returns the id of an item that has a code.
+func (f *feed) ownerOfCode(number uint32) (string, error) {
+	id, ok, err := f.itemOf(number)
+	if err == nil && !ok {
+		err = fmt.Errorf("an embedding of item %d, which does not exist", number)
+	}
+	return id, err
 }
 
 // DimensionError refuses a vector.

@@ -174,6 +174,8 @@ type Query struct {
 	words  int      // of a plane
 	bits   int      // per dimension of a code
 	offset int64    // what the levels of a code add to each product besides those of its set bits
+
+	weights []int8 // 2l-15 for the level l of each dimension, in the order of weightAt; 0 fills the last chunk
 }
 
 // NewQuery returns a query for v; false if v has no direction.
@@ -186,17 +188,26 @@ func NewQuery(v []byte) (*Query, bool) {
 	for _, x := range r {
 		most = max(most, int64(x), -int64(x))
 	}
-	q := &Query{words: len(r) / 64, bits: planes(len(v) / floatBytes)}
-	q.planes = make([]uint64, queryPlanes*q.words)
+	levels := make([]int64, len(r))
 	for i, x := range r {
-		level := (int64(x) + most) * (1<<queryPlanes - 1) / (2 * most)
+		levels[i] = (int64(x) + most) * (1<<queryPlanes - 1) / (2 * most)
+	}
+	return newQuery(levels, planes(len(v)/floatBytes)), true
+}
+
+// newQuery returns the query with these levels, from 0 to 15, for codes with that many planes.
+func newQuery(levels []int64, codePlanes int) *Query {
+	q := &Query{words: len(levels) / 64, bits: codePlanes, weights: make([]int8, max(len(levels), chunkDimensions))}
+	q.planes = make([]uint64, queryPlanes*q.words)
+	for i, level := range levels {
+		q.weights[weightAt(i)] = int8(2*level - (1<<queryPlanes - 1))
 		q.offset += 2*level - (1<<queryPlanes - 1)
 		for p := range queryPlanes {
 			q.planes[p*q.words+i/64] |= uint64(level>>p&1) << (i % 64)
 		}
 	}
 	q.offset *= 1<<q.bits - 1
-	return q, true
+	return q
 }
 
 // Estimate returns a number that is about proportional to the cosine of the angle between q and the vector of a code.

@@ -1,0 +1,81 @@
+package vector
+
+import (
+	"iter"
+	"math"
+	"math/bits"
+)
+
+const (
+	// chunkBytes is how much of a plane the kernel of a processor reads at once, and chunkDimensions the bits in it.
+	chunkBytes      = 32
+	chunkDimensions = 8 * chunkBytes
+)
+
+// Above iterates over the places of a valid block whose estimates are greater than *least, and those estimates. The loop
+// may raise *least. Most codes of a collection are far from the query, and cost no call of the loop's body.
+func (q *Query) Above(block []byte, least *int64) iter.Seq2[int, int64] {
+	return func(yield func(int, int64) bool) {
+		if len(block) == 0 {
+			return
+		}
+		var estimates [BlockItems]int64
+		q.estimates(estimates[:BlockCodes(block)], block[blockHeader:])
+		i := 0
+		for half := range 2 {
+			for rest := places(block, half); rest != 0; rest &= rest - 1 {
+				if estimates[i] > *least && !yield(64*half+bits.TrailingZeros64(rest), estimates[i]) {
+					return
+				}
+				i++
+			}
+		}
+	}
+}
+
+// estimates sets out to the estimates of len(out) codes that follow each other.
+func (q *Query) estimates(out []int64, codes []byte) {
+	size := q.codeBytes()
+	for i := q.accelerated(out, codes); i < len(out); i++ {
+		out[i] = q.Estimate(codes[i*size:])
+	}
+}
+
+func (q *Query) codeBytes() int { return 8*q.bits*q.words + scaleBytes }
+
+// weightAt returns the position of a dimension in Query.weights. Within a chunk they are ordered by the bit that they have
+// in a byte of a plane, and then by that byte, so that a mask and a multiplication handle one bit of all bytes.
+func weightAt(dimension int) int {
+	within := dimension % chunkDimensions
+	return dimension - within + within%8*chunkBytes + within/8
+}
+
+// Angles compares one vector with many others exactly.
+type Angles struct {
+	numbers []float64
+	length  float64
+}
+
+// NewAngles returns the Angles to v.
+func NewAngles(v []byte) Angles {
+	a := Angles{numbers: make([]float64, len(v)/floatBytes), length: math.Sqrt(Dot(v, v))}
+	for i := range a.numbers {
+		a.numbers[i] = float(v, i)
+	}
+	return a
+}
+
+// Cosine returns Cosine(v, other), bit for bit, in one pass over other instead of three over both.
+func (a Angles) Cosine(other []byte) float64 {
+	var product, square float64
+	for i, x := range a.numbers {
+		y := float(other, i)
+		product += x * y
+		square += y * y
+	}
+	lengths := a.length * math.Sqrt(square)
+	if lengths == 0 {
+		return 0
+	}
+	return product / lengths
+}
