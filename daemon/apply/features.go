@@ -46,8 +46,11 @@ func (t *txn) feature(c ident.Capabilities) error {
 	t.m.features |= c
 	t.featured = true
 	if c.Has(ident.CapSearch) && !before.Has(ident.CapSearch) {
-		return t.beginIndexes()
+		if err := t.beginIndexes(); err != nil {
+			return err
+		}
 	}
+	t.upgradeAnalysis()
 	return nil
 }
 

@@ -108,7 +108,7 @@ func New(store *state.Store) (*Machine, error) {
 		store:     store,
 		rows:      newRowCache(rowCacheBytes),
 		pos:       store.Position(),
-		documents: documents{analyzers: map[string]*text.Analyzer{}},
+		documents: documents{analyzers: map[analyzerKey]*text.Analyzer{}},
 		allowance: allowance{entryItems, entryBytes},
 
 		MaxKeys: entity.MaxKeys, MaxCollections: entity.MaxCollections, MaxClusters: entity.MaxHubClusters,

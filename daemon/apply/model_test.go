@@ -250,7 +250,7 @@ func (m *model) setTerms(k numbered) {
 	for _, c := range m.collections {
 		for i, r := range m.rows {
 			if c.ID == k.collection && i.c == c.ID && r.Number == k.number {
-				d := documents{analyzers: map[string]*text.Analyzer{}}
+				d := documents{analyzers: map[analyzerKey]*text.Analyzer{}}
 				m.terms[k] = d.of(c, m.items[i].Attrs)
 			}
 		}

@@ -224,7 +224,8 @@ func (c *Copy) commit(at ident.EntryID, change func(*txn) error) (err error) {
 func (t *txn) follow(schemas Schemas) {
 	for name, now := range schemas {
 		was := t.m.collections[name]
-		if !now.Sharded || was != nil && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom {
+		if !now.Sharded || was != nil && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom &&
+			was.Analysis == now.Analysis {
 			continue // the first embedding sets the dimension, the first interaction its index
 		}
 		t.m.collections[name] = now
@@ -235,7 +236,7 @@ func (t *txn) follow(schemas Schemas) {
 		if was == nil {
 			continue
 		}
-		if settings := was.Searched(); settings.Reindexes(now.Searched()) {
+		if settings := was.Searched(); settings.Reindexes(now.Searched()) || was.Analysis != now.Analysis {
 			t.walkAgain(now.ID)
 		}
 	}

@@ -14,30 +14,34 @@ import (
 
 // documents finds the terms of items.
 type documents struct {
-	analyzers map[string]*text.Analyzer // by language
+	analyzers map[analyzerKey]*text.Analyzer
 
 	// Scratch.
 	document text.Document
 	deltas   text.Deltas
 }
 
+type analyzerKey struct {
+	language string
+	version  text.Version
+}
+
 // of returns the encoded terms of an item with these attributes.
 func (d *documents) of(c *entity.Collection, attrs []byte) []byte {
-	settings := c.Searched()
-	a := d.analyzers[settings.Language]
+	key := analyzerKey{c.Searched().Language, c.Analysis}
+	a := d.analyzers[key]
 	if a == nil {
-		a = text.NewAnalyzer(settings.Language)
-		d.analyzers[settings.Language] = a
+		a = c.Analyzer()
+		d.analyzers[key] = a
+	}
+	for s, weight := range c.Texts(attrs) {
+		d.document.AddText(a, s, weight)
 	}
 	for name, value := range entity.Members(attrs) {
-		weight := settings.Weight(name)
 		for v := range entity.Elements(value) {
-			s, isText, ok := entity.Value(v)
+			s, _, ok := entity.Value(v)
 			if !ok {
 				continue
-			}
-			if isText && weight > 0 {
-				d.document.AddText(a, entity.Unescaped(s), weight)
 			}
 			if len(s) <= entity.MaxValueBytes && len(name) <= entity.MaxIDBytes { // a name is in the term of each value
 				d.document.AddValue(name, s)

@@ -511,7 +511,7 @@ func (w *writer) declare(d command.Collection) (done, error) {
 		if d.Sharded && w.m.placement.Version == 0 {
 			return refuse(command.CodeBadRequest, "there are no shards yet"), nil
 		}
-		c = &entity.Collection{Name: strings.Clone(d.Name), Sharded: d.Sharded}
+		c = &entity.Collection{Name: strings.Clone(d.Name), Sharded: d.Sharded, Analysis: w.m.analysis()}
 	}
 	if d.Sharded && !c.Sharded {
 		return refuse(command.CodeSchemaInUse, "collection %q is replicated, which cannot change", d.Name), nil

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Limits of the model. Weights are in thousandths ("milli").
@@ -44,6 +45,8 @@ type Collection struct {
 	// with Salt, which is that of the replicated state.
 	InteractionsFrom uint64
 	Salt             Salt
+	// Analysis is the version of the analysis by which texts are indexed. It follows the capabilities of the log.
+	Analysis text.Version
 }
 
 // Schema is the declared part of a collection.
@@ -215,7 +218,8 @@ func CheckID(id string) error {
 //
 //	| interactions from uvarint | salt 16 bytes |
 //
-// With flag 16, which needs the capability finding, optional settings end the record; see extra.
+// With flag 16, which needs the capability finding, optional settings end the record; see extra. Flag 32 needs it too, and says
+// that texts are indexed by version 2 of the analysis.
 //
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
@@ -231,6 +235,7 @@ const (
 	collectionSharded        = 4
 	collectionSalted         = 8
 	collectionExtras         = 16
+	collectionAnalysis2      = 32
 )
 
 // Encode returns the record of c, which must be valid.
@@ -253,6 +258,9 @@ func (c Collection) Encode() []byte {
 	}
 	if c.InteractionsFrom != 0 {
 		flags |= collectionSalted
+	}
+	if c.Analysis == text.Version2 {
+		flags |= collectionAnalysis2
 	}
 	tail := c.Extras()
 	if tail != nil {
@@ -289,11 +297,14 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 	var flags byte
 	if c.Version, c.InUse = 1, true; version > collectionVersion1 {
 		flags = d.U8()
-		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted|collectionExtras) != 0 {
+		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted|collectionExtras|collectionAnalysis2) != 0 {
 			d.Failf("unknown flags %#x", flags)
 		}
 		c.InUse, c.Version = flags&collectionInUse != 0, d.Uvarint()
 		c.NoInteractions, c.Sharded = flags&collectionNoInteractions != 0, flags&collectionSharded != 0
+		if flags&collectionAnalysis2 != 0 {
+			c.Analysis = text.Version2
+		}
 		c.Dimension = int(min(d.Uvarint(), MaxDimension+1))
 		if flags&collectionSalted != 0 {
 			if c.InteractionsFrom, c.Salt = d.Uvarint(), d.Array16(); c.InteractionsFrom == 0 {

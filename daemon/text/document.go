@@ -18,6 +18,10 @@ type occurrence struct {
 
 // AddText adds the words of s, which is valid UTF-8. Each word counts weight times, at least once.
 func (d *Document) AddText(a *Analyzer, s string, weight int) {
+	if a.version >= Version2 {
+		d.addText2(a, s, weight)
+		return
+	}
 	for _, term := range a.terms(s) {
 		d.add(AppendWordTerm(d.texts, term), weight)
 	}

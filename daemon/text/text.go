@@ -1,11 +1,11 @@
 // Package text turns text into the terms of a search index, encodes postings, and computes the scores of terms.
 //
 // A word is a sequence of letters and digits. Case and accents are ignored, and a stemmer reduces words to their stems.
-// Chinese and Japanese text has no spaces: each two neighbouring characters are one term.
+// Chinese and Japanese text has no spaces: each two neighbouring characters are one term. Version says how the versions of the analysis differ.
 //
 // Guarantees: the package is pure and uses integers only. Every member computes the same terms and scores, whatever version
 // of Go its binary was built with: the table of letters is frozen (gen_letters.go), the version of the stemmer is pinned,
-// and testdata/terms.txt has their results. A different analysis needs a new capability, see package ident.
+// and testdata has the results of each version. A different analysis needs a new capability, see package ident.
 //
 // Callers: apply writes the index, query searches it.
 package text
@@ -75,18 +75,19 @@ func stemmer(language string) func(*snowballstem.Env) bool {
 
 // Analyzer finds the terms in texts of one language. It remembers the terms of frequent words. It is owned by one goroutine.
 type Analyzer struct {
-	stem  func(*snowballstem.Env) bool
-	env   *snowballstem.Env
-	known known
-	fold  []byte // scratch
+	version Version
+	stem    func(*snowballstem.Env) bool
+	env     *snowballstem.Env
+	known   known
+	fold    []byte // scratch
 }
 
-// NewAnalyzer returns an Analyzer for a language, one of Languages.
+// NewAnalyzer returns an Analyzer of Version1 for a language, one of Languages.
 func NewAnalyzer(language string) *Analyzer {
 	return &Analyzer{stem: stemmer(language), env: snowballstem.NewEnv("")}
 }
 
-// Terms returns the words of s as they are written, but composed, each with its term. s is valid UTF-8.
+// Terms returns the words of s as they are written (in version 1 composed), each with its term. s is valid UTF-8.
 func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 	return func(yield func(word, term string) bool) {
 		for word, term := range a.terms(s) {
@@ -100,6 +101,14 @@ func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 // terms is Terms with terms that are valid until the next one.
 func (a *Analyzer) terms(s string) iter.Seq2[string, []byte] {
 	return func(yield func(word string, term []byte) bool) {
+		if a.version >= Version2 {
+			for start, end := range Places(s) {
+				if term := a.stemmed(s[start:end]); len(term) > 0 && !yield(s[start:end], term) {
+					return
+				}
+			}
+			return
+		}
 		for word, pairs := range words(composed(s)) {
 			if !pairs {
 				if !yield(word, a.term(word)) {

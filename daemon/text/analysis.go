@@ -1,0 +1,162 @@
+package text
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Version is a version of the analysis. What a released version makes of a text never changes, because members must agree on it.
+type Version uint8
+
+const (
+	// Version1 folds accents before it stems, and has one term for each word. It is the zero Version.
+	Version1 Version = iota
+	// Version2 stems first, indexes forms (see Form), and knows more scripts. It needs the capability finding.
+	Version2
+)
+
+// NewAnalyzerOf returns an Analyzer for a language, one of Languages, in a version of the analysis.
+func NewAnalyzerOf(language string, v Version) *Analyzer {
+	a := NewAnalyzer(language)
+	a.version = v
+	return a
+}
+
+// Fold returns word as it is compared with the beginnings of terms: in lower case and without accents.
+func (a *Analyzer) Fold(word string) string {
+	if a.version == Version1 {
+		return Fold(word)
+	}
+	return string(appendPlain(nil, word))
+}
+
+// token is a word of a text, or a run of characters of a script without spaces.
+type token struct {
+	start, end int // bytes
+	unspaced   bool
+}
+
+// tokens returns the tokens of s in version 2.
+func tokens(s string) iter.Seq[token] {
+	return func(yield func(token) bool) {
+		start, kind := 0, none
+		for i := 0; i < len(s); {
+			k, n := roleAt(s[i:])
+			if k == mark {
+				k = kind
+			}
+			if k != kind {
+				signs := 0
+				if kind == letter && i-start <= 3 {
+					signs = signsAfter(s[start:i], s[i:])
+				}
+				if kind != none && !yield(token{start, i + signs, kind == ideograph}) {
+					return
+				}
+				start, kind, n = i, k, max(n, signs)
+			}
+			i += n
+		}
+		if kind != none {
+			yield(token{start, len(s), kind == ideograph})
+		}
+	}
+}
+
+// roleAt returns the role and the length of the first character of s.
+func roleAt(s string) (class, int) {
+	switch c := s[0]; {
+	case isASCIILetter(c):
+		return letter, 1
+	case c < utf8.RuneSelf:
+		return none, 1
+	}
+	r, n := utf8.DecodeRuneInString(s)
+	return role(r), n
+}
+
+// signsAfter returns how many bytes of rest belong to word: a single letter with "#" or "++" is another word than the letter.
+func signsAfter(word, rest string) int {
+	for _, signs := range [...]string{"#", "++", "＃", "＋＋"} {
+		if strings.HasPrefix(rest, signs) {
+			if plain := appendPlain(nil, word); len(plain) == 1 && !isDigit(plain[0]) {
+				return len(signs)
+			}
+		}
+	}
+	return 0
+}
+
+// characters returns the places in run at which characters begin, each with its marks, and then the length of run.
+func characters(run string) (places []int) {
+	for i, r := range run {
+		if i == 0 || role(r) != mark {
+			places = append(places, i)
+		}
+	}
+	return append(places, len(run))
+}
+
+// Places returns where the words of s begin and end, in bytes, as version 2 finds them. Those of scripts without spaces overlap.
+func Places(s string) iter.Seq2[int, int] {
+	return func(yield func(start, end int) bool) {
+		for t := range tokens(s) {
+			var at []int
+			if t.unspaced {
+				at = characters(s[t.start:t.end])
+			}
+			if len(at) <= 3 && !yield(t.start, t.end) {
+				return
+			}
+			for i := 0; len(at) > 3 && i+2 < len(at); i++ {
+				if !yield(t.start+at[i], t.start+at[i+2]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// stemmed returns the term of a word in version 2. It is valid until the next use of a.
+func (a *Analyzer) stemmed(word string) []byte {
+	if term, ok := a.known.get(word); ok {
+		return term
+	}
+	a.fold = appendPlain(a.fold[:0], word)
+	if a.stem != nil && len(a.fold) > 0 && a.fold[0] < utf8.RuneSelf && !slices.ContainsFunc(a.fold, isDigit) {
+		if isASCII(word) {
+			a.env.SetCurrent(string(a.fold))
+		} else {
+			a.env.SetCurrent(lowered(word))
+		}
+		if a.stem(a.env); a.env.Current() != "" {
+			a.fold = appendPlain(a.fold[:0], a.env.Current())
+		}
+	}
+	a.known.add(word, string(a.fold))
+	return a.fold
+}
+
+// Term returns the term of a word that is not empty, in version 2.
+func (a *Analyzer) Term(word string) string { return string(a.stemmed(word)) }
+
+// Variant returns a second term of a word in version 2; empty: it has none. It is the term of the word as it is typed without
+// accents, which a stemmer may cut elsewhere, or without the Arabic article. Items and queries both have it.
+func (a *Analyzer) Variant(word string) string {
+	if isASCII(word) {
+		return ""
+	}
+	plain := string(appendPlain(nil, word))
+	if rest, ok := strings.CutPrefix(plain, "ال"); ok && utf8.RuneCountInString(rest) >= 3 {
+		return rest
+	}
+	if plain == "" || plain[0] >= utf8.RuneSelf {
+		return ""
+	}
+	if term := a.Term(plain); term != string(a.stemmed(word)) {
+		return term
+	}
+	return ""
+}

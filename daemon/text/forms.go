@@ -1,0 +1,186 @@
+package text
+
+import (
+	"bytes"
+	"strings"
+)
+
+const (
+	// formMark begins the term of a Form. No other term of an Analyzer begins with it.
+	formMark = '='
+	// MaxJoined is how many words are joined at most.
+	MaxJoined = 6
+	// nameWords is how many words at the beginning of a name are joined with their neighbours across spaces.
+	nameWords = 16
+)
+
+// Form is a term of version 2 beside those of words: a word as it was written, if its stem is another text, or several
+// words that were joined. Forms add nothing to the length of an item.
+//
+//	| "=" | text | " " | "j" if joined, else "w" | "0" + Covered |
+type Form struct {
+	Text   []byte // folded
+	Joined bool
+	// Covered is how many bytes of Text are also the beginning of an ordinary term of the item. Shorter beginnings need no Form.
+	Covered int
+}
+
+// FormPrefix returns what the terms of all Forms begin with whose text begins with folded.
+func FormPrefix(folded string) string { return string(formMark) + folded }
+
+// JoinedPrefix returns what the terms of all joined Forms with this text begin with.
+func JoinedPrefix(folded string) string { return FormPrefix(folded) + " j" }
+
+// ParseForm returns the Form in a term of an Analyzer, and aliases it; false: it is the term of a word.
+func ParseForm(term []byte) (Form, bool) {
+	n := len(term)
+	if n < 5 || term[0] != formMark {
+		return Form{}, false
+	}
+	return Form{Text: term[1 : n-3], Joined: term[n-2] == 'j', Covered: int(term[n-1] - '0')}, true
+}
+
+// IsForm reports whether a term of the index is that of a Form.
+func IsForm(term []byte) bool { return len(term) > 1 && term[0] == kindWord && term[1] == formMark }
+
+func (f Form) appendTerm(b []byte) []byte {
+	kind := byte('w')
+	if f.Joined {
+		kind = 'j'
+	}
+	return append(append(append(b, kindWord, formMark), f.Text...), ' ', kind, '0'+byte(f.Covered))
+}
+
+// addBeside is add for a term that does not make the item longer.
+func (d *Document) addBeside(texts []byte, count int) {
+	d.add(texts, count)
+	d.length -= uint64(count)
+}
+
+// addText2 is AddText in version 2. A text with a weight above 1 is taken for a name, which users also type without its spaces.
+func (d *Document) addText2(a *Analyzer, s string, weight int) {
+	var (
+		before   token
+		previous []byte // the word before, folded
+		plain    []byte
+		chain    []byte // the connected words up to the one before, folded
+		parts    int    // of chain
+		first    int    // the length of its first part
+		count    int
+	)
+	endChain := func() {
+		if parts > 2 && parts <= MaxJoined { // two are joined as neighbours
+			d.addJoined(chain, first, weight)
+		}
+		chain, parts = chain[:0], 0
+	}
+	for t := range tokens(s) {
+		word, gap := s[t.start:t.end], s[before.end:t.start]
+		if count++; t.unspaced {
+			d.addUnspaced(a, word, weight)
+			if before.unspaced && gap == " " { // writers of Korean and Thai disagree about spaces
+				left := s[before.start:before.end]
+				at := characters(left)
+				d.addBeside(AppendWordTerm(d.texts, a.stemmed(left[at[len(at)-2]:]+word[:characters(word)[1]])), weight)
+			}
+			before, previous = t, previous[:0]
+			continue
+		}
+		plain = appendPlain(plain[:0], word)
+		d.addWord(a, word, plain, weight)
+		connected := gap != " " && connects(gap)
+		joins := connected || weight > 1 && count <= nameWords && len(gap) <= 3
+		if len(previous) == 0 || len(plain) == 0 {
+			connected, joins = false, false
+		} else if isDigit(previous[len(previous)-1]) && isDigit(plain[0]) { // 2.5 is not 25, but 1,000 is 1000
+			connected = gap == "-" || gap == "," && len(plain) == 3
+			joins = connected
+		}
+		if joins {
+			d.addJoined(append(previous, plain...), len(previous), weight)
+		}
+		if !connected {
+			endChain()
+			first = len(plain)
+		}
+		chain, parts = append(chain, plain...), parts+1
+		before, previous, plain = t, plain, previous
+	}
+	endChain()
+}
+
+// addWord adds the terms of a word, which is plain if it is folded.
+func (d *Document) addWord(a *Analyzer, word string, plain []byte, weight int) {
+	term := a.stemmed(word)
+	if len(term) == 0 {
+		return
+	}
+	d.add(AppendWordTerm(d.texts, term), weight)
+	if !bytes.HasPrefix(term, plain) {
+		covered := 0
+		for covered < len(term) && term[covered] == plain[covered] {
+			covered++
+		}
+		d.addBeside(Form{Text: plain, Covered: covered}.appendTerm(d.texts), weight)
+	}
+	if variant := a.Variant(word); variant != "" {
+		d.addBeside(AppendWordTerm(d.texts, variant), weight)
+	}
+}
+
+// addJoined adds words that were joined, of which the first has so many bytes.
+func (d *Document) addJoined(joined []byte, first, weight int) {
+	if len(joined) <= maxWordBytes {
+		d.addBeside(Form{Text: joined, Joined: true, Covered: first}.appendTerm(d.texts), weight)
+	}
+}
+
+// addUnspaced adds each two neighbouring characters of run, and each single one, which can be a word too.
+func (d *Document) addUnspaced(a *Analyzer, run string, weight int) {
+	at := characters(run)
+	if len(at) == 2 {
+		d.add(AppendWordTerm(d.texts, a.stemmed(run)), weight)
+		return
+	}
+	for i := range len(at) - 1 {
+		d.addBeside(AppendWordTerm(d.texts, a.stemmed(run[at[i]:at[i+1]])), weight)
+		if i+2 < len(at) {
+			d.add(AppendWordTerm(d.texts, a.stemmed(run[at[i]:at[i+2]])), weight)
+		}
+	}
+}
+
+// Locate returns where s has a term, in bytes, in version 2: the term of a word, its Variant, a Form, or a single character of a
+// script without spaces. A place may be there twice.
+func (a *Analyzer) Locate(s, term string) (places [][2]int) {
+	form, isForm := ParseForm([]byte(term))
+	var starts []int // of the latest words
+	var plains []string
+	for t := range tokens(s) {
+		word := s[t.start:t.end]
+		switch {
+		case t.unspaced:
+			at := characters(word)
+			for i := range len(at) - 1 {
+				for _, end := range at[i+1 : min(i+3, len(at))] {
+					if string(a.stemmed(word[at[i]:end])) == term {
+						places = append(places, [2]int{t.start + at[i], t.start + end})
+					}
+				}
+			}
+			starts, plains = nil, nil
+		case isForm:
+			starts, plains = append(starts, t.start), append(plains, a.Fold(word))
+			rest := string(form.Text)
+			for i, ok := len(plains)-1, true; ok && i >= 0 && i >= len(plains)-MaxJoined; i-- {
+				if rest, ok = strings.CutSuffix(rest, plains[i]); ok && rest == "" {
+					places = append(places, [2]int{starts[i], t.end})
+					break
+				}
+			}
+		case string(a.stemmed(word)) == term || a.Variant(word) == term:
+			places = append(places, [2]int{t.start, t.end})
+		}
+	}
+	return places
+}
