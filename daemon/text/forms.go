@@ -17,7 +17,7 @@ const (
 // Form is a term of version 2 beside those of words: a word as it was written, if its stem is another text, or several
 // words that were joined. Forms add nothing to the length of an item.
 //
-//	| "=" | text | " " | "j" if joined, else "w" | "0" + Covered |
+//	| "=" | text | ":" | "j" if joined, else "w" | "0" + Covered |
 type Form struct {
 	Text   []byte // folded
 	Joined bool
@@ -29,7 +29,7 @@ type Form struct {
 func FormPrefix(folded string) string { return string(formMark) + folded }
 
 // JoinedPrefix returns what the terms of all joined Forms with this text begin with.
-func JoinedPrefix(folded string) string { return FormPrefix(folded) + " j" }
+func JoinedPrefix(folded string) string { return FormPrefix(folded) + ":j" }
 
 // ParseForm returns the Form in a term of an Analyzer, and aliases it; false: it is the term of a word.
 func ParseForm(term []byte) (Form, bool) {
@@ -48,7 +48,7 @@ func (f Form) appendTerm(b []byte) []byte {
 	if f.Joined {
 		kind = 'j'
 	}
-	return append(append(append(b, kindWord, formMark), f.Text...), ' ', kind, '0'+byte(f.Covered))
+	return append(append(append(b, kindWord, formMark), f.Text...), ':', kind, '0'+byte(f.Covered))
 }
 
 // addBeside is add for a term that does not make the item longer.
@@ -150,9 +150,9 @@ func (d *Document) addUnspaced(a *Analyzer, run string, weight int) {
 	}
 }
 
-// Locate returns where s has a term, in bytes, in version 2: the term of a word, its Variant, a Form, or a single character of a
+// Find returns where s has a term, in bytes, in version 2: the term of a word, its Variant, a Form, or a single character of a
 // script without spaces. A place may be there twice.
-func (a *Analyzer) Locate(s, term string) (places [][2]int) {
+func (a *Analyzer) Find(s, term string) (places [][2]int) {
 	form, isForm := ParseForm([]byte(term))
 	var starts []int // of the latest words
 	var plains []string
