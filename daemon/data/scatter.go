@@ -388,11 +388,6 @@ func searchShards(x *scatter, q ShardQuery, r query.SearchRequest) query.SearchR
 		out.Hits, out.Exhausted, _ = pick(fused, true, r.Limit, r.Diversity)
 	}
 	out.Unindexed = common.Unindexed
-	if r.Filter.Ranged() {
-		if out.Matches = -1; len(out.Hits) < r.Limit && !out.Exhausted && r.Diversity == (query.Diversity{}) {
-			out.Matches = len(out.Hits)
-		}
-	}
 	return out
 }
 
@@ -460,6 +455,9 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 		if s.Full == all.Full { // otherwise no item here contains all words
 			all.Matches += s.Matches
 		}
+	}
+	if slices.ContainsFunc(shards, func(s query.SearchResult) bool { return s.Matches < 0 }) {
+		all.Matches = -1
 	}
 	for i := range all.Corrections {
 		all.Corrections[i].Distinct()

@@ -246,7 +246,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			if r.Filter, err = filter.Parse(rapid.SampledFrom([]string{"", "", "genre:Crime|War", "-genre:War", "year:1953.."}).Draw(t, "filter")); err != nil {
 				t.Fatal(err)
 			}
-			if !r.Filter.Ranged() && rapid.Bool().Draw(t, "facets") {
+			if rapid.Bool().Draw(t, "facets") {
 				r.Facets = []string{"genre", "year"}
 			}
 			if rapid.IntRange(0, 3).Draw(t, "diverse") == 0 {

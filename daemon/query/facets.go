@@ -6,54 +6,76 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// facets counts the values of the requested attributes among items; nil: among all.
+const (
+	// maxFacetTerms bounds the values of an attribute that a facet counts.
+	maxFacetTerms = 10_000
+	// facetValues is how many values a facet returns.
+	facetValues = 100
+)
+
+// facets counts the values of the requested attributes among items.
 func (s *search) facets(items text.Set) (all []Facet, err error) {
 	for _, attribute := range s.r.Facets {
-		f, err := s.facet(attribute, items)
+		table, err := s.table()
 		if err != nil {
 			return nil, err
+		}
+		column, err := table.Attribute(attribute)
+		if err != nil {
+			return nil, err
+		}
+		values, ok := countValues(column, items)
+		if !ok {
+			return nil, &FacetError{attribute, fmt.Sprintf("has more than %d values among the matches", maxFacetTerms)}
+		}
+		f := Facet{Attribute: attribute, Values: values}
+		if s.r.Common == nil {
+			f.Cut()
 		}
 		all = append(all, f)
 	}
 	return all, nil
 }
 
-func (s *search) facet(attribute string, items text.Set) (f Facet, err error) {
-	f = Facet{Attribute: attribute, Values: []FacetValue{}}
-	prefix := text.AppendValueTerm(nil, filter.Key(attribute), nil)
-	terms := 0
-	err = s.postings.Terms(prefix, func(term []byte, head func() (text.Head, error)) (bool, error) {
-		if terms++; terms > maxFacetTerms {
-			return false, &FacetError{attribute, fmt.Sprintf("has more than %d values", maxFacetTerms)}
+// countValues returns how many of the items have each value of at most entity.MaxValueBytes; false: there are more than
+// maxFacetTerms. The spellings that a filter takes for one value, such as 1, 1.0 and "1", are counted as one.
+func countValues(column *columns.Attribute, items text.Set) ([]FacetValue, bool) {
+	type tally struct{ count, last uint32 } // last is the item that was counted last
+	const tooLong = 1
+	values := []FacetValue{}
+	tallies := make([]tally, tooLong+1)    // and then one for each of values
+	places := make([]uint16, column.Len()) // in tallies, by code; 0: not known yet
+	byValue := map[string]uint16{}
+	for n := range numbersOf(items) {
+		for _, code := range column.Codes(n) {
+			if places[code] == 0 {
+				value, _, _ := entity.Value(column.Value(code))
+				place, ok := byValue[string(value)]
+				switch {
+				case len(value) > entity.MaxValueBytes:
+					place = tooLong
+				case !ok && len(values) == maxFacetTerms:
+					return nil, false
+				case !ok:
+					place = uint16(len(tallies))
+					byValue[string(value)] = place
+					values, tallies = append(values, FacetValue{Value: entity.Unescaped(value)}), append(tallies, tally{})
+				}
+				places[code] = place
+			}
+			if t := &tallies[places[code]]; t.last != n {
+				t.count, t.last = t.count+1, n
+			}
 		}
-		h, err := head()
-		if err != nil {
-			return false, err
-		}
-		count := int(h.Items)
-		if items != nil {
-			count = 0
-			err = s.postings.Each(term, h, func(b []byte) error {
-				return text.EachPosting(b, func(number uint32, _ text.Weight) {
-					if items.Has(number) {
-						count++
-					}
-				})
-			})
-		}
-		if count > 0 {
-			f.Values = append(f.Values, FacetValue{entity.Unescaped(term[len(prefix):]), count})
-		}
-		return true, err
-	})
-	if s.r.Common == nil {
-		f.Cut()
 	}
-	return f, err
+	for i, t := range tallies[tooLong+1:] {
+		values[i].Count = int(t.count)
+	}
+	return values, true
 }
 
 // Cut leaves the most frequent values.

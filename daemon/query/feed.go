@@ -122,7 +122,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 		if err != nil {
 			return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
 		}
-		f.selects, f.keeps = s.selects, s.keeps
+		s.restrict(&f)
 	}
 	if err := f.recommend(r); err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
@@ -150,10 +150,10 @@ type feed struct {
 	pending Pending
 	// hides is the key prefix of the user's hard negatives; empty: nothing is hidden.
 	hides []byte
-	// selects reports whether the item with a number may be in the feed, and keeps whether one with these attributes may be.
-	// nil: all may.
+	// selects reports whether the item with a number may be in the feed; nil: all may.
 	selects func(number uint32) bool
-	keeps   func(attrs []byte) bool
+	members *members      // the items that selects selects; nil: they are not listed
+	filter  filter.Filter // decides about the items that have no number yet
 
 	personal *personal       // nil: the order is that of the signals
 	seen     map[uint32]bool // numbers of items to leave out
@@ -163,7 +163,7 @@ type feed struct {
 
 // rank returns the first items, at most limit.
 func (f *feed) rank(limit int, d Diversity) (out Ranking, err error) {
-	if d == (Diversity{}) && f.keeps == nil || limit <= 0 {
+	if d == (Diversity{}) || limit <= 0 {
 		out.Items, err = f.read(limit)
 		return out, err
 	}
@@ -249,6 +249,11 @@ func (f *feed) excluded(r Ranked) (bool, error) {
 	if f.seen[r.number] || f.selects != nil && !f.selects(r.number) {
 		return true, nil
 	}
+	if r.number == 0 && len(f.filter) > 0 {
+		if err := f.document(&r); err != nil || !f.filter.Matches(r.ID, r.Attrs) {
+			return true, err
+		}
+	}
 	hidden, err := f.hidden(r.ID)
 	if err != nil {
 		return false, fmt.Errorf("read who hides item %q: %w", r.ID, err)
@@ -265,7 +270,7 @@ func (f *feed) document(r *Ranked) error {
 	return err
 }
 
-// diverse takes items in order, skipping those that keeps refuses or with a value that has reached its limit. It first examines a
+// diverse takes items in order, skipping those with a value that has reached its limit. It first examines a
 // few times limit items, which is usually enough, and only if necessary as many as diversityScan allows.
 func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
 	key := entity.AppendString(nil, d.Attribute)
@@ -283,10 +288,7 @@ func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
 			if err := f.document(&r); err != nil {
 				return Ranking{}, err
 			}
-			if f.keeps != nil && !f.keeps(r.Attrs) {
-				continue
-			}
-			if value, _ := entity.AttributeOf(r.Attrs, key); d != (Diversity{}) && !take(shares, value, d.Most) {
+			if value, _ := entity.AttributeOf(r.Attrs, key); !take(shares, value, d.Most) {
 				continue
 			}
 			if out.Items = append(out.Items, r); len(out.Items) == limit {
@@ -360,9 +362,15 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	if f.personal != nil {
+	switch {
+	case f.order() == ByUser && f.members.few(limit, 2*rowCost):
+		return f.bestPersonalMembers(limit)
+	case f.personal != nil:
 		return f.bestPersonal(limit)
+	case f.members.few(limit, 1):
+		return f.bestMembers(limit)
 	}
+	patience := f.members.patience()
 	if top, err = f.bestPending(limit); err != nil {
 		return nil, err
 	}
@@ -385,6 +393,9 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 			if number, err := entity.ParseRankValue(it.Value()); err != nil {
 				return nil, err
 			} else if !f.selects(number) {
+				if patience--; patience < 0 {
+					return f.bestMembers(limit)
+				}
 				continue
 			}
 		}

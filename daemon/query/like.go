@@ -68,12 +68,7 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 	for _, c := range best[:min(len(best), FusedItems)] {
 		r := Ranked{number: c.number}
 		ok := false
-		if r.ID, ok, err = f.itemOf(c.number); err == nil && ok && f.keeps != nil {
-			if err = f.document(&r); err == nil {
-				ok = f.keeps(r.Attrs)
-			}
-		}
-		if err != nil {
+		if r.ID, ok, err = f.itemOf(c.number); err != nil {
 			return nil, err
 		}
 		if ok {

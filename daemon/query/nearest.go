@@ -96,24 +96,15 @@ func (f *feed) admitsCode(number uint32) (bool, error) {
 	if f.seen[number] || f.selects != nil && !f.selects(number) {
 		return false, nil
 	}
-	if f.keeps == nil && len(f.hides) == 0 && len(f.pending.Hides) == 0 {
+	if len(f.hides) == 0 && len(f.pending.Hides) == 0 {
 		return true, nil
 	}
 	id, err := f.ownerOfCode(number)
 	if err != nil {
 		return false, err
 	}
-	r := Ranked{ID: id, number: number}
-	if excluded, err := f.excluded(r); err != nil || excluded {
-		return false, err
-	}
-	if f.keeps == nil {
-		return true, nil
-	}
-	if err := f.document(&r); err != nil {
-		return false, err
-	}
-	return f.keeps(r.Attrs), nil
+	excluded, err := f.excluded(Ranked{ID: id, number: number})
+	return !excluded, err
 }
 
 // ownerOfCode returns the id of an item that has a code.
@@ -165,7 +156,6 @@ func (s *search) byVector() (SearchResult, error) {
 		out.Hits = append(out.Hits, hit)
 	}
 	out.Exhausted = len(out.Hits) < s.r.Limit && len(all) >= FusedItems
-	s.countRanged(&out)
 	return out, nil
 }
 
@@ -177,7 +167,7 @@ type merged struct {
 
 // merge merges the best candidates by text with the items with the most similar embeddings.
 func (s *search) merge(candidates []candidate) ([]candidate, error) {
-	f := feed{view: s.view, c: s.c.ID, schema: s.c, selects: s.selects, keeps: s.keeps}
+	f := feed{view: s.view, c: s.c.ID, schema: s.c, selects: s.selects}
 	all, err := f.nearest(s.r.Vector, FusedItems)
 	if err != nil {
 		return nil, err
@@ -191,13 +181,10 @@ func (s *search) merge(candidates []candidate) ([]candidate, error) {
 		}
 		r := Ranked{}
 		var ok bool
-		if r.ID, ok, err = f.itemOf(c.number); err == nil && ok && f.keeps != nil {
-			err = f.document(&r)
-		}
-		if err != nil {
+		if r.ID, ok, err = f.itemOf(c.number); err != nil {
 			return nil, err
 		}
-		if !ok || f.keeps != nil && !f.keeps(r.Attrs) {
+		if !ok {
 			continue
 		}
 		words = append(words, r.ID)

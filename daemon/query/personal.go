@@ -219,10 +219,6 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 		}
 		item := Ranked{ID: id, number: x.Number, rating: x.Score}
 		excluded, err := f.excluded(item)
-		if err == nil && !excluded && f.keeps != nil {
-			err = f.document(&item)
-			excluded = err == nil && !f.keeps(item.Attrs)
-		}
 		if err != nil {
 			return err
 		}
@@ -389,6 +385,9 @@ func (f *feed) itemOf(number uint32) (id string, ok bool, err error) {
 
 // examine adds an item to the heap, if it belongs there.
 func (f *feed) examine(top []Ranked, limit int, id string, number uint32) ([]Ranked, error) {
+	if f.selects != nil && !f.selects(number) {
+		return top, nil
+	}
 	var row entity.Row
 	f.key = entity.AppendRowKey(f.key[:0], f.c, id)
 	if err := readRow(f.view, f.key, &row); err != nil {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // popular raises the scores of candidates by their popularity: of the popularText best ones, and of all matches among the
@@ -120,31 +119,6 @@ func (s *search) rankOf(number uint32) (entity.Mass, error) {
 	return row.Rank(), nil
 }
 
-// selected counts the items that the filter selects, and their facets. f ranks them.
-func (s *search) selected() (f feed, out SearchResult, err error) {
-	f = feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending, keeps: s.keeps}
-	items := s.only
-	if out.Matches = int(s.index.Items); items != nil || s.without != nil {
-		f.selects = s.selects
-		if items == nil {
-			items = text.NewSet(s.index.Next)
-			h, err := s.postings.Head(text.ItemTerm())
-			if err == nil {
-				err = s.postings.Each(text.ItemTerm(), h, items.AddPostings)
-			}
-			if err != nil {
-				return f, out, err
-			}
-		}
-		if s.without != nil {
-			items.Remove(s.without)
-		}
-		out.Matches = items.Len()
-	}
-	out.Facets, err = s.facets(items)
-	return f, out, err
-}
-
 // byScore returns the items that the filter selects by falling signal score.
 func (s *search) byScore() (SearchResult, error) {
 	f, out, err := s.selected()
@@ -160,16 +134,5 @@ func (s *search) byScore() (SearchResult, error) {
 		out.Hits = append(out.Hits, Hit{Ranked: r})
 	}
 	out.Exhausted = ranking.Exhausted
-	s.countRanged(&out)
 	return out, nil
-}
-
-// countRanged corrects the number of matches if the filter has a range: it is known only if every item was examined.
-func (s *search) countRanged(out *SearchResult) {
-	if !s.r.Filter.Ranged() {
-		return
-	}
-	if out.Matches = -1; len(out.Hits) < s.r.Limit && !out.Exhausted && s.r.Diversity == (Diversity{}) {
-		out.Matches = len(out.Hits)
-	}
 }

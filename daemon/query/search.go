@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -16,10 +17,6 @@ import (
 // Limits of a search.
 const (
 	MaxWords = 64
-	// maxFacetTerms bounds the values of an attribute that a facet counts.
-	maxFacetTerms = 10_000
-	// facetValues is how many values a facet returns.
-	facetValues = 100
 )
 
 const (
@@ -55,13 +52,13 @@ type SearchRequest struct {
 // SearchResult is the result of Search.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
-	// Matches is the number of items that contain all words or, if there is none, any word; -1: not known, because the
-	// filter has a range and not all items were examined.
+	// Matches is the number of items that contain all words or, if there is none, any word; -1: not known, because a
+	// member without ident.CapFinding has searched a shard with a range.
 	Matches int `json:"Matches"`
 	// Full reports that Matches counts the items that contain all words.
 	Full bool `json:"Full"`
-	// Exhausted reports that there are fewer hits than Limit because Search has examined enough items, although there may be
-	// more.
+	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
+	// although there may be more.
 	Exhausted   bool         `json:"Exhausted"`
 	Corrections []Correction `json:"Corrections"`
 	Facets      []Facet      `json:"Facets"` // in the order of the request
@@ -172,11 +169,6 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 	if behind := s.index.Unindexed(); behind > 0 && r.Complete {
 		return SearchResult{}, &IndexBehindError{behind}
 	}
-	for _, f := range r.Facets {
-		if r.Filter.Ranged() {
-			return SearchResult{}, &FacetError{f, "cannot be counted while the filter has a range"}
-		}
-	}
 	out, err := s.run()
 	if err != nil {
 		return SearchResult{}, fmt.Errorf("search collection %q: %w", c.Name, err)
@@ -217,12 +209,11 @@ type search struct {
 	analyzer *text.Analyzer
 
 	words   []queryWord
-	only    text.Set // the items that the filter selects; nil: all
-	without text.Set // the items that the filter excludes, or that the user hides; nil: none
-	// keeps checks the conditions that the index cannot decide; nil: there are none.
-	keeps  func(attrs []byte) bool
-	sums   *text.Sums
-	merged map[uint32]merged // by number; nil: the order is that of the text
+	only    text.Set         // the items that the filter selects; nil: all
+	without text.Set         // the items that the filter excludes, or that the user hides; nil: none
+	columns *columns.Columns // nil: not used yet; see table
+	sums    *text.Sums
+	merged  map[uint32]merged // by number; nil: the order is that of the text
 }
 
 // queryWord is a word of the text, with the terms that match it.
@@ -253,6 +244,9 @@ func (s *search) run() (out SearchResult, err error) {
 	}
 	if len(s.words) == 0 {
 		return s.byScore()
+	}
+	if err := s.dropDeleted(); err != nil {
+		return out, err
 	}
 	s.sums = text.NewSums(s.index.Next)
 	defer s.sums.Release()
@@ -366,7 +360,7 @@ func (c candidate) compare(o candidate) int {
 
 // examined returns how many candidates may be read to find the hits.
 func (s *search) examined() int {
-	if s.r.Diversity != (Diversity{}) || s.keeps != nil {
+	if s.r.Diversity != (Diversity{}) {
 		return diversityScan * s.r.Limit
 	}
 	return s.r.Limit
@@ -426,9 +420,6 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 		if err != nil {
 			return err
 		}
-		if s.keeps != nil && !s.keeps(doc.Attrs) {
-			continue
-		}
 		if s.r.Diversity != (Diversity{}) {
 			if value, _ := entity.AttributeOf(doc.Attrs, diverse); !take(shares, value, s.r.Diversity.Most) {
 				continue
@@ -448,6 +439,5 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 		out.Hits = append(out.Hits, hit)
 	}
 	out.Exhausted = len(out.Hits) < s.r.Limit && examined == most && some > examined
-	s.countRanged(out)
 	return nil
 }

@@ -2,46 +2,165 @@ package query
 
 import (
 	"fmt"
+	"iter"
+	"math/bits"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// filter finds the items that the filter selects and excludes, and those that the user hides.
+// filter finds exactly the items that the filter selects and excludes, and those that the user hides.
 func (s *search) filter() error {
-	if left := s.r.Filter.Unindexed(s.index); len(left) > 0 {
-		s.keeps = left.Keeps
-	}
+	// Postings come first: if they leave few items, only the values of those are compared with the other conditions.
+	var rest filter.Filter
 	for _, c := range s.r.Filter {
-		if len(c.Ranges) > 0 {
-			continue // checked item by item
+		if !c.Indexed() || s.index.Unindexed() > 0 { // the postings may have the former attributes of an item
+			rest = append(rest, c)
+			continue
 		}
-		having := text.NewSet(s.index.Next)
-		for _, value := range c.Values {
-			for _, form := range filter.Forms(value) {
-				term := text.AppendValueTerm(nil, filter.Key(c.Attribute), form)
-				h, err := s.postings.Head(term)
-				if err == nil {
-					err = s.postings.Each(term, h, having.AddPostings)
-				}
-				if err != nil {
-					return err
+		having, err := s.posted(c)
+		if err != nil {
+			return err
+		}
+		s.narrow(having, c.Not)
+	}
+	for _, c := range rest {
+		having, err := s.having(c)
+		if err != nil {
+			return err
+		}
+		s.narrow(having, c.Not)
+	}
+	return s.hide()
+}
+
+// narrow keeps only the given items or, with not, only the others.
+func (s *search) narrow(items text.Set, not bool) {
+	switch items = items[:s.index.Next/64+1]; {
+	case not:
+		s.exclude(items)
+	case s.only == nil:
+		s.only = items
+	default:
+		s.only.Keep(items)
+	}
+}
+
+// posted returns the items that the index has under one of the values of c.
+func (s *search) posted(c filter.Condition) (text.Set, error) {
+	having := text.NewSet(s.index.Next)
+	for _, value := range c.Values {
+		for _, form := range filter.Forms(value) {
+			term := text.AppendValueTerm(nil, filter.Key(c.Attribute), form)
+			h, err := s.postings.Head(term)
+			if err == nil {
+				err = s.postings.Each(term, h, having.AddPostings)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return having, nil
+}
+
+// having returns the items for which c holds, without regard to c.Not. It may leave out those that are not in s.only.
+func (s *search) having(c filter.Condition) (text.Set, error) {
+	if c.Attribute == filter.ID && len(c.Ranges) == 0 && !c.Any {
+		items, err := s.named(c.Values)
+		if err == nil {
+			items[0] &^= 1 // 0 is the number of no item
+		}
+		return items, err
+	}
+	table, err := s.table()
+	if err != nil {
+		return nil, err
+	}
+	test := c.Test()
+	if c.Attribute == filter.ID {
+		among := s.only
+		if among == nil {
+			among = table.Exists()
+		}
+		var quoted []byte
+		return subset(among, func(n uint32) bool {
+			quoted = entity.AppendString(quoted[:0], table.ID(n))
+			return test(quoted)
+		}), nil
+	}
+	a, err := table.Attribute(c.Attribute)
+	if err != nil {
+		return nil, err
+	}
+	if s.only == nil || s.only.Len() >= a.Len() {
+		return a.Select(test), nil
+	}
+	known := map[uint32]bool{} // by code, because items may have long lists of the same values
+	holds := func(code uint32) bool {
+		held, ok := known[code]
+		if !ok {
+			held = test(a.Value(code))
+			known[code] = held
+		}
+		return held
+	}
+	return subset(s.only, func(n uint32) bool { return slices.ContainsFunc(a.Codes(n), holds) }), nil
+}
+
+// named returns the items with these ids.
+func (s *search) named(ids []string) (text.Set, error) {
+	items := text.NewSet(s.index.Next)
+	var row entity.Row
+	for _, id := range ids {
+		record, ok, err := s.view.Get(entity.AppendRowKey(nil, s.c.ID, id))
+		if err == nil && ok {
+			err = row.Decode(record)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read row of item %q: %w", id, err)
+		}
+		if ok {
+			items.Add(row.Number)
+		}
+	}
+	return items, nil
+}
+
+// table returns the columns of the collection.
+func (s *search) table() (_ *columns.Columns, err error) {
+	if s.columns == nil {
+		s.columns, err = columns.Of(s.view, s.c.ID)
+	}
+	return s.columns, err
+}
+
+// numbersOf iterates over a set in ascending order.
+func numbersOf(set text.Set) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		for i, word := range set {
+			for ; word != 0; word &= word - 1 {
+				if !yield(uint32(i*64 + bits.TrailingZeros64(word))) {
+					return
 				}
 			}
 		}
-		switch {
-		case c.Not:
-			s.exclude(having)
-		case s.only == nil:
-			s.only = having
-		default:
-			s.only.Keep(having)
+	}
+}
+
+// subset returns the items of a set for which holds is true.
+func subset(set text.Set, holds func(number uint32) bool) text.Set {
+	out := make(text.Set, len(set))
+	for n := range numbersOf(set) {
+		if holds(n) {
+			out.Add(n)
 		}
 	}
-	return s.hide()
+	return out
 }
 
 func (s *search) exclude(items text.Set) {
@@ -81,25 +200,67 @@ func (s *search) hide() error {
 	if len(ids) == 0 {
 		return nil
 	}
-	hidden := text.NewSet(s.index.Next)
-	var row entity.Row
-	for _, id := range ids {
-		record, ok, err := s.view.Get(entity.AppendRowKey(nil, s.c.ID, id))
-		if err == nil && ok {
-			err = row.Decode(record)
-		}
-		if err != nil {
-			return fmt.Errorf("read row of item %q: %w", id, err)
-		}
-		if ok {
-			hidden.Add(row.Number)
-		}
+	hidden, err := s.named(ids)
+	if err != nil {
+		return err
 	}
 	s.exclude(hidden)
 	return nil
 }
 
-// selects reports whether an item may be found.
+// selects reports whether an item may be found. No set decides about an item without a number: see feed.excluded.
 func (s *search) selects(number uint32) bool {
-	return (s.only == nil || s.only.Has(number)) && (s.without == nil || !s.without.Has(number))
+	return (s.only == nil || s.only.Has(number) || number == 0) && (s.without == nil || !s.without.Has(number))
+}
+
+// restrict makes f rank only the items that s selects.
+func (s *search) restrict(f *feed) {
+	f.filter = s.r.Filter
+	if s.only == nil && s.without == nil {
+		return
+	}
+	f.selects = s.selects
+	if s.only == nil {
+		return
+	}
+	if s.without != nil {
+		s.only.Remove(s.without)
+	}
+	if s.index.Next > 0 && s.index.Left == 0 { // otherwise there may be items without numbers, which only a walk finds
+		f.members = &members{set: s.only, count: s.only.Len(), among: int(s.index.Items) + int(s.index.Pending), table: s.table}
+	}
+}
+
+// selected counts the items that the filter selects, and their facets. f ranks them.
+func (s *search) selected() (f feed, out SearchResult, err error) {
+	f = feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending}
+	s.restrict(&f)
+	items := s.only
+	if items == nil {
+		if s.without == nil && len(s.r.Facets) == 0 && s.index.Unindexed() == 0 {
+			return f, SearchResult{Matches: int(s.index.Items)}, nil
+		}
+		table, err := s.table()
+		if err != nil {
+			return f, out, err
+		}
+		if items = table.Exists()[:s.index.Next/64+1]; s.without != nil {
+			items.Remove(s.without)
+		}
+	}
+	out.Matches = items.Len()
+	out.Facets, err = s.facets(items)
+	return f, out, err
+}
+
+// dropDeleted leaves out the items that are deleted and still in the postings, so that they are not counted.
+func (s *search) dropDeleted() error {
+	if s.index.Pending == 0 || s.only != nil { // while items are pending, only is not made from postings
+		return nil
+	}
+	table, err := s.table()
+	if err == nil {
+		s.narrow(table.Exists(), false)
+	}
+	return err
 }
