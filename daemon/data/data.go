@@ -277,6 +277,10 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Refle
 	out := api.FeedAnswer{UnavailableShards: []api.UnavailableShard{}}
 	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, err := d.read(ctx, req.Read, func(view *state.View, now int64) error {
+		view.Until(ctx)
+		if err := d.checkFilter(view, req.Collection, req.Filter); err != nil {
+			return err
+		}
 		pending, err := waiting.Beyond(view)
 		if err != nil {
 			return err
@@ -287,7 +291,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Refle
 		return d.Shards.feed(ctx, e.Collection, req, ref)
 	}
 	out.Reflects = ref.Reflects
-	return out, ref, err
+	return out, ref, overdue(ctx, err)
 }
 
 // read waits for the state that how asks for and calls from with a view of it and the time of the log in Unix

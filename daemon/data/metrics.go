@@ -23,7 +23,7 @@ func newMetrics(reg prometheus.Registerer, admitted *searches) *metrics {
 	buckets := prometheus.ExponentialBuckets(5e-4, 2, 14) // 0.5 ms to 4.1 s
 	searches := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "tidal_data_searches_total",
-		Help: "Searches by outcome: complete, degraded (a shard or a part of the index is missing), busy (too many wait), refused (the request is wrong) or failed.",
+		Help: "Searches by outcome: complete, degraded (a shard or a part of the index is missing), busy (no core became free in time), refused (the request is wrong) or failed.",
 	}, []string{"outcome"})
 	shardReads := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "tidal_shard_reads_total",

@@ -3,60 +3,17 @@ package data
 import (
 	"context"
 	"errors"
-	"fmt"
-	"runtime"
-	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
 )
-
-// searches admits as many searches at a time as the member has cores; as many may wait.
-type searches struct {
-	running chan struct{}
-	waiting atomic.Int64
-}
-
-func newSearches() *searches { return &searches{running: make(chan struct{}, runtime.GOMAXPROCS(0))} }
-
-// BusyError refuses a search.
-type BusyError struct{ Waiting, Limit int }
-
-func (e *BusyError) Error() string {
-	return fmt.Sprintf("%d searches are waiting on this member, which is the limit; use another member", e.Waiting)
-}
-
-// Problem implements api.ClientError.
-func (e *BusyError) Problem() *api.Problem {
-	return api.NewProblem(api.CodeOverloaded, e.Error()).Exceeds(float64(e.Waiting), float64(e.Limit), "searches")
-}
-
-// enter waits for a free core. Each enter without an error needs a leave.
-func (s *searches) enter(ctx context.Context) error {
-	select {
-	case s.running <- struct{}{}:
-		return nil
-	default:
-	}
-	defer s.waiting.Add(-1)
-	if n := int(s.waiting.Add(1)); n > cap(s.running) {
-		return &BusyError{Waiting: n - 1, Limit: cap(s.running)}
-	}
-	select {
-	case s.running <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-func (s *searches) leave() { <-s.running }
 
 // SearchRequest asks for the items of a collection that match a text and a filter. The fields Now and Pending are not used.
 type SearchRequest struct {
@@ -75,11 +32,10 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer, Reflected, error) {
 	out := api.SearchAnswer{UnavailableShards: []api.UnavailableShard{}}
 	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	ref, err := d.read(ctx, req.Read, func(view *state.View, now int64) error {
-		if err := d.searches.enter(ctx); err != nil {
+	ref, err := d.readInTurn(ctx, req.Read, func(view *state.View, now int64) error {
+		if err := d.checkFilter(view, req.Collection, req.Filter); err != nil {
 			return err
 		}
-		defer d.searches.leave()
 		pending, err := waiting.Beyond(view)
 		if err != nil {
 			return err
@@ -103,6 +59,35 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 	}
 	out.Reflects = ref.Reflects
 	return out, ref, err
+}
+
+// readInTurn is read for a search, which waits for a core and ends with ctx.
+func (d *Data) readInTurn(ctx context.Context, how Read, from func(view *state.View, now int64) error) (ref Reflected, err error) {
+	err = d.searches.run(ctx, func(admit func(*state.View) error) (err error) {
+		ref, err = d.read(ctx, how, func(view *state.View, now int64) error {
+			if err := admit(view); err != nil {
+				return err
+			}
+			return from(view, now)
+		})
+		if how.Linearizable { // a second read need not ask the leader again
+			how = Read{MinIndex: ref.AppliedIndex}
+		}
+		return err
+	})
+	return ref, err
+}
+
+// checkFilter refuses a filter on a sharded collection while a member that would misread it may hold a shard.
+func (d *Data) checkFilter(view *state.View, collection string, f filter.Filter) error {
+	if !f.Extended() {
+		return nil
+	}
+	c, err := query.Collection(view, collection)
+	if err != nil || !c.Sharded {
+		return err
+	}
+	return d.checkFeatures(view, ident.CapFinding)
 }
 
 func fill(out *api.SearchAnswer, found query.SearchResult) {

@@ -286,16 +286,22 @@ func (s *Shards) placement() (shard.Placement, error) {
 func (s *Shards) Read(ctx context.Context, q ShardQuery) []ShardPart {
 	parts := make([]ShardPart, len(q.Tops))
 	for i, top := range q.Tops {
-		err := s.Copies.Read(ctx, top.Shard, q.Least, q.Hope, func(view *state.View) (err error) {
-			if q.Search != nil || q.Words != nil {
-				if err := s.data.searches.enter(ctx); err != nil {
-					return err
+		hope := q.Hope
+		read := func(admit func(*state.View) error) error {
+			defer func() { hope = q.Least }() // a second read has waited for it already
+			return s.Copies.Read(ctx, top.Shard, q.Least, hope, func(view *state.View) (err error) {
+				if err = admit(view); err == nil {
+					parts[i], err = s.read(view, q, top)
 				}
-				defer s.data.searches.leave()
-			}
-			parts[i], err = s.read(view, q, top)
-			return err
-		})
+				return err
+			})
+		}
+		var err error
+		if q.Search != nil || q.Words != nil {
+			err = s.data.searches.run(ctx, read)
+		} else {
+			err = read(func(view *state.View) error { view.Until(ctx); return nil })
+		}
 		if err != nil {
 			parts[i] = ShardPart{Failed: err.Error()}
 			if e, ok := errors.AsType[api.ClientError](err); ok && e.Problem().Status == http.StatusBadRequest {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -46,6 +47,8 @@ type View struct {
 	position Position
 	value    []byte // that Get returned last
 	err      error  // why the view failed; every method returns it
+
+	until context.Context // see Until; nil: none
 }
 
 // NewView returns a view of the present store. If that fails, the view's methods return the error.
@@ -71,8 +74,8 @@ func (v *View) Position() Position { return v.position }
 // Get returns the value under key, valid until the next call of Get or Close. ok is false if the key
 // does not exist.
 func (v *View) Get(key []byte) (value []byte, ok bool, err error) {
-	if v.err != nil {
-		return nil, false, v.err
+	if err := v.Err(); err != nil {
+		return nil, false, err
 	}
 	stored, closer, err := get(v.snapshot, key)
 	if closer == nil {
@@ -89,7 +92,7 @@ func (v *View) Iter(lower, upper []byte) *Iter {
 		return &Iter{err: v.err}
 	}
 	it, err := v.snapshot.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	return &Iter{it: it, err: err}
+	return &Iter{it: it, err: err, until: v.until}
 }
 
 // scanBytes is how much Scan reads with one iterator.
@@ -169,27 +172,29 @@ func (v *View) Close() error {
 type Iter struct {
 	it  *pebble.Iterator // nil: err is set
 	err error
+
+	until context.Context // of the view
 }
 
 // First moves to the first key.
-func (i *Iter) First() bool { return i.it != nil && i.it.First() }
+func (i *Iter) First() bool { return i.movable() && i.it.First() }
 
 // Last moves to the last key.
-func (i *Iter) Last() bool { return i.it != nil && i.it.Last() }
+func (i *Iter) Last() bool { return i.movable() && i.it.Last() }
 
 // Next moves to the key after this one.
-func (i *Iter) Next() bool { return i.it != nil && i.it.Next() }
+func (i *Iter) Next() bool { return i.movable() && i.it.Next() }
 
 // Prev moves to the key before this one.
-func (i *Iter) Prev() bool { return i.it != nil && i.it.Prev() }
+func (i *Iter) Prev() bool { return i.movable() && i.it.Prev() }
 
 // SeekGE moves to the first key at or after key.
-func (i *Iter) SeekGE(key []byte) bool { return i.it != nil && i.it.SeekGE(key) }
+func (i *Iter) SeekGE(key []byte) bool { return i.movable() && i.it.SeekGE(key) }
 
 // Get returns the value under key, valid until the iterator moves; ok is false if the key does not exist. For keys that are
 // near each other, and above all ascending ones, it is several times as fast as View.Get. Next and Prev must not follow it.
 func (i *Iter) Get(key []byte) (value []byte, ok bool, err error) {
-	if ok = i.it != nil && i.it.SeekPrefixGE(key); ok { // the prefix of a key is the whole key
+	if ok = i.movable() && i.it.SeekPrefixGE(key); ok { // the prefix of a key is the whole key
 		value = i.Value()
 	}
 	if err := i.Error(); err != nil {
@@ -199,7 +204,7 @@ func (i *Iter) Get(key []byte) (value []byte, ok bool, err error) {
 }
 
 // SeekLT moves to the last key before key.
-func (i *Iter) SeekLT(key []byte) bool { return i.it != nil && i.it.SeekLT(key) }
+func (i *Iter) SeekLT(key []byte) bool { return i.movable() && i.it.SeekLT(key) }
 
 // Key returns the current key, valid until the iterator moves.
 func (i *Iter) Key() []byte { return i.it.Key() }
