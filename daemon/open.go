@@ -198,7 +198,7 @@ func (d *Daemon) makeMember() error {
 		Join: member.JoinOptions{Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, Remote: bootstrap.NewRemote(d.proxy)},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		OnFatal:      func(err error) { d.fail("member", err) },
-		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache,
+		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
 		OutboxBytes: c.Outbox.MaxBytes, OutboxRetention: c.Outbox.Retention,
 		Retention: lifecycle.Retention{
 			LogBytes: c.Replication.LogKeep, PinBytes: c.Replication.PinCap, PinAge: c.Replication.PinAge, FeedBytes: c.Feeds.RetainBytes,

@@ -148,6 +148,8 @@ type Shards struct {
 // State configures the store of the replicated state.
 type State struct {
 	Cache int64 // bytes of memory for its blocks and memtables
+	// Columns is the most memory, in bytes, for the columns of the replicated collections, and for those of each copy of a shard.
+	Columns int64
 }
 
 // Election is raft's clock.
@@ -301,11 +303,14 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		Replication: doc.replication(ps),
 		Membership:  doc.membership(ps),
 		Shards:      doc.shards(ps),
-		State:       State{Cache: int64(doc.State.Cache.within(ps, "state.cache", 32<<20, 32<<20, 1<<40))},
-		Election:    doc.election(ps),
-		Forward:     doc.forward(ps),
-		Status:      Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},
-		Clock:       Clock{MaxDrift: doc.Clock.MaxDrift.within(ps, "clock.max_drift", 500*time.Millisecond, time.Millisecond, time.Minute)},
+		State: State{
+			Cache:   int64(doc.State.Cache.within(ps, "state.cache", 32<<20, 32<<20, 1<<40)),
+			Columns: int64(doc.State.Columns.within(ps, "state.columns", 128<<20, 1<<20, 1<<40)),
+		},
+		Election: doc.election(ps),
+		Forward:  doc.forward(ps),
+		Status:   Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},
+		Clock:    Clock{MaxDrift: doc.Clock.MaxDrift.within(ps, "clock.max_drift", 500*time.Millisecond, time.Millisecond, time.Minute)},
 		Feeds: Feeds{
 			RetainBytes:     int64(doc.Feeds.RetainBytes.within(ps, "feeds.retain_bytes", 1<<30, 64<<10, 1<<44)),
 			ScanWorkers:     doc.Feeds.ScanWorkers.zeroOr(ps, "feeds.scan_workers", 0, 1, 256),

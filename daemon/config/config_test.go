@@ -60,7 +60,7 @@ func TestParse_Defaults(t *testing.T) {
 			JoinWait: 4 * time.Second, LearnerTTL: 15 * time.Minute, ReplaceLost: "auto", ReplaceGrace: 10 * time.Second, RemovalGiveup: 10 * time.Minute,
 		},
 		Shards:   Shards{Count: 8, RecopyAfter: 10 * time.Minute, Deadline: time.Second},
-		State:    State{Cache: 32 << 20},
+		State:    State{Cache: 32 << 20, Columns: 128 << 20},
 		Election: Election{Tick: 100 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 10},
 		Forward:  Forward{Connect: time.Second, Request: 5 * time.Second, FanOut: 2 * time.Second},
 		Status:   Status{Member: 500 * time.Millisecond},
@@ -87,7 +87,7 @@ replication:
    learner_promote_lag: 10, learner_promote_rounds: 5, reseed: manual, reseed_window: 1m, scrub_every: 1h, scrub_rate: 0}
 membership: {join_wait: 2s, learner_ttl: 1h, replace_lost: manual, replace_grace: 20s, removal_giveup: 1m}
 shards: {count: 16, copies: 3, recopy_after: 1h, deadline: 2s}
-state: {cache: 1GiB}
+state: {cache: 1GiB, columns: 2GiB}
 election: {tick: 20ms, heartbeat_ticks: 2, election_ticks: 15}
 forward: {connect: 2s, request: 3s, fan_out: 4s}
 status: {member: 1s}
@@ -115,7 +115,7 @@ metrics: {bind: "127.0.0.1:5"}
 		},
 		Membership: Membership{JoinWait: 2 * time.Second, LearnerTTL: time.Hour, ReplaceLost: "manual", ReplaceGrace: 20 * time.Second, RemovalGiveup: time.Minute},
 		Shards:     Shards{Count: 16, Copies: 3, RecopyAfter: time.Hour, Deadline: 2 * time.Second},
-		State:      State{Cache: 1 << 30},
+		State:      State{Cache: 1 << 30, Columns: 2 << 30},
 		Election:   Election{Tick: 20 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 15},
 		Forward:    Forward{Connect: 2 * time.Second, Request: 3 * time.Second, FanOut: 4 * time.Second},
 		Status:     Status{Member: time.Second},

@@ -48,7 +48,8 @@ type document struct {
 		Deadline    setting[time.Duration] `yaml:"deadline"`
 	} `yaml:"shards"`
 	State struct {
-		Cache setting[size] `yaml:"cache"`
+		Cache   setting[size] `yaml:"cache"`
+		Columns setting[size] `yaml:"columns"`
 	} `yaml:"state"`
 	Election struct {
 		Tick           setting[time.Duration] `yaml:"tick"`

@@ -90,13 +90,15 @@ type Options struct {
 	// Reserve is the free space that a fetched copy must leave on the disk.
 	Reserve func() uint64
 	// Rate and Load limit how fast a copy is sent, see snapshot.StagerOptions. They may be zero.
-	Rate       int64
-	Load       func() snapshot.Load
-	Scrub      integrity.Pace // may be zero
-	Now        func() time.Time
-	Beat       beat.Beat
-	Foreground bool // nothing runs beside the caller, who calls Round and Flush
-	Logger     *slog.Logger
+	Rate  int64
+	Load  func() snapshot.Load
+	Scrub integrity.Pace // may be zero
+	// DerivedBytes applies to each copy, see state.Options. It may be zero.
+	DerivedBytes int64
+	Now          func() time.Time
+	Beat         beat.Beat
+	Foreground   bool // nothing runs beside the caller, who calls Round and Flush
+	Logger       *slog.Logger
 }
 
 // Manager keeps the copies of this member, and knows those of the others. It is safe for concurrent use.

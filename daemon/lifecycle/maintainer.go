@@ -90,7 +90,7 @@ type Options struct {
 	ShardCopies int
 	// Sizes of the log's segments. 0: by the size of the disk, and the default of package wal.
 	SegmentBytes, FirstSegmentBytes int64
-	CacheBytes                      int64          // see state.Options
+	CacheBytes, DerivedBytes        int64          // see state.Options
 	Retention                       Retention      // may be zero
 	Scrub                           integrity.Pace // may be zero
 

@@ -91,7 +91,7 @@ type Options struct {
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
 	SegmentBytes, FirstSegmentBytes int64
-	CacheBytes                      int64 // see state.Options
+	CacheBytes, DerivedBytes        int64 // see state.Options
 
 	Retention lifecycle.Retention // may be zero
 	Scrub     integrity.Pace      // may be zero
@@ -297,7 +297,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 	k := lifecycle.New(lifecycle.Options{
 		Dir: o.Dir, FS: o.FS, Network: m.net, Cluster: others{m.AddressBook, m.prober, m}, Name: o.Name, GRPCAddr: o.GRPCAddr, Self: id.ID, ClusterID: id.Cluster,
 		Tick: o.Tick, Beat: o.Beat, HeartbeatTicks: o.HeartbeatTicks, ElectionTicks: o.ElectionTicks, Limits: o.Limits,
-		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes,
+		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes, DerivedBytes: o.DerivedBytes,
 		Retention: o.Retention, Scrub: o.Scrub,
 		ManualReseed: o.ManualReseed, ReseedWindow: o.ReseedWindow,
 		OnOpen: m.opened, Copies: m.copies, ShardCopies: o.Policy.ShardCopies,

@@ -105,7 +105,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		return err
 	}
 	size, pairs := b.Len(), int(b.b.Count())
-	if err := s.db.Apply(b.b, pebble.NoSync); err != nil {
+	if err := s.applyLocked(b.b, pos.Applied.Index); err != nil {
 		s.fuse.blow(err)
 	}
 	if err := s.fuse.error(); err != nil {

@@ -66,6 +66,8 @@ type Options struct {
 	Metrics prometheus.Registerer
 	// CacheBytes is the memory for blocks and memtables. 0: 32 MiB.
 	CacheBytes int64
+	// DerivedBytes is the memory for what readers derive from the store, see Derived. 0: 128 MiB.
+	DerivedBytes int64
 	// Bulky are the tables with large values that rarely change, ascending. See background.span.
 	Bulky []byte
 	// Foreground makes Open and Flush do what Pebble otherwise does in the background, so that file
@@ -90,6 +92,9 @@ func (o Options) withDefaults() (Options, error) {
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
 	}
+	if o.DerivedBytes == 0 {
+		o.DerivedBytes = defaultDerivedBytes
+	}
 	return o, nil
 }
 
@@ -112,6 +117,7 @@ type Store struct {
 	position   atomic.Pointer[Position]
 	flushed    atomic.Uint64
 	background background
+	derived    derived
 	reclaimed  atomic.Bool // no key was removed since Reclaim last succeeded
 
 	// write is held during a commit or a flush.
@@ -189,6 +195,7 @@ func (s *Store) findPosition() error {
 		return err
 	}
 	s.position.Store(&pos)
+	s.derived.announced = pos.Applied.Index
 	_, err = s.Flush()
 	return err
 }
@@ -229,6 +236,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	}
 	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, fuse: newFuse(), compacted: make(chan struct{}, 1)}
 	s.background.bulky = o.Bulky
+	s.derived.budget = o.DerivedBytes
 	if o.Foreground {
 		s.obsolete = &obsolete{}
 	}
@@ -465,6 +473,7 @@ func (s *Store) Close() error {
 	s.users.Wait()
 	s.write.Lock()
 	defer s.write.Unlock()
+	s.derived.release()
 	_ = s.flushLocked() // the fuse keeps its error
 	s.metrics.unregister()
 	s.fuse.release()

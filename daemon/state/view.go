@@ -45,6 +45,7 @@ type View struct {
 	s        *Store
 	snapshot *pebble.Snapshot // nil: err is set
 	position Position
+	repeats  uint64 // see derived
 	value    []byte // that Get returned last
 	err      error  // why the view failed; every method returns it
 
@@ -57,7 +58,9 @@ func (s *Store) NewView() *View {
 	if v.err = s.enter(); v.err != nil {
 		return v
 	}
-	v.snapshot = s.db.NewSnapshot()
+	s.derived.repeating.RLock()
+	v.snapshot, v.repeats = s.db.NewSnapshot(), s.derived.repeats
+	s.derived.repeating.RUnlock()
 	value, ok, err := v.Get(positionKey)
 	switch {
 	case err != nil:

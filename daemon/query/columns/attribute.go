@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -33,6 +34,7 @@ type dictionary struct {
 	table
 	path    string
 	codes   map[string]uint32
+	built   int64 // its size after all items were read
 	scratch []uint32
 }
 
@@ -102,18 +104,38 @@ func buildAttribute(c *Columns, path string) (*Attribute, error) {
 	d := &dictionary{path: path, codes: map[string]uint32{}}
 	a, none := &Attribute{dictionary: d}, &Attribute{}
 	err := c.eachItem(func(n uint32, item entity.Item) { a.cells.set(&none.cells, n, d.cell(item.Attrs, 0)) })
-	a.table = d.table
+	a.table, d.built = d.table, d.bytes()
 	return a, err
+}
+
+func (a *Attribute) refresh(c *Columns, changed changes) (*Attribute, error) {
+	d := a.dictionary
+	// Values that no item has any more are dropped by a new build, whose cost the writes that doubled the size have paid for.
+	if d.bytes() > 2*d.built+a.cells.bytes(4)+slackBytes {
+		return buildAttribute(c, d.path)
+	}
+	fresh := *a
+	err := c.readItems(changed.unknown, func(n uint32, item entity.Item) {
+		fresh.cells.set(&a.cells, n, d.cell(item.Attrs, a.cells.get(n)))
+	})
+	fresh.table = d.table
+	return &fresh, err
+}
+
+// slackBytes is how much a small dictionary may grow before it is built again.
+const slackBytes = 16 << 10
+
+func (a *Attribute) bytes() int64 { return a.cells.bytes(4) + a.dictionary.bytes() }
+
+func (d *dictionary) bytes() int64 {
+	const perValue = 8 + 4 + 48 // in ends, singles and codes
+	return int64(len(d.path) + 2*len(d.text) + perValue*len(d.ends) + 4*len(d.lists))
 }
 
 // cell returns the cell for an item with these attributes. former is its cell so far, whose list is used again if it fits.
 func (d *dictionary) cell(attrs []byte, former uint32) uint32 {
 	codes := d.scratch[:0]
-	value, _ := entity.AttributeOf(attrs, entity.AppendString(nil, d.path))
-	for raw := range entity.Elements(value) {
-		if raw[0] == 'n' || raw[0] == '{' || raw[0] == '[' {
-			continue
-		}
+	for raw := range filter.Values(attrs, d.path) {
 		code, ok := d.codes[string(raw)]
 		if !ok {
 			code = uint32(len(d.ends))

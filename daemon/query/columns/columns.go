@@ -2,6 +2,11 @@
 // the values of attributes. The arrays are derived from the state, and are never in the log, the digest or a snapshot. A
 // reader sees them exactly as its view has the items.
 //
+// The columns are a cache of their store. A column is built by the first reader that needs it. From then on each commit
+// notes which items it changes (watch.go), and the next reader makes a new version of the column, which shares all other
+// items with the former one (array.go). Past the budget the columns that were used least recently are dropped, and one that
+// does not fit is built for each reader (cache.go). Readers do all of this work, so the package has no goroutines.
+//
 // An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
 //
 // Callers: query.
@@ -20,19 +25,42 @@ import (
 type Columns struct {
 	view       *state.View
 	collection entity.CollectionID
+	watch      *watch
 	rows       *rows
 	created    *created              // nil: not used yet
 	attributes map[string]*Attribute // those used so far
 }
 
-// Of returns the columns of a collection. Errors: those of the store.
+// Of returns the columns of a collection. It reads all rows unless the cache has them. Errors: those of the store.
 func Of(view *state.View, collection entity.CollectionID) (*Columns, error) {
 	c := &Columns{view: view, collection: collection}
-	var err error
-	if c.rows, err = buildRows(c); err != nil {
+	cache, err := cacheOf(view)
+	if err == nil {
+		c.watch = cache.watch(collection)
+		c.rows, err = load(c, name{kind: kindRows}, buildRows)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("read the columns: %w", err)
 	}
 	return c, nil
+}
+
+// Resident is Of for a reader that needs few items and can also find them in the store. It returns nil instead of reading all
+// rows for this reader alone, displacing other columns, or waiting for another reader that reads all rows.
+// next is entity.Index.Next.
+func Resident(view *state.View, collection entity.CollectionID, next uint32) (*Columns, error) {
+	cache, err := cacheOf(view)
+	if err != nil || next == 0 || !cache.welcomes(collection, next, view.Revision()) {
+		return nil, err
+	}
+	return Of(view, collection)
+}
+
+// Popular returns the numbers of the first MaxPopular items, or of all if there are fewer, by falling rank and then by rising
+// id. The caller must not change them. ok is false if the collection may have items without a number.
+func (c *Columns) Popular() (numbers []uint32, ok bool) {
+	top := c.rows.top.numbers
+	return top[:min(len(top), MaxPopular)], c.rows.numbered
 }
 
 // Next returns the bound of the item numbers, as in entity.Index. Every set of this package has the size of text.NewSet(Next()).
@@ -61,7 +89,7 @@ func (c *Columns) Rank(n uint32) entity.Mass { return c.rows.signals.get(n).rank
 // with an error of the store.
 func (c *Columns) Created(n uint32) (uint64, error) {
 	if c.created == nil {
-		column, err := buildCreated(c)
+		column, err := load(c, name{kind: kindCreated}, buildCreated)
 		if err != nil {
 			return 0, fmt.Errorf("read when the items were created: %w", err)
 		}
@@ -75,10 +103,11 @@ func (c *Columns) Attribute(path string) (*Attribute, error) {
 	if a, ok := c.attributes[path]; ok {
 		return a, nil
 	}
-	a, err := buildAttribute(c, path)
+	shared, err := load(c, name{kindAttribute, path}, func(c *Columns) (*Attribute, error) { return buildAttribute(c, path) })
 	if err != nil {
 		return nil, fmt.Errorf("read the values of attribute %q: %w", path, err)
 	}
+	a := new(*shared)
 	a.next = c.rows.next
 	if c.attributes == nil {
 		c.attributes = map[string]*Attribute{}

@@ -12,48 +12,121 @@ import (
 
 // rows is one version of the columns that are derived from the rows of a collection. It does not change once it is made.
 type rows struct {
-	next    uint32
-	exists  text.Set // may be shorter or longer than next requires
-	ids     array[string]
-	idBytes int64
-	signals array[signals]
+	next     uint32
+	numbered bool     // every item has a number
+	exists   text.Set // may be shorter or longer than next requires
+	ids      array[string]
+	idBytes  int64
+	signals  array[signals]
+	top      top
 }
 
 type signals struct{ mass, rank entity.Mass }
 
-// readNext returns the bound of the item numbers in the view.
-func (c *Columns) readNext() (uint32, error) {
+func signalsOf(row *entity.Row) signals { return signals{row.Mass(), row.Rank()} }
+
+// The memory of one item in ids, without its text, and in signals.
+const (
+	idBytes     = 16
+	signalBytes = 32
+)
+
+func (r *rows) bytes() int64 {
+	return r.ids.bytes(idBytes) + r.idBytes + r.signals.bytes(signalBytes) + int64(8*len(r.exists)+4*len(r.top.numbers))
+}
+
+// readIndex reads what r needs of the collection's entity.Index.
+func (r *rows) readIndex(c *Columns) error {
+	r.next, r.numbered = 0, false
 	record, ok, err := c.view.Get(entity.IndexKey(c.collection))
 	if err != nil || !ok {
-		return 0, err
+		return err
 	}
 	index, err := entity.DecodeIndex(record)
+	r.next, r.numbered = index.Next, index.Next != 0 && index.Left == 0
 	if index.Next == 0 { // all numbers are used
-		return math.MaxUint32, err
+		r.next = math.MaxUint32
 	}
-	return index.Next, err
+	return err
 }
 
 // buildRows reads all rows.
 func buildRows(c *Columns) (*rows, error) {
-	next, err := c.readNext()
-	if err != nil {
+	r, none := &rows{}, &rows{}
+	if err := r.readIndex(c); err != nil {
 		return nil, err
 	}
-	r, none := &rows{next: next, exists: text.NewSet(next)}, &rows{}
 	var row entity.Row
 	lower, upper := entity.DataRow.Bounds(c.collection)
-	return r, c.view.Scan(lower, upper, func(key, value []byte) error {
+	err := c.view.Scan(lower, upper, func(key, value []byte) error {
 		id := key[len(lower):]
 		if err := row.Decode(value); err != nil {
 			return fmt.Errorf("row of item %q: %w", id, err)
 		}
 		if row.Number != 0 {
 			r.setID(none, row.Number, string(id))
-			r.signals.set(&none.signals, row.Number, signals{row.Mass(), row.Rank()})
+			r.signals.set(&none.signals, row.Number, signalsOf(&row))
 		}
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	return r, r.top.read(c)
+}
+
+func (r *rows) refresh(c *Columns, changed changes) (*rows, error) {
+	fresh := *r
+	if changed.index {
+		if err := fresh.readIndex(c); err != nil {
+			return nil, err
+		}
+	}
+	if err := fresh.reread(c, r, changed.unknown); err != nil {
+		return nil, err
+	}
+	moved := changed.unknown
+	for _, u := range changed.known {
+		fresh.signals.set(&r.signals, u.number, u.signals)
+		moved = append(moved, u.number)
+	}
+	if !fresh.reorder(r, moved) {
+		return &fresh, fresh.top.read(c)
+	}
+	return &fresh, nil
+}
+
+// reread takes some items from the view. r must have begun as a copy of from.
+func (r *rows) reread(c *Columns, from *rows, numbers []uint32) (err error) {
+	if len(numbers) == 0 {
+		return nil
+	}
+	ids, records := c.view.Iter(nil, nil), c.view.Iter(nil, nil)
+	defer func() { err = errors.Join(err, ids.Close(), records.Close()) }()
+	var key []byte
+	var row entity.Row
+	for _, n := range numbers {
+		key = entity.AppendNumberKey(key[:0], c.collection, n)
+		id, exists, err := ids.Get(key)
+		if err != nil {
+			return err
+		}
+		var s signals
+		if exists {
+			key = entity.AppendRowKey(key[:0], c.collection, id)
+			record, _, err := records.Get(key)
+			if err == nil {
+				err = row.Decode(record)
+			}
+			if err != nil {
+				return fmt.Errorf("row of item %q: %w", id, err)
+			}
+			s = signalsOf(&row)
+		}
+		r.setID(from, n, string(id))
+		r.signals.set(&from.signals, n, s)
+	}
+	return nil
 }
 
 // setID gives item n an id or, with an empty one, removes it. r must have begun as a copy of from.
@@ -70,39 +143,4 @@ func (r *rows) setID(from *rows, n uint32, id string) {
 		r.exists = append(r.exists, 0)
 	}
 	r.exists[n/64] ^= 1 << (n % 64)
-}
-
-// eachItem calls do with every item that has a number. The attributes are valid until do returns.
-func (c *Columns) eachItem(do func(n uint32, item entity.Item)) (err error) {
-	// Rows and items are both ordered by id, so one pass over each joins them.
-	it := c.view.Iter(entity.DataRow.Bounds(c.collection))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	ok := it.First()
-	var row entity.Row
-	lower, upper := entity.DataItem.Bounds(c.collection)
-	return c.view.Scan(lower, upper, func(key, value []byte) error {
-		id := key[len(lower):]
-		for ok && string(it.Key()[len(lower):]) != string(id) {
-			ok = it.Next()
-		}
-		if !ok {
-			return fmt.Errorf("item %q has no row", id)
-		}
-		item, err := entity.DecodeItem(value)
-		if err := errors.Join(err, row.Decode(it.Value())); err != nil {
-			return fmt.Errorf("item %q: %w", id, err)
-		}
-		if row.Number != 0 {
-			do(row.Number, item)
-		}
-		return nil
-	})
-}
-
-// created is one version of the column of entity.Item.Created.
-type created struct{ indexes array[uint64] }
-
-func buildCreated(c *Columns) (*created, error) {
-	column, none := &created{}, &created{}
-	return column, c.eachItem(func(n uint32, item entity.Item) { column.indexes.set(&none.indexes, n, item.Created) })
 }

@@ -1,0 +1,264 @@
+package columns
+
+import (
+	"iter"
+	"slices"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+const (
+	// slotBytes is the least that a column counts. It bounds the number of columns of attributes that no item has.
+	slotBytes = 16 << 10
+	// itemBytes is about what an item takes in the rows and in the watch.
+	itemBytes = idBytes + 16 + signalBytes + 8
+)
+
+// cache holds the columns of one store.
+type cache struct {
+	budget int64
+
+	// mu guards the rest, and the watches. Commits need it, so it is never held while the store is read.
+	mu       sync.Mutex
+	revision uint64 // of the last commit
+	watches  []*watch
+	used     int64
+	uses     uint64 // counts the uses of columns, as a clock
+	// sizes has the memory per item number that the rows of each collection needed last. It outlives them.
+	sizes map[entity.CollectionID]int64
+}
+
+type kind uint8
+
+const (
+	kindRows kind = iota
+	kindCreated
+	kindAttribute
+)
+
+// name identifies a column within its collection.
+type name struct {
+	kind kind
+	path string // of an attribute
+}
+
+// slot holds the newest version of a column.
+type slot struct {
+	// making is held while a version is made, so that readers share the work. It guards column and revision.
+	making   sync.Mutex
+	column   any // nil: none yet
+	revision uint64
+
+	// The mutex of the cache guards these.
+	charged  int64 // its part of cache.used
+	lastUse  uint64
+	building bool // all items are being read
+}
+
+// column is one version of a column. It does not change once it is made.
+type column[T any] interface {
+	// refresh returns the version for the view of c.
+	refresh(c *Columns, changed changes) (T, error)
+	bytes() int64
+}
+
+func cacheOf(view *state.View) (*cache, error) {
+	derived, err := view.Derived(func(budget int64, revision uint64) state.Derived {
+		return &cache{budget: budget, revision: revision, sizes: map[entity.CollectionID]int64{}}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return derived.(*cache), nil
+}
+
+// Committing implements state.Derived.
+func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.revision = revision
+	for _, w := range slices.Backward(c.watches) {
+		if !w.note(revision, writes) {
+			c.dropWatch(w)
+			continue
+		}
+		c.used += w.bytes() - w.charged
+		w.charged = w.bytes()
+	}
+	c.trim(nil)
+}
+
+// watch returns the watch of a collection, and begins one if there is none.
+func (c *cache) watch(collection entity.CollectionID) *watch {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.watchLocked(collection)
+}
+
+func (c *cache) watchLocked(collection entity.CollectionID) *watch {
+	w := c.find(collection)
+	if w == nil {
+		w = newWatch(c, collection)
+		c.watches = append(c.watches, w)
+	}
+	return w
+}
+
+func (c *cache) find(collection entity.CollectionID) *watch {
+	for _, w := range c.watches {
+		if w.collection == collection {
+			return w
+		}
+	}
+	return nil
+}
+
+// welcomes reports whether the rows of a collection at a revision can be derived from those in the cache, or would be kept
+// without displacing others.
+func (c *cache) welcomes(collection entity.CollectionID, next uint32, revision uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if w := c.find(collection); w != nil {
+		if s := w.slots[name{kind: kindRows}]; s != nil {
+			return !s.building && revision >= w.since
+		}
+	}
+	// The margin keeps a collection that barely fits from being built and dropped in turns.
+	need := int64(next)*max(itemBytes, c.sizes[collection]) + slotBytes
+	return c.used+need+need/8 <= c.budget && revision >= c.watchLocked(collection).since
+}
+
+// load returns the version of a column for the view of c.
+func load[T column[T]](c *Columns, n name, build func(*Columns) (T, error)) (T, error) {
+	w, revision := c.watch, c.view.Revision()
+	s := w.use(n, revision)
+	if s == nil {
+		return build(c)
+	}
+	s.making.Lock()
+	defer s.making.Unlock()
+	version, cached := s.column.(T)
+	if cached && s.revision == revision {
+		return version, nil
+	}
+	var err error
+	if changed, ok := w.plan(n, s, c); !ok {
+		version, err = build(c)
+	} else if changed.index || len(changed.known)+len(changed.unknown) > 0 {
+		version, err = version.refresh(c, changed)
+	}
+	if err == nil && (!cached || s.revision < revision) {
+		s.column, s.revision = version, revision
+	}
+	var size int64
+	if kept, ok := s.column.(T); ok {
+		size = slotBytes + kept.bytes()
+	}
+	w.charge(n, s, size)
+	return version, err
+}
+
+// use returns the slot of a column; nil: a version for this revision could not be kept current.
+func (w *watch) use(n name, revision uint64) *slot {
+	c := w.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if w.dropped || revision < w.since {
+		return nil
+	}
+	s := w.slots[n]
+	if s == nil {
+		s = &slot{}
+		w.slots[n] = s
+	}
+	c.uses++
+	s.lastUse = c.uses
+	if rows := w.slots[name{kind: kindRows}]; rows != nil { // the others are of no use without the rows, so they go first
+		c.uses++
+		rows.lastUse = c.uses
+	}
+	return s
+}
+
+// plan returns what separates the column in s from the view of c; false: the column is to be built. REQUIRES: s.making held.
+func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
+	w.cache.mu.Lock()
+	defer w.cache.mu.Unlock()
+	if s.column != nil {
+		changed, ok = w.between(n.kind, s.revision, c.view.Revision())
+	}
+	// A scan reads an item several times as fast as a lookup.
+	const few, scanned = 256, 4
+	ok = ok && len(changed.unknown) <= max(few, len(w.rows[0])/scanned)
+	s.building = !ok
+	return changed, ok
+}
+
+// charge records the size of the column in s, and keeps the cache within its budget. Size 0: s has no column.
+// REQUIRES: s.making held.
+func (w *watch) charge(n name, s *slot, size int64) {
+	c := w.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s.building = false
+	if w.dropped || w.slots[n] != s {
+		return
+	}
+	c.used += size - s.charged
+	s.charged = size
+	needs := w.charged + size
+	if r, ok := s.column.(*rows); ok {
+		c.sizes[w.collection] = needs / (int64(r.next) + 1)
+	} else if rows := w.slots[name{kind: kindRows}]; rows != nil && rows != s {
+		needs += rows.charged
+	}
+	if size == 0 || needs > c.budget {
+		c.drop(w, n) // before it displaces others in vain
+	}
+	c.trim(s)
+}
+
+// trim drops the columns that were used least recently, except keep, until the rest is within the budget.
+func (c *cache) trim(keep *slot) {
+	for c.used > c.budget {
+		var owner *watch
+		var oldest name
+		for _, w := range c.watches {
+			if len(w.slots) == 0 { // it was begun for a reader whose view was too old
+				owner, oldest = w, name{kind: kindRows}
+				break
+			}
+			for n, s := range w.slots {
+				if s != keep && (owner == nil || s.lastUse < owner.slots[oldest].lastUse) {
+					owner, oldest = w, n
+				}
+			}
+		}
+		if owner == nil {
+			return
+		}
+		c.drop(owner, oldest)
+	}
+}
+
+// drop removes a column. Readers that have it keep their version.
+func (c *cache) drop(w *watch, n name) {
+	if n.kind == kindRows {
+		c.dropWatch(w)
+		return
+	}
+	c.used -= w.slots[n].charged
+	delete(w.slots, n)
+}
+
+// dropWatch removes all columns of a collection, whose writes then cost nothing again.
+func (c *cache) dropWatch(w *watch) {
+	c.used -= w.charged
+	for _, s := range w.slots {
+		c.used -= s.charged
+	}
+	w.dropped, w.slots = true, nil
+	c.watches = slices.DeleteFunc(c.watches, func(other *watch) bool { return other == w })
+}
