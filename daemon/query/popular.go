@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 )
 
 // popular raises the scores of candidates by their popularity: of the popularText best ones, and of all matches among the
@@ -13,8 +14,15 @@ import (
 // score. It returns the candidates in their new order.
 func (s *search) popular(candidates []candidate) ([]candidate, error) {
 	settings := s.c.Searched()
+	if settings.Popularity == 0 || len(candidates) == 0 {
+		return candidates, nil
+	}
+	var err error
+	if s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next); err != nil {
+		return nil, err
+	}
 	most, err := s.mostPopular()
-	if err != nil || settings.Popularity == 0 || most == (entity.Mass{}) || len(candidates) == 0 {
+	if err != nil || most == (entity.Mass{}) {
 		return candidates, err
 	}
 	raise := func(c *candidate, rank entity.Mass) {
@@ -71,6 +79,9 @@ func (s *search) mostPopular() (most entity.Mass, err error) {
 	if s.r.Common != nil {
 		return s.r.Common.Most, nil
 	}
+	if top, ok := s.residentTop(); ok && len(top) > 0 {
+		return s.resident.Rank(top[0]), nil
+	}
 	it := s.view.Iter(entity.RankBounds(s.c.ID))
 	defer func() { err = errors.Join(err, it.Close()) }()
 	if !it.First() {
@@ -82,9 +93,18 @@ func (s *search) mostPopular() (most entity.Mass, err error) {
 
 // popularMatches returns the rank of each match among the most popular items, and their numbers in order.
 func (s *search) popularMatches() (popular map[uint32]entity.Mass, numbers []uint32, err error) {
+	popular = map[uint32]entity.Mass{}
+	if top, ok := s.residentTop(); ok {
+		for _, number := range top {
+			if s.sums.Get(number) != 0 {
+				popular[number] = s.resident.Rank(number)
+				numbers = append(numbers, number)
+			}
+		}
+		return popular, numbers, nil
+	}
 	it := s.view.Iter(entity.RankBounds(s.c.ID))
 	defer func() { err = errors.Join(err, it.Close()) }()
-	popular = map[uint32]entity.Mass{}
 	left := popularItems
 	for ok := it.First(); ok && left > 0; ok = it.Next() {
 		left--
@@ -105,13 +125,33 @@ func (s *search) popularMatches() (popular map[uint32]entity.Mass, numbers []uin
 	return popular, numbers, it.Error()
 }
 
+// residentTop returns the numbers of the most popular items, in order; false: they are not in memory.
+func (s *search) residentTop() ([]uint32, bool) {
+	if s.resident == nil {
+		return nil, false
+	}
+	return s.resident.Popular()
+}
+
+// idOf returns the id of an item; false if it was deleted.
+func (s *search) idOf(number uint32) (id string, ok bool, err error) {
+	if s.resident != nil {
+		id = s.resident.ID(number)
+		return id, id != "", nil
+	}
+	record, ok, err := s.view.Get(entity.AppendNumberKey(nil, s.c.ID, number))
+	return string(record), ok, err
+}
+
 // rankOf returns the rank of an item.
 func (s *search) rankOf(number uint32) (entity.Mass, error) {
-	id, ok, err := s.view.Get(entity.AppendNumberKey(nil, s.c.ID, number))
+	if s.resident != nil {
+		return s.resident.Rank(number), nil
+	}
+	name, ok, err := s.idOf(number)
 	if err != nil || !ok {
 		return entity.Mass{}, err
 	}
-	name := string(id)
 	var row entity.Row
 	if err := readRow(s.view, entity.AppendRowKey(nil, s.c.ID, name), &row); err != nil {
 		return entity.Mass{}, fmt.Errorf("read row of item %q: %w", name, err)

@@ -22,7 +22,7 @@ const (
 const (
 	// Popularity applies to the popularText best items by text, and to the matches among the popularItems most popular items.
 	popularText  = 200
-	popularItems = 2000
+	popularItems = columns.MaxPopular
 )
 
 // SearchRequest asks for the items of a collection that match a text and a filter.
@@ -206,6 +206,7 @@ type search struct {
 	r        SearchRequest
 	index    entity.Index
 	postings *postings.Reader
+	resident *columns.Columns // nil: ranks and ids are read from the store
 	analyzer *text.Analyzer
 
 	words   []queryWord
@@ -404,7 +405,7 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 		if len(out.Hits) >= s.r.Limit || examined == most {
 			break
 		}
-		id, ok, err := s.view.Get(entity.AppendNumberKey(nil, s.c.ID, c.number))
+		id, ok, err := s.idOf(c.number)
 		if err != nil {
 			return err
 		}
@@ -412,7 +413,7 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 			continue // deleted, and pending
 		}
 		examined++
-		hit := Hit{Ranked: Ranked{ID: string(id), Score: float64(c.score) / text.ScoreUnit}}
+		hit := Hit{Ranked: Ranked{ID: id, Score: float64(c.score) / text.ScoreUnit}}
 		doc, ok, err := document(s.view, s.c.ID, hit.ID)
 		if err == nil && !ok {
 			err = fmt.Errorf("number of an item %q that is not there", hit.ID)

@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 	"sync"
@@ -79,7 +80,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.revision = revision
-	for _, w := range slices.Backward(c.watches) {
+	for _, w := range c.concerned(writes) {
 		if !w.note(revision, writes) {
 			c.dropWatch(w)
 			continue
@@ -88,6 +89,29 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		w.charged = w.bytes()
 	}
 	c.trim(nil)
+}
+
+// concerned returns the watches that a commit may concern, so that its cost does not grow with the number of other collections.
+func (c *cache) concerned(writes iter.Seq[state.Write]) (found []*watch) {
+	if len(c.watches) <= 1 {
+		return slices.Clone(c.watches)
+	}
+	const header = 1 + 4 // the table and the collection, in all keys of the columns
+	var last []byte
+	for write := range writes {
+		if write.Op != state.OpDeleteRange {
+			if len(write.Key) < header || bytes.Equal(write.Key[:header], last) {
+				continue
+			}
+			last = write.Key[:header]
+		}
+		for _, w := range c.watches {
+			if w.covers(write) && !slices.Contains(found, w) {
+				found = append(found, w)
+			}
+		}
+	}
+	return found
 }
 
 // watch returns the watch of a collection, and begins one if there is none.
@@ -191,7 +215,11 @@ func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
 	}
 	// A scan reads an item several times as fast as a lookup.
 	const few, scanned = 256, 4
-	ok = ok && len(changed.unknown) <= max(few, len(w.rows[0])/scanned)
+	r, isRows := s.column.(*rows)
+	if !isRows {
+		r = c.rows
+	}
+	ok = ok && len(changed.unknown) <= max(few, int(r.next/scanned))
 	s.building = !ok
 	return changed, ok
 }

@@ -156,7 +156,7 @@ func (w *watch) forget(tick uint32) {
 // between returns the changes that take a column of some kind from one revision to another, which may be earlier. ok is false if
 // they are not known.
 func (w *watch) between(k kind, from, to uint64) (changed changes, ok bool) {
-	if w.dropped || min(from, to) < w.since {
+	if w.dropped || min(from, to) < w.since || max(from, to)-w.since > math.MaxUint32 {
 		return changes{}, false
 	}
 	after, until := uint32(min(from, to)-w.since), uint32(to-w.since)
