@@ -103,7 +103,7 @@ func (r *Reader) changedSince(l log, collection string, upto uint64) (touched, e
 	if err != nil {
 		return t, err
 	}
-	defer now.view.Close()
+	defer func() { _ = now.view.Close() }()
 	if err := now.covers(l.end); err != nil {
 		return t, err
 	}

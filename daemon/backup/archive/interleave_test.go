@@ -237,7 +237,7 @@ func interleave(t *testing.T, seed uint64) {
 		t.Fatalf("seed %d: %v", seed, err)
 	}
 	for name := range m.data {
-		if s, ok := parseName(name); !(ok && s.History == current && s.Last > b.Index) && !strings.Contains(name, b.ID) {
+		if s, ok := parseName(name); (!ok || s.History != current || s.Last <= b.Index) && !strings.Contains(name, b.ID) {
 			t.Errorf("seed %d: %s is left", seed, name)
 		}
 	}
