@@ -1,0 +1,99 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+)
+
+const (
+	vocabularyWords = 30_000
+	signalsPerUser  = 50
+	genres, brands  = 20, 1000
+)
+
+// item is the same in all servers. The peers get its number of signals as a score besides.
+type item struct {
+	ID     string  `json:"id"`
+	Title  string  `json:"title"`
+	About  string  `json:"about"`
+	Genre  string  `json:"genre"`
+	Brand  string  `json:"brand"`
+	Rating float64 `json:"rating"`
+	Price  float64 `json:"price"`
+}
+
+// view is a signal: the numbers of a user and of an item.
+type view struct{ user, item int }
+
+// catalogue is the data of a run. It depends on its size alone.
+type catalogue struct {
+	items  []item
+	scores []int // by item
+	views  []view
+	users  int
+}
+
+// zipf returns a number below n; k has a probability that is about proportional to 1/(k+10).
+func zipf(r *rand.Rand, n int) int {
+	return max(0, min(n-1, int(10*math.Pow(float64(n+10)/10, r.Float64()))-10))
+}
+
+// vocabulary returns distinct words of at least five letters.
+func vocabulary(r *rand.Rand) (words []string) {
+	onsets := strings.Fields("b br c ch cl d dr f fl g gr h j k l m n p pl pr r s sh st t th tr v w z")
+	codas := []string{"", "", "", "n", "r", "l", "m", "t"}
+	for known := map[string]bool{}; len(words) < vocabularyWords; {
+		word := ""
+		for range 2 + r.IntN(2) {
+			word += onsets[r.IntN(len(onsets))] + string("aeiou"[r.IntN(5)]) + codas[r.IntN(len(codas))]
+		}
+		if len(word) >= 5 && !known[word] {
+			known[word], words = true, append(words, word)
+		}
+	}
+	return words
+}
+
+// generate returns items with random ids. Words, genres, brands and the items of signals follow Zipf's law.
+func generate(items, signals int) *catalogue {
+	r := rand.New(rand.NewPCG(1, 2))
+	words := vocabulary(r)
+	text := func(n int) string {
+		picked := make([]string, n)
+		for i := range picked {
+			picked[i] = words[zipf(r, len(words))]
+		}
+		return strings.Join(picked, " ")
+	}
+	c := &catalogue{scores: make([]int, items), users: max(1, signals/signalsPerUser)}
+	for range items {
+		c.items = append(c.items, item{
+			ID: fmt.Sprintf("%016x%016x", r.Uint64(), r.Uint64()), Title: text(4), About: text(30),
+			Genre: fmt.Sprint("g", zipf(r, genres)), Brand: fmt.Sprint("b", zipf(r, brands)),
+			Rating: float64(r.IntN(100)) / 10, Price: float64(100+r.IntN(50_000)) / 100,
+		})
+	}
+	// The popular items are spread over the order of arrival.
+	order := r.Perm(items)
+	for range signals {
+		v := view{user: r.IntN(c.users), item: order[zipf(r, items)]}
+		c.views = append(c.views, v)
+		c.scores[v.item]++
+	}
+	return c
+}
+
+// object is a JSON object.
+type object = map[string]any
+
+// encode returns v as JSON. It is for the types of this program, which cannot fail.
+func encode(v any) string {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return string(b)
+}

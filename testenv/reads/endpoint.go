@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+)
+
+// endpoint is the address of an HTTP server.
+type endpoint string
+
+// client uses no proxy and asks for no compression, which would count as the cost of a request.
+var client = &http.Client{Transport: &http.Transport{DisableCompression: true}}
+
+func (e endpoint) do(ctx context.Context, method, path, contentType string, body io.Reader) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+string(e)+path, body)
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		req.Header.Set("Content-Type", contentType)
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	answer, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode/100 != 2 {
+		err = fmt.Errorf("%s %s: status %d: %.300s", method, path, resp.StatusCode, answer)
+	}
+	return answer, err
+}
+
+func (e endpoint) call(ctx context.Context, r request) ([]byte, error) {
+	if r.body == "" {
+		return e.do(ctx, http.MethodGet, r.path, "", nil)
+	}
+	return e.do(ctx, http.MethodPost, r.path, "application/json", strings.NewReader(r.body))
+}
+
+func (e endpoint) send(ctx context.Context, r request) error {
+	_, err := e.call(ctx, r)
+	return err
+}
+
+// get decodes the answer to a request into v.
+func (e endpoint) get(ctx context.Context, r request, v any) error {
+	answer, err := e.call(ctx, r)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(answer, v)
+}
+
+// ids reads the answers of both Tidal, which has results, and Meilisearch, which has hits.
+func (e endpoint) ids(ctx context.Context, r request) (ids []string, err error) {
+	var answer struct{ Results, Hits []struct{ ID string } }
+	err = e.get(ctx, r, &answer)
+	for _, hit := range append(answer.Results, answer.Hits...) {
+		ids = append(ids, hit.ID)
+	}
+	return ids, err
+}

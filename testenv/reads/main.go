@@ -1,0 +1,181 @@
+// Command reads compares the processor time of searches and feeds in one member of Tidal with that in Meilisearch and in
+// PostgreSQL with pgvector. The servers run on this machine, listen on loopback, and are measured in turns with the same
+// requests. Only ratios from one run count.
+//
+//	go run ./testenv/reads -peers DIRECTORY
+//	go run ./testenv/reads -items 1000000 -rows words,feed
+//
+// It needs Linux, where a process can read the processor clock of another. Rows whose peer is not installed have Tidal's
+// time alone.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+type options struct {
+	items, signals, rounds, rate  int
+	turn                          time.Duration
+	rows                          []row
+	tidald, before, peers, pprofs string
+}
+
+func main() {
+	var o options
+	flag.IntVar(&o.items, "items", 100_000, "number of items, at least 1,000")
+	flag.IntVar(&o.signals, "signals", 2, "signals for each item that are loaded first")
+	flag.IntVar(&o.rounds, "rounds", 5, "how often each server is measured for each row")
+	flag.IntVar(&o.rate, "rate", 50, "signals per second that are written to Tidal while it is measured, 0 to 10,000")
+	flag.DurationVar(&o.turn, "for", 500*time.Millisecond, "duration of each measurement")
+	flag.StringVar(&o.tidald, "tidald", "", "the tidald to measure (default: built from the current directory)")
+	flag.StringVar(&o.before, "before", "", "an earlier tidald, with which the personal feed is compared")
+	flag.StringVar(&o.peers, "peers", "", "directory with meilisearch, initdb and postgres (default: PATH)")
+	flag.StringVar(&o.pprofs, "profiles", "", "directory for a processor profile of Tidal for each row")
+	names := flag.String("rows", "text,vectors", "rows, separated by commas: "+rowNames())
+	flag.Parse()
+	log.SetFlags(log.Ltime)
+	var err error
+	if o.rows, err = selectRows(*names); err == nil {
+		err = run(o)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (o options) check() error {
+	switch {
+	case runtime.GOOS != "linux":
+		return errors.New("the processor time of other processes can be read only on Linux")
+	case o.items < 1000:
+		return fmt.Errorf("-items is %d, and must be at least 1000", o.items)
+	case o.rate < 0 || o.rate > 10_000:
+		return fmt.Errorf("-rate is %d, and must be from 0 to 10000", o.rate)
+	case o.signals < 1 || o.rounds < 1 || o.turn <= 0:
+		return fmt.Errorf("-signals, -rounds and -for are %d, %d and %v, and must be positive", o.signals, o.rounds, o.turn)
+	}
+	return nil
+}
+
+func run(o options) error {
+	if err := o.check(); err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if o.tidald == "" {
+		dir, err := os.MkdirTemp("", "reads-")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = os.RemoveAll(dir) }()
+		o.tidald = filepath.Join(dir, "tidald")
+		if out, err := exec.CommandContext(ctx, "go", "build", "-o", o.tidald, "github.com/tidaldb/tidal/cmd/tidald").CombinedOutput(); err != nil {
+			return fmt.Errorf("build tidald: %w: %s", err, out)
+		}
+	}
+	b := &bench{options: o, data: generate(o.items, o.signals*o.items)}
+	defer b.stop()
+	if err := b.load(ctx); err != nil {
+		return err
+	}
+	fmt.Printf("\n| %d items | Tidal | peer | its time | ratio | results: Tidal, peer |\n|---|--:|---|--:|--:|---|\n", o.items)
+	var failures []error
+	for _, r := range o.rows {
+		line, err := b.measure(ctx, r)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			failures, line = append(failures, fmt.Errorf("%s: %w", r.name, err)), "failed | | | |"
+		}
+		fmt.Printf("| %s | %s |\n", r.name, line)
+	}
+	return errors.Join(failures...)
+}
+
+// bench has the servers of a run. Peers that no row needs, or that are not installed, are nil.
+type bench struct {
+	options
+	data          *catalogue
+	tidal, former *tidal
+	meili         *meilisearch
+	postgres      *postgres
+}
+
+// load starts the servers and fills them, all at once.
+func (b *bench) load(ctx context.Context) error {
+	needs := func(peer string) bool {
+		return slices.ContainsFunc(b.rows, func(r row) bool { return r.peer == peer })
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	start := func(name, program string, load func(context.Context, string, *catalogue) error) {
+		group.Go(func() error {
+			began := time.Now()
+			if err := load(ctx, program, b.data); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			log.Printf("%s was loaded in %v", name, time.Since(began).Round(time.Second))
+			return nil
+		})
+	}
+	b.tidal = &tidal{}
+	start("Tidal", b.tidald, b.tidal.load)
+	if needs(peerFormer) && b.before != "" {
+		b.former = &tidal{}
+		start(peerFormer, b.before, b.former.load)
+	}
+	if needs(peerMeilisearch) {
+		if program, ok := b.find("meilisearch"); ok {
+			b.meili = &meilisearch{}
+			start(peerMeilisearch, program, b.meili.load)
+		}
+	}
+	if needs(peerPostgres) || needs(peerPgvector) {
+		if program, ok := b.find("postgres"); ok {
+			b.postgres = &postgres{}
+			start(peerPostgres, program, b.postgres.load)
+		}
+	}
+	return group.Wait()
+}
+
+// find returns the path of a peer's program, or says why there is none.
+func (b *bench) find(program string) (path string, ok bool) {
+	if b.peers != "" {
+		program = b.peers + string(filepath.Separator) + program
+	}
+	path, err := exec.LookPath(program)
+	if err != nil {
+		log.Printf("skipped: %v", err)
+	}
+	return path, err == nil
+}
+
+func (b *bench) stop() {
+	for _, t := range []*tidal{b.tidal, b.former} {
+		if t != nil {
+			t.stop()
+		}
+	}
+	if b.meili != nil {
+		b.meili.stop()
+	}
+	if b.postgres != nil {
+		b.postgres.stop()
+	}
+}

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// warmRequests are sent to each server before a row is measured, and their results are counted.
+const warmRequests = 100
+
+// server is Tidal or a peer.
+type server interface {
+	// send reads the answer to a request, and fails if that is an error.
+	send(context.Context, request) error
+	// ids returns the items in the answer to a request.
+	ids(context.Context, request) ([]string, error)
+	// used returns the processor time of the server so far.
+	used() (time.Duration, error)
+}
+
+// side is a server with its form of the requests of a row.
+type side struct {
+	server   server
+	requests []request
+}
+
+// sides returns Tidal and, if it runs, the peer, with a note on their results.
+func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, err error) {
+	if r.peer == peerPgvector {
+		return b.vectorSides(ctx)
+	}
+	ours, theirs := side{server: b.tidal}, side{}
+	random := rand.New(rand.NewPCG(7, 8))
+	for range rowRequests {
+		our, their := r.ask(random, b.data)
+		ours.requests, theirs.requests = append(ours.requests, our), append(theirs.requests, their)
+	}
+	switch {
+	case r.peer == peerMeilisearch && b.meili != nil:
+		theirs.server = b.meili
+	case r.peer == peerPostgres && b.postgres != nil:
+		theirs.server = b.postgres
+	case r.peer == peerFormer && b.former != nil:
+		theirs.server = b.former
+	}
+	if sides = []side{ours}; theirs.server != nil {
+		sides = append(sides, theirs)
+	}
+	// An answer that is cheap because it is empty must not go unnoticed.
+	var means []string
+	for _, s := range sides {
+		results := 0
+		for _, request := range s.requests[rowRequests-warmRequests:] {
+			ids, err := s.server.ids(ctx, request)
+			if err != nil {
+				return nil, "", err
+			}
+			results += len(ids)
+		}
+		means = append(means, fmt.Sprintf("%.1f", float64(results)/warmRequests))
+	}
+	return sides, strings.Join(means, ", "), nil
+}
+
+// measure returns the cells of a row of the table.
+func (b *bench) measure(ctx context.Context, r row) (string, error) {
+	sides, note, err := b.sides(ctx, r)
+	if err != nil {
+		return "", err
+	}
+	costs, perSignal := make([][]float64, len(sides)), make([]time.Duration, len(sides))
+	for i, s := range sides {
+		if err := settle(ctx, s.server); err != nil {
+			return "", err
+		}
+		if perSignal[i], err = b.signalCost(ctx, s.server); err != nil {
+			return "", err
+		}
+	}
+	for round := range b.rounds {
+		for turn := range sides {
+			i := (round + turn) % len(sides) // each is first in every other round
+			u, err := b.read(ctx, sides[i], round*len(sides[i].requests)/b.rounds, b.turn)
+			if err != nil {
+				return "", err
+			}
+			costs[i] = append(costs[i], u.perRequest(perSignal[i]))
+		}
+	}
+	if b.pprofs != "" {
+		if err := b.profile(ctx, r.name, sides[0]); err != nil {
+			return "", err
+		}
+	}
+	if len(sides) == 1 {
+		return fmt.Sprintf("%.0f µs | %s | skipped | | %s", median(costs[0]), r.peer, note), nil
+	}
+	var ratios []float64
+	for round := range b.rounds {
+		ratios = append(ratios, costs[0][round]/costs[1][round])
+	}
+	return fmt.Sprintf("%.0f µs | %s | %.0f µs | %.2f [%.2f–%.2f] | %s", median(costs[0]), r.peer, median(costs[1]),
+		median(ratios), slices.Min(ratios), slices.Max(ratios), note), nil
+}
+
+func median(all []float64) float64 {
+	sorted := slices.Sorted(slices.Values(all))
+	return (sorted[(len(all)-1)/2] + sorted[len(all)/2]) / 2
+}
+
+// usage is what a server did in a turn.
+type usage struct {
+	used              time.Duration
+	requests, signals int
+}
+
+// perRequest returns the microseconds of a request, without the time that the signals would have taken alone.
+func (u usage) perRequest(perSignal time.Duration) float64 {
+	return (u.used - time.Duration(u.signals)*perSignal).Seconds() * 1e6 / float64(u.requests)
+}
+
+// during returns the usage of a server while work runs. If the server is Tidal, signals are written meanwhile.
+func (b *bench) during(ctx context.Context, s server, work func() (requests int, err error)) (u usage, err error) {
+	before, err := s.used()
+	if err != nil {
+		return u, err
+	}
+	var writer errgroup.Group
+	done := make(chan struct{})
+	if t, ok := s.(*tidal); ok && b.rate > 0 {
+		writer.Go(func() (err error) {
+			u.signals, err = t.writeSignals(ctx, b.data, b.rate, done)
+			return err
+		})
+	}
+	u.requests, err = work()
+	close(done)
+	if err := errors.Join(err, writer.Wait()); err != nil {
+		return u, err
+	}
+	after, err := s.used()
+	u.used = after - before
+	return u, err
+}
+
+// read sends requests, one at a time from the first on, for a duration.
+func (b *bench) read(ctx context.Context, s side, first int, d time.Duration) (usage, error) {
+	return b.during(ctx, s.server, func() (n int, err error) {
+		for end := time.Now().Add(d); err == nil && (n == 0 || time.Now().Before(end)); n++ {
+			err = s.server.send(ctx, s.requests[(first+n)%len(s.requests)])
+		}
+		return n, err
+	})
+}
+
+// signalCost returns the processor time of a signal while nothing is read; 0 for a server that gets none.
+func (b *bench) signalCost(ctx context.Context, s server) (time.Duration, error) {
+	if _, ok := s.(*tidal); !ok || b.rate == 0 {
+		return 0, nil
+	}
+	u, err := b.during(ctx, s, func() (int, error) { return 0, pause(ctx, 2*b.turn) })
+	if err != nil || u.signals == 0 {
+		return 0, err
+	}
+	return u.used / time.Duration(u.signals), nil
+}
+
+// settle waits until a server has finished its work in the background, such as the compactions after a load.
+func settle(ctx context.Context, s server) error {
+	const window = 250 * time.Millisecond
+	return until(ctx, 10*time.Minute, func() error {
+		before, err := s.used()
+		if err := errors.Join(err, pause(ctx, window)); err != nil {
+			return fatal{err}
+		}
+		after, err := s.used()
+		if err == nil && after-before > window/25 {
+			err = fmt.Errorf("the server does not come to rest: it used %v in %v", after-before, window)
+		}
+		return err
+	})
+}
+
+// profile writes a processor profile of Tidal under the requests of a row, outside of the measured turns.
+func (b *bench) profile(ctx context.Context, name string, s side) error {
+	const seconds = 3
+	var reader errgroup.Group
+	reader.Go(func() error {
+		_, err := b.read(ctx, s, 0, seconds*time.Second)
+		return err
+	})
+	profile, err := b.tidal.metrics.call(ctx, request{path: fmt.Sprint("/debug/pprof/profile?seconds=", seconds)})
+	if err := errors.Join(err, reader.Wait(), os.MkdirAll(b.pprofs, 0o755)); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(b.pprofs, name+".pprof"), profile, 0o644)
+}

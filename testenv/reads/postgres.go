@@ -1,0 +1,160 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// nobody is the user and group of PostgreSQL if this program runs as root, which PostgreSQL refuses to be.
+const nobody = 65534
+
+// postgres is a server and one session with it, in the simple query protocol.
+type postgres struct {
+	process
+	conn    net.Conn
+	in      *bufio.Reader
+	backend int // the process that serves the session
+}
+
+func (p *postgres) load(ctx context.Context, program string, c *catalogue) error {
+	if os.Geteuid() == 0 {
+		p.user = &syscall.Credential{Uid: nobody, Gid: nobody}
+	}
+	addrs, err := freeAddrs(1)
+	if err := errors.Join(err, p.makeDir()); err != nil {
+		return err
+	}
+	// The server has no passwords, so any user of this machine can reach it while it runs.
+	initdb, err := p.command(filepath.Join(filepath.Dir(program), "initdb"), "-D", "data", "-U", "postgres", "-A", "trust", "--no-sync")
+	if err != nil {
+		return err
+	}
+	if out, err := initdb.CombinedOutput(); err != nil {
+		return fmt.Errorf("initdb: %w: %s", err, out)
+	}
+	host, port, err := net.SplitHostPort(addrs[0])
+	if err != nil {
+		return err
+	}
+	args := []string{"-D", "data", "-h", host, "-p", port}
+	// Without workers, all the work for a statement is done by the backend, whose time is measured.
+	for _, setting := range []string{
+		"unix_socket_directories=", "shared_buffers=1GB", "maintenance_work_mem=1GB", "random_page_cost=1.1", "jit=off",
+		"autovacuum=off", "max_parallel_workers_per_gather=0", "max_parallel_maintenance_workers=0",
+	} {
+		args = append(args, "-c", setting)
+	}
+	if err := p.start(ctx, func() error { return p.connect(ctx, addrs[0]) }, program, args...); err != nil {
+		return err
+	}
+	return p.fill(ctx, "create table items (id text primary key, score float8, attributes text)", "items", len(c.items),
+		func(i int) string { return fmt.Sprintf("%s\t%d\t%s\n", c.items[i].ID, c.scores[i], encode(c.items[i])) },
+		"create index on items (score desc)")
+}
+
+func (p *postgres) loadVectors(ctx context.Context, c *catalogue, s space) error {
+	// The vectors have the length 1, so the inner product orders them as the cosine does, and is cheaper. A small table
+	// would be read without its index.
+	return p.fill(ctx, fmt.Sprintf(`create extension vector; create table embeddings (id text, attributes text, v vector(%d));
+		alter table embeddings alter v set storage plain, alter attributes set storage plain`, dimension), "embeddings", len(c.items),
+		func(i int) string {
+			return fmt.Sprintf("%s\t%s\t%s\n", c.items[i].ID, encode(c.items[i]), literal(s.vector(i)))
+		},
+		"create index on embeddings using hnsw (v vector_ip_ops); set enable_seqscan = off")
+}
+
+// fill creates a table, copies n lines into it, and indexes it.
+func (p *postgres) fill(ctx context.Context, create, table string, n int, line func(i int) string, index string) error {
+	if err := p.send(ctx, request{body: create}); err != nil {
+		return err
+	}
+	out := bufio.NewWriter(p.conn) // keeps its first error for Flush
+	_, _ = out.Write(message('Q', "copy "+table+" from stdin\x00"))
+	for i := 0; i < n && ctx.Err() == nil; i++ {
+		_, _ = out.Write(message('d', line(i)))
+	}
+	_, _ = out.Write(message('c', ""))
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	if _, err := p.answer(ctx); err != nil {
+		return err
+	}
+	return p.send(ctx, request{body: index + "; analyze " + table})
+}
+
+func (p *postgres) connect(ctx context.Context, addr string) (err error) {
+	if p.conn, err = net.Dial("tcp", addr); err != nil {
+		return err
+	}
+	p.in = bufio.NewReaderSize(p.conn, 64<<10)
+	// The first message has no type. It asks for version 3.0 of the protocol.
+	if _, err = p.conn.Write(message(0, "\x00\x03\x00\x00user\x00postgres\x00\x00")[1:]); err == nil {
+		_, err = p.answer(ctx)
+	}
+	if err != nil {
+		_ = p.conn.Close()
+	}
+	return err
+}
+
+func message(kind byte, body string) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{kind}, uint32(4+len(body))), body...)
+}
+
+// answer reads messages until the server is ready for a statement, and returns the first column of the rows.
+func (p *postgres) answer(ctx context.Context) (column []string, failure error) {
+	conn := p.conn
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	for {
+		var header [5]byte
+		if _, err := io.ReadFull(p.in, header[:]); err != nil {
+			return nil, errors.Join(failure, err)
+		}
+		body := make([]byte, binary.BigEndian.Uint32(header[1:])-4)
+		if _, err := io.ReadFull(p.in, body); err != nil {
+			return nil, errors.Join(failure, err)
+		}
+		switch header[0] {
+		case 'K': // BackendKeyData
+			p.backend = int(binary.BigEndian.Uint32(body))
+		case 'D': // DataRow: the number of columns, and each with its length
+			column = append(column, string(body[6:6+binary.BigEndian.Uint32(body[2:])]))
+		case 'E': // ErrorResponse
+			failure = fmt.Errorf("the server answered: %s", bytes.ReplaceAll(body, []byte{0}, []byte{' '}))
+		case 'Z': // ReadyForQuery
+			return column, failure
+		}
+	}
+}
+
+func (p *postgres) ids(ctx context.Context, r request) ([]string, error) {
+	if _, err := p.conn.Write(message('Q', r.body+"\x00")); err != nil {
+		return nil, err
+	}
+	return p.answer(ctx)
+}
+
+func (p *postgres) send(ctx context.Context, r request) error {
+	_, err := p.ids(ctx, r)
+	return err
+}
+
+func (p *postgres) used() (time.Duration, error) { return processorTime(p.backend) }
+
+func (p *postgres) stop() {
+	if p.conn != nil {
+		_ = p.conn.Close()
+	}
+	p.process.stop()
+}

@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// process is a server in a temporary directory of its own. Its zero value can be stopped.
+type process struct {
+	dir    string
+	user   *syscall.Credential // nil: that of this program
+	cmd    *exec.Cmd
+	exited chan struct{}
+}
+
+func (p *process) makeDir() (err error) {
+	if p.dir, err = os.MkdirTemp("", "reads-"); err != nil || p.user == nil {
+		return err
+	}
+	return os.Chown(p.dir, int(p.user.Uid), int(p.user.Gid))
+}
+
+// command returns a command that runs in the directory. It inherits no environment, which could change its settings.
+func (p *process) command(program string, args ...string) (*exec.Cmd, error) {
+	program, err := filepath.Abs(program)
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env = p.dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + p.dir}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: p.user}
+	return cmd, err
+}
+
+// start starts the server, and waits until ready succeeds.
+func (p *process) start(ctx context.Context, ready func() error, program string, args ...string) error {
+	output, err := os.Create(filepath.Join(p.dir, "output"))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = output.Close() }()
+	cmd, err := p.command(program, args...)
+	if err != nil {
+		return err
+	}
+	cmd.Stdout, cmd.Stderr = output, output
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	p.cmd, p.exited = cmd, make(chan struct{})
+	go func() {
+		_ = cmd.Wait()
+		close(p.exited)
+	}()
+	return until(ctx, 2*time.Minute, func() error {
+		select {
+		case <-p.exited:
+			said, _ := os.ReadFile(output.Name())
+			return fatal{fmt.Errorf("%s ended: %s", program, said)}
+		default:
+			return ready()
+		}
+	})
+}
+
+// stop ends the server and removes its directory. All three servers take an interrupt as the order to end now.
+func (p *process) stop() {
+	if p.cmd != nil {
+		_ = p.cmd.Process.Signal(os.Interrupt)
+		late := time.AfterFunc(15*time.Second, func() { _ = p.cmd.Process.Kill() })
+		<-p.exited
+		late.Stop()
+	}
+	if p.dir != "" {
+		_ = os.RemoveAll(p.dir)
+	}
+}
+
+func (p *process) used() (time.Duration, error) { return processorTime(p.cmd.Process.Pid) }
+
+// processorTime reads the clock that clock_getcpuclockid(3) returns on Linux. It counts nanoseconds, where /proc has ticks
+// of 10 ms.
+func processorTime(pid int) (time.Duration, error) {
+	var t unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|2), &t); err != nil {
+		return 0, fmt.Errorf("read the processor time of process %d: %w", pid, err)
+	}
+	return time.Duration(t.Nano()), nil
+}
+
+// freeAddrs returns n different addresses on loopback where nothing listens.
+func freeAddrs(n int) (addrs []string, err error) {
+	for range n {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = l.Close() }()
+		addrs = append(addrs, l.Addr().String())
+	}
+	return addrs, nil
+}
+
+// fatal is an error after which until does not try again.
+type fatal struct{ error }
+
+// until calls try until it succeeds, at most for a duration.
+func until(ctx context.Context, most time.Duration, try func() error) error {
+	for end := time.Now().Add(most); ; {
+		err := try()
+		if err == nil || errors.As(err, &fatal{}) || time.Now().After(end) {
+			return err
+		}
+		if err := pause(ctx, 200*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+const (
+	peerMeilisearch = "Meilisearch"
+	peerPostgres    = "PostgreSQL"
+	peerPgvector    = "pgvector"
+	peerFormer      = "earlier Tidal"
+
+	pageItems = 20
+	// rowRequests is the number of requests that are generated for a row.
+	rowRequests = 2000
+)
+
+// request is a GET of path, or a POST if it has a body. For PostgreSQL the body is a statement.
+type request struct{ path, body string }
+
+// row is a kind of request.
+type row struct {
+	name, peer string
+	// ask returns a request for Tidal, and the same for the peer.
+	ask func(r *rand.Rand, c *catalogue) (ours, theirs request)
+}
+
+// rows ends with the vectors, because personal feeds would use the embeddings once they are loaded.
+var rows = []row{
+	{"words", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+		return searches(strings.Join(titleWords(r, c)[:1+r.IntN(2)], " "))
+	}},
+	{"prefix", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+		return searches(titleWords(r, c)[0][:3])
+	}},
+	{"typos", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+		words := titleWords(r, c)
+		at := 1 + r.IntN(len(words[0])-2)
+		return searches(words[0][:at] + "q" + words[0][at+1:] + " " + words[1])
+	}},
+	{"facets", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+		q := titleWords(r, c)[0]
+		return page("/search", "q", q, "facets", "genre,brand"), meiliPage(object{"q": q, "facets": []string{"genre", "brand"}})
+	}},
+	{"narrow", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
+		brand := fmt.Sprint("b", brands/2+r.IntN(brands/2)) // each has about 3 of 10,000 items
+		return page("/feed", "filter", "brand:"+brand), meiliPage(object{"filter": "brand = " + brand})
+	}},
+	{"range", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
+		from := float64(r.IntN(91)) / 10 // a tenth of the items
+		return page("/feed", "filter", fmt.Sprintf("rating:%.1f..%.1f", from, from+0.9)),
+			meiliPage(object{"filter": fmt.Sprintf("rating %.1f TO %.1f", from, from+0.9)})
+	}},
+	{"sorted", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+		q := titleWords(r, c)[0]
+		return page("/search", "q", q, "sort", "price:asc"), meiliPage(object{"q": q, "sort": []string{"price:asc"}})
+	}},
+	{"feed", peerPostgres, func(*rand.Rand, *catalogue) (request, request) {
+		return page("/feed"), request{body: fmt.Sprint("select id, score, attributes from items order by score desc limit ", pageItems)}
+	}},
+	{"personal", peerFormer, func(r *rand.Rand, c *catalogue) (request, request) {
+		feed := page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
+		return feed, feed
+	}},
+	{"vectors", peerPgvector, nil},
+}
+
+func titleWords(r *rand.Rand, c *catalogue) []string {
+	return strings.Fields(c.items[r.IntN(len(c.items))].Title)
+}
+
+func searches(q string) (ours, theirs request) {
+	return page("/search", "q", q), meiliPage(object{"q": q})
+}
+
+// page returns a request for Tidal with pairs of names and values as its parameters.
+func page(path string, pairs ...string) request {
+	query := url.Values{"limit": {fmt.Sprint(pageItems)}}
+	for pair := range slices.Chunk(pairs, 2) {
+		query.Set(pair[0], pair[1])
+	}
+	return request{path: path + "?" + query.Encode()}
+}
+
+func meiliPage(search object) request {
+	search["limit"] = pageItems
+	return request{path: "/indexes/items/search", body: encode(search)}
+}
+
+func rowNames() string {
+	var names []string
+	for _, r := range rows {
+		names = append(names, r.name)
+	}
+	return strings.Join(names, ", ") + ", or text for all but vectors"
+}
+
+// selectRows returns the rows with these names, in the order of rows.
+func selectRows(list string) ([]row, error) {
+	names := strings.Split(list, ",")
+	for _, name := range names {
+		if name != "text" && !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
+			return nil, fmt.Errorf("-rows has %q, which is none of %s", name, rowNames())
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool {
+		return !slices.Contains(names, r.name) && (r.peer == peerPgvector || !slices.Contains(names, "text"))
+	}), nil
+}

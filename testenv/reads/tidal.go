@@ -1,0 +1,117 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// ingestBytes is the size of a request of a load.
+const ingestBytes = 4 << 20
+
+// tidal is a cluster of one member with the default settings.
+type tidal struct {
+	process
+	endpoint
+	metrics endpoint
+}
+
+func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
+	addrs, err := freeAddrs(3)
+	if err := errors.Join(err, t.makeDir()); err != nil {
+		return err
+	}
+	t.endpoint, t.metrics = endpoint(addrs[0]), endpoint(addrs[2])
+	config := filepath.Join(t.dir, "tidal.yaml")
+	if err := os.WriteFile(config, fmt.Appendf(nil, "members:\n  - {name: a, http_addr: %q, grpc_addr: %q}\n", addrs[0], addrs[1]), 0o600); err != nil {
+		return err
+	}
+	ready := func() error { return t.send(ctx, request{path: "/readyz"}) }
+	if err := t.start(ctx, ready, program, "serve", "--config", config, "--name", "a", "--data-dir", filepath.Join(t.dir, "data"), "--metrics", addrs[2]); err != nil {
+		return err
+	}
+	// Like the peer, Tidal searches two attributes.
+	if _, err := t.do(ctx, http.MethodPut, "/collections/default", "application/json", bytes.NewReader([]byte(
+		`{"half_life":"168h","signals":{"view":{"weight":1}},"search":{"fields":{"title":3,"about":1}}}`))); err != nil {
+		return err
+	}
+	if err := t.ingest(ctx, len(c.items), func(i int) string { return `{"kind":"item",` + encode(c.items[i])[1:] }); err != nil {
+		return err
+	}
+	if err := t.ingest(ctx, len(c.views), func(i int) string {
+		return fmt.Sprintf(`{"kind":"signal","item":%q,"signal":"view","user":"u%d"}`, c.items[c.views[i].item].ID, c.views[i].user)
+	}); err != nil {
+		return err
+	}
+	return t.indexed(ctx)
+}
+
+func (t *tidal) loadVectors(ctx context.Context, c *catalogue, s space) error {
+	if err := t.ingest(ctx, len(c.items), func(i int) string {
+		return fmt.Sprintf(`{"kind":"embedding","item":%q,"vector":%s}`, c.items[i].ID, literal(s.vector(i)))
+	}); err != nil {
+		return err
+	}
+	return t.indexed(ctx)
+}
+
+// ingest writes n lines, and fails unless all were accepted.
+func (t *tidal) ingest(ctx context.Context, n int, line func(i int) string) error {
+	for i := 0; i < n; {
+		var body bytes.Buffer
+		for ; i < n && body.Len() < ingestBytes; i++ {
+			body.WriteString(line(i) + "\n")
+		}
+		answer, err := t.do(ctx, http.MethodPost, "/ingest", "application/x-ndjson", &body)
+		if err != nil {
+			return err
+		}
+		answer = bytes.TrimSpace(answer)
+		var last struct {
+			Done    bool
+			Refused int
+		}
+		if err := json.Unmarshal(answer[bytes.LastIndexByte(answer, '\n')+1:], &last); err != nil || !last.Done || last.Refused > 0 {
+			return fmt.Errorf("not all lines were ingested: %.500s", answer)
+		}
+	}
+	return nil
+}
+
+func (t *tidal) indexed(ctx context.Context) error {
+	return until(ctx, time.Hour, func() error {
+		var answer struct{ Degraded bool }
+		if err := t.get(ctx, request{path: "/search?limit=0"}, &answer); err != nil {
+			return fatal{err}
+		}
+		if answer.Degraded {
+			return errors.New("items are still not indexed")
+		}
+		return nil
+	})
+}
+
+// writeSignals writes up to rate signals of users per second until done is closed, and returns their number. Their items
+// are as popular as those of the load.
+func (t *tidal) writeSignals(ctx context.Context, c *catalogue, rate int, done <-chan struct{}) (n int, err error) {
+	tick := time.NewTicker(time.Second / time.Duration(rate))
+	defer tick.Stop()
+	for ; ; n++ {
+		select {
+		case <-done:
+			return n, nil
+		case <-tick.C:
+		}
+		signal := object{"item": c.items[c.views[rand.IntN(len(c.views))].item].ID, "signal": "view", "user": fmt.Sprint("u", rand.IntN(c.users))}
+		if err := t.send(ctx, request{path: "/signals", body: encode(signal)}); err != nil {
+			return n, err
+		}
+	}
+}
