@@ -18,6 +18,8 @@ type SearchRequest struct {
 	Limit       *uint64   `json:"limit,omitempty"`     // 0 to 1000; default 20
 	Facets      []string  `json:"facets,omitempty"`    // attributes whose values are counted
 	Diversity   string    `json:"diversity,omitempty"` // ATTRIBUTE:N: at most N of the results share a value
+	Typos       *bool     `json:"typos,omitempty"`     // false: typing errors are not corrected
+	Highlight   []string  `json:"highlight,omitempty"` // attributes in which the places of matches are returned
 	Explain     bool      `json:"explain,omitempty"`
 	Require     string    `json:"require,omitempty"` // complete
 	Consistency string    `json:"consistency,omitempty"`
@@ -54,6 +56,8 @@ type SearchItem struct {
 	Score       float64            `json:"score"`
 	Attrs       json.RawMessage    `json:"attrs"`
 	Explanation *SearchExplanation `json:"explanation,omitempty"`
+	// Highlights has the places of matching words, in order, for those attributes of the parameter highlight that have some.
+	Highlights map[string][]Highlight `json:"highlights,omitempty"`
 }
 
 // SearchExplanation has the parts of a score, which add up to it.
@@ -86,4 +90,6 @@ type SearchSettings struct {
 	Fields     map[string]int `json:"fields,omitempty"`
 	Language   string         `json:"language,omitempty"`   // of the stemmer, or none; default: english
 	Popularity *float64       `json:"popularity,omitempty"` // how much more the most popular item scores: 0 to 10; default: 1
+	// Synonyms has, for words of a search, other words that it also finds: {"nyc": ["new york"]}. An entry works in one direction.
+	Synonyms map[string][]string `json:"synonyms,omitempty"`
 }

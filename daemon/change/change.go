@@ -151,8 +151,8 @@ func schema(s entity.Schema) *api.Schema {
 	for _, t := range s.Types {
 		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight}
 	}
-	if x := s.Search; x != nil {
-		out.Search = &api.SearchSettings{Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight)}
+	if x := s.Searched(); s.Search != nil || s.Synonyms != "" {
+		out.Search = &api.SearchSettings{Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map()}
 		for _, f := range x.Fields {
 			if out.Search.Fields == nil {
 				out.Search.Fields = map[string]int{}

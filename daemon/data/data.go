@@ -429,7 +429,7 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 		PersonalFeeds: !c.NoInteractions,
 		Signals:       make(map[string]api.SignalType, len(c.Types)),
 		Attributes:    make(map[string]string, len(c.Attributes)),
-		Search:        searchSettings(c.Searched()),
+		Search:        searchSettings(c.Searched(), c.Synonyms),
 	}
 	for _, t := range c.Types {
 		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight}

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -31,6 +32,7 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 
 func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer, Reflected, error) {
 	out := api.SearchAnswer{UnavailableShards: []api.UnavailableShard{}}
+	forShards, literal := req, false
 	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, err := d.readInTurn(ctx, req.Read, func(view *state.View, now int64) error {
 		if err := d.checkFilter(view, req.Collection, req.Filter); err != nil {
@@ -42,7 +44,14 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 		}
 		r := req.SearchRequest
 		r.Now, r.Pending = now, pending
+		r.Text, r.Phrases = query.Parse(r.Text)
 		found, err := query.Search(view, r)
+		if _, sharded := errors.AsType[*query.ShardedError](err); sharded {
+			var refused error
+			forShards = req
+			literal, refused = d.parseForShards(view, &forShards.SearchRequest)
+			return cmp.Or(refused, err)
+		}
 		if err != nil {
 			return err
 		}
@@ -55,7 +64,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 		return err
 	})
 	if e, sharded := errors.AsType[*query.ShardedError](err); sharded {
-		return d.Shards.search(ctx, e.Collection, req, ref)
+		out, ref, err = d.Shards.search(ctx, e.Collection, forShards, ref)
+		out.Degraded = out.Degraded || literal
+		return out, ref, err
 	}
 	out.Reflects = ref.Reflects
 	return out, ref, err
@@ -93,7 +104,7 @@ func (d *Data) checkFilter(view *state.View, collection string, f filter.Filter)
 func fill(out *api.SearchAnswer, found query.SearchResult) {
 	out.Results = make([]api.SearchItem, len(found.Hits))
 	for i, h := range found.Hits {
-		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs}
+		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights}
 		if e := h.Explanation; e != nil {
 			x := &api.SearchExplanation{Words: make([]api.WordScore, len(e.Words)), Popularity: e.Popularity}
 			for j, w := range e.Words {
@@ -129,8 +140,8 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 	}
 }
 
-func searchSettings(s entity.Search) api.SearchSettings {
-	out := api.SearchSettings{Language: s.Language, Popularity: new(float64(s.Popularity) / entity.MilliPerWeight)}
+func searchSettings(s entity.Search, synonyms entity.Synonyms) api.SearchSettings {
+	out := api.SearchSettings{Language: s.Language, Popularity: new(float64(s.Popularity) / entity.MilliPerWeight), Synonyms: synonyms.Map()}
 	for _, f := range s.Fields {
 		if out.Fields == nil {
 			out.Fields = map[string]int{}

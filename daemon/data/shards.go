@@ -353,6 +353,9 @@ func rankedBytes(r query.Ranked) int {
 // foundBytes is rankedBytes for the hit of a search.
 func foundBytes(h query.Hit) int {
 	n := rankedBytes(h.Ranked)
+	for name, places := range h.Highlights {
+		n += len(name) + hitBytes*len(places)
+	}
 	if h.Explanation != nil {
 		n += hitBytes * len(h.Explanation.Words)
 	}

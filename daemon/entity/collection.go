@@ -62,6 +62,8 @@ type Schema struct {
 	Dimension int
 	// Search says how items are searched; nil: as DefaultSearch. A Collection has nil instead of the defaults.
 	Search *Search
+	// Synonyms apply to the text of a search, so they do not concern the index.
+	Synonyms Synonyms
 	// NoInteractions reports that the collection stores no interactions of users, so it has no personal feeds.
 	NoInteractions bool
 }
@@ -409,6 +411,9 @@ func (s *Schema) Validate() error {
 		if !a.Type.valid() {
 			return fmt.Errorf("attribute %q is of unknown type %d", a.Name, a.Type)
 		}
+	}
+	if err := s.Synonyms.validate(); err != nil {
+		return fmt.Errorf("synonyms: %w", err)
 	}
 	return s.Search.validate()
 }

@@ -21,7 +21,9 @@ type extra struct {
 }
 
 // extras has every extra, by ascending tag.
-var extras = []extra{}
+var extras = []extra{
+	{1, encodeSynonyms, decodeSynonyms},
+}
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.
 func (s *Schema) Extras() []byte {

@@ -12,7 +12,7 @@ import (
 )
 
 // searchParams say what a search is for.
-var searchParams = []string{"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "require"}
+var searchParams = []string{"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require"}
 
 func (s *reads) getSearch(w http.ResponseWriter, r *request) error { return s.search(w, r, r.params) }
 
@@ -50,6 +50,7 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 	if body.MinIndex != 0 {
 		p["min_index"] = strconv.FormatUint(body.MinIndex, 10)
 	}
+	p.setWording(&body)
 	if body.Explain {
 		p["explain"] = "true"
 	}
@@ -100,6 +101,9 @@ func searchRequest(p params) (req data.SearchRequest, err error) {
 		}
 	}
 	if req.Diversity, err = p.diversity(); err != nil {
+		return req, err
+	}
+	if err := p.wording(&req); err != nil {
 		return req, err
 	}
 	if req.Explain, err = p.flag("explain"); err != nil {

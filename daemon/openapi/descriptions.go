@@ -127,6 +127,8 @@ func parameters() map[string]object {
 		"like":        text("rank items by how well they go with these: item ids, separated by commas"),
 		"order":       choice("rank for the user, or by signals alone; default: personal, if the user has interacted with at least 3 items", api.OrderPersonal, api.OrderScore),
 		"seen":        choice("whether to leave out the items that the user has interacted with; default: exclude", api.SeenExclude, api.SeenInclude),
+		"typos":       choice("whether typing errors are corrected", "true", "false"),
+		"highlight":   text("attributes in which the places of matching words are returned, separated by commas"),
 		"explain":     choice("say how each score came about", "true", "false"),
 		"limit":       number("how many, at most", 0, api.MaxEventsLimit),
 		"seconds":     number("the length of the series; default: all that members keep", 1, api.VitalsSeconds),

@@ -123,7 +123,16 @@ func (r *Reader) Each(term []byte, h text.Head, do func([]byte) error) (err erro
 
 // Terms calls do for each term that begins with prefix and that items have, in order, until do returns false. head reads its head. The term
 // and the head are valid until do returns.
-func (r *Reader) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) (err error) {
+func (r *Reader) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
+	return r.Walk(prefix, func(term []byte, head func() (text.Head, error)) (int, bool, error) {
+		more, err := do(term, head)
+		return 0, more, err
+	})
+}
+
+// Walk is Terms for a caller that can rule out terms by their beginning: if do returns a skip above 0, the other terms that begin with the
+// first skip bytes of this one are left out.
+func (r *Reader) Walk(prefix []byte, do func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)) (err error) {
 	changed, err := r.changed(prefix)
 	if err != nil {
 		return err
@@ -132,6 +141,7 @@ func (r *Reader) Terms(prefix []byte, do func(term []byte, head func() (text.Hea
 	it := r.view.Iter(lower, append(slices.Clone(lower), 0xff)) // no UTF-8 has this byte
 	defer func() { err = errors.Join(err, it.Close()) }()
 	stored := func() (text.Head, error) { return text.DecodeHead(it.Value()) }
+	var past []byte
 	for ok := it.First(); ok || len(changed) > 0; {
 		var term []byte
 		if ok {
@@ -149,8 +159,17 @@ func (r *Reader) Terms(prefix []byte, do func(term []byte, head func() (text.Hea
 			head, gone = func() (text.Head, error) { return h, nil }, h.Items == 0
 		}
 		if !gone {
-			if more, err := do(term, head); err != nil || !more {
+			skip, more, err := do(term, head)
+			if err != nil || !more {
 				return err
+			}
+			if skip > 0 {
+				for len(changed) > 0 && bytes.HasPrefix(changed[0].Term, term[:skip]) {
+					changed = changed[1:]
+				}
+				past = append(entity.AppendPostingKey(past[:0], r.collection, term[:skip]), 0xff)
+				ok = ok && advance(it, past)
+				continue
 			}
 		}
 		if next {
@@ -158,6 +177,19 @@ func (r *Reader) Terms(prefix []byte, do func(term []byte, head func() (text.Hea
 		}
 	}
 	return nil
+}
+
+// advance moves it to the first key from key on, and reports whether there is one. A few steps are cheaper than a seek, and usually enough.
+func advance(it *state.Iter, key []byte) bool {
+	for range 4 {
+		if bytes.Compare(it.Key(), key) >= 0 {
+			return true
+		}
+		if !it.Next() {
+			return false
+		}
+	}
+	return bytes.Compare(it.Key(), key) >= 0 || it.SeekGE(key)
 }
 
 // changed returns what runs do to the terms that begin with prefix, in order.

@@ -29,6 +29,10 @@ const (
 type SearchRequest struct {
 	Collection string `json:"Collection"`
 	Text       string `json:"Text"` // at most MaxWords words; empty: all items match, and are ordered by signal score
+	// Phrases are those that items must have or lack, see Parse. The words of the former are in Text too.
+	Phrases   []Phrase `json:"Phrases,omitempty"`
+	NoTypos   bool     `json:"NoTypos,omitempty"`   // no word is corrected
+	Highlight []string `json:"Highlight,omitempty"` // attributes in which the places of matches are returned
 	// Vector has 32-bit floats, like entity.Embedding; empty: none. Items are ordered by the similarity of their embeddings. If
 	// there is a text too, the best items of both orders are merged.
 	Vector    []byte        `json:"Vector"`
@@ -70,6 +74,8 @@ type SearchResult struct {
 type Hit struct {
 	Ranked
 	Explanation *TextExplanation `json:"Explanation"` // nil: not requested, or there is no text
+	// Highlights has the places of matches by attribute; nil: not requested, or there are none.
+	Highlights map[string][]api.Highlight `json:"Highlights,omitempty"`
 	// In a search by text, Full reports that the item contains all words.
 	Full bool `json:"Full"`
 }
@@ -173,6 +179,7 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 	if err != nil {
 		return SearchResult{}, fmt.Errorf("search collection %q: %w", c.Name, err)
 	}
+	s.highlight(out.Hits)
 	out.Unindexed = s.index.Unindexed()
 	return out, nil
 }
@@ -209,6 +216,11 @@ type search struct {
 	resident *columns.Columns // nil: ranks and ids are read from the store
 	analyzer *text.Analyzer
 
+	spelling spelling
+	quoted   map[string]bool      // the words of phrases
+	synonyms map[int][]string     // by the number of a word; nil: not looked up yet
+	joined   map[string]text.Head // of synonyms with several terms
+
 	words   []queryWord
 	only    text.Set         // the items that the filter selects; nil: all
 	without text.Set         // the items that the filter excludes, or that the user hides; nil: none
@@ -235,6 +247,9 @@ func (s *search) run() (out SearchResult, err error) {
 		return out, err
 	}
 	if err := s.split(); err != nil {
+		return out, err
+	}
+	if err := s.keepPhrases(); err != nil {
 		return out, err
 	}
 	if len(s.r.Alike) > 0 {
@@ -305,7 +320,7 @@ func (s *search) match(i int) error {
 		return err
 	}
 	w := &s.words[i]
-	w.terms = w.terms[:0]
+	w.terms, terms = w.terms[:0], s.permitted(w.word, terms)
 	word, add := s.sums, s.sums.Add
 	if len(terms) > 1 { // an item that has several gets the best score of one
 		if s.sums.Len() > 0 {

@@ -36,6 +36,9 @@ func StatisticsOf(view *state.View, c entity.Collection, words string) (out Stat
 	}
 	for i, w := range s.words {
 		all, err := s.matching(w.word, w.terms[0].term, i == len(s.words)-1, math.MaxInt, math.MaxInt)
+		if err == nil {
+			all, err = s.withSynonyms(i, all)
+		}
 		if err != nil {
 			return out, fmt.Errorf("terms for %q: %w", w.word, err)
 		}

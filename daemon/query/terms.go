@@ -39,6 +39,9 @@ func (s *search) terms(i int) (all []DictionaryTerm, err error) {
 	w := &s.words[i]
 	if s.r.Common == nil {
 		all, err = s.matching(w.word, w.terms[0].term, i == len(s.words)-1, completions, similars)
+		if err == nil {
+			all, err = s.withSynonyms(i, all)
+		}
 		return chosen(all), err
 	}
 	if len(s.r.Common.Words) != len(s.words) {
@@ -46,7 +49,7 @@ func (s *search) terms(i int) (all []DictionaryTerm, err error) {
 	}
 	all = slices.Clone(s.r.Common.Words[i])
 	for i := range all {
-		if all[i].head, err = s.postings.Head(text.AppendWordTerm(nil, all[i].Term)); err != nil {
+		if all[i].head, err = s.head(all[i].Term); err != nil {
 			return nil, err
 		}
 	}
@@ -82,18 +85,7 @@ func (s *search) matching(word, term string, last bool, longer, similar int) (al
 	if typos == 0 {
 		return nil, nil
 	}
-	like := text.NewSimilar(term, typos)
-	_, first := utf8.DecodeRuneInString(term)
-	return s.dictionary(term[:first], similarScan, similar, func(t []byte) (int, uint64) {
-		n, ok := like.Distance(t)
-		switch {
-		case !ok:
-			return 0, 0
-		case n == 1:
-			return n, oneTypoWeight
-		}
-		return n, twoTyposWeight
-	})
+	return s.similar(term, typos, similar)
 }
 
 // dictionary returns terms that begin with prefix and to which weigh gives a weight above 0: those with fewer typing errors
@@ -231,7 +223,7 @@ func (s *search) explain(c candidate, attrs []byte) (*TextExplanation, error) {
 	for _, w := range s.words {
 		best, score := match{}, uint32(0)
 		for _, m := range w.terms {
-			if weight, ok := weights[m.term]; ok {
+			if weight, ok := weights[firstTerm(m.term)]; ok {
 				if n := m.adds[weight] - text.OneWord; n > score {
 					best, score = m, n
 				}
@@ -239,7 +231,7 @@ func (s *search) explain(c candidate, attrs []byte) (*TextExplanation, error) {
 		}
 		if score > 0 {
 			e.Words = append(e.Words, WordScore{
-				Word: w.word, Term: s.written(attrs, best.term), Typos: best.typos, Score: float64(score) / text.ScoreUnit,
+				Word: w.word, Term: s.written(attrs, firstTerm(best.term)), Typos: best.typos, Score: float64(score) / text.ScoreUnit,
 			})
 		}
 	}

@@ -37,7 +37,7 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 		case "dimension":
 			s.Dimension, err = dimension(f)
 		case "search":
-			s.Search, err = search(f)
+			s.Search, err = search(f, &s)
 		case "personal_feeds":
 			if k := f.value.Kind(); k != 't' && k != 'f' {
 				err = wants(f.name, "true or false", f.value)
@@ -89,8 +89,9 @@ func dimension(f field) (int, error) {
 	return int(n), nil
 }
 
-// search reads {"fields": {name: weight, …}, "language": text, "popularity": number}. All are optional.
-func search(f field) (*entity.Search, error) {
+// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …}. All are optional.
+// The synonyms go to schema.
+func search(f field, schema *entity.Schema) (*entity.Search, error) {
 	settings, err := within(f.name, f)
 	if err != nil {
 		return nil, err
@@ -104,6 +105,8 @@ func search(f field) (*entity.Search, error) {
 			if s.Language = unquote(o.value); o.value.Kind() != '"' || !slices.Contains(text.Languages(), s.Language) {
 				err = api.BadField(path, "%s is not one of %s", api.Shortened(o.value), strings.Join(text.Languages(), ", "))
 			}
+		case "synonyms":
+			schema.Synonyms, err = synonyms(path, o)
 		case "popularity":
 			var n uint64
 			if n, err = milli(path, o.value, 0); err == nil && n > entity.MaxPopularity {

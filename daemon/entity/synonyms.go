@@ -1,0 +1,99 @@
+package entity
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Limits of Synonyms.
+const (
+	MaxSynonyms       = 1000     // entries
+	MaxSynonymTargets = 16       // of one entry
+	MaxSynonymWords   = 8        // on either side
+	MaxSynonymBytes   = 32 << 10 // of all texts, and one more for each
+)
+
+// Synonyms say which other words a search for some words also finds. Every request decodes the schema of its collection, so they
+// stay in their encoding: a line for each entry, sorted, with its words and their synonyms separated by tabs. Empty: there are none.
+type Synonyms string
+
+// MakeSynonyms returns the Synonyms with these entries, or an error that names the entry and the limit.
+func MakeSynonyms(entries map[string][]string) (Synonyms, error) {
+	if len(entries) > MaxSynonyms {
+		return "", fmt.Errorf("%d entries, limit %d", len(entries), MaxSynonyms)
+	}
+	analyzer := text.NewAnalyzer(text.NoLanguage)
+	var b strings.Builder
+	for _, words := range slices.Sorted(maps.Keys(entries)) {
+		others := entries[words]
+		if len(others) == 0 || len(others) > MaxSynonymTargets {
+			return "", fmt.Errorf("%.40q has %d synonyms, expected 1 to %d", words, len(others), MaxSynonymTargets)
+		}
+		line := append([]string{words}, others...)
+		for _, side := range line {
+			if !utf8.ValidString(side) || strings.ContainsFunc(side, unicode.IsControl) {
+				return "", fmt.Errorf("%.40q has a control character or is not UTF-8", side)
+			}
+			n := 0
+			for range analyzer.Terms(side) {
+				n++
+			}
+			if n == 0 || n > MaxSynonymWords {
+				return "", fmt.Errorf("%.40q has %d words, expected 1 to %d", side, n, MaxSynonymWords)
+			}
+		}
+		b.WriteString(strings.Join(line, "\t") + "\n")
+	}
+	s := Synonyms(b.String())
+	return s, s.validate()
+}
+
+// validate checks what All relies on, and nothing that depends on a version of the analysis.
+func (s Synonyms) validate() error {
+	switch {
+	case len(s) > MaxSynonymBytes:
+		return fmt.Errorf("%d bytes of text, limit %d", len(s), MaxSynonymBytes)
+	case s != "" && s[len(s)-1] != '\n':
+		return fmt.Errorf("the last entry is cut off")
+	}
+	return nil
+}
+
+// All iterates over the entries: words, which are not empty, and their synonyms, which are valid until the next entry.
+func (s Synonyms) All() iter.Seq2[string, []string] {
+	return func(yield func(string, []string) bool) {
+		var others []string
+		for line := range strings.Lines(string(s)) {
+			words, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+			others = slices.AppendSeq(others[:0], strings.SplitSeq(rest, "\t"))
+			if words != "" && !yield(words, others) {
+				return
+			}
+		}
+	}
+}
+
+// Map returns the entries; nil: there are none.
+func (s Synonyms) Map() (entries map[string][]string) {
+	for words, others := range s.All() {
+		if entries == nil {
+			entries = map[string][]string{}
+		}
+		entries[words] = slices.Clone(others)
+	}
+	return entries
+}
+
+func encodeSynonyms(s *Schema) []byte { return []byte(s.Synonyms) }
+
+func decodeSynonyms(s *Schema, value []byte) error {
+	s.Synonyms = Synonyms(value)
+	return s.Synonyms.validate()
+}

@@ -1,0 +1,216 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Bounds on what a search reads to check its phrases, in each shard. The index has no positions, so it reads the items that have
+// all words of a phrase and satisfy the rest of the request.
+const (
+	maxPhraseItems = 100_000
+	maxPhraseBytes = 64 << 20
+)
+
+// CommonPhraseError refuses phrases that would take too long to check.
+type CommonPhraseError struct {
+	Have, Limit int
+	Unit        string // items or bytes
+}
+
+func (e *CommonPhraseError) Error() string {
+	return fmt.Sprintf("the words of its phrases are too common: at least %d %s would have to be read, limit %d; add a rarer word to the phrase, or a filter",
+		e.Have, e.Unit, e.Limit)
+}
+
+// Problem implements api.ClientError.
+func (e *CommonPhraseError) Problem() *api.Problem {
+	return api.BadField("q", "%v", e).Exceeds(float64(e.Have), float64(e.Limit), e.Unit)
+}
+
+// phrase is an analysed Phrase.
+type phrase struct {
+	terms []analysed
+	last  analysed // the last word of an open phrase; it is not among terms
+	begun string   // that word, folded
+	not   bool
+	items text.Set // that have all terms, and later those that have the phrase
+}
+
+// analysed is a word of a phrase or of an item. Its variant is its term, unless it has another one when typed without accents.
+type analysed struct{ word, term, variant string }
+
+func (w analysed) matches(o analysed) bool { return w.term == o.term || w.variant == o.variant }
+
+// variant returns the variant of a word that has term.
+func (s *search) variant(word, term string) string {
+	if s.c.Analysis < text.Version2 {
+		return term
+	}
+	return cmp.Or(s.analyzer.Variant(word), term)
+}
+
+// appendWords appends the words of a text.
+func (s *search) appendWords(words []analysed, value string) []analysed {
+	for word, term := range s.analyzer.Terms(value) {
+		words = append(words, analysed{word, term, s.variant(word, term)})
+	}
+	return words
+}
+
+// in reports whether the words of a text contain p.
+func (p *phrase) in(words []analysed, a *text.Analyzer) bool {
+	n := len(p.terms)
+	for ; len(words) >= n; words = words[1:] {
+		if !slices.EqualFunc(words[:n], p.terms, analysed.matches) {
+			continue
+		}
+		if p.begun == "" || len(words) > n && (words[n].matches(p.last) || strings.HasPrefix(a.Fold(words[n].word), p.begun)) {
+			return true
+		}
+	}
+	return false
+}
+
+// needsItems reports whether the index alone cannot decide p.
+func (p *phrase) needsItems() bool { return len(p.terms) > 1 || p.begun != "" }
+
+// analysePhrases returns the phrases of the request that demand something. Error: *TooManyWordsError.
+func (s *search) analysePhrases() (all []*phrase, err error) {
+	words := len(s.words)
+	s.quoted = map[string]bool{}
+	for _, given := range s.r.Phrases {
+		p := &phrase{not: given.Not, terms: s.appendWords(nil, given.Text)}
+		if given.Not {
+			words += len(p.terms)
+		} else { // its words are part of the text
+			for _, w := range p.terms {
+				s.quoted[w.word] = true
+			}
+		}
+		if n := len(p.terms) - 1; given.Open && n >= 0 {
+			p.terms, p.last, p.begun = p.terms[:n], p.terms[n], s.analyzer.Fold(p.terms[n].word)
+		}
+		if len(p.terms) > 0 {
+			all = append(all, p)
+		}
+	}
+	if words > MaxWords {
+		return nil, &TooManyWordsError{words}
+	}
+	return all, nil
+}
+
+// keepPhrases narrows the items that may be found to those that have the phrases of the request, and lack the negated ones. They
+// then count like a filter. Errors: *TooManyWordsError, *CommonPhraseError, or those of the store.
+func (s *search) keepPhrases() error {
+	if len(s.r.Phrases) == 0 {
+		return nil
+	}
+	phrases, err := s.analysePhrases()
+	if err != nil {
+		return err
+	}
+	for _, p := range phrases {
+		if p.items, err = s.havingAll(p.terms); err != nil {
+			return err
+		}
+		if !p.not || !p.needsItems() {
+			s.narrow(slices.Clone(p.items), p.not)
+		}
+	}
+	if phrases = slices.DeleteFunc(phrases, func(p *phrase) bool { return !p.needsItems() }); len(phrases) == 0 {
+		return nil
+	}
+	if err := s.checkPhrases(phrases); err != nil {
+		return err
+	}
+	for _, p := range phrases {
+		s.narrow(p.items, p.not)
+	}
+	return nil
+}
+
+// havingAll returns the items that have all words, of which there is at least one.
+func (s *search) havingAll(words []analysed) (all text.Set, err error) {
+	for _, w := range words {
+		having := text.NewSet(s.index.Next)
+		for _, t := range slices.Compact([]string{w.term, w.variant}) {
+			term := text.AppendWordTerm(nil, t)
+			h, err := s.postings.Head(term)
+			if err == nil {
+				err = s.postings.Each(term, h, having.AddPostings)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("postings of %q: %w", t, err)
+			}
+		}
+		if all != nil {
+			having.Keep(all)
+		}
+		all = having
+	}
+	return all, nil
+}
+
+// checkPhrases leaves in the set of each phrase the items that have it. It reads an item once, and only if it may be found.
+func (s *search) checkPhrases(phrases []*phrase) error {
+	read := text.NewSet(s.index.Next)
+	for _, p := range phrases {
+		for i := range read {
+			read[i] |= p.items[i]
+		}
+	}
+	if s.only != nil {
+		read.Keep(s.only)
+	}
+	if s.without != nil {
+		read.Remove(s.without)
+	}
+	if n := read.Len(); n > maxPhraseItems {
+		return &CommonPhraseError{n, maxPhraseItems, "items"}
+	}
+	for _, p := range phrases {
+		p.items = text.NewSet(s.index.Next)
+	}
+	var words []analysed
+	size := 0
+	for i, set := range read {
+		for ; set != 0; set &= set - 1 {
+			number := uint32(i*64 + bits.TrailingZeros64(set))
+			attrs, err := s.attributesOf(number)
+			if err != nil {
+				return err
+			}
+			if size += len(attrs); size > maxPhraseBytes {
+				return &CommonPhraseError{size, maxPhraseBytes, "bytes"}
+			}
+			for value := range s.c.Texts(attrs) {
+				words = s.appendWords(words[:0], value)
+				for _, p := range phrases {
+					if p.in(words, s.analyzer) {
+						p.items.Add(number)
+					}
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// attributesOf returns the attributes of an item; nil: it is deleted.
+func (s *search) attributesOf(number uint32) ([]byte, error) {
+	id, ok, err := s.view.Get(entity.AppendNumberKey(nil, s.c.ID, number))
+	if err != nil || !ok {
+		return nil, err
+	}
+	doc, _, err := document(s.view, s.c.ID, string(id))
+	return doc.Attrs, err
+}
