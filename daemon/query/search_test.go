@@ -40,8 +40,11 @@ type group struct {
 type fataler interface{ Fatalf(string, ...any) }
 
 // newGroup returns a group whose log may use the search index, unless former is set.
-func newGroup(t fataler, former bool) *group {
-	opts := state.Options{FS: vfs.NewMem(), Dir: "/state"}
+func newGroup(t fataler, former bool) *group { return newGroupWithin(t, former, 0) }
+
+// newGroupWithin is newGroup with a budget for the columns.
+func newGroupWithin(t fataler, former bool, budget int64) *group {
+	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", DerivedBytes: budget}
 	genesis := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis.ConfState()}
 	g := &group{t: t, next: 2}

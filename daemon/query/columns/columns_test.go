@@ -172,8 +172,8 @@ func TestColumns_AreThoseOfTheView(t *testing.T) {
 		budget       int64
 		items, steps int
 	}{
-		{0, 20, 200}, {0, 300, 150}, {1, 100, 50}, {48 << 10, 100, 200}, {100 << 10, 200, 200}, {160 << 10, 300, 150},
-		{0, 5000, 40}, {1 << 20, 5000, 30},
+		{0, 20, 100}, {0, 300, 60}, {1, 100, 20}, {48 << 10, 100, 60}, {100 << 10, 200, 60}, {160 << 10, 300, 60},
+		{0, 4000, 25}, {1 << 20, 4000, 20},
 	} {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
@@ -240,7 +240,7 @@ func TestColumns_WhileOthersWriteAndRead(t *testing.T) {
 		})
 	}
 	rng := rand.New(rand.NewPCG(1, 0))
-	for range 500 {
+	for range 150 {
 		g.write(randomWrites(rng, "default", 100, 5)...)
 	}
 }

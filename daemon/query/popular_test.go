@@ -1,0 +1,79 @@
+package query_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// stock gives a group items with two of so many words, and a signal for each on average.
+func stock(g *group, items, words int) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for i := range items {
+		attrs := fmt.Appendf(nil, `{"title":"word%dx word%dx"}`, rng.IntN(words), rng.IntN(words))
+		g.write(command.Item{ID: fmt.Sprint("i", i), Attrs: attrs}, anySignal(rng, items))
+		if i%1000 == 999 {
+			g.apply()
+		}
+	}
+	g.write(anySignal(rng, items))
+	g.index(256)
+}
+
+func anySignal(rng *rand.Rand, items int) command.Signal {
+	return command.Signal{Item: fmt.Sprint("i", rng.IntN(items)), Type: "view", Milli: 1000 * (1 + rng.Uint64N(5))}
+}
+
+func TestSearch_IsTheSameWithAndWithoutColumns(t *testing.T) {
+	t.Parallel()
+	const items, words = 3000, 4
+	with, without := newGroup(t, false), newGroupWithin(t, false, 1)
+	defer with.close()
+	defer without.close()
+	stock(with, items, words)
+	stock(without, items, words)
+	rng := rand.New(rand.NewPCG(3, 4))
+	for step := range 40 {
+		r := query.SearchRequest{Text: fmt.Sprintf("word%dx", rng.IntN(words)), Limit: 1 + rng.IntN(300), Explain: step%8 == 0}
+		got, want := with.search(r), without.search(r)
+		if len(want.Hits) != r.Limit || !reflect.DeepEqual(got, want) {
+			t.Fatalf("step %d: found %v, want %v", step, ids(got), ids(want))
+		}
+		records := []command.Record{command.Delete{ID: want.Hits[0].ID}}
+		for range 30 {
+			records = append(records, anySignal(rng, items))
+		}
+		for _, g := range []*group{with, without} {
+			g.write(records...)
+			g.apply()
+		}
+	}
+}
+
+// BenchmarkSearch_Columns searches 20,000 items for a word that 2,000 of them have, with ten signals before each search.
+func BenchmarkSearch_Columns(b *testing.B) {
+	const items, words = 20_000, 20
+	for _, budget := range []int64{1, 128 << 20} {
+		b.Run(fmt.Sprintf("resident=%t", budget > 1), func(b *testing.B) {
+			g := newGroupWithin(b, false, budget)
+			defer g.close()
+			stock(g, items, words)
+			g.search(query.SearchRequest{Text: "word0x", Limit: 20})
+			rng := rand.New(rand.NewPCG(3, 4))
+			b.ReportAllocs()
+			for b.Loop() {
+				b.StopTimer()
+				for range 10 {
+					g.write(anySignal(rng, items))
+				}
+				g.apply()
+				b.StartTimer()
+				g.search(query.SearchRequest{Text: fmt.Sprintf("word%dx", rng.IntN(words)), Limit: 20})
+			}
+		})
+	}
+}
