@@ -45,20 +45,47 @@ func (f *feed) nearest(v []byte, limit int) ([]near, error) {
 	if err != nil {
 		return nil, err
 	}
-	top, angles := make([]near, len(best)), vector.NewAngles(v)
-	for i, x := range best {
-		id, err := f.ownerOfCode(x.number)
-		if err != nil {
-			return nil, err
-		}
-		e, err := f.embedding(id)
-		if err != nil {
-			return nil, err
-		}
-		top[i] = near{id: id, number: x.number, cosine: angles.Cosine(e)}
-	}
+	top, err := f.compare(v, best)
 	slices.SortFunc(top, func(a, b near) int { return cmp.Or(cmp.Compare(b.cosine, a.cosine), cmp.Compare(a.id, b.id)) })
-	return top, nil
+	return top, err
+}
+
+// compare returns the candidates with their ids and exact cosines, and reorders them. It reads first the ids and then the
+// embeddings in the order of their keys, which is much cheaper than a search of the store for each.
+func (f *feed) compare(v []byte, candidates []estimated) (all []near, err error) {
+	it := f.view.Iter(nil, nil)
+	defer func() { err = errors.Join(err, it.Close()) }()
+	slices.SortFunc(candidates, func(a, b estimated) int { return cmp.Compare(a.number, b.number) })
+	all = make([]near, len(candidates))
+	for i, x := range candidates {
+		f.key = entity.AppendNumberKey(f.key[:0], f.c, x.number)
+		id, ok, err := it.Get(f.key)
+		if err != nil {
+			return nil, fmt.Errorf("read the id of item %d: %w", x.number, err)
+		}
+		if !ok {
+			return nil, fmt.Errorf("an embedding of item %d, which does not exist", x.number)
+		}
+		all[i] = near{id: string(id), number: x.number}
+	}
+	slices.SortFunc(all, func(a, b near) int { return cmp.Compare(a.id, b.id) })
+	angles := vector.NewAngles(v)
+	for i, x := range all {
+		f.key = entity.AppendEmbeddingKey(f.key[:0], f.c, x.id)
+		record, ok, err := it.Get(f.key)
+		if err != nil {
+			return nil, fmt.Errorf("read embedding of item %q: %w", x.id, err)
+		}
+		if !ok {
+			return nil, fmt.Errorf("a code of item %q, which has no embedding", x.id)
+		}
+		e, err := entity.DecodeEmbedding(record)
+		if err != nil {
+			return nil, fmt.Errorf("read embedding of item %q: %w", x.id, err)
+		}
+		all[i].cosine = angles.Cosine(e.Vector)
+	}
+	return all, nil
 }
 
 // bestCodes scans all codes, of size bytes each. It returns at most limit items that are not excluded, by falling estimate
@@ -99,21 +126,12 @@ func (f *feed) admitsCode(number uint32) (bool, error) {
 	if len(f.hides) == 0 && len(f.pending.Hides) == 0 {
 		return true, nil
 	}
-	id, err := f.ownerOfCode(number)
+	id, _, err := f.itemOf(number) // compare reports an item that does not exist
 	if err != nil {
 		return false, err
 	}
 	excluded, err := f.excluded(Ranked{ID: id, number: number})
 	return !excluded, err
-}
-
-// ownerOfCode returns the id of an item that has a code.
-func (f *feed) ownerOfCode(number uint32) (string, error) {
-	id, ok, err := f.itemOf(number)
-	if err == nil && !ok {
-		err = fmt.Errorf("an embedding of item %d, which does not exist", number)
-	}
-	return id, err
 }
 
 // DimensionError refuses a vector.
