@@ -272,7 +272,7 @@ func keys() []string {
 		"learner_promote_lag", "learner_promote_rounds",
 		"membership", "join_wait", "learner_ttl", "replace_lost", "replace_grace", "removal_giveup",
 		"reseed", "reseed_window", "scrub_every", "scrub_rate",
-		"shards", "count", "copies", "recopy_after", "deadline", "state", "cache",
+		"shards", "count", "copies", "recopy_after", "deadline", "state", "cache", "columns",
 		"election", "tick", "heartbeat_ticks", "election_ticks",
 		"forward", "connect", "request", "fan_out",
 		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "scan_workers", "catch_up_percent", "advance_interval",
