@@ -180,7 +180,7 @@ func floats(all ...float32) (b []byte) {
 // the same scores, explanations, matches, corrections and facets, for any number of shards.
 func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 	t.Parallel()
-	vocabulary := []string{"alien", "aliens", "godfather", "godmother", "the", "night", "nights", "dark", "running", "run", "runaway", "x", "heatwave", "heat"}
+	vocabulary := []string{"alien", "aliens", "godfather", "godmother", "the", "night", "nights", "dark", "running", "run", "runaway", "x", "heatwave", "heat", "wave", "god-father", "résumé", "c#", "猫"}
 	rapid.Check(t, func(t *rapid.T) {
 		x := newTwins(t, rapid.IntRange(1, 4).Draw(t, "shards"))
 		defer x.close()
@@ -196,7 +196,11 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			f := func(name string) float32 { return float32(rapid.IntRange(-3, 3).Draw(t, name)) }
 			return floats(f("x"), f("y"), 1)
 		}
-		for range rapid.IntRange(1, 60).Draw(t, "writes") {
+		upgrade := rapid.IntRange(0, 40).Draw(t, "upgrade") // of the analysis, before this write
+		for n := range rapid.IntRange(1, 60).Draw(t, "writes") {
+			if n == upgrade {
+				x.entry(command.EncodeFeature(ident.CapFinding))
+			}
 			id := fmt.Sprint("m", rapid.IntRange(0, 25).Draw(t, "id"))
 			switch rapid.IntRange(0, 11).Draw(t, "write") {
 			case 0:
@@ -236,7 +240,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 				Collection: "whole", Now: noon, Text: words("text", 3), Explain: rapid.Bool().Draw(t, "explain"),
 				Limit: rapid.SampledFrom([]int{0, 1, 3, 100}).Draw(t, "limit"), User: rapid.SampledFrom([]string{"", "u"}).Draw(t, "user"),
 			}
-			if typo := rapid.SampledFrom([]string{"", "", "godfahter", "alein", "hea", "zzz"}).Draw(t, "typo"); typo != "" {
+			if typo := rapid.SampledFrom([]string{"", "", "godfahter", "alein", "hea", "zzz", "runni", "darknight", "?"}).Draw(t, "typo"); typo != "" {
 				r.Text = strings.TrimSpace(r.Text + " " + typo)
 			}
 			if rapid.IntRange(0, 3).Draw(t, "vector") == 0 {

@@ -119,7 +119,7 @@ func wordsOf(view *state.View, c entity.CollectionID, numbers []uint32) (most ma
 			return nil, fmt.Errorf("terms of item number %d: %w", n, err)
 		}
 		for _, t := range terms {
-			if _, isWord := text.Word(t.Text); isWord {
+			if _, isWord := text.Word(t.Text); isWord && !text.IsForm(t.Text) {
 				most[string(t.Text)] = max(most[string(t.Text)], t.Weight)
 			}
 		}

@@ -165,7 +165,7 @@ func Search(view *state.View, r SearchRequest) (SearchResult, error) {
 
 // SearchOf is Search for a view that has the items of c, and not its schema: a copy of a shard.
 func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchResult, error) {
-	s := search{view: view, c: &c, r: r, analyzer: text.NewAnalyzer(c.Searched().Language)}
+	s := search{view: view, c: &c, r: r, analyzer: c.Analyzer()}
 	if n := len(r.Vector) / entity.FloatBytes; n > 0 && c.Dimension > 0 && n != c.Dimension {
 		return SearchResult{}, &DimensionError{Collection: c.Name, Have: n, Want: c.Dimension}
 	}
@@ -251,6 +251,9 @@ func (s *search) run() (out SearchResult, err error) {
 	}
 	if err := s.keepPhrases(); err != nil {
 		return out, err
+	}
+	if s.onlySymbols() {
+		s.only = text.NewSet(s.index.Next)
 	}
 	if len(s.r.Alike) > 0 {
 		return s.byAlike()

@@ -26,7 +26,7 @@ type Statistics struct {
 // StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for a text. Errors: *TooManyWordsError,
 // or those of the store.
 func StatisticsOf(view *state.View, c entity.Collection, words string) (out Statistics, err error) {
-	s := search{view: view, c: &c, r: SearchRequest{Text: words}, analyzer: text.NewAnalyzer(c.Searched().Language)}
+	s := search{view: view, c: &c, r: SearchRequest{Text: words}, analyzer: c.Analyzer()}
 	if err := errors.Join(s.split(), s.readIndex()); err != nil {
 		return out, err
 	}
@@ -35,7 +35,7 @@ func StatisticsOf(view *state.View, c entity.Collection, words string) (out Stat
 		return out, err
 	}
 	for i, w := range s.words {
-		all, err := s.matching(w.word, w.terms[0].term, i == len(s.words)-1, math.MaxInt, math.MaxInt)
+		all, err := s.matchingWord(i, math.MaxInt, math.MaxInt)
 		if err == nil {
 			all, err = s.withSynonyms(i, all)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -18,7 +19,7 @@ const (
 	twoTyposWeight = 300
 
 	// Bounds on how many terms of the dictionary are read to complete or correct a word, and how many of those are used.
-	completionScan, completions = 1_000, 50
+	completionScan, completions = 1_000, 2_000 // stems and forms: all that are read, or a rare word would vanish
 	similarScan, similars       = 200_000, 20
 	// shownTerms is how many terms a Correction has.
 	shownTerms = 5
@@ -36,9 +37,8 @@ type DictionaryTerm struct {
 
 // terms returns the terms that match word number i of the text.
 func (s *search) terms(i int) (all []DictionaryTerm, err error) {
-	w := &s.words[i]
 	if s.r.Common == nil {
-		all, err = s.matching(w.word, w.terms[0].term, i == len(s.words)-1, completions, similars)
+		all, err = s.matchingWord(i, completions, similars)
 		if err == nil {
 			all, err = s.withSynonyms(i, all)
 		}
@@ -56,7 +56,7 @@ func (s *search) terms(i int) (all []DictionaryTerm, err error) {
 	return all, nil
 }
 
-// matching returns the terms that match a word: its own term; for the last word also those that begin with it; and if there is
+// matching returns the terms that match a word in version 1: its own term; for the last word also those that begin with it; and if there is
 // none, those that differ by few typing errors: at most longer and similar ones.
 func (s *search) matching(word, term string, last bool, longer, similar int) (all []DictionaryTerm, err error) {
 	h, err := s.postings.Head(text.AppendWordTerm(nil, term))
@@ -98,16 +98,18 @@ func (s *search) dictionary(prefix string, scan, most int, weigh func(term []byt
 			if err != nil {
 				return false, fmt.Errorf("read term %q: %w", term, err)
 			}
-			d := DictionaryTerm{string(term), typos, weight, h.Items, h}
-			at, _ := slices.BinarySearchFunc(all, d, DictionaryTerm.compare)
-			if at < most && h.Items > 0 { // the first version left records of terms that no item has
-				d.head.Newest = slices.Clone(h.Newest)
-				all = slices.Insert(all[:min(len(all), most-1)], at, d)
+			if h.Items > 0 { // the first version left records of terms that no item has
+				h.Newest = slices.Clone(h.Newest)
+				all = append(all, DictionaryTerm{string(term), typos, weight, h.Items, h})
 			}
 		}
 		scan--
 		return scan > 0, nil
 	})
+	if len(all) > most {
+		slices.SortFunc(all, DictionaryTerm.compare)
+		all = all[:most]
+	}
 	return all, err
 }
 
@@ -132,21 +134,18 @@ func chosen(all []DictionaryTerm) []DictionaryTerm {
 
 // written returns a word of an item whose term is term, in lower case; the term itself if there is none.
 func (s *search) written(attrs []byte, term string) string {
-	settings := s.c.Searched()
-	for name, value := range entity.Members(attrs) {
-		if settings.Weight(name) == 0 {
-			continue
-		}
-		for v := range entity.Elements(value) {
-			part, isText, ok := entity.Value(v)
-			if !ok || !isText {
-				continue
-			}
-			for word, t := range s.analyzer.Terms(entity.Unescaped(part)) {
+	if first, rest, several := strings.Cut(term, termSeparator); several {
+		return s.written(attrs, first) + " " + s.written(attrs, rest)
+	}
+	for value := range s.c.Texts(attrs) {
+		if s.c.Analysis == text.Version1 {
+			for word, t := range s.analyzer.Terms(value) {
 				if t == term {
 					return text.Fold(word)
 				}
 			}
+		} else if places := s.analyzer.Find(value, term); len(places) > 0 {
+			return text.Fold(value[places[0][0]:places[0][1]])
 		}
 	}
 	return term
@@ -158,7 +157,7 @@ func (s *search) correction(w queryWord) (Correction, error) {
 	for _, m := range w.terms[:min(len(w.terms), shownTerms)] {
 		first, since := uint32(0), uint64(math.MaxUint64)
 		term := text.AppendWordTerm(nil, m.term)
-		h, err := s.postings.Head(term)
+		h, err := s.head(m.term)
 		if err == nil {
 			err = s.postings.Each(term, h, func(b []byte) error {
 				return text.EachPosting(b, func(number uint32, _ text.Weight) {

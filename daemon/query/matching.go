@@ -1,0 +1,177 @@
+package query
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+const (
+	// joinedWeight is the weight of a word that is joined in the item and divided in the text, or the reverse, in text.Full.
+	joinedWeight = 900
+	// dividedWeight is that of an item that has both halves of an unknown word, wherever they are.
+	dividedWeight = 500
+	// maxDividedBytes bounds the words that are divided.
+	maxDividedBytes = 32
+)
+
+// matchingWord returns the terms that match word number i of the text: at most so many longer and similar ones.
+func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) {
+	word, term, last := s.words[i].word, s.words[i].terms[0].term, i == len(s.words)-1
+	if s.c.Analysis == text.Version1 {
+		return s.matching(word, term, last, longer, similar)
+	}
+	plain, unspaced := s.analyzer.Fold(word), text.Unspaced(word)
+	weights := s.equivalents(i)
+	var all []DictionaryTerm
+	for t, weight := range weights {
+		h, err := s.postings.Head(text.AppendWordTerm(nil, t))
+		if err != nil {
+			return nil, err
+		}
+		if h.Items > 0 {
+			all = append(all, DictionaryTerm{Term: t, Weight: weight, Items: h.Items, head: h})
+		}
+	}
+	if last {
+		begun, err := s.dictionary(plain, completionScan, longer, func(t []byte) (int, uint64) {
+			if weights[string(t)] > 0 {
+				return 0, 0
+			}
+			return 0, beginsWeight
+		})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, begun...)
+	}
+	if unspaced {
+		return all, nil
+	}
+	forms, err := s.forms(plain, last, longer)
+	if all = append(all, forms...); err != nil || len(all) > 0 {
+		return all, err
+	}
+	if all, err = s.divided(plain); err != nil {
+		return nil, err
+	}
+	typos := text.Typos(utf8.RuneCountInString(plain))
+	if typos == 0 || text.HasDigit(plain) { // 2025 is not a misspelt 2024
+		return all, nil
+	}
+	corrected, err := s.similar(term, typos, similar)
+	return append(all, corrected...), err
+}
+
+// equivalents returns the terms that stand for word number i of the text, with their weights.
+func (s *search) equivalents(i int) map[string]uint64 {
+	word, weights := s.words[i].word, map[string]uint64{}
+	for first := max(i-text.MaxJoined+1, 0); first <= i; first++ {
+		for end := max(i+1, first+2); end <= min(first+text.MaxJoined, len(s.words)); end++ {
+			if joined, ok := s.joinedWords(s.words[first:end]); ok {
+				weights[s.analyzer.Term(joined)] = joinedWeight
+			}
+		}
+	}
+	if s.index.Left > 0 { // the walk may not have reached all items that version 1 has indexed
+		for whole, term := range text.NewAnalyzer(s.c.Searched().Language).Terms(s.r.Text) {
+			if whole == word || text.Unspaced(word) && strings.Contains(whole, word) || whole == strings.TrimRight(word, "#+") {
+				weights[term] = text.Full
+			}
+		}
+	}
+	if variant := s.analyzer.Variant(word); variant != "" {
+		weights[variant] = text.Full
+	}
+	weights[s.words[i].terms[0].term] = text.Full
+	return weights
+}
+
+// joinedWords returns neighbours in the text as one word, if an item may have them so: any two, and more if they look like a part
+// number or an abbreviation, or have hyphens between them.
+func (s *search) joinedWords(words []queryWord) (joined string, ok bool) {
+	parts := make([]string, len(words))
+	digits, short, endsInDigit := false, true, false
+	for i, w := range words {
+		plain := s.analyzer.Fold(w.word)
+		if parts[i] = w.word; text.Unspaced(w.word) {
+			return "", false
+		}
+		if endsInDigit && text.HasDigit(plain[:1]) { // "20 25" and "2.5" are two numbers
+			before := parts[i-1]
+			if !strings.Contains(s.r.Text, before+"-"+w.word) && (len(plain) != 3 || !strings.Contains(s.r.Text, before+","+w.word)) {
+				return "", false
+			}
+		}
+		digits, short, endsInDigit = digits || text.HasDigit(plain), short && len(plain) == 1, text.HasDigit(plain[len(plain)-1:])
+	}
+	return strings.Join(parts, ""), len(parts) == 2 || digits || short || strings.Contains(s.r.Text, strings.Join(parts, "-"))
+}
+
+// forms returns the terms of joined words that equal a folded word. For the last word it also returns at most most forms that
+// begin with it: a stem may be shorter than what was typed so far.
+func (s *search) forms(plain string, last bool, most int) ([]DictionaryTerm, error) {
+	if utf8.RuneCountInString(plain) == 1 { // ordinary terms cover every first letter
+		return nil, nil
+	}
+	prefix := text.JoinedPrefix(plain)
+	if last {
+		prefix = text.FormPrefix(plain)
+	}
+	return s.dictionary(prefix, completionScan, most, func(t []byte) (int, uint64) {
+		switch f, _ := text.ParseForm(t); {
+		case len(f.Text) == len(plain) && f.Joined:
+			return 0, joinedWeight
+		case len(f.Text) == len(plain) || f.Covered >= len(plain): // the item has an ordinary term that matches
+			return 0, 0
+		}
+		return 0, beginsWeight
+	})
+}
+
+// divided returns a correction for each way to cut a folded word in two words that an item has. Only names are indexed with their
+// neighbouring words joined, so this is how "starwars" finds a description.
+func (s *search) divided(plain string) (all []DictionaryTerm, err error) {
+	if len(plain) > maxDividedBytes {
+		return nil, nil
+	}
+	digits := text.HasDigit(plain)
+cuts:
+	for at := range plain {
+		left, right := plain[:at], plain[at:]
+		switch {
+		case at == 0:
+			continue
+		case digits && text.HasDigit(left[at-1:]) == text.HasDigit(right[:1]):
+			continue
+		case !digits && min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < 2:
+			continue
+		}
+		halves := []string{s.analyzer.Term(left), s.analyzer.Term(right)}
+		for _, half := range halves {
+			h, err := s.postings.Head(text.AppendWordTerm(nil, half))
+			if err != nil {
+				return nil, err
+			}
+			if h.Items == 0 {
+				continue cuts
+			}
+		}
+		term := strings.Join(halves, termSeparator)
+		h, err := s.head(term)
+		if err != nil {
+			return nil, err
+		}
+		if h.Items > 0 && !slices.ContainsFunc(all, func(t DictionaryTerm) bool { return t.Term == term }) {
+			all = append(all, DictionaryTerm{Term: term, Typos: 1, Weight: dividedWeight, Items: h.Items, head: h})
+		}
+	}
+	return all, nil
+}
+
+// onlySymbols reports whether the text has no word although it is not blank. Then nothing matches it.
+func (s *search) onlySymbols() bool {
+	return s.c.Analysis >= text.Version2 && len(s.words) == 0 && len(s.r.Vector) == 0 && strings.TrimSpace(s.r.Text) != ""
+}
