@@ -2,6 +2,7 @@ package columns
 
 import (
 	"bytes"
+	"context"
 	"iter"
 	"slices"
 	"sync"
@@ -167,6 +168,8 @@ func load[T column[T]](c *Columns, n name, build func(*Columns) (T, error)) (T, 
 	if cached && s.revision == revision {
 		return version, nil
 	}
+	// A column that takes longer than a request may wait would otherwise be begun again and again, and never be finished.
+	defer c.view.Until(c.view.Until(context.Background()))
 	var err error
 	if changed, ok := w.plan(n, s, c); !ok {
 		version, err = build(c)
