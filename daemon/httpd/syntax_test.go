@@ -1,0 +1,40 @@
+package httpd_test
+
+import (
+	"net/http"
+	"net/url"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+func TestServer_SearchSyntax(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, ident.CapSearch|ident.CapFinding)
+	n.do("PUT", "/collections/default", `{"search":{"synonyms":{"batman":["dark knight"]}}}`)
+	n.do("POST", "/items", `[{"id":"a","title":"Café Knight"},{"id":"b","title":"The Dark Knight"}]`)
+	if got := decode[struct{ Search api.SearchSettings }](t, n.get("/collections/default")).Search.Synonyms; !reflect.DeepEqual(got, map[string][]string{"batman": {"dark knight"}}) {
+		t.Errorf("the collection has the synonyms %v", got)
+	}
+	for q, want := range map[string]string{`“dark knight”`: "b", "knight -dark": "a", "batman": "b"} {
+		if a := decode[api.SearchAnswer](t, n.get("/search?q="+url.QueryEscape(q))); len(a.Results) != 1 || a.Results[0].ID != want {
+			t.Errorf("%s finds %+v, want %s", q, a.Results, want)
+		}
+	}
+	if a := decode[api.SearchAnswer](t, n.get("/search?q=knihgt&typos=false")); len(a.Results) > 0 {
+		t.Errorf("typos=false finds %+v", a.Results)
+	}
+	a := decode[api.SearchAnswer](t, n.do("POST", "/search", `{"q":"knihgt -dark","typos":true,"highlight":["title"]}`))
+	if want := []api.Highlight{{Start: 5, End: 11, ByteStart: 6, ByteEnd: 12}}; len(a.Results) != 1 || !reflect.DeepEqual(a.Results[0].Highlights["title"], want) {
+		t.Errorf("got %+v, want the highlights %+v", a.Results, want)
+	}
+	for _, query := range []string{"typos=maybe", "highlight=a,", "highlight=a" + strings.Repeat(",a", api.MaxHighlighted)} {
+		if got := n.get("/search?" + query); got.status != http.StatusBadRequest {
+			t.Errorf("%s: status %d, want 400", query, got.status)
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package record_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/record"
+)
+
+func TestSchema_RefusesBadSynonyms(t *testing.T) {
+	for synonyms, want := range map[string]string{
+		`[]`:                          "an object",
+		`{"a":"b"}`:                   "an array of texts",
+		`{"a":[1]}`:                   "an array of texts",
+		`{"a":[]}`:                    "0 synonyms, expected 1 to 16",
+		`{"?":["b"]}`:                 "0 words",
+		`{"a":["b\tc"]}`:              "control character",
+		`{"a":["1 2 3 4 5 6 7 8 9"]}`: "9 words, expected 1 to 8",
+		`{"a":["` + strings.Repeat("b", 40_000) + `"]}`: "limit 32768",
+	} {
+		if _, _, err := record.Schema([]byte(`{"search":{"synonyms":` + synonyms + `}}`)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.40s: got %v, want an error with %q", synonyms, err, want)
+		}
+	}
+}
