@@ -29,7 +29,8 @@ import (
 
 // twins are a replicated collection called whole, and a sharded one called parts, with the same writes.
 type twins struct {
-	t      *rapid.T
+	t      rapid.TB
+	budget int64 // of the columns of each store, in bytes; 0: the default
 	store  *state.Store
 	m      *apply.Machine
 	copies []*state.Store // of each shard
@@ -40,8 +41,10 @@ type twins struct {
 
 const noon = 1_765_000_000_000
 
-func newTwins(t *rapid.T, shards int) *twins {
-	x := &twins{t: t, next: 2}
+func newTwins(t rapid.TB, shards int) *twins { return newTwinsWithin(t, shards, 0) }
+
+func newTwinsWithin(t rapid.TB, shards int, budget int64) *twins {
+	x := &twins{t: t, budget: budget, next: 2}
 	genesis := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	at := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis.ConfState()}
 	x.store = x.open(at, func(b *state.Batch) error { return apply.Bootstrap(b, genesis.Roster()) })

@@ -60,7 +60,7 @@ func holding(t *rapid.T, c entity.Collection, items []ranked) (view *state.View,
 }
 
 // readAll reads shards as members do, which exchange JSON.
-func readAll(t *rapid.T, views []*state.View, c entity.Collection, q ShardQuery) map[int]ShardPart {
+func readAll(t rapid.TB, views []*state.View, c entity.Collection, q ShardQuery) map[int]ShardPart {
 	parts := map[int]ShardPart{}
 	asked := through[ShardQuery](t, q)
 	for _, top := range asked.Tops {
@@ -75,7 +75,7 @@ func readAll(t *rapid.T, views []*state.View, c entity.Collection, q ShardQuery)
 }
 
 // through returns x as another member gets it.
-func through[T any](t *rapid.T, x any) (out T) {
+func through[T any](t rapid.TB, x any) (out T) {
 	b, err := json.Marshal(x)
 	if err == nil {
 		err = json.Unmarshal(b, &out)
