@@ -29,10 +29,10 @@ type SearchRequest struct {
 // SearchAnswer is the body of GET and POST /search.
 type SearchAnswer struct {
 	Results []SearchItem `json:"results"`
-	// Matches is how many items contain every word or, if there is none, any word; null: not known, because the filter has a
-	// range and not all items were examined.
+	// Matches is how many items contain every word or, if there is none, any word; null: not known, which happens only with a
+	// range on a sharded collection while a member lacks the capability finding.
 	Matches *int `json:"matches"`
-	// Exhausted says that results are few because too many items were passed over.
+	// Exhausted says that results are few because diversity has passed over too many items.
 	Exhausted bool `json:"exhausted"`
 	// Corrections has the words that were found instead of words that no item contains.
 	Corrections map[string][]string `json:"corrections,omitempty"`

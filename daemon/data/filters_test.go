@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // shop is a model of twins with enough items for feeds to walk the ranking, and to abandon the walk.
@@ -228,6 +229,7 @@ func (s *shop) check(t *testing.T, behind bool) {
 // A filter selects what a plain scan selects, in every kind of search and feed, replicated and sharded, while the index is
 // behind and when it is not, and whatever part of the columns fits in their budget.
 func TestFilters_SelectWhatAScanSelects(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for seed, c := range []struct {
 		shards int

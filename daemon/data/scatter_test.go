@@ -71,7 +71,7 @@ func newTwinsWithin(t rapid.TB, shards int, budget int64) *twins {
 }
 
 func (x *twins) open(at state.Position, fill func(*state.Batch) error) *state.Store {
-	o := state.Options{FS: vfs.NewMem(), Dir: "/state", CacheBytes: 1 << 20}
+	o := state.Options{FS: vfs.NewMem(), Dir: "/state", CacheBytes: 1 << 20, DerivedBytes: x.budget}
 	err := state.Create(o, at, fill)
 	if err != nil {
 		x.t.Fatal(err)

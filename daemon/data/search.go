@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -35,7 +37,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 	forShards, literal := req, false
 	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, err := d.readInTurn(ctx, req.Read, func(view *state.View, now int64) error {
-		if err := d.checkFilter(view, req.Collection, req.Filter); err != nil {
+		if err := d.checkFilter(view, req.Collection, req.Filter, req.Facets...); err != nil {
 			return err
 		}
 		pending, err := waiting.Beyond(view)
@@ -89,9 +91,10 @@ func (d *Data) readInTurn(ctx context.Context, how Read, from func(view *state.V
 	return ref, err
 }
 
-// checkFilter refuses a filter on a sharded collection while a member that would misread it may hold a shard.
-func (d *Data) checkFilter(view *state.View, collection string, f filter.Filter) error {
-	if !f.Extended() {
+// checkFilter refuses a filter or facets on a sharded collection while a member that would misread them may hold a shard. Such a
+// member counts no facet of a path, and none beside a range.
+func (d *Data) checkFilter(view *state.View, collection string, f filter.Filter, facets ...string) error {
+	if !f.Extended() && !slices.ContainsFunc(facets, func(path string) bool { return f.Ranged() || strings.Contains(path, ".") }) {
 		return nil
 	}
 	c, err := query.Collection(view, collection)
