@@ -36,6 +36,8 @@ type seenChange struct {
 	at   change.Position
 	hash uint64 // of the whole line
 	item string
+	// erasure reports the deletion of a user, which the subscriptions for all items get.
+	erasure bool
 }
 
 // consumer is one of them.
@@ -70,7 +72,7 @@ func (f *consumers) take(e *pb.Entry) error {
 	for _, x := range changes {
 		at, h, bad := noteOf(x.Change)
 		err = errors.Join(err, bad)
-		f.changes = append(f.changes, seenChange{at, h, x.Item})
+		f.changes = append(f.changes, seenChange{at, h, x.Item, x.Kind == api.KindDeleteUser})
 	}
 	return err
 }
@@ -162,7 +164,7 @@ func (f *consumers) receive(x *consumer, m *member, lines []*change.Line) (whole
 			if want := f.after(at); x.next != want {
 				f.c.violated("the feed of member %d is resolved at %s after %d changes, there are %d", m.id, at, x.next, want)
 			}
-		case x.next >= len(f.changes) || f.changes[x.next] != seenChange{at, h, line.Item}:
+		case x.next >= len(f.changes) || f.changes[x.next] != seenChange{at, h, line.Item, line.Kind == api.KindDeleteUser}:
 			f.c.violated("the feed of member %d has change %s after %s, want change %d of %d, %+v", m.id, line.ID, x.after, x.next, len(f.changes), f.changes[min(x.next, len(f.changes)-1)])
 		default:
 			x.next++

@@ -172,7 +172,7 @@ func (g *gateway) take(line api.Change) {
 // nextOf returns the number of the next change of x.
 func (f *consumers) nextOf(x *followed) int {
 	n := x.next
-	for n < len(f.changes) && f.changes[n].item != x.item {
+	for n < len(f.changes) && f.changes[n].item != x.item && !f.changes[n].erasure {
 		n++
 	}
 	return n
