@@ -113,6 +113,9 @@ type Schema struct {
 // SignalType is one kind of signal in a schema.
 type SignalType struct {
 	Weight float64 `json:"weight"` // 0 to 1e6, kept to 0.001
+	// Means is "seen" if the signal shows no interest of its user, and "dislike" if similar items are to fall in their feed.
+	// Default: interest, unless the weight is 0.
+	Means string `json:"means,omitempty"`
 }
 
 // CollectionAnswer is the body of GET /collections/{name}.

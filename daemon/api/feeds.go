@@ -181,6 +181,10 @@ type Change struct {
 	// UserHash and Salt, of an interaction, are 32 hex digits each: the cluster does not store the user's id, but its hash with that salt.
 	UserHash string `json:"user_hash,omitempty"`
 	Salt     string `json:"salt,omitempty"`
+	// TS, of an interaction, is the time of its signal, if that is known. Means is then "seen" or "dislike" unless the signal
+	// showed interest, or Signal has its type.
+	TS    *time.Time `json:"ts,omitempty"`
+	Means string     `json:"means,omitempty"`
 
 	// AsOf, of a row of a snapshot, is the log index that it reflects: changes up to there are in it.
 	AsOf uint64 `json:"as_of,omitempty"`

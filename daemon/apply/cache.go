@@ -28,6 +28,7 @@ type cachedRow struct {
 	rank   entity.Mass
 	ranked bool
 	number uint32
+	alias  uint32 // of the row in the store
 
 	// stored reports whether the store has the row's pair; sum is what that pair adds to the digest, or zero.
 	stored bool

@@ -27,6 +27,9 @@ func (t *txn) commit() error {
 			return err
 		}
 	}
+	if err := t.commitAliases(); err != nil {
+		return err
+	}
 	if err := t.commitItems(); err != nil {
 		return err
 	}
@@ -81,7 +84,7 @@ func (t *txn) commitItems() error {
 // commitRow writes a row.
 func (t *txn) commitRow(r *cachedRow) {
 	t.key = entity.AppendRowKey(t.key[:0], r.key.collection, r.key.id)
-	if said := r.row.Exists || len(r.row.Totals) > 0; said {
+	if said := r.row.Exists || len(r.row.Totals) > 0 || r.row.Alias != 0; said {
 		t.value = r.row.Append(t.value[:0])
 		r.sum = t.put(t.key, t.value, r.sum)
 		r.stored = true

@@ -16,6 +16,9 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 	if err := entity.CheckID(i.Item); err != nil {
 		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
+	if _, ok := c.Type(i.Type); !ok && i.Type != "" {
+		return refuse(command.CodeUnknownSignal, "collection %q has no signal %q", i.Collection, i.Type), nil
+	}
 	switch salt := &w.m.interactions.salt; {
 	case i.Salt == entity.Salt{}:
 		return refuse(command.CodeBadRequest, "salt: is zero"), nil
@@ -37,6 +40,7 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 		c.InteractionsFrom, c.Salt = w.id.Index, i.Salt
 		w.changed(c)
 	}
+	w.beginTimes(c)
 	return done{}, nil
 }
 
@@ -44,10 +48,18 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 // so that a copy of a quiet collection does not forget what its source still knows.
 func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (done, error) {
 	r, err := w.row(c.ID, i.Item)
-	if err != nil || r.row.Number == 0 {
+	if err != nil {
+		return done{}, err
+	}
+	x := entity.Interaction{Meaning: i.Meaning}
+	if x.Item, err = w.identify(c, r); err != nil || x.Item == 0 {
 		return done{void: true}, err
 	}
+	if typ, ok := c.Type(i.Type); ok {
+		x.Meaning = c.Meaning(typ)
+	}
 	now := w.stamp.Millis()
+	x.At = min(cmp.Or(i.Observed, i.At, now), now)
 	generation := entity.GenerationOf(min(cmp.Or(i.At, now), now), c.HalfLife)
 	g, ok := w.m.interactions.generations[c.ID]
 	switch {
@@ -60,5 +72,5 @@ func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (
 	case generation+1 < g.Current:
 		return done{void: true}, nil // it has expired here
 	}
-	return done{}, w.remind(c, userKey{c.ID, generation, i.User}, r)
+	return done{}, w.remind(c, userKey{c.ID, generation, i.User}, x)
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -57,25 +58,60 @@ type userItems struct {
 	now []byte // the record to be written; nil: none
 }
 
-// interact records that a user has sent a signal for the item of r.
-func (w *writer) interact(c *entity.Collection, user string, r *cachedRow) error {
-	if r.row.Number == 0 {
-		return nil // the item does not exist, or the log does not use numbers yet
+// timed reports whether the interactions of the current entry are stored with times, meanings and aliases.
+func (w *writer) timed(c *entity.Collection) bool {
+	if c.Sharded {
+		return c.TimedFrom != 0 && w.id.Index >= c.TimedFrom
 	}
-	return w.remind(c, userKey{c.ID, w.generation(c), w.salt().User(user)}, r)
+	return w.m.features.Has(ident.CapFinding)
 }
 
-// remind makes the item of r, which has a number, the newest one in the record of a user.
-func (w *writer) remind(c *entity.Collection, key userKey, r *cachedRow) error {
+// beginTimes makes timed true in the copies of a sharded collection from the current entry on, if the log allows it.
+func (w *writer) beginTimes(c *entity.Collection) {
+	if c.TimedFrom == 0 && w.m.features.Has(ident.CapFinding) {
+		c.TimedFrom = w.id.Index
+		w.changed(c)
+	}
+}
+
+// identify returns what stands for the item of r in the records of interactions; 0: nothing does.
+func (w *writer) identify(c *entity.Collection, r *cachedRow) (item uint32, err error) {
+	if w.timed(c) {
+		err = w.alias(r)
+	}
+	return cmp.Or(r.row.Alias, r.row.Number), err
+}
+
+// interact records that a user has sent a signal of type typ for the item of r.
+func (w *writer) interact(c *entity.Collection, typ int, s command.Signal, r *cachedRow) error {
+	item, err := w.identify(c, r)
+	if err != nil || item == 0 {
+		return err
+	}
+	x := entity.Interaction{Item: item, At: w.observedAt(s), Meaning: c.Meaning(typ)}
+	return w.remind(c, userKey{c.ID, w.generation(c), w.salt().User(s.User)}, x)
+}
+
+// remind adds an interaction to the record of a user.
+func (w *writer) remind(c *entity.Collection, key userKey, x entity.Interaction) error {
 	u, err := w.itemsOf(key)
 	if err != nil {
+		return err
+	}
+	if w.timed(c) {
+		// After deleteInteractions a generation is in use before its time.
+		began := entity.GenerationBegin(min(key.generation, entity.GenerationOf(w.stamp.Millis(), c.HalfLife)), c.HalfLife)
+		next, changed, err := entity.InteractAt(u.now, x, began)
+		if changed {
+			w.setItems(key, userItems{was: u.was, now: next})
+		}
 		return err
 	}
 	most := entity.FormerInteractions
 	if c.Sharded || w.m.features.Has(ident.CapInteractions) { // a copy does not store the features of the log
 		most = entity.MaxInteractions
 	}
-	if next, changed := entity.Interact(u.now, r.row.Number, most); changed {
+	if next, changed := entity.Interact(u.now, x.Item, most); changed {
 		w.setItems(key, userItems{was: u.was, now: next})
 	}
 	return nil

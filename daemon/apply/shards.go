@@ -225,7 +225,7 @@ func (t *txn) follow(schemas Schemas) {
 	for name, now := range schemas {
 		was := t.m.collections[name]
 		if !now.Sharded || was != nil && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom &&
-			was.Analysis == now.Analysis {
+			was.Analysis == now.Analysis && was.TimedFrom == now.TimedFrom {
 			continue // the first embedding sets the dimension, the first interaction its index
 		}
 		t.m.collections[name] = now
@@ -263,11 +263,14 @@ func (w *writer) effect(r command.Records) (err error) {
 			return fmt.Errorf("collection %q has no signal %q", s.Collection, s.Type)
 		}
 		row, err := w.observe(c, typ, s)
+		if err == nil && s.User != "" {
+			_, err = w.identify(c, row) // rows must be equal in all copies, whether they store the interaction or not
+		}
 		if err != nil || s.User == "" || c.NoInteractions || c.InteractionsFrom == 0 || w.id.Index < c.InteractionsFrom {
 			return err
 		}
 		w.pos.Stamp = max(w.pos.Stamp, w.stamp) // it determines the generation
-		return w.interact(c, s.User, row)
+		return w.interact(c, typ, s, row)
 	case command.RecordItem:
 		i := r.Item()
 		_, err = w.replace(schemas[i.Collection], i)
@@ -280,9 +283,14 @@ func (w *writer) effect(r command.Records) (err error) {
 	case command.RecordDelete:
 		d := r.Delete()
 		_, err = w.clear(schemas[d.Collection], d)
-	case command.RecordInteraction:
+	case command.RecordInteraction, command.RecordTimedInteraction:
 		i := r.Interaction()
-		if c := schemas[i.Collection]; !c.NoInteractions && w.id.Index >= c.InteractionsFrom {
+		c := schemas[i.Collection]
+		var row *cachedRow
+		if row, err = w.row(c.ID, i.Item); err == nil {
+			_, err = w.identify(c, row) // as for a signal
+		}
+		if err == nil && !c.NoInteractions && w.id.Index >= c.InteractionsFrom {
 			_, err = w.storeInteraction(c, i)
 		}
 	case command.RecordTotals:

@@ -179,7 +179,7 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.trimEvents(records.EventTrim()), nil
 	case command.RecordEventForget:
 		return w.forgetCluster(records.EventForget())
-	case command.RecordInteraction:
+	case command.RecordInteraction, command.RecordTimedInteraction:
 		return w.interaction(records.Interaction())
 	case command.RecordTotals:
 		return w.totals(records.Totals())
@@ -221,17 +221,20 @@ func (w *writer) signal(s command.Signal) (done, error) {
 			c.InteractionsFrom, c.Salt = w.id.Index, w.salt()
 			w.changed(c)
 		}
+		if s.User != "" && !c.NoInteractions {
+			w.beginTimes(c)
+		}
 		return done{}, nil
 	}
 	r, err := w.observe(c, typ, s)
 	if err != nil || s.User == "" || c.NoInteractions {
 		return done{}, err
 	}
-	return done{}, w.interact(c, s.User, r)
+	return done{}, w.interact(c, typ, s, r)
 }
 
-// observe adds a signal of type typ to the row of its item.
-func (w *writer) observe(c *entity.Collection, typ int, s command.Signal) (*cachedRow, error) {
+// observedAt returns the time of a signal in Unix milliseconds.
+func (w *writer) observedAt(s command.Signal) int64 {
 	at := s.At
 	if at == 0 {
 		at = w.stamp.Millis()
@@ -239,6 +242,12 @@ func (w *writer) observe(c *entity.Collection, typ int, s command.Signal) (*cach
 	if w.latest != 0 {
 		at = min(at, w.latest.Millis())
 	}
+	return at
+}
+
+// observe adds a signal of type typ to the row of its item.
+func (w *writer) observe(c *entity.Collection, typ int, s command.Signal) (*cachedRow, error) {
+	at := w.observedAt(s)
 	r, err := w.row(c.ID, s.Item)
 	if err != nil {
 		return nil, err
@@ -416,7 +425,8 @@ func (w *writer) clear(c *entity.Collection, d command.Delete) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	had := r.row.Exists || len(r.row.Totals) > 0
+	had := r.row.Exists || len(r.row.Totals) > 0 || r.row.Alias != 0
+	r.row.Alias = 0
 	if !had {
 		if had, err = w.embedded(r); err != nil {
 			return done{}, err
@@ -573,6 +583,7 @@ func (t *txn) row(c entity.CollectionID, id string) (*cachedRow, error) {
 			r.sum = t.pair(t.key, record)
 		}
 		r.rank, r.ranked, r.number = r.row.Rank(), r.row.Exists, r.row.Number
+		r.alias = r.row.Alias
 		t.m.rows.add(r)
 	}
 	if !r.dirty {

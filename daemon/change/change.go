@@ -115,9 +115,11 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 	case command.RecordDeleteUser:
 		r := records.DeleteUser()
 		c.Kind, c.Collection, c.User = api.KindDeleteUser, r.Collection, r.User
-	case command.RecordInteraction:
+	case command.RecordInteraction, command.RecordTimedInteraction:
 		r := records.Interaction()
 		c = interaction(r.Collection, r.Item, r.Salt, r.User, cmp.Or(r.At, stamp.Millis()))
+		Detail{r.Observed, r.Meaning}.describe(&c)
+		c.Signal = r.Type
 	case command.RecordTotals:
 		r := records.Totals()
 		c.Kind, c.Collection, c.Item, c.Totals = api.KindTotals, r.Collection, r.Item, map[string]api.Total{}
@@ -149,7 +151,7 @@ func schema(s entity.Schema) *api.Schema {
 		out.PersonalFeeds = new(false)
 	}
 	for _, t := range s.Types {
-		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight}
+		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight, Means: s.Meanings[t.Name].Name()}
 	}
 	if x := s.Searched(); s.Search != nil || s.Synonyms != "" {
 		out.Search = &api.SearchSettings{Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map()}

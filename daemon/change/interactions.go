@@ -34,7 +34,7 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 	if key, n, ok := withinUser(at.Row); ok && slices.Equal(key, p.Key) {
 		counter = n
 	}
-	began := int64(generation) * entity.GenerationHalfLives * c.HalfLife.Milliseconds()
+	began := entity.GenerationBegin(generation, c.HalfLife)
 	row := interaction(c.Name, "", salt, entity.InteractionsUser(p.Key), began)
 	row.AsOf = p.AsOf
 	end := at
@@ -42,6 +42,9 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 	for i, item := range p.Items {
 		if row.Item = item; !Matches(&row, filters...) {
 			continue
+		}
+		if i < len(p.Details) {
+			p.Details[i].describe(&row)
 		}
 		counter++
 		if at.Row = string(binary.BigEndian.AppendUint32(slices.Clip(p.Key), counter)); i == len(p.Items)-1 {
@@ -70,22 +73,45 @@ func hashes(c *api.Change, user string) bool {
 	return hex.EncodeToString(hash[:]) == c.UserHash
 }
 
-// itemsIn returns the ids of the items in a record of interactions that still exist, oldest first.
-func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []string, err error) {
-	numbers, err := entity.AppendInteractions(nil, record, entity.MaxInteractions)
-	if err != nil {
-		return nil, err
+// Detail is the time and the meaning of an interaction.
+type Detail struct {
+	At      int64          `json:"at"` // Unix milliseconds; 0: not known
+	Meaning entity.Meaning `json:"meaning,omitempty"`
+}
+
+// detailBytes is about the size of a Detail between members.
+const detailBytes = 24
+
+func (d Detail) describe(c *api.Change) {
+	if d.At != 0 {
+		c.TS, c.Means = new(time.UnixMilli(d.At).UTC()), d.Meaning.Name()
 	}
-	var key []byte
-	for _, n := range slices.Backward(numbers) {
-		key = entity.AppendNumberKey(key[:0], c, n)
+}
+
+// itemsIn returns the ids of the items in a record of interactions that were not deleted, oldest first.
+func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []string, details []Detail, err error) {
+	r, err := entity.ReadInteractions(record)
+	if err != nil {
+		return nil, nil, err
+	}
+	for ; !r.Empty(); r = r.Rest() {
+		x := r.First()
+		key := entity.AppendNumberKey(nil, c, x.Item)
+		if x.Item >= entity.FirstAlias {
+			key = entity.AliasKey(c, x.Item)
+		}
 		id, ok, err := view.Get(key)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if ok {
-			ids = append(ids, string(id))
+		if !ok {
+			continue
+		}
+		if ids = append(ids, string(id)); x.At != 0 {
+			details = append(details, Detail{x.At, x.Meaning})
 		}
 	}
-	return ids, nil
+	slices.Reverse(ids)
+	slices.Reverse(details)
+	return ids, details, nil
 }

@@ -65,6 +65,10 @@ func text(c *api.Change) []byte {
 	b = appendField(b, `,"op":`, c.Op)
 	b = appendField(b, `,"user_hash":`, c.UserHash)
 	b = appendField(b, `,"salt":`, c.Salt)
+	if c.TS != nil {
+		b = append(c.TS.AppendFormat(append(b, `,"ts":"`...), time.RFC3339Nano), '"')
+	}
+	b = appendField(b, `,"means":`, c.Means)
 	if c.AsOf != 0 {
 		b = strconv.AppendUint(append(b, `,"as_of":`...), c.AsOf, 10)
 	}

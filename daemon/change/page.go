@@ -27,12 +27,14 @@ type Pair struct {
 	Value []byte `json:"value,omitempty"`
 	// Items stands for the Value of a user's interactions, whose numbers mean nothing elsewhere: the ids, oldest first.
 	Items []string `json:"items,omitempty"`
-	AsOf  uint64   `json:"as_of"` // the log index that the pair reflects
+	// Details has one element for each of Items, or none if the record has no times.
+	Details []Detail `json:"details,omitempty"`
+	AsOf    uint64   `json:"as_of"` // the log index that the pair reflects
 }
 
 // Bytes returns about the size of p.
 func (p Pair) Bytes() int {
-	n := len(p.Key) + len(p.Value)
+	n := len(p.Key) + len(p.Value) + len(p.Details)*detailBytes
 	for _, id := range p.Items {
 		n += len(id) + 3
 	}
@@ -64,7 +66,7 @@ func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err err
 		p := Pair{Key: bytes.Clone(it.Key()), AsOf: asOf}
 		if c, _, ok := entity.ParseInteractionsKey(p.Key); !ok {
 			p.Value = bytes.Clone(it.Value())
-		} else if p.Items, err = itemsIn(view, c, it.Value()); err != nil {
+		} else if p.Items, p.Details, err = itemsIn(view, c, it.Value()); err != nil {
 			return Page{}, fmt.Errorf("read the interactions at key %x: %w", p.Key, err)
 		}
 		page.Pairs, room = append(page.Pairs, p), room-p.Bytes()

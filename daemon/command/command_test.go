@@ -64,6 +64,11 @@ func drawRecord(t *rapid.T) command.Record {
 	case uint8(command.RecordInteraction):
 		salt := entity.MakeSalt(raw("salt"))
 		return command.Interaction{Collection: collection, Item: text("item"), Salt: salt, User: salt.User(text("user")), At: rapid.Int64().Draw(t, "at")}
+	case uint8(command.RecordTimedInteraction):
+		return command.Interaction{
+			Collection: collection, Item: text("item"), Salt: entity.MakeSalt(raw("salt")), Type: text("type"),
+			Observed: command.ObservedAt(rapid.Int64().Draw(t, "observed")), Meaning: entity.Meaning(rapid.IntRange(0, 2).Draw(t, "meaning")),
+		}
 	case uint8(command.RecordTotals):
 		totals := command.Totals{Collection: collection, Item: text("item")}
 		for range rapid.IntRange(0, 3).Draw(t, "types") {

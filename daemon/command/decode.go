@@ -272,8 +272,8 @@ func (r *Records) Record() Record {
 		return r.d.eventForget()
 	case RecordTotals:
 		return r.d.totals()
-	case RecordInteraction:
-		return r.d.interaction()
+	case RecordInteraction, RecordTimedInteraction:
+		return r.d.interaction(r.kind)
 	default:
 		return r.Collection()
 	}
@@ -301,7 +301,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordTotals:
 		t := r.Totals()
 		return t.Collection, t.Item
-	case RecordInteraction:
+	case RecordInteraction, RecordTimedInteraction:
 		i := r.Interaction()
 		return i.Collection, i.Item
 	case RecordDeleteUser:
@@ -353,6 +353,8 @@ func Inspect(write []byte) Facts {
 		switch r.kind {
 		case RecordInteraction:
 			f.Needs |= ident.CapCopies
+		case RecordTimedInteraction:
+			f.Needs |= ident.CapCopies | ident.CapFinding
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordCollection, RecordSharded:
@@ -460,8 +462,8 @@ func (d *decoder) skip(kind RecordKind) {
 		d.eventForget()
 	case RecordTotals:
 		d.totals()
-	case RecordInteraction:
-		d.interaction()
+	case RecordInteraction, RecordTimedInteraction:
+		d.interaction(kind)
 	default:
 		d.Fail(&UnknownKindError{What: "record kind", Number: uint64(kind)})
 	}

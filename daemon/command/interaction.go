@@ -15,19 +15,39 @@ type Interaction struct {
 	Salt       entity.Salt
 	User       entity.User
 	At         int64 // Unix time in milliseconds, which determines the generation; 0: the stamp of the entry
+
+	// Observed is the time of the signal, as ObservedAt returns it. With it, the item takes its place among those of the user by
+	// that time, and the record needs the capability finding. 0: it is not known, and the fields below are not stored.
+	Observed int64
+	Meaning  entity.Meaning
+	Type     string // of the signal, if it is known; its meaning then replaces Meaning
 }
 
 func (i Interaction) append(b []byte) []byte {
-	b = appendText(appendCollection(append(b, byte(RecordInteraction)), i.Collection), i.Item)
-	return binary.AppendVarint(append(append(b, i.Salt[:]...), i.User[:]...), i.At)
+	kind := RecordInteraction
+	if i.Observed != 0 {
+		kind = RecordTimedInteraction
+	}
+	b = appendText(appendCollection(append(b, byte(kind)), i.Collection), i.Item)
+	b = binary.AppendVarint(append(append(b, i.Salt[:]...), i.User[:]...), i.At)
+	if kind == RecordInteraction {
+		return b
+	}
+	return appendText(append(binary.AppendVarint(b, i.Observed), byte(i.Meaning)), i.Type)
 }
 
 // Interaction returns the current record.
 func (r *Records) Interaction() Interaction {
 	r.unread = false
-	return r.d.interaction()
+	return r.d.interaction(r.kind)
 }
 
-func (d *decoder) interaction() Interaction {
-	return Interaction{Collection: d.collection(), Item: d.Alias(), Salt: d.Array16(), User: d.Array16(), At: d.Varint()}
+func (d *decoder) interaction(kind RecordKind) Interaction {
+	i := Interaction{Collection: d.collection(), Item: d.Alias(), Salt: d.Array16(), User: d.Array16(), At: d.Varint()}
+	if kind == RecordTimedInteraction {
+		if i.Observed, i.Meaning, i.Type = d.Varint(), entity.Meaning(d.U8()), d.Alias(); i.Observed == 0 || i.Meaning > entity.Dislike {
+			d.Failf("an interaction at %d with meaning %d", i.Observed, i.Meaning)
+		}
+	}
+	return i
 }

@@ -44,7 +44,8 @@ const (
 	RecordSharded     RecordKind = 14 // a RecordCollection that makes a sharded collection
 	RecordTotals      RecordKind = 16 // the totals of an item, from a copy
 
-	RecordInteraction RecordKind = 17 // of a user with an item, from a copy
+	RecordInteraction      RecordKind = 17 // of a user with an item, from a copy
+	RecordTimedInteraction RecordKind = 18 // a RecordInteraction with the time and the meaning of its signal
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -90,6 +91,7 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordSharded), "sharded", ident.CapShards},
 		{ScopeRecord, uint8(RecordTotals), "totals", ident.CapBase},
 		{ScopeRecord, uint8(RecordInteraction), "interaction", ident.CapCopies},
+		{ScopeRecord, uint8(RecordTimedInteraction), "timed_interaction", ident.CapFinding},
 	}
 }
 

@@ -142,6 +142,7 @@ type SignalTotal struct {
 //	sharded   14 | as collection |
 //	totals    16 | collection | item | count uvarint | total … |
 //	interaction 17 | collection | item | salt 16 | user 16 | at svarint, Unix ms |
+//	timed interaction 18 | as interaction | observed svarint, Unix ms | meaning u8 | signal type |
 //	total      | type | count uvarint | weight uvarint, milli | at svarint, Unix ms |
 //	type       | weight uvarint, milli | name |
 //	attribute  | type u8 | name |

@@ -432,7 +432,7 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 		Search:        searchSettings(c.Searched(), c.Synonyms),
 	}
 	for _, t := range c.Types {
-		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight}
+		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight, Means: c.Meanings[t.Name].Name()}
 	}
 	for _, a := range c.Attributes {
 		out.Attributes[a.Name] = a.Type.String()

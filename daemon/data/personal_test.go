@@ -80,8 +80,13 @@ func someUser(rng *rand.Rand) string { return fmt.Sprint("u", rng.IntN(8)) }
 // interact writes items and what users do with them, and reports whether it has deleted an item. The replicated collection does not get the lost items.
 func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) (deleted bool) {
 	x.entry(command.EncodeFeature(ident.CapInteractions))
+	types := []string{"view"}
 	declare := func(off bool) {
 		schema := entity.DefaultCollection().Schema
+		if len(types) > 1 {
+			schema.Types = append(schema.Types, entity.SignalType{Name: "shown"}, entity.SignalType{Name: "no"})
+			schema.Meanings = map[string]entity.Meaning{"no": entity.Dislike}
+		}
 		schema.NoInteractions = off
 		x.write(func(c string) command.Record {
 			return command.Collection{Name: c, Schema: schema, Sharded: c == "parts"}
@@ -100,7 +105,13 @@ func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) 
 	for i := range someItems {
 		create(fmt.Sprint("m", i))
 	}
-	for range writes {
+	finding := rng.IntN(writes + 3) // the write before which the log begins to use the capability, if any
+	for n := range writes {
+		if n == finding {
+			x.entry(command.EncodeFeature(ident.CapFinding))
+			types = []string{"view", "view", "view", "view", "shown", "no"}
+			declare(false)
+		}
 		id, user := someItem(rng), someUser(rng)
 		switch rng.IntN(24) {
 		case 0:
@@ -122,8 +133,9 @@ func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) 
 			var w command.Write
 			for range 6 {
 				id, user := someItem(rng), someUser(rng)
+				typ, at := types[rng.IntN(len(types))], noon-rng.Int64N(3)*1000
 				for _, c := range []string{"whole", "parts"} {
-					w.Records = append(w.Records, command.Signal{Collection: c, Item: id, User: user, Type: "view", Milli: 1000})
+					w.Records = append(w.Records, command.Signal{Collection: c, Item: id, User: user, Type: typ, Milli: 1000, At: at})
 				}
 			}
 			x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))

@@ -204,22 +204,28 @@ func recommendShards(x *scatter, q ShardQuery, req FeedRequest, order func(a, b 
 	first.Overlap = &r
 	var common query.Common
 	overlaps, items := make([]recommend.Overlap, x.shards), 0
+	var averse []recommend.Averse
+	dislikes := 0
 	got := x.ask(first, x.all(0))
 	for i := range overlaps {
 		if o := got[i+1].Overlap; o != nil {
 			overlaps[i], items = o.Overlap, items+len(o.Items)
+			averse, dislikes = append(averse, o.Averse...), dislikes+o.Dislikes
 			if o.Most.Compare(common.Most) > 0 {
 				common.Most = o.Most
 			}
 		}
 	}
-	if len(req.Like) == 0 && items < query.MinInteractions {
+	if len(req.Like) == 0 && items < query.MinInteractions && dislikes == 0 {
 		return query.Ranking{}, false
 	}
 	common.Neighbours = recommend.Combine(overlaps)
 	q.Feed, r.Common = &r, &common
 	for _, part := range x.ask(q, x.all(0)) {
 		common.Best = max(common.Best, part.Feed.Best)
+	}
+	if len(averse) > 0 {
+		common.Aversion = common.AversionOf(averse)
 	}
 	r.Unseen, r.Filter = !req.Seen, req.Filter
 	out := feedList(x, q, req, order)

@@ -47,6 +47,9 @@ type Collection struct {
 	Salt             Salt
 	// Analysis is the version of the analysis by which texts are indexed. It follows the capabilities of the log.
 	Analysis text.Version
+	// TimedFrom is the index of the first entry whose interactions the shards keep with times, meanings and aliases; 0: there
+	// was none yet. Copies do not know the features of the log, and must all begin at the same entry.
+	TimedFrom uint64
 }
 
 // Schema is the declared part of a collection.
@@ -56,6 +59,8 @@ type Schema struct {
 	// Types are the signal types of the collection. A Collection stores a type by its position, so while it is in
 	// use types are only appended, never removed or moved.
 	Types []SignalType
+	// Meanings has those of the signal types that declare one, by name; see Meaning.
+	Meanings map[string]Meaning
 	// Attributes are the attributes with a declared type; sorted by name.
 	Attributes []Attribute
 	// Dimension is that of every embedding; 0: the first embedding sets it. Once set it cannot change.
@@ -147,6 +152,8 @@ func (c *Collection) mayBecome(next Collection, want Schema) error {
 			return &InUseError{fmt.Sprintf("signal %q cannot be left out: there are signals", have.Name)}
 		case want.Types[i].Milli != have.Milli:
 			return &InUseError{fmt.Sprintf("the weight of signal %q is fixed at %d/1000, not %d/1000: there are signals", have.Name, have.Milli, want.Types[i].Milli)}
+		case c.Sharded && want.Meanings[have.Name] != c.Meanings[have.Name]: // copies apply signals with later schemas
+			return &InUseError{fmt.Sprintf("what signal %q means is fixed: the collection is sharded, and there are signals", have.Name)}
 		}
 	}
 	return nil
@@ -223,6 +230,8 @@ func CheckID(id string) error {
 // With flag 16, which needs the capability finding, optional settings end the record; see extra. Flag 32 needs it too, and says
 // that texts are indexed by version 2 of the analysis.
 //
+// With flag 64, which needs it too, | timed from uvarint | precedes the count of types.
+//
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
 //
@@ -238,6 +247,7 @@ const (
 	collectionSalted         = 8
 	collectionExtras         = 16
 	collectionAnalysis2      = 32
+	collectionTimed          = 64
 )
 
 // Encode returns the record of c, which must be valid.
@@ -264,6 +274,9 @@ func (c Collection) Encode() []byte {
 	if c.Analysis == text.Version2 {
 		flags |= collectionAnalysis2
 	}
+	if c.TimedFrom != 0 {
+		flags |= collectionTimed
+	}
 	tail := c.Extras()
 	if tail != nil {
 		flags |= collectionExtras
@@ -272,6 +285,9 @@ func (c Collection) Encode() []byte {
 	b = binary.AppendUvarint(b, uint64(c.Dimension))
 	if c.InteractionsFrom != 0 {
 		b = append(binary.AppendUvarint(b, c.InteractionsFrom), c.Salt[:]...)
+	}
+	if c.TimedFrom != 0 {
+		b = binary.AppendUvarint(b, c.TimedFrom)
 	}
 	b = binary.AppendUvarint(b, uint64(len(c.Types)))
 	for _, t := range c.Types {
@@ -299,7 +315,7 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 	var flags byte
 	if c.Version, c.InUse = 1, true; version > collectionVersion1 {
 		flags = d.U8()
-		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted|collectionExtras|collectionAnalysis2) != 0 {
+		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted|collectionExtras|collectionAnalysis2|collectionTimed) != 0 {
 			d.Failf("unknown flags %#x", flags)
 		}
 		c.InUse, c.Version = flags&collectionInUse != 0, d.Uvarint()
@@ -311,6 +327,11 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 		if flags&collectionSalted != 0 {
 			if c.InteractionsFrom, c.Salt = d.Uvarint(), d.Array16(); c.InteractionsFrom == 0 {
 				d.Failf("interactions from index 0")
+			}
+		}
+		if flags&collectionTimed != 0 {
+			if c.TimedFrom = d.Uvarint(); c.TimedFrom == 0 {
+				d.Failf("times of interactions from index 0")
 			}
 		}
 	}
@@ -400,6 +421,9 @@ func (s *Schema) Validate() error {
 		if t.Milli > MaxMilli {
 			return fmt.Errorf("signal type %q weighs %d/1000, limit %d/1000", t.Name, t.Milli, uint64(MaxMilli))
 		}
+	}
+	if err := s.validateMeanings(); err != nil {
+		return err
 	}
 	for i, a := range s.Attributes {
 		if err := CheckID(a.Name); err != nil {

@@ -21,7 +21,7 @@ const (
 	SumDelivered // operations of outboxes
 	SumFeatures  // and the placement of shards
 	SumIndexes
-	SumInteractions // with their generations and the salt
+	SumInteractions // with their generations, the salt and the aliases of items
 	SumEvents       // of clusters of a fleet
 	SumPending
 
@@ -59,7 +59,7 @@ func SumOf(key []byte) (sum int, ok bool) {
 		return SumFeatures, true
 	case tableIndex:
 		return SumIndexes, true
-	case tableInteractions, tableGenerations:
+	case tableInteractions, tableGenerations, tableAlias:
 		return SumInteractions, true
 	case tableHub, tableEvent:
 		return SumEvents, true

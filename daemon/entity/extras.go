@@ -23,6 +23,7 @@ type extra struct {
 // extras has every extra, by ascending tag.
 var extras = []extra{
 	{1, encodeSynonyms, decodeSynonyms},
+	meaningsExtra,
 }
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.

@@ -29,6 +29,11 @@ func GenerationOf(ms int64, halfLife time.Duration) uint32 {
 	return uint32(min(max(ms, 0)/(GenerationHalfLives*halfLife.Milliseconds()), math.MaxUint32))
 }
 
+// GenerationBegin returns the first log time of a generation.
+func GenerationBegin(generation uint32, halfLife time.Duration) int64 {
+	return int64(generation) * GenerationHalfLives * halfLife.Milliseconds()
+}
+
 // User is the salted hash of a user's id.
 type User [16]byte
 
@@ -56,7 +61,7 @@ func (s Salt) User(id string) User {
 	return User(sum[:16])
 }
 
-// The record of a user's interactions in one generation.
+// The record of a user's interactions in one generation, until the log uses the capability finding; see interactionsTimed.
 //
 //	| 1 u8 | number u32 … |
 //
@@ -94,16 +99,11 @@ func Interact(b []byte, number uint32, most int) (next []byte, changed bool) {
 // AppendInteractions appends the numbers in a record of interactions to items: the newest ones, at most most. Other bytes
 // give a *FormatError.
 func AppendInteractions(items []uint32, b []byte, most int) ([]uint32, error) {
-	d := fields.MakeReader(b)
-	d.Version(interactionsVersion, interactionsVersion)
-	if n := d.Len(); n == 0 || n%numberBytes != 0 || n > MaxInteractions*numberBytes {
-		d.Failf("%d bytes of numbers", n)
+	r, err := ReadInteractions(b)
+	for ; most > 0 && !r.Empty(); most, r = most-1, r.Rest() {
+		items = append(items, r.First().Item)
 	}
-	all := d.Rest()
-	for numbers := all[:min(len(all), most*numberBytes)]; len(numbers) >= numberBytes; numbers = numbers[numberBytes:] {
-		items = append(items, binary.LittleEndian.Uint32(numbers))
-	}
-	return items, finish(&d, "interactions")
+	return items, err
 }
 
 // Generations says which generations of a collection's interactions are stored. The digests of the pairs in each of them

@@ -15,6 +15,8 @@ type Row struct {
 	// Number is the item's number in its collection's index, see Index. 0: the item does not exist, or an older binary
 	// has created it.
 	Number uint32
+	// Alias stands for the item in the records of interactions, see FirstAlias. 0: its number does.
+	Alias uint32
 	// Totals has one entry for each signal type seen, by Type, ascending.
 	Totals []Total
 }
@@ -93,15 +95,16 @@ func (r *Row) Rank() Mass {
 // The record of a row. svarint is the zigzag form of encoding/binary; varints are in their shortest
 // form.
 //
-//	| 1 u8 | flags u8 | number uvarint, if flag 2 | total … |
+//	| 1 u8 | flags u8 | number uvarint, if flag 2 | alias u32, if flag 4 | total … |
 //	total | type uvarint | count uvarint | sum uvarint, milli | exponent svarint | mantissa u64 |
 //
-// Flags: 1 exists, 2 has a number.
+// Flags: 1 exists, 2 has a number, 4 has an alias, which needs the capability finding.
 const (
 	rowVersion = 1
 
 	rowExists   = 1
 	rowNumbered = 2
+	rowAliased  = 4
 )
 
 // Append appends the record of r to b.
@@ -110,10 +113,16 @@ func (r *Row) Append(b []byte) []byte {
 	if r.Exists {
 		flags |= rowExists
 	}
+	if r.Alias != 0 {
+		flags |= rowAliased
+	}
 	if r.Number != 0 {
 		b = binary.AppendUvarint(append(b, rowVersion, flags|rowNumbered), uint64(r.Number))
 	} else {
 		b = append(b, rowVersion, flags)
+	}
+	if r.Alias != 0 {
+		b = binary.LittleEndian.AppendUint32(b, r.Alias)
 	}
 	for i := range r.Totals {
 		t := &r.Totals[i]
@@ -132,13 +141,18 @@ func (r *Row) Decode(b []byte) error {
 	d := fields.MakeReader(b)
 	d.Version(rowVersion, rowVersion)
 	flags := d.U8()
-	if flags&^(rowExists|rowNumbered) != 0 {
+	if flags&^(rowExists|rowNumbered|rowAliased) != 0 {
 		d.Failf("unknown flags %#x", flags)
 	}
 	r.Exists, r.Number = flags&rowExists != 0, 0
 	if flags&rowNumbered != 0 {
 		if r.Number = readUvarint32(&d); r.Number == 0 || !r.Exists {
 			d.Failf("number %d, exists %t", r.Number, r.Exists)
+		}
+	}
+	if r.Alias = 0; flags&rowAliased != 0 {
+		if r.Alias = d.U32(); r.Alias < FirstAlias {
+			d.Failf("alias %d", r.Alias)
 		}
 	}
 	r.Totals = r.Totals[:0]

@@ -8,24 +8,30 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
+// maxExamined bounds the users that are read for a sample. Those who have shown no interest in any item are not part of it.
+const maxExamined = 8 * recommend.MaxUsers
+
 // Panel is the users of a collection in one view.
 type Panel struct {
-	// Items has the numbers of the items with which users are compared: those of the requesting user, newest first, or those
-	// given to Like.
+	// Items has the numbers of all items that the requesting user has sent a signal for.
 	Items []uint32
+	// Interests has the numbers of the items with which users are compared: the latest ones that the requesting user has shown
+	// interest in, or those given to Like. Dislikes has the latest disliked ones.
+	Interests, Dislikes []uint32
 
 	view        *state.View
 	c           entity.CollectionID
 	generations []uint32 // current one first
 	user        entity.User
 	like        bool
+	aliases     map[uint32][]byte // the blocks that were read
+	known       numbers           // scratch
 }
 
 // Read returns the panel for a user, who is not part of its sample; empty: no user.
@@ -51,12 +57,22 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Panel, error) 
 		return p, err
 	}
 	p.user = salt.User(user)
-	p.Items, err = p.itemsOf(p.user, 2*entity.MaxInteractions)
+	h, err := p.historyOf(p.user)
+	if err != nil {
+		return p, err
+	}
+	if p.Items, err = p.all(h); err != nil {
+		return p, err
+	}
+	if p.Interests, err = p.appendLatest(nil, h, entity.Interest); err != nil {
+		return p, err
+	}
+	p.Dislikes, err = p.appendLatest(nil, h, entity.Dislike)
 	return p, err
 }
 
 // Like makes the panel find what goes with items. The requesting user then counts as any other.
-func (p *Panel) Like(items []uint32) { p.Items, p.like = items, true }
+func (p *Panel) Like(items []uint32) { p.Interests, p.Dislikes, p.like = items, nil, true }
 
 // Rank scores the items of the users that are most similar.
 func (p *Panel) Rank() (recommend.Ranking, error) {
@@ -65,10 +81,10 @@ func (p *Panel) Rank() (recommend.Ranking, error) {
 	return s.Rank(), err
 }
 
-// Overlap compares the users of a shard with Items. All ids in the result are empty.
+// Overlap compares the users of a shard with Interests. All ids in the result are empty.
 func (p *Panel) Overlap() (o recommend.Overlap, err error) {
 	s := p.newSample()
-	o.Items = make([]string, min(len(p.Items), recommend.MaxItems))
+	o.Items = make([]string, min(len(p.Interests), recommend.MaxItems))
 	err = p.scan(func(user entity.User, items []uint32) { o.Add(s, user, items) })
 	return o, err
 }
@@ -77,7 +93,11 @@ func (p *Panel) Overlap() (o recommend.Overlap, err error) {
 func (p *Panel) RankShard(n *recommend.Neighbours) (r recommend.Ranking, err error) {
 	items := make([][]uint32, min(len(n.Users), recommend.MaxSimilar))
 	for i := range items {
-		if items[i], err = p.itemsOf(n.Users[i].User, recommend.MaxItems); err != nil {
+		h, err := p.historyOf(n.Users[i].User)
+		if err == nil {
+			items[i], err = p.appendLatest(nil, h, entity.Interest)
+		}
+		if err != nil {
 			return r, err
 		}
 	}
@@ -94,23 +114,27 @@ func (p *Panel) RankShard(n *recommend.Neighbours) (r recommend.Ranking, err err
 
 func (p *Panel) newSample() *recommend.Sample {
 	if p.like {
-		return recommend.ForItems(p.Items)
+		return recommend.ForItems(p.Interests)
 	}
-	return recommend.ForUser(p.Items)
+	return recommend.ForUser(p.Interests)
 }
 
-// itemsOf returns the newest items of a user, at most limit.
-func (p *Panel) itemsOf(user entity.User, limit int) (items []uint32, err error) {
-	for _, generation := range p.generations {
-		record, ok, err := p.view.Get(entity.AppendInteractionsKey(nil, p.c, generation, user))
-		if err == nil && ok {
-			items, err = appendItems(items, record, limit)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read the interactions of a user: %w", err)
-		}
+// Aversion finds the sampled users who are interested in Dislikes.
+func (p *Panel) Aversion() (a *recommend.Aversion, err error) {
+	a = &recommend.Aversion{}
+	if len(p.Dislikes) > 0 {
+		s := recommend.ForUser(p.Dislikes)
+		err = p.scan(func(user entity.User, items []uint32) { a.Add(s, user, items) })
 	}
-	return items, nil
+	return a, err
+}
+
+// Falls finds the items that are similar to disliked ones; nil: none is.
+func (p *Panel) Falls(a *recommend.Aversion) (f *recommend.Falls, err error) {
+	if f = a.Falls(); f != nil {
+		err = p.scan(func(user entity.User, items []uint32) { f.Add(user, items) })
+	}
+	return f, err
 }
 
 // scan calls each for the users of the sample, in order. items is valid during the call.
@@ -130,7 +154,7 @@ func (p *Panel) scan(each func(user entity.User, items []uint32)) (err error) {
 		all = append(all, generation{it, it.First()})
 	}
 	var items []uint32
-	for users := 0; users < recommend.MaxUsers; {
+	for users, examined := 0, 0; users < recommend.MaxUsers && examined < maxExamined; examined++ {
 		var user entity.User
 		found := false
 		for _, g := range all {
@@ -143,42 +167,27 @@ func (p *Panel) scan(each func(user entity.User, items []uint32)) (err error) {
 		if !found {
 			break
 		}
-		items = items[:0]
-		for i := range all {
-			g := &all[i]
+		var h history
+		for i, g := range all {
 			if !g.ok || entity.InteractionsUser(g.it.Key()) != user {
 				continue
 			}
-			if items, err = appendItems(items, g.it.Value(), recommend.MaxItems); err != nil {
+			if h[i], err = entity.ReadInteractions(g.it.Value()); err != nil {
 				return fmt.Errorf("read the interactions of a user: %w", err)
 			}
-			g.ok = g.it.Next()
 		}
-		if user != p.user || p.like {
+		if items, err = p.appendLatest(items[:0], h, entity.Interest); err != nil {
+			return err
+		}
+		for i := range all {
+			if g := &all[i]; !h[i].Empty() {
+				g.ok = g.it.Next()
+			}
+		}
+		if len(items) > 0 && (user != p.user || p.like) {
 			each(user, items)
 			users++
 		}
 	}
 	return nil
-}
-
-// appendItems appends the numbers in a record of interactions that items does not have, up to limit.
-func appendItems(items []uint32, record []byte, limit int) ([]uint32, error) {
-	known := len(items)
-	items, err := entity.AppendInteractions(items, record, limit)
-	if known == 0 || err != nil {
-		return items, err
-	}
-	var filter [64]uint64 // has bit n%4096 for each known n: most searches are not necessary
-	for _, n := range items[:known] {
-		filter[n>>6&63] |= 1 << (n & 63)
-	}
-	end := known
-	for _, n := range items[known:] {
-		if end < limit && (filter[n>>6&63]>>(n&63)&1 == 0 || !slices.Contains(items[:known], n)) {
-			items[end] = n
-			end++
-		}
-	}
-	return items[:min(end, limit)], nil
 }

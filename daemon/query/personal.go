@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// MinInteractions is the number of items that a user must have interacted with to get a personal feed.
+// MinInteractions is the number of items that a user must have shown interest in to get a personal feed. One dislike suffices, too.
 const MinInteractions = 3
 
 // minUsers is the number of users who must have interacted with both an item and the given ones, for it to be in a feed of
@@ -54,9 +54,10 @@ func (e *NoItemError) Problem() *api.Problem { return api.NewProblem(api.CodeNot
 type personal struct {
 	order   Order
 	ranking recommend.Ranking
-	places  map[uint32]int // in ranking.Items, by number
-	most    entity.Mass    // of the most popular item
-	fused   []Ranked       // of a feed of items like others: all of it
+	places  map[uint32]int   // in ranking.Items, by number
+	most    entity.Mass      // of the most popular item
+	falls   *recommend.Falls // of the items that are similar to disliked ones
+	fused   []Ranked         // of a feed of items like others: all of it
 }
 
 // order returns what the order of the feed depends on.
@@ -99,10 +100,22 @@ func (f *feed) recommend(r FeedRequest) error {
 		return f.fuseLike(r, like)
 	case r.Common != nil:
 		f.personal = &personal{order: ByUser, most: r.Common.Most}
+		if a := r.Common.Aversion; a != nil {
+			if f.personal.falls, err = p.Falls(a); err != nil {
+				return err
+			}
+		}
 		return f.sample(p, r.Common)
-	case r.Personal && len(p.Items) >= MinInteractions:
+	case r.Personal && (len(p.Interests) >= MinInteractions || len(p.Dislikes) > 0):
 		f.personal = &personal{order: ByUser}
 		if f.personal.most, err = highestMass(f.view, f.schema); err != nil {
+			return err
+		}
+		a, err := p.Aversion()
+		if err == nil {
+			f.personal.falls, err = p.Falls(a)
+		}
+		if err != nil {
 			return err
 		}
 		return f.sample(p, nil)
@@ -122,13 +135,17 @@ func highestMass(view *state.View, c *entity.Collection) (entity.Mass, error) {
 // Common is what all shards rank a personal feed with, or one of items like others.
 type Common struct {
 	recommend.Neighbours
-	Most entity.Mass `json:"Most"` // of the most popular item
+	Aversion *recommend.Aversion `json:"Aversion,omitempty"` // nil: the user dislikes nothing
+	Most     entity.Mass         `json:"Most"`               // of the most popular item
 }
 
 // Overlap is the part of one shard in Common.
 type Overlap struct {
 	recommend.Overlap
-	Most entity.Mass `json:"Most"`
+	// Dislikes is how many items of the shard the user dislikes, and Averse has the users who are interested in them.
+	Dislikes int                `json:"Dislikes,omitempty"`
+	Averse   []recommend.Averse `json:"Averse,omitempty"`
+	Most     entity.Mass        `json:"Most"`
 }
 
 // OverlapOf compares the users in a copy of a shard with r.Like or, without it, with r.User.
@@ -149,10 +166,15 @@ func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overla
 		return out, err
 	}
 	for i := 0; r.Explain && i < len(out.Items); i++ {
-		if out.Items[i], _, err = f.itemOf(p.Items[i]); err != nil {
+		if out.Items[i], _, err = f.itemOf(p.Interests[i]); err != nil {
 			return out, err
 		}
 	}
+	a, err := p.Aversion()
+	if err != nil {
+		return out, err
+	}
+	out.Dislikes, out.Averse = len(p.Dislikes), a.Users
 	out.Most, err = highestMass(view, &c)
 	return out, err
 }
@@ -301,9 +323,14 @@ func (p *personal) popularity(m entity.Mass) uint64 {
 // similarity returns what similar users add to an item's rating.
 func (p *personal) similarity(number uint32) uint64 {
 	if i, ok := p.places[number]; ok {
-		return p.ranking.Items[i].Score
+		return p.falls.Lower(number, p.ranking.Items[i].Score)
 	}
 	return 0
+}
+
+// rating returns that of the item with this number and mass.
+func (p *personal) rating(number uint32, m entity.Mass) uint64 {
+	return p.similarity(number) + p.falls.Lower(number, p.popularity(m))
 }
 
 // bestPersonal is best for a personal feed.
@@ -394,7 +421,7 @@ func (f *feed) examine(top []Ranked, limit int, id string, number uint32) ([]Ran
 		return nil, fmt.Errorf("read row of item %q: %w", id, err)
 	}
 	found := Ranked{ID: id, Mass: row.Mass(), number: number}
-	found.rating = f.personal.similarity(number) + f.personal.popularity(found.Mass)
+	found.rating = f.personal.rating(number, found.Mass)
 	if len(top) == limit && Precedence(found, top[0]) > 0 {
 		return top, nil
 	}

@@ -61,6 +61,8 @@ type Neighbours struct {
 	// The items of the requesting user. Item i of shard s has the place i·shards + s, so newer ones come first.
 	ids    []string
 	rarity []uint64
+
+	sampled int // users
 }
 
 // Neighbour is a similar user.
@@ -92,6 +94,7 @@ func Combine(shards []Overlap) (n Neighbours) {
 		for _, place := range u.shared {
 			with[place]++
 		}
+		n.sampled++
 		if n.Last = u.User; len(u.shared) > 0 {
 			n.Users = append(n.Users, u)
 		}

@@ -17,6 +17,12 @@ func (d *Decoder) interaction(fields []field) (err error) {
 		case "at":
 			i.At, err = d.time(f)
 			i.At = command.ObservedAt(i.At)
+		case "ts":
+			i.Observed, err = d.time(f)
+		case "means":
+			i.Meaning, err = meaning(f.name, f)
+		case "signal":
+			i.Type, err = d.id(f)
 		case "salt":
 			i.Salt, err = d.hash(f)
 		case "user_hash":
@@ -36,6 +42,8 @@ func (d *Decoder) interaction(fields []field) (err error) {
 		return d.missing("salt")
 	case i.User == entity.User{}:
 		return d.missing("user_hash")
+	case i.Observed == 0 && (i.Meaning != entity.Interest || i.Type != ""):
+		return d.missing("ts")
 	}
 	i.Collection, i.Item, d.copied.salt = of.collection, of.item, i.Salt
 	d.Out.Add(i)
@@ -68,6 +76,18 @@ func (d *Decoder) interactAgain(of place) error {
 	if err := api.CheckWritable("collection", of.collection); err != nil {
 		return err
 	}
-	d.Out.Add(command.Interaction{Collection: of.collection, Item: of.item, Salt: d.copied.salt, User: d.copied.salt.User(user)})
+	i := command.Interaction{Collection: of.collection, Item: of.item, Salt: d.copied.salt, User: d.copied.salt.User(user)}
+	for _, f := range d.found {
+		switch f.name {
+		case "at":
+			i.Observed, err = d.time(f)
+		case "signal":
+			i.Type, err = d.id(f)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	d.Out.Add(i)
 	return nil
 }

@@ -31,7 +31,7 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 			s.HalfLife, err = duration(f)
 		case "signals":
 			signals = true
-			s.Types, err = signalTypes(f)
+			s.Types, s.Meanings, err = signalTypes(f)
 		case "attributes":
 			s.Attributes, err = attributes(f)
 		case "dimension":
@@ -138,35 +138,51 @@ func searchFields(path string, f field) (fields []entity.SearchField, err error)
 	return fields, nil
 }
 
-// signalTypes reads {name: {"weight": number}, …}.
-func signalTypes(f field) (types []entity.SignalType, err error) {
+// signalTypes reads {name: {"weight": number, "means": text}, …}. A type with a meaning needs no weight.
+func signalTypes(f field) (types []entity.SignalType, meanings map[string]entity.Meaning, err error) {
 	named, err := ids(f)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, n := range named {
 		path := f.name + "." + api.Shortened(n.name)
 		options, err := within(path, n)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		if len(options) == 0 {
+			return nil, nil, api.BadField(path+".weight", "is missing")
 		}
 		t := entity.SignalType{Name: strings.Clone(n.name)}
-		weight := false
 		for _, o := range options {
-			if o.name != "weight" {
-				return nil, api.BadField(path+"."+api.Shortened(o.name), "a signal type has no such field")
+			switch o.name {
+			case "weight":
+				t.Milli, err = milli(path+".weight", o.value, 0)
+			case "means":
+				if meanings == nil {
+					meanings = map[string]entity.Meaning{}
+				}
+				meanings[t.Name], err = meaning(path+".means", o)
+			default:
+				err = api.BadField(path+"."+api.Shortened(o.name), "a signal type has no such field")
 			}
-			weight = true
-			if t.Milli, err = milli(path+".weight", o.value, 0); err != nil {
-				return nil, err
+			if err != nil {
+				return nil, nil, err
 			}
-		}
-		if !weight {
-			return nil, api.BadField(path+".weight", "is missing")
 		}
 		types = append(types, t)
 	}
-	return types, nil
+	return types, meanings, nil
+}
+
+// meaning reads what a signal means.
+func meaning(path string, f field) (entity.Meaning, error) {
+	if f.value.Kind() == '"' {
+		if m, ok := entity.ParseMeaning(unquote(f.value)); ok {
+			return m, nil
+		}
+	}
+	return 0, api.BadField(path, "%s is not one of seen, dislike", api.Shortened(f.value))
 }
 
 // attributes reads {name: type, …}.
