@@ -16,13 +16,17 @@ const (
 	likeCandidates = 256
 	// likeWords is how many of these words are compared with other items: the rarest ones.
 	likeWords = 32
+	// rareTitleWord is the most items that may have a word of a title, for that word alone to make two items alike. It is about
+	// the length of a long series.
+	rareTitleWord = 10
 )
 
 // AlikeWord is a word by which items like others are found.
 type AlikeWord struct {
-	Term  string `json:"Term"`  // of the index
-	Items uint32 `json:"Items"` // that have it
-	Worth uint32 `json:"Worth"` // what it adds to the score of the given item that has it most often
+	Term  string `json:"Term"`            // of the index
+	Items uint32 `json:"Items"`           // that have it
+	Worth uint32 `json:"Worth"`           // what it adds to the score of the given item that has it most often
+	Title bool   `json:"Title,omitempty"` // the title of a given item has it
 
 	weight text.Weight // in that item
 	head   text.Head   // in this store
@@ -40,7 +44,11 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 	if err != nil {
 		return nil, err
 	}
-	words := frequent(most)
+	titles, err := f.titleWords(r.Like)
+	if err != nil {
+		return nil, err
+	}
+	words := frequent(most, titles)
 	for i := range words {
 		w := &words[i]
 		if w.head, err = s.postings.Head([]byte(w.Term)); err != nil {
@@ -86,7 +94,57 @@ func (s *search) add(words []AlikeWord) error {
 			return fmt.Errorf("postings of %q: %w", w.Term, err)
 		}
 	}
+	return s.dropNamesakes(words)
+}
+
+// weak reports whether w alone is too little to make two items alike.
+func (w AlikeWord) weak() bool { return w.Title && w.Items > rareTitleWord }
+
+// dropNamesakes removes the items from the sums that have a common word of a title, and no other one of words.
+func (s *search) dropNamesakes(words []AlikeWord) error {
+	if !slices.ContainsFunc(words, AlikeWord.weak) {
+		return nil
+	}
+	const enough = 2
+	evidence := text.NewSums(s.index.Next)
+	defer evidence.Release()
+	for _, w := range words {
+		var adds [256]uint32
+		for i := range adds {
+			if adds[i] = enough; w.weak() {
+				adds[i] = 1
+			}
+		}
+		if err := s.postings.Each([]byte(w.Term), w.head, func(b []byte) error { return evidence.Add(b, &adds) }); err != nil {
+			return fmt.Errorf("postings of %q: %w", w.Term, err)
+		}
+	}
+	s.sums.Keep(func(number uint32) bool { return evidence.Get(number) >= enough })
 	return nil
+}
+
+// titleWords returns the terms of the attribute "title" of items.
+func (f *feed) titleWords(ids []string) (words []string, err error) {
+	var titles text.Document
+	analyzer := f.schema.Analyzer()
+	for _, id := range ids {
+		doc, _, err := document(f.view, f.c, id)
+		if err != nil {
+			return nil, err
+		}
+		if title, ok := entity.AttributeOf(doc.Attrs, []byte(`"title"`)); ok {
+			for s, weight := range f.schema.Texts(fmt.Appendf(nil, `{"title":%s}`, title)) {
+				titles.AddText(analyzer, s, weight)
+			}
+		}
+	}
+	terms, err := text.DecodeTerms(nil, titles.Encode())
+	for _, t := range terms {
+		if _, isWord := text.Word(t.Text); isWord {
+			words = append(words, string(t.Text))
+		}
+	}
+	return words, err
 }
 
 // byAlike returns the items in a shard that have the words in SearchRequest.Alike.
@@ -128,14 +186,18 @@ func wordsOf(view *state.View, c entity.CollectionID, numbers []uint32) (most ma
 }
 
 // frequent returns the words that the given items contain most often.
-func frequent(most map[string]text.Weight) (words []AlikeWord) {
+func frequent(most map[string]text.Weight, titles []string) (words []AlikeWord) {
 	for term, weight := range most {
 		words = append(words, AlikeWord{Term: term, weight: weight})
 	}
 	slices.SortFunc(words, func(a, b AlikeWord) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.Term, b.Term))
 	})
-	return words[:min(len(words), likeCandidates)]
+	words = words[:min(len(words), likeCandidates)]
+	for i := range words {
+		words[i].Title = slices.Contains(titles, words[i].Term)
+	}
+	return words
 }
 
 // Rarest returns the rarest of words that others have, too, the rarest one first.
@@ -153,7 +215,8 @@ func Rarest(words []AlikeWord, s text.Stats) []AlikeWord {
 type Traits struct {
 	Items   []string               `json:"Items"` // the given items that there are
 	Words   map[string]text.Weight `json:"Words"`
-	Vectors map[string][]byte      `json:"Vectors"` // by item
+	Vectors map[string][]byte      `json:"Vectors"`          // by item
+	Titles  []string               `json:"Titles,omitempty"` // the Words that titles have
 }
 
 // TraitsOf returns the traits of those of the given items that are in a copy of a shard.
@@ -180,6 +243,9 @@ func TraitsOf(view *state.View, c entity.Collection, ids []string) (out Traits, 
 			out.Vectors[id] = v
 		}
 	}
+	if out.Titles, err = f.titleWords(out.Items); err != nil {
+		return out, err
+	}
 	out.Words, err = wordsOf(view, c.ID, numbers)
 	return out, err
 }
@@ -188,7 +254,9 @@ func TraitsOf(view *state.View, c entity.Collection, ids []string) (out Traits, 
 // ids. Error: *NoItemError. parts has the traits of the items in each shard.
 func Given(ids []string, parts []Traits) (words []AlikeWord, vectors [][]byte, err error) {
 	most := map[string]text.Weight{}
+	var titles []string
 	for _, p := range parts {
+		titles = append(titles, p.Titles...)
 		for w, weight := range p.Words {
 			most[w] = max(most[w], weight)
 		}
@@ -202,5 +270,5 @@ func Given(ids []string, parts []Traits) (words []AlikeWord, vectors [][]byte, e
 			vectors = append(vectors, v)
 		}
 	}
-	return frequent(most), vectors, nil
+	return frequent(most, titles), vectors, nil
 }

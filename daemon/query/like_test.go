@@ -1,6 +1,7 @@
 package query_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -55,5 +56,43 @@ func TestFeed_LikeByText(t *testing.T) {
 			t.Errorf("%s: %v, want %v", tc.what, got, want)
 		}
 		view.Close()
+	}
+}
+
+func TestFeed_LikeNeedsMoreThanACommonWordOfTheTitle(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, false)
+	defer g.close()
+	for id, attrs := range map[string]string{
+		"given":  `{"genre":"Horror","title":"Night of Zombies"}`,
+		"sequel": `{"genre":"Comedy","title":"Zombies Again"}`,
+		"genre":  `{"genre":"Horror","title":"Fog"}`,
+	} {
+		g.write(command.Item{ID: id, Attrs: []byte(attrs)})
+	}
+	for i := range 12 {
+		g.write(command.Item{ID: fmt.Sprint("namesake", i), Attrs: []byte(`{"genre":"Romance","title":"Night"}`)})
+	}
+	g.index(256)
+	view := g.store.NewView()
+	defer view.Close()
+	feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Limit: 20, Now: now})
+	var got []string
+	for _, x := range feed.Items {
+		got = append(got, x.ID)
+	}
+	if slices.Sort(got); err != nil || !slices.Equal(got, []string{"genre", "sequel"}) {
+		t.Errorf("%v, %v; want genre and sequel", got, err)
+	}
+}
+
+func TestFuseLike_PutsUsersAndVectorsBeforeTexts(t *testing.T) {
+	t.Parallel()
+	var got []string
+	for _, r := range query.FuseLike([]query.Ranked{{ID: "u1"}, {ID: "u2"}}, []query.Ranked{{ID: "t1"}, {ID: "v2"}}, []query.Ranked{{ID: "v1"}, {ID: "v2"}}) {
+		got = append(got, r.ID)
+	}
+	if want := []string{"v2", "u1", "v1", "u2", "t1"}; !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
 	}
 }

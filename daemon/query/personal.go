@@ -273,30 +273,33 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 	return nil
 }
 
+// textsDivisor is how many times less a rank by text counts than one by users or by vector. What people do with items says more
+// about them than words in common, which fill the feed where there is little else.
+const textsDivisor = 4
+
 // FuseLike fuses the lists of a feed of items like others. Each item has an explanation with its ranks.
 func FuseLike(users, texts, vectors []Ranked) (fused []Ranked) {
-	all := map[string]Ranked{}
-	list := func(items []Ranked, set func(*Ranks, int)) (ids []string) {
+	places := map[string]int{}
+	add := func(items []Ranked, divisor int, set func(*Ranks, int)) {
 		for i, r := range items {
-			if _, ok := all[r.ID]; !ok {
-				r.Explanation = cmp.Or(r.Explanation, &Explanation{})
-				all[r.ID] = r
+			at, ok := places[r.ID]
+			if !ok {
+				at, places[r.ID] = len(fused), len(fused)
+				r.rating, r.Explanation = 0, cmp.Or(r.Explanation, &Explanation{})
+				fused = append(fused, r)
 			}
-			set(&all[r.ID].Explanation.Ranks, i+1)
-			ids = append(ids, r.ID)
+			set(&fused[at].Explanation.Ranks, i+1)
+			fused[at].rating += fusedOne / uint64(divisor*(fusedOffset+i+1))
 		}
-		return ids
 	}
-	ids, scores := fuse(
-		list(users, func(r *Ranks, at int) { r.Users = at }),
-		list(texts, func(r *Ranks, at int) { r.Text = at }),
-		list(vectors, func(r *Ranks, at int) { r.Vector = at }),
-	)
-	for _, id := range ids {
-		r := all[id]
-		r.rating, r.Score = scores[id], float64(scores[id])/fusedOne
+	add(users, 1, func(r *Ranks, at int) { r.Users = at })
+	add(texts, textsDivisor, func(r *Ranks, at int) { r.Text = at })
+	add(vectors, 1, func(r *Ranks, at int) { r.Vector = at })
+	slices.SortStableFunc(fused, func(a, b Ranked) int { return cmp.Compare(b.rating, a.rating) })
+	for i := range fused {
+		r := &fused[i]
+		r.Score = float64(r.rating) / fusedOne
 		r.Explanation.Personal = r.Score
-		fused = append(fused, r)
 	}
 	return fused
 }
