@@ -109,6 +109,8 @@ func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) 
 	for n := range writes {
 		if n == finding {
 			x.entry(command.EncodeFeature(ident.CapFinding))
+			index := command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 1024}}}) // by the new analysis
+			x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{index}))
 			types = []string{"view", "view", "view", "view", "shown", "no"}
 			declare(false)
 		}
