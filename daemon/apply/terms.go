@@ -38,17 +38,23 @@ func (d *documents) of(c *entity.Collection, attrs []byte) []byte {
 		d.document.AddText(a, s, weight)
 	}
 	for name, value := range entity.Members(attrs) {
-		for v := range entity.Elements(value) {
-			s, _, ok := entity.Value(v)
-			if !ok {
-				continue
-			}
-			if len(s) <= entity.MaxValueBytes && len(name) <= entity.MaxIDBytes { // a name is in the term of each value
-				d.document.AddValue(name, s)
-			}
-		}
+		d.addValues(name, value, c.Analysis >= text.Version2)
 	}
 	return d.document.Encode()
+}
+
+// addValues adds the value of an attribute, or its elements. nested: also those of arrays within it, as a filter sees them.
+func (d *documents) addValues(name, value []byte, nested bool) {
+	for v := range entity.Elements(value) {
+		if nested && len(v) > 0 && v[0] == '[' {
+			d.addValues(name, v, nested)
+			continue
+		}
+		s, _, ok := entity.Value(v)
+		if ok && len(s) <= entity.MaxValueBytes && len(name) <= entity.MaxIDBytes { // a name is in the term of each value
+			d.document.AddValue(name, s)
+		}
+	}
 }
 
 // numbered identifies an item by its number.

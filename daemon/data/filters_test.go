@@ -36,7 +36,7 @@ func (s *shop) product(i int) []byte {
 		fmt.Sprintf(`"new":%t,`, i >= shopItems/2),
 		oneOf(s.rng, ``, `"price":null,`, `"price":"7",`, `"price":7.0,`, `"price":[7,"7",30],`, `"price":"unknown",`, fmt.Sprintf(`"price":%d,`, s.rng.IntN(300))),
 		fmt.Sprintf(`"shop":"s%d",`, s.rng.IntN(60)),
-		oneOf(s.rng, ``, `"tags":[],`, `"tags":["a","b"],`, `"tags":["b","b","say \"c\""],`),
+		oneOf(s.rng, ``, `"tags":[],`, `"tags":["a","b"],`, `"tags":[["a"],[["b"]]],`, `"tags":["b","b","say \"c\""],`),
 		fmt.Sprintf(`"title":%q`, oneOf(s.rng, "chair", "table")),
 	}
 	return []byte("{" + strings.Join(members, "") + "}")
@@ -243,6 +243,7 @@ func TestFilters_SelectWhatAScanSelects(t *testing.T) {
 			}
 			defer s.close()
 			s.entry(command.EncodeFeature(ident.CapInteractions))
+			s.entry(command.EncodeFeature(ident.CapFinding))
 			s.write(func(c string) command.Record {
 				return command.Collection{Name: c, Schema: entity.DefaultCollection().Schema, Sharded: c == "parts"}
 			})

@@ -12,9 +12,6 @@ import (
 // Matches reports whether an item satisfies all conditions. attrs is an object in canonical form. For many items, use Matcher.
 func (f Filter) Matches(id string, attrs []byte) bool { return f.Matcher()(id, attrs) }
 
-// Keeps is Matches for a filter that has no condition on the id.
-func (f Filter) Keeps(attrs []byte) bool { return f.Matches("", attrs) }
-
 // Matcher returns Matches as a function that has read the conditions once. It is safe for concurrent use.
 func (f Filter) Matcher() func(id string, attrs []byte) bool {
 	tests := make([]func(raw []byte) bool, len(f))
