@@ -5,8 +5,12 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/query"
 )
@@ -47,5 +51,25 @@ func TestView_EndsALoopWithItsContext(t *testing.T) {
 	})
 	if !errors.Is(err, context.Canceled) || keys != 1 {
 		t.Errorf("the scan read %d keys and ended with %v", keys, err)
+	}
+}
+
+func TestData_KeepsNewFiltersFromOlderShards(t *testing.T) {
+	t.Parallel()
+	m := opstest.New(t, opstest.Genesis("a"), "a")
+	m.Activate(t, ident.CapSearch|ident.CapShards)
+	m.PlaceShards(t, 1)
+	d := newData(t, m)
+	if _, err := d.Write(t.Context(), write(command.Collection{Name: "films", Schema: entity.DefaultCollection().Schema, Sharded: true})); err != nil {
+		t.Fatal(err)
+	}
+	f := filter.Filter{{Attribute: filter.ID, Values: []string{"a"}, Not: true}}
+	for _, err := range searchAndFeed(t.Context(), d, "films", f) {
+		if _, ok := errors.AsType[*membership.CapabilityMissingError](err); !ok {
+			t.Errorf("a sharded collection: %v, want a missing capability", err)
+		}
+	}
+	if err := errors.Join(searchAndFeed(t.Context(), d, "default", f)...); err != nil {
+		t.Errorf("a replicated collection: %v", err)
 	}
 }

@@ -1,0 +1,20 @@
+package opstest
+
+import (
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// PlaceShards puts a placement of count shards into the log, so that sharded collections can be created. Nobody has copies of them.
+func (m *Member) PlaceShards(t testing.TB, count int) {
+	t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := shard.New(count, []ident.MemberID{m.mu.status.ID}, 1)
+	if _, err := m.append(m.mu.role.Term, command.EncodePlacement(p.Encode())); err != nil {
+		t.Fatalf("place %d shards: %v", count, err)
+	}
+}
