@@ -20,8 +20,8 @@ import (
 )
 
 func newSearchCmd(f *ctl.Factory) *cobra.Command {
-	var filter, user, collection string
-	var limit int
+	var filter, user, collection, sort, next string
+	var limit, offset int
 	var explain bool
 	cmd := &cobra.Command{
 		Use:   "search [WORDS]",
@@ -36,10 +36,13 @@ last word may be incomplete. Without words, items are ordered by their signals.`
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{"limit": {strconv.Itoa(limit)}}
-			for name, value := range map[string]string{"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection} {
+			for name, value := range map[string]string{"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "next": next} {
 				if value != "" {
 					query.Set(name, value)
 				}
+			}
+			if offset != 0 {
+				query.Set("offset", strconv.Itoa(offset))
 			}
 			if explain {
 				query.Set("explain", "true")
@@ -54,8 +57,11 @@ last word may be incomplete. Without words, items are ordered by their signals.`
 	cmd.Flags().StringVar(&user, "user", "", "leave out the items that this user hides")
 	cmd.Flags().StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
 	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
+	cmd.Flags().StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
+	cmd.Flags().IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
+	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, the field next of the previous page with -o json")
 	cmd.Flags().BoolVar(&explain, "explain", false, "show which words each score comes from")
-	for _, name := range []string{"filter", "user", "limit"} {
+	for _, name := range []string{"filter", "user", "limit", "sort", "offset", "next"} {
 		completeFlag(cmd, name, cobra.NoFileCompletions)
 	}
 	return cmd

@@ -223,7 +223,7 @@ type Reflects struct {
 // FeedAnswer is the body of GET /feed.
 type FeedAnswer struct {
 	Results []FeedItem `json:"results"`
-	Order   string     `json:"order"` // score, personal, or like
+	Order   string     `json:"order"` // score, personal, like, new or sorted
 	// DiversityExhausted says that results are few because too many items were passed over.
 	DiversityExhausted bool `json:"diversity_exhausted"`
 	Reflects
@@ -231,6 +231,8 @@ type FeedAnswer struct {
 	// that are not indexed yet. Only a sharded collection has shards.
 	Degraded          bool               `json:"degraded"`
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
+	// Next is the cursor of the next page; left out: this page is the last one.
+	Next string `json:"next,omitempty"`
 }
 
 // UnavailableShard is a shard that did not respond, and the members that hold it.

@@ -24,6 +24,13 @@ type SearchRequest struct {
 	Require     string    `json:"require,omitempty"` // complete
 	Consistency string    `json:"consistency,omitempty"`
 	MinIndex    uint64    `json:"min_index,omitempty"`
+
+	Sort    string   `json:"sort,omitempty"`    // price:asc,year:desc
+	Order   string   `json:"order,omitempty"`   // new
+	Offset  uint64   `json:"offset,omitempty"`  // number of results that precede the page: at most 10,000
+	Next    string   `json:"next,omitempty"`    // from the response with the previous page
+	Fields  []string `json:"fields,omitzero"`   // attributes to return; default: all
+	Exclude []string `json:"exclude,omitempty"` // ids of items to leave out
 }
 
 // SearchAnswer is the body of GET and POST /search.
@@ -43,6 +50,8 @@ type SearchAnswer struct {
 	Reflects
 	Degraded          bool               `json:"degraded"` // the results may be incomplete: see indexing and unavailable_shards
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
+	// Next is the cursor of the next page; left out: this page is the last one.
+	Next string `json:"next,omitempty"`
 }
 
 // Indexing says how far the search index is behind.

@@ -270,10 +270,17 @@ type FeedRequest struct {
 	Explain    bool
 	Complete   bool // return an error if items of a shard are missing, or if Like or Filter may miss some
 	Read
+
+	Sort    query.Sort // replaces the order by scores; not with Like or Diversity
+	Without []string   // ids of items to leave out
+	Page    Page
 }
 
 // Feed returns the best ranked items. Errors: those of package query, those of a read.
 func (d *Data) Feed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
+	if len(req.Sort) > 0 {
+		return d.sortedFeed(ctx, req)
+	}
 	out := api.FeedAnswer{UnavailableShards: []api.UnavailableShard{}}
 	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, err := d.read(ctx, req.Read, func(view *state.View, now int64) error {
@@ -369,15 +376,18 @@ func itemAnswer(it query.Details) api.ItemAnswer {
 }
 
 func readFeed(out *api.FeedAnswer, view *state.View, req FeedRequest, now int64, pending query.Pending) error {
-	feed, err := query.Feed(view, query.FeedRequest{
-		Collection: req.Collection, Limit: req.Limit, Now: now, User: req.User, Diversity: req.Diversity, Pending: pending,
-		Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
-		Complete: req.Complete,
+	feed, next, err := feedPage(req, division{}, func(req FeedRequest, skip int) (query.Ranking, error) {
+		return query.Feed(view, query.FeedRequest{
+			Collection: req.Collection, Limit: req.Limit, Now: now, User: req.User, Diversity: req.Diversity, Pending: pending,
+			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
+			Complete: req.Complete, Without: req.Without, Skip: skip,
+		})
 	})
 	if err != nil {
 		return err
 	}
 	fillFeed(out, feed)
+	out.Next = next
 	return nil
 }
 

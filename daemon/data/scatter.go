@@ -22,6 +22,7 @@ type scatter struct {
 	missing map[int]bool   // shards that did not respond in some round
 	behind  map[int]uint64 // how many items of each shard are not indexed yet
 	refused *api.Problem   // what is wrong with the request
+	from    []int          // how many items of each shard's list were on earlier pages; nil: none
 }
 
 func newScatter(shards int, read func(ShardQuery) map[int]ShardPart) *scatter {
@@ -33,6 +34,11 @@ func (s *scatter) ask(q ShardQuery, tops []ShardTop) map[int]ShardPart {
 	q.Tops = slices.DeleteFunc(slices.Clone(tops), func(t ShardTop) bool { return s.missing[t.Shard] })
 	if len(q.Tops) == 0 || s.refused != nil {
 		return nil
+	}
+	for i, top := range q.Tops {
+		if s.from != nil && top.Limit > 0 {
+			q.Tops[i].Skip += s.from[top.Shard-1]
+		}
 	}
 	got := s.read(q)
 	for _, top := range q.Tops {
@@ -102,6 +108,11 @@ func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items f
 			for _, h := range more {
 				if !known[h.ID] { // its place may have changed since the last response
 					known[h.ID] = true
+					if n := len(x.Items); n > 0 && q.Search != nil && q.Search.Sort == nil && x.Items[n-1].Score == h.Score && x.Items[n-1].Full == h.Full {
+						// A shard breaks ties by number, which follows age only roughly. The merge must keep the order of each shard,
+						// or it would depend on where a page ends.
+						h.Created = max(h.Created, x.Items[n-1].Created)
+					}
 					x.Items = append(x.Items, hit{h, top.Shard, len(x.Items)})
 				}
 			}
@@ -160,11 +171,17 @@ func (s *Shards) feed(ctx context.Context, c entity.Collection, req FeedRequest,
 	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
 	defer cancel()
 	x := s.over(ctx, p)
-	ranking, err := feedShards(x, s.query(c, req.Read, ref), p, c, req)
+	if err := s.checkPages(ctx, len(req.Without) > 0); err != nil {
+		return out, ref, err
+	}
+	ranking, next, err := feedPage(req, divided(x, p, c), func(req FeedRequest, _ int) (query.Ranking, error) {
+		return feedShards(x, s.query(c, req.Read, ref), p, c, req)
+	})
 	if err != nil {
 		return out, ref, err
 	}
 	fillFeed(&out, ranking)
+	out.Next = next
 	// Without the given items nothing is like them.
 	unknown := slices.ContainsFunc(req.Like, func(id string) bool { return x.missing[p.Of(shard.SlotOf(c.Name, id))] })
 	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete || unknown)
@@ -240,6 +257,7 @@ func recommendShards(x *scatter, q ShardQuery, req FeedRequest, order func(a, b 
 
 // feedList returns what all shards return for q.Feed in one order, with the limit and diversity of req.
 func feedList(x *scatter, q ShardQuery, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
+	q.Feed.Without = req.Without
 	exhausted := false
 	front(x, q, req.Limit, order, func(part ShardPart) []query.Hit {
 		exhausted = exhausted || part.Feed.Exhausted
@@ -297,7 +315,7 @@ func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest, in
 	for i, n := range common.Counts {
 		words[i].Items = n
 	}
-	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: req.Like, Unseen: !req.Seen, Common: &common}
+	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen, Common: &common}
 	var texts, near []query.Hit
 	if r.Alike = query.Rarest(words, common.Stats); len(r.Alike) > 0 {
 		texts = searchList(x, q, r, byText).Hits
@@ -344,8 +362,17 @@ func (s *Shards) search(ctx context.Context, c entity.Collection, req SearchRequ
 	x, q := s.over(ctx, p), s.query(c, req.Read, ref)
 	r := req.SearchRequest
 	r.Now, r.Complete = q.Now, false // a shard cannot know whether the others are complete
-	found := searchShards(x, q, r)
+	if err := s.checkPages(ctx, len(r.Sort) > 0); err != nil {
+		return out, ref, err
+	}
+	found, next, err := searchPage(req.Page, r, divided(x, p, c), func(r query.SearchRequest) (query.SearchResult, error) {
+		return searchShards(x, q, r), nil
+	})
+	if err != nil {
+		return out, ref, err
+	}
 	fill(&out, found)
+	out.Next = next
 	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete)
 	out.Reflects, out.Degraded = ref.Reflects, out.Degraded || len(out.UnavailableShards) > 0
 	return out, ref, err
@@ -379,6 +406,8 @@ func searchShards(x *scatter, q ShardQuery, r query.SearchRequest) query.SearchR
 	r.Common = &common
 	var out query.SearchResult
 	switch {
+	case len(r.Sort) > 0:
+		out = sortedList(x, q, r)
 	case len(common.Words) == 0 && len(r.Vector) == 0:
 		out = searchList(x, q, r, bySignals)
 	case len(common.Words) == 0:

@@ -22,6 +22,7 @@ import (
 type SearchRequest struct {
 	query.SearchRequest
 	Read
+	Page Page
 }
 
 // Search returns the items that match. Errors: *BusyError, *ShardUnavailableError, those of query.Search and of a read.
@@ -47,7 +48,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 		r := req.SearchRequest
 		r.Now, r.Pending = now, pending
 		r.Text, r.Phrases = query.Parse(r.Text)
-		found, err := query.Search(view, r)
+		found, next, err := searchPage(req.Page, r, division{}, func(r query.SearchRequest) (query.SearchResult, error) {
+			return query.Search(view, r)
+		})
 		if _, sharded := errors.AsType[*query.ShardedError](err); sharded {
 			var refused error
 			forShards = req
@@ -58,6 +61,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 			return err
 		}
 		fill(&out, found)
+		out.Next = next
 		// Without the capability there is no index, so the result lacks every item.
 		err = d.checkFeatures(view, ident.CapSearch)
 		if _, missing := errors.AsType[*membership.CapabilityMissingError](err); missing && !req.Complete {

@@ -368,7 +368,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	switch {
 	case q.Feed != nil:
 		r := *q.Feed
-		r.Limit = top.Skip + top.Limit
+		r.Limit, r.Skip = top.Skip+top.Limit, top.Skip
 		out.Feed = new(query.Ranking)
 		*out.Feed, err = query.FeedOf(view, c, r)
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
@@ -389,7 +389,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		*out.Traits, err = query.TraitsOf(view, c, q.Traits)
 	case q.Search != nil:
 		r := *q.Search
-		r.Limit = top.Skip + top.Limit
+		r.Limit, r.Skip = top.Skip+top.Limit, top.Skip
 		out.Found = new(query.SearchResult)
 		*out.Found, err = query.SearchOf(view, c, r)
 		out.Found.Hits, out.Cut = fit(out.Found.Hits, top.Skip, room, foundBytes)

@@ -80,7 +80,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	order, err := r.params.choice("order", api.OrderPersonal, api.OrderScore)
+	order, err := r.params.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew)
 	if err != nil {
 		return err
 	}
@@ -108,10 +108,15 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	l, err := r.params.listing("feed", nil)
+	if err != nil {
+		return err
+	}
 	feed, ref, err := s.data.Feed(r.Context(), data.FeedRequest{
 		Collection: collection, Limit: int(limit), User: user, Diversity: diversity, Read: read,
 		ByScore: order == api.OrderScore, Seen: seen == api.SeenInclude, Like: like, Filter: filter, Explain: explain,
 		Complete: require != "",
+		Page:     l.page, Sort: l.sort, Without: l.without,
 	})
 	if err != nil {
 		return err

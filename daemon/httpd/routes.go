@@ -96,7 +96,7 @@ const aStream = -1
 var readParams = []string{"consistency", "min_index", "region"}
 
 // rankedParams say what a feed is for.
-var rankedParams = append([]string{"user", "like", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, readParams...)
+var rankedParams = slices.Concat([]string{"user", "like", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, readParams)
 
 // writeParams choose what a write waits for.
 var writeParams = []string{"ack"}
@@ -116,13 +116,13 @@ func (s *Server) routes() []route {
 		{"GET", "/collections/{name}", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollection},
 		{"GET", "/feed", inRegion, rankedParams, 0, auth.Read, "200", s.reads.getFeed},
 		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user; collection=* is every collection", s.writes.deleteUser},
-		{"GET", "/search", inRegion, append(slices.Clone(searchParams), readParams...), 0, auth.Read, "200", s.reads.getSearch},
+		{"GET", "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, readParams), 0, auth.Read, "200", s.reads.getSearch},
 		{"POST", "/search", inRegion, readParams, 64 << 10, auth.Read, "200", s.reads.postSearch},
 		{"POST", pathSharded + "/items", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindItem, replaced))},
 		{"POST", pathSharded + "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindSignal, noContent))},
 		{"POST", pathSharded + "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindEmbedding, noContent))},
 		{"GET", pathSharded + "/feed", inRegion, rankedParams, 0, auth.Read, "200", inSharded(s.reads.getFeed)},
-		{"GET", pathSharded + "/search", inRegion, append(slices.Clone(searchParams), readParams...), 0, auth.Read, "200", inSharded(s.reads.getSearch)},
+		{"GET", pathSharded + "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, readParams), 0, auth.Read, "200", inSharded(s.reads.getSearch)},
 		{"POST", pathSharded + "/search", inRegion, readParams, 64 << 10, auth.Read, "200", inSharded(s.reads.postSearch)},
 		{"POST", data.PathShards, here, nil, data.MaxShardQueryBytes, auth.Read, "200; for members alone", s.reads.readShards},
 		{"POST", proxy.PathEarlierWrites, here, nil, proxy.MaxWritesBytes, auth.Write, "200; for members of an earlier version", s.writes.fromEarlier},

@@ -14,7 +14,9 @@ import (
 // searchParams say what a search is for.
 var searchParams = []string{"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require"}
 
-func (s *reads) getSearch(w http.ResponseWriter, r *request) error { return s.search(w, r, r.params) }
+func (s *reads) getSearch(w http.ResponseWriter, r *request) error {
+	return s.search(w, r, r.params, nil)
+}
 
 // postSearch takes the parameters as a body. Those of the read may be in the URL as well.
 func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
@@ -54,14 +56,23 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 	if body.Explain {
 		p["explain"] = "true"
 	}
-	return s.search(w, r, p)
+	p.setPage(body)
+	return s.search(w, r, p, body.Exclude)
 }
 
-func (s *reads) search(w http.ResponseWriter, r *request, p params) error {
+func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []string) error {
 	req, err := searchRequest(p)
 	if err != nil {
 		return err
 	}
+	if _, err := p.choice("order", api.OrderNew); err != nil {
+		return err
+	}
+	l, err := p.listing("search", exclude)
+	if err != nil {
+		return err
+	}
+	req.Page, req.Sort, req.Without = l.page, l.sort, l.without
 	found, ref, err := s.data.Search(r.Context(), req)
 	if err != nil {
 		return err

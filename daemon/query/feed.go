@@ -34,6 +34,10 @@ type FeedRequest struct {
 	Complete bool `json:"Complete"`
 	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.
 	Common *Common `json:"Common,omitempty"`
+
+	Without []string `json:"Without,omitempty"` // ids of items to leave out
+	// Skip is the number of first items that the caller discards. They count towards Limit, and may lack their documents.
+	Skip int `json:"-"`
 }
 
 // Order is what the order of a feed depends on.
@@ -103,7 +107,7 @@ func Feed(view *state.View, r FeedRequest) (Ranking, error) {
 
 // FeedOf is Feed for a view that has the items of c, and not its schema: a copy of a shard.
 func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, err error) {
-	f := feed{view: view, c: c.ID, schema: &c, pending: r.Pending}
+	f := feed{view: view, c: c.ID, schema: &c, pending: r.Pending, skip: r.Skip, without: slices.Sorted(slices.Values(r.Without))}
 	if r.User != "" {
 		if err := f.hideFrom(r.User); err != nil {
 			return Ranking{}, err
@@ -157,6 +161,9 @@ type feed struct {
 
 	personal *personal       // nil: the order is that of the signals
 	seen     map[uint32]bool // numbers of items to leave out
+
+	without []string // ids of items to leave out, sorted
+	skip    int      // see FeedRequest.Skip
 
 	key []byte // scratch
 }
@@ -236,7 +243,7 @@ func (f *feed) read(limit int) ([]Ranked, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i := range top {
+	for i := min(f.skip, len(top)); i < len(top); i++ {
 		if err := f.document(&top[i]); err != nil {
 			return nil, err
 		}
@@ -246,6 +253,9 @@ func (f *feed) read(limit int) ([]Ranked, error) {
 
 // excluded reports whether an item must not be in the feed.
 func (f *feed) excluded(r Ranked) (bool, error) {
+	if _, found := slices.BinarySearch(f.without, r.ID); found {
+		return true, nil
+	}
 	if f.seen[r.number] || f.selects != nil && !f.selects(r.number) {
 		return true, nil
 	}

@@ -165,6 +165,7 @@ func (s *search) byScore() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
+	f.skip = s.r.Skip
 	ranking, err := f.rank(s.r.Limit, s.r.Diversity)
 	if err != nil {
 		return out, err

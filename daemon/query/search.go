@@ -51,6 +51,11 @@ type SearchRequest struct {
 	Alike   []AlikeWord `json:"Alike"`
 	Without []string    `json:"Without"`
 	Unseen  bool        `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
+
+	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
+	Sort Sort `json:"Sort,omitempty"`
+	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
+	Skip int `json:"-"`
 }
 
 // SearchResult is the result of Search.
@@ -261,6 +266,9 @@ func (s *search) run() (out SearchResult, err error) {
 	if len(s.words) == 0 && len(s.r.Vector) > 0 {
 		return s.byVector()
 	}
+	if len(s.words) == 0 && len(s.r.Sort) > 0 {
+		return s.bySort()
+	}
 	if len(s.words) == 0 {
 		return s.byScore()
 	}
@@ -287,7 +295,12 @@ func (s *search) run() (out SearchResult, err error) {
 	if out.Matches, out.Full = all, all > 0; all == 0 {
 		out.Matches = some
 	}
-	if candidates, err = s.popular(candidates); err != nil {
+	if len(s.r.Sort) > 0 {
+		candidates, err = s.sortMatches(all > 0)
+	} else {
+		candidates, err = s.popular(candidates)
+	}
+	if err != nil {
 		return out, err
 	}
 	if out.Facets, err = s.facets(s.matches(all > 0)); err != nil {
@@ -401,7 +414,7 @@ func (s *search) best() (candidates []candidate, all, some int) {
 
 // matches returns the items that contain all words, or any.
 func (s *search) matches(all bool) text.Set {
-	if len(s.r.Facets) == 0 {
+	if len(s.r.Facets) == 0 && len(s.r.Sort) == 0 {
 		return nil
 	}
 	set := text.NewSet(s.index.Next)
@@ -431,6 +444,10 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 			continue // deleted, and pending
 		}
 		examined++
+		if len(out.Hits) < s.r.Skip {
+			out.Hits = append(out.Hits, Hit{})
+			continue
+		}
 		hit := Hit{Ranked: Ranked{ID: id, Score: float64(c.score) / text.ScoreUnit}}
 		doc, ok, err := document(s.view, s.c.ID, hit.ID)
 		if err == nil && !ok {

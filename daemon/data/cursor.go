@@ -1,0 +1,52 @@
+package data
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A cursor says how many items of a list precede the next page: one position, or one for each shard. It contains nothing that is
+// particular to a member. Its bytes, in URL-safe base64, are the version, the hash of the request (8 bytes), the positions as
+// varints, and a CRC-32 of all that. It grants no access, so it is not signed.
+const (
+	cursorVersion = 1
+	cursorHeader  = 1 + 8
+	// maxPosition keeps the sum of a position and a limit within an int of 32 bits.
+	maxPosition = math.MaxInt32 / 2
+)
+
+func encodeCursor(list uint64, positions []int) string {
+	b := binary.BigEndian.AppendUint64([]byte{cursorVersion}, list)
+	for _, p := range positions {
+		b = binary.AppendUvarint(b, uint64(p))
+	}
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+}
+
+// decodeCursor returns the count positions of a cursor for a list. Error: *api.Problem.
+func decodeCursor(cursor string, list uint64, count int) ([]int, error) {
+	damaged := func() ([]int, error) {
+		return nil, api.BadField("next", "the cursor is damaged; pass the value of next from the previous response unchanged")
+	}
+	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
+	end := len(b) - crc32.Size
+	if err != nil || end <= cursorHeader || b[0] != cursorVersion || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+		return damaged()
+	}
+	var positions []int
+	for rest := b[cursorHeader:end]; len(rest) > 0; {
+		p, n := binary.Uvarint(rest)
+		if n <= 0 || p > maxPosition {
+			return damaged()
+		}
+		positions, rest = append(positions, int(p)), rest[n:]
+	}
+	if binary.BigEndian.Uint64(b[1:]) != list || len(positions) != count {
+		return nil, api.BadField("next", "the cursor belongs to another query; repeat the parameters that select and order the items, or begin again without next")
+	}
+	return positions, nil
+}

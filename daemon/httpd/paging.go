@@ -1,0 +1,150 @@
+package httpd
+
+import (
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// pageParams are the parameters for sorting and for pages that searches and feeds have in common.
+var pageParams = []string{"sort", "offset", "next", "fields", "exclude"}
+
+// presentationParams may change between the pages of a list. All other parameters select or order its items.
+var presentationParams = []string{"limit", "offset", "next", "fields", "facets", "explain", "highlight", "require", "consistency", "min_index", "region"}
+
+// setPage adds the parameters for sorting and for pages from the body of POST /search, except for exclude: the ids in a body may
+// contain commas.
+func (p params) setPage(body api.SearchRequest) {
+	for name, value := range map[string]string{"sort": body.Sort, "order": body.Order, "next": body.Next} {
+		if value != "" {
+			p[name] = value
+		}
+	}
+	if body.Offset != 0 {
+		p["offset"] = strconv.FormatUint(body.Offset, 10)
+	}
+	if body.Fields != nil {
+		p["fields"] = strings.Join(body.Fields, ",")
+	}
+}
+
+// listing is what a request says about sorting and pages.
+type listing struct {
+	page    data.Page
+	sort    query.Sort
+	without []string
+}
+
+// listing reads the parameters for sorting and for pages. kind distinguishes the cursors of searches and feeds. exclude has ids to
+// leave out in addition to those of the parameter.
+func (p params) listing(kind string, exclude []string) (l listing, err error) {
+	if l.sort, err = p.sort(); err != nil {
+		return l, err
+	}
+	if l.without = exclude; p["exclude"] != "" {
+		l.without = append(strings.Split(p["exclude"], ","), exclude...)
+	}
+	if len(l.without) > 0 && p["like"] != "" {
+		return l, api.BadField("exclude", "cannot be combined with like; use filter=-id:a|b")
+	}
+	if err := checkNames("exclude", l.without, api.MaxExclude, "ids"); err != nil {
+		return l, err
+	}
+	offset, err := p.uint("offset", 0, 0, api.MaxOffset)
+	if err != nil {
+		return l, err
+	}
+	l.page = data.Page{Offset: int(offset), Next: p["next"], List: p.list(kind, l.without)}
+	if l.page.Offset > 0 && l.page.Next != "" {
+		return l, api.BadField("offset", "cannot be combined with next, which already says where the page begins")
+	}
+	if fields, ok := p["fields"]; ok {
+		if l.page.Fields = []string{}; fields != "" {
+			l.page.Fields = strings.Split(fields, ",")
+		}
+	}
+	return l, checkNames("fields", l.page.Fields, api.MaxFields, "attributes")
+}
+
+func checkNames(param string, names []string, limit int, unit string) error {
+	if n := len(names); n > limit {
+		return api.BadField(param, "has %d %s, limit %d", n, unit, limit).Exceeds(float64(n), float64(limit), unit)
+	}
+	for _, name := range names {
+		if err := api.CheckID(param, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// list returns a hash of the parameters that select and order the items. It is the same for GET and POST.
+func (p params) list(kind string, without []string) uint64 {
+	h := fnv.New64a()
+	add := func(name, value string) { _, _ = fmt.Fprintf(h, "%s=%d:%s", name, len(value), value) } // a hash does not fail
+	add("kind", kind)
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		switch value := p[name]; {
+		case value == "", name == "exclude", name == "collection" && value == api.DefaultCollection, slices.Contains(presentationParams, name):
+		case name == "vector":
+			v, _ := p.vector(name) // the caller reports a bad vector
+			add(name, string(v))
+		default:
+			add(name, value)
+		}
+	}
+	for _, id := range without {
+		add("exclude", id)
+	}
+	return h.Sum64()
+}
+
+// sort returns the order that the parameter sort, or order=new, asks for; nil: neither is given.
+func (p params) sort() (keys query.Sort, err error) {
+	field, what := "sort", "sort"
+	switch {
+	case p["sort"] != "" && p["order"] != "":
+		return nil, api.BadField("sort", "cannot be combined with order; a list has one order")
+	case p["order"] == api.OrderNew:
+		keys, field, what = query.Sort{query.Newest}, "order", "order=new"
+	case p["sort"] == "":
+		return nil, nil
+	default:
+		if keys, err = parseSort(p["sort"]); err != nil {
+			return nil, err
+		}
+	}
+	for _, other := range []string{"vector", "like", "diversity"} {
+		if p[other] != "" {
+			return nil, api.BadField(field, "%s cannot be combined with %s, which needs the order by score; leave out one of them", what, other)
+		}
+	}
+	return keys, nil
+}
+
+// parseSort parses a list such as price:asc,year:desc.
+func parseSort(list string) (keys query.Sort, err error) {
+	if n := strings.Count(list, ",") + 1; n > api.MaxSortKeys {
+		return nil, api.BadField("sort", "has %d attributes, limit %d", n, api.MaxSortKeys).Exceeds(float64(n), api.MaxSortKeys, "attributes")
+	}
+	for key := range strings.SplitSeq(list, ",") {
+		key = strings.TrimSpace(key)
+		colon := strings.LastIndexByte(key, ':')
+		direction := key[colon+1:]
+		if colon < 0 || direction != "asc" && direction != "desc" {
+			return nil, api.BadField("sort", "%s has no direction; expected attribute:asc or attribute:desc", quoted(api.Shortened(key)))
+		}
+		if err := api.CheckID("sort", key[:colon]); err != nil {
+			return nil, err
+		}
+		keys = append(keys, query.SortKey{Attribute: key[:colon], Descending: direction == "desc"})
+	}
+	return keys, nil
+}

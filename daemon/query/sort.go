@@ -1,0 +1,235 @@
+package query
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Sort orders items by its first key, those that are equal in it by the second, and so on, and finally by rising id.
+type Sort []SortKey
+
+// SortKey orders items by the values of an attribute, as filter.CompareValues does. An item with several values is placed by the
+// one that comes first. Items without a value come last in both directions.
+type SortKey struct {
+	Attribute  string `json:"Attribute"` // a path, or "id"; empty: the index of the entry that created the item
+	Descending bool   `json:"Descending"`
+}
+
+// Newest puts the items that were created last first.
+var Newest = SortKey{Descending: true}
+
+const sortByID = "id"
+
+// direct turns the result of an ascending comparison into that of k.
+func (k SortKey) direct(order int) int {
+	if k.Descending {
+		return -order
+	}
+	return order
+}
+
+// compare orders two raw scalars; nil stands for no value.
+func (k SortKey) compare(a, b []byte) int {
+	if a == nil || b == nil {
+		return cmp.Compare(len(b), len(a))
+	}
+	return k.direct(filter.CompareValues(a, b))
+}
+
+// first returns the one of two raw scalars by which an item with both is placed. best is nil if there is none yet.
+func (k SortKey) first(best, value []byte) []byte {
+	if value[0] != 'n' && k.compare(value, best) < 0 {
+		return value
+	}
+	return best
+}
+
+// sortable is an item with what a Sort compares.
+type sortable struct {
+	id      string
+	created uint64
+	values  [][]byte // for each key
+	number  uint32
+}
+
+func (s Sort) compare(a, b *sortable) int {
+	for i, k := range s {
+		var order int
+		switch k.Attribute {
+		case "":
+			order = k.direct(cmp.Compare(a.created, b.created))
+		case sortByID:
+			order = k.direct(strings.Compare(a.id, b.id))
+		default:
+			order = k.compare(a.values[i], b.values[i])
+		}
+		if order != 0 {
+			return order
+		}
+	}
+	return strings.Compare(a.id, b.id)
+}
+
+// Comparer returns a function that orders items with their documents, to merge the results of shards. It reads the values of each
+// item once, and is not safe for concurrent use.
+func (s Sort) Comparer() func(a, b Ranked) int {
+	known := map[string]*sortable{}
+	of := func(r Ranked) *sortable {
+		x := known[r.ID]
+		if x == nil {
+			x = &sortable{id: r.ID, created: r.Created, values: make([][]byte, len(s))}
+			for i, k := range s {
+				for value := range filter.Values(r.Attrs, k.Attribute) {
+					x.values[i] = k.first(x.values[i], value)
+				}
+			}
+			known[r.ID] = x
+		}
+		return x
+	}
+	return func(a, b Ranked) int { return s.compare(of(a), of(b)) }
+}
+
+// best returns the first items of a set in the order s, at most limit, which is at least 1.
+//
+// It collects items until it has twice the limit, and then keeps the better half. The last item of that half is a bar that later
+// items must pass, and most fail on the first key.
+func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortable, err error) {
+	attributes := make([]*columns.Attribute, len(s))
+	for i, k := range s {
+		if k.Attribute != "" && k.Attribute != sortByID {
+			if attributes[i], err = c.Attribute(k.Attribute); err != nil {
+				return nil, err
+			}
+		}
+	}
+	// late has the codes of the first attribute whose values follow that of the bar. The bar only advances, so they stay late.
+	var late text.Set
+	if attributes[0] != nil {
+		late = text.NewSet(uint32(attributes[0].Len()))
+	}
+	var bar *sortable
+	var unused []*sortable
+	trim := func() {
+		if slices.SortFunc(top, s.compare); len(top) > limit {
+			unused = append(unused, top[limit:]...)
+			top, bar = top[:limit], top[limit-1]
+		}
+	}
+	for word, set := range slices.Backward(items) { // new items have high numbers, and are more often first than old ones
+		for set != 0 {
+			bit := bits.Len64(set) - 1
+			set &^= 1 << bit
+			n := uint32(word*64 + bit)
+			if bar != nil && late != nil && s[0].follows(attributes[0], n, bar.values[0], late) || !c.Has(n) {
+				continue
+			}
+			if len(unused) == 0 {
+				unused = append(unused, &sortable{values: make([][]byte, len(s))})
+			}
+			x := unused[len(unused)-1]
+			if err := s.read(x, c, attributes, n); err != nil {
+				return nil, err
+			}
+			if bar != nil && s.compare(x, bar) > 0 {
+				continue
+			}
+			if top, unused = append(top, x), unused[:len(unused)-1]; len(top)-limit >= limit {
+				trim()
+			}
+		}
+	}
+	trim()
+	return top, nil
+}
+
+// follows reports whether item n comes after an item with the value bar. It records the codes that do in late.
+func (k SortKey) follows(a *columns.Attribute, n uint32, bar []byte, late text.Set) bool {
+	for _, code := range a.Codes(n) {
+		if !late.Has(code) {
+			if k.compare(a.Value(code), bar) <= 0 {
+				return false
+			}
+			late.Add(code)
+		}
+	}
+	return bar != nil
+}
+
+// read fills x with item n. attributes has the column of each key that has one.
+func (s Sort) read(x *sortable, c *columns.Columns, attributes []*columns.Attribute, n uint32) (err error) {
+	x.id, x.number = c.ID(n), n
+	for i, k := range s {
+		if a := attributes[i]; a != nil {
+			x.values[i] = nil
+			for _, code := range a.Codes(n) {
+				x.values[i] = k.first(x.values[i], a.Value(code))
+			}
+		} else if k.Attribute == "" {
+			if x.created, err = c.Created(n); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sorted returns the first of some items in the order of SearchRequest.Sort. items nil: all that the request selects.
+func (s *search) sorted(items text.Set) (*columns.Columns, []*sortable, error) {
+	if s.r.Limit <= 0 {
+		return nil, nil, nil
+	}
+	c, err := columns.Of(s.view, s.c.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	if items == nil {
+		if items = c.Exists(); s.only != nil {
+			items.Keep(s.only)
+		}
+		if s.without != nil {
+			items.Remove(s.without)
+		}
+	}
+	top, err := s.r.Sort.best(c, items, s.r.Limit)
+	return c, top, err
+}
+
+// bySort returns the items that the filter selects in the order of SearchRequest.Sort, with their signal scores.
+func (s *search) bySort() (SearchResult, error) {
+	f, out, err := s.selected()
+	if err != nil {
+		return out, err
+	}
+	c, top, err := s.sorted(nil)
+	if err != nil {
+		return out, err
+	}
+	out.Hits = make([]Hit, len(top))
+	for i := min(s.r.Skip, len(top)); i < len(top); i++ {
+		r := &out.Hits[i].Ranked
+		r.ID, r.Mass = top[i].id, c.Mass(top[i].number)
+		r.Score = s.c.Score(r.Mass, s.r.Now)
+		if err := f.document(r); err != nil {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+// sortMatches returns the first items that contain all words, or any, in the order of SearchRequest.Sort. Popularity is not part of
+// their scores.
+func (s *search) sortMatches(all bool) ([]candidate, error) {
+	_, top, err := s.sorted(s.matches(all))
+	candidates := make([]candidate, len(top))
+	for i, x := range top {
+		candidates[i] = makeCandidate(x.number, s.sums.Get(x.number), len(s.words))
+	}
+	return candidates, err
+}
