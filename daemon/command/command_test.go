@@ -510,6 +510,11 @@ func fixtures() map[string][]fixture {
 		"payloads-copies.txt": {
 			{"interaction", writes(one(command.Interaction{Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, At: 1_760_000_000_000}))},
 		},
+		"payloads-finding.txt": {
+			{"timed interaction", writes(one(command.Interaction{
+				Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, Observed: 1_760_000_000_000, Meaning: entity.Dislike, Type: "skip",
+			}))},
+		},
 		"payloads-shards.txt": {
 			{"placement", command.EncodePlacement([]byte{1, 2, 3})},
 			{"sharded", writes(one(command.Collection{Name: "films", Schema: schema, Sharded: true}))},

@@ -489,6 +489,13 @@ func fixtures() map[string][]fixture {
 		"records-interactions-v1.txt": {
 			{"collection with interactions in shards", Collection{ID: 2, Version: 7, Schema: DefaultCollection().Schema, Sharded: true, InteractionsFrom: 300, Salt: Salt{9}}.Encode()},
 		},
+		"records-finding.txt": {
+			{"collection with optional settings", findingCollection().Encode()},
+			{"row with an alias", (&Row{Exists: true, Number: 300, Alias: FirstAlias + 1}).Append(nil)},
+			{"interactions with times", Interaction{Item: 300, At: 1_760_000_000_000, Meaning: Dislike}.append([]byte{interactionsTimed})},
+			{"key alias", AliasKey(1, FirstAlias+1)},
+			{"key aliases", AliasCountKey(1)},
+		},
 		"records-events-v1.txt": {
 			{"event row", eventRow.Append(nil)},
 			{"event change", EventChange{Before: 299, Written: 70_000, At: 1_760_000_000_001, Row: eventRow}.Append(nil)},
@@ -498,6 +505,13 @@ func fixtures() map[string][]fixture {
 			{"key event change", AppendEventChangeKey(nil, 300)},
 		},
 	}
+}
+
+// findingCollection has everything that the capability finding adds to the record of a collection.
+func findingCollection() Collection {
+	c := Collection{ID: 2, Version: 7, Schema: DefaultCollection().Schema, Sharded: true, InteractionsFrom: 300, Salt: Salt{9}}
+	c.Analysis, c.TimedFrom, c.Meanings, c.Synonyms = text.Version2, 400, map[string]Meaning{"view": Seen}, "film\tmovie\n"
+	return c
 }
 
 // Lines of fixtures that this binary reads and no longer writes.
