@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -57,7 +58,9 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 				return readAll(t, parts, c, q)
 			})
 			var got, want api.FeedAnswer
-			ranking, failed := feedShards(s, ShardQuery{Collection: "parts", Now: noon}, x.p, c, req)
+			ranking, next, failed := feedPage(req, divided(s, x.p, c), func(req FeedRequest, _ int) (query.Ranking, error) {
+				return feedShards(s, ShardQuery{Collection: "parts", Now: noon}, x.p, c, req)
+			})
 			if err := readFeed(&want, whole, req, noon, query.Pending{}); err != nil || failed != nil {
 				if err == nil || failed == nil || api.ProblemOf(failed).Code != api.CodeNotFound {
 					t.Fatalf("feed %+v: %v, want %v", req, failed, err)
@@ -65,6 +68,9 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 				continue
 			}
 			fillFeed(&got, ranking)
+			if next != "" { // A cursor has a position for each shard, so only its presence is the same.
+				got.Next = cmp.Or(want.Next, next)
+			}
 			if got, want := compared(t, got, deleted), compared(t, want, deleted); got != want || !slices.Equal(s.unavailable(), down) {
 				t.Fatalf("feed %+v without shards %v is\n%s\nwant, without %v\n%s", req, s.unavailable(), got, down, want)
 			}
