@@ -40,6 +40,9 @@ type window struct {
 	depth int
 	drop  int   // number of items that are read and precede the page
 	from  []int // number of items that each shard skips; nil: the cursor has a single position
+	// diverse reports that the limit also bounds how many items are examined. The first page then reads no item beyond its
+	// limit, and has a cursor whenever it is full.
+	diverse bool
 }
 
 // open plans the read of a page of at most limit items. Error: *api.Problem.
@@ -73,6 +76,8 @@ func (w window) reads() (limit, skip int) {
 	switch {
 	case w.limit <= 0:
 		return 0, 0
+	case w.diverse && w.drop == 0:
+		return w.limit, 0
 	case w.depth > 0:
 		return min(w.drop+w.limit+1, max(w.depth, w.limit)), 0
 	}
@@ -86,7 +91,8 @@ func cut[T any](w window, items []T, ranked func(*T) *query.Ranked) (page []T, n
 	if w.depth > 0 && w.drop > 0 && end > w.depth {
 		end, short = w.depth, len(items) >= w.depth
 	}
-	if len(items) > end && w.limit > 0 && !short {
+	more := len(items) > end || w.diverse && w.drop == 0 && len(items) == end && end < w.depth
+	if more && w.limit > 0 && !short {
 		positions := []int{end}
 		if w.from != nil {
 			positions = append([]int(nil), w.from...)
@@ -124,6 +130,7 @@ func searchPage(p Page, r query.SearchRequest, d division, search func(query.Sea
 		}
 		return query.SearchResult{}, "", err
 	}
+	w.diverse = r.Diversity != (query.Diversity{})
 	r.Limit, r.Skip = w.reads()
 	found, err := search(r)
 	if err != nil {
@@ -148,6 +155,7 @@ func feedPage(req FeedRequest, d division, feed func(req FeedRequest, skip int) 
 		}
 		return query.Ranking{}, "", err
 	}
+	w.diverse = req.Diversity != (query.Diversity{})
 	limit, skip := w.reads()
 	req.Limit = limit
 	ranking, err := feed(req, skip)

@@ -99,10 +99,11 @@ func sortedByScan(all []product, r query.SearchRequest, minYear int) (ids []stri
 	return ids
 }
 
-// checkPages compares the pages of a list, by cursor and from an offset, with the list as one page, which it returns.
-func checkPages(t *rapid.T, items int, read func(p Page, limit int) (ids []string, next string)) []string {
+// checkPages compares the pages of a list, by cursor and from an offset, with the list as one page, which it returns. A full first
+// page of a diverse list always has a cursor.
+func checkPages(t *rapid.T, items int, diverse bool, read func(p Page, limit int) (ids []string, next string)) []string {
 	whole, next := read(Page{}, items)
-	if next != "" {
+	if (next != "") != (diverse && len(whole) == items) {
 		t.Fatalf("the whole list of %d items has a cursor", len(whole))
 	}
 	p := Page{Offset: rapid.SampledFrom([]int{0, 0, 1, items / 2, items + 1}).Draw(t, "offset")}
@@ -113,7 +114,8 @@ func checkPages(t *rapid.T, items int, read func(p Page, limit int) (ids []strin
 		if !slices.Equal(got, want[:min(limit, len(want))]) {
 			t.Fatalf("with %d of %d items left, the page is\n%v\nwant\n%v", len(want), len(whole), got, want[:min(limit, len(want))])
 		}
-		if want = want[len(got):]; (next == "") != (len(want) == 0) {
+		open := diverse && p.Offset == 0 && p.Next == "" && len(got) == limit
+		if want = want[len(got):]; (next == "") != (len(want) == 0 && !open) {
 			t.Fatalf("%d items are left, and the cursor is %q", len(want), next)
 		}
 		if p = (Page{Next: next}); next == "" {
@@ -177,7 +179,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				}
 			}
 			for _, sharded := range []bool{false, true} {
-				found := checkPages(t, n, func(p Page, limit int) ([]string, string) {
+				found := checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					r, d := r, division{}
 					search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
 					if r.Limit = limit; sharded {
@@ -195,7 +197,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				if want := sortedByScan(all, r, minYear); r.Sort != nil && !slices.Equal(found, want) {
 					t.Fatalf("sharded %v: the sorted list is\n%v\nwant\n%v", sharded, found, want)
 				}
-				checkPages(t, n, func(p Page, limit int) ([]string, string) {
+				checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					req, d := feed, division{}
 					if req.Page, req.Limit = p, limit; sharded {
 						d = over()
