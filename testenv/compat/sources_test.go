@@ -22,8 +22,10 @@ func (s surface) addTables(t *testing.T, tree string) {
 	}
 	for _, row := range table(t, tree, "daemon/httpd/ROUTES.md") {
 		s.add("route %s", row["route"])
-		if role := row["role"]; role != "" {
-			s.add("route %s role %s", row["route"], role)
+		for role := range strings.SplitSeq(row["role"], " or ") {
+			if role != "" {
+				s.add("route %s role %s", row["route"], role)
+			}
 		}
 	}
 	for _, row := range table(t, tree, "daemon/journal/EVENTS.md") {
