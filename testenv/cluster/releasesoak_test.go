@@ -37,9 +37,16 @@ func TestSoak_UpgradeFromTheRelease(t *testing.T) {
 	backups := filepath.Join(t.TempDir(), "backups")
 	runCtl(c, releasedCtl, "backup", "save", backups)
 
+	// This version weighs the parts of like= differently. Such a feed must have items throughout, and in the end be the same everywhere.
+	maps.DeleteFunc(want, func(path, _ string) bool { return strings.Contains(path, "like=") })
 	install(t, exe, Binary(t))
 	rollingUpgrade(c, l, compat.Latest, func() { expectEveryKind(c, want) })
 	signalOnce(c) // a repetition, which must not count
+	expectEveryKind(c, want)
+	c.Until("the data to be readable", func() (err error) {
+		want, err = readEveryKind(c, c.Members[0])
+		return err
+	})
 	expectEveryKind(c, want)
 	for _, args := range [][]string{{"status"}, {"members", "list", "-o", "json"}, {"shards"}, {"verify"}} {
 		runCtl(c, releasedCtl, args...)
