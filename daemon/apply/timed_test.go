@@ -29,7 +29,7 @@ func (g *group) finding(t fataler) {
 // tastes returns the ids of the items in the panel of a user.
 func (g *group) tastes(t fataler, user string) (interests, dislikes, all []string) {
 	v := g.store.NewView()
-	defer v.Close()
+	defer func() { _ = v.Close() }()
 	p, err := panel.Read(v, 1, user)
 	if err != nil {
 		t.Fatalf("read the panel: %v", err)
@@ -162,7 +162,7 @@ func TestFeed_FollowsTheMeaningOfSignals(t *testing.T) {
 	g.write(signals...)
 	g.write(items...)
 	v := g.store.NewView()
-	defer v.Close()
+	defer func() { _ = v.Close() }()
 	for _, tc := range []struct {
 		user, first string
 		order       query.Order

@@ -103,7 +103,7 @@ func TestSearch_PhrasesAndNegations(t *testing.T) {
 		t.Errorf("without corrections: got %q", got)
 	}
 	view := g.store.NewView()
-	defer view.Close()
+	defer func() { _ = view.Close() }()
 	r = typedIn("dark" + strings.Repeat(" -a", query.MaxWords))
 	r.Collection = "default"
 	if _, err := query.Search(view, r); !errors.As(err, new(*query.TooManyWordsError)) {

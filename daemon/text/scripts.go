@@ -10,10 +10,10 @@ import (
 // role returns what r, which is not ASCII, is to a word in version 2. An ideograph is here any character of a script whose
 // words are not reliably divided by spaces, and a mark is whatever belongs to the character before it.
 func role(r rune) class {
-	switch {
-	case r == 0x2bb || r == 0x2bc: // apostrophes that Unicode counts as letters
+	switch r {
+	case 0x2bb, 0x2bc: // apostrophes that Unicode counts as letters
 		return none
-	case r == 0xad || r == 0x200d || r == 0x2060: // soft hyphen, joiners
+	case 0xad, 0x200d, 0x2060: // soft hyphen, joiners
 		return mark
 	}
 	c := classOf(r)
