@@ -69,6 +69,7 @@ lint_new_files() {
   for system in linux darwin windows; do # with the flags of a release, whose compiled packages the stage "platforms" shares
     GOOS=$system CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath" lint_build soak,grpcnotrace
   done
+  GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath" lint_build soak,grpcnotrace
   while read -r file; do # programs with the constraint "ignore"
     echo "$file" | tee "$CI_TMP/lint-chosen"
     golangci "$CI_TMP/lint-chosen" "$(module_of "$(dirname "$file")")" '' "$PWD/$file" < /dev/null
