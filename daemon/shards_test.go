@@ -120,6 +120,9 @@ func TestShards_ASearchFindsWhatAReplicatedOneFinds(t *testing.T) {
 			query += fmt.Sprintf("&min_index=%d", index)
 			parts, whole := search(name, "parts", query), search(name, "whole", query)
 			parts.Reflects, whole.Reflects = api.Reflects{}, api.Reflects{}
+			if parts.Next != "" && whole.Next != "" { // A cursor has a position for each shard.
+				parts.Next = whole.Next
+			}
 			if strings.HasPrefix(query, "filter") { // signals age between the two requests
 				for i := range parts.Results {
 					parts.Results[i].Score, whole.Results[i].Score = 0, 0
