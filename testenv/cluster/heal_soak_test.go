@@ -75,7 +75,9 @@ func TestSoak_DisksOfAMajorityFail(t *testing.T) {
 
 // Items fill the disk of a member until it refuses more. They can be deleted, their space comes back, and writes continue.
 func TestSoak_FullDiskIsEmptied(t *testing.T) {
-	for name, schema := range map[string]map[string]bool{"replicated": {}, "sharded": {"sharded": true}} {
+	// The blobs are not searched: the index of random texts is several times as large as they are.
+	titles := map[string]any{"fields": map[string]int{"title": 1}}
+	for name, schema := range map[string]map[string]any{"replicated": {"search": titles}, "sharded": {"search": titles, "sharded": true}} {
 		t.Run(name, func(t *testing.T) {
 			dir, _ := smallDisk(t)
 			c := Start(t, Binary(t), Options{Dir: dir, Nodes: 1})
