@@ -35,18 +35,23 @@ const (
 	OpDeleteRange
 )
 
-// derived is the slot of a store for its Derived.
+// derived holds the Derived values of a store.
 type derived struct {
 	budget int64
 
 	mu        sync.Mutex
-	value     Derived // nil: no reader has asked for one
-	announced uint64  // the revision of the commit that began last
+	values    []keyedDerived // those that readers have asked for; elements never change
+	announced uint64         // the revision of the commit that began last
 
 	// A revision is the applied index plus the number of commits since Open that have left the index as it was. A view
 	// reads the index from its snapshot, so only those rare commits have to exclude NewView.
 	repeating sync.RWMutex
 	repeats   uint64
+}
+
+type keyedDerived struct {
+	key   any
+	value Derived
 }
 
 // Revision identifies the content of the view among those of the same open store. It grows with every commit.
@@ -56,16 +61,26 @@ func (v *View) Revision() uint64 { return v.position.Applied.Index + v.repeats }
 // (Options.DerivedBytes) and the revision after which it will learn of every commit. That may be later than the view's.
 // Errors: that of the view.
 func (v *View) Derived(create func(budget int64, revision uint64) Derived) (Derived, error) {
+	return v.DerivedFor(nil, create)
+}
+
+// DerivedFor is Derived for a further cache of the store. As with the values of a context, key is comparable and of a type of
+// the caller's package. Each cache is given the whole budget, and takes the share that is documented for it.
+func (v *View) DerivedFor(key any, create func(budget int64, revision uint64) Derived) (Derived, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
 	d := &v.s.derived
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.value == nil {
-		d.value = create(d.budget, d.announced)
+	for _, x := range d.values {
+		if x.key == key {
+			return x.value, nil
+		}
 	}
-	return d.value, nil
+	value := create(d.budget, d.announced)
+	d.values = append(d.values, keyedDerived{key, value})
+	return value, nil
 }
 
 // applyLocked announces a batch that takes the store to an applied index, and makes it visible. REQUIRES: write held.
@@ -79,10 +94,10 @@ func (s *Store) applyLocked(b *pebble.Batch, index uint64) error {
 	revision := index + d.repeats
 	d.mu.Lock()
 	d.announced = revision
-	value := d.value
+	values := d.values
 	d.mu.Unlock()
-	if value != nil {
-		value.Committing(revision, writesOf(b))
+	for _, x := range values {
+		x.value.Committing(revision, writesOf(b))
 	}
 	return s.db.Apply(b, pebble.NoSync)
 }
@@ -91,7 +106,7 @@ func (s *Store) applyLocked(b *pebble.Batch, index uint64) error {
 func (d *derived) release() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.value = nil
+	d.values = nil
 }
 
 func writesOf(b *pebble.Batch) iter.Seq[Write] {
