@@ -37,9 +37,12 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	if err := t.start(ctx, ready, program, "serve", "--config", config, "--name", "a", "--data-dir", filepath.Join(t.dir, "data"), "--metrics", addrs[2]); err != nil {
 		return err
 	}
-	// Like the peer, Tidal searches two attributes.
-	if _, err := t.do(ctx, http.MethodPut, "/collections/default", "application/json", bytes.NewReader([]byte(
-		`{"half_life":"168h","signals":{"view":{"weight":1}},"search":{"fields":{"title":3,"about":1}}}`))); err != nil {
+	// Like the peer, Tidal searches two attributes. An earlier release is ready a moment before it accepts that setting.
+	if err := until(ctx, time.Minute, func() error {
+		_, err := t.do(ctx, http.MethodPut, "/collections/default", "application/json", bytes.NewReader([]byte(
+			`{"half_life":"168h","signals":{"view":{"weight":1}},"search":{"fields":{"title":3,"about":1}}}`)))
+		return err
+	}); err != nil {
 		return err
 	}
 	if err := t.ingest(ctx, len(c.items), func(i int) string { return `{"kind":"item",` + encode(c.items[i])[1:] }); err != nil {
