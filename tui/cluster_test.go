@@ -24,7 +24,12 @@ func TestConsole_OperatesACluster(t *testing.T) {
 	}
 	w := start(t, []string{"TIDALCTL_ENDPOINTS=" + c.Member(other).HTTP}, cluster.Ctl(t), "top", "--interval", "250ms")
 	w.resize(120, 40)
-	w.await("All is well")
+	// The members share the disk of this machine, which may be nearly full whatever the test does.
+	awaitCalm := func() {
+		t.Helper()
+		w.until("shows that all is well", regexp.MustCompile(`OK +(All is well|The check (disk_low|disk_fills_in_a_day) fails)`).MatchString)
+	}
+	awaitCalm()
 	// choose opens an action for a member, whose row it finds with the filter.
 	choose := func(member, action string) {
 		t.Helper()
@@ -60,13 +65,13 @@ func TestConsole_OperatesACluster(t *testing.T) {
 	w.press(leader + "\r")
 	closeDialog()
 	resume()
-	w.await("All is well")
+	awaitCalm()
 
 	choose(leader, "reseed")
 	w.await("--confirm="+leader, "Type "+leader)
 	w.press(leader + "\r")
 	done("Reseed " + leader)
-	w.await("All is well")
+	awaitCalm()
 
 	w.press("dleader-loss\r")
 	w.await("tidalctl drill run leader-loss --yes", "enter run")

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -60,7 +62,7 @@ func (s *session) operate() {
 
 	s.run("status", "3 of 3 voters up")
 	s.run("version")
-	s.run("doctor")
+	s.doctor()
 	s.run("top --once", "3 of 3 voters up")
 	s.run("members list")
 	s.run("members show b")
@@ -146,6 +148,33 @@ func (s *session) operate() {
 }
 
 func (s *session) healthy() { s.run("wait --for=healthy --timeout 1m") }
+
+// doctor fails the test if a check fails, except those of the disk: it is that of this machine, which may be nearly full
+// whatever the test does.
+func (s *session) doctor() {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), 5*Budget())
+	defer cancel()
+	cmd, out, notes := s.tidalctl(ctx, s.arguments("doctor -o json"))
+	err := cmd.Run()
+	var report struct{ Checks []doctor.Finding }
+	if err := json.Unmarshal([]byte(out.String()), &report); err != nil || len(report.Checks) == 0 {
+		s.t.Fatalf("tidalctl doctor reports no checks (%v):\n%s%s", err, out, notes)
+	}
+	want := ctl.ExitOK
+	for _, f := range report.Checks {
+		switch {
+		case !f.Fails():
+		case f.Check == "disk_low" || f.Check == "disk_fills_in_a_day":
+			want = ctl.ExitDegraded
+		default:
+			s.t.Errorf("tidalctl doctor: the check %s fails: %s", f.Check, f.Detail)
+		}
+	}
+	if cmd.ProcessState.ExitCode() != want || strings.Contains(out.String()+notes.String(), "cannot reach") {
+		s.t.Errorf("tidalctl doctor: %v, want exit %d:\n%s%s", err, want, out, notes)
+	}
+}
 
 // clusterIDOf returns the id of the cluster, which tells the events of a member from those of its namesake in the other cluster.
 func (s *session) clusterIDOf(name string) string {
