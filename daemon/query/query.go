@@ -1,12 +1,12 @@
 package query
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -123,7 +123,7 @@ func dimension(view *state.View, c entity.CollectionID, id string) (int, error) 
 
 // schema reads the record of a collection.
 func schema(view *state.View, name string) (entity.Collection, error) {
-	record, ok, err := view.Get(entity.CollectionKey(name))
+	record, ok, err := columns.Get(view, entity.CollectionKey(name))
 	if err != nil {
 		return entity.Collection{}, fmt.Errorf("read collection %q: %w", name, err)
 	}
@@ -137,9 +137,9 @@ func schema(view *state.View, name string) (entity.Collection, error) {
 	return c, nil
 }
 
-// document reads an item. The returned attributes are a copy.
+// document reads an item. Its attributes outlive the view, and the caller must not change them.
 func document(view *state.View, c entity.CollectionID, id string) (entity.Item, bool, error) {
-	record, ok, err := view.Get(entity.AppendItemKey(nil, c, id))
+	record, ok, err := columns.Get(view, entity.AppendItemKey(nil, c, id))
 	if err != nil || !ok {
 		return entity.Item{}, false, err
 	}
@@ -147,7 +147,6 @@ func document(view *state.View, c entity.CollectionID, id string) (entity.Item, 
 	if err != nil {
 		return entity.Item{}, false, fmt.Errorf("read item %q: %w", id, err)
 	}
-	doc.Attrs = bytes.Clone(doc.Attrs)
 	return doc, true, nil
 }
 

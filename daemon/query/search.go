@@ -191,7 +191,7 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 
 // readIndex reads how much is indexed.
 func (s *search) readIndex() error {
-	record, ok, err := s.view.Get(entity.IndexKey(s.c.ID))
+	record, ok, err := columns.Get(s.view, entity.IndexKey(s.c.ID))
 	if err == nil && ok {
 		s.index, err = entity.DecodeIndex(record)
 	}

@@ -33,7 +33,7 @@ func BenchmarkCommitting(b *testing.B) {
 			g, t := loaded(b, 0, benchItems), &timed{}
 			view := g.view()
 			_, err := view.Derived(func(budget int64, revision uint64) state.Derived {
-				t.cache = &cache{budget: budget, revision: revision}
+				t.cache = newCache(budget, revision)
 				return t
 			})
 			check(b, err)

@@ -20,7 +20,8 @@ const (
 
 // cache holds the columns of one store.
 type cache struct {
-	budget int64
+	budget  int64
+	records *records // they take what the columns leave of the budget, up to their share
 
 	// mu guards the rest, and the watches. Commits need it, so it is never held while the store is read.
 	mu       sync.Mutex
@@ -66,9 +67,13 @@ type column[T any] interface {
 	bytes() int64
 }
 
+func newCache(budget int64, revision uint64) *cache {
+	return &cache{budget: budget, records: newRecords(budget/recordShare, revision), revision: revision, sizes: map[entity.CollectionID]int64{}}
+}
+
 func cacheOf(view *state.View) (*cache, error) {
 	derived, err := view.Derived(func(budget int64, revision uint64) state.Derived {
-		return &cache{budget: budget, revision: revision, sizes: map[entity.CollectionID]int64{}}
+		return newCache(budget, revision)
 	})
 	if err != nil {
 		return nil, err
@@ -78,6 +83,7 @@ func cacheOf(view *state.View) (*cache, error) {
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
+	c.records.note(revision, writes)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.revision = revision
@@ -253,6 +259,7 @@ func (w *watch) charge(n name, s *slot, size int64) {
 
 // trim drops the columns that were used least recently, except keep, until the rest is within the budget.
 func (c *cache) trim(keep *slot) {
+	defer func() { c.records.resize(max(0, min(c.budget/recordShare, c.budget-c.used))) }()
 	for c.used > c.budget {
 		var owner *watch
 		var oldest name

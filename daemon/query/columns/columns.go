@@ -7,6 +7,8 @@
 // items with the former one (array.go). Past the budget the columns that were used least recently are dropped, and one that
 // does not fit is built for each reader (cache.go). Readers do all of this work, so the package has no goroutines.
 //
+// The same cache holds the records of the items and collections that were read last (records.go).
+//
 // An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
 //
 // Callers: query.

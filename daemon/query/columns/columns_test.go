@@ -161,8 +161,12 @@ func checkBudget(t *testing.T, view *state.View) {
 			sum += slotBytes + s.column.(interface{ bytes() int64 }).bytes()
 		}
 	}
-	if sum != c.used || sum > c.budget {
-		t.Fatalf("the cache has %d bytes and counts %d; its budget is %d", sum, c.used, c.budget)
+	var kept int64
+	for _, r := range c.records.byKey {
+		kept += r.bytes()
+	}
+	if sum != c.used || kept != c.records.used || sum+kept > c.budget {
+		t.Fatalf("the cache has %d+%d bytes and counts %d+%d; its budget is %d", sum, kept, c.used, c.records.used, c.budget)
 	}
 }
 
@@ -227,7 +231,8 @@ func TestColumns_WhileOthersWriteAndRead(t *testing.T) {
 		readers.Go(func() {
 			for {
 				view := g.store.NewView()
-				if err := errors.Join(compare(view, entity.DefaultCollection().ID, "price", "tags"), view.Close()); err != nil {
+				id := entity.DefaultCollection().ID
+				if err := errors.Join(compareRecords(view, id, 100), compare(view, id, "price", "tags"), view.Close()); err != nil {
 					t.Error(err)
 					return
 				}

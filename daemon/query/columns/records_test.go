@@ -1,0 +1,77 @@
+package columns
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// compareRecords returns an error unless Get returns what the view has, for the first items of a collection and its other records.
+func compareRecords(view *state.View, collection entity.CollectionID, items int) error {
+	keys := [][]byte{entity.CollectionKey("default"), entity.IndexKey(collection), entity.AppendRowKey(nil, collection, "i0")}
+	for i := range items {
+		keys = append(keys, entity.AppendItemKey(nil, collection, fmt.Sprint("i", i)))
+	}
+	for _, key := range keys {
+		got, found, err := Get(view, key)
+		want, exists, other := view.Get(key)
+		if err := errors.Join(err, other); err != nil {
+			return err
+		}
+		if found != exists || !bytes.Equal(got, want) {
+			return fmt.Errorf("key %q has %q at revision %d, want %q", key, got, view.Revision(), want)
+		}
+	}
+	return nil
+}
+
+func TestGet_ReturnsWhatTheViewHas(t *testing.T) {
+	t.Parallel()
+	const items = 30
+	id := entity.DefaultCollection().ID
+	for _, budget := range []int64{0, 1, 16 << 10} {
+		g, rng := loaded(t, budget, items), rand.New(rand.NewPCG(uint64(budget), 0))
+		views := []*state.View{g.view()}
+		for step := range 100 {
+			g.write(randomWrites(rng, "default", items, 3)...)
+			if step%10 == 0 {
+				g.write(command.Index{Most: 256})
+			}
+			views = append(views, g.view())
+			for range rng.IntN(3) {
+				check(t, compareRecords(views[max(0, len(views)-1-rng.IntN(4))], id, items))
+			}
+		}
+		check(t, compareRecords(g.view(), id, items))
+		g.commit(func(b *state.Batch) { b.DeleteRange(entity.DataItem.Bounds(id)) })
+		check(t, errors.Join(compareRecords(views[len(views)-1], id, items), compareRecords(g.view(), id, items)))
+		checkBudget(t, g.view())
+	}
+}
+
+func TestGet_KeepsRecordsWhileSignalsAreWritten(t *testing.T) {
+	t.Parallel()
+	g, key := loaded(t, 0, 1), entity.AppendItemKey(nil, entity.DefaultCollection().ID, "i0")
+	before, _, err := Get(g.view(), key)
+	check(t, err)
+	g.write(signal("i0", 1000))
+	view := g.view()
+	after, _, err := Get(view, key)
+	check(t, err)
+	if &before[0] != &after[0] {
+		t.Error("the item was read again")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	view.Until(ctx)
+	if _, _, err := Get(view, key); !errors.Is(err, context.Canceled) {
+		t.Errorf("past the deadline the error is %v", err)
+	}
+}
