@@ -38,9 +38,13 @@ func writeAs(w http.ResponseWriter, status int, mediaType string, v any) {
 	if err := enc.Encode(v); err != nil {
 		panic(err) // answered as internal
 	}
+	writeBody(w, status, mediaType, b.Bytes())
+}
+
+func writeBody(w http.ResponseWriter, status int, mediaType string, body []byte) {
 	h := w.Header()
 	h["Content-Type"] = []string{mediaType}
-	h["Content-Length"] = []string{strconv.Itoa(b.Len())}
+	h["Content-Length"] = []string{strconv.Itoa(len(body))}
 	w.WriteHeader(status)
-	_, _ = w.Write(b.Bytes()) // an error means that the caller is gone
+	_, _ = w.Write(body) // an error means that the caller is gone
 }

@@ -122,7 +122,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, feed)
+	return writeFeed(w, feed)
 }
 
 // readShards has another member read the copies of shards that this one holds.

@@ -78,7 +78,7 @@ func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []st
 		return err
 	}
 	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, found)
+	return writeFound(w, found)
 }
 
 func searchRequest(p params) (req data.SearchRequest, err error) {

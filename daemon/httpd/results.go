@@ -1,0 +1,110 @@
+package httpd
+
+import (
+	"bytes"
+	"encoding/json"
+	"math"
+	"net/http"
+	"strconv"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Feeds and searches encode their results here, byte for byte as writeJSON would. Package json checks each byte of the attributes,
+// which the state has in canonical form already, and that costs more than finding the items.
+
+// maxPooledBytes keeps rare large answers from holding their memory.
+const maxPooledBytes = 256 << 10
+
+// answer is a response that is being encoded.
+type answer struct {
+	bytes.Buffer
+	encoder *json.Encoder // into Buffer
+}
+
+var answers = sync.Pool{New: func() any {
+	a := &answer{}
+	a.encoder = json.NewEncoder(&a.Buffer)
+	a.encoder.SetEscapeHTML(false)
+	return a
+}}
+
+func writeFeed(w http.ResponseWriter, feed api.FeedAnswer) error {
+	results := feed.Results
+	feed.Results = nil
+	return writeResults(w, &feed, results, func(a *answer, r *api.FeedItem) bool {
+		return r.Explanation == nil && a.result(r.ID, r.Score, r.Attrs)
+	})
+}
+
+func writeFound(w http.ResponseWriter, found api.SearchAnswer) error {
+	results := found.Results
+	found.Results = nil
+	return writeResults(w, &found, results, func(a *answer, r *api.SearchItem) bool {
+		return r.Explanation == nil && len(r.Highlights) == 0 && a.result(r.ID, r.Score, r.Attrs)
+	})
+}
+
+// writeResults writes the object rest, whose first member is results and nil, with these results. plain encodes one of them, or
+// returns false to leave that to package json.
+func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain func(*answer, *T) bool) error {
+	if results == nil {
+		return writeJSON(w, http.StatusOK, rest)
+	}
+	a := answers.Get().(*answer)
+	a.Reset()
+	a.WriteString(`{"results":[`)
+	for i := range results {
+		if i > 0 {
+			a.WriteByte(',')
+		}
+		if !plain(a, &results[i]) {
+			if err := a.encoder.Encode(&results[i]); err != nil {
+				return err
+			}
+			a.Truncate(a.Len() - len("\n"))
+		}
+	}
+	a.WriteByte(']')
+	end := a.Len()
+	if err := a.encoder.Encode(rest); err != nil {
+		return err
+	}
+	body := a.Bytes()
+	writeBody(w, http.StatusOK, "application/json", append(body[:end], body[end+len(`{"results":null`):]...))
+	if a.Cap() <= maxPooledBytes {
+		answers.Put(a)
+	}
+	return nil
+}
+
+// result encodes an item that has no other fields, unless one of them needs more than copying.
+func (a *answer) result(id string, score float64, attrs []byte) bool {
+	for i := range len(id) {
+		if c := id[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	if len(attrs) == 0 || math.IsNaN(score) || math.IsInf(score, 0) {
+		return false
+	}
+	b := append(append(a.AvailableBuffer(), `{"id":"`...), id...)
+	b = appendScore(append(b, `","score":`...), score)
+	a.Write(append(b, `,"attrs":`...))
+	a.Write(attrs)
+	a.WriteByte('}')
+	return true
+}
+
+// appendScore appends a finite number as JavaScript writes it.
+func appendScore(b []byte, score float64) []byte {
+	if size := math.Abs(score); size == 0 || 1e-6 <= size && size < 1e21 {
+		return strconv.AppendFloat(b, score, 'f', -1, 64)
+	}
+	b = strconv.AppendFloat(b, score, 'e', -1, 64)
+	if last := len(b) - 1; string(b[last-3:last]) == "e-0" { // strconv pads the exponent
+		return append(b[:last-1], b[last])
+	}
+	return b
+}
