@@ -172,7 +172,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 			if r.Sort == nil && n < 100 {
 				switch rapid.IntRange(0, 3).Draw(t, "variant") {
 				case 1:
-					r.Vector, feed.Like, feed.Without = floats(1, 0, 1), []string{"p0"}, nil
+					r.Vector, feed.Like = floats(1, 0, 1), []string{"p0"}
 				case 2:
 					r.Diversity = query.Diversity{Attribute: "year", Most: 3}
 					feed.Diversity = r.Diversity

@@ -46,6 +46,9 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 			if rng.IntN(3) == 0 {
 				req.Like = slices.DeleteFunc([]string{someItem(rng), someItem(rng)}[rng.IntN(2):], lost)
 			}
+			if rng.IntN(3) == 0 {
+				req.Without = []string{someItem(rng), someItem(rng), "nothing"}
+			}
 			if rng.IntN(4) == 0 {
 				req.Diversity = query.Diversity{Attribute: "year", Most: 1}
 			}

@@ -268,7 +268,10 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 				t.Fatalf("search for %q of %+v over %d shards finds\n%s\nwant\n%s", r.Text, r, len(parts), got, want)
 			}
 			like := FeedRequest{Like: []string{"m1", "m2"}[:rapid.IntRange(1, 2).Draw(t, "like")], Limit: max(r.Limit, 1), User: r.User, Filter: r.Filter, Diversity: r.Diversity}
-			feed, err := query.Feed(whole, query.FeedRequest{Collection: "whole", Now: noon, Like: like.Like, Limit: like.Limit, User: r.User, Filter: r.Filter, Diversity: r.Diversity})
+			like.Without = []string{"m3", "m2", "m0"}[:rapid.IntRange(0, 3).Draw(t, "exclude")]
+			feed, err := query.Feed(whole, query.FeedRequest{
+				Collection: "whole", Now: noon, Like: like.Like, Limit: like.Limit, User: r.User, Filter: r.Filter, Diversity: r.Diversity, Without: like.Without,
+			})
 			similar, failed := feedShards(newScatter(len(parts), read), ShardQuery{Collection: "parts"}, x.p, c, like)
 			hits := similar.Items
 			if (failed == nil) != (err == nil) || len(hits) != len(feed.Items) {

@@ -51,9 +51,6 @@ func (p params) listing(kind string, exclude []string) (l listing, err error) {
 	if l.without = exclude; p["exclude"] != "" {
 		l.without = append(strings.Split(p["exclude"], ","), exclude...)
 	}
-	if len(l.without) > 0 && p["like"] != "" {
-		return l, api.BadField("exclude", "cannot be combined with like; use filter=-id:a|b")
-	}
 	if err := checkNames("exclude", l.without, api.MaxExclude, "ids"); err != nil {
 		return l, err
 	}

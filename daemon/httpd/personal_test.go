@@ -44,6 +44,7 @@ func TestServer_PersonalFeed(t *testing.T) {
 		{"user=new&limit=1&seen=include", "score: cats"},
 		{"limit=1", "score: cats"},
 		{"like=alien", "like: aliens blob"},
+		{"like=alien&exclude=aliens,nothing", "like: blob"},
 		{"like=cats,evita&limit=1", "like: fame"},
 		{"like=cats,evita&limit=1&user=rum", "like: "},
 	} {

@@ -89,7 +89,12 @@ func (f *feed) recommend(r FeedRequest) error {
 		if err != nil {
 			return err
 		}
-		for _, n := range like {
+		// The lists by text and by vector are cut to their length by number, before their ids are known.
+		without, err := f.numbers(r.Without, true)
+		if err != nil {
+			return err
+		}
+		for _, n := range slices.Concat(like, without) {
 			f.seen[n] = true
 		}
 		f.personal = &personal{order: ByLikeness}

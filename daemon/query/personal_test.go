@@ -153,7 +153,7 @@ func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 		order, s = query.ByUser, recommend.ForUser(own)
 	}
 	excluded := func(n uint32) bool {
-		return w.gone[n] || w.hidden[n] || r.Unseen && slices.Contains(own, n) || slices.Contains(like, n)
+		return w.gone[n] || w.hidden[n] || r.Unseen && slices.Contains(own, n) || slices.Contains(like, n) || slices.Contains(r.Without, itemName(n))
 	}
 	scores := map[uint32]uint64{}
 	if s != nil {
@@ -245,6 +245,9 @@ func TestFeed_PersonalIsTheFrontOfAFullSort(t *testing.T) {
 		r := query.FeedRequest{Collection: "default", Now: now, User: userName(0), Unseen: rapid.Bool().Draw(t, "unseen"), Personal: rapid.Bool().Draw(t, "personal"), Explain: true}
 		if n := number.Draw(t, "like"); rapid.Bool().Draw(t, "likes") && !w.gone[n] {
 			r.Like = []string{itemName(n)}
+		}
+		for _, n := range rapid.SliceOfN(number, 0, 5).Draw(t, "exclude") {
+			r.Without = append(r.Without, itemName(n))
 		}
 		w.view(t, func(view *state.View) {
 			for _, r.Limit = range []int{1, 2, 5, 100} {
