@@ -36,12 +36,7 @@ func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) 
 		}
 	}
 	if last {
-		begun, err := s.dictionary(plain, completionScan, longer, func(t []byte) (int, uint64) {
-			if weights[string(t)] > 0 {
-				return 0, 0
-			}
-			return 0, beginsWeight
-		})
+		begun, err := s.begun(plain, longer, func(t string) bool { return weights[t] > 0 })
 		if err != nil {
 			return nil, err
 		}
@@ -116,19 +111,20 @@ func (s *search) forms(plain string, last bool, most int) ([]DictionaryTerm, err
 	if utf8.RuneCountInString(plain) == 1 { // ordinary terms cover every first letter
 		return nil, nil
 	}
-	prefix := text.JoinedPrefix(plain)
+	kind, prefix := "joined", text.JoinedPrefix(plain)
 	if last {
-		prefix = text.FormPrefix(plain)
+		kind, prefix = "forms", text.FormPrefix(plain)
 	}
-	return s.dictionary(prefix, completionScan, most, func(t []byte) (int, uint64) {
+	all, err := s.dictionary(kind, prefix, func(t []byte) uint64 {
 		switch f, _ := text.ParseForm(t); {
 		case len(f.Text) == len(plain) && f.Joined:
-			return 0, joinedWeight
+			return joinedWeight
 		case len(f.Text) == len(plain) || f.Covered >= len(plain): // the item has an ordinary term that matches
-			return 0, 0
+			return 0
 		}
-		return 0, beginsWeight
+		return beginsWeight
 	})
+	return slices.Clone(all[:min(len(all), most)]), err
 }
 
 // divided returns a correction for each way to cut a folded word in two words that an item has. Only names are indexed with their
@@ -149,9 +145,10 @@ cuts:
 		case !digits && min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < 2:
 			continue
 		}
-		halves := []string{s.analyzer.Term(left), s.analyzer.Term(right)}
-		for _, half := range halves {
-			h, err := s.postings.Head(text.AppendWordTerm(nil, half))
+		halves := []string{left, right}
+		for i, half := range halves {
+			halves[i] = s.analyzer.Term(half)
+			h, err := s.postings.Head(text.AppendWordTerm(nil, halves[i]))
 			if err != nil {
 				return nil, err
 			}

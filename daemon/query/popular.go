@@ -37,41 +37,55 @@ func (s *search) popular(candidates []candidate) ([]candidate, error) {
 	if places <= 0 {
 		return candidates, nil
 	}
-	last := candidates[min(len(candidates), places)-1]
-	hopeful := func(c candidate) bool {
-		raise(&c, most)
+	places = min(len(candidates), places)
+	last := candidates[places-1]
+	hopeful := func(c candidate, rank entity.Mass) bool {
+		raise(&c, rank)
 		return c.compare(last) <= 0
 	}
-	popular := map[uint32]entity.Mass{}
-	var added []uint32
-	if lowest := candidates[len(candidates)-1]; len(candidates) >= popularText && hopeful(lowest) {
-		if popular, added, err = s.popularMatches(); err != nil {
-			return nil, err
-		}
-	}
-	for i := range candidates {
+	first := min(len(candidates), popularText)
+	cut, rest := candidates[first-1], slices.Clone(candidates[first:])
+	for i := range first {
 		c := &candidates[i]
-		rank, ok := popular[c.number]
-		delete(popular, c.number)
-		if !ok {
-			if i >= popularText || !hopeful(*c) {
-				continue
-			}
-			if rank, err = s.rankOf(c.number); err != nil {
-				return nil, err
-			}
+		if !hopeful(*c, most) {
+			first = i
+			break
+		}
+		rank, err := s.rankOf(c.number)
+		if err != nil {
+			return nil, err
 		}
 		raise(c, rank)
 	}
-	for _, number := range added {
-		if rank, ok := popular[number]; ok {
-			c := makeCandidate(number, s.sums.Get(number), len(s.words))
-			raise(&c, rank)
+	// The others are as they were, and behind all that were raised.
+	slices.SortFunc(candidates[:first], candidate.compare)
+	if last = candidates[places-1]; first < popularText {
+		return candidates, nil
+	}
+	// No other match has a better text than cut, so the walk ends where even that would not be raised far enough.
+	bound, raised := cut, false
+	bound.number = 0
+	err = s.eachPopularMatch(func(number uint32, rank entity.Mass) bool {
+		if !hopeful(bound, rank) {
+			return false
+		}
+		c := makeCandidate(number, s.sums.Get(number), len(s.words))
+		if c.compare(cut) <= 0 || !hopeful(c, rank) {
+			return true
+		}
+		at, among := slices.BinarySearchFunc(rest, c, candidate.compare)
+		if raise(&c, rank); among {
+			candidates[popularText+at] = c
+		} else {
 			candidates = append(candidates, c)
 		}
+		raised = true
+		return true
+	})
+	if raised {
+		slices.SortFunc(candidates, candidate.compare)
 	}
-	slices.SortFunc(candidates, candidate.compare)
-	return candidates, nil
+	return candidates, err
 }
 
 // mostPopular returns the rank of the most popular item.
@@ -91,17 +105,15 @@ func (s *search) mostPopular() (most entity.Mass, err error) {
 	return most, err
 }
 
-// popularMatches returns the rank of each match among the most popular items, and their numbers in order.
-func (s *search) popularMatches() (popular map[uint32]entity.Mass, numbers []uint32, err error) {
-	popular = map[uint32]entity.Mass{}
+// eachPopularMatch calls do with each match among the most popular items, by falling rank, until it returns false.
+func (s *search) eachPopularMatch(do func(number uint32, rank entity.Mass) bool) (err error) {
 	if top, ok := s.residentTop(); ok {
 		for _, number := range top {
-			if s.sums.Get(number) != 0 {
-				popular[number] = s.resident.Rank(number)
-				numbers = append(numbers, number)
+			if s.sums.Get(number) != 0 && !do(number, s.resident.Rank(number)) {
+				break
 			}
 		}
-		return popular, numbers, nil
+		return nil
 	}
 	it := s.view.Iter(entity.RankBounds(s.c.ID))
 	defer func() { err = errors.Join(err, it.Close()) }()
@@ -110,19 +122,17 @@ func (s *search) popularMatches() (popular map[uint32]entity.Mass, numbers []uin
 		left--
 		number, err := entity.ParseRankValue(it.Value())
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
 		if s.sums.Get(number) == 0 {
 			continue
 		}
 		rank, _, err := entity.ParseRankKey(it.Key())
-		if err != nil {
-			return nil, nil, err
+		if err != nil || !do(number, rank) {
+			return err
 		}
-		popular[number] = rank
-		numbers = append(numbers, number)
 	}
-	return popular, numbers, it.Error()
+	return nil
 }
 
 // residentTop returns the numbers of the most popular items, in order; false: they are not in memory.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
@@ -50,6 +51,39 @@ func TestSearch_IsTheSameWithAndWithoutColumns(t *testing.T) {
 		for _, g := range []*group{with, without} {
 			g.write(records...)
 			g.apply()
+		}
+	}
+}
+
+// A search for all matches leaves none out because it could not be among the first ones.
+func TestSearch_RaisesPopularMatchesWhateverTheLimit(t *testing.T) {
+	t.Parallel()
+	const items = 900
+	rng := rand.New(rand.NewPCG(5, 6))
+	attrs := make([]string, items)
+	for i := range attrs {
+		attrs[i] = fmt.Sprintf(`{"title":"red%s%s"}`, strings.Repeat(" car", rng.IntN(4)), strings.Repeat(" old", rng.IntN(12)))
+	}
+	g := shelf(t, attrs...)
+	signalled := map[string]bool{}
+	for range items / 2 {
+		id := fmt.Sprint(rng.IntN(items))
+		signalled[id] = true
+		g.write(command.Signal{Item: id, Type: "view", Milli: 1000 << rng.IntN(8)})
+	}
+	g.apply()
+	for _, words := range []string{"red", "car", "red car", "old car"} {
+		all := g.search(query.SearchRequest{Text: words, Limit: items, Explain: true})
+		for _, h := range all.Hits {
+			if h.Explanation.Popularity > 0 && !signalled[h.ID] || h.Explanation.Popularity == 0 && signalled[h.ID] && words == "car" {
+				t.Fatalf("%q: item %s is raised by %v", words, h.ID, h.Explanation.Popularity)
+			}
+		}
+		for _, limit := range []int{1, 5, 20, 100, 199, 200, 201, 400} {
+			got := g.search(query.SearchRequest{Text: words, Limit: limit, Explain: true})
+			if !reflect.DeepEqual(got.Hits, all.Hits[:limit]) {
+				t.Errorf("%q: the first %d are %v, want %v", words, limit, ids(got), ids(all)[:limit])
+			}
 		}
 	}
 }

@@ -196,7 +196,7 @@ func (s *search) readIndex() error {
 		s.index, err = entity.DecodeIndex(record)
 	}
 	if err == nil {
-		s.postings, err = postings.NewReader(s.view, s.c.ID)
+		s.postings, err = postings.NewCached(s.view, s.c.ID)
 	}
 	if err != nil {
 		return fmt.Errorf("read the index of collection %q: %w", s.c.Name, err)
@@ -217,7 +217,7 @@ type search struct {
 	c        *entity.Collection
 	r        SearchRequest
 	index    entity.Index
-	postings *postings.Reader
+	postings *postings.Cached
 	resident *columns.Columns // nil: ranks and ids are read from the store
 	analyzer *text.Analyzer
 
@@ -336,7 +336,8 @@ func (s *search) match(i int) error {
 		return err
 	}
 	w := &s.words[i]
-	w.terms, terms = w.terms[:0], s.permitted(w.word, terms)
+	terms = s.permitted(w.word, terms)
+	w.terms = make([]match, 0, len(terms))
 	word, add := s.sums, s.sums.Add
 	if len(terms) > 1 { // an item that has several gets the best score of one
 		if s.sums.Len() > 0 {
@@ -350,12 +351,14 @@ func (s *search) match(i int) error {
 		items = max(items, t.Items)
 	}
 	var adds *[256]uint32
+	var key []byte
 	for i, t := range terms {
 		if i == 0 || t.Weight != terms[i-1].Weight {
 			adds = s.stats().Adds(uint64(items), t.Weight, text.OneWord)
 		}
 		w.terms = append(w.terms, match{term: t.Term, typos: t.Typos, adds: adds})
-		if err := s.postings.Each(text.AppendWordTerm(nil, t.Term), t.head, func(b []byte) error { return add(b, adds) }); err != nil {
+		key = text.AppendWordTerm(key[:0], t.Term)
+		if err := s.postings.Each(key, t.head, func(b []byte) error { return add(b, adds) }); err != nil {
 			return fmt.Errorf("postings of %q: %w", t.Term, err)
 		}
 	}

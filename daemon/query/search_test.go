@@ -204,7 +204,7 @@ func naive(films map[string]*film, s entity.Search, words string, selects func(*
 		}
 		if len(match) == 0 {
 			for term := range frequency {
-				n, ok := text.NewSimilar(q.term, text.Typos(utf8.RuneCountInString(text.Fold(q.word)))).Distance([]byte(term))
+				n, ok, _ := text.NewSpeller(q.term, text.Typos(utf8.RuneCountInString(text.Fold(q.word)))).Next([]rune(term), 0)
 				if ok && n > 0 && term[0] == q.term[0] {
 					match[term] = []uint64{0, 600, 300}[n]
 				}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/postings"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -23,6 +24,8 @@ const (
 	similarScan, similars       = 200_000, 20
 	// shownTerms is how many terms a Correction has.
 	shownTerms = 5
+	// dictionaryTermBytes is the size of a DictionaryTerm.
+	dictionaryTermBytes = 96
 )
 
 // DictionaryTerm is a term of the dictionary that matches a word of a text.
@@ -67,12 +70,7 @@ func (s *search) matching(word, term string, last bool, longer, similar int) (al
 		all = append(all, DictionaryTerm{term, 0, text.Full, h.Items, h})
 	}
 	if last {
-		begin, err := s.dictionary(text.Fold(word), completionScan, longer, func(t []byte) (int, uint64) {
-			if string(t) == term {
-				return 0, 0
-			}
-			return 0, beginsWeight
-		})
+		begin, err := s.begun(text.Fold(word), longer, func(t string) bool { return t == term })
 		if err != nil {
 			return nil, err
 		}
@@ -88,34 +86,50 @@ func (s *search) matching(word, term string, last bool, longer, similar int) (al
 	return s.similar(term, typos, similar)
 }
 
-// dictionary returns terms that begin with prefix and to which weigh gives a weight above 0: those with fewer typing errors
-// first, then those of more items, and at most most. It reads at most scan terms.
-func (s *search) dictionary(prefix string, scan, most int, weigh func(term []byte) (typos int, weight uint64)) (all []DictionaryTerm, err error) {
-	err = s.postings.Terms(text.AppendWordTerm(nil, prefix), func(indexed []byte, head func() (text.Head, error)) (bool, error) {
-		term, _ := text.Word(indexed)
-		if typos, weight := weigh(term); weight > 0 {
-			h, err := head()
-			if err != nil {
-				return false, fmt.Errorf("read term %q: %w", term, err)
-			}
-			if h.Items > 0 { // the first version left records of terms that no item has
-				h.Newest = slices.Clone(h.Newest)
-				all = append(all, DictionaryTerm{string(term), typos, weight, h.Items, h})
-			}
+// begun returns the terms that begin with prefix, except those that known has: at most most, and those of more items first.
+func (s *search) begun(prefix string, most int, known func(term string) bool) ([]DictionaryTerm, error) {
+	all, err := s.dictionary("begun", prefix, func([]byte) uint64 { return beginsWeight })
+	others := make([]DictionaryTerm, 0, len(all))
+	for i := range all {
+		if len(others) < most && !known(all[i].Term) {
+			others = append(others, all[i])
 		}
-		scan--
-		return scan > 0, nil
-	})
-	if len(all) > most {
-		slices.SortFunc(all, DictionaryTerm.compare)
-		all = all[:most]
 	}
-	return all, err
+	return others, err
+}
+
+// dictionary returns those of the first completionScan terms that begin with prefix to which weigh gives a weight above 0, in
+// the order of DictionaryTerm.compare. Searches share the result: kind and prefix determine weigh, and callers change nothing.
+func (s *search) dictionary(kind, prefix string, weigh func(term []byte) uint64) ([]DictionaryTerm, error) {
+	key := text.AppendWordTerm(nil, prefix)
+	return postings.Remember(s.postings, kind, key, func() (all []DictionaryTerm, size int, err error) {
+		scan := completionScan
+		err = s.postings.Terms(key, func(indexed []byte, head func() (text.Head, error)) (bool, error) {
+			term, _ := text.Word(indexed)
+			if weight := weigh(term); weight > 0 {
+				h, err := head()
+				if err != nil {
+					return false, fmt.Errorf("read term %q: %w", term, err)
+				}
+				if h.Items > 0 { // the first version left records of terms that no item has
+					h.Newest = slices.Clone(h.Newest)
+					all, size = append(all, DictionaryTerm{string(term), 0, weight, h.Items, h}), size+len(term)+h.Size()
+				}
+			}
+			scan--
+			return scan > 0, nil
+		})
+		slices.SortFunc(all, DictionaryTerm.compare)
+		return all, size + cap(all)*dictionaryTermBytes, err
+	})
 }
 
 // compare orders terms that match a word: those with fewer typing errors first, then the word's own term, then those of more items.
 func (t DictionaryTerm) compare(o DictionaryTerm) int {
-	return cmp.Or(cmp.Compare(t.Typos, o.Typos), cmp.Compare(o.Weight, t.Weight), cmp.Compare(o.Items, t.Items), cmp.Compare(t.Term, o.Term))
+	if order := cmp.Or(cmp.Compare(t.Typos, o.Typos), cmp.Compare(o.Weight, t.Weight), cmp.Compare(o.Items, t.Items)); order != 0 {
+		return order
+	}
+	return strings.Compare(t.Term, o.Term)
 }
 
 // chosen returns those of the terms that match a word which are searched: the word's own term, and the most frequent ones
@@ -155,28 +169,18 @@ func (s *search) written(attrs []byte, term string) string {
 func (s *search) correction(w queryWord) (Correction, error) {
 	c := Correction{Word: w.word}
 	for _, m := range w.terms[:min(len(w.terms), shownTerms)] {
-		first, since := uint32(0), uint64(math.MaxUint64)
-		term := text.AppendWordTerm(nil, m.term)
-		h, err := s.head(m.term)
-		if err == nil {
-			err = s.postings.Each(term, h, func(b []byte) error {
-				return text.EachPosting(b, func(number uint32, _ text.Weight) {
-					if first == 0 || number < first {
-						first = number
-					}
-				})
-			})
-		}
+		since := uint64(math.MaxUint64)
+		first, err := s.firstItem(m.term)
 		if err != nil {
 			return c, err
 		}
-		id, ok, err := s.view.Get(entity.AppendNumberKey(nil, s.c.ID, first))
+		id, ok, err := s.idOf(first)
 		if err != nil {
 			return c, err
 		}
 		shown := m.term
 		if ok {
-			doc, _, err := document(s.view, s.c.ID, string(id))
+			doc, _, err := document(s.view, s.c.ID, id)
 			if err != nil {
 				return c, err
 			}
@@ -188,6 +192,30 @@ func (s *search) correction(w queryWord) (Correction, error) {
 		c.Distinct()
 	}
 	return c, nil
+}
+
+// firstItem returns the lowest number of an item that has a DictionaryTerm; 0: there is none.
+func (s *search) firstItem(term string) (uint32, error) {
+	key := text.AppendWordTerm(nil, term)
+	find := func() (first uint32, _ int, _ error) {
+		h, err := s.head(term)
+		if err != nil {
+			return 0, 0, err
+		}
+		err = s.postings.Each(key, h, func(b []byte) error {
+			return text.EachPosting(b, func(number uint32, _ text.Weight) {
+				if first == 0 || number < first {
+					first = number
+				}
+			})
+		})
+		return first, 0, err
+	}
+	if firstTerm(term) != term { // it depends on several terms of the index
+		first, _, err := find()
+		return first, err
+	}
+	return postings.Remember(s.postings, "first item", key, find)
 }
 
 // Distinct leaves out terms that are there before.

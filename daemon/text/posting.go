@@ -30,6 +30,14 @@ func AppendPostings(b []byte, postings []Posting) []byte {
 	return b
 }
 
+// JoinPostings appends encoded postings to others.
+func JoinPostings(b, postings []byte) []byte {
+	if len(b) > 0 && len(postings) > 0 && postings[0] != 0 {
+		b = append(b, 0, 0)
+	}
+	return append(b, postings...)
+}
+
 // next decodes the posting at b[i], after the one with number last. weight is the place of its weight: len(b) if b is malformed.
 func next(b []byte, i int, last uint32) (number uint32, weight int) {
 	if step := uint32(b[i]); step-1 < 0x7f {
@@ -83,6 +91,9 @@ type Head struct {
 	// removed are postings that are still in the blocks or in Newest, see With.
 	removed []Posting
 }
+
+// Size returns the memory that h refers to, in bytes.
+func (h Head) Size() int { return cap(h.Newest) + 8*cap(h.removed) }
 
 // Append appends the encoding of h.
 //

@@ -100,6 +100,19 @@ func OpenRun(b, from []byte) (Run, error) {
 // Size returns the number of bytes of the encoded run.
 func (r *Run) Size() int { return len(r.entries) + len(r.offsets) + 4 }
 
+// EachTerm calls do with the term of each entry, also of those that are not left.
+func (r *Run) EachTerm(do func(term []byte)) error {
+	for b := r.entries; len(b) > 0; {
+		e, rest, err := cutEntry(b)
+		if err != nil {
+			return err
+		}
+		do(e.term)
+		b = rest
+	}
+	return nil
+}
+
 // runEntry is what a run does to the postings of one term.
 type runEntry struct{ term, added, removed []byte }
 

@@ -57,12 +57,13 @@ func (s Stats) Scores(n, match uint64) (scores [256]uint32) {
 	// ln((items + 1) / (n + 1/2)), in score units: Log2 has 16 binary places, and ln 2 is 6931 units.
 	rarity := uint64(Log2(2*(max(s.Items, n)+1))-Log2(2*n+1)) * 6931 >> 16
 	average := max(s.Length*16/max(s.Items, 1), 1)
-	for i := range scores {
+	for length := range Weight(32) {
 		// All terms are multiplied by 2 · 4096.
-		w := Weight(i)
-		frequency := frequencies[w>>5] * 4096
-		saturation := (6*4096 + 18*4096*16*w.Length()/average) / 10
-		scores[i] = uint32(rarity * frequency / (frequency + saturation) * match / Full)
+		saturation := (6*4096 + 18*4096*16*length.Length()/average) / 10
+		for class, frequency := range frequencies {
+			frequency *= 4096
+			scores[Weight(class)<<5|length] = uint32(rarity * frequency / (frequency + saturation) * match / Full)
+		}
 	}
 	return scores
 }

@@ -1,14 +1,16 @@
 package text
 
 import (
+	"encoding/binary"
 	"iter"
+	"math"
 	"math/bits"
 	"slices"
 	"sync"
 )
 
 // pageItems is how many neighbouring numbers share a page of Sums.
-const pageItems = 1024
+const pageItems = 4096
 
 // A sum has the score of an item below OneWord. Above, it counts the words of the query that the item contains.
 const (
@@ -16,46 +18,63 @@ const (
 	scoreMask = OneWord - 1
 )
 
-// Sums has a sum for each item of an index, 0 at first. It needs memory only around items whose sum is not 0.
+// Sums has a sum for each item of an index, 0 at first. It needs memory only around items whose sum is not 0, and time only for
+// those.
 type Sums struct {
 	pages []*page
-	items int // whose sum is not 0
+	next  uint32
+	// numbers are the items whose sum is not 0, in the order in which they got it.
+	numbers []uint32
+	made    int // pages
 }
 
 // page has the sums of items with neighbouring numbers.
 type page [pageItems]uint32
 
-// pages are those that no Sums uses. They have only zeros. A search needs up to four bytes for each item, and would otherwise spend
-// much of its time on allocating them.
-var pages = sync.Pool{New: func() any { return new(page) }}
+// idle are Sums that were released, with their pages, which have only zeros. A search needs up to eight bytes for each item, and
+// would otherwise spend much of its time on allocating them.
+var idle = sync.Pool{New: func() any { return new(Sums) }}
 
 // NewSums returns Sums for the items with numbers below next.
-func NewSums(next uint32) *Sums { return &Sums{pages: make([]*page, next/pageItems+1)} }
+func NewSums(next uint32) *Sums {
+	s := idle.Get().(*Sums)
+	if missing := int(next/pageItems) + 1 - len(s.pages); missing > 0 {
+		s.pages = append(s.pages, make([]*page, missing)...)
+	}
+	s.next = next
+	return s
+}
 
 // Release gives the memory of s to later Sums. s must not be used any longer.
 func (s *Sums) Release() {
-	for _, p := range s.pages {
-		if p != nil {
-			clear(p[:])
-			pages.Put(p)
+	if len(s.numbers) > s.made*pageItems/16 { // there is a sum in most lines of the processor's cache
+		for _, p := range s.pages {
+			if p != nil {
+				clear(p[:])
+			}
+		}
+	} else {
+		for _, number := range s.numbers {
+			*s.sum(number) = 0
 		}
 	}
-	s.pages = nil
+	s.numbers = s.numbers[:0]
+	idle.Put(s)
 }
 
 // Len returns the number of items whose sum is not 0.
-func (s *Sums) Len() int { return s.items }
+func (s *Sums) Len() int { return len(s.numbers) }
 
-// page returns the page of an item; nil: its number is too high.
-func (s *Sums) page(number uint32) *page {
-	i := number / pageItems
-	if int(i) >= len(s.pages) {
-		return nil
+// sum returns the sum of an item that has a page.
+func (s *Sums) sum(number uint32) *uint32 { return &s.pages[number/pageItems][number%pageItems] }
+
+// reach gives an item a page, and returns its sum.
+func (s *Sums) reach(number uint32) *uint32 {
+	if s.pages[number/pageItems] == nil {
+		s.pages[number/pageItems] = new(page)
+		s.made++
 	}
-	if s.pages[i] == nil {
-		s.pages[i] = pages.Get().(*page)
-	}
-	return s.pages[i]
+	return s.sum(number)
 }
 
 // Add adds to the sum of each item in postings what add has for its weight. add has no 0.
@@ -68,60 +87,118 @@ func (s *Sums) Raise(postings []byte, least *[256]uint32) error { return s.chang
 
 // change is Add if keep has all bits, and Raise if it has none.
 func (s *Sums) change(b []byte, by *[256]uint32, keep uint32) error {
-	for number := uint32(0); len(b) > 0; {
-		var weight int
-		number, weight = next(b, 0, number)
-		p := s.page(number)
-		if weight >= len(b) || p == nil {
+	var block postingBlock
+	pages := s.pages[:s.next/pageItems+1]
+	for last := uint32(0); len(b) > 0; {
+		n, read := block.decode(b, last)
+		if n == 0 {
 			return ErrPostings
 		}
-		read, last, added := p.change(b[weight:], number%pageItems, by, keep)
-		b, number, s.items = b[weight+read:], number-number%pageItems+last, s.items+added
+		b, last = b[read:], block.numbers[n-1]
+		if int(last/pageItems) >= len(pages) {
+			return ErrPostings
+		}
+		for done := 0; done < n; {
+			s.numbers = slices.Grow(s.numbers, blockItems)
+			s.reach(block.numbers[done])
+			done = s.changeBlock(&block, done, n, by, keep)
+		}
 	}
 	return nil
 }
 
-// change changes the sum at a place, whose weight is b[0], and those of the next postings, while they are in this page and
-// have two bytes. It returns the number of bytes read, the last place, and how many of the sums were 0.
+// changeBlock changes the sums of the items of a block from place i on, and returns n, or the place of an item without a page.
 //
-// A search spends most of its time here. So the loop calls nothing, and no branch depends on a sum.
+// A search spends most of its time here and in decoding. So the loop calls nothing, and no branch depends on a sum.
 //
 //go:noinline
-func (p *page) change(b []byte, at uint32, by *[256]uint32, keep uint32) (read int, last uint32, added int) {
-	for i := 0; ; i += 2 {
-		sum := p[at%pageItems]
-		p[at%pageItems] = max(sum, sum&keep+by[b[i]])
-		added += int((uint64(sum) - 1) >> 63)
-		if i+2 >= len(b) {
-			return i + 1, at, added
+func (s *Sums) changeBlock(block *postingBlock, i, n int, by *[256]uint32, keep uint32) int {
+	pages, added := s.pages, uint(0)
+	fresh := (*[blockItems]uint32)(s.numbers[len(s.numbers):cap(s.numbers)])
+	for ; i < n; i++ {
+		number := block.numbers[uint(i)%blockItems]
+		p := pages[number/pageItems]
+		if p == nil {
+			break
 		}
-		step := uint32(b[i+1])
-		if step-1 >= 0x7f || at+step >= pageItems {
-			return i + 1, at, added
-		}
-		at += step
+		sum := p[number%pageItems]
+		p[number%pageItems] = max(sum, sum&keep+by[block.weights[uint(i)%blockItems]])
+		fresh[added%blockItems] = number
+		added += uint((uint64(sum) - 1) >> 63)
 	}
+	s.numbers = s.numbers[:len(s.numbers)+int(added)]
+	return i
+}
+
+// blockItems is how many postings are decoded at a time.
+const blockItems = 256
+
+// postingBlock has decoded postings, whose numbers ascend.
+type postingBlock struct {
+	numbers [blockItems]uint32
+	weights [blockItems]Weight
+}
+
+// decode reads the first postings of b, which is not empty and follows the posting of item last. It returns how many there
+// are and their bytes; 0: b is malformed.
+func (d *postingBlock) decode(b []byte, last uint32) (n, read int) {
+	first, i := next(b, 0, last)
+	if i >= len(b) {
+		return 0, 0
+	}
+	d.numbers[0], d.weights[0] = first, Weight(b[i])
+	number, i := uint64(first), i+1
+	for n = 1; n < blockItems; {
+		// Differences of one and of two bytes come in any order, so a branch would often be mispredicted.
+		for ; n < blockItems && i+4 <= len(b); n++ {
+			x := binary.LittleEndian.Uint32(b[i : i+4])
+			long := x >> 7 & 1
+			step := x&0x7f | x>>1&0x3f80&-long
+			if step == 0 || x&0x8080 == 0x8080 {
+				break
+			}
+			number += uint64(step)
+			d.numbers[uint(n)%blockItems], d.weights[uint(n)%blockItems] = uint32(number), Weight(x>>8>>(8*long))
+			i += 2 + int(long)
+		}
+		if number > math.MaxUint32 {
+			return 0, 0
+		}
+		if n == blockItems || i == len(b) || b[i] == 0 { // after two bytes 0, the numbers begin again
+			break
+		}
+		following, weight := next(b, i, uint32(number))
+		if weight >= len(b) {
+			return 0, 0
+		}
+		d.numbers[n], d.weights[n] = following, Weight(b[weight])
+		number, i, n = uint64(following), weight+1, n+1
+	}
+	return n, i
 }
 
 // AddSums adds the sums of o, which is for the same items.
 func (s *Sums) AddSums(o *Sums) {
-	for number, sum := range o.All() {
-		to := &s.page(number)[number%pageItems]
+	for _, number := range o.numbers {
+		to := s.reach(number)
 		if *to == 0 {
-			s.items++
+			s.numbers = append(s.numbers, number)
 		}
-		*to += sum
+		*to += *o.sum(number)
 	}
 }
 
 // Keep sets the sums of the items to 0 that selects does not select.
 func (s *Sums) Keep(selects func(number uint32) bool) {
-	for number := range s.All() {
-		if !selects(number) {
-			s.pages[number/pageItems][number%pageItems] = 0
-			s.items--
+	kept := s.numbers[:0]
+	for _, number := range s.numbers {
+		if selects(number) {
+			kept = append(kept, number)
+		} else {
+			*s.sum(number) = 0
 		}
 	}
+	s.numbers = kept
 }
 
 // Get returns the sum of an item.
@@ -132,17 +209,12 @@ func (s *Sums) Get(number uint32) uint32 {
 	return 0
 }
 
-// All returns the numbers of the items whose sum is not 0, ascending, with their sums.
+// All returns the numbers of the items whose sum is not 0, in no order, with their sums.
 func (s *Sums) All() iter.Seq2[uint32, uint32] {
 	return func(yield func(number, sum uint32) bool) {
-		for i, p := range s.pages {
-			if p == nil {
-				continue
-			}
-			for at, sum := range p {
-				if sum != 0 && !yield(uint32(i*pageItems+at), sum) {
-					return
-				}
+		for _, number := range s.numbers {
+			if !yield(number, *s.sum(number)) {
+				return
 			}
 		}
 	}
@@ -152,74 +224,71 @@ func (s *Sums) All() iter.Seq2[uint32, uint32] {
 // then they are ordered by falling score, then by rising number. all counts the items with so many words.
 func (s *Sums) Best(words, limit int) (numbers []uint32, all int) {
 	full := max(uint32(words)*OneWord, 1)
-	var heap []uint64  // of each item the order and, inverted, the number: if it is full, the last item is at the root
-	least := uint32(0) // order of the root, if the heap is full
-	for i, p := range s.pages {
-		if p == nil {
-			continue
-		}
-		for at := p.find(0, least, full); at < pageItems; at = p.find(at+1, least, full) {
-			order := p[at] & scoreMask
-			if p[at] >= full {
-				all++
-				order |= OneWord
-			}
-			if order <= least { // numbers rise, so the root precedes it
-				continue
-			}
-			item := uint64(order)<<32 | uint64(^uint32(i*pageItems+at))
-			if len(heap) == limit {
-				replaceRoot(heap, item)
-			} else if heap = append(heap, item); len(heap) == limit {
-				slices.Sort(heap)
-			}
-			if len(heap) == limit {
-				least = uint32(heap[0] >> 32)
-			}
+	// Items that may be among the best are collected, and cut down to the best whenever there are twice as many as needed.
+	best := make([]uint64, 0, 2*min(limit, len(s.numbers)))
+	for rest, least := s.numbers, uint64(0); len(rest) > 0; {
+		read, found, complete := s.collect(rest, best[len(best):cap(best)], least, full)
+		rest, best, all = rest[read:], best[:len(best)+found], all+complete
+		if len(best) > limit {
+			least = selectHighest(best, limit)
+			best = best[:limit]
 		}
 	}
-	slices.Sort(heap)
-	for _, item := range slices.Backward(heap) {
-		numbers = append(numbers, ^uint32(item))
+	slices.Sort(best)
+	numbers = make([]uint32, len(best))
+	for i, key := range best {
+		numbers[len(best)-1-i] = ^uint32(key)
 	}
 	return numbers, all
 }
 
-// find returns the first place from at on with a score above least or a sum of at least full; pageItems: there is none.
+// collect fills keys with those of the first numbers that are above least. A key has whether the sum is at least full, the score,
+// and the inverted number. It returns how many numbers it has read, how many keys there are, and how many sums were at least full.
 // Inside Best, its variables would not stay in registers.
 //
 //go:noinline
-func (p *page) find(at int, least, full uint32) int {
-	for at < pageItems {
-		group := (*[8]uint32)(p[at&^7:])
-		end := at&^7 + len(group)
-		// No sum is above the union of their bits, and most groups have only low sums.
-		if union := group[0] | group[1] | group[2] | group[3] | group[4] | group[5] | group[6] | group[7]; union&scoreMask > least || union >= full {
-			for i, sum := range p[at:end] {
-				if sum&scoreMask > least || sum >= full {
-					return at + i
-				}
+func (s *Sums) collect(numbers []uint32, keys []uint64, least uint64, full uint32) (read, found, complete int) {
+	pages := s.pages
+	for i, number := range numbers {
+		sum := pages[number/pageItems][number%pageItems]
+		has := (uint64(full) - 1 - uint64(sum)) >> 63
+		complete += int(has)
+		if key := (has*OneWord|uint64(sum&scoreMask))<<32 | uint64(^number); key > least {
+			keys[found] = key
+			if found++; found == len(keys) {
+				return i + 1, found, complete
 			}
 		}
-		at = end
 	}
-	return pageItems
+	return len(numbers), found, complete
 }
 
-// replaceRoot replaces the lowest item of a heap.
-func replaceRoot(heap []uint64, item uint64) {
-	i := 0
-	for child := 1; child < len(heap); child = 2*i + 1 {
-		if child+1 < len(heap) {
-			_, lower := bits.Sub64(heap[child+1], heap[child], 0) // a branch would be mispredicted half of the time
-			child += int(lower)
+// selectHighest moves the n highest of distinct keys to the front, and returns the lowest of those.
+func selectHighest(keys []uint64, n int) uint64 {
+	for rounds := 2 * bits.Len(uint(len(keys))); len(keys) > 8 && rounds > 0; rounds-- {
+		last := len(keys) - 1
+		pivot := keys[last/2]
+		keys[last/2] = keys[last]
+		above := 0
+		for i, key := range keys[:last] {
+			keys[i], keys[above] = keys[above], key
+			_, higher := bits.Sub64(pivot, key, 0) // a branch would be mispredicted half of the time
+			above += int(higher)
 		}
-		if item <= heap[child] {
-			break
+		keys[last] = keys[above]
+		keys[above] = pivot
+		switch {
+		case above == n-1:
+			return pivot
+		case above >= n:
+			keys = keys[:above]
+		default:
+			keys, n = keys[above+1:], n-above-1
 		}
-		heap[i], i = heap[child], child
 	}
-	heap[i] = item
+	slices.Sort(keys)
+	slices.Reverse(keys)
+	return keys[n-1]
 }
 
 // Set is a set of items.

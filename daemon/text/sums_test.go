@@ -3,6 +3,7 @@ package text
 import (
 	"cmp"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -56,6 +57,32 @@ func TestSums_EqualAMap(t *testing.T) {
 			t.Fatalf("best %v, %d with all words; want the first of %v, %d", got, all, order, wantAll)
 		}
 	})
+}
+
+// Long lists fill several blocks, and the best items are selected several times.
+func TestSums_BestOfManyIsTheFrontOfASort(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(1, 2))
+	adds := Stats{Items: 1 << 20, Length: 640 << 20}.Adds(10, Full, OneWord)
+	for _, longest := range []uint32{1, 3, 200, 20_000} {
+		var postings []Posting
+		for number := uint32(1); len(postings) < 3000 && number < 1<<22; number += 1 + r.Uint32N(longest) {
+			postings = append(postings, Posting{number, Weight(r.IntN(256))})
+		}
+		sums := NewSums(1 << 22)
+		if err := sums.Add(AppendPostings(nil, postings), adds); err != nil {
+			t.Fatal(err)
+		}
+		slices.SortStableFunc(postings, func(a, b Posting) int { return cmp.Compare(adds[b.Weight], adds[a.Weight]) })
+		for _, limit := range []int{1, 7, 200, len(postings) / 2, len(postings), 5000} {
+			got, all := sums.Best(1, limit)
+			same := func(number uint32, p Posting) bool { return number == p.Number }
+			if all != len(postings) || !slices.EqualFunc(got, postings[:min(limit, len(postings))], same) {
+				t.Errorf("steps up to %d: the best %d of %d are %v", longest, limit, all, got)
+			}
+		}
+		sums.Release()
+	}
 }
 
 func FuzzSums_Add(f *testing.F) {

@@ -1,19 +1,14 @@
 package text
 
-import "unicode/utf8"
+import (
+	"slices"
+	"testing"
+	"unicode/utf8"
 
-// Typos returns how many typing errors a term may differ from a word of n letters.
-func Typos(n int) int {
-	switch {
-	case n < 4:
-		return 0
-	case n < 8:
-		return 1
-	}
-	return 2
-}
+	"pgregory.net/rapid"
+)
 
-// Similar finds terms that differ from one word by few typing errors: a letter too much, too few or wrong, or two
+// Similar is the plain way of a Speller. It finds terms that differ from one word by few typing errors: a letter too much, too few or wrong, or two
 // neighbours exchanged. The first letter is always right. It is owned by one goroutine.
 type Similar struct {
 	word []rune
@@ -66,4 +61,24 @@ func (s *Similar) Distance(term []byte) (errors int, ok bool) {
 	}
 	errors = int(last[len(s.word)])
 	return errors, errors <= s.most
+}
+
+func TestSpeller_AgreesWithSimilar(t *testing.T) {
+	t.Parallel()
+	words := rapid.StringOfN(rapid.RuneFrom([]rune("abé")), 1, 9, -1)
+	rapid.Check(t, func(t *rapid.T) {
+		word, most := words.Draw(t, "word"), rapid.IntRange(1, 2).Draw(t, "most")
+		terms := rapid.SliceOfN(words, 20, 200).Draw(t, "terms")
+		slices.Sort(terms)
+		speller, plain := NewSpeller(word, most), NewSimilar(word, most)
+		var letters []rune
+		for _, term := range terms {
+			var shared int
+			letters, shared = Letters(letters, []byte(term))
+			got, ok, _ := speller.Next(letters, shared)
+			if want, similar := plain.Distance([]byte(term)); ok != similar || ok && got != want {
+				t.Fatalf("%q differs by %d errors (%t), want %d (%t)", term, got, ok, want, similar)
+			}
+		}
+	})
 }

@@ -1,0 +1,121 @@
+package postings
+
+import (
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// The kinds of the entries that this package makes.
+const (
+	kindRuns     = "runs"
+	kindHead     = "head"
+	kindPostings = "postings"
+	kindListing  = "listing"
+)
+
+// Cached gives the answers of a Reader, and shares what it has read with the other readers of the store. Callers must not change
+// what it returns. It is owned by one goroutine.
+type Cached struct {
+	view       *state.View
+	collection entity.CollectionID
+	cache      *cache
+	plain      *Reader // nil: the cache has had everything so far
+}
+
+// NewCached returns a Cached for the postings of a collection in view. Errors: that of the view.
+func NewCached(view *state.View, c entity.CollectionID) (*Cached, error) {
+	derived, err := view.DerivedFor(cacheKey{}, newCache)
+	if err != nil {
+		return nil, err
+	}
+	return &Cached{view: view, collection: c, cache: derived.(*cache)}, nil
+}
+
+// Remember returns what compute returns, or has returned for the same kind and prefix. The result must depend on nothing else
+// but the terms that begin with prefix and their postings, and must not change. size is the memory that it refers to, in bytes.
+// Errors: those of compute and of the view.
+func Remember[T any](r *Cached, kind string, prefix []byte, compute func() (value T, size int, err error)) (T, error) {
+	if value, ok := r.get(kind, prefix).(T); ok {
+		return value, r.view.Err() // a search ends at its deadline even if it does not read the store
+	}
+	value, size, err := compute()
+	if err == nil {
+		r.put(kind, prefix, value, size)
+	}
+	return value, err
+}
+
+func (r *Cached) get(kind string, prefix []byte) any {
+	return r.cache.get(r.view.Revision(), r.collection, kind, prefix)
+}
+
+func (r *Cached) put(kind string, prefix []byte, value any, size int) {
+	r.cache.put(r.view.Revision(), r.collection, kind, prefix, value, size)
+}
+
+// largest returns the size of the largest value that is kept, in bytes.
+func (r *Cached) largest() int { return int(min(r.cache.budget/entryShare, 1<<30)) - 2*entryBytes }
+
+// reader returns a Reader for the same view.
+func (r *Cached) reader() (*Reader, error) {
+	if r.plain != nil {
+		return r.plain, nil
+	}
+	runs, err := Remember(r, kindRuns, nil, func() (_ text.Runs, size int, _ error) {
+		plain, err := NewReader(r.view, r.collection)
+		for i := range plain.runs {
+			size += plain.runs[i].Size()
+		}
+		return plain.runs, size, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.plain = &Reader{view: r.view, collection: r.collection, runs: runs}
+	return r.plain, nil
+}
+
+// Head is Reader.Head.
+func (r *Cached) Head(term []byte) (text.Head, error) {
+	return Remember(r, kindHead, term, func() (h text.Head, size int, err error) {
+		plain, err := r.reader()
+		if err == nil {
+			h, err = plain.Head(term)
+		}
+		return h, h.Size(), err
+	})
+}
+
+// Each is Reader.Each. If h has blocks, it is the head that the term has in this view.
+func (r *Cached) Each(term []byte, h text.Head, do func([]byte) error) error {
+	stored := Reader{view: r.view, collection: r.collection} // the head has what runs change
+	const postingBytes = 3                                   // few take more
+	if h.Upto == 0 || int64(h.Items)*postingBytes > int64(r.largest()) {
+		if err := r.view.Err(); err != nil {
+			return err
+		}
+		return stored.Each(term, h, do)
+	}
+	all, err := Remember(r, kindPostings, term, func() ([]byte, int, error) {
+		all := make([]byte, 0, h.Items*postingBytes)
+		err := stored.Each(term, h, func(b []byte) error {
+			all = text.JoinPostings(all, b)
+			return nil
+		})
+		return all, cap(all), err
+	})
+	if err != nil {
+		return err
+	}
+	return do(all)
+}
+
+// Terms is Reader.Terms. It reads the store: callers Remember what they make of it.
+func (r *Cached) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
+	plain, err := r.reader()
+	if err != nil {
+		return err
+	}
+	return plain.Terms(prefix, do)
+}
