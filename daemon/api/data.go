@@ -106,6 +106,8 @@ type Schema struct {
 	Search     *SearchSettings       `json:"search,omitempty"`
 	// PersonalFeeds says whether the last items that each user interacted with are stored; default: true.
 	PersonalFeeds *bool `json:"personal_feeds,omitempty"`
+	// NewItemScore is the score that an item has when it is created. It fades with the half-life. 0 to 1e6, kept to 0.001; default: 0.
+	NewItemScore float64 `json:"new_item_score,omitempty"`
 	// Sharded makes a collection of which only some members store each item. It is decided when the collection is made.
 	Sharded bool `json:"sharded,omitempty"`
 }
@@ -132,6 +134,8 @@ type CollectionAnswer struct {
 
 	PersonalFeeds bool `json:"personal_feeds"`
 	Sharded       bool `json:"sharded"` // only some members store each item
+	// NewItemScore is the score that an item has when it is created; left out: 0.
+	NewItemScore float64 `json:"new_item_score,omitempty"`
 	Reflects
 }
 
@@ -207,6 +211,8 @@ type ItemAnswer struct {
 	Attrs   json.RawMessage         `json:"attrs"`
 	Score   float64                 `json:"score"`
 	Signals map[string]SignalTotals `json:"signals"`
+	// NewItemScore is the part of Score that is left of the collection's new_item_score; left out: none.
+	NewItemScore float64 `json:"new_item_score,omitempty"`
 	// Dimension is that of its embedding; null: it has none.
 	Dimension *int `json:"dimension"`
 	Reflects
@@ -223,7 +229,7 @@ type Reflects struct {
 // FeedAnswer is the body of GET /feed.
 type FeedAnswer struct {
 	Results []FeedItem `json:"results"`
-	Order   string     `json:"order"` // score, personal, like, new or sorted
+	Order   string     `json:"order"` // score, personal, like, new, trending or sorted
 	// DiversityExhausted says that results are few because too many items were passed over.
 	DiversityExhausted bool `json:"diversity_exhausted"`
 	Reflects
@@ -246,7 +252,7 @@ type FeedItem struct {
 	ID    string          `json:"id"`
 	Score float64         `json:"score"`
 	Attrs json.RawMessage `json:"attrs"`
-	// Explanation is only there with explain=true, and not in a feed whose order is score.
+	// Explanation is only there with explain=true, and not in a feed whose order is score, new or sorted.
 	Explanation *FeedExplanation `json:"explanation,omitempty"`
 }
 
@@ -259,6 +265,8 @@ type FeedExplanation struct {
 	Popularity float64  `json:"popularity"`
 	// Rank is only there in a feed of items like others, whose lists are merged by 1 / (10 + rank).
 	Rank *FeedRanks `json:"rank,omitempty"`
+	// Trend is only there with order=trending. Then the score follows from it alone.
+	Trend *TrendExplanation `json:"trend,omitempty"`
 }
 
 // FeedRanks are the ranks of an item in the lists from which a feed is merged, from 1; left out: it is not in the list.

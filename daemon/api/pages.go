@@ -13,3 +13,13 @@ const (
 	OrderNew    = "new"    // the items that were created last come first
 	OrderSorted = "sorted" // only in responses: by the attributes of the parameter sort
 )
+
+// OrderTrending puts the items first whose recent signals exceed what their earlier ones explain.
+const OrderTrending = "trending"
+
+// TrendExplanation says how a score of order=trending came about: it is (Recent - Expected) / sqrt(Expected + 1), and at least 0.
+// Both are taken at the time of the collection's latest signal.
+type TrendExplanation struct {
+	Recent   float64 `json:"recent"`   // the score by signals with an eighth of the half-life
+	Expected float64 `json:"expected"` // a quarter of the score by signals, which is twice what steady signals give
+}

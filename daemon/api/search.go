@@ -26,7 +26,7 @@ type SearchRequest struct {
 	MinIndex    uint64    `json:"min_index,omitempty"`
 
 	Sort    string   `json:"sort,omitempty"`    // price:asc,year:desc
-	Order   string   `json:"order,omitempty"`   // new
+	Order   string   `json:"order,omitempty"`   // new or trending
 	Offset  uint64   `json:"offset,omitempty"`  // number of results that precede the page: at most 10,000
 	Next    string   `json:"next,omitempty"`    // from the response with the previous page
 	Fields  []string `json:"fields,omitzero"`   // attributes to return; default: all
@@ -76,6 +76,8 @@ type SearchExplanation struct {
 	// Rank is only there in a search for a text and a vector. Then the score is the sum of 1 / (10 + rank), and the parts above
 	// add up to the score of the text.
 	Rank *SearchRanks `json:"rank,omitempty"`
+	// Trend is only there with order=trending. Then the score follows from it, and the parts above add up to the score of the text.
+	Trend *TrendExplanation `json:"trend,omitempty"`
 }
 
 // SearchRanks are the ranks of an item, from 1, by text and by vector; left out: it is not among the best 200.

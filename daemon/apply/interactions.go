@@ -58,7 +58,8 @@ type userItems struct {
 	now []byte // the record to be written; nil: none
 }
 
-// timed reports whether the interactions of the current entry are stored with times, meanings and aliases.
+// timed reports whether the interactions of the current entry are stored with times, meanings and aliases, and its signals
+// count as recent ones.
 func (w *writer) timed(c *entity.Collection) bool {
 	if c.Sharded {
 		return c.TimedFrom != 0 && w.id.Index >= c.TimedFrom

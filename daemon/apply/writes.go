@@ -221,9 +221,7 @@ func (w *writer) signal(s command.Signal) (done, error) {
 			c.InteractionsFrom, c.Salt = w.id.Index, w.salt()
 			w.changed(c)
 		}
-		if s.User != "" && !c.NoInteractions {
-			w.beginTimes(c)
-		}
+		w.beginTimes(c)
 		return done{}, nil
 	}
 	r, err := w.observe(c, typ, s)
@@ -253,6 +251,9 @@ func (w *writer) observe(c *entity.Collection, typ int, s command.Signal) (*cach
 		return nil, err
 	}
 	r.row.Observe(typ, s.Milli, c.Mass(typ, s.Milli, at))
+	if w.timed(c) {
+		c.ObserveRecent(&r.row.Recent, typ, s.Milli, at)
+	}
 	return r, nil
 }
 
@@ -303,7 +304,9 @@ func (w *writer) setTotals(c *entity.Collection, item string, totals []entity.To
 		return done{}, err
 	}
 	same := slices.Equal(r.row.Totals, totals)
-	r.row.Totals = totals
+	if r.row.Totals = totals; !same {
+		r.row.Recent = entity.Recent{} // totals do not say which of their signals are recent
+	}
 	return done{void: same}, nil
 }
 
@@ -322,6 +325,10 @@ func (w *writer) item(i command.Item) (done, error) {
 	if err := c.CheckAttributes(i.Attrs); err != nil {
 		return refuse(command.CodeAttributeMismatch, "collection %q: %v", c.Name, err), nil
 	}
+	if c.NewItemMilli != 0 && !c.InUse { // a start depends on the half-life, like a signal
+		c.InUse = true
+		w.changed(c)
+	}
 	if c.Sharded {
 		return done{}, nil
 	}
@@ -337,6 +344,7 @@ func (w *writer) replace(c *entity.Collection, i command.Item) (done, error) {
 	created, first := !r.row.Exists, w.id.Index
 	if created {
 		w.number(c, r)
+		r.row.Start = c.StartMass(w.observedAt(command.Signal{}))
 	} else if first, err = w.created(r); err != nil {
 		return done{}, err
 	}
@@ -438,6 +446,7 @@ func (w *writer) clear(c *entity.Collection, d command.Delete) (done, error) {
 		}
 	}
 	r.row.Exists, r.row.Number, r.row.Totals = false, 0, r.row.Totals[:0]
+	r.row.Start, r.row.Recent = entity.Mass{}, entity.Recent{}
 	r.cleared, r.item, r.embedding = true, nil, nil
 	return done{void: !had}, nil
 }

@@ -147,6 +147,7 @@ func floats(b []byte) []float32 {
 // schema returns s as PUT /collections/{name} takes it.
 func schema(s entity.Schema) *api.Schema {
 	out := &api.Schema{HalfLife: s.HalfLife.String(), Signals: map[string]api.SignalType{}, Dimension: s.Dimension}
+	out.NewItemScore = float64(s.NewItemMilli) / entity.MilliPerWeight
 	if s.NoInteractions {
 		out.PersonalFeeds = new(false)
 	}

@@ -363,7 +363,7 @@ func readItem(view *state.View, collection, id string, now int64, pending query.
 
 func itemAnswer(it query.Details) api.ItemAnswer {
 	out := api.ItemAnswer{
-		ID: it.ID, Collection: it.Collection, Version: it.Version, Attrs: it.Attrs, Score: it.Score,
+		ID: it.ID, Collection: it.Collection, Version: it.Version, Attrs: it.Attrs, Score: it.Score, NewItemScore: it.Start,
 		Signals: make(map[string]api.SignalTotals, len(it.Signals)),
 	}
 	if it.Dimension != 0 {
@@ -437,6 +437,7 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 	out := api.CollectionAnswer{
 		Name: c.Name, Version: c.Version, HalfLife: c.HalfLife.String(), HalfLifeMS: c.HalfLife.Milliseconds(), InUse: c.InUse, Sharded: c.Sharded,
 		PersonalFeeds: !c.NoInteractions,
+		NewItemScore:  float64(c.NewItemMilli) / entity.MilliPerWeight,
 		Signals:       make(map[string]api.SignalType, len(c.Types)),
 		Attributes:    make(map[string]string, len(c.Attributes)),
 		Search:        searchSettings(c.Searched(), c.Synonyms),

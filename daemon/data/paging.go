@@ -171,7 +171,7 @@ func feedPage(req FeedRequest, d division, feed func(req FeedRequest, skip int) 
 func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
 	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, SearchRequest: query.SearchRequest{
 		Collection: req.Collection, Filter: req.Filter, User: req.User, Unseen: req.User != "" && !req.Seen, Limit: req.Limit,
-		Sort: req.Sort, Without: req.Without, Complete: req.Complete,
+		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain,
 	}})
 	out := api.FeedAnswer{
 		Results: make([]api.FeedItem, len(found.Results)), Order: api.OrderSorted, Next: found.Next,
@@ -179,9 +179,14 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 	}
 	if req.Sort[0] == query.Newest {
 		out.Order = api.OrderNew
+	} else if req.Sort.Trending() {
+		out.Order = api.OrderTrending
 	}
 	for i, r := range found.Results {
 		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs}
+		if e := r.Explanation; e != nil {
+			out.Results[i].Explanation = &api.FeedExplanation{Because: []string{}, Trend: e.Trend}
+		}
 	}
 	return out, ref, err
 }
@@ -200,9 +205,15 @@ func (s *Shards) checkPages(ctx context.Context, needed bool) error {
 // some of them are not in the list.
 func sortedList(x *scatter, q ShardQuery, r query.SearchRequest) query.SearchResult {
 	compare := r.Sort.Comparer()
+	if r.Sort.Trending() {
+		r.Sort = trendingShards(x, q)
+	}
 	out := searchList(x, q, r, func(a, b hit) int {
 		if a.Full != b.Full {
 			return byText(a, b)
+		}
+		if r.Sort.Trending() {
+			return byRating(a, b)
 		}
 		return compare(a.Ranked, b.Ranked)
 	})

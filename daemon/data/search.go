@@ -41,6 +41,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 		if err := d.checkFilter(view, req.Collection, req.Filter, req.Facets...); err != nil {
 			return err
 		}
+		if err := d.checkTrending(view, req.Sort); err != nil {
+			return err
+		}
 		pending, err := waiting.Beyond(view)
 		if err != nil {
 			return err
@@ -122,6 +125,7 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 			}
 			out.Results[i].Explanation = x
 		}
+		explainTrend(&out.Results[i], h.Trend)
 	}
 	if out.Exhausted = found.Exhausted; found.Matches >= 0 {
 		out.Matches = &found.Matches

@@ -110,6 +110,8 @@ type ShardQuery struct {
 
 	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
 
+	Latest bool `json:"latest,omitempty"` // asks for the time of the latest signal
+
 	Range *change.Range `json:"range,omitempty"` // of keys, for the snapshot of a change feed
 }
 
@@ -137,13 +139,14 @@ type ShardPart struct {
 	Found      *query.SearchResult `json:"found,omitempty"`
 	Overlap    *query.Overlap      `json:"overlap,omitempty"`
 	Page       *change.Page        `json:"page,omitempty"`
+	Latest     *int64              `json:"latest,omitempty"` // Unix ms
 }
 
 // answers reports whether p has what q asks for: an older binary may not know that.
 func (p *ShardPart) answers(q ShardQuery) bool {
 	return (q.Feed == nil || p.Feed != nil) && (q.Words == nil && q.Terms == nil || p.Statistics != nil) &&
 		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil) &&
-		(q.Range == nil || p.Page != nil)
+		(q.Range == nil || p.Page != nil) && (!q.Latest || p.Latest != nil)
 }
 
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
@@ -359,6 +362,9 @@ func foundBytes(h query.Hit) int {
 	if h.Explanation != nil {
 		n += hitBytes * len(h.Explanation.Words)
 	}
+	if h.Trend != nil {
+		n += hitBytes
+	}
 	return n
 }
 
@@ -378,6 +384,9 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Overlap != nil:
 		out.Overlap = new(query.Overlap)
 		*out.Overlap, err = query.OverlapOf(view, c, *q.Overlap)
+	case q.Latest:
+		out.Latest = new(int64)
+		*out.Latest, err = query.LatestOf(view, c)
 	case q.Words != nil:
 		out.Statistics = new(query.Statistics)
 		*out.Statistics, err = query.StatisticsOf(view, c, *q.Words)

@@ -37,7 +37,7 @@ type Collection struct {
 	// Version is the index of the entry that last changed the schema.
 	Version uint64
 	Schema
-	// InUse reports that the collection has or had signals: its half-life and weights can then no longer change.
+	// InUse reports that the collection has or had signals, or items with a start: its half-life and weights can then no longer change.
 	InUse bool
 	// Sharded reports that the items are in shards, and not in the replicated state. It never changes.
 	Sharded bool
@@ -47,8 +47,9 @@ type Collection struct {
 	Salt             Salt
 	// Analysis is the version of the analysis by which texts are indexed. It follows the capabilities of the log.
 	Analysis text.Version
-	// TimedFrom is the index of the first entry whose interactions the shards keep with times, meanings and aliases; 0: there
-	// was none yet. Copies do not know the features of the log, and must all begin at the same entry.
+	// TimedFrom is the index of the first entry whose interactions the shards keep with times, meanings and aliases, and whose
+	// signals they add to Row.Recent; 0: there was none yet. Copies do not know the features of the log, and must all begin at
+	// the same entry.
 	TimedFrom uint64
 }
 
@@ -71,6 +72,8 @@ type Schema struct {
 	Synonyms Synonyms
 	// NoInteractions reports that the collection stores no interactions of users, so it has no personal feeds.
 	NoInteractions bool
+	// NewItemMilli is the score that an item has when it is created, in thousandths: 0 to MaxMilli. It decays like a signal.
+	NewItemMilli uint64
 }
 
 // SignalType is one kind of signal.
@@ -138,6 +141,9 @@ func (c *Collection) mayBecome(next Collection, want Schema) error {
 	}
 	if len(next.Types) > MaxTypes {
 		return &InUseError{fmt.Sprintf("%d signal types with those that exist, limit %d", len(next.Types), MaxTypes)}
+	}
+	if c.Sharded && c.ID != 0 && next.NewItemMilli != c.NewItemMilli { // copies apply items with later schemas
+		return &InUseError{fmt.Sprintf("the score of new items is fixed at %d/1000, not %d/1000: the collection is sharded", c.NewItemMilli, next.NewItemMilli)}
 	}
 	if !c.InUse {
 		return nil
@@ -421,6 +427,9 @@ func (s *Schema) Validate() error {
 		if t.Milli > MaxMilli {
 			return fmt.Errorf("signal type %q weighs %d/1000, limit %d/1000", t.Name, t.Milli, uint64(MaxMilli))
 		}
+	}
+	if err := s.validateStart(); err != nil {
+		return err
 	}
 	if err := s.validateMeanings(); err != nil {
 		return err

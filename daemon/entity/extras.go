@@ -24,6 +24,7 @@ type extra struct {
 var extras = []extra{
 	{1, encodeSynonyms, decodeSynonyms},
 	meaningsExtra,
+	startExtra,
 }
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.

@@ -495,6 +495,8 @@ func fixtures() map[string][]fixture {
 			{"interactions with times", Interaction{Item: 300, At: 1_760_000_000_000, Meaning: Dislike}.append([]byte{interactionsTimed})},
 			{"key alias", AliasKey(1, FirstAlias+1)},
 			{"key aliases", AliasCountKey(1)},
+			{"collection with a score for new items", Collection{ID: 2, Version: 7, Schema: Schema{HalfLife: MinHalfLife, NewItemMilli: 2500}}.Encode()},
+			{"row with a start and recent signals", (&Row{Exists: true, Start: MakeMass(5, 9), Recent: Recent{MakeMass(7, 72), 1_760_000_000_000}}).Append(nil)},
 		},
 		"records-events-v1.txt": {
 			{"event row", eventRow.Append(nil)},

@@ -19,6 +19,10 @@ type Row struct {
 	Alias uint32
 	// Totals has one entry for each signal type seen, by Type, ascending.
 	Totals []Total
+	// Start is the mass that the item got when it was created, see Schema.NewItemMilli.
+	Start Mass
+	// Recent has the signals since the log uses the capability finding.
+	Recent Recent
 }
 
 // Total is the sum of an item's signals of one type.
@@ -62,9 +66,12 @@ func (r *Row) Total(typ int) Total {
 	return Total{Type: typ}
 }
 
-// Mass returns the sum over all types, added in their order. Mass and rank are derived from the totals and not
-// stored in the row, so they cannot contradict them.
-func (r *Row) Mass() Mass {
+// Mass returns the sum of the signals and the start. Mass and rank are derived from these and not stored in the row, so they
+// cannot contradict them.
+func (r *Row) Mass() Mass { return r.Signals().Add(r.Start) }
+
+// Signals returns the sum over all types, added in their order.
+func (r *Row) Signals() Mass {
 	var sum Mass
 	for i := range r.Totals {
 		sum = sum.Add(r.Totals[i].Mass)
@@ -95,16 +102,20 @@ func (r *Row) Rank() Mass {
 // The record of a row. svarint is the zigzag form of encoding/binary; varints are in their shortest
 // form.
 //
-//	| 1 u8 | flags u8 | number uvarint, if flag 2 | alias u32, if flag 4 | total … |
-//	total | type uvarint | count uvarint | sum uvarint, milli | exponent svarint | mantissa u64 |
+//	| 1 u8 | flags u8 | number uvarint, if flag 2 | alias u32, if flag 4 | start mass, if flag 8 | recent, if flag 16 | total … |
+//	recent | mass | latest svarint, Unix ms |
+//	total  | type uvarint | count uvarint | sum uvarint, milli | mass |
+//	mass   | exponent svarint | mantissa u64 |
 //
-// Flags: 1 exists, 2 has a number, 4 has an alias, which needs the capability finding.
+// Flags: 1 exists, 2 has a number, 4 has an alias, 8 has a start, 16 has recent signals. The last three need the capability finding.
 const (
 	rowVersion = 1
 
 	rowExists   = 1
 	rowNumbered = 2
 	rowAliased  = 4
+	rowStarted  = 8
+	rowRecent   = 16
 )
 
 // Append appends the record of r to b.
@@ -116,6 +127,12 @@ func (r *Row) Append(b []byte) []byte {
 	if r.Alias != 0 {
 		flags |= rowAliased
 	}
+	if r.Start != (Mass{}) {
+		flags |= rowStarted
+	}
+	if r.Recent != (Recent{}) {
+		flags |= rowRecent
+	}
 	if r.Number != 0 {
 		b = binary.AppendUvarint(append(b, rowVersion, flags|rowNumbered), uint64(r.Number))
 	} else {
@@ -124,15 +141,33 @@ func (r *Row) Append(b []byte) []byte {
 	if r.Alias != 0 {
 		b = binary.LittleEndian.AppendUint32(b, r.Alias)
 	}
+	if flags&rowStarted != 0 {
+		b = r.Start.append(b)
+	}
+	if flags&rowRecent != 0 {
+		b = binary.AppendVarint(r.Recent.Mass.append(b), r.Recent.Latest)
+	}
 	for i := range r.Totals {
 		t := &r.Totals[i]
 		b = binary.AppendUvarint(b, uint64(t.Type))
 		b = binary.AppendUvarint(b, t.Count)
 		b = binary.AppendUvarint(b, t.Sum)
-		b = binary.AppendVarint(b, t.Mass.Exp)
-		b = binary.LittleEndian.AppendUint64(b, t.Mass.Mant)
+		b = t.Mass.append(b)
 	}
 	return b
+}
+
+func (m Mass) append(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(binary.AppendVarint(b, m.Exp), m.Mant)
+}
+
+// readMass reads a mass that is not zero. Errors are left in d.
+func readMass(d *fields.Reader, what string) Mass {
+	m := Mass{Exp: d.Varint(), Mant: d.U64()}
+	if m.Mant>>63 == 0 {
+		d.Failf("%s has mantissa %#x, exponent %d", what, m.Mant, m.Exp)
+	}
+	return m
 }
 
 // Decode decodes what Append wrote into r, reusing its slice. r does not alias b. After a *FormatError the content
@@ -141,7 +176,7 @@ func (r *Row) Decode(b []byte) error {
 	d := fields.MakeReader(b)
 	d.Version(rowVersion, rowVersion)
 	flags := d.U8()
-	if flags&^(rowExists|rowNumbered|rowAliased) != 0 {
+	if flags&^(rowExists|rowNumbered|rowAliased|rowStarted|rowRecent) != 0 {
 		d.Failf("unknown flags %#x", flags)
 	}
 	r.Exists, r.Number = flags&rowExists != 0, 0
@@ -154,6 +189,12 @@ func (r *Row) Decode(b []byte) error {
 		if r.Alias = d.U32(); r.Alias < FirstAlias {
 			d.Failf("alias %d", r.Alias)
 		}
+	}
+	if r.Start = (Mass{}); flags&rowStarted != 0 {
+		r.Start = readMass(&d, "the start")
+	}
+	if r.Recent = (Recent{}); flags&rowRecent != 0 {
+		r.Recent = Recent{Mass: readMass(&d, "the sum of recent signals"), Latest: d.Varint()}
 	}
 	r.Totals = r.Totals[:0]
 	last := -1

@@ -103,7 +103,7 @@ func (p params) list(kind string, without []string) uint64 {
 	return h.Sum64()
 }
 
-// sort returns the order that the parameter sort, or order=new, asks for; nil: neither is given.
+// sort returns the order that the parameter sort, order=new or order=trending asks for; nil: none is given.
 func (p params) sort() (keys query.Sort, err error) {
 	field, what := "sort", "sort"
 	switch {
@@ -111,6 +111,8 @@ func (p params) sort() (keys query.Sort, err error) {
 		return nil, api.BadField("sort", "cannot be combined with order; a list has one order")
 	case p["order"] == api.OrderNew:
 		keys, field, what = query.Sort{query.Newest}, "order", "order=new"
+	case p["order"] == api.OrderTrending:
+		keys, field, what = query.Sort{query.Trending}, "order", "order=trending"
 	case p["sort"] == "":
 		return nil, nil
 	default:

@@ -80,7 +80,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	order, err := r.params.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew)
+	order, err := r.params.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []st
 	if err != nil {
 		return err
 	}
-	if _, err := p.choice("order", api.OrderNew); err != nil {
+	if _, err := p.choice("order", api.OrderNew, api.OrderTrending); err != nil {
 		return err
 	}
 	l, err := p.listing("search", exclude)

@@ -38,6 +38,7 @@ type Details struct {
 	Created    uint64 // index of the entry that created the item
 	Attrs      []byte // a JSON object
 	Score      float64
+	Start      float64  // the part of Score that is left of entity.Row.Start
 	Signals    []Signal // one for each signal type of the collection, in its order
 	Dimension  int      // of its embedding; 0: it has none
 }
@@ -91,6 +92,7 @@ func ItemOf(view *state.View, c entity.Collection, id string, now int64, pending
 		Created:    doc.Created,
 		Attrs:      doc.Attrs,
 		Score:      c.Score(row.Mass(), now),
+		Start:      c.Score(row.Start, now),
 		Signals:    make([]Signal, len(c.Types)),
 	}
 	for typ := range c.Types {

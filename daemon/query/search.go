@@ -83,6 +83,8 @@ type Hit struct {
 	Highlights map[string][]api.Highlight `json:"Highlights,omitempty"`
 	// In a search by text, Full reports that the item contains all words.
 	Full bool `json:"Full"`
+	// Trend explains the score in the order Trending; nil: not requested.
+	Trend *entity.Trend `json:"Trend,omitempty"`
 }
 
 // TextExplanation has the parts of a score, which add up to it.
@@ -181,6 +183,9 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 		return SearchResult{}, &IndexBehindError{behind}
 	}
 	out, err := s.run()
+	if err == nil {
+		err = s.scoreTrends(out.Hits)
+	}
 	if err != nil {
 		return SearchResult{}, fmt.Errorf("search collection %q: %w", c.Name, err)
 	}

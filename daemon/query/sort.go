@@ -19,6 +19,9 @@ type Sort []SortKey
 type SortKey struct {
 	Attribute  string `json:"Attribute"` // a path, or "id"; empty: the index of the entry that created the item
 	Descending bool   `json:"Descending"`
+	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
+	Trend  bool  `json:"Trend,omitempty"`
+	Latest int64 `json:"Latest,omitempty"`
 }
 
 // Newest puts the items that were created last first.
@@ -196,6 +199,10 @@ func (s *search) sorted(items text.Set) (*columns.Columns, []*sortable, error) {
 		if s.without != nil {
 			items.Remove(s.without)
 		}
+	}
+	if s.r.Sort.Trending() {
+		top, err := s.bestTrending(items)
+		return c, top, err
 	}
 	top, err := s.r.Sort.best(c, items, s.r.Limit)
 	return c, top, err

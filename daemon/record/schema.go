@@ -43,6 +43,8 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 				err = wants(f.name, "true or false", f.value)
 			}
 			s.NoInteractions = f.value.Kind() == 'f'
+		case "new_item_score":
+			s.NewItemMilli, err = newItemScore(f)
 		case "sharded":
 			if sharded = f.value.Kind() == 't'; !sharded && f.value.Kind() != 'f' {
 				err = wants(f.name, "true or false", f.value)
@@ -79,6 +81,14 @@ func duration(f field) (time.Duration, error) {
 		return 0, api.BadField(f.name, "%q is not a duration; expected a value like 168h or 90m", api.Shortened(text))
 	}
 	return d, nil
+}
+
+// newItemScore reads a score in thousandths. One that would be rounded to 0 is refused, because it would have no effect.
+func newItemScore(f field) (uint64, error) {
+	if score, err := strconv.ParseFloat(string(f.value), 64); err == nil && score > 0 {
+		return milli(f.name, f.value, float64(entity.MinMilli)/entity.MilliPerWeight)
+	}
+	return milli(f.name, f.value, 0)
 }
 
 func dimension(f field) (int, error) {

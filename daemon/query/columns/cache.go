@@ -39,6 +39,7 @@ const (
 	kindRows kind = iota
 	kindCreated
 	kindAttribute
+	kindTrends
 )
 
 // name identifies a column within its collection.

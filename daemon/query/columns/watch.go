@@ -160,6 +160,9 @@ func (w *watch) between(k kind, from, to uint64) (changed changes, ok bool) {
 		return changes{}, false
 	}
 	after, until := uint32(min(from, to)-w.since), uint32(to-w.since)
+	if k == kindTrends {
+		return changes{unknown: slices.Collect(w.rows.after(after))}, true
+	}
 	if k != kindRows {
 		return changes{unknown: slices.Collect(w.items.after(after))}, true
 	}
