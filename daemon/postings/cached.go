@@ -36,21 +36,23 @@ func NewCached(view *state.View, c entity.CollectionID) (*Cached, error) {
 // but the terms that begin with prefix and their postings, and must not change. size is the memory that it refers to, in bytes.
 // Errors: those of compute and of the view.
 func Remember[T any](r *Cached, kind string, prefix []byte, compute func() (value T, size int, err error)) (T, error) {
-	if value, ok := r.get(kind, prefix).(T); ok {
+	if value, ok := r.Recall(kind, prefix).(T); ok {
 		return value, r.view.Err() // a search ends at its deadline even if it does not read the store
 	}
 	value, size, err := compute()
 	if err == nil {
-		r.put(kind, prefix, value, size)
+		r.Keep(kind, prefix, value, size)
 	}
 	return value, err
 }
 
-func (r *Cached) get(kind string, prefix []byte) any {
+// Recall returns a value that was given to Keep, if no term that begins with prefix differs between the two views; otherwise nil.
+func (r *Cached) Recall(kind string, prefix []byte) any {
 	return r.cache.get(r.view.Revision(), r.collection, kind, prefix)
 }
 
-func (r *Cached) put(kind string, prefix []byte, value any, size int) {
+// Keep offers a value to later readers, see Remember. It replaces the one with the same kind and prefix.
+func (r *Cached) Keep(kind string, prefix []byte, value any, size int) {
 	r.cache.put(r.view.Revision(), r.collection, kind, prefix, value, size)
 }
 

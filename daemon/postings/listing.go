@@ -29,12 +29,12 @@ type listing struct {
 
 // Walk is Reader.Walk. The terms of a prefix that is walked often are kept in memory.
 func (r *Cached) Walk(prefix []byte, do func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)) error {
-	l, _ := r.get(kindListing, prefix).(listing)
+	l, _ := r.Recall(kindListing, prefix).(listing)
 	if most := l.walked * listedPerStep; !l.complete && most/2 > l.tried {
 		if err := l.read(r, prefix, most); err != nil {
 			return err
 		}
-		r.put(kindListing, prefix, l, l.size())
+		r.Keep(kindListing, prefix, l, l.size())
 	}
 	if l.complete {
 		return l.walk(r, do)
@@ -48,7 +48,7 @@ func (r *Cached) Walk(prefix []byte, do func(term []byte, head func() (text.Head
 		return do(term, head)
 	})
 	l.walked++ // an empty range costs a step too
-	r.put(kindListing, prefix, l, 0)
+	r.Keep(kindListing, prefix, l, 0)
 	return err
 }
 

@@ -115,6 +115,9 @@ func (s *search) keepPhrases() error {
 		return nil
 	}
 	phrases, err := s.analysePhrases()
+	if err == nil {
+		err = s.dropDeleted() // now, because the sets below are made from postings
+	}
 	if err != nil {
 		return err
 	}

@@ -111,6 +111,16 @@ func TestSearch_PhrasesAndNegations(t *testing.T) {
 	}
 }
 
+func TestSearch_PhrasesDoNotCountDeletedItems(t *testing.T) {
+	t.Parallel()
+	g := shelf(t, `{"title":"red car"}`, `{"title":"red bus"}`)
+	g.write(command.Delete{ID: "0"})
+	g.apply()
+	if got := g.search(typedIn(`"red"`)); got.Matches != 1 || sortedIDs(got) != "1" {
+		t.Errorf("%d matches: %v", got.Matches, ids(got))
+	}
+}
+
 func TestSearch_Highlights(t *testing.T) {
 	g := shelf(t, "{\"tags\":[\"sun\",\"a <b>knight\"],\"text\":\"knight\",\"title\":\"😀 Cafe\u0301 \\\"Knights\\\" 東京都\"}")
 	for input, want := range map[string]map[string][]api.Highlight{

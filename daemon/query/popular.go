@@ -10,26 +10,27 @@ import (
 )
 
 // popular raises the scores of candidates by their popularity: of the popularText best ones, and of all matches among the
-// popularItems most popular items, which it adds. Candidates that cannot be among the first ones examined may keep their text
-// score. It returns the candidates in their new order.
+// popularItems most popular items, which it adds. It returns the candidates in their new order, at least as many as are examined.
 func (s *search) popular(candidates []candidate) ([]candidate, error) {
 	settings := s.c.Searched()
 	if settings.Popularity == 0 || len(candidates) == 0 {
 		return candidates, nil
 	}
 	var err error
-	if s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next); err != nil {
-		return nil, err
+	if s.resident == nil {
+		if s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next); err != nil {
+			return nil, err
+		}
 	}
 	most, err := s.mostPopular()
 	if err != nil || most == (entity.Mass{}) {
 		return candidates, err
 	}
-	raise := func(c *candidate, rank entity.Mass) {
+	raised := func(c candidate, rank entity.Mass) candidate {
 		c.score = uint64(c.text) + uint64(c.text)*uint64(rank.Popularity(most))*uint64(settings.Popularity)/(entity.MilliPerWeight<<16)
+		return c
 	}
 	// The last place that matters: that of the last one examined or, in an order that is merged with another one, of the last one there.
-	// The candidate that has it by text alone needs at least its text score to stay ahead of another one.
 	places := s.examined()
 	if len(s.r.Vector) > 0 {
 		places = max(places, FusedItems)
@@ -37,55 +38,48 @@ func (s *search) popular(candidates []candidate) ([]candidate, error) {
 	if places <= 0 {
 		return candidates, nil
 	}
-	places = min(len(candidates), places)
-	last := candidates[places-1]
-	hopeful := func(c candidate, rank entity.Mass) bool {
-		raise(&c, rank)
-		return c.compare(last) <= 0
-	}
-	first := min(len(candidates), popularText)
-	cut, rest := candidates[first-1], slices.Clone(candidates[first:])
-	for i := range first {
-		c := &candidates[i]
-		if !hopeful(*c, most) {
-			first = i
-			break
+	best := slices.Clone(candidates[:min(len(candidates), places)])
+	last := &best[len(best)-1]
+	hopeful := func(c candidate, rank entity.Mass) bool { return raised(c, rank).compare(*last) <= 0 }
+	promote := func(c candidate, rank entity.Mass) {
+		if now := raised(c, rank); now != c && now.compare(*last) < 0 {
+			from := len(best) - 1
+			if c.compare(*last) < 0 {
+				from, _ = slices.BinarySearchFunc(best, c, candidate.compare)
+			}
+			to, _ := slices.BinarySearchFunc(best[:from], now, candidate.compare)
+			copy(best[to+1:], best[to:from])
+			best[to] = now
 		}
-		rank, err := s.rankOf(c.number)
-		if err != nil {
-			return nil, err
-		}
-		raise(c, rank)
 	}
-	// The others are as they were, and behind all that were raised.
-	slices.SortFunc(candidates[:first], candidate.compare)
-	if last = candidates[places-1]; first < popularText {
-		return candidates, nil
+	first := candidates[:min(len(candidates), popularText)]
+	// Ranks in memory lie far apart, and are read faster in a loop that does nothing else.
+	var ranks [popularText]entity.Mass
+	if s.resident != nil {
+		for i, c := range first {
+			ranks[i] = s.resident.Rank(c.number)
+		}
+	}
+	for i, c := range first {
+		if s.resident == nil && hopeful(c, most) {
+			if ranks[i], err = s.rankOf(c.number); err != nil {
+				return nil, err
+			}
+		}
+		promote(c, ranks[i])
 	}
 	// No other match has a better text than cut, so the walk ends where even that would not be raised far enough.
-	bound, raised := cut, false
-	bound.number = 0
-	err = s.eachPopularMatch(func(number uint32, rank entity.Mass) bool {
-		if !hopeful(bound, rank) {
-			return false
-		}
-		c := makeCandidate(number, s.sums.Get(number), len(s.words))
-		if c.compare(cut) <= 0 || !hopeful(c, rank) {
-			return true
-		}
-		at, among := slices.BinarySearchFunc(rest, c, candidate.compare)
-		if raise(&c, rank); among {
-			candidates[popularText+at] = c
-		} else {
-			candidates = append(candidates, c)
-		}
-		raised = true
-		return true
-	})
-	if raised {
-		slices.SortFunc(candidates, candidate.compare)
+	cut := first[len(first)-1]
+	bound := cut
+	if bound.number = 0; len(first) < popularText || !hopeful(bound, most) {
+		return best, nil
 	}
-	return candidates, err
+	return best, s.eachPopularMatch(func(number uint32, rank entity.Mass) bool {
+		if c := makeCandidate(number, s.sums.Get(number), len(s.words)); c.compare(cut) > 0 {
+			promote(c, rank)
+		}
+		return hopeful(bound, rank)
+	})
 }
 
 // mostPopular returns the rank of the most popular item.
@@ -153,11 +147,8 @@ func (s *search) idOf(number uint32) (id string, ok bool, err error) {
 	return string(record), ok, err
 }
 
-// rankOf returns the rank of an item.
+// rankOf reads the rank of an item from the store.
 func (s *search) rankOf(number uint32) (entity.Mass, error) {
-	if s.resident != nil {
-		return s.resident.Rank(number), nil
-	}
 	name, ok, err := s.idOf(number)
 	if err != nil || !ok {
 		return entity.Mass{}, err

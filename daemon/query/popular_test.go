@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -84,6 +85,45 @@ func TestSearch_RaisesPopularMatchesWhateverTheLimit(t *testing.T) {
 			if !reflect.DeepEqual(got.Hits, all.Hits[:limit]) {
 				t.Errorf("%q: the first %d are %v, want %v", words, limit, ids(got), ids(all)[:limit])
 			}
+		}
+	}
+}
+
+// A group without memory has no shortlists. Items become popular from far behind, and others come and go.
+func TestSearch_IsTheSameWithAndWithoutShortlists(t *testing.T) {
+	t.Parallel()
+	const items = 4000
+	with, without := newGroup(t, false), newGroupWithin(t, false, 1)
+	defer with.close()
+	defer without.close()
+	write := func(records ...command.Record) {
+		for _, g := range []*group{with, without} {
+			for part := range slices.Chunk(records, 500) {
+				g.write(part...)
+			}
+			g.index(1000)
+		}
+	}
+	rng := rand.New(rand.NewPCG(7, 8))
+	anyItem := func(i int) command.Item {
+		return command.Item{ID: fmt.Sprint("i", i), Attrs: fmt.Appendf(nil, `{"title":"word%dx%s"}`, rng.IntN(3), strings.Repeat(" old", rng.IntN(2)))}
+	}
+	var records []command.Record
+	for i := range items {
+		records = append(records, anyItem(i), anySignal(rng, items))
+	}
+	write(records...)
+	for step := range 30 {
+		for _, words := range []string{"w", "word", "wor"} {
+			r := query.SearchRequest{Text: words, Limit: 1 + rng.IntN(40), Explain: step%8 == 0}
+			if got, want := with.search(r), without.search(r); !reflect.DeepEqual(got, want) {
+				t.Fatalf("step %d, %q: %d matches, %v; want %d, %v", step, words, got.Matches, ids(got), want.Matches, ids(want))
+			}
+		}
+		if step%6 == 5 {
+			write(anyItem(rng.IntN(items + items/2)))
+		} else {
+			write(command.Signal{Item: fmt.Sprint("i", rng.IntN(items)), Type: "view", Milli: 100_000})
 		}
 	}
 }

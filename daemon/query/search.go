@@ -237,6 +237,8 @@ type search struct {
 	columns *columns.Columns // nil: not used yet; see table
 	sums    *text.Sums
 	merged  map[uint32]merged // by number; nil: the order is that of the text
+
+	unlisted int // matches that are not in the sums, see shortlist
 }
 
 // queryWord is a word of the text, with the terms that match it.
@@ -343,6 +345,23 @@ func (s *search) match(i int) error {
 	w := &s.words[i]
 	terms = s.permitted(w.word, terms)
 	w.terms = make([]match, 0, len(terms))
+	items := uint32(0) // that have the most frequent term: otherwise "warlock" would precede "war"
+	for i := range terms {
+		items = max(items, terms[i].Items)
+	}
+	var adds *[256]uint32
+	for i := range terms {
+		t := &terms[i]
+		if i == 0 || t.Weight != terms[i-1].Weight {
+			adds = s.stats().Adds(uint64(items), t.Weight, text.OneWord)
+		}
+		w.terms = append(w.terms, match{term: t.Term, typos: t.Typos, adds: adds})
+	}
+	return s.addWord(w, terms)
+}
+
+// addPostings adds the scores of the terms of w to the sums of all items that have them.
+func (s *search) addPostings(w *queryWord, terms []DictionaryTerm) error {
 	word, add := s.sums, s.sums.Add
 	if len(terms) > 1 { // an item that has several gets the best score of one
 		if s.sums.Len() > 0 {
@@ -351,20 +370,11 @@ func (s *search) match(i int) error {
 		}
 		add = word.Raise
 	}
-	items := uint32(0) // that have the most frequent term: otherwise "warlock" would precede "war"
-	for _, t := range terms {
-		items = max(items, t.Items)
-	}
-	var adds *[256]uint32
 	var key []byte
-	for i, t := range terms {
-		if i == 0 || t.Weight != terms[i-1].Weight {
-			adds = s.stats().Adds(uint64(items), t.Weight, text.OneWord)
-		}
-		w.terms = append(w.terms, match{term: t.Term, typos: t.Typos, adds: adds})
-		key = text.AppendWordTerm(key[:0], t.Term)
-		if err := s.postings.Each(key, t.head, func(b []byte) error { return add(b, adds) }); err != nil {
-			return fmt.Errorf("postings of %q: %w", t.Term, err)
+	for i, m := range w.terms {
+		key = text.AppendWordTerm(key[:0], m.term)
+		if err := s.postings.Each(key, terms[i].head, func(b []byte) error { return add(b, m.adds) }); err != nil {
+			return fmt.Errorf("postings of %q: %w", m.term, err)
 		}
 	}
 	if word != s.sums {
@@ -395,7 +405,10 @@ func (c candidate) compare(o candidate) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(o.score, c.score), cmp.Compare(c.number, o.number))
+	if c.score != o.score {
+		return cmp.Compare(o.score, c.score)
+	}
+	return cmp.Compare(c.number, o.number)
 }
 
 // examined returns how many candidates may be read to find the hits.
@@ -417,7 +430,7 @@ func (s *search) best() (candidates []candidate, all, some int) {
 	for i, number := range numbers {
 		candidates[i] = makeCandidate(number, s.sums.Get(number), len(s.words))
 	}
-	return candidates, all, s.sums.Len()
+	return candidates, all + s.unlisted, s.sums.Len() + s.unlisted
 }
 
 // matches returns the items that contain all words, or any.

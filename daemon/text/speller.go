@@ -29,7 +29,7 @@ func NewSpeller(word string, most int) *Speller {
 	s := &Speller{word: []rune(word), most: most}
 	width := len(s.word) + 1
 	s.rows = make([]uint8, (width+most+1)*width) // the row after len(word)+most letters is always dead
-	for i := range s.rows { // far from the diagonal, where distances are too large anyway, they stay so
+	for i := range s.rows {                      // far from the diagonal, where distances are too large anyway, they stay so
 		s.rows[i] = uint8(most + 1)
 	}
 	for j := range width {

@@ -47,6 +47,12 @@ func NewSums(next uint32) *Sums {
 
 // Release gives the memory of s to later Sums. s must not be used any longer.
 func (s *Sums) Release() {
+	s.Clear()
+	idle.Put(s)
+}
+
+// Clear sets all sums to 0.
+func (s *Sums) Clear() {
 	if len(s.numbers) > s.made*pageItems/16 { // there is a sum in most lines of the processor's cache
 		for _, p := range s.pages {
 			if p != nil {
@@ -59,7 +65,6 @@ func (s *Sums) Release() {
 		}
 	}
 	s.numbers = s.numbers[:0]
-	idle.Put(s)
 }
 
 // Len returns the number of items whose sum is not 0.
@@ -175,6 +180,15 @@ func (d *postingBlock) decode(b []byte, last uint32) (n, read int) {
 		number, i, n = uint64(following), weight+1, n+1
 	}
 	return n, i
+}
+
+// Set sets the sum of an item, which is not 0.
+func (s *Sums) Set(number, sum uint32) {
+	to := s.reach(number)
+	if *to == 0 {
+		s.numbers = append(s.numbers, number)
+	}
+	*to = sum
 }
 
 // AddSums adds the sums of o, which is for the same items.

@@ -1,0 +1,110 @@
+package query
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// shortlistedPostings is the number of postings from which a word gets a shortlist. Fewer are added up about as fast.
+const shortlistedPostings = 2000
+
+// shortlist has those matches of one word that can be on a first page: the best ones by text, and the contenders. A few letters
+// match much of a collection, and are what all users type first, so searches share it until an item is indexed.
+type shortlist struct {
+	stats      text.Stats
+	contenders *byte // see contenders.identity; nil: popularity did not count
+	matches    int
+	numbers    []uint32
+	sums       []uint32
+}
+
+// contenders are items that include the most popular ones. Signals seldom bring another one among those.
+type contenders struct {
+	identity *byte // lets a shortlist name them without keeping them in memory
+	set      text.Set
+	numbers  []uint32
+}
+
+// addWord adds the postings of the terms of word w to the sums or, if that gives the same hits, only those of its shortlist.
+func (s *search) addWord(w *queryWord, terms []DictionaryTerm) error {
+	postings := 0
+	for i := range terms {
+		postings += int(terms[i].Items)
+	}
+	if postings < shortlistedPostings || len(s.words) > 1 || s.only != nil || s.without != nil || s.examined() > popularText ||
+		len(s.r.Facets)+len(s.r.Sort)+len(s.r.Vector) > 0 {
+		return s.addPostings(w, terms)
+	}
+	popular, ok, err := s.contenders()
+	if err != nil {
+		return err
+	}
+	if !ok {
+		return s.addPostings(w, terms)
+	}
+	key := append(make([]byte, 0, 16*len(terms)), "shortlist"...)
+	for i := range terms {
+		t := &terms[i]
+		key = append(append(key, 0), t.Term...) // no term has this byte
+		key = binary.AppendUvarint(binary.AppendUvarint(append(key, 0), t.Weight), uint64(t.Items))
+	}
+	kind := string(key)
+	l, ok := s.postings.Recall(kind, nil).(*shortlist)
+	if !ok || l.stats != s.stats() || l.contenders != popular.identity {
+		if err := s.addPostings(w, terms); err != nil {
+			return err
+		}
+		l = s.shortlist(popular)
+		s.postings.Keep(kind, nil, l, 4*(cap(l.numbers)+cap(l.sums)))
+		s.sums.Clear() // so that the best ones are not selected among all again
+	}
+	for i, number := range l.numbers {
+		s.sums.Set(number, l.sums[i])
+	}
+	s.unlisted = l.matches - s.sums.Len()
+	return nil
+}
+
+// shortlist returns the shortlist of the sums.
+func (s *search) shortlist(popular contenders) *shortlist {
+	l := &shortlist{stats: s.stats(), contenders: popular.identity, matches: s.sums.Len()}
+	l.numbers, _ = s.sums.Best(1, popularText)
+	for _, number := range popular.numbers {
+		if s.sums.Get(number) != 0 {
+			l.numbers = append(l.numbers, number)
+		}
+	}
+	l.sums = make([]uint32, len(l.numbers))
+	for i, number := range l.numbers {
+		l.sums[i] = s.sums.Get(number)
+	}
+	return l
+}
+
+// contenders returns contenders for the view, none if popularity does not count; false: the ranking is not in memory.
+func (s *search) contenders() (c contenders, ok bool, err error) {
+	if s.c.Searched().Popularity == 0 {
+		return c, true, nil
+	}
+	if s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next); err != nil {
+		return c, false, err
+	}
+	top, ok := s.residentTop()
+	if !ok {
+		return c, false, nil
+	}
+	const kind = "contenders"
+	c, ok = s.postings.Recall(kind, nil).(contenders)
+	if ok && !slices.ContainsFunc(top, func(number uint32) bool { return !c.set.Has(number) }) {
+		return c, true, nil
+	}
+	c = contenders{identity: new(byte), set: text.NewSet(s.index.Next), numbers: s.resident.Contenders()}
+	for _, number := range c.numbers {
+		c.set.Add(number)
+	}
+	s.postings.Keep(kind, nil, c, 8*len(c.set)+4*cap(c.numbers))
+	return c, true, nil
+}
