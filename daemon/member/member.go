@@ -209,6 +209,9 @@ func New(o Options) *Member {
 	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
 	m.indexer = &indexer{leads: m.leadership.Leads, log: m.log}
 	m.copies = m.newCopies()
+	if o.Metrics != nil {
+		o.Metrics.MustRegister(newColumnMetrics(m.stores))
+	}
 	m.Recoverer = recovery.New(recovery.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
 		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.members,
