@@ -80,6 +80,7 @@ func (m *Manager) load() (err error) {
 		}
 	}
 	var all []*held
+	m.expected = len(numbers)
 	for _, n := range slices.Sorted(maps.Keys(numbers)) {
 		all = append(all, m.open(n))
 	}
