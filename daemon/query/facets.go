@@ -28,7 +28,7 @@ func (s *search) facets(items text.Set) (all []Facet, err error) {
 		if err != nil {
 			return nil, err
 		}
-		values, ok := countValues(column, items)
+		values, ok := countValues(column, items, s.r.Common == nil)
 		if !ok {
 			return nil, &FacetError{attribute, fmt.Sprintf("has more than %d values among the matches", maxFacetTerms)}
 		}
@@ -42,8 +42,43 @@ func (s *search) facets(items text.Set) (all []Facet, err error) {
 }
 
 // countValues returns how many of the items have each value of at most entity.MaxValueBytes; false: there are more than
-// maxFacetTerms. The spellings that a filter takes for one value, such as 1, 1.0 and "1", are counted as one.
-func countValues(column *columns.Attribute, items text.Set) ([]FacetValue, bool) {
+// maxFacetTerms. The spellings that a filter takes for one value, such as 1, 1.0 and "1", are counted as one. With cut, it may
+// leave out values that Facet.Cut would remove.
+func countValues(column *columns.Attribute, items text.Set, cut bool) ([]FacetValue, bool) {
+	if !column.Distinct() {
+		return countSpellings(column, items)
+	}
+	counts := column.Count(items)
+	var found []uint32 // the counts that are not 0
+	for code, count := range counts {
+		if count == 0 {
+			continue
+		}
+		if value, _, _ := entity.Value(column.Value(uint32(code))); len(value) > entity.MaxValueBytes {
+			counts[code] = 0
+		} else if found = append(found, count); len(found) > maxFacetTerms {
+			return nil, false
+		}
+	}
+	least := uint32(1)
+	if cut && len(found) > facetValues {
+		slices.Sort(found)
+		least = found[len(found)-facetValues]
+		first, _ := slices.BinarySearch(found, least)
+		found = found[first:]
+	}
+	values := make([]FacetValue, 0, len(found))
+	for code, count := range counts {
+		if count >= least {
+			value, _, _ := entity.Value(column.Value(uint32(code)))
+			values = append(values, FacetValue{Value: entity.Unescaped(value), Count: int(count)})
+		}
+	}
+	return values, true
+}
+
+// countSpellings is countValues for a column that may have several codes for one value, and so for one item.
+func countSpellings(column *columns.Attribute, items text.Set) ([]FacetValue, bool) {
 	type tally struct{ count, last uint32 } // last is the item that was counted last
 	const tooLong = 1
 	values := []FacetValue{}
@@ -81,7 +116,10 @@ func countValues(column *columns.Attribute, items text.Set) ([]FacetValue, bool)
 // Cut leaves the most frequent values.
 func (f *Facet) Cut() {
 	slices.SortFunc(f.Values, func(x, y FacetValue) int {
-		return cmp.Or(cmp.Compare(y.Count, x.Count), cmp.Compare(x.Value, y.Value))
+		if x.Count != y.Count {
+			return cmp.Compare(y.Count, x.Count)
+		}
+		return cmp.Compare(x.Value, y.Value)
 	})
 	f.Values = f.Values[:min(len(f.Values), facetValues)]
 }

@@ -121,12 +121,11 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 			return Ranking{}, &IndexBehindError{unindexed}
 		}
 		if err == nil {
-			err = s.filter()
+			err = s.filterFeed(&f, len(r.Like) == 0 && (r.User == "" || !r.Personal))
 		}
 		if err != nil {
 			return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
 		}
-		s.restrict(&f)
 	}
 	if err := f.recommend(r); err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
@@ -158,6 +157,8 @@ type feed struct {
 	selects func(number uint32) bool
 	members *members      // the items that selects selects; nil: they are not listed
 	filter  filter.Filter // decides about the items that have no number yet
+	// list finds the members, and makes selects cheaper; nil: there is nothing to find.
+	list func() error
 
 	personal *personal       // nil: the order is that of the signals
 	seen     map[uint32]bool // numbers of items to leave out
@@ -372,6 +373,17 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 	if limit <= 0 {
 		return nil, nil
 	}
+	if f.personal == nil {
+		if top, ok, err := f.bestResident(limit); ok || err != nil {
+			return top, err
+		}
+	}
+	if list := f.list; list != nil {
+		f.list = nil
+		if err := list(); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case f.order() == ByUser && f.members.few(limit, 2*rowCost):
 		return f.bestPersonalMembers(limit)
@@ -469,6 +481,10 @@ func (f *feed) bestPending(limit int) (top []Ranked, err error) {
 
 // push adds found to the heap. If the heap is full, found replaces the last item, which it must precede.
 func push(top []Ranked, found Ranked, limit int) []Ranked {
+	if top == nil {
+		const page = 128 // a larger limit may never be reached
+		top = make([]Ranked, 0, min(limit, page))
+	}
 	if len(top) == limit {
 		top[0] = found
 		sink(top, 0)
@@ -506,5 +522,11 @@ func settled(last Ranked, rank entity.Mass, id []byte) bool {
 
 // Precedence orders a feed whose order is that of the signals: by falling rating, then by falling mass, then by rising id.
 func Precedence(x, y Ranked) int {
-	return cmp.Or(cmp.Compare(y.rating, x.rating), y.Mass.Compare(x.Mass), cmp.Compare(x.ID, y.ID))
+	if x.rating != y.rating {
+		return cmp.Compare(y.rating, x.rating)
+	}
+	if x.Mass != y.Mass {
+		return y.Mass.Compare(x.Mass)
+	}
+	return cmp.Compare(x.ID, y.ID)
 }

@@ -15,8 +15,19 @@ import (
 
 // filter finds exactly the items that the filter selects and excludes, and those that the user hides.
 func (s *search) filter() error {
-	// Postings come first: if they leave few items, only the values of those are compared with the other conditions.
-	var rest filter.Filter
+	rest, err := s.filterPosted()
+	if err == nil {
+		err = s.filterValues(rest)
+	}
+	if err != nil {
+		return err
+	}
+	return s.hide()
+}
+
+// filterPosted applies the conditions that the postings decide, and returns the others. Postings come first: if they leave few
+// items, only the values of those are compared with the other conditions.
+func (s *search) filterPosted() (rest filter.Filter, err error) {
 	for _, c := range s.r.Filter {
 		if !c.Indexed() || s.index.Unindexed() > 0 { // the postings may have the former attributes of an item
 			rest = append(rest, c)
@@ -24,18 +35,87 @@ func (s *search) filter() error {
 		}
 		having, err := s.posted(c)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		s.narrow(having, c.Not)
 	}
-	for _, c := range rest {
+	return rest, nil
+}
+
+// filterValues applies conditions by the columns.
+func (s *search) filterValues(conditions filter.Filter) error {
+	for _, c := range conditions {
 		having, err := s.having(c)
 		if err != nil {
 			return err
 		}
 		s.narrow(having, c.Not)
 	}
-	return s.hide()
+	return nil
+}
+
+// filterFeed makes f rank only the items that the filter selects. A feed by score usually ends among the most popular items, so
+// it compares their values alone, and leaves the pass over a whole column to feed.list.
+func (s *search) filterFeed(f *feed, byScore bool) error {
+	rest, err := s.filterPosted()
+	if err != nil {
+		return err
+	}
+	list := func() error {
+		err := s.filterValues(rest)
+		s.restrict(f)
+		return err
+	}
+	onID := func(c filter.Condition) bool { return c.Attribute == filter.ID }
+	if !byScore || len(rest) == 0 || slices.ContainsFunc(rest, onID) || s.only != nil && s.only.Len() <= popularItems {
+		return list()
+	}
+	table, err := s.table()
+	if err != nil {
+		return err
+	}
+	tests := make([]func(number uint32) bool, len(rest))
+	for i, c := range rest {
+		a, err := table.Attribute(c.Attribute)
+		if err != nil {
+			return err
+		}
+		tests[i] = itemTest(a, c)
+	}
+	f.filter, f.list = s.r.Filter, list
+	f.selects = func(number uint32) bool {
+		if !s.selects(number) {
+			return false
+		}
+		for i, holds := range tests {
+			if number != 0 && holds(number) == rest[i].Not {
+				return false
+			}
+		}
+		return true
+	}
+	return nil
+}
+
+// itemTest returns a function that reports whether c holds for an item, without regard to c.Not.
+func itemTest(a *columns.Attribute, c filter.Condition) func(number uint32) bool {
+	test := a.Test(c)
+	known := map[uint32]bool{} // by code, because items may have long lists of the same values
+	holds := func(code uint32) bool {
+		held, ok := known[code]
+		if !ok {
+			held = test(code)
+			known[code] = held
+		}
+		return held
+	}
+	return func(n uint32) bool {
+		codes := a.Codes(n)
+		if len(codes) == 1 {
+			return test(codes[0])
+		}
+		return slices.ContainsFunc(codes, holds)
+	}
 }
 
 // narrow keeps only the given items or, with not, only the others.
@@ -81,9 +161,8 @@ func (s *search) having(c filter.Condition) (text.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	test := c.Test()
 	if c.Attribute == filter.ID {
-		among := s.only
+		among, test := s.only, c.Test()
 		if among == nil {
 			among = table.Exists()
 		}
@@ -97,19 +176,11 @@ func (s *search) having(c filter.Condition) (text.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.only == nil || s.only.Len() >= a.Len() {
-		return a.Select(test), nil
+	// A pass over the column costs a few times less for each item or value than looking one item up.
+	if s.only == nil || 4*s.only.Len() >= a.Len()+int(s.index.Next)/4 {
+		return a.Select(a.Test(c)), nil
 	}
-	known := map[uint32]bool{} // by code, because items may have long lists of the same values
-	holds := func(code uint32) bool {
-		held, ok := known[code]
-		if !ok {
-			held = test(a.Value(code))
-			known[code] = held
-		}
-		return held
-	}
-	return subset(s.only, func(n uint32) bool { return slices.ContainsFunc(a.Codes(n), holds) }), nil
+	return subset(s.only, itemTest(a, c)), nil
 }
 
 // named returns the items with these ids.

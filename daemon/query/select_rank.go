@@ -49,18 +49,8 @@ func (f *feed) bestMembers(limit int) ([]Ranked, error) {
 		return nil, err
 	}
 	for n := range numbersOf(f.members.set) {
-		mass, full := table.Mass(n), len(top) == limit
-		if full && mass.Compare(top[0].Mass) < 0 {
-			continue
-		}
-		found := Ranked{ID: table.ID(n), Mass: mass, number: n}
-		if _, pending := f.pending.Signals[found.ID]; pending || full && Precedence(found, top[0]) > 0 {
-			continue
-		}
-		if excluded, err := f.excluded(found); err != nil {
+		if top, err = f.offer(top, limit, table, n); err != nil {
 			return nil, err
-		} else if !excluded {
-			top = push(top, found, limit)
 		}
 	}
 	slices.SortFunc(top, Precedence)

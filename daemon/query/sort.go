@@ -1,7 +1,9 @@
 package query
 
 import (
+	"bytes"
 	"cmp"
+	"math"
 	"math/bits"
 	"slices"
 	"strings"
@@ -42,6 +44,9 @@ func (k SortKey) compare(a, b []byte) int {
 	if a == nil || b == nil {
 		return cmp.Compare(len(b), len(a))
 	}
+	if bytes.Equal(a, b) {
+		return 0
+	}
 	return k.direct(filter.CompareValues(a, b))
 }
 
@@ -59,9 +64,13 @@ type sortable struct {
 	created uint64
 	values  [][]byte // for each key
 	number  uint32
+	lead    filter.Abbreviation // of values[0]; 0: not known, or there is no value
 }
 
 func (s Sort) compare(a, b *sortable) int {
+	if a.lead != b.lead && a.lead != 0 && b.lead != 0 {
+		return s[0].direct(cmp.Compare(a.lead, b.lead))
+	}
 	for i, k := range s {
 		var order int
 		switch k.Attribute {
@@ -112,11 +121,6 @@ func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortab
 			}
 		}
 	}
-	// late has the codes of the first attribute whose values follow that of the bar. The bar only advances, so they stay late.
-	var late text.Set
-	if attributes[0] != nil {
-		late = text.NewSet(uint32(attributes[0].Len()))
-	}
 	var bar *sortable
 	var unused []*sortable
 	trim := func() {
@@ -126,15 +130,20 @@ func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortab
 		}
 	}
 	for word, set := range slices.Backward(items) { // new items have high numbers, and are more often first than old ones
+		if set != 0 && bar != nil {
+			if set, err = s[0].hopeful(c, attributes[0], word, set, bar); err != nil {
+				return nil, err
+			}
+		}
 		for set != 0 {
 			bit := bits.Len64(set) - 1
 			set &^= 1 << bit
 			n := uint32(word*64 + bit)
-			if bar != nil && late != nil && s[0].follows(attributes[0], n, bar.values[0], late) || !c.Has(n) {
+			if !c.Has(n) {
 				continue
 			}
 			if len(unused) == 0 {
-				unused = append(unused, &sortable{values: make([][]byte, len(s))})
+				unused = s.sortables(min(2*limit, sortablesAtOnce))
 			}
 			x := unused[len(unused)-1]
 			if err := s.read(x, c, attributes, n); err != nil {
@@ -152,27 +161,51 @@ func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortab
 	return top, nil
 }
 
-// follows reports whether item n comes after an item with the value bar. It records the codes that do in late.
-func (k SortKey) follows(a *columns.Attribute, n uint32, bar []byte, late text.Set) bool {
-	for _, code := range a.Codes(n) {
-		if !late.Has(code) {
-			if k.compare(a.Value(code), bar) <= 0 {
-				return false
-			}
-			late.Add(code)
+// sortablesAtOnce is how many items Sort.best allocates room for at a time.
+const sortablesAtOnce = 64
+
+func (s Sort) sortables(n int) []*sortable {
+	out, items, values := make([]*sortable, n), make([]sortable, n), make([][]byte, n*len(s))
+	for i := range items {
+		out[i], items[i].values = &items[i], values[i*len(s):(i+1)*len(s)]
+	}
+	return out
+}
+
+// hopeful returns word i of a set without the items that k, the first key, surely puts after bar. a is its column, if it has one.
+func (k SortKey) hopeful(c *columns.Columns, a *columns.Attribute, i int, word uint64, bar *sortable) (uint64, error) {
+	switch {
+	case bar.lead != 0 && k.Descending:
+		return a.Within(i, word, bar.lead, math.MaxUint64), nil
+	case bar.lead != 0:
+		return a.Within(i, word, 0, bar.lead), nil
+	case k.Attribute != "":
+		return word, nil
+	}
+	for rest := word; rest != 0; rest &= rest - 1 {
+		created, err := c.Created(uint32(i*64 + bits.TrailingZeros64(rest)))
+		if err != nil {
+			return 0, err
+		}
+		if k.direct(cmp.Compare(created, bar.created)) > 0 {
+			word &^= rest & -rest
 		}
 	}
-	return bar != nil
+	return word, nil
 }
 
 // read fills x with item n. attributes has the column of each key that has one.
 func (s Sort) read(x *sortable, c *columns.Columns, attributes []*columns.Attribute, n uint32) (err error) {
-	x.id, x.number = c.ID(n), n
+	x.id, x.number, x.lead = c.ID(n), n, 0
 	for i, k := range s {
 		if a := attributes[i]; a != nil {
 			x.values[i] = nil
 			for _, code := range a.Codes(n) {
-				x.values[i] = k.first(x.values[i], a.Value(code))
+				if value := a.Value(code); k.compare(value, x.values[i]) < 0 {
+					if x.values[i] = value; i == 0 {
+						x.lead = a.Abbreviation(code)
+					}
+				}
 			}
 		} else if k.Attribute == "" {
 			if x.created, err = c.Created(n); err != nil {

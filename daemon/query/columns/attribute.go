@@ -1,11 +1,11 @@
 package columns
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Attribute is the column of one attribute: a dictionary of raw JSON scalars, and the codes of each item's values.
@@ -27,6 +27,10 @@ type table struct {
 	ends    []int    // of each value in text
 	singles []uint32 // singles[code] is code, so that Codes need not allocate
 	lists   []uint32 // each is its length and then its codes
+
+	short []filter.Abbreviation // of each value
+	// What kinds of values there are: strings, others, and numbers that are not in their shortest form.
+	quoted, bare, long bool
 }
 
 // dictionary is shared by the versions of a column. Only the one that is being made uses it.
@@ -50,6 +54,12 @@ func (a *Attribute) Value(code uint32) []byte {
 	return a.text[start:end:end]
 }
 
+// Abbreviation returns that of the value with a code.
+func (a *Attribute) Abbreviation(code uint32) filter.Abbreviation { return a.short[code] }
+
+// Distinct reports that no two codes have the same entity.Value, as 1, 1.0 and "1" have. It may miss that.
+func (a *Attribute) Distinct() bool { return !a.long && (!a.quoted || !a.bare) }
+
 // Codes returns the codes of the distinct values of item n, in the order of the item; none if it has no value or does not
 // exist. The caller must not change them.
 func (a *Attribute) Codes(n uint32) []uint32 { return a.codesOf(a.cells.get(n)) }
@@ -64,39 +74,6 @@ func (t *table) codesOf(cell uint32) []uint32 {
 	}
 	end := at + t.lists[at-1]
 	return t.lists[at:end:end]
-}
-
-// Select returns the items that have a value for which holds is true. It calls holds once for each value of the dictionary.
-// The caller may change the set.
-func (a *Attribute) Select(holds func(raw []byte) bool) text.Set {
-	set := text.NewSet(a.next)
-	held, some := make([]uint8, a.Len()), false
-	for code := range held {
-		if holds(a.Value(uint32(code))) {
-			held[code], some = 1, true
-		}
-	}
-	if !some {
-		return set
-	}
-	for i := range set { // a word of the set covers one leaf
-		leaf := a.cells.leaf(uint32(i) * fan)
-		if leaf == nil {
-			continue
-		}
-		var word uint64
-		for bit, cell := range leaf {
-			if cell%2 == 1 {
-				word |= uint64(held[cell/2]) << bit
-				continue
-			}
-			for _, code := range a.codesOf(cell) {
-				word |= uint64(held[code]) << bit
-			}
-		}
-		set[i] = word
-	}
-	return set
 }
 
 // buildAttribute reads all items.
@@ -128,7 +105,7 @@ const slackBytes = 16 << 10
 func (a *Attribute) bytes() int64 { return a.cells.bytes(4) + a.dictionary.bytes() }
 
 func (d *dictionary) bytes() int64 {
-	const perValue = 8 + 4 + 48 // in ends, singles and codes
+	const perValue = 8 + 4 + 8 + 48 // in ends, singles, short and codes
 	return int64(len(d.path) + 2*len(d.text) + perValue*len(d.ends) + 4*len(d.lists))
 }
 
@@ -138,10 +115,7 @@ func (d *dictionary) cell(attrs []byte, former uint32) uint32 {
 	for raw := range filter.Values(attrs, d.path) {
 		code, ok := d.codes[string(raw)]
 		if !ok {
-			code = uint32(len(d.ends))
-			d.codes[string(raw)] = code
-			d.text = append(d.text, raw...)
-			d.ends, d.singles = append(d.ends, len(d.text)), append(d.singles, code)
+			code = d.add(raw)
 		}
 		codes = append(codes, code)
 	}
@@ -156,6 +130,20 @@ func (d *dictionary) cell(attrs []byte, former uint32) uint32 {
 	}
 	d.lists = append(append(d.lists, uint32(len(codes))), codes...)
 	return 2 * uint32(len(d.lists)-len(codes))
+}
+
+// add gives a new value its code.
+func (d *dictionary) add(raw []byte) uint32 {
+	code := uint32(len(d.ends))
+	d.codes[string(raw)] = code
+	d.text = append(d.text, raw...)
+	d.ends, d.singles, d.short = append(d.ends, len(d.text)), append(d.singles, code), append(d.short, filter.Abbreviate(raw))
+	if value, isText, _ := entity.Value(raw); isText {
+		d.quoted = true
+	} else {
+		d.bare, d.long = true, d.long || !bytes.Equal(value, raw)
+	}
+	return code
 }
 
 // distinct removes the repetitions from codes, and keeps their order.

@@ -16,6 +16,8 @@ const (
 	slotBytes = 16 << 10
 	// itemBytes is about what an item takes in the rows and in the watch.
 	itemBytes = idBytes + 16 + signalBytes + 8
+	// savedRows is about how many rows can be read or refreshed in the time that a plain feed saves by the columns.
+	savedRows = 256
 )
 
 // cache holds the columns of one store.
@@ -29,8 +31,12 @@ type cache struct {
 	watches  []*watch
 	used     int64
 	uses     uint64 // counts the uses of columns, as a clock
+	// builds and evictions are those of state.Usage.
+	builds, evictions uint64
 	// sizes has the memory per item number that the rows of each collection needed last. It outlives them.
 	sizes map[entity.CollectionID]int64
+	// missed has what the readers of each collection would have saved since affords last agreed, in rows.
+	missed map[entity.CollectionID]uint64
 }
 
 type kind uint8
@@ -58,7 +64,8 @@ type slot struct {
 	// The mutex of the cache guards these.
 	charged  int64 // its part of cache.used
 	lastUse  uint64
-	building bool // all items are being read
+	written  uint64 // watch.written when its newest version was begun
+	building bool   // all items are being read
 }
 
 // column is one version of a column. It does not change once it is made.
@@ -69,7 +76,10 @@ type column[T any] interface {
 }
 
 func newCache(budget int64, revision uint64) *cache {
-	return &cache{budget: budget, records: newRecords(budget/recordShare, revision), revision: revision, sizes: map[entity.CollectionID]int64{}}
+	return &cache{
+		budget: budget, records: newRecords(budget/recordShare, revision), revision: revision,
+		sizes: map[entity.CollectionID]int64{}, missed: map[entity.CollectionID]uint64{},
+	}
 }
 
 func cacheOf(view *state.View) (*cache, error) {
@@ -97,6 +107,15 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		w.charged = w.bytes()
 	}
 	c.trim(nil)
+}
+
+// TakeUsage implements state.Measured.
+func (c *cache) TakeUsage() state.Usage {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	u := state.Usage{Bytes: c.used + c.records.bytes(), Builds: c.builds, Evictions: c.evictions}
+	c.builds, c.evictions = 0, 0
+	return u
 }
 
 // concerned returns the watches that a commit may concern, so that its cost does not grow with the number of other collections.
@@ -162,6 +181,24 @@ func (c *cache) welcomes(collection entity.CollectionID, next uint32, revision u
 	return c.used+need+need/8 <= c.budget && revision >= c.watchLocked(collection).since
 }
 
+// affords reports whether this reader and those that it refused before save as much as it costs to make the rows current.
+func (c *cache) affords(collection entity.CollectionID, next uint32) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	work := uint64(next)
+	if w := c.find(collection); w != nil {
+		if s := w.slots[name{kind: kindRows}]; s != nil {
+			work = min(work, w.written-s.written)
+		}
+	}
+	if saved := c.missed[collection] + savedRows; saved < work {
+		c.missed[collection] = saved
+		return false
+	}
+	delete(c.missed, collection)
+	return true
+}
+
 // load returns the version of a column for the view of c.
 func load[T column[T]](c *Columns, n name, build func(*Columns) (T, error)) (T, error) {
 	w, revision := c.watch, c.view.Revision()
@@ -200,6 +237,7 @@ func (w *watch) use(n name, revision uint64) *slot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w.dropped || revision < w.since {
+		c.builds++
 		return nil
 	}
 	s := w.slots[n]
@@ -230,7 +268,9 @@ func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
 		r = c.rows
 	}
 	ok = ok && len(changed.unknown) <= max(few, int(r.next/scanned))
-	s.building = !ok
+	if s.building, s.written = !ok, w.written; s.building {
+		w.cache.builds++
+	}
 	return changed, ok
 }
 
@@ -284,6 +324,9 @@ func (c *cache) trim(keep *slot) {
 
 // drop removes a column. Readers that have it keep their version.
 func (c *cache) drop(w *watch, n name) {
+	if s := w.slots[n]; s != nil && s.charged > 0 {
+		c.evictions++
+	}
 	if n.kind == kindRows {
 		c.dropWatch(w)
 		return

@@ -58,6 +58,25 @@ func Resident(view *state.View, collection entity.CollectionID, next uint32) (*C
 	return Of(view, collection)
 }
 
+// Worthwhile is Resident for a reader that saves little by the columns, such as a plain feed. It also returns nil while the work
+// to bring them up to its view is more than such readers have spent without them, and if items may have no number. So a feed
+// that is read rarely, among many writes, stays as cheap as it is from the store.
+func Worthwhile(view *state.View, collection entity.CollectionID) (*Columns, error) {
+	var r rows
+	if err := r.readIndex(&Columns{view: view, collection: collection}); err != nil || !r.numbered {
+		return nil, err
+	}
+	cache, err := cacheOf(view)
+	if err != nil || !cache.affords(collection, r.next) {
+		return nil, err
+	}
+	return Resident(view, collection, r.next)
+}
+
+// Ranking returns the beginning of the order of Popular, as far as it is in memory; all reports that no item with a number follows.
+// The caller must not change it.
+func (c *Columns) Ranking() (numbers []uint32, all bool) { return c.rows.top.numbers, c.rows.top.all }
+
 // Popular returns the numbers of the first MaxPopular items, or of all if there are fewer, by falling rank and then by rising
 // id. The caller must not change them. ok is false if the collection may have items without a number.
 func (c *Columns) Popular() (numbers []uint32, ok bool) {

@@ -99,7 +99,7 @@ func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) err
 			return fmt.Errorf("item %d has %q, want %q", n, got, want)
 		}
 	}
-	if got := a.Select(holds); !slices.Equal(got, selected) {
+	if got := a.Select(func(code uint32) bool { return holds(a.Value(code)) }); !slices.Equal(got, selected) {
 		return fmt.Errorf("selected %x, want %x", got, selected)
 	}
 	return nil
@@ -337,6 +337,50 @@ func TestResident_BuildsOnlyWhatIsKept(t *testing.T) {
 		}
 		if c, err := Resident(g.view(), id, 1001); (c != nil) != want || err != nil {
 			t.Errorf("budget %d: resident is %t, want %t; error %v", budget, c != nil, want, err)
+		}
+	}
+}
+
+func TestWorthwhile_WaitsUntilReadersHavePaid(t *testing.T) {
+	t.Parallel()
+	const items = 4 * savedRows
+	g := loaded(t, 0, items-1)
+	refusals := func() (n int) {
+		for view := g.view(); n < 10; n++ {
+			c, err := Worthwhile(view, entity.DefaultCollection().ID)
+			if check(t, err); c != nil {
+				break
+			}
+		}
+		return n
+	}
+	if n := refusals(); n != 3 {
+		t.Errorf("the rows were built after %d reads, want 3", n)
+	}
+	for _, c := range []struct{ signals, want int }{{savedRows, 0}, {2*savedRows + 1, 2}, {0, 0}} {
+		records := []command.Record{command.Index{Most: 1}}
+		for i := range c.signals {
+			records = append(records, signal(fmt.Sprint("i", i), 1000))
+		}
+		g.write(records...)
+		if n := refusals(); n != c.want {
+			t.Errorf("%d signals were taken over after %d reads, want %d", c.signals, n, c.want)
+		}
+	}
+}
+
+func TestTakeUsage_CountsBuildsAndEvictions(t *testing.T) {
+	t.Parallel()
+	const budget = 4 * slotBytes // for the rows and one attribute
+	g := loaded(t, budget, 200)
+	for _, step := range []struct {
+		path              string
+		builds, evictions uint64
+	}{{"price", 2, 0}, {"price", 0, 0}, {"absent", 1, 1}} {
+		_, err := g.columns(g.view()).Attribute(step.path)
+		check(t, err)
+		if u := g.store.TakeUsage(); u.Builds != step.builds || u.Evictions != step.evictions || u.Bytes < 2*slotBytes || u.Bytes > budget {
+			t.Errorf("usage %+v after %+v", u, step)
 		}
 	}
 }

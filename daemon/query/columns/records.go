@@ -141,6 +141,12 @@ func (s *records) resize(limit int64) {
 	s.shrink()
 }
 
+func (s *records) bytes() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.used
+}
+
 // note records a commit.
 func (s *records) note(revision uint64, writes iter.Seq[state.Write]) {
 	s.mu.Lock()

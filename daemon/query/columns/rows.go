@@ -38,7 +38,7 @@ func (r *rows) bytes() int64 {
 // readIndex reads what r needs of the collection's entity.Index.
 func (r *rows) readIndex(c *Columns) error {
 	r.next, r.numbered = 0, false
-	record, ok, err := c.view.Get(entity.IndexKey(c.collection))
+	record, ok, err := Get(c.view, entity.IndexKey(c.collection))
 	if err != nil || !ok {
 		return err
 	}

@@ -32,6 +32,7 @@ type watch struct {
 	// updates has the rows that were written after the tick floor, in order, so that readers need not find them in the store.
 	updates []update
 	floor   uint32
+	written uint64 // counts the writes of rows
 
 	row entity.Row // scratch
 }
@@ -134,6 +135,7 @@ func (w *watch) noteRow(tick uint32, record []byte) bool {
 	if w.row.Number == 0 {
 		return true
 	}
+	w.written++
 	w.rows.set(w.row.Number, tick)
 	if n := len(w.updates); n > 0 && int64(n) >= min(maxUpdates, w.cache.budget/16/updateBytes) {
 		w.forget(w.updates[n/2].tick)
