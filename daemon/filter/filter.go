@@ -58,15 +58,21 @@ func Forms(s string) [][]byte {
 
 // Indexed reports whether the postings of the Forms of c.Values are exactly the items for which c holds.
 func (c Condition) Indexed() bool {
+	// The index has the number 1.1 and the text "1.1" under one term, and 1.10 equals only the number.
+	return c.plain() && !slices.ContainsFunc(c.Values, func(v string) bool { return len(Forms(v)) > 1 })
+}
+
+// plain reports whether c only lists values that every release looks up in the index.
+func (c Condition) plain() bool {
 	return len(c.Ranges) == 0 && !c.extended() && !slices.ContainsFunc(c.Values, func(v string) bool {
 		_, isTime := parseTime(v) // it has many spellings
 		return isTime
 	})
 }
 
-// Ranged reports whether f has a condition that is not Indexed, such as a range.
+// Ranged reports whether f has a condition that no release looks up in the index, such as a range.
 func (f Filter) Ranged() bool {
-	return slices.ContainsFunc(f, func(c Condition) bool { return !c.Indexed() })
+	return slices.ContainsFunc(f, func(c Condition) bool { return !c.plain() })
 }
 
 // Unindexed returns the conditions that the postings cannot decide: those that are not Indexed, and all while the index is behind.

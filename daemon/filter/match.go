@@ -88,15 +88,15 @@ func (c Condition) HoldsValue(raw []byte) bool { return c.Test()(raw) }
 
 // Test returns HoldsValue as a function that has read the values and bounds of c once. It is safe for concurrent use.
 func (c Condition) Test() func(raw []byte) bool {
-	forms := make(map[string]bool, len(c.Values))
+	forms := make(map[string]bool, len(c.Values)) // true: also as a text; false: only as a number
 	var times []time.Time
 	for _, v := range c.Values {
 		if c.Attribute == ID { // 1.0 and 1 are different ids
 			forms[string(Key(v))] = true
 			continue
 		}
-		for _, form := range Forms(v) {
-			forms[string(form)] = true
+		for i, form := range Forms(v) {
+			forms[string(form)] = forms[string(form)] || i == 0
 		}
 		if t, ok := parseTime(v); ok {
 			times = append(times, t)
@@ -115,7 +115,8 @@ func (c Condition) Test() func(raw []byte) bool {
 			return true
 		}
 		if len(forms) > 0 {
-			if s, _, _ := entity.Value(raw); forms[string(s)] {
+			s, isText, _ := entity.Value(raw)
+			if asText, ok := forms[string(s)]; ok && (asText || !isText) {
 				return true
 			}
 		}
