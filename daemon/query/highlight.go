@@ -27,17 +27,27 @@ func (s *search) highlight(hits []Hit) {
 	}
 	m := marked{terms: map[string]bool{}, forms: map[string]bool{}}
 	for _, w := range s.words {
+		own := ""
+		if s.c.Analysis >= text.Version2 && text.Unspaced(w.word) && utf8.RuneCountInString(w.word) == 1 {
+			own = s.analyzer.Term(w.word)
+			m.characters = append(m.characters, own)
+		}
 		for _, match := range w.terms {
 			if form, ok := text.ParseForm([]byte(match.term)); ok {
 				m.forms[string(form.Text)] = true
 				continue
 			}
 			for term := range strings.SplitSeq(match.term, termSeparator) {
-				m.terms[term] = true
+				single := utf8.RuneCountInString(term) == 1
+				switch {
+				case utf8.RuneCountInString(own) == 1 && strings.HasPrefix(term, own):
+					// The index has the character together with the next one, which was not asked for.
+				case single && s.c.Analysis >= text.Version2 && text.Unspaced(term): // a synonym
+					m.characters = append(m.characters, term)
+				default:
+					m.terms[term] = true
+				}
 			}
-		}
-		if s.c.Analysis >= text.Version2 && text.Unspaced(w.word) && utf8.RuneCountInString(w.word) == 1 {
-			m.characters = append(m.characters, s.analyzer.Term(w.word))
 		}
 	}
 	for i := range hits {

@@ -42,6 +42,10 @@ type phrase struct {
 	begun string   // that word, folded
 	not   bool
 	items text.Set // that have all terms, and later those that have the phrase
+
+	// joined is the phrase as one word, if it has no spaces. The items in otherwise have that word, whole or divided.
+	joined    string
+	otherwise text.Set
 }
 
 // analysed is a word of a phrase or of an item. Its variant is its term, unless it has another one when typed without accents.
@@ -95,6 +99,9 @@ func (s *search) analysePhrases() (all []*phrase, err error) {
 				s.quoted[w.word] = true
 			}
 		}
+		if !given.Open {
+			p.joined = s.asOneWord(given.Text, p.terms)
+		}
 		if n := len(p.terms) - 1; given.Open && n >= 0 {
 			p.terms, p.last, p.begun = p.terms[:n], p.terms[n], s.analyzer.Fold(p.terms[n].word)
 		}
@@ -106,6 +113,50 @@ func (s *search) analysePhrases() (all []*phrase, err error) {
 		return nil, &TooManyWordsError{words}
 	}
 	return all, nil
+}
+
+// asOneWord returns the words of a phrase joined, as the index joins those of "Spider-Man"; "" if it would not.
+func (s *search) asOneWord(written string, words []analysed) (joined string) {
+	if s.c.Analysis < text.Version2 || len(words) > text.MaxJoined || len(strings.Fields(written)) > 1 {
+		return ""
+	}
+	for i, w := range words {
+		plain := s.analyzer.Fold(w.word)
+		if plain == "" || text.Unspaced(w.word) {
+			return ""
+		}
+		if i > 0 && text.HasDigit(joined[len(joined)-1:]) && text.HasDigit(plain[:1]) && !strings.Contains(written, words[i-1].word+"-"+w.word) {
+			return "" // 2.5 is not 25
+		}
+		joined += plain
+	}
+	return joined
+}
+
+// havingJoined returns the items that have a folded word, also divided as in "Spider-Man".
+func (s *search) havingJoined(word string) (text.Set, error) {
+	term := s.analyzer.Term(word)
+	items, err := s.havingAll([]analysed{{word, term, term}})
+	if err != nil {
+		return nil, err
+	}
+	err = s.postings.Terms(text.AppendWordTerm(nil, text.JoinedPrefix(word)), func(form []byte, head func() (text.Head, error)) (bool, error) {
+		h, err := head()
+		if err != nil {
+			return false, err
+		}
+		return true, s.postings.Each(form, h, items.AddPostings)
+	})
+	return items, err
+}
+
+// having returns a new set of the items that have p, or may have it until it is checked.
+func (p *phrase) having() text.Set {
+	all := slices.Clone(p.items)
+	for i := range p.otherwise {
+		all[i] |= p.otherwise[i]
+	}
+	return all
 }
 
 // keepPhrases narrows the items that may be found to those that have the phrases of the request, and lack the negated ones. They
@@ -125,8 +176,13 @@ func (s *search) keepPhrases() error {
 		if p.items, err = s.havingAll(p.terms); err != nil {
 			return err
 		}
+		if p.joined != "" {
+			if p.otherwise, err = s.havingJoined(p.joined); err != nil {
+				return err
+			}
+		}
 		if !p.not || !p.needsItems() {
-			s.narrow(slices.Clone(p.items), p.not)
+			s.narrow(p.having(), p.not)
 		}
 	}
 	if phrases = slices.DeleteFunc(phrases, func(p *phrase) bool { return !p.needsItems() }); len(phrases) == 0 {
@@ -136,7 +192,7 @@ func (s *search) keepPhrases() error {
 		return err
 	}
 	for _, p := range phrases {
-		s.narrow(p.items, p.not)
+		s.narrow(p.having(), p.not)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 )
@@ -121,12 +122,48 @@ func TestSearch_PhrasesDoNotCountDeletedItems(t *testing.T) {
 	}
 }
 
+func TestSearch_PhrasesAndNegationsKnowJoinedWords(t *testing.T) {
+	g := shelf(t, `{"text":"Spider-Man returns"}`, `{"text":"Spiderman returns"}`, `{"text":"KT-204-DRE returns"}`, `{"text":"25 returns"}`)
+	for input, want := range map[string]string{
+		`returns -spiderman`:  "2 3",
+		`returns -spider-man`: "2 3",
+		`"spiderman"`:         "0 1",
+		`"spider-man"`:        "0 1",
+		`"kt204dre"`:          "2",
+		`returns -kt204dre`:   "0 1 3",
+		`returns -"2.5"`:      "0 1 2 3",
+	} {
+		if got := sortedIDs(g.search(typedIn(input))); got != want {
+			t.Errorf("%s: got %q, want %q", input, got, want)
+		}
+	}
+}
+
+func TestSearch_EqualityOfTextsThatAreNumbers(t *testing.T) {
+	g := shelf(t, `{"v":"1.1"}`, `{"v":"1.10"}`, `{"v":1.1}`)
+	for condition, want := range map[string]string{"v:1.10": "1 2", `v:"1.10"`: "1 2", "v:1.1": "0 2", "-v:1.10": "0", "v:1.1..1.1": "0 1 2"} {
+		f, err := filter.Parse(condition)
+		if got := sortedIDs(g.search(query.SearchRequest{Filter: f, Limit: 10})); err != nil || got != want {
+			t.Errorf("%s: got %q, want %q; error %v", condition, got, want, err)
+		}
+	}
+}
+
 func TestSearch_Highlights(t *testing.T) {
 	g := shelf(t, "{\"tags\":[\"sun\",\"a <b>knight\"],\"text\":\"knight\",\"title\":\"😀 Cafe\u0301 \\\"Knights\\\" 東京都\"}")
+	schema := entity.DefaultCollection().Schema
+	var err error
+	if schema.Synonyms, err = entity.MakeSynonyms(map[string][]string{"みやこ": {"都"}}); err != nil {
+		t.Fatal(err)
+	}
+	g.write(command.Collection{Schema: schema})
+	g.index(1)
 	for input, want := range map[string]map[string][]api.Highlight{
 		"cafe":   {"title": {{Start: 3, End: 8, ByteStart: 5, ByteEnd: 11}}},
 		"東京都":    {"title": {{Start: 19, End: 22, ByteStart: 22, ByteEnd: 31}}},
 		"knihgt": {"title": {{Start: 10, End: 17, ByteStart: 13, ByteEnd: 20}}, "tags": {{Element: 1, Start: 5, End: 11, ByteStart: 5, ByteEnd: 11}}},
+		"東":      {"title": {{Start: 19, End: 20, ByteStart: 22, ByteEnd: 25}}},
+		"みやこ":    {"title": {{Start: 21, End: 22, ByteStart: 28, ByteEnd: 31}}},
 		"su":     {"tags": {{End: 3, ByteEnd: 3}}},
 	} {
 		r := typedIn(input)
