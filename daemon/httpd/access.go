@@ -84,7 +84,11 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 	default:
 		return key.Name, nil
 	}
-	return keyName, api.NewProblem(code, fmt.Sprintf("%s %s needs a key with the role %s; %s", rt.method, rt.path, rt.role, why))
+	role := string(rt.role)
+	if rt.forBackups() {
+		role += " or backup"
+	}
+	return keyName, api.NewProblem(code, fmt.Sprintf("%s %s needs a key with the role %s; %s", rt.method, rt.path, role, why))
 }
 
 // claimedKey returns the name of the client's API key, as the member that forwards the request reports it.

@@ -37,7 +37,11 @@ func TestServer_EveryRouteNeedsItsRole(t *testing.T) {
 				continue
 			}
 			p := wantProblem(t, n.do(rt.Method, path, ""), api.CodeUnauthorized)
-			if want := "the role " + string(rt.Role) + "; the request has no key"; !strings.Contains(p.Detail, want) {
+			needs := string(rt.Role)
+			if rt.ForBackups {
+				needs += " or backup"
+			}
+			if want := "the role " + needs + "; the request has no key"; !strings.Contains(p.Detail, want) {
 				t.Errorf("%s %s without a key: %q, want %q in it", rt.Method, path, p.Detail, want)
 			}
 			for _, r := range auth.Roles() {

@@ -49,7 +49,7 @@ func (p params) listing(kind string, exclude []string) (l listing, err error) {
 		return l, err
 	}
 	if l.without = exclude; p["exclude"] != "" {
-		l.without = append(strings.Split(p["exclude"], ","), exclude...)
+		l.without = append(splitNames(p["exclude"]), exclude...)
 	}
 	if err := checkNames("exclude", l.without, api.MaxExclude, "ids"); err != nil {
 		return l, err
@@ -62,12 +62,21 @@ func (p params) listing(kind string, exclude []string) (l listing, err error) {
 	if l.page.Offset > 0 && l.page.Next != "" {
 		return l, api.BadField("offset", "cannot be combined with next, which already says where the page begins")
 	}
-	if fields, ok := p["fields"]; ok {
+	if fields, ok := p["fields"]; ok && fields != "*" {
 		if l.page.Fields = []string{}; fields != "" {
-			l.page.Fields = strings.Split(fields, ",")
+			l.page.Fields = splitNames(fields)
 		}
 	}
 	return l, checkNames("fields", l.page.Fields, api.MaxFields, "attributes")
+}
+
+// splitNames divides a list at its commas. Spaces around a name are ignored, as in a filter.
+func splitNames(list string) []string {
+	names := strings.Split(list, ",")
+	for i := range names {
+		names[i] = strings.TrimSpace(names[i])
+	}
+	return names
 }
 
 func checkNames(param string, names []string, limit int, unit string) error {

@@ -113,3 +113,21 @@ func TestServer_Pages(t *testing.T) {
 		}
 	}
 }
+
+func TestServer_ListsInParametersAsPeopleTypeThem(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, ident.CapSearch)
+	n.do("POST", "/items", `[{"id":"a"},{"id":"b"},{"id":"c","price":9,"title":"chair"}]`)
+	for _, fields := range []string{"title,+price", "*"} {
+		got := decode[api.SearchAnswer](t, n.get("/search?exclude=a,+b&facets=price,+title&fields="+fields))
+		if len(got.Results) != 1 || string(got.Results[0].Attrs) != `{"price":9,"title":"chair"}` || got.Facets["title"]["chair"] != 1 {
+			t.Errorf("fields=%s: got %+v, want c with both attributes, and its title counted", fields, got)
+		}
+	}
+	for query, field := range map[string]string{"highlight=*": "highlight", "facets=*": "facets", "facets=id": "facets"} {
+		if p := wantProblem(t, n.get("/search?q=chair&"+query), api.CodeBadRequest); p.Field != field {
+			t.Errorf("%s is refused for %q, want %s", query, p.Field, field)
+		}
+	}
+}

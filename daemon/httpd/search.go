@@ -101,12 +101,15 @@ func searchRequest(p params) (req data.SearchRequest, err error) {
 	}
 	req.Limit = int(limit)
 	if facets := p["facets"]; facets != "" {
-		req.Facets = strings.Split(facets, ",")
+		req.Facets = splitNames(facets)
 	}
 	if n := len(req.Facets); n > api.MaxFacets {
 		return req, api.BadField("facets", "%d attributes, limit %d", n, api.MaxFacets).Exceeds(float64(n), api.MaxFacets, "attributes")
 	}
 	for _, f := range req.Facets {
+		if f == "*" || f == filter.ID {
+			return req, api.BadField("facets", "%q is no attribute; name those whose values are to be counted", f)
+		}
 		if err := api.CheckID("facets", f); err != nil {
 			return req, err
 		}

@@ -35,6 +35,9 @@ func (p params) wording(req *data.SearchRequest) error {
 	}
 	for i, name := range req.Highlight {
 		req.Highlight[i] = strings.TrimSpace(name)
+		if req.Highlight[i] == "*" {
+			return api.BadField("highlight", `"*" is no attribute; name those in which matches are to be marked`)
+		}
 		if err := api.CheckID("highlight", req.Highlight[i]); err != nil {
 			return err
 		}
