@@ -1,12 +1,14 @@
 package crypt
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf16"
 
 	"filippo.io/age"
 	"github.com/zeebo/blake3"
@@ -63,11 +65,10 @@ func ParseRecipients(lines []string) (*Recipients, error) {
 
 // ReadRecipients returns the lines of a file of recipients, which must have at least one.
 func ReadRecipients(path string) ([]string, error) {
-	text, err := readKeys(path)
+	lines, err := readKeys(path)
 	if err != nil {
 		return nil, err
 	}
-	lines := strings.Split(text, "\n")
 	r, err := ParseRecipients(lines)
 	if err == nil && r == nil {
 		err = errors.New("it has no recipient")
@@ -107,11 +108,14 @@ type Identities struct {
 
 // ReadIdentities reads a file of age-keygen. An error never repeats a part of it.
 func ReadIdentities(path string) (*Identities, error) {
-	text, err := readKeys(path)
+	lines, err := readKeys(path)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := age.ParseIdentities(strings.NewReader(text))
+	if r, _ := ParseRecipients(lines); r != nil {
+		return nil, fmt.Errorf("%s is not an identity file, it has public keys; expected the file with the secret key, which age-keygen writes", path)
+	}
+	keys, err := age.ParseIdentities(strings.NewReader(strings.Join(lines, "\n")))
 	if err != nil {
 		return nil, fmt.Errorf("%s is not an identity file; expected what age-keygen writes, without a passphrase", path)
 	}
@@ -131,18 +135,42 @@ func (ids *Identities) open(r *Recipients) bool {
 	return slices.ContainsFunc(ids.public, func(name string) bool { return slices.Contains(r.names, name) })
 }
 
-func readKeys(path string) (string, error) {
+// readKeys returns the lines of a file, without the spaces around them.
+func readKeys(path string) ([]string, error) {
 	if strings.Contains(strings.ToUpper(path), "AGE-SECRET-KEY-") {
-		return "", errors.New("a secret key was given; expected the name of a file")
+		return nil, errors.New("a secret key was given; expected the name of a file")
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	text, err := io.ReadAll(io.LimitReader(f, maxKeysBytes+1))
-	if err == nil && len(text) > maxKeysBytes {
-		err = fmt.Errorf("%s has more than %d bytes; expected a file of keys", path, maxKeysBytes)
+	content, err := io.ReadAll(io.LimitReader(f, maxKeysBytes+1))
+	if err != nil {
+		return nil, err
 	}
-	return string(text), err
+	if len(content) > maxKeysBytes {
+		return nil, fmt.Errorf("%s has more than %d bytes; expected a file of keys", path, maxKeysBytes)
+	}
+	// A lone carriage return ends a line too. Otherwise a comment would swallow the key after it.
+	lines := strings.FieldsFunc(decodeText(content), func(r rune) bool { return r == '\n' || r == '\r' })
+	for i := range lines {
+		lines[i] = strings.TrimSpace(lines[i])
+	}
+	return lines, nil
+}
+
+// decodeText returns a file without its byte order mark. PowerShell writes UTF-16 when the output of age-keygen is redirected.
+func decodeText(content []byte) string {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		if len(content) < 2 || order.Uint16(content) != 0xfeff {
+			continue
+		}
+		var units []uint16
+		for rest := content[2:]; len(rest) >= 2; rest = rest[2:] {
+			units = append(units, order.Uint16(rest))
+		}
+		return string(utf16.Decode(units))
+	}
+	return strings.TrimPrefix(string(content), "\ufeff")
 }
