@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -35,6 +37,9 @@ another cluster or history, or it ends before the logs begin. 12: a file of the 
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if o.Shard, err = strconv.Atoi(args[0]); err != nil || o.Shard < 1 {
 				return usage(fmt.Errorf("%q is not the number of a shard; see tidalctl shards", args[0]))
+			}
+			if _, err := os.Stat(args[1]); errors.Is(err, fs.ErrNotExist) && !strings.Contains(args[1], "://") {
+				return usage(fmt.Errorf("there is no directory %q; expected a store, without a target after @", args[1]))
 			}
 			o.DataDir = cmp.Or(o.DataDir, os.Getenv("TIDAL_DATA_DIR"), "tidal-data")
 			o.Say = func(s string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), s) }

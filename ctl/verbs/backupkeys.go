@@ -19,7 +19,8 @@ type backupKeys struct {
 	RecipientsFiles []string
 	Identity        string // a file
 
-	checked backup.Store // the store that was opened last, which is the one whose files the command checks
+	identityGiven func() bool  // nil: the command has no such flag
+	checked       backup.Store // the store that was opened last, which is the one whose files the command checks
 }
 
 // addRecipients gives a command that writes to a store the flags that name its recipients.
@@ -35,6 +36,7 @@ func (k *backupKeys) addRecipients(cmd *cobra.Command) *cobra.Command {
 func (k *backupKeys) addIdentity(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().StringVar(&k.Identity, "identity", "", "decrypt the store with the secret key in this `file` of age-keygen")
 	flagFiles(cmd, "identity")
+	k.identityGiven = func() bool { return cmd.Flags().Changed("identity") }
 	return cmd
 }
 
@@ -74,7 +76,7 @@ func (k *backupKeys) recipients(f *ctl.Factory, inherit bool) (*crypt.Recipients
 	return r, nil
 }
 
-func badKeys(detail string) error { return badArgument(detail, "tidalctl backup copy --help") }
+func badKeys(detail string) error { return badArgument(detail, "tidalctl backup --help") }
 
 // openStore opens a directory or a bucket, for a command that needs no keys.
 func openStore(place string) (backup.Store, error) { return new(backupKeys).open(place, crypt.Keys{}) }
@@ -91,6 +93,9 @@ func (k *backupKeys) open(place string, keys crypt.Keys) (backup.Store, error) {
 // openSource opens a store to read it, with the identity if there is one.
 func (k *backupKeys) openSource(f *ctl.Factory, place string) (backup.Store, error) {
 	keys := crypt.Keys{Warn: f.Note}
+	if k.Identity == "" && k.identityGiven != nil && k.identityGiven() { // An unset variable in a script must not skip the decryption.
+		return nil, badKeys("--identity is empty; expected the name of a file")
+	}
 	if k.Identity != "" {
 		var err error
 		if keys.Identities, err = crypt.ReadIdentities(k.Identity); err != nil {

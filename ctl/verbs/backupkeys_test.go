@@ -51,6 +51,7 @@ func TestBackup_Encrypted(t *testing.T) {
 		{"backup save DIR/x --recipients-file DIR/A.key", 64, "is a secret key"},
 		{"backup verify DIR/a --identity SECRET_A", 64, "expected the name of a file"},
 		{"backup verify DIR/a --identity DIR/A.pub", 64, "is not an identity file"},
+		{"backup verify DIR/a --identity=", 64, "--identity is empty"},
 	} {
 		exit, out, errs := run(t, []string{dead(t)}, strings.Fields(expand(c.args))...)
 		said := strings.Join(strings.Fields(out+errs), " ")

@@ -115,6 +115,18 @@ func TestBackupVerify_NamesTheMomentsThatDamageSpoils(t *testing.T) {
 	backupSays(t, "verify "+dir, 12, "the entries from 301 to 400 are missing", "(index 301 to 500)")
 }
 
+func TestBackupRestore_WarnsOfTheLogThatABackupLeavesOut(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	storeLog(t, backup.Dir{Path: dir}, newYear)
+	for target, warns := range map[string]bool{"": true, "@latest": false} {
+		exit, out, errs := run(t, []string{dead(t)}, "backup", "restore", dir+target, "-o", "json")
+		if exit != 0 || strings.Contains(out, "log continues to index 500") != warns {
+			t.Errorf("target %q: exit %d, want 0 and the warning %t\n%s%s", target, exit, warns, out, errs)
+		}
+	}
+}
+
 func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), `it's $HOME; "x"`)

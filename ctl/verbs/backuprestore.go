@@ -80,6 +80,10 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		return output.Document{}, err
 	}
 	o.noteDamage(c)
+	later, err := laterLog(ctx, store, p, t)
+	if err != nil {
+		return output.Document{}, err
+	}
 	if t, err = pinTarget(ctx, store, place, p, t); err != nil {
 		return output.Document{}, err
 	}
@@ -97,6 +101,10 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		return restoreDocument(out), nil
 	}
 	out.Warnings = append(out.Warnings, partialNotes([]backup.Backup{p.Backup})...)
+	if later.LastIndex > p.Backup.Index {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore %s",
+			p.Backup.Index, later.LastIndex, words.Quote(place+"@latest")))
+	}
 	if m, err := o.roster(ctx); err != nil {
 		o.f.Note("the steps do not name the members, because the cluster did not list them: " + err.Error())
 	} else if m.ClusterID != out.ClusterID {
@@ -110,6 +118,16 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	}
 	out.Steps = restoreSteps(out, identity, o.f.Commands)
 	return restoreDocument(out), nil
+}
+
+// laterLog returns how far the log in the store continues the backup of p, if the target is that backup alone.
+func laterLog(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Range, error) {
+	if t.NeedsLog() {
+		return archive.Range{}, nil
+	}
+	segments, err := archive.List(ctx, store)
+	continued, _ := archive.Continue(p.Backup, segments)
+	return continued.Range, err
 }
 
 // pinTarget returns a target that means the end of p even after the store has grown.

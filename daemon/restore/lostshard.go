@@ -43,6 +43,9 @@ func OpenLostShard(ctx context.Context, from backup.Store, loss shard.Loss) (*Lo
 		return nil, err
 	}
 	plan, err := planLoss(c.All(), segments, loss)
+	if err != nil && len(c.Damaged) > 0 { // That backup may be the one with the shard, and another store may have it whole.
+		return nil, fmt.Errorf("%w; without it, %s", &c.Damaged[0], err.Error())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,8 @@ package restore_test
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
+
+func TestLostShard_NamesADamagedDescription(t *testing.T) {
+	t.Parallel()
+	f, store := newFormer(t), backup.Dir{Path: t.TempDir()}
+	b, err := backup.Save(t.Context(), store, f.backup.Snapshot, f, time.Now(), nil)
+	f.must(err)
+	descriptions, err := filepath.Glob(filepath.Join(store.Path, "*", "*.json"))
+	if err != nil || len(descriptions) != 1 {
+		t.Fatalf("the descriptions are %v; error %v", descriptions, err)
+	}
+	f.must(os.WriteFile(descriptions[0], []byte("{"), 0o600))
+	_, err = restore.OpenLostShard(t.Context(), store, shard.Loss{Number: 1, Cluster: b.ClusterID})
+	if _, damaged := errors.AsType[*backup.DamagedError](err); !damaged || !strings.Contains(err.Error(), filepath.Base(descriptions[0])) {
+		t.Errorf("the error is %v, want one that names the damaged file", err)
+	}
+}
 
 func TestLostShard_IsMadeOnlyFromItsOwnPast(t *testing.T) {
 	t.Parallel()
