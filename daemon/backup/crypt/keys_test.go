@@ -24,7 +24,9 @@ func fileWith(t *testing.T, text string) string {
 func TestKeys_AreReadAsEditorsSaveThem(t *testing.T) {
 	t.Parallel()
 	wide := func(order binary.ByteOrder) func(string) string {
-		return func(s string) string { return string(must(binary.Append(nil, order, utf16.Encode([]rune("\ufeff"+s))))) }
+		return func(s string) string {
+			return string(must(binary.Append(nil, order, utf16.Encode([]rune("\ufeff"+s)))))
+		}
 	}
 	a, b := must(age.GenerateX25519Identity()), must(age.GenerateX25519Identity())
 	want := []string{a.Recipient().String(), b.Recipient().String()}
