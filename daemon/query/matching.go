@@ -24,9 +24,8 @@ func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) 
 		return s.matching(word, term, last, longer, similar)
 	}
 	plain, unspaced := s.analyzer.Fold(word), text.Unspaced(word)
-	weights := s.equivalents(i)
 	var all []DictionaryTerm
-	for t, weight := range weights {
+	for t, weight := range s.equivalents(i) {
 		h, err := s.postings.Head(text.AppendWordTerm(nil, t))
 		if err != nil {
 			return nil, err
@@ -36,11 +35,10 @@ func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) 
 		}
 	}
 	if last {
-		begun, err := s.begun(plain, longer, func(t string) bool { return weights[t] > 0 })
-		if err != nil {
+		var err error
+		if all, err = s.withBegun(all, plain, longer); err != nil {
 			return nil, err
 		}
-		all = append(all, begun...)
 	}
 	if unspaced {
 		return all, nil

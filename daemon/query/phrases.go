@@ -2,8 +2,8 @@ package query
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"math/bits"
 	"slices"
 	"strings"
 
@@ -239,37 +239,99 @@ func (s *search) checkPhrases(phrases []*phrase) error {
 	for _, p := range phrases {
 		p.items = text.NewSet(s.index.Next)
 	}
+	first := initialsOf(phrases)
 	var words []analysed
 	size := 0
-	for i, set := range read {
-		for ; set != 0; set &= set - 1 {
-			number := uint32(i*64 + bits.TrailingZeros64(set))
-			attrs, err := s.attributesOf(number)
-			if err != nil {
-				return err
+	return s.eachItem(read, func(number uint32, attrs []byte) error {
+		if size += len(attrs); size > maxPhraseBytes {
+			return &CommonPhraseError{size, maxPhraseBytes, "bytes"}
+		}
+		for value := range s.c.Texts(attrs) {
+			words = s.appendPossible(words[:0], value, first)
+			for _, p := range phrases {
+				if p.in(words, s.analyzer) {
+					p.items.Add(number)
+				}
 			}
-			if size += len(attrs); size > maxPhraseBytes {
-				return &CommonPhraseError{size, maxPhraseBytes, "bytes"}
-			}
-			for value := range s.c.Texts(attrs) {
-				words = s.appendWords(words[:0], value)
-				for _, p := range phrases {
-					if p.in(words, s.analyzer) {
-						p.items.Add(number)
-					}
+		}
+		return nil
+	})
+}
+
+// initials has the first bytes of the terms of phrases.
+type initials [256]bool
+
+func initialsOf(phrases []*phrase) *initials {
+	var first initials
+	for _, p := range phrases {
+		for _, w := range append(slices.Clip(p.terms), p.last) {
+			for _, term := range []string{w.term, w.variant, p.begun} {
+				if term != "" {
+					first[term[0]] = true
 				}
 			}
 		}
 	}
-	return nil
+	return &first
 }
 
-// attributesOf returns the attributes of an item; nil: it is deleted.
-func (s *search) attributesOf(number uint32) ([]byte, error) {
-	id, ok, err := s.view.Get(entity.AppendNumberKey(nil, s.c.ID, number))
-	if err != nil || !ok {
-		return nil, err
+// appendPossible is appendWords, but leaves those words empty that cannot be part of a phrase. No stemmer changes a first letter
+// from a to z, so most words need none.
+func (s *search) appendPossible(words []analysed, value string, first *initials) []analysed {
+	if s.c.Analysis < text.Version2 {
+		return s.appendWords(words, value)
 	}
-	doc, _, err := document(s.view, s.c.ID, string(id))
-	return doc.Attrs, err
+	for start, end := range text.Places(value) {
+		word := value[start:end]
+		if c := word[0] | 0x20; c >= 'a' && c <= 'z' && !first[c] {
+			words = append(words, analysed{})
+		} else if term := s.analyzer.Term(word); term != "" {
+			words = append(words, analysed{word, term, s.variant(word, term)})
+		}
+	}
+	return words
+}
+
+// eachItem calls do with the attributes of each item of a set that is not deleted. They are valid until do returns. It reads
+// numbers and items in the order of their keys, which is several times as fast as one by one.
+func (s *search) eachItem(set text.Set, do func(number uint32, attrs []byte) error) (err error) {
+	type named struct {
+		id     string
+		number uint32
+	}
+	numbers := s.view.Iter(entity.AppendNumberKey(nil, s.c.ID, 0), entity.AppendNumberKey(nil, s.c.ID, s.index.Next))
+	items := s.view.Iter(entity.DataItem.Bounds(s.c.ID))
+	defer func() {
+		if failed := errors.Join(numbers.Close(), items.Close()); err == nil {
+			err = failed
+		}
+	}()
+	var all []named
+	var key []byte
+	for number := range numbersOf(set) {
+		key = entity.AppendNumberKey(key[:0], s.c.ID, number)
+		id, ok, err := numbers.Get(key)
+		if err != nil {
+			return err
+		}
+		if ok {
+			all = append(all, named{string(id), number})
+		}
+	}
+	slices.SortFunc(all, func(a, b named) int { return strings.Compare(a.id, b.id) })
+	for _, x := range all {
+		key = entity.AppendItemKey(key[:0], s.c.ID, x.id)
+		record, _, err := items.Get(key)
+		var item entity.Item
+		if err == nil {
+			item, err = entity.DecodeItem(record)
+		}
+		if err != nil {
+			return fmt.Errorf("read item %q: %w", x.id, err)
+		}
+		if err := do(x.number, item.Attrs); err != nil {
+			return err
+		}
+	}
+	return nil
 }

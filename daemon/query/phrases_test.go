@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 func typedIn(input string) (r query.SearchRequest) {
@@ -145,6 +146,25 @@ func TestSearch_EqualityOfTextsThatAreNumbers(t *testing.T) {
 		f, err := filter.Parse(condition)
 		if got := sortedIDs(g.search(query.SearchRequest{Filter: f, Limit: 10})); err != nil || got != want {
 			t.Errorf("%s: got %q, want %q; error %v", condition, got, want, err)
+		}
+	}
+}
+
+// Phrases and synonyms rely on this to stem few words.
+func TestTerms_KeepTheirFirstLetter(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	letters := []rune("aaeeiiouyybcdghjlmnqrrssttvxzéäßã")
+	for _, language := range text.Languages() {
+		a := text.NewAnalyzerOf(language, text.Version2)
+		for range 3000 {
+			word := []rune{'a' + random.Int32N(26)}
+			for range random.IntN(6) {
+				word = append(word, letters[random.IntN(len(letters))])
+			}
+			if term := a.Term(string(word)); rune(term[0]) != word[0] {
+				t.Fatalf("%s: %q has the term %q", language, string(word), term)
+			}
 		}
 	}
 }

@@ -70,11 +70,9 @@ func (s *search) matching(word, term string, last bool, longer, similar int) (al
 		all = append(all, DictionaryTerm{term, 0, text.Full, h.Items, h})
 	}
 	if last {
-		begin, err := s.begun(text.Fold(word), longer, func(t string) bool { return t == term })
-		if err != nil {
+		if all, err = s.withBegun(all, text.Fold(word), longer); err != nil {
 			return nil, err
 		}
-		all = append(all, begin...)
 	}
 	if len(all) > 0 {
 		return all, nil
@@ -86,16 +84,21 @@ func (s *search) matching(word, term string, last bool, longer, similar int) (al
 	return s.similar(term, typos, similar)
 }
 
-// begun returns the terms that begin with prefix, except those that known has: at most most, and those of more items first.
-func (s *search) begun(prefix string, most int, known func(term string) bool) ([]DictionaryTerm, error) {
-	all, err := s.dictionary("begun", prefix, func([]byte) uint64 { return beginsWeight })
-	others := make([]DictionaryTerm, 0, len(all))
-	for i := range all {
-		if len(others) < most && !known(all[i].Term) {
-			others = append(others, all[i])
+// withBegun adds to all at most most other terms that begin with prefix, those of more items first.
+func (s *search) withBegun(all []DictionaryTerm, prefix string, most int) ([]DictionaryTerm, error) {
+	begun, err := s.dictionary("begun", prefix, func([]byte) uint64 { return beginsWeight })
+	known := len(all)
+	all = slices.Grow(all, len(begun))
+next:
+	for i := 0; i < len(begun) && len(all)-known < most; i++ {
+		for j := range known {
+			if all[j].Term == begun[i].Term {
+				continue next
+			}
 		}
+		all = append(all, begun[i])
 	}
-	return others, err
+	return all, err
 }
 
 // dictionary returns those of the first completionScan terms that begin with prefix to which weigh gives a weight above 0, in
@@ -156,6 +159,14 @@ func (s *search) written(attrs []byte, term string) string {
 			for word, t := range s.analyzer.Terms(value) {
 				if t == term {
 					return text.Fold(word)
+				}
+			}
+		} else if term[0] >= 'a' && term[0] <= 'z' { // no form, and of no script without spaces
+			var first initials
+			first[term[0]] = true
+			for _, w := range s.appendPossible(make([]analysed, 0, 64), value, &first) {
+				if w.term == term || w.variant == term {
+					return text.Fold(w.word)
 				}
 			}
 		} else if places := s.analyzer.Find(value, term); len(places) > 0 {

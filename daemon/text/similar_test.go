@@ -2,6 +2,7 @@ package text
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"unicode/utf8"
 
@@ -69,6 +70,13 @@ func TestSpeller_AgreesWithSimilar(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		word, most := words.Draw(t, "word"), rapid.IntRange(1, 2).Draw(t, "most")
 		terms := rapid.SliceOfN(words, 20, 200).Draw(t, "terms")
+		if rapid.Bool().Draw(t, "longest") {
+			common := strings.Repeat("a", maxWordBytes-utf8.RuneCountInString(word))
+			word = common + word
+			for i := range terms {
+				terms[i] = common + terms[i]
+			}
+		}
 		slices.Sort(terms)
 		speller, plain := NewSpeller(word, most), NewSimilar(word, most)
 		var letters []rune
