@@ -1,13 +1,8 @@
 package verbs
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"maps"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -20,36 +15,54 @@ import (
 )
 
 func newSearchCmd(f *ctl.Factory) *cobra.Command {
-	var filter, user, collection, sort, next string
+	var filter, user, collection, sort, order, next string
+	var fields, exclude, facets, highlight []string
 	var limit, offset int
-	var explain bool
+	var explain, typos bool
 	cmd := &cobra.Command{
 		Use:   "search [WORDS]",
 		Short: "Find items by their text and attributes",
 		Long: `Find items that contain words, the best ones first. Typing errors are corrected, and the
-last word may be incomplete. Without words, items are ordered by their signals.`,
+last word may be incomplete. Without words, items are ordered by their signals.
+
+Words in double quotes are a phrase, and a hyphen before a word leaves out the items that
+contain it. Put such a search in single quotes for the shell.`,
 		Example: `  tidalctl search godfahter
   tidalctl search dark ni --filter 'genre:Drama|Crime,rating:7..'
+  tidalctl search 'star -wars' --highlight title --typos=false
+  tidalctl search --filter rating:7..8 --facets genre --sort rating:desc --fields title,rating
+  tidalctl search --order trending --explain
   tidalctl search night --explain -o json`,
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{"limit": {strconv.Itoa(limit)}}
-			for name, value := range map[string]string{"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "next": next} {
+			for name, value := range map[string]string{
+				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
+				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","),
+			} {
 				if value != "" {
 					query.Set(name, value)
 				}
 			}
+			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
+			if columns.chosen = cmd.Flags().Changed("fields"); columns.chosen {
+				// A highlight is of no use without its text.
+				query.Set("fields", strings.Join(columns.attributes(), ","))
+			}
 			if offset != 0 {
 				query.Set("offset", strconv.Itoa(offset))
+			}
+			if !typos {
+				query.Set("typos", "false")
 			}
 			if explain {
 				query.Set("explain", "true")
 			}
 			return show(cmd, f, "nothing was searched", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				found, _, err := c.Search(ctx, query)
-				return searchDocument(found), err
+				return searchDocument(found, columns), err
 			})
 		},
 	}
@@ -58,68 +71,28 @@ last word may be incomplete. Without words, items are ordered by their signals.`
 	cmd.Flags().StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
 	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	cmd.Flags().StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
+	cmd.Flags().StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising")
 	cmd.Flags().IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
-	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, the field next of the previous page with -o json")
-	cmd.Flags().BoolVar(&explain, "explain", false, "show which words each score comes from")
-	for _, name := range []string{"filter", "user", "limit", "sort", "offset", "next"} {
+	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page of the same search prints")
+	cmd.Flags().StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
+	cmd.Flags().StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
+	cmd.Flags().StringArrayVar(&facets, "facets", nil, "count the values of these attributes among all matches, separated by commas")
+	cmd.Flags().StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
+	cmd.Flags().BoolVar(&typos, "typos", true, "correct typing errors; --typos=false switches that off")
+	cmd.Flags().BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
+	for _, name := range []string{"filter", "user", "limit", "sort", "offset", "next", "fields", "exclude", "facets", "highlight"} {
 		completeFlag(cmd, name, cobra.NoFileCompletions)
 	}
+	flagWords(cmd, "order", api.OrderNew, api.OrderTrending)
 	return cmd
 }
 
-func searchDocument(found api.SearchAnswer) output.Document {
-	var ids []string
-	explained := false
-	for _, r := range found.Results {
-		ids = append(ids, r.ID)
-		explained = explained || r.Explanation != nil
-	}
-	return output.Document{Kind: "search", Value: found, Names: ids, View: func(bool) output.View {
-		t := table("item", "score>", "title")
-		t.Verbatim = true
-		if explained {
-			t.Columns = append(t.Columns, output.Column{Title: "because of"})
+// listed returns the names in the values of a flag that may be repeated, and whose values are lists with commas.
+func listed(values []string) (names []string) {
+	for name := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			names = append(names, name)
 		}
-		for _, r := range found.Results {
-			row := []string{r.ID, strconv.FormatFloat(r.Score, 'f', 1, 64), titleOf(r.Attrs)}
-			if explained {
-				row = append(row, becauseOf(r.Explanation))
-			}
-			t.Rows = append(t.Rows, row)
-		}
-		v := output.View{Sections: []output.Section{t}}
-		for _, word := range slices.Sorted(maps.Keys(found.Corrections)) {
-			v.Notes = append(v.Notes, fmt.Sprintf("no item contains %q; these contain %s", word, strings.Join(found.Corrections[word], ", ")))
-		}
-		if found.Matches != nil {
-			v.Notes = append(v.Notes, fmt.Sprintf("%d matches", *found.Matches))
-		}
-		return v
-	}}
-}
-
-// titleOf returns the title or name of an item, or the beginning of its attributes.
-func titleOf(attrs json.RawMessage) string {
-	var named struct {
-		Title string `json:"title"`
-		Name  string `json:"name"`
 	}
-	if json.Unmarshal(attrs, &named) == nil && named.Title+named.Name != "" {
-		return cmp.Or(named.Title, named.Name)
-	}
-	return api.Shortened(string(attrs))
-}
-
-func becauseOf(e *api.SearchExplanation) string {
-	if e == nil {
-		return ""
-	}
-	var parts []string
-	for _, w := range e.Words {
-		parts = append(parts, fmt.Sprintf("%s %.1f", w.Term, w.Score))
-	}
-	if e.Popularity > 0 {
-		parts = append(parts, fmt.Sprintf("popularity %.1f", e.Popularity))
-	}
-	return strings.Join(parts, ", ")
+	return names
 }

@@ -1,0 +1,71 @@
+package verbs_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// search runs the command against a member that returns found. It returns the query of the request, and the output with single
+// spaces between its cells.
+func search(t *testing.T, found api.SearchAnswer, args ...string) (query, out string) {
+	t.Helper()
+	member := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/search" {
+			query = r.URL.RawQuery
+		}
+		w.Header().Set(api.HeaderMember, "a")
+		answerJSON(t, w, http.StatusOK, found)
+	})
+	exit, out, errs, _ := runInFakeTime(t, member, append([]string{"search"}, args...)...)
+	if exit != 0 {
+		t.Fatalf("search %q: exit %d, %s", args, exit, errs)
+	}
+	return query, strings.Join(strings.Fields(out), " ")
+}
+
+func TestSearch_FlagsBecomeParameters(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"chair":                             "limit=10&q=chair", // members of the last release refuse later parameters
+		"--typos=false --highlight title":   "highlight=title&limit=10&typos=false",
+		"--order trending --offset 20":      "limit=10&offset=20&order=trending",
+		"--sort price:asc --next AQ":        "limit=10&next=AQ&sort=price%3Aasc",
+		`--exclude a,b" --exclude c`:        "exclude=a%2Cb%22%2Cc&limit=10",
+		"--facets brand --filter price:..9": "facets=brand&filter=price%3A..9&limit=10",
+		"--fields=":                         "fields=&limit=10",
+		"--fields a,b --highlight b,c":      "fields=a%2Cb%2Cc&highlight=b%2Cc&limit=10",
+	} {
+		if got, _ := search(t, api.SearchAnswer{}, strings.Fields(line)...); got != want {
+			t.Errorf("search %s asks for %s, want %s", line, got, want)
+		}
+	}
+}
+
+func TestSearch_TableShowsFieldsHighlightsFacetsAndTheCursor(t *testing.T) {
+	t.Parallel()
+	found := api.SearchAnswer{
+		Results: []api.SearchItem{{
+			ID: "p1", Score: 4.5,
+			Attrs: json.RawMessage(`{"brand":{"name":"Nord"},"price":9007199254740993,"tags":["red",null,7,"oak \u001b"],"title":"Café oak"}`),
+			Highlights: map[string][]api.Highlight{
+				"title": {{ByteStart: 6, ByteEnd: 9}, {ByteStart: 9, ByteEnd: 99}},
+				"tags":  {{Element: 2, ByteEnd: 3}},
+			},
+			Explanation: &api.SearchExplanation{Trend: &api.TrendExplanation{Recent: 12, Expected: 3}},
+		}},
+		Facets: map[string]map[string]int{"wood": {"ash": 1, "oak": 3}},
+		Next:   "AQID",
+	}
+	_, out := search(t, found, "oak", "--fields", "price,brand.name", "--highlight", "title,tags")
+	for _, want := range []string{
+		"p1 4.5 9007199254740993 Nord Caf", " [oak] red, null, 7, [oak] ", "recent 12.0, expected 3.0", "wood oak 3 wood ash 1", "--next AQID",
+	} {
+		if !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
+			t.Errorf("the output is %q, want %q in it and no control character", out, want)
+		}
+	}
+}
