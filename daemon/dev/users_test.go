@@ -24,13 +24,14 @@ func TestUsers_GetDifferentFilms(t *testing.T) {
 	}
 	suggested := map[uint32]bool{}
 	for _, user := range []string{"u1", "u2", "u3", "u4", "u5", "u6", "u7", "u8"} {
-		s := recommend.ForUser(seen[user])
+		var others []*recommend.Member
 		for other, items := range seen {
 			if other != user {
-				s.Add(items)
+				others = append(others, &recommend.Member{Items: items})
 			}
 		}
-		unseen := slices.DeleteFunc(s.Rank().Items, func(x recommend.Scored) bool { return slices.Contains(seen[user], x.Number) })
+		ranking := recommend.ForUser(seen[user]).Rank(recommend.Cohort{}.With(others))
+		unseen := slices.DeleteFunc(slices.Collect(ranking.All()), func(x recommend.Scored) bool { return slices.Contains(seen[user], x.Number) })
 		for _, x := range unseen[:10] {
 			suggested[x.Number] = true
 		}

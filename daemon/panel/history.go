@@ -83,6 +83,7 @@ func (p *Panel) number(item uint32) (uint32, error) {
 		return item, nil
 	}
 	at, offset := entity.AliasPlace(item)
+	p.blocks = append(p.blocks, at)
 	block, ok := p.aliases[at]
 	if !ok {
 		var err error

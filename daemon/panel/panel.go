@@ -1,21 +1,17 @@
 // Package panel reads what the users of a collection have interacted with, from a replicated state or from a copy of a shard,
 // and passes it to package recommend.
 //
-// Users are ordered by a salted hash, so the first ones are a random sample, and the same in all shards. Callers: query.
+// Users are ordered by a salted hash, so the first ones are a random sample, and the same in all shards (sample.go).
+// The sample is kept in memory, and a reader sees it exactly as its view has it (cache.go).
+//
+// Callers: query.
 package panel
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
-
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 )
-
-// maxExamined bounds the users that are read for a sample. Those who have shown no interest in any item are not part of it.
-const maxExamined = 8 * recommend.MaxUsers
 
 // Panel is the users of a collection in one view.
 type Panel struct {
@@ -30,6 +26,8 @@ type Panel struct {
 	generations []uint32 // current one first
 	user        entity.User
 	like        bool
+	sample      *sample           // nil: not needed yet
+	blocks      []uint32          // the blocks of aliases that number has used since it was emptied
 	aliases     map[uint32][]byte // the blocks that were read
 	known       numbers           // scratch
 }
@@ -75,22 +73,19 @@ func Read(view *state.View, c entity.CollectionID, user string) (*Panel, error) 
 func (p *Panel) Like(items []uint32) { p.Interests, p.Dislikes, p.like = items, nil, true }
 
 // Rank scores the items of the users that are most similar.
-func (p *Panel) Rank() (recommend.Ranking, error) {
-	s := p.newSample()
-	err := p.scan(func(_ entity.User, items []uint32) { s.Add(items) })
-	return s.Rank(), err
+func (p *Panel) Rank() (*recommend.Ranking, error) {
+	c, err := p.cohort()
+	return p.newSample().Rank(c), err
 }
 
 // Overlap compares the users of a shard with Interests. All ids in the result are empty.
-func (p *Panel) Overlap() (o recommend.Overlap, err error) {
-	s := p.newSample()
-	o.Items = make([]string, min(len(p.Interests), recommend.MaxItems))
-	err = p.scan(func(user entity.User, items []uint32) { o.Add(s, user, items) })
-	return o, err
+func (p *Panel) Overlap() (recommend.Overlap, error) {
+	c, err := p.cohort()
+	return p.newSample().Overlap(c), err
 }
 
 // RankShard scores the items that the neighbours have in a shard.
-func (p *Panel) RankShard(n *recommend.Neighbours) (r recommend.Ranking, err error) {
+func (p *Panel) RankShard(n *recommend.Neighbours) (r *recommend.Ranking, err error) {
 	items := make([][]uint32, min(len(n.Users), recommend.MaxSimilar))
 	for i := range items {
 		h, err := p.historyOf(n.Users[i].User)
@@ -101,15 +96,11 @@ func (p *Panel) RankShard(n *recommend.Neighbours) (r recommend.Ranking, err err
 			return r, err
 		}
 	}
-	s := p.newSample()
+	var c recommend.Cohort
 	if p.like {
-		err = p.scan(func(user entity.User, items []uint32) {
-			if bytes.Compare(user[:], n.Last[:]) <= 0 {
-				s.Add(items)
-			}
-		})
+		c, err = p.cohort()
 	}
-	return s.RankShard(n, items), err
+	return p.newSample().RankShard(n, items, c), err
 }
 
 func (p *Panel) newSample() *recommend.Sample {
@@ -120,74 +111,32 @@ func (p *Panel) newSample() *recommend.Sample {
 }
 
 // Aversion finds the sampled users who are interested in Dislikes.
-func (p *Panel) Aversion() (a *recommend.Aversion, err error) {
-	a = &recommend.Aversion{}
-	if len(p.Dislikes) > 0 {
-		s := recommend.ForUser(p.Dislikes)
-		err = p.scan(func(user entity.User, items []uint32) { a.Add(s, user, items) })
+func (p *Panel) Aversion() (*recommend.Aversion, error) {
+	if len(p.Dislikes) == 0 {
+		return &recommend.Aversion{}, nil
 	}
-	return a, err
+	c, err := p.cohort()
+	return recommend.ForUser(p.Dislikes).Aversion(c), err
 }
 
 // Falls finds the items that are similar to disliked ones; nil: none is.
-func (p *Panel) Falls(a *recommend.Aversion) (f *recommend.Falls, err error) {
-	if f = a.Falls(); f != nil {
-		err = p.scan(func(user entity.User, items []uint32) { f.Add(user, items) })
-	}
-	return f, err
+func (p *Panel) Falls(a *recommend.Aversion) (*recommend.Falls, error) {
+	c, err := p.cohort()
+	return a.Falls(c), err
 }
 
-// scan calls each for the users of the sample, in order. items is valid during the call.
-func (p *Panel) scan(each func(user entity.User, items []uint32)) (err error) {
-	type generation struct {
-		it *state.Iter
-		ok bool
+// cohort returns the sampled users with whom Interests are compared. After an error there are none.
+func (p *Panel) cohort() (c recommend.Cohort, err error) {
+	if len(p.generations) == 0 {
+		return c, nil
 	}
-	var all []generation
-	defer func() {
-		for _, g := range all {
-			err = errors.Join(err, g.it.Close())
-		}
-	}()
-	for _, n := range p.generations {
-		it := p.view.Iter(entity.InteractionsBounds(p.c, n, n+1))
-		all = append(all, generation{it, it.First()})
-	}
-	var items []uint32
-	for users, examined := 0, 0; users < recommend.MaxUsers && examined < maxExamined; examined++ {
-		var user entity.User
-		found := false
-		for _, g := range all {
-			if g.ok {
-				if u := entity.InteractionsUser(g.it.Key()); !found || bytes.Compare(u[:], user[:]) < 0 {
-					user, found = u, true
-				}
-			}
-		}
-		if !found {
-			break
-		}
-		var h history
-		for i, g := range all {
-			if !g.ok || entity.InteractionsUser(g.it.Key()) != user {
-				continue
-			}
-			if h[i], err = entity.ReadInteractions(g.it.Value()); err != nil {
-				return fmt.Errorf("read the interactions of a user: %w", err)
-			}
-		}
-		if items, err = p.appendLatest(items[:0], h, entity.Interest); err != nil {
-			return err
-		}
-		for i := range all {
-			if g := &all[i]; !h[i].Empty() {
-				g.ok = g.it.Next()
-			}
-		}
-		if len(items) > 0 && (user != p.user || p.like) {
-			each(user, items)
-			users++
+	if p.sample == nil {
+		if p.sample, err = p.load(); err != nil {
+			return c, err
 		}
 	}
-	return nil
+	if c = p.sample.cohort; !p.like {
+		c = c.Without(p.user)
+	}
+	return c.First(recommend.MaxUsers), nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -97,14 +97,14 @@ func TestRankShard_EqualsRank(t *testing.T) {
 				r, err := p.RankShard(&n)
 				check(t, err)
 				n.Best = max(n.Best, r.Best)
-				for _, x := range r.Items {
+				for x := range r.All() {
 					got[x] = fmt.Sprint(n.Because(fmt.Sprint(x.Number), r.UsersOf(x.Number)))
 				}
 			}
 		}
 		r, err := whole.Rank()
 		check(t, err)
-		for _, x := range r.Items {
+		for x := range r.All() {
 			want[x] = fmt.Sprint(r.Because(x.Number))
 		}
 		if len(n.Users) != recommend.MaxSimilar || !maps.Equal(got, want) {

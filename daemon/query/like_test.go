@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
@@ -83,6 +84,39 @@ func TestFeed_LikeNeedsMoreThanACommonWordOfTheTitle(t *testing.T) {
 	}
 	if slices.Sort(got); err != nil || !slices.Equal(got, []string{"genre", "sequel"}) {
 		t.Errorf("%v, %v; want genre and sequel", got, err)
+	}
+}
+
+func TestFeed_LikeLeavesOutExcludedItemsOfEveryList(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, false)
+	defer g.close()
+	g.add(command.EncodeFeature(ident.CapInteractions))
+	for id, title := range map[string]string{"given": "Solaris", "text": "Solaris", "vector": "Stalker", "users": "Mirror"} {
+		g.write(command.Item{ID: id, Attrs: fmt.Appendf(nil, `{"title":%q}`, title)})
+	}
+	for _, id := range []string{"given", "vector"} {
+		g.write(command.Embedding{Item: id, Vector: embedding([2]float32{1, 2})})
+	}
+	for _, user := range []string{"a", "b"} {
+		for _, id := range []string{"given", "users"} {
+			g.write(command.Signal{User: user, Item: id, Type: "view", Milli: 1000})
+		}
+	}
+	g.index(256)
+	view := g.store.NewView()
+	defer func() { _ = view.Close() }()
+	for without, want := range map[string]string{
+		"nothing": "users vector text", "text": "users vector", "vector": "users text", "users": "vector text", "given text users": "vector",
+	} {
+		feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Without: strings.Fields(without), Limit: 9, Now: now})
+		var got []string
+		for _, x := range feed.Items {
+			got = append(got, x.ID)
+		}
+		if err != nil || strings.Join(got, " ") != want {
+			t.Errorf("without %s: %v, %v; want %s", without, got, err, want)
+		}
 	}
 }
 

@@ -3,13 +3,13 @@ package query
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/vector"
@@ -53,8 +53,8 @@ func (e *NoItemError) Problem() *api.Problem { return api.NewProblem(api.CodeNot
 // personal is what orders a personal feed.
 type personal struct {
 	order   Order
-	ranking recommend.Ranking
-	places  map[uint32]int   // in ranking.Items, by number
+	ranking *recommend.Ranking
+	table   *columns.Columns // nil: ids and masses are read from the store
 	most    entity.Mass      // of the most popular item
 	falls   *recommend.Falls // of the items that are similar to disliked ones
 	fused   []Ranked         // of a feed of items like others: all of it
@@ -77,7 +77,7 @@ func (f *feed) recommend(r FeedRequest) error {
 	if err != nil {
 		return err
 	}
-	f.seen = map[uint32]bool{}
+	f.seen = make(map[uint32]bool, len(p.Items))
 	if r.Unseen {
 		for _, n := range p.Items {
 			f.seen[n] = true
@@ -216,21 +216,17 @@ func (f *feed) sample(p *panel.Panel, common *Common) (err error) {
 	} else {
 		f.personal.ranking, err = p.Rank()
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		f.personal.table, err = columns.Worthwhile(f.view, f.c)
 	}
-	f.personal.places = make(map[uint32]int, len(f.personal.ranking.Items))
-	for i, x := range f.personal.ranking.Items {
-		f.personal.places[x.Number] = i
-	}
-	return nil
+	return err
 }
 
 // fuseLike fuses the items that users interacted with besides the given ones, those with the most similar embeddings, and those
 // with the most similar texts. given has the numbers of the items in r.Like.
 func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 	var users, vectors []Ranked
-	for _, x := range f.personal.ranking.Items {
+	for x := range f.personal.ranking.All() {
 		if len(users) == FusedItems || r.Common != nil && len(users) >= r.Limit {
 			break
 		}
@@ -330,8 +326,8 @@ func (p *personal) popularity(m entity.Mass) uint64 {
 
 // similarity returns what similar users add to an item's rating.
 func (p *personal) similarity(number uint32) uint64 {
-	if i, ok := p.places[number]; ok {
-		return p.falls.Lower(number, p.ranking.Items[i].Score)
+	if x, ok := p.ranking.Find(number); ok {
+		return p.falls.Lower(number, x.Score)
 	}
 	return 0
 }
@@ -341,102 +337,18 @@ func (p *personal) rating(number uint32, m entity.Mass) uint64 {
 	return p.similarity(number) + p.falls.Lower(number, p.popularity(m))
 }
 
-// bestPersonal is best for a personal feed.
-//
-// It reads two lists in turn: the items of similar users, and all items by rank. It ends when the next items of both
-// together cannot have the rating of the last one found (R. Fagin et al., Optimal aggregation algorithms for middleware,
-// 2003).
-func (f *feed) bestPersonal(limit int) (top []Ranked, err error) {
-	p := f.personal
-	if p.order == ByLikeness {
-		return slices.Clone(p.fused[:min(len(p.fused), limit)]), nil
-	}
-	it := f.view.Iter(entity.RankBounds(f.c))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	popular := it.First()
-	items := p.ranking.Items
-	examined := map[uint32]bool{0: false}
-	for len(items) > 0 || popular {
-		var bound uint64
-		if len(items) > 0 {
-			bound = items[0].Score
-		}
-		var rank entity.Mass
-		var id []byte
-		if popular {
-			if rank, id, err = entity.ParseRankKey(it.Key()); err != nil {
-				return nil, err
-			}
-			bound += p.popularity(rank)
-		}
-		if len(top) == limit && (top[0].rating > bound || len(items) == 0 && top[0].rating == bound && settled(top[0], rank, id)) {
-			break
-		}
-		if len(items) > 0 {
-			if !examined[items[0].Number] {
-				examined[items[0].Number] = true
-				if top, err = f.examineNumber(top, limit, items[0].Number); err != nil {
-					return nil, err
-				}
-			}
-			items = items[1:]
-		}
-		if popular {
-			number, err := entity.ParseRankValue(it.Value())
-			if err != nil {
-				return nil, err
-			}
-			if number == 0 || !examined[number] {
-				examined[number] = number != 0
-				if top, err = f.examine(top, limit, string(id), number); err != nil {
-					return nil, err
-				}
-			}
-			popular = it.Next()
-		}
-	}
-	slices.SortFunc(top, Precedence)
-	return top, nil
-}
-
-// examineNumber is examine for the item with this number, if it still exists.
-func (f *feed) examineNumber(top []Ranked, limit int, number uint32) ([]Ranked, error) {
-	id, ok, err := f.itemOf(number)
-	if err != nil || !ok {
-		return top, err
-	}
-	return f.examine(top, limit, id, number)
-}
-
 // itemOf returns the id of the item with this number; false if it was deleted.
 func (f *feed) itemOf(number uint32) (id string, ok bool, err error) {
+	if f.personal != nil && f.personal.table != nil {
+		id = f.personal.table.ID(number)
+		return id, id != "", nil
+	}
 	f.key = entity.AppendNumberKey(f.key[:0], f.c, number)
 	record, ok, err := f.view.Get(f.key)
 	if err != nil {
 		return "", false, fmt.Errorf("read the id of item %d: %w", number, err)
 	}
 	return string(record), ok, nil
-}
-
-// examine adds an item to the heap, if it belongs there.
-func (f *feed) examine(top []Ranked, limit int, id string, number uint32) ([]Ranked, error) {
-	if f.selects != nil && !f.selects(number) {
-		return top, nil
-	}
-	var row entity.Row
-	f.key = entity.AppendRowKey(f.key[:0], f.c, id)
-	if err := readRow(f.view, f.key, &row); err != nil {
-		return nil, fmt.Errorf("read row of item %q: %w", id, err)
-	}
-	found := Ranked{ID: id, Mass: row.Mass(), number: number}
-	found.rating = f.personal.rating(number, found.Mass)
-	if len(top) == limit && Precedence(found, top[0]) > 0 {
-		return top, nil
-	}
-	if excluded, err := f.excluded(found); err != nil || excluded {
-		return top, err
-	}
-	return push(top, found, limit), nil
 }
 
 // explain sets the scores of the items of a personal feed, and their explanations if detailed is set.
@@ -454,8 +366,8 @@ func (f *feed) explain(items []Ranked, detailed bool) error {
 		}
 		e := cmp.Or(r.Explanation, &Explanation{})
 		e.Personal, e.Popularity = float64(similarity)/recommend.One, float64(r.rating-similarity)/recommend.One
-		if place, ok := f.personal.places[r.number]; ok {
-			e.Neighbours = f.personal.ranking.Items[place].Users
+		if x, ok := f.personal.ranking.Find(r.number); ok {
+			e.Neighbours = x.Users
 			if f.schema.Sharded {
 				e.Users = f.personal.ranking.UsersOf(r.number)
 			}

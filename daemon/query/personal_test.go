@@ -156,21 +156,23 @@ func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 		return w.gone[n] || w.hidden[n] || r.Unseen && slices.Contains(own, n) || slices.Contains(like, n) || slices.Contains(r.Without, itemName(n))
 	}
 	scores := map[uint32]uint64{}
+	var ranked []recommend.Scored
 	if s != nil {
-		if order == query.ByLikeness {
-			s.Add(w.items(0))
+		var members []*recommend.Member
+		for u := range w.users {
+			if items := w.items(u); len(items) > 0 && (u > 0 || order == query.ByLikeness) {
+				members = append(members, &recommend.Member{Items: items})
+			}
 		}
-		for u := range w.users[1:] {
-			s.Add(w.items(u + 1))
-		}
-		for _, x := range s.Rank().Items {
+		ranked = slices.Collect(s.Rank(recommend.Cohort{}.With(members)).All())
+		for _, x := range ranked {
 			scores[x.Number] = x.Score
 		}
 	}
 	if order == query.ByLikeness {
 		fused := map[string]int{}
 		place := 0
-		for _, x := range s.Rank().Items {
+		for _, x := range ranked {
 			if !excluded(x.Number) && x.Users > 1 {
 				place++
 				fused[itemName(x.Number)] += 1_000_000 / (10 + place)

@@ -2,6 +2,7 @@ package recommend
 
 import (
 	"bytes"
+	"math/bits"
 	"slices"
 )
 
@@ -21,16 +22,17 @@ type Aversion struct {
 	Last    User     `json:"Last"`    // of the sample
 }
 
-// Add adds the next user of the sample, with items as for Sample.Add. s has the disliked items.
-func (a *Aversion) Add(s *Sample, user User, items []uint32) {
-	a.Sampled, a.Last = a.Sampled+1, user
-	x := Averse{User: user}
-	for shared := s.count(items); shared != 0; shared &= shared - 1 {
-		x.Items++
+// Aversion finds the users of c who are interested in the items of s, which are the disliked ones.
+func (s *Sample) Aversion(c Cohort) *Aversion {
+	a := &Aversion{}
+	shared, _ := c.overlap(s)
+	for place, m := range c.All() {
+		a.Sampled, a.Last = a.Sampled+1, m.User
+		if shared[place] != 0 {
+			a.Users = append(a.Users, Averse{User: m.User, Items: uint64(bits.OnesCount64(shared[place]))})
+		}
 	}
-	if x.Items > 0 {
-		a.Users = append(a.Users, x)
-	}
+	return a
 }
 
 // AversionOf combines the averse users of all shards, for the sample from which Combine has found n.
@@ -52,41 +54,44 @@ func (n *Neighbours) AversionOf(users []Averse) *Aversion {
 // Falls says how similar items are to disliked ones: the more, the more disliked items their users have compared with all
 // users. An item that everybody likes is thus not similar. With nil, no item falls.
 type Falls struct {
-	rest       []Averse // the users that Add has not seen yet
-	last       User
-	mean, most uint64 // of the disliked items of a sampled user, times One
-	items      map[uint32]fall
+	mean, most uint64   // of the disliked items of a sampled user, times One
+	items      ordinals // of the averse users; no other item falls
+	all        census   // of items, in the whole sample
+	disliked   []uint32 // for each item, the sum of Averse.Items over its users
 }
 
-type fall struct{ users, disliked uint32 }
-
-// Falls returns an empty Falls, to which the users of the sample are to be added; nil if no item can fall.
-func (a *Aversion) Falls() *Falls {
-	f := &Falls{rest: a.Users, last: a.Last, items: map[uint32]fall{}}
+// Falls finds the items of c that are similar to disliked ones; nil if no item can fall.
+func (a *Aversion) Falls(c Cohort) *Falls {
+	f := &Falls{}
 	for _, u := range a.Users {
 		f.mean, f.most = f.mean+u.Items*One, max(f.most, u.Items*One)
 	}
 	if f.mean /= uint64(max(a.Sampled, 1)); f.most <= f.mean {
 		return nil
 	}
-	return f
-}
-
-// Add adds the next user, by ascending hash, with items as for Sample.Add.
-func (f *Falls) Add(user User, items []uint32) {
-	if bytes.Compare(user[:], f.last[:]) > 0 {
-		return
-	}
-	var disliked uint32
-	for ; len(f.rest) > 0 && bytes.Compare(f.rest[0].User[:], user[:]) <= 0; f.rest = f.rest[1:] {
-		if f.rest[0].User == user {
-			disliked = uint32(f.rest[0].Items)
+	c = c.until(a.Last)
+	averse := func(yield func(*Member, uint32) bool) {
+		rest := a.Users
+		for _, m := range c.All() {
+			for ; len(rest) > 0 && bytes.Compare(rest[0].User[:], m.User[:]) <= 0; rest = rest[1:] {
+				if rest[0].User == m.User && !yield(m, uint32(rest[0].Items)) {
+					return
+				}
+			}
 		}
 	}
-	for _, n := range items {
-		x := f.items[n]
-		f.items[n] = fall{x.users + 1, x.disliked + disliked}
+	most := 0
+	for m := range averse {
+		most += len(m.Items)
 	}
+	f.items, f.disliked = makeOrdinals(most), make([]uint32, most)
+	for m, disliked := range averse {
+		for _, n := range m.Items {
+			f.disliked[f.items.add(n)] += disliked
+		}
+	}
+	f.all = c.census(&f.items)
+	return f
 }
 
 // Lower returns what is left of a score of the item with this number.
@@ -94,8 +99,11 @@ func (f *Falls) Lower(number uint32, score uint64) uint64 {
 	if f == nil {
 		return score
 	}
-	x := f.items[number]
-	mean := uint64(x.disliked) * One / uint64(x.users+1) // one more, because a single user is little evidence
+	i := f.items.find(number)
+	if i < 0 {
+		return score
+	}
+	mean := uint64(f.disliked[i]) * One / uint64(f.all.users(i)+1) // one more, because a single user is little evidence
 	if mean <= f.mean {
 		return score
 	}

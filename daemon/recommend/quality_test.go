@@ -25,10 +25,10 @@ func TestQuality(t *testing.T) {
 	}
 	var alone, personal float64
 	for i, p := range people {
-		s := ForUser(p.known)
+		var others [][]uint32
 		for j, other := range people {
 			if i != j {
-				s.Add(other.known)
+				others = append(others, other.known)
 			}
 		}
 		scores := map[uint32]float64{}
@@ -36,7 +36,7 @@ func TestQuality(t *testing.T) {
 			scores[n] = PopularityPercent * c / popular / 100
 		}
 		alone += p.gain(scores)
-		for _, x := range s.Rank().Items {
+		for x := range rank(ForUser(p.known), others).All() {
 			scores[x.Number] += float64(x.Score) / One
 		}
 		personal += p.gain(scores)

@@ -11,6 +11,7 @@ package recommend
 
 import (
 	"cmp"
+	"iter"
 	"math/bits"
 	"slices"
 )
@@ -30,43 +31,49 @@ const (
 	PopularityPercent = 30
 )
 
-// Sample collects what sampled users have in common with one user.
+// Sample finds what sampled users have in common with one user.
 type Sample struct {
 	items []uint32 // numbers of the user's items, newest first, at most MaxItems
 	// place has the place of each item in items plus 1, by a hash of its number: at the first free place from there on.
-	place [4 * MaxItems]uint8
+	place [16 * MaxItems]uint8
 	like  bool
-	users []sampled
-	room  []uint32 // memory for the items of the next users
-	// with has, for each of items, how many sampled users interacted with it.
-	with [MaxItems]int
 }
 
 // sampled is a user of the sample.
 type sampled struct {
 	items      []uint32
 	shared     uint64 // bit i is set if the user interacted with Sample.items[i]
-	similarity uint64 // at most 2^44; set by Rank
+	similarity uint64 // at most 2^44
 }
 
-// ForUser returns an empty sample for a user who interacted with items, newest first.
+// ForUser returns a sample for a user who interacted with items, newest first.
 func ForUser(items []uint32) *Sample {
 	items = items[:min(len(items), MaxItems)]
 	s := &Sample{items: items}
 	for i, n := range items {
 		at := hash(n)
 		for s.place[at] != 0 {
-			at++
+			at = (at + 1) % len(s.place)
 		}
 		s.place[at] = uint8(i + 1)
 	}
 	return s
 }
 
-// hash returns a place in Sample.place, whose size is that of a uint8.
-func hash(n uint32) uint8 { return uint8(n * 0x9e3779b1 >> 24) }
+// hash returns a place in Sample.place. Most of these are free, so that the search for another item rarely goes on.
+func hash(n uint32) int { return int(n * 0x9e3779b1 >> 22) }
 
-// ForItems returns an empty sample that finds what goes with items. It is that of an imaginary user who interacted with
+// find returns the first place of an item in s.items; -1: it has none.
+func (s *Sample) find(n uint32) int {
+	for at := hash(n); s.place[at] != 0; at = (at + 1) % len(s.place) {
+		if i := int(s.place[at] - 1); s.items[i] == n {
+			return i
+		}
+	}
+	return -1
+}
+
+// ForItems returns a sample that finds what goes with items. It is that of an imaginary user who interacted with
 // exactly these, but popular items count less.
 func ForItems(items []uint32) *Sample {
 	s := ForUser(items)
@@ -74,45 +81,19 @@ func ForItems(items []uint32) *Sample {
 	return s
 }
 
-// Add adds a user other than the requesting one, with the numbers of their last items, each once, at most MaxItems. The
-// sample copies items.
-func (s *Sample) Add(items []uint32) {
-	if shared := s.count(items); shared != 0 || s.like { // discount counts the users of each item
-		s.users = append(s.users, sampled{items: s.copy(items), shared: shared})
-	}
-}
-
-// count counts a sampled user for the items that they have in common with the requesting one, and returns these as bits.
-func (s *Sample) count(items []uint32) (shared uint64) {
-	for _, n := range items {
-		for at := hash(n); s.place[at] != 0; at++ {
-			if i := s.place[at] - 1; s.items[i] == n {
-				shared |= 1 << i
-				s.with[i]++
-				break
-			}
-		}
-	}
-	return shared
-}
-
-// copy is slices.Clone with fewer allocations.
-func (s *Sample) copy(items []uint32) []uint32 {
-	if cap(s.room)-len(s.room) < len(items) {
-		s.room = make([]uint32, 0, 64*MaxItems)
-	}
-	start := len(s.room)
-	s.room = append(s.room, items...)
-	return s.room[start:len(s.room):len(s.room)]
-}
-
-// Ranking has the scored items of a sample.
+// Ranking has the scored items of a sample: every item of a similar user, also those that the requesting user interacted with. It
+// is owned by one goroutine.
 type Ranking struct {
-	// Items has every item of a similar user, also those that the requesting user interacted with, by descending score,
-	// then by ascending number.
-	Items []Scored
 	// Best is the highest score before scores are scaled.
 	Best uint64
+
+	scored ordinals
+	scores []uint64 // by ordinal
+	users  []uint16 // by ordinal
+	// order has the score and the inverted number of each item. A feed needs only the first of thousands, so they are sorted on
+	// demand: order[:unsorted] is a heap, and the rest is ascending.
+	order    []uint64
+	unsorted int
 
 	items   []uint32 // of the requesting user
 	similar []sampled
@@ -126,57 +107,108 @@ type Scored struct {
 	Users  int    // similar users who interacted with it
 }
 
-// Rank scores the items of the users that are most similar.
-func (s *Sample) Rank() Ranking {
-	r := Ranking{items: s.items}
-	for i := range s.items {
-		r.rarity[i] = rarity(s.with[i])
+// Len returns the number of items.
+func (r *Ranking) Len() int { return len(r.order) }
+
+// At returns the item at a place below Len. Items are ordered by descending score, then by ascending number.
+func (r *Ranking) At(place int) Scored {
+	at := len(r.order) - 1 - place
+	for r.unsorted > at {
+		r.unsorted--
+		r.order[0], r.order[r.unsorted] = r.order[r.unsorted], r.order[0]
+		if r.unsorted > 0 {
+			sink(r.order[:r.unsorted], 0)
+		}
 	}
-	r.similar = s.mostSimilar(&r.rarity)
-	s.score(&r)
+	x, _ := r.Find(^uint32(r.order[at]))
+	return x
+}
+
+// All iterates over the items in order.
+func (r *Ranking) All() iter.Seq[Scored] {
+	return func(yield func(Scored) bool) {
+		for place := 0; place < r.Len() && yield(r.At(place)); place++ {
+		}
+	}
+}
+
+// Find returns the item with a number; false: no similar user has interacted with it.
+func (r *Ranking) Find(number uint32) (Scored, bool) {
+	i := r.scored.find(number)
+	if i < 0 {
+		return Scored{}, false
+	}
+	return Scored{Number: number, Score: r.scores[i], Users: int(r.users[i])}, true
+}
+
+// Rank scores the items of the users of c that are most similar.
+func (s *Sample) Rank(c Cohort) *Ranking {
+	r := &Ranking{items: s.items}
+	shared, with := c.overlap(s)
+	for i := range s.items {
+		r.rarity[i] = rarity(with[i])
+	}
+	r.similar = mostSimilar(c.members, shared, &r.rarity)
+	s.score(r, c)
 	r.scale(r.Best)
 	return r
 }
 
-// score sets r.Items and r.Best from the similar users.
-func (s *Sample) score(r *Ranking) {
-	at := map[uint32]int{}
+// score sets the scores and r.Best from the similar users.
+func (s *Sample) score(r *Ranking, c Cohort) {
+	most := 0
+	for _, u := range r.similar {
+		most += len(u.items)
+	}
+	r.scored = makeOrdinals(most)
+	scores, users := make([]uint64, most), make([]uint16, most)
 	for _, u := range r.similar {
 		for _, n := range u.items {
-			i, ok := at[n]
-			if !ok {
-				i = len(r.Items)
-				at[n] = i
-				r.Items = append(r.Items, Scored{Number: n})
-			}
-			r.Items[i].Score += u.similarity // at most MaxSimilar · 2^44
-			r.Items[i].Users++
+			i := r.scored.add(n)
+			scores[i] += u.similarity // at most MaxSimilar · 2^44
+			users[i]++
 		}
 	}
+	r.scores, r.users = scores[:len(r.scored.numbers)], users
 	if s.like {
-		s.discount(r.Items, at)
+		discount(r.scores, c.census(&r.scored))
 	}
-	for _, x := range r.Items {
-		r.Best = max(r.Best, x.Score)
+	for _, score := range r.scores {
+		r.Best = max(r.Best, score)
 	}
 }
 
-// mostSimilar returns the users with an item in common, the most similar ones first.
-func (s *Sample) mostSimilar(rarity *[MaxItems]uint64) []sampled {
-	var similar []sampled
-	for _, u := range s.users {
-		if u.shared == 0 {
+// mostSimilar returns the users with an item in common, the most similar ones first. shared is from Cohort.overlap.
+func mostSimilar(members []*Member, shared []uint64, rarity *[MaxItems]uint64) []sampled {
+	// A heap of the highest similarities so far, inverted, so that the lowest is at the root.
+	highest := slices.Repeat([]uint64{^uint64(0)}, MaxSimilar)
+	similar := make([]sampled, 0, min(len(shared), 4*MaxSimilar))
+	tooLow := func(u sampled) bool { return u.similarity < ^highest[0] }
+	for place, common := range shared {
+		if common == 0 {
 			continue
 		}
 		var sum uint64
-		for rest := u.shared; rest != 0; rest &= rest - 1 {
+		for rest := common; rest != 0; rest &= rest - 1 {
 			sum += rarity[bits.TrailingZeros64(rest)]
 		}
-		u.similarity = similarity(sum, len(u.items))
-		similar = append(similar, u)
+		items := members[place].Items
+		if sum*sum<<8 < ^highest[0]*uint64(len(items)) { // as tooLow, without the division
+			continue
+		}
+		if len(similar) == 4*MaxSimilar {
+			similar = slices.DeleteFunc(similar, tooLow)
+		}
+		u := sampled{items: items, shared: common, similarity: similarity(sum, len(items))}
+		similar, highest[0] = append(similar, u), ^u.similarity
+		sink(highest, 0)
 	}
+	similar = slices.DeleteFunc(similar, tooLow)
 	slices.SortFunc(similar, func(a, b sampled) int {
-		return cmp.Or(cmp.Compare(b.similarity, a.similarity), slices.Compare(a.items, b.items))
+		if a.similarity != b.similarity {
+			return cmp.Compare(b.similarity, a.similarity)
+		}
+		return slices.Compare(a.items, b.items)
 	})
 	return similar[:min(len(similar), MaxSimilar)]
 }
@@ -189,31 +221,35 @@ func similarity(sum uint64, items int) uint64 { return sum * sum << 8 / uint64(i
 const fewUsers = 10
 
 // discount divides the score of each item by the square root of the number of sampled users who interacted with it, plus
-// fewUsers. at has the places of the numbers in items.
-func (s *Sample) discount(items []Scored, at map[uint32]int) {
-	users := make([]uint64, len(items))
-	for _, u := range s.users {
-		for _, n := range u.items {
-			if i, ok := at[n]; ok {
-				users[i]++
-			}
+// fewUsers.
+func discount(scores []uint64, all census) {
+	var roots [256]struct{ users, root uint32 } // nearly all items have one of a few counts
+	for i := range scores {
+		n := all.users(i)
+		known := &roots[uint8(n)]
+		if known.root == 0 || known.users != n {
+			known.users, known.root = n, uint32(root((uint64(n)+fewUsers)<<16))
 		}
-	}
-	for i := range items {
-		items[i].Score = items[i].Score << 8 / root((users[i]+fewUsers)<<16)
+		scores[i] = scores[i] << 8 / uint64(known.root)
 	}
 }
 
-// scale scales the scores so that best, and any higher score, becomes One, and orders the items.
+// scale scales the scores so that best, and any higher score, becomes One, and prepares their order.
 func (r *Ranking) scale(best uint64) {
 	best = max(best, 1)
-	for i := range r.Items {
-		high, low := bits.Mul64(min(r.Items[i].Score, best), One)
-		r.Items[i].Score, _ = bits.Div64(high, low, best) // best is above high
+	r.order, r.unsorted = make([]uint64, len(r.scores)), len(r.scores)
+	var last, scaled uint64
+	for i, score := range r.scores {
+		if score != last { // most items have one user, and so the score of the item before them
+			high, low := bits.Mul64(min(score, best), One)
+			scaled, _ = bits.Div64(high, low, best) // best is above high
+			last = score
+		}
+		r.scores[i], r.order[i] = scaled, scaled<<32|uint64(^r.scored.numbers[i])
 	}
-	slices.SortFunc(r.Items, func(a, b Scored) int {
-		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Number, b.Number))
-	})
+	for i := len(r.order)/2 - 1; i >= 0; i-- {
+		sink(r.order, i)
+	}
 }
 
 // Because returns the numbers of the requesting user's items that contributed most to the score of item n: at most

@@ -16,12 +16,15 @@ func drawUsers(t *rapid.T, users int) [][]uint32 {
 	return rapid.SliceOfN(items, 0, users).Draw(t, "users")
 }
 
-func rank(s *Sample, users [][]uint32) Ranking {
-	for _, u := range users {
-		s.Add(u)
+// membersOf returns users with ascending hashes.
+func membersOf(users [][]uint32) (members []*Member) {
+	for i, items := range users {
+		members = append(members, &Member{User: User{byte(i >> 8), byte(i)}, Items: items})
 	}
-	return s.Rank()
+	return members
 }
+
+func rank(s *Sample, users [][]uint32) *Ranking { return s.Rank(Cohort{}.With(membersOf(users))) }
 
 // naive computes the scores as the formulas in the design say, in floating point.
 func naive(mine []uint32, users [][]uint32, like bool) map[uint32]float64 {
@@ -76,20 +79,20 @@ func TestRank_EqualsTheFormulas(t *testing.T) {
 		if like {
 			s = ForItems(mine)
 		}
-		got, want := rank(s, users), naive(mine, users, like)
-		if len(got.Items) != len(want) {
-			t.Fatalf("%d items, want %d", len(got.Items), len(want))
+		got, want := slices.Collect(rank(s, users).All()), naive(mine, users, like)
+		if len(got) != len(want) {
+			t.Fatalf("%d items, want %d", len(got), len(want))
 		}
-		for i, x := range got.Items {
+		for i, x := range got {
 			if d := float64(x.Score)/One - want[x.Number]; math.Abs(d) > 2e-3 {
 				t.Fatalf("item %d scores %g, want %g", x.Number, float64(x.Score)/One, want[x.Number])
 			}
-			if i > 0 && got.Items[i-1].Score < x.Score {
+			if i > 0 && got[i-1].Score < x.Score {
 				t.Fatalf("item %d scores more than the one before it", x.Number)
 			}
 		}
-		if len(got.Items) > 0 && got.Items[0].Score != One {
-			t.Fatalf("the best item scores %d, want %d", got.Items[0].Score, One)
+		if len(got) > 0 && got[0].Score != One {
+			t.Fatalf("the best item scores %d, want %d", got[0].Score, One)
 		}
 	})
 }
@@ -100,10 +103,10 @@ func TestRank_DoesNotDependOnTheOrderOfUsers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		users := drawUsers(t, 2*MaxSimilar)
 		mine := []uint32{1, 2, 3, 40, 50}
-		want := rank(ForUser(mine), users)
+		want := slices.Collect(rank(ForUser(mine), users).All())
 		rand.New(rand.NewPCG(1, rapid.Uint64().Draw(t, "order"))).Shuffle(len(users), func(i, j int) { users[i], users[j] = users[j], users[i] })
-		if got := rank(ForUser(mine), users); !slices.Equal(got.Items, want.Items) {
-			t.Fatalf("items %v, in another order %v", want.Items, got.Items)
+		if got := slices.Collect(rank(ForUser(mine), users).All()); !slices.Equal(got, want) {
+			t.Fatalf("items %v, in another order %v", want, got)
 		}
 	})
 }
@@ -114,7 +117,7 @@ func TestBecause_NamesItemsInCommon(t *testing.T) {
 		users := drawUsers(t, MaxSimilar)
 		mine := []uint32{1, 2, 3, 40, 50}
 		r := rank(ForUser(mine), users)
-		for _, x := range r.Items {
+		for x := range r.All() {
 			for _, reason := range r.Because(x.Number) {
 				if reason == x.Number || !slices.Contains(mine, reason) || !slices.ContainsFunc(users, func(u []uint32) bool {
 					return slices.Contains(u, reason) && slices.Contains(u, x.Number)
@@ -134,7 +137,7 @@ func TestRank_PrefersWhatSimilarUsersHave(t *testing.T) {
 	users := [][]uint32{{1, 2, 10}, {1, 2, 10, 11}, {3, 4, 12}, {3, 12}, {5, 12}, {5, 12}}
 	r := rank(ForUser([]uint32{1, 2, 5}), users)
 	var order []uint32
-	for _, x := range r.Items {
+	for x := range r.All() {
 		if !slices.Contains([]uint32{1, 2, 5}, x.Number) {
 			order = append(order, x.Number)
 		}
@@ -178,12 +181,12 @@ func BenchmarkRank(b *testing.B) {
 	for i := range users {
 		users[i] = row()
 	}
-	mine := row()
+	mine, cohort := row(), Cohort{}.With(membersOf(users)).Indexed()
 	for name, sample := range map[string]func([]uint32) *Sample{"user": ForUser, "like": ForItems} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				rank(sample(mine), users)
+				sample(mine).Rank(cohort).At(100)
 			}
 		})
 	}
@@ -196,8 +199,8 @@ func TestShards_AcceptAnyMessage(t *testing.T) {
 		n := Combine([]Overlap{{}, {Items: make([]string, rapid.IntRange(0, 99).Draw(t, "items")), Users: rapid.SliceOfN(rapid.Byte(), 15, 60).Draw(t, "users")}})
 		n.Because("a", rapid.SliceOf(rapid.Int()).Draw(t, "places"))
 		n = Neighbours{Users: []Neighbour{{Similarity: rapid.Uint64().Draw(t, "similarity")}}, Best: rapid.Uint64().Draw(t, "best")}
-		if r := ForUser(nil).RankShard(&n, [][]uint32{{1}}); r.Items[0].Score > One {
-			t.Fatalf("score %d", r.Items[0].Score)
+		if r := ForUser(nil).RankShard(&n, [][]uint32{{1}}, Cohort{}); r.At(0).Score > One {
+			t.Fatalf("score %d", r.At(0).Score)
 		}
 	})
 }

@@ -29,9 +29,15 @@ type Overlap struct {
 	Users []byte `json:"Users"`
 }
 
-// Add adds the next user, with items as for Sample.Add. s has the items of the requesting user.
-func (o *Overlap) Add(s *Sample, user User, items []uint32) {
-	o.Users = binary.AppendUvarint(append(append(o.Users, user[:]...), byte(len(items))), s.count(items))
+// Overlap compares the users of a shard with the items of s. All ids in the result are empty.
+func (s *Sample) Overlap(c Cohort) Overlap {
+	o := Overlap{Items: make([]string, len(s.items))}
+	shared, _ := c.overlap(s)
+	o.Users = slices.Grow(o.Users, len(shared)*(len(User{})+8))
+	for place, m := range c.All() {
+		o.Users = binary.AppendUvarint(append(append(o.Users, m.User[:]...), byte(len(m.Items))), shared[place])
+	}
+	return o
 }
 
 // cursor reads Overlap.Users.
@@ -135,12 +141,13 @@ func nextUser(cursors []cursor) (u Neighbour, ok bool) {
 	return u, ok
 }
 
-// RankShard is Rank for one shard, in which n.Users[i] has items[i]. Only a sample from ForItems needs users: those up to n.Last.
-func (s *Sample) RankShard(n *Neighbours, items [][]uint32) (r Ranking) {
+// RankShard is Rank for one shard, in which n.Users[i] has items[i]. Only a sample from ForItems needs c.
+func (s *Sample) RankShard(n *Neighbours, items [][]uint32, c Cohort) *Ranking {
+	r := &Ranking{}
 	for i := range items {
 		r.similar = append(r.similar, sampled{items: items[i], similarity: n.Users[i].Similarity})
 	}
-	s.score(&r)
+	s.score(r, c.until(n.Last))
 	r.scale(n.Best)
 	return r
 }
