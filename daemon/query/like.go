@@ -62,18 +62,11 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 	if err := s.filter(); err != nil {
 		return nil, err
 	}
-	seen := text.NewSet(s.index.Next)
-	for n := range f.seen {
-		seen.Add(n)
-	}
-	s.exclude(seen)
-	s.sums = text.NewSums(s.index.Next)
-	defer s.sums.Release()
-	if err := s.add(words); err != nil {
+	best, err := s.bestAlike(words, FusedItems, f.seen)
+	if err != nil {
 		return nil, err
 	}
-	best, _, _ := s.best()
-	for _, c := range best[:min(len(best), FusedItems)] {
+	for _, c := range best {
 		r := Ranked{number: c.number}
 		ok := false
 		if r.ID, ok, err = f.itemOf(c.number); err != nil {
@@ -86,41 +79,39 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 	return all, nil
 }
 
-// add adds the scores of words, the rarest one first, to the sums of the items that have them.
-func (s *search) add(words []AlikeWord) error {
-	for _, w := range words {
-		adds := s.stats().Adds(uint64(w.Items), text.Full*uint64(w.Worth)/uint64(words[0].Worth), 0)
-		if err := s.postings.Each([]byte(w.Term), w.head, func(b []byte) error { return s.sums.Add(b, adds) }); err != nil {
-			return fmt.Errorf("postings of %q: %w", w.Term, err)
-		}
+// enoughEvidence is what makes two items alike. A word in common counts as much, but a common word of a title only 1.
+const enoughEvidence = 2
+
+func (w AlikeWord) evidence() uint32 {
+	if w.Title && w.Items > rareTitleWord {
+		return 1
 	}
-	return s.dropNamesakes(words)
+	return enoughEvidence
 }
 
-// weak reports whether w alone is too little to make two items alike.
-func (w AlikeWord) weak() bool { return w.Title && w.Items > rareTitleWord }
-
-// dropNamesakes removes the items from the sums that have a common word of a title, and no other one of words.
-func (s *search) dropNamesakes(words []AlikeWord) error {
-	if !slices.ContainsFunc(words, AlikeWord.weak) {
-		return nil
-	}
-	const enough = 2
-	evidence := text.NewSums(s.index.Next)
-	defer evidence.Release()
+// bestAlike returns the items that have the highest scores for words, of which the rarest one is the first: at most limit, in
+// order, and none that are seen or that s does not select.
+func (s *search) bestAlike(words []AlikeWord, limit int, seen map[uint32]bool) (best []candidate, err error) {
+	sums := text.NewSums(s.index.Next)
+	defer sums.Release()
 	for _, w := range words {
-		var adds [256]uint32
-		for i := range adds {
-			if adds[i] = enough; w.weak() {
-				adds[i] = 1
-			}
-		}
-		if err := s.postings.Each([]byte(w.Term), w.head, func(b []byte) error { return evidence.Add(b, &adds) }); err != nil {
-			return fmt.Errorf("postings of %q: %w", w.Term, err)
+		// The part of a sum that counts the words of a query adds up the evidence, so the postings are read once.
+		adds := s.stats().Adds(uint64(w.Items), text.Full*uint64(w.Worth)/uint64(words[0].Worth), w.evidence()*text.OneWord)
+		if err := s.postings.Each([]byte(w.Term), w.head, func(b []byte) error { return sums.Add(b, adds) }); err != nil {
+			return nil, fmt.Errorf("postings of %q: %w", w.Term, err)
 		}
 	}
-	s.sums.Keep(func(number uint32) bool { return evidence.Get(number) >= enough })
-	return nil
+	if s.only != nil || s.without != nil {
+		sums.Keep(s.selects)
+	}
+	numbers, alike := sums.Best(enoughEvidence, max(limit+len(seen), 1))
+	best = make([]candidate, 0, min(limit, alike))
+	for _, number := range numbers[:min(len(numbers), alike)] {
+		if len(best) < limit && !seen[number] {
+			best = append(best, makeCandidate(number, sums.Get(number), 0))
+		}
+	}
+	return best, nil
 }
 
 // titleWords returns the terms of the attribute "title" of items.
@@ -155,13 +146,11 @@ func (s *search) byAlike() (out SearchResult, err error) {
 			return out, err
 		}
 	}
-	s.sums = text.NewSums(s.index.Next)
-	defer s.sums.Release()
-	if err := s.add(words); err != nil {
+	best, err := s.bestAlike(words, max(s.examined(), FusedItems), nil)
+	if err != nil {
 		return out, err
 	}
-	best, _, some := s.best()
-	return out, s.hits(&out, best, some)
+	return out, s.hits(&out, best, len(best))
 }
 
 // wordsOf returns the words of items, each with its weight in the item that has it most often.

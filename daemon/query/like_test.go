@@ -68,11 +68,13 @@ func TestFeed_LikeNeedsMoreThanACommonWordOfTheTitle(t *testing.T) {
 		"given":  `{"genre":"Horror","title":"Night of Zombies"}`,
 		"sequel": `{"genre":"Comedy","title":"Zombies Again"}`,
 		"genre":  `{"genre":"Horror","title":"Fog"}`,
+		"both":   `{"genre":"Drama","title":"Night of Hunters"}`,
 	} {
 		g.write(command.Item{ID: id, Attrs: []byte(attrs)})
 	}
 	for i := range 12 {
 		g.write(command.Item{ID: fmt.Sprint("namesake", i), Attrs: []byte(`{"genre":"Romance","title":"Night"}`)})
+		g.write(command.Item{ID: fmt.Sprint("of", i), Attrs: []byte(`{"genre":"Romance","title":"Of"}`)})
 	}
 	g.index(256)
 	view := g.store.NewView()
@@ -82,8 +84,8 @@ func TestFeed_LikeNeedsMoreThanACommonWordOfTheTitle(t *testing.T) {
 	for _, x := range feed.Items {
 		got = append(got, x.ID)
 	}
-	if slices.Sort(got); err != nil || !slices.Equal(got, []string{"genre", "sequel"}) {
-		t.Errorf("%v, %v; want genre and sequel", got, err)
+	if slices.Sort(got); err != nil || !slices.Equal(got, []string{"both", "genre", "sequel"}) {
+		t.Errorf("%v, %v; want both, genre and sequel", got, err)
 	}
 }
 
@@ -117,6 +119,31 @@ func TestFeed_LikeLeavesOutExcludedItemsOfEveryList(t *testing.T) {
 		if err != nil || strings.Join(got, " ") != want {
 			t.Errorf("without %s: %v, %v; want %s", without, got, err, want)
 		}
+	}
+}
+
+// Items are left out before the list by text is cut to its length.
+func TestFeed_LikeFillsThePlacesOfExcludedItems(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, false)
+	defer g.close()
+	var all []string
+	var records []command.Record
+	for i := range query.FusedItems + 60 {
+		all = append(all, fmt.Sprint("i", i))
+		records = append(records, command.Item{ID: all[i], Attrs: []byte(`{"genre":"Horror"}`)})
+	}
+	g.write(records...)
+	g.index(256)
+	view := g.store.NewView()
+	defer func() { _ = view.Close() }()
+	feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Like: all[:1], Without: all[1:50], Limit: 1000, Now: now})
+	var got []string
+	for _, x := range feed.Items {
+		got = append(got, x.ID)
+	}
+	if want := all[50:][:query.FusedItems]; err != nil || !slices.Equal(got, want) {
+		t.Errorf("%v, %v; want %v", got, err, want)
 	}
 }
 
