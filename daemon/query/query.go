@@ -141,7 +141,8 @@ func schema(view *state.View, name string) (entity.Collection, error) {
 
 // document reads an item. Its attributes outlive the view, and the caller must not change them.
 func document(view *state.View, c entity.CollectionID, id string) (entity.Item, bool, error) {
-	record, ok, err := columns.Get(view, entity.AppendItemKey(nil, c, id))
+	var key [64]byte // enough for most ids
+	record, ok, err := columns.Get(view, entity.AppendItemKey(key[:0], c, id))
 	if err != nil || !ok {
 		return entity.Item{}, false, err
 	}

@@ -298,16 +298,14 @@ func (s *search) run() (out SearchResult, err error) {
 			out.Corrections = append(out.Corrections, correction)
 		}
 	}
+	if len(s.r.Sort) > 0 {
+		return s.sortMatches(out)
+	}
 	candidates, all, some := s.best()
 	if out.Matches, out.Full = all, all > 0; all == 0 {
 		out.Matches = some
 	}
-	if len(s.r.Sort) > 0 {
-		candidates, err = s.sortMatches(all > 0)
-	} else {
-		candidates, err = s.popular(candidates)
-	}
-	if err != nil {
+	if candidates, err = s.popular(candidates); err != nil {
 		return out, err
 	}
 	if out.Facets, err = s.facets(s.matches(all > 0)); err != nil {

@@ -221,7 +221,7 @@ func (s *search) sorted(items text.Set) (*columns.Columns, []*sortable, error) {
 	if s.r.Limit <= 0 {
 		return nil, nil, nil
 	}
-	c, err := columns.Of(s.view, s.c.ID)
+	c, err := s.table()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -263,13 +263,28 @@ func (s *search) bySort() (SearchResult, error) {
 	return out, nil
 }
 
-// sortMatches returns the first items that contain all words, or any, in the order of SearchRequest.Sort. Popularity is not part of
-// their scores.
-func (s *search) sortMatches(all bool) ([]candidate, error) {
-	_, top, err := s.sorted(s.matches(all))
+// sortMatches completes out with the first items that contain all words or, if there is none, any, in the order of
+// SearchRequest.Sort. Popularity is not part of their scores.
+func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
+	if s.only != nil || s.without != nil {
+		s.sums.Keep(s.selects)
+	}
+	items := s.matches(true)
+	out.Matches = items.Len()
+	if out.Full = out.Matches > 0; !out.Full {
+		items, out.Matches = s.matches(false), s.sums.Len()
+	}
+	if out.Facets, err = s.facets(items); err != nil {
+		return out, err
+	}
+	var top []*sortable
+	if s.resident, top, err = s.sorted(items); err != nil {
+		return out, err
+	}
 	candidates := make([]candidate, len(top))
 	for i, x := range top {
 		candidates[i] = makeCandidate(x.number, s.sums.Get(x.number), len(s.words))
 	}
-	return candidates, err
+	err = s.hits(&out, candidates, s.sums.Len())
+	return out, err
 }
