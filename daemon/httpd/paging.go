@@ -1,7 +1,6 @@
 package httpd
 
 import (
-	"fmt"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -93,8 +92,11 @@ func checkNames(param string, names []string, limit int, unit string) error {
 
 // list returns a hash of the parameters that select and order the items. It is the same for GET and POST.
 func (p params) list(kind string, without []string) uint64 {
-	h := fnv.New64a()
-	add := func(name, value string) { _, _ = fmt.Fprintf(h, "%s=%d:%s", name, len(value), value) } // a hash does not fail
+	b := make([]byte, 0, 128)
+	add := func(name, value string) {
+		b = strconv.AppendInt(append(append(b, name...), '='), int64(len(value)), 10)
+		b = append(append(b, ':'), value...)
+	}
 	add("kind", kind)
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		switch value := p[name]; {
@@ -109,6 +111,8 @@ func (p params) list(kind string, without []string) uint64 {
 	for _, id := range without {
 		add("exclude", id)
 	}
+	h := fnv.New64a()
+	_, _ = h.Write(b) // a hash does not fail
 	return h.Sum64()
 }
 
