@@ -116,10 +116,11 @@ func TestSearch_PhrasesAndNegations(t *testing.T) {
 func TestSearch_PhrasesDoNotCountDeletedItems(t *testing.T) {
 	t.Parallel()
 	g := shelf(t, `{"title":"red car"}`, `{"title":"red bus"}`)
-	g.write(command.Delete{ID: "0"})
+	long := fmt.Appendf(nil, `{"text":%q}`, strings.Repeat("word ", 4_000)) // as much as one entry indexes
+	g.write(command.Item{ID: "long", Attrs: long}, command.Delete{ID: "0"})
 	g.apply()
-	if got := g.search(typedIn(`"red"`)); got.Matches != 1 || sortedIDs(got) != "1" {
-		t.Errorf("%d matches: %v", got.Matches, ids(got))
+	if got := g.search(typedIn(`"red"`)); got.Unindexed == 0 || got.Matches != 1 || sortedIDs(got) != "1" {
+		t.Errorf("%d matches while %d items are pending: %v", got.Matches, got.Unindexed, ids(got))
 	}
 }
 
