@@ -8,6 +8,8 @@
 // of a vector. Where floats are used, each product of two 32-bit floats is exact in 64 bits, so a fused multiply-add
 // gives the same sum, and the order of the sum is fixed.
 //
+// Among many vectors, only those in the lists of the nearest Centres are estimated.
+//
 // The package is pure. Callers: apply (codes), query (searches).
 package vector
 
@@ -20,6 +22,7 @@ import (
 const (
 	floatBytes = 4
 	scaleBytes = 4
+	scaleBits  = 8 // of the fraction of a scale
 
 	// coarse is the dimension from which on a code has 1 bit per dimension instead of 2.
 	coarse = 512
@@ -49,17 +52,25 @@ func CodeBytes(dimension int) int { return planes(dimension)*padded(dimension)/8
 //
 //	| plane u64 … | … | scale u32 |     little-endian
 func Encode(b, v []byte) (code []byte, ok bool) {
-	dimension := len(v) / floatBytes
 	r := rotated(v)
 	if r == nil {
 		return b, false
 	}
-	var square uint64 // at most about 2^41
+	return appendCode(b, r, planes(len(v)/floatBytes)), true
+}
+
+// squareOf returns the square of the length of a rotated vector, which is at most about 2^41.
+func squareOf(r []int32) (square uint64) {
 	for _, x := range r {
 		square += uint64(int64(x) * int64(x))
 	}
+	return square
+}
+
+// appendCode appends the code, with n planes, of a rotated vector.
+func appendCode(b []byte, r []int32, n int) []byte {
+	square := squareOf(r)
 	deviation := int32(math.Sqrt(float64(square / uint64(len(r)))))
-	n := planes(dimension)
 	start := len(b)
 	b = append(b, make([]byte, n*len(r)/8)...)
 	var product int64 // of v and its levels
@@ -81,7 +92,7 @@ func Encode(b, v []byte) (code []byte, ok bool) {
 			b[start+(p*len(r)+i)/8] |= byte(level>>p&1) << (i % 8)
 		}
 	}
-	return binary.LittleEndian.AppendUint32(b, uint32(square<<8/uint64(product))), true
+	return binary.LittleEndian.AppendUint32(b, uint32(square<<scaleBits/uint64(product)))
 }
 
 // rotated returns v as integers, rotated so that its length is spread evenly over all dimensions; nil: v has no direction.
@@ -175,7 +186,10 @@ type Query struct {
 	bits   int      // per dimension of a code
 	offset int64    // what the levels of a code add to each product besides those of its set bits
 
-	weights []int8 // 2l-15 for the level l of each dimension, in the order of weightAt; 0 fills the last chunk
+	weights []byte // 2l-15, as an int8, for the level l of each dimension, in the order of weightAt; 0 fills the last chunk
+
+	unit  float64 // the estimate for a cosine of 1
+	noise float64 // the squared error of the levels, as a share of the squared length
 }
 
 // NewQuery returns a query for v; false if v has no direction.
@@ -190,17 +204,20 @@ func NewQuery(v []byte) (*Query, bool) {
 	}
 	levels := make([]int64, len(r))
 	for i, x := range r {
-		levels[i] = (int64(x) + most) * (1<<queryPlanes - 1) / (2 * most)
+		levels[i] = ((int64(x)+most)*(1<<queryPlanes-1) + most) / (2 * most)
 	}
-	return newQuery(levels, planes(len(v)/floatBytes)), true
+	q := newQuery(levels, planes(len(v)/floatBytes))
+	square, step := float64(squareOf(r)), float64(most)/(1<<queryPlanes-1)
+	q.unit, q.noise = square*(1<<scaleBits)/step, step*step*float64(len(r))/(3*square)
+	return q, true
 }
 
 // newQuery returns the query with these levels, from 0 to 15, for codes with that many planes.
 func newQuery(levels []int64, codePlanes int) *Query {
-	q := &Query{words: len(levels) / 64, bits: codePlanes, weights: make([]int8, max(len(levels), chunkDimensions))}
+	q := &Query{words: len(levels) / 64, bits: codePlanes, weights: make([]byte, max(len(levels), chunkDimensions))}
 	q.planes = make([]uint64, queryPlanes*q.words)
 	for i, level := range levels {
-		q.weights[weightAt(i)] = int8(2*level - (1<<queryPlanes - 1))
+		q.weights[weightAt(i)] = byte(2*level - (1<<queryPlanes - 1))
 		q.offset += 2*level - (1<<queryPlanes - 1)
 		for p := range queryPlanes {
 			q.planes[p*q.words+i/64] |= uint64(level>>p&1) << (i % 64)
@@ -228,4 +245,50 @@ func (q *Query) Estimate(code []byte) int64 {
 	}
 	scale := int64(binary.LittleEndian.Uint32(code[q.bits*w*8:]))
 	return (2*int64(2*product-(1<<queryPlanes-1)*ones) - q.offset) * scale
+}
+
+const (
+	// deviations is how many standard deviations of an estimate's error a ceiling allows for. One cosine in 4,000 is higher.
+	deviations = 3.5
+	// leastCeiled is the dimension from which on the errors of estimates are close enough to a normal distribution.
+	leastCeiled = 64
+)
+
+// codeNoise has the squared tangent of the angle between a rotated vector and its levels, by the number of planes.
+var codeNoise = [...]float64{1: 0.571, 2: 0.135}
+
+// Ceiling returns a cosine that a vector of some dimension with this estimate almost never exceeds. It does not fall when
+// the estimate rises.
+func (q *Query) Ceiling(estimate int64, dimension int) float64 {
+	if dimension < leastCeiled {
+		return math.Inf(1)
+	}
+	cosine := float64(estimate) / q.unit
+	along := min(max(cosine, 0), 0.9) // only the part of a vector that is orthogonal to q causes an error
+	// The conversions keep compilers from fusing a product with a sum, which would round differently on some processors.
+	variance := (float64(codeNoise[q.bits]*(1-float64(along*along))) + q.noise) / float64(64*q.words)
+	return cosine + float64(deviations*math.Sqrt(variance))
+}
+
+// setCode makes q the query for the levels of a code. q has no Ceiling then.
+func (q *Query) setCode(code []byte) {
+	const lowBits = 0x0101010101010101
+	w, ones := q.words, 0
+	for i := range w {
+		low, high := binary.LittleEndian.Uint64(code[8*i:]), binary.LittleEndian.Uint64(code[8*((q.bits-1)*w+i):])
+		// The levels of the query are 5 times those of two planes, and 15 times those of one.
+		q.planes[i], q.planes[w+i], q.planes[2*w+i], q.planes[3*w+i] = low, high, low, high
+		ones += bits.OnesCount64(low) + 2*bits.OnesCount64(high)
+		weights := q.weights[weightAt(64*i):]
+		for bit := range 8 {
+			twice := 10*(low>>bit&lowBits) + 20*(high>>bit&lowBits)
+			binary.LittleEndian.PutUint64(weights[bit*chunkBytes:], (twice+(128-15)*lowBits)^(128*lowBits)) // subtracts 15 in each byte
+		}
+	}
+	q.offset = int64(10*ones-15*64*w) * (1<<q.bits - 1)
+}
+
+// codeQuery returns a query for setCode.
+func codeQuery(dimension int) *Query {
+	return newQuery(make([]int64, padded(dimension)), planes(dimension))
 }

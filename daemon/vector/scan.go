@@ -20,7 +20,7 @@ func (q *Query) Above(block []byte, least *int64) iter.Seq2[int, int64] {
 			return
 		}
 		var estimates [BlockItems]int64
-		q.estimates(estimates[:BlockCodes(block)], block[blockHeader:])
+		q.Estimates(estimates[:BlockCodes(block)], block[blockHeader:])
 		i := 0
 		for half := range 2 {
 			for rest := places(block, half); rest != 0; rest &= rest - 1 {
@@ -33,8 +33,8 @@ func (q *Query) Above(block []byte, least *int64) iter.Seq2[int, int64] {
 	}
 }
 
-// estimates sets out to the estimates of len(out) codes that follow each other.
-func (q *Query) estimates(out []int64, codes []byte) {
+// Estimates sets out to the estimates of the first len(out) of the codes that follow each other.
+func (q *Query) Estimates(out []int64, codes []byte) {
 	size := q.codeBytes()
 	for i := q.accelerated(out, codes); i < len(out); i++ {
 		out[i] = q.Estimate(codes[i*size:])

@@ -6,7 +6,7 @@ import "golang.org/x/sys/cpu"
 // two planes have at most two chunks.
 const mostChunks = 64
 
-// accelerated sets the first elements of out as estimates does, and returns their number. It is 0 without AVX2.
+// accelerated sets the first elements of out as Estimates does, and returns their number. It is 0 without AVX2.
 func (q *Query) accelerated(out []int64, codes []byte) int {
 	chunks, size := len(q.weights)/chunkDimensions, q.codeBytes()
 	high := (q.bits - 1) * 8 * q.words
@@ -25,4 +25,4 @@ func (q *Query) accelerated(out []int64, codes []byte) int {
 // code; 0: there is none.
 //
 //go:noescape
-func estimatesAVX2(out *int64, codes *byte, n, size, high int, weights *int8, chunks int, offset int64)
+func estimatesAVX2(out *int64, codes *byte, n, size, high int, weights *byte, chunks int, offset int64)

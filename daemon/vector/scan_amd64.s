@@ -16,7 +16,7 @@
 	VPADDW     Y4, Y6, Y6              \
 	VPADDW     Y5, Y7, Y7
 
-// func estimatesAVX2(out *int64, codes *byte, n, size, high int, weights *int8, chunks int, offset int64)
+// func estimatesAVX2(out *int64, codes *byte, n, size, high int, weights *byte, chunks int, offset int64)
 TEXT ·estimatesAVX2(SB), NOSPLIT, $0-64
 	MOVQ out+0(FP), DI
 	MOVQ codes+8(FP), SI

@@ -52,7 +52,7 @@ func TestEstimates_DoNotOverflowAtTheHighestLevels(t *testing.T) {
 			q := newQuery(slices.Repeat([]int64{level}, padded(dimension)), planes(dimension))
 			codes := bytes.Repeat([]byte{0xff}, 3*CodeBytes(dimension))
 			got := make([]int64, 3)
-			q.estimates(got, codes)
+			q.Estimates(got, codes)
 			if want := slices.Repeat([]int64{q.Estimate(codes)}, 3); !slices.Equal(got, want) {
 				t.Errorf("dimension %d, level %d: the estimates are %v, want %v", dimension, level, got, want)
 			}

@@ -1,0 +1,154 @@
+package vector
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Centres divide the codes of a collection into lists, one for each centre. The list of a code depends only on that code and
+// the centres, and is the same on every machine. Centres do not change once they are in use.
+//
+// The centres are arranged in groups of similar ones, so that a code is compared with only a part of them.
+type Centres struct {
+	// Probes is the number of lists in which a search finds nearly all of its ten nearest vectors. 0: that would be so many
+	// that a search estimates all codes.
+	Probes int
+	// Codes and Fit describe the collection from which the centres were made: about how many codes it had, and FitOf them.
+	Codes uint32
+	Fit   int32
+
+	dimension int
+	tried     int    // number of groups with whose centres a code is compared
+	ends      []int  // for each group, the list after its last one; ascending
+	groups    []byte // the code of the mean of each group
+	codes     []byte // of each centre
+}
+
+// The encoding of Centres, little-endian. Its version also stands for the rules of Assigner and Nearest.
+//
+//	| 1 u8 | dimension u16 | probes u16 | codes u32 | fit i32 | tried u16 | groups u16 | end u16 … | group's code … | code … |
+const (
+	centresVersion = 1
+	centresHeader  = 1 + 2 + 2 + 4 + 4 + 2 + 2
+)
+
+// Append appends the encoding of c to b.
+func (c *Centres) Append(b []byte) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint16(le.AppendUint16(append(b, centresVersion), uint16(c.dimension)), uint16(c.Probes))
+	b = le.AppendUint32(le.AppendUint32(b, c.Codes), uint32(c.Fit))
+	b = le.AppendUint16(le.AppendUint16(b, uint16(c.tried)), uint16(len(c.ends)))
+	for _, end := range c.ends {
+		b = le.AppendUint16(b, uint16(end))
+	}
+	return append(append(b, c.groups...), c.codes...)
+}
+
+// DecodeCentres reads what Append wrote, and returns an error for anything else. The result shares the memory of b.
+func DecodeCentres(b []byte) (*Centres, error) {
+	if len(b) < centresHeader || b[0] != centresVersion {
+		return nil, fmt.Errorf("centres of %d bytes, or of another version than %d", len(b), centresVersion)
+	}
+	le := binary.LittleEndian
+	c := &Centres{
+		dimension: int(le.Uint16(b[1:])), Probes: int(le.Uint16(b[3:])), Codes: le.Uint32(b[5:]), Fit: int32(le.Uint32(b[9:])),
+		tried: int(le.Uint16(b[13:])),
+	}
+	groups, rest := int(le.Uint16(b[15:])), b[centresHeader:]
+	if c.dimension == 0 || c.tried == 0 || c.tried > groups || len(rest) < 2*groups {
+		return nil, fmt.Errorf("centres of dimension %d in %d groups, of which %d are tried, with %d bytes", c.dimension, groups, c.tried, len(b))
+	}
+	lists := 0
+	for ; len(c.ends) < groups; rest = rest[2:] {
+		end := int(le.Uint16(rest))
+		if end <= lists {
+			return nil, errors.New("centres with an empty group")
+		}
+		lists, c.ends = end, append(c.ends, end)
+	}
+	size := CodeBytes(c.dimension)
+	if len(rest) != (groups+lists)*size || c.Probes > lists {
+		return nil, fmt.Errorf("%d centres in %d groups, with %d probes and %d bytes of codes", lists, groups, c.Probes, len(rest))
+	}
+	c.groups, c.codes = rest[:groups*size], rest[groups*size:]
+	return c, nil
+}
+
+// Dimension returns that of the vectors.
+func (c *Centres) Dimension() int { return c.dimension }
+
+// Lists returns the number of lists, from 1 to 65,535.
+func (c *Centres) Lists() int { return c.ends[len(c.ends)-1] }
+
+// Nearest returns the n lists whose centres are nearest to q, the nearest one first. n is from 1 to Lists.
+func (c *Centres) Nearest(q *Query, n int) []uint32 {
+	best, size := NewBest(n), q.codeBytes()
+	var buffer [BlockItems]int64
+	for first := 0; first < c.Lists(); first += len(buffer) {
+		estimates := buffer[:min(len(buffer), c.Lists()-first)]
+		q.Estimates(estimates, c.codes[first*size:])
+		for i, estimate := range estimates {
+			if x := (Estimated{estimate, uint32(first + i)}); best.Wants(x) {
+				best.Add(x)
+			}
+		}
+	}
+	lists := make([]uint32, n)
+	for i, x := range best.Sorted() {
+		lists[i] = x.Number
+	}
+	return lists
+}
+
+// Assigner finds the lists of codes. It is owned by one goroutine.
+type Assigner struct {
+	c             *Centres
+	q             *Query
+	groups, lists []int64 // scratch for estimates
+}
+
+// NewAssigner returns an Assigner to the lists of c.
+func (c *Centres) NewAssigner() *Assigner {
+	return &Assigner{c: c, q: codeQuery(c.dimension), groups: make([]int64, len(c.ends))}
+}
+
+// List returns the list of a code: that of the nearest centre in the nearest groups.
+func (a *Assigner) List(code []byte) int {
+	list, _ := a.nearest(code)
+	return list
+}
+
+func (a *Assigner) nearest(code []byte) (list int, estimate int64) {
+	c, size := a.c, a.q.codeBytes()
+	a.q.setCode(code)
+	a.q.Estimates(a.groups, c.groups)
+	estimate = math.MinInt64
+	for range c.tried {
+		group, first := highest(a.groups), 0
+		a.groups[group] = math.MinInt64
+		if group > 0 {
+			first = c.ends[group-1]
+		}
+		n := c.ends[group] - first
+		a.lists = slices.Grow(a.lists[:0], n)[:n]
+		a.q.Estimates(a.lists, c.codes[first*size:])
+		if i := highest(a.lists); a.lists[i] > estimate {
+			list, estimate = first+i, a.lists[i]
+		}
+	}
+	return list, estimate
+}
+
+// highest returns the position of the first of the highest estimates.
+func highest(estimates []int64) (at int) {
+	most := estimates[0]
+	for i, estimate := range estimates {
+		if estimate > most {
+			at, most = i, estimate
+		}
+	}
+	return at
+}

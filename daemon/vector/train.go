@@ -1,0 +1,205 @@
+package vector
+
+import (
+	"context"
+	"math"
+	"slices"
+)
+
+const (
+	// maxCentresBytes bounds the codes of the centres, which are one record of the log.
+	maxCentresBytes = 512 << 10
+	// samplePerList is how many codes k-means gets for each centre.
+	samplePerList = 48
+	// listsPerRoot is the number of lists divided by the square root of the number of codes.
+	listsPerRoot = 3
+	// A code is compared with the centres of one in triedShare groups, and of at most mostTried. More would save searches probes,
+	// and make lists slower to build.
+	triedShare = 4
+	mostTried  = 16
+	// rounds of k-means for the centres, and for their groups in each of these.
+	rounds      = 6
+	groupRounds = 4
+
+	// FitOne is the fit of codes that are their own centres.
+	FitOne = 1000
+)
+
+// ListsFor returns into how many lists so many codes should be divided, and how many of them Train should get.
+func ListsFor(codes, dimension int) (lists, sample int) {
+	lists = max(1, min(int(listsPerRoot*math.Sqrt(float64(codes))), maxCentresBytes/CodeBytes(dimension), codes/samplePerList))
+	return lists, lists * samplePerList
+}
+
+// Train finds so many centres by k-means. sample has at least as many codes, one after the other, in random order. The caller
+// sets the exported fields of the result. Error: that of ctx.
+func Train(ctx context.Context, sample []byte, dimension, lists int) (*Centres, error) {
+	size := CodeBytes(dimension)
+	c := &Centres{dimension: dimension, codes: slices.Clone(sample[:lists*size])}
+	for range rounds {
+		c.arrange()
+		m, a := newMeans(dimension, lists), c.NewAssigner()
+		for code := range slices.Chunk(sample, size) {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+			m.add(a.List(code), a.q)
+		}
+		m.replace(c.codes)
+	}
+	c.arrange()
+	return c, nil
+}
+
+// arrange divides the centres into groups, by k-means as well, and puts them in the order of their groups.
+func (c *Centres) arrange() {
+	size, q := CodeBytes(c.dimension), codeQuery(c.dimension)
+	centres := slices.Collect(slices.Chunk(c.codes, size))
+	members := make([][]byte, int(2*math.Sqrt(float64(len(centres))))-1)
+	var groups []byte
+	for i := range members {
+		groups = append(groups, centres[i*len(centres)/len(members)]...)
+	}
+	estimates := make([]int64, len(members))
+	for range groupRounds {
+		clear(members)
+		m := newMeans(c.dimension, len(members))
+		for _, code := range centres {
+			q.setCode(code)
+			q.Estimates(estimates, groups)
+			group := highest(estimates)
+			m.add(group, q)
+			members[group] = append(members[group], code...)
+		}
+		m.replace(groups)
+	}
+	c.ends, c.groups, c.codes = nil, nil, nil
+	for i, codes := range members {
+		if len(codes) > 0 {
+			c.groups, c.codes = append(c.groups, groups[i*size:][:size]...), append(c.codes, codes...)
+			c.ends = append(c.ends, len(c.codes)/size)
+		}
+	}
+	c.tried = min(mostTried, (len(c.ends)+triedShare-1)/triedShare)
+}
+
+// means sums up the codes of each of several clusters.
+type means struct {
+	dimension int
+	sums      [][]int32 // in the order of weightAt
+}
+
+func newMeans(dimension, clusters int) means {
+	n := max(padded(dimension), chunkDimensions)
+	return means{dimension, slices.Collect(slices.Chunk(make([]int32, clusters*n), n))}
+}
+
+// add adds the code that was set in q.
+func (m means) add(cluster int, q *Query) {
+	sum := m.sums[cluster][:len(q.weights)]
+	for i, weight := range q.weights {
+		sum[i] += int32(int8(weight))
+	}
+}
+
+// replace overwrites the code of each cluster with that of its mean direction, if it has one.
+func (m means) replace(codes []byte) {
+	r, size := make([]int32, padded(m.dimension)), CodeBytes(m.dimension)
+	for cluster, sum := range m.sums {
+		length := int64(math.Sqrt(float64(squareOf(sum))))
+		if length == 0 {
+			continue
+		}
+		for i := range r {
+			r[i] = int32(int64(sum[weightAt(i)]) * one / length)
+		}
+		copy(codes[cluster*size:], appendCode(nil, r, planes(m.dimension)))
+	}
+}
+
+// FitOf returns about the mean cosine between some codes and their centres, times FitOne. It falls when the vectors of a
+// collection move away from those for which the centres were made.
+func (c *Centres) FitOf(codes []byte) int32 {
+	a := c.NewAssigner()
+	var near, own int64
+	for code := range slices.Chunk(codes, CodeBytes(c.dimension)) {
+		_, estimate := a.nearest(code)
+		near, own = near+estimate, own+a.q.Estimate(code)
+	}
+	return int32(float64(near) / float64(max(own, 1)) * FitOne)
+}
+
+// Trial measures in how many lists a search must look, by searching for some of the collection's own codes. The errors of
+// their levels scatter their neighbours, so searches for full vectors do somewhat better.
+type Trial struct {
+	c        *Centres
+	searches []trialSearch
+}
+
+type trialSearch struct {
+	q       *Query
+	best    []int64  // estimates, falling
+	nearest [][]byte // their codes
+}
+
+const (
+	trialNeighbours = 10
+	// trialMisses is the share of the neighbours that may lie outside of the probed lists, in thousandths.
+	trialMisses = 15
+	// leastProbes is a reserve for searches that are less like the collection's vectors than these are like each other.
+	leastProbes = 16
+)
+
+// NewTrial begins searches for codes of the collection, which follow each other. Train should not have got them.
+func (c *Centres) NewTrial(codes []byte) *Trial {
+	t := &Trial{c: c}
+	for code := range slices.Chunk(codes, CodeBytes(c.dimension)) {
+		q := codeQuery(c.dimension)
+		q.setCode(code)
+		t.searches = append(t.searches, trialSearch{q: q})
+	}
+	return t
+}
+
+// Add shows the searches a valid block. They must see every block of the collection.
+func (t *Trial) Add(block []byte) {
+	const kept = 1 + trialNeighbours // the first one is the code itself
+	var buffer [BlockItems]int64
+	estimates, size := buffer[:BlockCodes(block)], CodeBytes(t.c.dimension)
+	for i := range t.searches {
+		s := &t.searches[i]
+		s.q.Estimates(estimates, block[min(len(block), blockHeader):])
+		for j, estimate := range estimates {
+			at := len(s.best)
+			for at > 0 && s.best[at-1] < estimate {
+				at--
+			}
+			if at < kept {
+				n := min(len(s.best), kept-1)
+				s.best = slices.Insert(s.best[:n], at, estimate)
+				s.nearest = slices.Insert(s.nearest[:n], at, slices.Clone(block[blockHeader+j*size:][:size]))
+			}
+		}
+	}
+}
+
+// Probes returns the value for Centres.Probes.
+func (t *Trial) Probes() int {
+	a := t.c.NewAssigner()
+	var needs []int
+	for _, s := range t.searches {
+		order := t.c.Nearest(s.q, t.c.Lists())
+		for _, code := range s.nearest[min(1, len(s.nearest)):] {
+			needs = append(needs, 1+slices.Index(order, uint32(a.List(code))))
+		}
+	}
+	if len(needs) == 0 {
+		return 0
+	}
+	slices.Sort(needs)
+	probes := max(leastProbes, needs[len(needs)-1-len(needs)*trialMisses/1000])
+	if probes > t.c.Lists()/2 {
+		return 0
+	}
+	return probes
+}

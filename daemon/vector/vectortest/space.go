@@ -1,0 +1,92 @@
+// Package vectortest makes embeddings for tests and benchmarks.
+package vectortest
+
+import (
+	"encoding/binary"
+	"math"
+	"math/rand/v2"
+)
+
+const (
+	latentDimension = 64
+	clusters        = 500
+	noise           = 0.3 // its length, beside a vector of length 1
+)
+
+// Space makes vectors that resemble embeddings of texts: clusters of unequal size in a space of fewer dimensions with a
+// falling spectrum, and some noise.
+type Space struct{ axes, centres [][]float32 }
+
+// NewSpace returns the space of a dimension, which is the same in every run.
+func NewSpace(dimension int) Space {
+	r := rand.New(rand.NewPCG(3, 4))
+	var s Space
+	for range dimension {
+		axis := normal(r, latentDimension)
+		for i := range axis {
+			axis[i] /= float32(math.Sqrt(float64(i + 8)))
+		}
+		s.axes = append(s.axes, axis)
+	}
+	for range clusters {
+		s.centres = append(s.centres, normal(r, latentDimension))
+	}
+	return s
+}
+
+// Vector returns the nth vector, which has the length 1.
+func (s Space) Vector(n int) []float32 {
+	r := rand.New(rand.NewPCG(5, uint64(n)))
+	latent := normal(r, latentDimension)
+	cluster := int(10*math.Pow((clusters+10)/10.0, r.Float64())) - 10 // by Zipf's law
+	for i, x := range s.centres[min(cluster, clusters-1)] {
+		latent[i] += x
+	}
+	v := make([]float32, len(s.axes))
+	for i := range v {
+		v[i] = Dot(s.axes[i], latent)
+	}
+	normalize(v)
+	for i := range v {
+		v[i] += float32(r.NormFloat64() * noise / math.Sqrt(float64(len(v))))
+	}
+	normalize(v)
+	return v
+}
+
+func normal(r *rand.Rand, n int) []float32 {
+	v := make([]float32, n)
+	for i := range v {
+		v[i] = float32(r.NormFloat64())
+	}
+	return v
+}
+
+func normalize(v []float32) {
+	length := float32(math.Sqrt(float64(Dot(v, v))))
+	for i := range v {
+		v[i] /= length
+	}
+}
+
+// Dot returns the product of two vectors.
+func Dot(a, b []float32) (sum float32) {
+	for i, x := range a {
+		sum += x * b[i]
+	}
+	return sum
+}
+
+// Unclustered returns the nth of vectors that are spread evenly over all directions.
+func Unclustered(dimension, n int) []float32 {
+	return normal(rand.New(rand.NewPCG(6, uint64(n))), dimension)
+}
+
+// Bytes returns v as package vector takes it.
+func Bytes(v []float32) []byte {
+	b := make([]byte, 0, 4*len(v))
+	for _, x := range v {
+		b = binary.LittleEndian.AppendUint32(b, math.Float32bits(x))
+	}
+	return b
+}
