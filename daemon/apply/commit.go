@@ -33,6 +33,9 @@ func (t *txn) commit() error {
 	if err := t.commitItems(); err != nil {
 		return err
 	}
+	if err := t.commitCentres(); err != nil {
+		return err
+	}
 	if err := t.commitIndexes(); err != nil {
 		return err
 	}

@@ -290,8 +290,9 @@ type txn struct {
 	hardNegs overlay[string, hardNeg]    // by key in the store
 	receipts overlay[[16]byte, *receipt] // by hash of the idempotency key
 	users    overlay[userKey, userItems]
-	aliases  overlay[string, []byte]   // counts and blocks, by key in the store
-	codes    overlay[blockKey, []byte] // filled by commit
+	aliases  overlay[string, []byte]              // counts and blocks, by key in the store
+	codes    overlay[blockKey, []byte]            // filled by commit
+	centres  overlay[entity.CollectionID, []byte] // empty: deleted
 
 	// generations are the collections whose generations of interactions changed, in the order of their first change.
 	// salted reports that the salt was made.

@@ -173,6 +173,8 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.deleteUser(records.DeleteUser())
 	case command.RecordIndex:
 		return done{}, nil // writes has applied it
+	case command.RecordCentres:
+		return w.replaceCentres(records.Centres()), nil
 	case command.RecordEvent:
 		return w.event(records.Event())
 	case command.RecordEventTrim:

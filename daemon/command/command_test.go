@@ -46,6 +46,8 @@ func drawRecord(t *rapid.T) command.Record {
 		return drawOutbox(t)
 	case uint8(command.RecordIndex):
 		return command.Index{Most: rapid.Uint64Min(1).Draw(t, "most")}
+	case uint8(command.RecordCentres):
+		return command.Centres{Collection: collection, Data: raw("centres")}
 	case uint8(command.RecordDeleteUser):
 		return command.DeleteUser{Collection: collection, User: text("user")}
 	case uint8(command.RecordOutboxForget):
@@ -493,6 +495,9 @@ func fixtures() map[string][]fixture {
 		},
 		"payloads-v7.txt": {
 			{"feature", command.EncodeFeature(ident.CapSearch)},
+		},
+		"payloads-centres-v1.txt": {
+			{"centres", writes(one(command.Centres{Collection: "films", Data: []byte{1, 2, 3}}))},
 		},
 		"payloads-events-v1.txt": {
 			{"event", writes(one(command.Event{HubEvent: entity.HubEvent{Seq: 71, Numbering: "7f3a91c2-0", Event: entity.Event{

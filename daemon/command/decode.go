@@ -87,15 +87,15 @@ func StampOf(payload []byte) (ident.Stamp, bool) {
 	return ident.Stamp(binary.LittleEndian.Uint64(payload[2:])), true
 }
 
-// OfClients reports whether an entry with this payload has writes of clients. Index records are not: members append them
-// for what clients wrote before. The payload need not be valid.
+// OfClients reports whether an entry with this payload has writes of clients. Index records and centres are not: members
+// append them for what clients wrote before. The payload need not be valid.
 func OfClients(payload []byte) bool {
 	if _, ok := StampOf(payload); !ok {
 		return false
 	}
 	d := decoder{Reader: fields.MakeReader(payload[writesHeader:])}
 	for n := d.Count(1); n > 0; n-- {
-		if r := MakeRecords(d.Bytes()); !r.Next() || r.Kind() != RecordIndex {
+		if r := MakeRecords(d.Bytes()); !r.Next() || r.Kind() != RecordIndex && r.Kind() != RecordCentres {
 			return true
 		}
 	}
@@ -262,6 +262,8 @@ func (r *Records) Record() Record {
 		return r.d.outboxForget()
 	case RecordIndex:
 		return r.d.readIndex()
+	case RecordCentres:
+		return r.d.centres()
 	case RecordDeleteUser:
 		return r.d.deleteUser()
 	case RecordEvent:
@@ -355,6 +357,8 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapCopies
 		case RecordTimedInteraction:
 			f.Needs |= ident.CapCopies | ident.CapFinding
+		case RecordCentres:
+			f.Needs |= ident.CapFinding
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordCollection, RecordSharded:
@@ -452,6 +456,8 @@ func (d *decoder) skip(kind RecordKind) {
 		d.outboxForget()
 	case RecordIndex:
 		d.index = max(d.index, d.readIndex().Most)
+	case RecordCentres:
+		d.centres()
 	case RecordDeleteUser:
 		d.deleteUser()
 	case RecordEvent:

@@ -46,6 +46,8 @@ const (
 
 	RecordInteraction      RecordKind = 17 // of a user with an item, from a copy
 	RecordTimedInteraction RecordKind = 18 // a RecordInteraction with the time and the meaning of its signal
+
+	RecordCentres RecordKind = 19
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -92,6 +94,7 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordTotals), "totals", ident.CapBase},
 		{ScopeRecord, uint8(RecordInteraction), "interaction", ident.CapCopies},
 		{ScopeRecord, uint8(RecordTimedInteraction), "timed_interaction", ident.CapFinding},
+		{ScopeRecord, uint8(RecordCentres), "centres", ident.CapFinding},
 	}
 }
 

@@ -19,7 +19,8 @@ type Write struct {
 }
 
 // Record is a Signal, an Item, an Embedding, a HardNeg, a Delete, a Collection, a Totals, an Interaction, or one of these as
-// a Keyed; or an Outbox, an OutboxForget or an Index, which only members send; or an Event, an EventTrim or an EventForget.
+// a Keyed; or an Outbox, an OutboxForget, an Index or Centres, which only members send; or an Event, an EventTrim or an
+// EventForget.
 type Record interface {
 	append(b []byte) []byte
 }
@@ -143,6 +144,7 @@ type SignalTotal struct {
 //	totals    16 | collection | item | count uvarint | total … |
 //	interaction 17 | collection | item | salt 16 | user 16 | at svarint, Unix ms |
 //	timed interaction 18 | as interaction | observed svarint, Unix ms | meaning u8 | signal type |
+//	centres   19 | collection | length uvarint, centres of package vector |
 //	total      | type | count uvarint | weight uvarint, milli | at svarint, Unix ms |
 //	type       | weight uvarint, milli | name |
 //	attribute  | type u8 | name |

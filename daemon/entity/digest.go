@@ -18,9 +18,9 @@ const (
 	SumReceiptsEven // of the periods with even numbers, of which one is live
 	SumReceiptsOdd
 	SumReceiptCounts
-	SumDelivered // operations of outboxes
-	SumFeatures  // and the placement of shards
-	SumIndexes
+	SumDelivered    // operations of outboxes
+	SumFeatures     // and the placement of shards
+	SumIndexes      // and the centres of embeddings
 	SumInteractions // with their generations, the salt and the aliases of items
 	SumEvents       // of clusters of a fleet
 	SumPending
@@ -57,7 +57,7 @@ func SumOf(key []byte) (sum int, ok bool) {
 		return SumDelivered, true
 	case tableFeatures, tablePlacement:
 		return SumFeatures, true
-	case tableIndex:
+	case tableIndex, tableCentres:
 		return SumIndexes, true
 	case tableInteractions, tableGenerations, tableAlias:
 		return SumInteractions, true

@@ -40,6 +40,7 @@
 //	salt        19                                          -> Salt
 //	generations 19 | collection u32                         -> Generations
 //	codes       1a | collection u32 | number / 128, u32     -> block of codes, see package vector; derived
+//	centres     1b | collection u32                         -> centres of the codes, see package vector
 //	hub         20                                          -> Hub
 //	event       21 | name of a cluster                      -> EventRow
 //	history     22 | revision u64                           -> EventChange

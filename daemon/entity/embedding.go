@@ -40,6 +40,28 @@ func EmbeddingBounds() (lower, upper []byte) {
 // CodesBlock returns the number of the block in a key of AppendCodesKey.
 func CodesBlock(key []byte) uint32 { return binary.BigEndian.Uint32(key[1+4:]) }
 
+// ParseCodesKey returns the collection and the block in a key of AppendCodesKey; ok is false for any other key.
+func ParseCodesKey(key []byte) (c CollectionID, block uint32, ok bool) {
+	if len(key) != 1+4+4 || key[0] != tableCodes {
+		return 0, 0, false
+	}
+	return CollectionID(binary.BigEndian.Uint32(key[1:])), CodesBlock(key), true
+}
+
+// CentresKey returns the key of the centres by which the embeddings of a collection are divided into lists. Package vector
+// defines the value.
+func CentresKey(c CollectionID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{tableCentres}, uint32(c))
+}
+
+// ParseCentresKey returns the collection in a key of CentresKey; ok is false for any other key.
+func ParseCentresKey(key []byte) (c CollectionID, ok bool) {
+	if len(key) != 1+4 || key[0] != tableCentres {
+		return 0, false
+	}
+	return CollectionID(binary.BigEndian.Uint32(key[1:])), true
+}
+
 // The record of an embedding. Its dimension is that of its collection.
 //
 //	| 1 u8 | version uvarint | f32 … |

@@ -32,6 +32,7 @@ const (
 	tableInteractions = 0x18
 	tableGenerations  = 0x19 // and the salt
 	tableCodes        = 0x1a
+	tableCentres      = 0x1b
 	tableAlias        = 0x1e
 
 	// Of the event hub.

@@ -497,6 +497,7 @@ func fixtures() map[string][]fixture {
 			{"key aliases", AliasCountKey(1)},
 			{"collection with a score for new items", Collection{ID: 2, Version: 7, Schema: Schema{HalfLife: MinHalfLife, NewItemMilli: 2500}}.Encode()},
 			{"row with a start and recent signals", (&Row{Exists: true, Start: MakeMass(5, 9), Recent: Recent{MakeMass(7, 72), 1_760_000_000_000}}).Append(nil)},
+			{"key centres", CentresKey(1)},
 		},
 		"records-events-v1.txt": {
 			{"event row", eventRow.Append(nil)},
