@@ -10,11 +10,14 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/codes"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
 const (
-	// FusedItems is the number of items of each list that are fused, and of embeddings that are compared exactly.
+	// FusedItems is the number of items of each list that are fused, and of candidates of a search by vector.
 	FusedItems = 200
 	// fusedOffset is added to the ranks of items in fused lists: the larger it is, the less the first ranks matter.
 	fusedOffset = 10
@@ -27,52 +30,96 @@ type near struct {
 	id     string
 	number uint32
 	cosine float64
+	rank   float64 // what it is ordered by: its cosine, unless that is above the ceiling of its estimate
 }
 
-// estimated is an item with the estimate of its code.
-type estimated struct {
-	estimate int64
-	number   uint32
+func (a near) compare(b near) int {
+	return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.id, b.id))
 }
 
 // nearest returns the items whose embeddings are most similar to v, best first, without excluded ones: at most limit.
-func (f *feed) nearest(v []byte, limit int) ([]near, error) {
+func (f *feed) nearest(v []byte, limit int) ([]near, error) { return f.firstNearest(v, limit, 0) }
+
+// firstNearest is nearest for a caller that needs only the first few of the limit items; 0: all of them.
+//
+// Reading embeddings is most of the cost of a search, so it stops where the ceilings of the estimates show that no further
+// candidate is among the first ones. The rare item whose cosine is above its ceiling is ordered by the ceiling. That makes the
+// result for any few the beginning of one and the same list, so pages neither repeat nor skip an item.
+func (f *feed) firstNearest(v []byte, limit, few int) (top []near, err error) {
 	q, ok := vector.NewQuery(v)
 	if !ok {
 		return nil, nil
 	}
-	best, err := f.bestCodes(q, vector.CodeBytes(len(v)/entity.FloatBytes), limit)
+	r := codes.Request{Collection: f.c, Dimension: len(v) / entity.FloatBytes, Query: q, Limit: limit, Selects: f.selects, Admits: f.admitsCode}
+	if f.members != nil {
+		r.Only = f.members.set
+	}
+	candidates, err := codes.Search(f.view, r)
+	if err != nil {
+		return nil, fmt.Errorf("estimate embeddings: %w", err)
+	}
+	ceiling := func(x vector.Estimated) float64 { return q.Ceiling(x.Estimate, r.Dimension) }
+	if few == 0 || len(candidates) < limit {
+		few, ceiling = len(candidates), func(vector.Estimated) float64 { return math.Inf(1) }
+	}
+	c := comparer{feed: f, angles: vector.NewAngles(v), ids: f.view.Iter(nil, nil), embeddings: f.view.Iter(nil, nil)}
+	defer func() { err = errors.Join(err, c.ids.Close(), c.embeddings.Close()) }()
+	if c.resident, err = f.residentColumns(); err != nil {
+		return nil, err
+	}
+	for n := min(2*few, len(candidates)); n > 0; {
+		if top, err = c.compare(top, candidates[:n], ceiling); err != nil {
+			return nil, err
+		}
+		slices.SortFunc(top, near.compare)
+		top, candidates = top[:min(len(top), few)], candidates[n:]
+		n = sort.Search(len(candidates), func(i int) bool { return ceiling(candidates[i]) < top[len(top)-1].rank })
+	}
+	return top, nil
+}
+
+// residentColumns returns the columns of the collection if they are in memory, or would stay there; otherwise nil.
+func (f *feed) residentColumns() (*columns.Columns, error) {
+	record, ok, err := f.view.Get(entity.IndexKey(f.c))
+	if err != nil || !ok {
+		return nil, err
+	}
+	index, err := entity.DecodeIndex(record)
 	if err != nil {
 		return nil, err
 	}
-	top, err := f.compare(v, best)
-	slices.SortFunc(top, func(a, b near) int { return cmp.Or(cmp.Compare(b.cosine, a.cosine), cmp.Compare(a.id, b.id)) })
-	return top, err
+	return columns.Resident(f.view, f.c, index.Next)
 }
 
-// compare returns the candidates with their ids and exact cosines, and reorders them. It reads first the ids and then the
-// embeddings in the order of their keys, which is much cheaper than a search of the store for each.
-func (f *feed) compare(v []byte, candidates []estimated) (all []near, err error) {
-	it := f.view.Iter(nil, nil)
-	defer func() { err = errors.Join(err, it.Close()) }()
-	slices.SortFunc(candidates, func(a, b estimated) int { return cmp.Compare(a.number, b.number) })
-	all = make([]near, len(candidates))
-	for i, x := range candidates {
-		f.key = entity.AppendNumberKey(f.key[:0], f.c, x.number)
-		id, ok, err := it.Get(f.key)
+// comparer compares the embeddings of items with a vector exactly.
+type comparer struct {
+	*feed
+	angles          vector.Angles
+	resident        *columns.Columns // nil: ids are read from the store
+	ids, embeddings *state.Iter
+}
+
+// compare appends the candidates to all, and reorders them. It reads ids and embeddings in the order of their keys, which is much
+// cheaper than a search of the store for each.
+func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling func(vector.Estimated) float64) ([]near, error) {
+	slices.SortFunc(candidates, func(a, b vector.Estimated) int { return cmp.Compare(a.Number, b.Number) })
+	all = slices.Grow(all, len(candidates))
+	for _, x := range candidates {
+		id, err := c.id(x.Number)
 		if err != nil {
-			return nil, fmt.Errorf("read the id of item %d: %w", x.number, err)
+			return nil, fmt.Errorf("read the id of item %d: %w", x.Number, err)
 		}
-		if !ok {
-			return nil, fmt.Errorf("an embedding of item %d, which does not exist", x.number)
+		if id == "" {
+			return nil, fmt.Errorf("an embedding of item %d, which does not exist", x.Number)
 		}
-		all[i] = near{id: string(id), number: x.number}
+		all = append(all, near{id: id, number: x.Number, rank: ceiling(x)})
 	}
-	slices.SortFunc(all, func(a, b near) int { return cmp.Compare(a.id, b.id) })
-	angles := vector.NewAngles(v)
-	for i, x := range all {
-		f.key = entity.AppendEmbeddingKey(f.key[:0], f.c, x.id)
-		record, ok, err := it.Get(f.key)
+	added := all[len(all)-len(candidates):]
+	slices.SortFunc(added, func(a, b near) int { return cmp.Compare(a.id, b.id) })
+	for i := range added {
+		x := &added[i]
+		c.key = entity.AppendEmbeddingKey(c.key[:0], c.c, x.id)
+		record, ok, err := c.embeddings.Get(c.key)
 		if err != nil {
 			return nil, fmt.Errorf("read embedding of item %q: %w", x.id, err)
 		}
@@ -83,44 +130,26 @@ func (f *feed) compare(v []byte, candidates []estimated) (all []near, err error)
 		if err != nil {
 			return nil, fmt.Errorf("read embedding of item %q: %w", x.id, err)
 		}
-		all[i].cosine = angles.Cosine(e.Vector)
+		x.cosine = c.angles.Cosine(e.Vector)
+		x.rank = min(x.rank, x.cosine)
 	}
 	return all, nil
 }
 
-// bestCodes scans all codes, of size bytes each. It returns at most limit items that are not excluded, by falling estimate
-// and then by rising number.
-func (f *feed) bestCodes(q *vector.Query, size, limit int) (best []estimated, err error) {
-	best = make([]estimated, 0, limit)
-	least := int64(math.MinInt64) // Numbers rise, so an item must exceed the last estimate of a full list.
-	it := f.view.Iter(entity.CodesBounds(f.c))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		block, first := it.Value(), entity.CodesBlock(it.Key())*vector.BlockItems
-		if err := vector.CheckBlock(block, size); err != nil {
-			return nil, err
-		}
-		for place, estimate := range q.Above(block, &least) {
-			number := first + uint32(place)
-			if admitted, err := f.admitsCode(number); err != nil {
-				return nil, err
-			} else if !admitted {
-				continue
-			}
-			at := sort.Search(len(best), func(i int) bool { return best[i].estimate < estimate })
-			best = slices.Insert(best[:min(len(best), limit-1)], at, estimated{estimate, number})
-			if len(best) == limit {
-				least = best[limit-1].estimate
-			}
-		}
+// id returns the id of an item; empty: there is none with this number.
+func (c *comparer) id(number uint32) (string, error) {
+	if c.resident != nil {
+		return c.resident.ID(number), nil
 	}
-	return best, nil
+	c.key = entity.AppendNumberKey(c.key[:0], c.c, number)
+	id, _, err := c.ids.Get(c.key)
+	return string(id), err
 }
 
-// admitsCode reports whether the item with a code may be in the result. It reads the store only if the number cannot
-// decide that.
+// admitsCode reports whether a selected item with a code may be in the result. It reads the store only if the number
+// cannot decide that.
 func (f *feed) admitsCode(number uint32) (bool, error) {
-	if f.seen[number] || f.selects != nil && !f.selects(number) {
+	if f.seen[number] {
 		return false, nil
 	}
 	if len(f.hides) == 0 && len(f.pending.Hides) == 0 {
@@ -155,7 +184,11 @@ func (s *search) byVector() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
-	all, err := f.nearest(s.r.Vector, max(FusedItems, s.r.Limit))
+	few := max(s.r.Limit, 1)
+	if s.r.Diversity != (Diversity{}) || s.r.Common != nil { // the lists of shards are merged by their cosines
+		few = 0
+	}
+	all, err := f.firstNearest(s.r.Vector, max(FusedItems, s.r.Limit), few)
 	if err != nil {
 		return out, err
 	}
@@ -164,7 +197,7 @@ func (s *search) byVector() (SearchResult, error) {
 		if len(out.Hits) >= s.r.Limit {
 			break
 		}
-		hit := Hit{Ranked: Ranked{ID: x.id, Score: x.cosine}}
+		hit := Hit{Ranked: Ranked{ID: x.id, Score: x.cosine, number: x.number}}
 		if err := f.document(&hit.Ranked); err != nil {
 			return out, err
 		}
@@ -185,7 +218,8 @@ type merged struct {
 
 // merge merges the best candidates by text with the items with the most similar embeddings.
 func (s *search) merge(candidates []candidate) ([]candidate, error) {
-	f := feed{view: s.view, c: s.c.ID, schema: s.c, selects: s.selects}
+	f := feed{view: s.view, c: s.c.ID, schema: s.c}
+	s.restrict(&f)
 	all, err := f.nearest(s.r.Vector, FusedItems)
 	if err != nil {
 		return nil, err

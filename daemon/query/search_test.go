@@ -31,6 +31,7 @@ import (
 // group applies a log to a store.
 type group struct {
 	t     fataler
+	fs    vfs.FS
 	store *state.Store
 	m     *apply.Machine
 	next  uint64
@@ -47,7 +48,7 @@ func newGroupWithin(t fataler, former bool, budget int64) *group {
 	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", DerivedBytes: budget}
 	genesis := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis.ConfState()}
-	g := &group{t: t, next: 2}
+	g := &group{t: t, fs: opts.FS, next: 2}
 	err := state.Create(opts, pos, func(b *state.Batch) error { return apply.Bootstrap(b, genesis.Roster()) })
 	if err == nil {
 		g.store, err = state.Open(opts)

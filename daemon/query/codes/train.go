@@ -1,0 +1,152 @@
+package codes
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/vector"
+)
+
+const (
+	// ListsFrom is about the number of embeddings from which on a collection has centres. It loses them below half of that.
+	ListsFrom = 30_000
+
+	// A survey reads so many blocks, and keeps so many codes of each.
+	surveyBlocks = 128
+	surveyCodes  = 8
+	// fitLoss is by how much the fit must have fallen until new centres are made.
+	fitLoss = vector.FitOne / 25
+	// trialCodes is the number of searches that measure how many lists must be probed.
+	trialCodes = 200
+)
+
+// Plan is what a collection needs for its centres to suit its embeddings.
+type Plan struct {
+	source source
+	codes  int    // about how many there are
+	sample []byte // of codes from all over the collection
+}
+
+// Survey reads a sample of the codes of a collection, which takes milliseconds. It returns nil if the centres may stay as they
+// are. New ones are due when the collection has grown by half, has shrunk to a third, or its embeddings have moved away from the
+// centres. least is ListsFrom, or another number above 1,000. Errors: those of the store.
+func Survey(view *state.View, c *entity.Collection, least int) (*Plan, error) {
+	if c.Sharded || c.Dimension == 0 {
+		return nil, nil
+	}
+	p := &Plan{source: source{view, c.ID, c.Dimension}}
+	centres, err := p.source.centres()
+	if err != nil {
+		return nil, err
+	}
+	if _, next, err := readIndex(view, c.ID); err != nil || centres == nil && int64(next) < int64(least) {
+		return nil, err
+	}
+	if err := p.survey(); err != nil {
+		return nil, err
+	}
+	switch {
+	case centres == nil && p.codes < least:
+		return nil, nil
+	case centres == nil:
+	case p.codes < least/2:
+		p.codes = 0
+	case p.codes < int(centres.Codes)/2*3 && p.codes > int(centres.Codes)/3 && centres.FitOf(p.sample) > centres.Fit-fitLoss:
+		return nil, nil
+	}
+	return p, nil
+}
+
+// survey sets the codes and the sample of p from blocks at even distances.
+func (p *Plan) survey() (err error) {
+	s := p.source
+	it := s.view.Iter(entity.CodesBounds(s.collection))
+	defer func() { err = errors.Join(err, it.Close()) }()
+	if !it.Last() {
+		return nil
+	}
+	last := entity.CodesBlock(it.Key())
+	if !it.First() {
+		return nil
+	}
+	first := entity.CodesBlock(it.Key())
+	span := int64(last-first) + 1
+	read, found := min(span, surveyBlocks), int64(0)
+	for i := range read {
+		block, _, err := it.Get(entity.AppendCodesKey(nil, s.collection, first+uint32(i*span/read)))
+		if err := errors.Join(err, vector.CheckBlock(block, s.size())); err != nil {
+			return err
+		}
+		found += int64(vector.BlockCodes(block))
+		kept := 0
+		for _, code := range vector.Codes(block, s.size()) {
+			if kept++; kept > surveyCodes {
+				break
+			}
+			p.sample = append(p.sample, code...)
+		}
+	}
+	p.codes = int(found * span / read)
+	return nil
+}
+
+// Train returns the Data of the command.Centres that carries out p. It reads all codes twice, and computes for seconds. The view of
+// the survey must still be open. Errors: that of ctx, and those of the store.
+func (p *Plan) Train(ctx context.Context) ([]byte, error) {
+	if p.codes == 0 {
+		return nil, nil
+	}
+	s, size := p.source, p.source.size()
+	lists, wanted := vector.ListsFor(p.codes-trialCodes, s.dimension)
+	sample, err := p.draw(ctx, trialCodes+wanted)
+	if err != nil {
+		return nil, err
+	}
+	tried := min(trialCodes, len(sample)/size/2) * size // the survey may have counted too many
+	centres, err := vector.Train(ctx, sample[tried:], s.dimension, min(lists, (len(sample)-tried)/size))
+	if err != nil {
+		return nil, err
+	}
+	trial := centres.NewTrial(sample[:tried])
+	if err := p.scan(ctx, trial.Add); err != nil {
+		return nil, err
+	}
+	// The figures are those of the survey, so that the next survey of the same codes asks for nothing.
+	centres.Probes, centres.Codes, centres.Fit = trial.Probes(), uint32(p.codes), centres.FitOf(p.sample)
+	return centres.Append(nil), nil
+}
+
+// draw returns n random codes in random order, or all if there are fewer.
+func (p *Plan) draw(ctx context.Context, n int) ([]byte, error) {
+	random, size := rand.New(rand.NewPCG(1, 2)), p.source.size()
+	sample, seen := make([]byte, 0, n*size), 0
+	err := p.scan(ctx, func(block []byte) {
+		for _, code := range vector.Codes(block, size) {
+			seen++
+			at := random.IntN(seen)
+			if seen <= n { // the code that was at this place moves to the end
+				sample = sample[:seen*size]
+				copy(sample[(seen-1)*size:], sample[at*size:])
+			}
+			if at < n {
+				copy(sample[at*size:], code)
+			}
+		}
+	})
+	return sample, err
+}
+
+// scan calls do with every block.
+func (p *Plan) scan(ctx context.Context, do func(block []byte)) error {
+	lower, upper := entity.CodesBounds(p.source.collection)
+	return p.source.view.Scan(lower, upper, func(_, block []byte) error {
+		if err := errors.Join(ctx.Err(), vector.CheckBlock(block, p.source.size())); err != nil {
+			return err
+		}
+		do(block)
+		return nil
+	})
+}
