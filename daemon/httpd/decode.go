@@ -105,8 +105,8 @@ func (p params) vector(name string) (v []byte, err error) {
 	if !ok {
 		return nil, nil
 	}
-	if n := strings.Count(text, ",") + 1; n > api.MaxDimension {
-		return nil, api.BadField(name, "has %d numbers, limit %d", n, api.MaxDimension).Exceeds(float64(n), api.MaxDimension, "")
+	if err := checkDimension(name, strings.Count(text, ",")+1); err != nil {
+		return nil, err
 	}
 	for number := range strings.SplitSeq(text, ",") {
 		x, err := strconv.ParseFloat(number, 32)
@@ -116,6 +116,21 @@ func (p params) vector(name string) (v []byte, err error) {
 		v = binary.LittleEndian.AppendUint32(v, math.Float32bits(float32(x)))
 	}
 	return v, nil
+}
+
+// packVector returns the finite numbers of the field name as params.vector does.
+func packVector(name string, numbers []float32) ([]byte, error) {
+	if err := checkDimension(name, len(numbers)); err != nil {
+		return nil, err
+	}
+	return binary.Append(nil, binary.LittleEndian, numbers)
+}
+
+func checkDimension(name string, n int) error {
+	if n > api.MaxDimension {
+		return api.BadField(name, "has %d numbers, limit %d", n, api.MaxDimension).Exceeds(float64(n), api.MaxDimension, "")
+	}
+	return nil
 }
 
 // uint returns the parameter name as a number in [lo, hi], or def where it is not given.

@@ -101,9 +101,6 @@ func (p params) list(kind string, without []string) uint64 {
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		switch value := p[name]; {
 		case value == "", name == "exclude", name == "collection" && value == api.DefaultCollection, slices.Contains(presentationParams, name):
-		case name == "vector":
-			v, _ := p.vector(name) // the caller reports a bad vector
-			add(name, string(v))
 		default:
 			add(name, value)
 		}

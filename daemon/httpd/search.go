@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,7 +16,7 @@ import (
 var searchParams = []string{"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require"}
 
 func (s *reads) getSearch(w http.ResponseWriter, r *request) error {
-	return s.search(w, r, r.params, nil)
+	return s.search(w, r, r.params, nil, nil)
 }
 
 // postSearch takes the parameters as a body. Those of the read may be in the URL as well.
@@ -36,16 +37,6 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 			p[name] = value
 		}
 	}
-	if len(body.Vector) > 0 {
-		var b []byte
-		for i, x := range body.Vector {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = strconv.AppendFloat(b, float64(x), 'g', -1, 32)
-		}
-		p["vector"] = string(b)
-	}
 	if body.Limit != nil {
 		p["limit"] = strconv.FormatUint(*body.Limit, 10)
 	}
@@ -57,13 +48,21 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 		p["explain"] = "true"
 	}
 	p.setPage(body)
-	return s.search(w, r, p, body.Exclude)
+	return s.search(w, r, p, body.Exclude, body.Vector)
 }
 
-func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []string) error {
+// search answers the search with the parameters p. A body may add ids to leave out, and the vector.
+func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []string, vector []float32) error {
 	req, err := searchRequest(p)
+	if err == nil && len(vector) > 0 {
+		req.Vector, err = packVector("vector", vector)
+	}
 	if err != nil {
 		return err
+	}
+	if len(req.Vector) > 0 { // a cursor depends on the numbers, not on how they were written
+		p = maps.Clone(p)
+		p["vector"] = string(req.Vector)
 	}
 	if _, err := p.choice("order", api.OrderNew, api.OrderTrending); err != nil {
 		return err
