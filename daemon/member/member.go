@@ -348,6 +348,7 @@ func (m *Member) Start() error {
 	m.done.Go(func() { m.space.Run(ctx, b, m.passRoom) })
 	m.done.Go(func() { m.runReclaim(ctx) })
 	m.done.Go(func() { m.indexer.run(ctx, b) })
+	m.done.Go(func() { (&trainer{leads: m.leadership.Leads, log: m.log}).run(ctx, b) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
 	m.done.Go(func() { m.handler.rollback.Run(ctx) })

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"log"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"sort"
 	"strconv"
+	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
 const (
@@ -19,71 +21,9 @@ const (
 	vectorQueries = 100
 	leastRecall   = 0.97
 
-	latentDimension = 64
-	clusters        = 500
-	noise           = 0.3 // its length, beside a vector of length 1
+	// centresWithin is the time within which Tidal begins to compute the centres that are due.
+	centresWithin = 25 * time.Second
 )
-
-// space makes vectors that resemble embeddings of texts: clusters of unequal size in a space of fewer dimensions with a
-// falling spectrum, and some noise.
-type space struct{ axes, centres [][]float32 }
-
-func newSpace() space {
-	r := rand.New(rand.NewPCG(3, 4))
-	var s space
-	for range dimension {
-		axis := normal(r, latentDimension)
-		for i := range axis {
-			axis[i] /= float32(math.Sqrt(float64(i + 8)))
-		}
-		s.axes = append(s.axes, axis)
-	}
-	for range clusters {
-		s.centres = append(s.centres, normal(r, latentDimension))
-	}
-	return s
-}
-
-// vector returns the nth vector, which has the length 1.
-func (s space) vector(n int) []float32 {
-	r := rand.New(rand.NewPCG(5, uint64(n)))
-	latent := normal(r, latentDimension)
-	for i, x := range s.centres[zipf(r, clusters)] {
-		latent[i] += x
-	}
-	v := make([]float32, dimension)
-	for i := range v {
-		v[i] = dot(s.axes[i], latent)
-	}
-	normalize(v)
-	for i := range v {
-		v[i] += float32(r.NormFloat64() * noise / math.Sqrt(dimension))
-	}
-	normalize(v)
-	return v
-}
-
-func normal(r *rand.Rand, n int) []float32 {
-	v := make([]float32, n)
-	for i := range v {
-		v[i] = float32(r.NormFloat64())
-	}
-	return v
-}
-
-func normalize(v []float32) {
-	length := float32(math.Sqrt(float64(dot(v, v))))
-	for i := range v {
-		v[i] /= length
-	}
-}
-
-func dot(a, b []float32) (sum float32) {
-	for i, x := range a {
-		sum += x * b[i]
-	}
-	return sum
-}
 
 // literal returns v as both JSON and pgvector read it, rounded to five decimals.
 func literal(v []float32) string {
@@ -100,13 +40,13 @@ type neighbour struct {
 	cosine float32
 }
 
-// truth compares each query with the vectors of all items, and returns the nearest ones.
-func (s space) truth(items []item, queries [][]float32) [][]neighbour {
+// trueNeighbours compares each query with the vectors of all items, and returns the nearest ones.
+func trueNeighbours(s vectortest.Space, items []item, queries [][]float32) [][]neighbour {
 	all := make([][]neighbour, len(queries))
 	for n, it := range items {
-		v := s.vector(n)
+		v := s.Vector(n)
 		for q, best := range all {
-			cosine := dot(queries[q], v)
+			cosine := vectortest.Dot(queries[q], v)
 			if at := sort.Search(len(best), func(i int) bool { return best[i].cosine < cosine }); at < neighbours {
 				all[q] = slices.Insert(best[:min(len(best), neighbours-1)], at, neighbour{it.ID, cosine})
 			}
@@ -135,11 +75,11 @@ func recall(ctx context.Context, s side, truth [][]neighbour) (float64, error) {
 // vectorSides gives every item an embedding, and returns the sides of the row with their recall. pgvector gets the first
 // of several sizes of its list of candidates that reaches leastRecall.
 func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err error) {
-	s := newSpace()
+	s := vectortest.NewSpace(dimension)
 	var queries [][]float32
 	ours, theirs := side{server: b.tidal}, side{server: b.postgres}
 	for q := range vectorQueries {
-		v := s.vector(b.items + q)
+		v := s.Vector(b.items + q)
 		queries = append(queries, v)
 		ours.requests = append(ours.requests, request{path: "/search", body: fmt.Sprintf(`{"limit":%d,"vector":%s}`, neighbours, literal(v))})
 		theirs.requests = append(theirs.requests, request{body: fmt.Sprintf("select id, attributes from embeddings order by v <#> '%s' limit %d", literal(v), neighbours)})
@@ -150,11 +90,14 @@ func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err
 	if b.postgres != nil {
 		group.Go(func() error { return b.postgres.loadVectors(loading, b.data, s) })
 	}
-	truth := s.truth(b.data.items, queries)
+	truth := trueNeighbours(s, b.data.items, queries)
 	if err := group.Wait(); err != nil {
 		return nil, "", err
 	}
-	share, err := recall(ctx, ours, truth)
+	if err := settle(ctx, b.tidal, centresWithin); err != nil {
+		return nil, "", err
+	}
+	share, err := recall(ctx, ours, truth) // these searches also put the codes in order
 	note = fmt.Sprintf("recall@%d %.3f", neighbours, share)
 	if err != nil || b.postgres == nil {
 		return []side{ours}, note, err

@@ -79,7 +79,7 @@ func (b *bench) measure(ctx context.Context, r row) (string, error) {
 	}
 	costs, perSignal := make([][]float64, len(sides)), make([]time.Duration, len(sides))
 	for i, s := range sides {
-		if err := settle(ctx, s.server); err != nil {
+		if err := settle(ctx, s.server, 250*time.Millisecond); err != nil {
 			return "", err
 		}
 		if perSignal[i], err = b.signalCost(ctx, s.server); err != nil {
@@ -174,9 +174,9 @@ func (b *bench) signalCost(ctx context.Context, s server) (time.Duration, error)
 	return u.used / time.Duration(u.signals), nil
 }
 
-// settle waits until a server has finished its work in the background, such as the compactions after a load.
-func settle(ctx context.Context, s server) error {
-	const window = 250 * time.Millisecond
+// settle waits until a server has finished its work in the background, such as the compactions after a load: until it has
+// been nearly idle for the time window.
+func settle(ctx context.Context, s server, window time.Duration) error {
 	return until(ctx, 10*time.Minute, func() error {
 		before, err := s.used()
 		if err := errors.Join(err, pause(ctx, window)); err != nil {

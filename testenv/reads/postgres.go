@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
 // nobody is the user and group of PostgreSQL if this program runs as root, which PostgreSQL refuses to be.
@@ -62,13 +64,13 @@ func (p *postgres) load(ctx context.Context, program string, c *catalogue) error
 		"create index on items (score desc)")
 }
 
-func (p *postgres) loadVectors(ctx context.Context, c *catalogue, s space) error {
+func (p *postgres) loadVectors(ctx context.Context, c *catalogue, s vectortest.Space) error {
 	// The vectors have the length 1, so the inner product orders them as the cosine does, and is cheaper. A small table
 	// would be read without its index.
 	return p.fill(ctx, fmt.Sprintf(`create extension vector; create table embeddings (id text, attributes text, v vector(%d));
 		alter table embeddings alter v set storage plain, alter attributes set storage plain`, dimension), "embeddings", len(c.items),
 		func(i int) string {
-			return fmt.Sprintf("%s\t%s\t%s\n", c.items[i].ID, encode(c.items[i]), literal(s.vector(i)))
+			return fmt.Sprintf("%s\t%s\t%s\n", c.items[i].ID, encode(c.items[i]), literal(s.Vector(i)))
 		},
 		"create index on embeddings using hnsw (v vector_ip_ops); set enable_seqscan = off")
 }

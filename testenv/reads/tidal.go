@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
 // ingestBytes is the size of a request of a load.
@@ -56,9 +58,9 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	return t.indexed(ctx)
 }
 
-func (t *tidal) loadVectors(ctx context.Context, c *catalogue, s space) error {
+func (t *tidal) loadVectors(ctx context.Context, c *catalogue, s vectortest.Space) error {
 	if err := t.ingest(ctx, len(c.items), func(i int) string {
-		return fmt.Sprintf(`{"kind":"embedding","item":%q,"vector":%s}`, c.items[i].ID, literal(s.vector(i)))
+		return fmt.Sprintf(`{"kind":"embedding","item":%q,"vector":%s}`, c.items[i].ID, literal(s.Vector(i)))
 	}); err != nil {
 		return err
 	}

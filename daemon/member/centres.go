@@ -1,0 +1,145 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/query/codes"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+const (
+	// centresEvery is how often the leader checks whether the centres of collections still suit their embeddings.
+	centresEvery = 5 * time.Second
+	// centresRest is how many times as long as a round has taken the trainer rests after it, up to centresLongestRest.
+	centresRest        = 3
+	centresLongestRest = 15 * time.Second
+)
+
+// trainer gives large collections centres for their embeddings, while this member leads. A new leader needs nothing of the former
+// one: what is due follows from the state.
+type trainer struct {
+	leads func() *lifecycle.Opening // nil: this member does not lead
+	log   *slog.Logger
+
+	// settled has the sums of the embeddings and of the indexes in the last state in which nothing was due. Signals leave them alone.
+	settled [2]state.Sum
+}
+
+// run appends the records of centres until ctx ends.
+func (t *trainer) run(ctx context.Context, b beat.Beat) {
+	pulse := b.Every(centresEvery)
+	defer pulse.Stop()
+	var rested time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-pulse.C:
+			pulse.Took()
+		}
+		start := time.Now()
+		if start.Before(rested) {
+			continue
+		}
+		applied, err := t.next(ctx)
+		if applied != nil {
+			err = applied(ctx)
+		}
+		if err != nil && ctx.Err() == nil && t.leads() != nil {
+			t.log.Warn("centres of embeddings not updated; will try again", slog.Any("err", err))
+		}
+		rested = time.Now().Add(min(centresRest*time.Since(start), centresLongestRest))
+	}
+}
+
+// next computes the centres of the first collection for which new ones are due, and appends their record. applied waits until this
+// member has applied it; nil: there was nothing to append.
+func (t *trainer) next(ctx context.Context) (applied func(context.Context) error, err error) {
+	o := t.leads()
+	if o == nil || o.Quarantine != nil {
+		return nil, nil
+	}
+	view := o.Replica.View()
+	defer func() { _ = view.Close() }()
+	name, plan, err := t.due(view)
+	if plan == nil {
+		return nil, err
+	}
+	start := time.Now()
+	data, err := t.train(ctx, o, plan)
+	if err != nil {
+		return nil, fmt.Errorf("collection %q: %w", name, err)
+	}
+	write := command.Write{Records: []command.Record{command.Centres{Collection: name, Data: data}}}
+	wait, err := o.Replica.Begin(command.EncodeWrite(write), consensus.AckQuorum)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error {
+		_, err := wait(ctx)
+		if err == nil {
+			t.log.Info("centres of embeddings replaced", slog.String("collection", name), slog.Duration("took", time.Since(start)))
+		}
+		return err
+	}, nil
+}
+
+// due returns the first collection that needs other centres; a nil plan if there is none.
+func (t *trainer) due(view *state.View) (name string, plan *codes.Plan, err error) {
+	features, err := apply.Features(view)
+	sums := view.Position().Digest.Sums
+	if err != nil || !features.Has(ident.CapFinding) || len(sums) < entity.Sums {
+		return "", nil, err
+	}
+	now := [2]state.Sum{sums[entity.SumEmbeddings], sums[entity.SumIndexes]}
+	if now == t.settled {
+		return "", nil, nil
+	}
+	schemas, err := apply.LoadSchemas(view)
+	if err != nil {
+		return "", nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(schemas)) {
+		if plan, err = codes.Survey(view, schemas[name], codes.ListsFrom); err != nil {
+			return "", nil, fmt.Errorf("collection %q: %w", name, err)
+		} else if plan != nil {
+			return name, plan, nil
+		}
+	}
+	t.settled = now
+	return "", nil, nil
+}
+
+// train carries out a plan, and gives up when o no longer leads: only a leader can append the result, and the view of the plan
+// keeps the replica from closing.
+func (t *trainer) train(ctx context.Context, o *lifecycle.Opening, plan *codes.Plan) (data []byte, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		data, err = plan.Train(ctx)
+	}()
+	for {
+		select {
+		case <-done:
+			return data, err
+		case <-time.After(indexEvery):
+			if t.leads() != o {
+				cancel()
+			}
+		}
+	}
+}
