@@ -3,6 +3,8 @@ package columns
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 )
@@ -39,9 +41,9 @@ func (c *Columns) readItems(numbers []uint32, do func(n uint32, item entity.Item
 	it := c.view.Iter(entity.DataItem.Bounds(c.collection))
 	defer func() { err = errors.Join(err, it.Close()) }()
 	var key []byte
-	for _, n := range numbers {
+	for _, x := range c.rows.byID(numbers) {
 		var item entity.Item
-		if id := c.ID(n); id != "" {
+		if id := x.id; id != "" {
 			key = entity.AppendItemKey(key[:0], c.collection, id)
 			record, _, err := it.Get(key)
 			if err == nil {
@@ -51,9 +53,24 @@ func (c *Columns) readItems(numbers []uint32, do func(n uint32, item entity.Item
 				return fmt.Errorf("item %q: %w", id, err)
 			}
 		}
-		do(n, item)
+		do(x.number, item)
 	}
 	return nil
+}
+
+type numbered struct {
+	id     string // empty: no item has the number
+	number uint32
+}
+
+// byID returns items in the order of their keys, in which an iterator finds them several times as fast.
+func (r *rows) byID(numbers []uint32) []numbered {
+	items := make([]numbered, len(numbers))
+	for i, n := range numbers {
+		items[i] = numbered{r.ids.get(n), n}
+	}
+	slices.SortFunc(items, func(a, b numbered) int { return strings.Compare(a.id, b.id) })
+	return items
 }
 
 // created is one version of the column of entity.Item.Created.

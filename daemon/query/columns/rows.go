@@ -107,12 +107,15 @@ func (r *rows) reread(c *Columns, from *rows, numbers []uint32) (err error) {
 	var row entity.Row
 	for _, n := range numbers {
 		key = entity.AppendNumberKey(key[:0], c.collection, n)
-		id, exists, err := ids.Get(key)
+		id, _, err := ids.Get(key)
 		if err != nil {
 			return err
 		}
+		r.setID(from, n, string(id))
+	}
+	for _, x := range r.byID(numbers) {
 		var s signals
-		if exists {
+		if id := x.id; id != "" {
 			key = entity.AppendRowKey(key[:0], c.collection, id)
 			record, _, err := records.Get(key)
 			if err == nil {
@@ -123,8 +126,7 @@ func (r *rows) reread(c *Columns, from *rows, numbers []uint32) (err error) {
 			}
 			s = signalsOf(&row)
 		}
-		r.setID(from, n, string(id))
-		r.signals.set(&from.signals, n, s)
+		r.signals.set(&from.signals, x.number, s)
 	}
 	return nil
 }
