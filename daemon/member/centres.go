@@ -137,7 +137,7 @@ func (t *trainer) train(ctx context.Context, o *lifecycle.Opening, plan *codes.P
 		case <-done:
 			return data, err
 		case <-time.After(indexEvery):
-			if t.leads() != o {
+			if now := t.leads(); now == nil || now.Replica != o.Replica {
 				cancel()
 			}
 		}
