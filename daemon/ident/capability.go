@@ -51,8 +51,12 @@ const CapCopies Capabilities = 1 << 10
 // searches of 0.1.0.
 const CapFinding Capabilities = 1 << 11
 
+// CapManage is the records that delete or change collections, change a part of an item, and note how far a source is loaded. The
+// log has it from the first such record on.
+const CapManage Capabilities = 1 << 12
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -91,6 +95,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "copies")
 		case b == CapFinding:
 			names = append(names, "finding")
+		case b == CapManage:
+			names = append(names, "manage")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}
