@@ -1,0 +1,84 @@
+package table
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+)
+
+// Type is the type of a column's values.
+type Type string
+
+// The types of columns. Time, List, Vector and Skip are never inferred.
+const (
+	Text    Type = "text"
+	Number  Type = "number"
+	Boolean Type = "boolean"
+	List    Type = "list"   // An array of strings.
+	Vector  Type = "vector" // An array of numbers, written as [1, 2], {1,2}, 1 2 or 1|2.
+	Time    Type = "time"   // Field.Time is set, and Field.JSON is an RFC 3339 string in UTC.
+	Any     Type = "any"    // Each value has its own type, as in a JSON file.
+	Skip    Type = "skip"   // The column is left out of the rows.
+)
+
+// Column is a column of a delimited file, or a member of the objects of a JSON file.
+type Column struct {
+	Name string `json:"name"`
+	Type Type   `json:"type"`
+}
+
+// Description reports how a file is read.
+type Description struct {
+	Format     string   `json:"format"` // csv, tsv, json or ndjson.
+	Gzip       bool     `json:"gzip,omitempty"`
+	Encoding   string   `json:"encoding"`
+	Delimiter  string   `json:"delimiter,omitempty"`
+	Decimal    string   `json:"decimal,omitempty"`
+	HeaderLine int      `json:"header_line,omitempty"` // Zero if the file has no header.
+	Columns    []Column `json:"columns"`               // For JSON, the members that occur in the look-ahead.
+	// Notes are sentences about decisions that the user should see, such as skipped lines and renamed columns.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// Field is one value of a row.
+type Field struct {
+	Name string    // The Name of its Column.
+	Text []byte    // The cell without quotes and padding, the content of a JSON string, or any other JSON value.
+	JSON []byte    // The value as compact JSON.
+	Time time.Time // Set in a column of type Time.
+}
+
+// Row is one record. Its slices are valid until the next call of Reader.Next; Clone copies them.
+type Row struct {
+	Line   int     // The line on which the row begins, counted from 1.
+	Raw    []byte  // The row's text as UTF-8, without the last line ending.
+	Fields []Field // In the order of the file. Empty cells and nulls are left out.
+}
+
+// Field returns the field with exactly this name, or nil.
+func (r Row) Field(name string) *Field {
+	for i := range r.Fields {
+		if r.Fields[i].Name == name {
+			return &r.Fields[i]
+		}
+	}
+	return nil
+}
+
+// Clone returns a copy that stays valid.
+func (r Row) Clone() Row {
+	c := Row{Line: r.Line, Raw: bytes.Clone(r.Raw), Fields: make([]Field, len(r.Fields))}
+	for i, f := range r.Fields {
+		c.Fields[i] = Field{Name: f.Name, Text: bytes.Clone(f.Text), JSON: bytes.Clone(f.JSON), Time: f.Time}
+	}
+	return c
+}
+
+// RowError reports a row that cannot be read. The caller may go on reading.
+type RowError struct {
+	Line   int
+	Raw    string // As Row.Raw. Of a row over MaxRow, only the beginning.
+	Reason string
+}
+
+func (e *RowError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Reason) }
