@@ -86,7 +86,13 @@ func readIndex(view *state.View, c entity.CollectionID) (index entity.Index, nex
 	switch {
 	case err != nil:
 		return index, 0, fmt.Errorf("read the index: %w", err)
-	case ok && index.Next == 0: // all numbers are used
+	case !ok: // then only the codes themselves tell
+		it := view.Iter(entity.CodesBounds(c))
+		if it.Last() {
+			next = uint32(min((uint64(entity.CodesBlock(it.Key()))+1)*vector.BlockItems, math.MaxUint32))
+		}
+		return index, next, it.Close()
+	case index.Next == 0: // all numbers are used
 		return index, math.MaxUint32, nil
 	}
 	return index, index.Next, nil
