@@ -16,10 +16,11 @@ const (
 	Operate Role = "operate" // changing the cluster
 	Publish Role = "publish" // publishing events to a fleet hub
 	Backup  Role = "backup"  // copying snapshots and the log, and finding the members that have them
+	Search  Role = "search"  // reading searches and ranked feeds, and nothing else: for a key in a web page
 )
 
 // Roles returns all roles.
-func Roles() []Role { return []Role{Read, Write, Operate, Publish, Backup} }
+func Roles() []Role { return []Role{Read, Write, Operate, Publish, Backup, Search} }
 
 // Principal is an API key without its secret.
 type Principal struct {

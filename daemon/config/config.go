@@ -94,6 +94,7 @@ type Config struct {
 	Feeds       Feeds
 	Events      Events
 	Drills      Drills
+	HTTP        HTTP
 	Auth        Auth
 	TLS         TLS
 }
@@ -332,6 +333,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		},
 	}
 	c.TLS, c.Events = doc.tls(ps), doc.events(ps)
+	c.HTTP = doc.http(getenv, c.Auth.KeyFile != "" || c.Auth.APIKey != "", ps)
 	c.lines = map[string]int{
 		"auth.peer_key_file": doc.Auth.PeerKeyFile.line, "auth.key_file": doc.Auth.KeyFile.line,
 		"tls.cert_file": doc.TLS.CertFile.line, "tls.key_file": doc.TLS.KeyFile.line,

@@ -101,6 +101,9 @@ type document struct {
 		Enabled     setting[bool]          `yaml:"enabled"`
 		MaxDuration setting[time.Duration] `yaml:"max_duration"`
 	} `yaml:"drills"`
+	HTTP struct {
+		CORSOrigins setting[[]string] `yaml:"cors_origins"`
+	} `yaml:"http"`
 	Auth struct {
 		PeerKeyFile setting[string] `yaml:"peer_key_file"`
 		KeyFile     setting[string] `yaml:"key_file"`
@@ -278,7 +281,7 @@ func keys() []string {
 		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "scan_workers", "catch_up_percent", "advance_interval",
 		"events", "cluster", "labels", "publish", "retain",
 		"poll_interval", "safety_scan_interval", "mysql", "addr", "database", "user", "password_file", "kubernetes", "server_name", "time_zone", "outbox", "max_bytes", "retention", "drills", "enabled", "max_duration",
-		"auth", "peer_key_file", "key_file", "metrics", "bind",
+		"http", "cors_origins", "auth", "peer_key_file", "key_file", "metrics", "bind",
 		"tls", "cert_file", "ca_file", "client_ca_file", "require_client_cert",
 	}
 }

@@ -1,0 +1,57 @@
+package config
+
+import (
+	"net/url"
+	"strings"
+)
+
+// EnvCORSOrigins names the variable that replaces http.cors_origins. Its origins are separated by commas.
+const EnvCORSOrigins = "TIDAL_CORS_ORIGINS"
+
+// AnyOrigin, among the origins, allows the pages of every site.
+const AnyOrigin = "*"
+
+// HTTP configures the API of clients.
+type HTTP struct {
+	// CORSOrigins are the sites whose pages may call the API, as browsers write them in the header Origin, or AnyOrigin.
+	// Empty: none may.
+	CORSOrigins []string
+}
+
+// http returns the settings of the API. hasKeys says whether clients need a key.
+func (doc *document) http(getenv func(string) string, hasKeys bool, ps *problems) HTTP {
+	origins := doc.HTTP.CORSOrigins.value
+	where := Problem{File: ps.file, Line: doc.HTTP.CORSOrigins.line, Key: "http.cors_origins"}
+	if list := getenv(EnvCORSOrigins); list != "" {
+		origins, where = strings.Fields(strings.ReplaceAll(list, ",", " ")), Problem{Key: EnvCORSOrigins}
+	}
+	var h HTTP
+	for _, text := range origins {
+		origin, ok := canonicalOrigin(text)
+		switch {
+		case !ok:
+			where.Detail = `"` + text + `" is not an origin; expected a scheme and a host without a path or a wildcard, like https://shop.example.com, or "*" for every site`
+		case origin == AnyOrigin && !hasKeys:
+			where.Detail = `"*" needs API keys (auth.key_file or TIDAL_API_KEY): without them, the page of any site could read and change all data`
+		default:
+			h.CORSOrigins = append(h.CORSOrigins, origin)
+			continue
+		}
+		ps.all = append(ps.all, where)
+	}
+	return h
+}
+
+// canonicalOrigin returns an origin as a browser sends it: in lower case, without a default port and without a final slash.
+func canonicalOrigin(text string) (string, bool) {
+	if text == AnyOrigin {
+		return text, true
+	}
+	text = strings.TrimSuffix(strings.ToLower(text), "/")
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || text != u.Scheme+"://"+u.Host || strings.ContainsFunc(text, func(c rune) bool { return c == '*' || c == ',' || c > '~' }) {
+		return "", false
+	}
+	defaultPort := map[string]string{"http": ":80", "https": ":443"}
+	return strings.TrimSuffix(text, defaultPort[u.Scheme]), true
+}
