@@ -194,6 +194,12 @@ func (p params) ack(def string) (string, error) {
 	}
 }
 
+// nested reports whether the items of a write have their attributes in the object attrs.
+func (p params) nested() (bool, error) {
+	form, err := p.choice("attrs", "flat", "nested")
+	return form == "nested", err
+}
+
 // flag returns the parameter name as a choice; it is false where it is not given.
 func (p params) flag(name string) (bool, error) {
 	switch v, ok := p[name]; {

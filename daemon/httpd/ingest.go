@@ -43,6 +43,9 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	if _, err := r.params.nested(); err != nil {
+		return err
+	}
 	if r.Header.Get("Idempotency-Key") != "" {
 		return api.BadField("Idempotency-Key", "a stream takes none; its lines have a key each")
 	}
@@ -72,6 +75,7 @@ type begin func(context.Context, proxy.Write) (wait func() (proxy.Written, error
 func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ack string, copies bool, put begin) *stream {
 	st := &stream{s: s, w: w, control: in.control, body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
+	st.d.Nested, _ = r.params.nested() // ingest has checked it
 	return st
 }
 

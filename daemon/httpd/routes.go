@@ -101,16 +101,19 @@ var rankedParams = slices.Concat([]string{"user", "like", "filter", "collection"
 // writeParams choose what a write waits for.
 var writeParams = []string{"ack"}
 
+// itemParams are those of a write that may contain items.
+var itemParams = append([]string{"attrs"}, writeParams...)
+
 // routes is the whole HTTP surface. ROUTES.md is its document; a test compares them.
 func (s *Server) routes() []route {
 	return []route{
-		{"POST", "/items", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one item: 201 made, 200 replaced, 202 with ack=leader; an array: 200", s.writes.records(api.KindItem, replaced)},
+		{"POST", "/items", writeOnLeader, itemParams, api.MaxBodyBytes, auth.Write, "one item: 201 made, 200 replaced, 202 with ack=leader; an array: 200", s.writes.records(api.KindItem, replaced)},
 		{"GET", "/items/{id}", inRegion, append([]string{"collection"}, readParams...), 0, auth.Read, "200", s.reads.getItem},
 		{"DELETE", "/items/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if there was none", s.writes.deleteItem},
 		{"POST", "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one signal: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindSignal, s.writes.records(api.KindSignal, noContent))},
 		{"POST", "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one embedding: 204; an array: 200", s.writes.records(api.KindEmbedding, noContent)},
 		{"POST", "/hardnegs", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindHardNeg, s.writes.records(api.KindHardNeg, noContent))},
-		{"POST", pathIngest, writeOnLeader, append([]string{"lines"}, writeParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.writes.ingest},
+		{"POST", pathIngest, writeOnLeader, append([]string{"lines"}, itemParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.writes.ingest},
 		{"PUT", "/collections/{name}", writeOnLeader, writeParams, 64 << 10, auth.Write, "201 made, 200 the same or changed, 202 with ack=leader", s.writes.putCollection},
 		{"GET", "/collections", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollections},
 		{"GET", "/collections/{name}", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollection},
@@ -118,7 +121,7 @@ func (s *Server) routes() []route {
 		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user; collection=* is every collection", s.writes.deleteUser},
 		{"GET", "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, readParams), 0, auth.Read, "200", s.reads.getSearch},
 		{"POST", "/search", inRegion, readParams, 64 << 10, auth.Read, "200", s.reads.postSearch},
-		{"POST", pathSharded + "/items", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindItem, replaced))},
+		{"POST", pathSharded + "/items", writeOnLeader, itemParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindItem, replaced))},
 		{"POST", pathSharded + "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindSignal, noContent))},
 		{"POST", pathSharded + "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindEmbedding, noContent))},
 		{"GET", pathSharded + "/feed", inRegion, rankedParams, 0, auth.Read, "200", inSharded(s.reads.getFeed)},

@@ -100,7 +100,11 @@ func (s *writes) writeOne(w http.ResponseWriter, r *request, d *record.Decoder) 
 // records returns the handler of a route that takes one record or an array. respond writes the response to a single record.
 func (s *writes) records(kind string, respond func(http.ResponseWriter, written) error) handler {
 	return func(w http.ResponseWriter, r *request) error {
-		d := &record.Decoder{Principal: principal(r.Request), Collection: r.params["collection"]}
+		nested, err := r.params.nested()
+		if err != nil {
+			return err
+		}
+		d := &record.Decoder{Principal: principal(r.Request), Collection: r.params["collection"], Nested: nested}
 		array, err := d.Records(r.body, kind)
 		if err != nil {
 			return err

@@ -161,6 +161,7 @@ func parameters() map[string]object {
 		"match":       text("only clusters that match all terms, separated by commas: label=value, or a pattern of names like carts-*"),
 		"include":     text("interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds"),
 		"prefix":      text("only changes of items whose ids begin with this"),
+		"attrs":       choice("nested: an item has its attributes in the object attrs, where id, collection, kind and key are names like any other", "flat", "nested"),
 		"lines":       choice("feed: the lines are those of a change feed, to copy a cluster", "feed"),
 		"part":        text("only changes of one part of the ids of items, like 2/4"),
 		"data":        choice("leave out the data, and say only what changed", "none"),

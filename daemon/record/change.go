@@ -133,25 +133,15 @@ func (d *Decoder) change(kind string, fields []field, size int) error {
 		d.replayed = false
 		return err
 	case api.KindItem:
-		attrs, err := value("attrs")
-		if err != nil {
-			return err
-		}
-		inner, err := within("attrs", attrs)
-		if err != nil {
-			return err
+		if !slices.ContainsFunc(fields, func(f field) bool { return f.name == "attrs" }) {
+			return d.missing("attrs")
 		}
 		for i, f := range fields {
 			if f.name == "item" {
 				fields[i].name = "id"
 			}
 		}
-		for _, f := range inner {
-			if f.name == "id" || f.name == "collection" {
-				return api.BadField("attrs."+f.name, "is not an attribute")
-			}
-		}
-		return d.item(append(fields, inner...), len(attrs.value))
+		return d.item(fields, size, true)
 	case api.KindSchema:
 		schema, err := value("schema")
 		if err != nil {

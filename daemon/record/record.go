@@ -13,7 +13,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -30,6 +29,9 @@ type Decoder struct {
 	Principal string
 	// Collection is that of records that name none; empty: command.DefaultCollection.
 	Collection string
+	// Nested says that items have their attributes in the object attrs, where every name is free. Otherwise the attributes
+	// are next to the id.
+	Nested bool
 	// CheckTime refuses a signal whose time, in Unix milliseconds, is in the future. If it is nil, the member that
 	// accepts the write checks that.
 	CheckTime func(ms int64) error
@@ -42,6 +44,7 @@ type Decoder struct {
 
 	// Memory that is used again for the next record.
 	found  []field
+	nested []field
 	attrs  []byte
 	vector []byte
 	inner  reader // of a value that was read as a part of the record
@@ -132,7 +135,7 @@ func (d *Decoder) add(kind string, fields []field, size int) error {
 	case api.KindSignal:
 		return d.signal(fields)
 	case api.KindItem:
-		return d.item(fields, size)
+		return d.item(fields, size, d.Nested)
 	case api.KindEmbedding:
 		return d.embedding(fields)
 	case api.KindHardNeg:
@@ -186,84 +189,6 @@ func (d *Decoder) signal(fields []field) error {
 	d.Out.Signal(s)
 	d.keyLast(key)
 	return nil
-}
-
-// item reads an item. Every field other than id and collection is an attribute.
-func (d *Decoder) item(fields []field, size int) error {
-	if size > api.MaxItemBytes {
-		p := api.NewProblem(api.CodeTooLarge, fmt.Sprintf("an item of %d bytes, limit %d", size, api.MaxItemBytes))
-		p.Field = d.named("")
-		return p.Exceeds(float64(size), api.MaxItemBytes, "bytes")
-	}
-	item := command.Item{Collection: d.Collection}
-	attrs := fields[:0]
-	for _, f := range fields {
-		var err error
-		switch f.name {
-		case "id":
-			item.ID, err = d.id(f)
-		case "collection":
-			item.Collection, err = d.collection(f)
-		default:
-			attrs = append(attrs, f)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if item.ID == "" {
-		return d.missing("id")
-	}
-	if err := d.canonical(attrs); err != nil {
-		return err
-	}
-	item.Attrs = d.attrs
-	d.Out.Item(item)
-	return nil
-}
-
-// canonical writes fields to d.attrs as one object in the form in which attributes are stored: see
-// package entity.
-func (d *Decoder) canonical(fields []field) error {
-	slices.SortFunc(fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
-	d.attrs = append(d.attrs[:0], '{')
-	for i, f := range fields {
-		if err := d.checkValue(f); err != nil {
-			return err
-		}
-		if i > 0 {
-			d.attrs = append(d.attrs, ',')
-		}
-		d.attrs = append(entity.AppendString(d.attrs, f.name), ':')
-		var err error
-		if d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true)); err != nil {
-			return err
-		}
-	}
-	d.attrs = append(d.attrs, '}')
-	return nil
-}
-
-// checkValue refuses valid JSON that many programs cannot read: numbers beyond 64-bit floats, and deep nesting.
-func (d *Decoder) checkValue(f field) error {
-	if k := f.value.Kind(); k != '{' && k != '[' && k != '0' {
-		return nil
-	}
-	d.inner.reset(f.value)
-	for {
-		t, err := d.inner.json.ReadToken()
-		if err != nil {
-			return nil // its end: the text was read before
-		}
-		if t.Kind() == '0' {
-			if _, err := strconv.ParseFloat(t.String(), 64); err != nil {
-				return api.BadField(d.named(f.name), "number %s is out of range", api.Shortened(t.String()))
-			}
-		}
-		if d.inner.json.StackDepth() >= api.MaxJSONDepth { // the item itself is one level
-			return api.BadField(d.named(f.name), "is nested deeper than %d", api.MaxJSONDepth)
-		}
-	}
 }
 
 func (d *Decoder) embedding(fields []field) error {

@@ -1,0 +1,110 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// item reads an item whose text has size bytes. If it is nested, the field attrs contains its attributes, and only the text of
+// that field counts. Otherwise every field other than id and collection is an attribute.
+func (d *Decoder) item(fields []field, size int, nested bool) (err error) {
+	item := command.Item{Collection: d.Collection}
+	attrs := fields[:0]
+	var object jsontext.Value
+	for _, f := range fields {
+		switch {
+		case f.name == "id":
+			item.ID, err = d.id(f)
+		case f.name == "collection":
+			item.Collection, err = d.collection(f)
+		case !nested:
+			attrs = append(attrs, f)
+		case f.name == "attrs":
+			object = f.value
+		default:
+			err = api.BadField(d.named(f.name), "with nested attributes an item has no such field; put it into attrs")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if nested {
+		size = len(object)
+	}
+	if size > api.MaxItemBytes {
+		p := api.NewProblem(api.CodeTooLarge, fmt.Sprintf("an item of %d bytes, limit %d", size, api.MaxItemBytes))
+		p.Field = d.named("")
+		return p.Exceeds(float64(size), api.MaxItemBytes, "bytes")
+	}
+	if item.ID == "" {
+		return d.missing("id")
+	}
+	if object != nil && object.Kind() != 'n' {
+		if object.Kind() != '{' {
+			return wants(d.named("attrs"), "an object", object)
+		}
+		d.inner.reset(object)
+		if d.nested, err = d.inner.fields(d.nested[:0]); err != nil {
+			return err
+		}
+		attrs = d.nested
+	}
+	if err := d.canonical(attrs); err != nil {
+		return err
+	}
+	item.Attrs = d.attrs
+	d.Out.Item(item)
+	return nil
+}
+
+// canonical writes fields to d.attrs as one object in the form in which attributes are stored: see
+// package entity.
+func (d *Decoder) canonical(fields []field) error {
+	slices.SortFunc(fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
+	d.attrs = append(d.attrs[:0], '{')
+	for i, f := range fields {
+		if err := d.checkValue(f); err != nil {
+			return err
+		}
+		if i > 0 {
+			d.attrs = append(d.attrs, ',')
+		}
+		d.attrs = append(entity.AppendString(d.attrs, f.name), ':')
+		var err error
+		if d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true)); err != nil {
+			return err
+		}
+	}
+	d.attrs = append(d.attrs, '}')
+	return nil
+}
+
+// checkValue refuses valid JSON that many programs cannot read: numbers beyond 64-bit floats, and deep nesting.
+func (d *Decoder) checkValue(f field) error {
+	if k := f.value.Kind(); k != '{' && k != '[' && k != '0' {
+		return nil
+	}
+	d.inner.reset(f.value)
+	for {
+		t, err := d.inner.json.ReadToken()
+		if err != nil {
+			return nil // its end: the text was read before
+		}
+		if t.Kind() == '0' {
+			if _, err := strconv.ParseFloat(t.String(), 64); err != nil {
+				return api.BadField(d.named(f.name), "number %s is out of range", api.Shortened(t.String()))
+			}
+		}
+		if d.inner.json.StackDepth() >= api.MaxJSONDepth { // the item itself is one level
+			return api.BadField(d.named(f.name), "is nested deeper than %d", api.MaxJSONDepth)
+		}
+	}
+}
