@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -24,14 +23,6 @@ func (c *Client) Collection(ctx context.Context, name string) (api.CollectionAns
 // LocalItem reads an item from the state of the member that responds first.
 func (c *Client) LocalItem(ctx context.Context, collection, id string) (api.ItemAnswer, Source, error) {
 	return get[api.ItemAnswer](ctx, c, "/items/"+segment(id), url.Values{"collection": {collection}})
-}
-
-// segment escapes a name as one segment of a path. The names "." and ".." would otherwise be resolved.
-func segment(name string) string {
-	if name == "." || name == ".." {
-		return strings.Repeat("%2E", len(name))
-	}
-	return url.PathEscape(name)
 }
 
 // Ranking reads ranked items, with the parameters of GET /feed.

@@ -49,13 +49,13 @@ func (c *Client) Faults(ctx context.Context) (api.Faults, Source, error) {
 // other as long as certainly nothing was begun. Errors: *ProblemError, *UnreachableError, *LostError with
 // req.OperationID.
 func (c *Client) ChangeMember(ctx context.Context, verb string, req api.MemberRequest) (api.MemberChanged, Source, error) {
-	return change[api.MemberChanged](ctx, c, "/cluster/members/"+verb, req, req.OperationID)
+	return change[api.MemberChanged](ctx, c, "/cluster/members/"+segment(verb), req, req.OperationID)
 }
 
 // BeginChangeMember is ChangeMember without waiting for its end.
 func (c *Client) BeginChangeMember(ctx context.Context, verb string, req api.MemberRequest) (api.Operation, Source, error) {
 	req.NoWait = true
-	return change[api.Operation](ctx, c, "/cluster/members/"+verb, req, req.OperationID)
+	return change[api.Operation](ctx, c, "/cluster/members/"+segment(verb), req, req.OperationID)
 }
 
 // Invite sends seeds to a member that belongs to no cluster yet. It may be repeated.
@@ -70,7 +70,7 @@ func (c *Client) LocalStatus(ctx context.Context) (api.LocalStatus, Source, erro
 
 // Why reads which gates hold a member back.
 func (c *Client) Why(ctx context.Context, name string) (api.Why, Source, error) {
-	return get[api.Why](ctx, c, "/cluster/why/"+url.PathEscape(name), nil)
+	return get[api.Why](ctx, c, "/cluster/why/"+segment(name), nil)
 }
 
 // History reads the changes of leadership and membership that the members remember.
@@ -142,12 +142,12 @@ func (c *Client) Checkpoint(ctx context.Context, name string, p api.Checkpoint) 
 	return change[api.Feed](ctx, c, feedPath(name)+"/checkpoint", p, "")
 }
 
-func feedPath(name string) string { return "/feeds/" + url.PathEscape(name) }
+func feedPath(name string) string { return "/feeds/" + segment(name) }
 
 // Item reads an item from the state of one member, once that has applied minIndex. Any endpoint passes the request on.
 func (c *Client) Item(ctx context.Context, collection, id, member string, minIndex uint64) (api.ItemAnswer, Source, error) {
 	query := url.Values{"collection": {collection}, "region": {member}, "min_index": {strconv.FormatUint(minIndex, 10)}}
-	return get[api.ItemAnswer](ctx, c, "/items/"+url.PathEscape(id), query)
+	return get[api.ItemAnswer](ctx, c, "/items/"+segment(id), query)
 }
 
 // Search finds items. The member that answers is the one that is asked, or the parameter region.

@@ -26,6 +26,8 @@ type LostError struct {
 	Endpoint  string
 	Operation string // ask for it by this id
 	Err       error
+	// Key is the idempotency key of a write to a Collection. The same write with this key is applied at most once.
+	Key string
 }
 
 func (e *LostError) Error() string {
@@ -142,32 +144,51 @@ func cause(ctx context.Context, err error) error {
 
 // once sends one request that changes something, once. sent says that it may have arrived: a connection was there to write to.
 func (c *Client) once(ctx context.Context, method string, target *url.URL, body []byte) (_ http.Header, answer []byte, sent bool, _ error) {
+	r, err := c.roundTrip(ctx, method, target, body, "")
+	return r.header, r.body, r.sent, err
+}
+
+// response is the result of one request. It has as much as is known, also if the request failed.
+type response struct {
+	status int // 0: there was no response
+	header http.Header
+	body   []byte
+	sent   bool // the request may have arrived
+}
+
+// roundTrip sends one request, with an idempotency key unless that is empty.
+func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, body []byte, key string) (response, error) {
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(body))
 	if err != nil {
-		return nil, nil, false, err
+		return response{}, err
 	}
 	c.dress(ctx, req.Header, "application/json")
 	req.Header.Set("Content-Type", "application/json")
+	if key != "" {
+		req.Header.Set("Idempotency-Key", key)
+	}
 	resp, err := c.patient.Do(req)
 	if err != nil {
-		return nil, nil, connected.Load() && !misrouted(err), err
+		return response{sent: connected.Load() && !misrouted(err)}, err
 	}
 	defer resp.Body.Close()
+	r := response{status: resp.StatusCode, header: resp.Header, sent: true}
 	if err := checkAnswer(resp, target); err != nil {
 		// What is no member and refuses has done nothing; a proxy that failed may have passed it on.
-		return nil, nil, resp.StatusCode < http.StatusMultipleChoices || resp.StatusCode >= http.StatusInternalServerError, err
+		r.sent = resp.StatusCode < http.StatusMultipleChoices || resp.StatusCode >= http.StatusInternalServerError
+		return r, err
 	}
-	answer, err = readAnswer(resp)
-	return resp.Header, answer, true, err
+	r.body, err = readAnswer(resp)
+	return r, err
 }
 
 // Operation returns the outcome of an operation: it asks every member that can be found, and returns the response of
 // the one that ran it. If no member knows it, the error is a *ProblemError, which names the members that did not respond, or an
 // *UnreachableError if the responses do not say that.
 func (c *Client) Operation(ctx context.Context, id string) (api.Operation, Source, error) {
-	members, answers := getAll[api.Operation](ctx, c, "/cluster/ops/"+url.PathEscape(id))
+	members, answers := getAll[api.Operation](ctx, c, "/cluster/ops/"+segment(id))
 	var unknown, partly *ProblemError
 	var silent []Attempt
 	for i, a := range answers {

@@ -9,7 +9,10 @@
 // One reachable member is enough. A request that must run on a certain member goes to that member's advertised address or, if
 // the member does not respond there, through an endpoint, which relays it.
 //
-// Callers: the verbs of ctl. Of ours it imports daemon/api and daemon/reach alone.
+// Applications use a [Collection]: typed items, signals, embeddings, ranked feeds and searches, with retries that never apply a
+// write twice.
+//
+// Callers: applications, and the commands of ctl. Of ours it imports daemon/api and daemon/reach alone.
 package client
 
 import (

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// WriteAt sends one write to one member, once, and returns the index of its entry. path may have a query. Errors: a
+// WriteAt sends one write to one member, once, and returns the index of its entry. path is relative to the member,
+// with or without a leading slash, and may have a query; escape the names in it with url.PathEscape. Errors: a
 // *ProblemError if a member refused it; a *LostError if it may have been carried out; any other if nothing was sent.
 func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, record any) (index uint64, err error) {
 	raw, err := json.Marshal(record)
@@ -21,11 +21,10 @@ func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, rec
 	if err != nil {
 		return 0, err
 	}
-	target, err := endpoint.Parse("/" + strings.TrimPrefix(endpoint.JoinPath("/").Path, "/") + path)
+	target, err := below(endpoint, path)
 	if err != nil {
 		return 0, fmt.Errorf("make the URL of a write: %w", err)
 	}
-	target.Fragment = endpoint.Fragment
 	header, _, sent, err := c.once(ctx, method, target, raw)
 	_, refused := errors.AsType[*ProblemError](err)
 	if err != nil && !refused && at.router != nil {

@@ -39,7 +39,7 @@ func (c *Client) FleetKey(ctx context.Context, pattern string) (api.FleetKey, So
 	return change[api.FleetKey](ctx, c, "/fleet/keys", api.FleetKeyRequest{Pattern: pattern}, "")
 }
 
-func clusterPath(name string) string { return "/fleet/clusters/" + url.PathEscape(name) }
+func clusterPath(name string) string { return "/fleet/clusters/" + segment(name) }
 
 // EventsQuery asks for a page of GET /api/v2/events. The zero query asks for the first page of a new generation.
 type EventsQuery struct {

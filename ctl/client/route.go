@@ -24,7 +24,7 @@ const (
 // relayTo returns the URL under which the member at base relays requests to the member called name. If that is the member
 // at base itself, it runs them. The marker in the fragment is never sent; it tells such a URL from an endpoint with a path.
 func relayTo(base *url.URL, name string) *url.URL {
-	u := base.JoinPath(api.PathRelay, url.PathEscape(name))
+	u := base.JoinPath(api.PathRelay, segment(name))
 	u.Fragment = relayMarker
 	return u
 }

@@ -1,0 +1,162 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// StoredItem is an item with the totals of its signals.
+type StoredItem[T any] struct {
+	api.ItemAnswer
+	Attrs T `json:"attrs"`
+}
+
+// RankQuery selects a page of a ranked feed. The zero value asks for the 20 items with the highest scores.
+type RankQuery struct {
+	User        string   // makes the feed personal, and leaves out the items that the user has hidden or seen
+	IncludeSeen bool     // keeps the items that User has seen
+	Like        []string // ranks by the similarity to these items: at most 64 ids without commas
+	Filter      string   // conditions such as genre:Drama,year>=1990; see Quote
+	Order       string   // api.OrderScore, api.OrderTrending or api.OrderNew; empty: personal if possible
+	Sort        string   // orders by attributes instead: price:asc,year:desc
+	Diversity   string   // ATTRIBUTE:N allows at most N results with the same value
+	Exclude     []string // items to leave out: at most 1,000 ids without commas or spaces at an end
+	Fields      []string // the attributes to return; nil: all
+	Explain     bool     // adds the parts of each score
+	Complete    bool     // fails rather than return a degraded page
+
+	Limit  int    // 1 to 1,000; 0 means 20
+	Offset int    // the number of results before the page: at most 10,000
+	Next   string // the Next of the previous page
+}
+
+// RankedPage is a page of a ranked feed.
+type RankedPage[T any] struct {
+	api.FeedAnswer
+	Results []RankedItem[T] `json:"results"`
+}
+
+// RankedItem is a result of a ranked feed.
+type RankedItem[T any] struct {
+	api.FeedItem
+	Attrs T `json:"attrs"`
+}
+
+// SearchPage is a page of the results of a search.
+type SearchPage[T any] struct {
+	api.SearchAnswer
+	Results []FoundItem[T] `json:"results"`
+}
+
+// FoundItem is a result of a search.
+type FoundItem[T any] struct {
+	api.SearchItem
+	Attrs T `json:"attrs"`
+}
+
+// Item reads an item. If there is none, the error satisfies IsNotFound.
+func (c *Collection[T]) Item(ctx context.Context, id string) (item StoredItem[T], err error) {
+	if err := api.CheckID("id", id); err != nil {
+		return item, err
+	}
+	err = c.read(ctx, request{method: http.MethodGet, path: "/items/" + segment(id), query: url.Values{"collection": {c.name}}}, &item)
+	return item, err
+}
+
+// Feed reads a page of the ranked feed.
+func (c *Collection[T]) Feed(ctx context.Context, q RankQuery) (page RankedPage[T], err error) {
+	query, err := q.encode()
+	if err != nil {
+		return page, err
+	}
+	query.Set("collection", c.name)
+	err = c.read(ctx, request{method: http.MethodGet, path: "/feed", query: query}, &page)
+	return page, err
+}
+
+// Search finds items by their words, attributes and embeddings. It ignores q.Collection.
+func (c *Collection[T]) Search(ctx context.Context, q api.SearchRequest) (page SearchPage[T], err error) {
+	q.Collection, q.MinIndex = c.name, max(q.MinIndex, c.minIndex)
+	body, err := encode(q)
+	if err != nil {
+		return page, err
+	}
+	err = c.read(ctx, request{method: http.MethodPost, path: "/search", query: url.Values{}, body: body}, &page)
+	return page, err
+}
+
+func (c *Collection[T]) read(ctx context.Context, req request, into any) error {
+	if c.minIndex != 0 {
+		req.query.Set("min_index", strconv.FormatUint(c.minIndex, 10))
+	}
+	if c.linearizable {
+		req.query.Set("consistency", api.ConsistencyLinearizable)
+	}
+	body, err := c.client.retryRead(ctx, req)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(body, into); err != nil {
+		return fmt.Errorf("decode the response of %s: %w", req.path, err)
+	}
+	return nil
+}
+
+func (q RankQuery) encode() (url.Values, error) {
+	// The route divides these lists at commas, and trims the ids of exclude.
+	for _, id := range q.Like {
+		if strings.Contains(id, ",") {
+			return nil, api.BadField("like", "the id %q has a comma", id)
+		}
+	}
+	for _, id := range q.Exclude {
+		if strings.Contains(id, ",") || strings.TrimSpace(id) != id {
+			return nil, api.BadField("exclude", "the id %q has a comma, or a space at an end; use the filter -id:%s", id, Quote(id))
+		}
+	}
+	query := values("user", q.User, "like", strings.Join(q.Like, ","), "filter", q.Filter, "order", q.Order, "sort", q.Sort,
+		"diversity", q.Diversity, "exclude", strings.Join(q.Exclude, ","), "next", q.Next)
+	if q.Fields != nil {
+		query.Set("fields", strings.Join(q.Fields, ","))
+	}
+	if q.IncludeSeen {
+		query.Set("seen", api.SeenInclude)
+	}
+	if q.Explain {
+		query.Set("explain", "true")
+	}
+	if q.Complete {
+		query.Set("require", api.RequireComplete)
+	}
+	if q.Limit != 0 {
+		query.Set("limit", strconv.Itoa(q.Limit))
+	}
+	if q.Offset != 0 {
+		query.Set("offset", strconv.Itoa(q.Offset))
+	}
+	return query, nil
+}
+
+// Quote returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator:
+//
+//	filter := "studio:" + client.Quote(studio) + ",year>=1990"
+//
+// strconv.Quote is no substitute, because a filter has no escapes such as \n.
+func Quote(value string) string {
+	return `"` + strings.ReplaceAll(strings.ReplaceAll(value, `\`, `\\`), `"`, `\"`) + `"`
+}
+
+// IsNotFound reports whether a member responded that the item or another named object does not exist. An unknown collection is
+// a different error, api.CodeUnknownCollection.
+func IsNotFound(err error) bool {
+	p, ok := errors.AsType[*ProblemError](err)
+	return ok && p.Problem.Code == api.CodeNotFound
+}

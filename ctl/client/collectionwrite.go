@@ -1,0 +1,251 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Item is an item to be written.
+type Item[T any] struct {
+	ID    string // 1 to 256 bytes of UTF-8
+	Attrs T      // at most 64 KiB as JSON
+}
+
+// Signal records that something happened to an item.
+type Signal struct {
+	Item   string
+	Type   string    // a signal type of the collection, such as "view"
+	User   string    // empty: none
+	Weight float64   // 0.001 to 1e6; 0 means 1
+	Time   time.Time // the zero time means the time of arrival
+	Key    string    // the idempotency key of this signal alone, such as the id of an event; empty: none
+}
+
+// Embedding is the vector of an item.
+type Embedding struct {
+	Item   string
+	Vector []float32 // 1 to 4,096 finite numbers, as many as the other embeddings of the collection have
+}
+
+// Written is an acknowledged write.
+type Written struct {
+	Index uint64 // of its log entry, for Collection.After; 0: there was nothing to write
+}
+
+// RefusedError reports that a write was applied without some of its records. The Written that comes with it is valid. Do not
+// send the other records again: they were accepted.
+type RefusedError struct {
+	Accepted int
+	Refused  []api.Refusal // at least one; Record is the position in the slice, from 0
+}
+
+func (e *RefusedError) Error() string {
+	first := e.Refused[0]
+	return fmt.Sprintf("%d of %d records were refused; record %d: %s: %s", len(e.Refused), len(e.Refused)+e.Accepted, first.Record, first.Code, first.Detail)
+}
+
+// WriteOption changes how a write is retried.
+type WriteOption func(*request)
+
+// WithKey gives a write its idempotency key, of at most 256 bytes, instead of a random one. For at least 12 hours, the same
+// write with this key is applied once, whichever process sends it with the same API key. An empty key changes nothing.
+func WithKey(key string) WriteOption {
+	return func(r *request) {
+		if key != "" {
+			r.key, r.repeatable = key, true
+		}
+	}
+}
+
+// WithoutKey sends a write without an idempotency key, of which a cluster stores a million at most. The write is then retried only
+// as long as it certainly had no effect; otherwise the error is a *LostError.
+func WithoutKey() WriteOption {
+	return func(r *request) { r.key, r.repeatable = "", false }
+}
+
+// Declare creates the collection, or replaces its settings. A schema without a half-life and signals gets those of the default
+// collection.
+func (c *Collection[T]) Declare(ctx context.Context, schema api.Schema) (Written, error) {
+	body, err := encode(struct {
+		api.Schema
+		HalfLife string                    `json:"half_life,omitempty"`
+		Signals  map[string]api.SignalType `json:"signals,omitempty"`
+	}{schema, schema.HalfLife, schema.Signals})
+	if err != nil {
+		return Written{}, err
+	}
+	// The route takes no key, because a repetition changes nothing.
+	return c.send(ctx, request{method: http.MethodPut, path: "/collections/" + segment(c.name), body: body, repeatable: true})
+}
+
+// PutItems creates items, or replaces their attributes, in one write of at most 4,096 items and 1 MiB.
+func (c *Collection[T]) PutItems(ctx context.Context, items []Item[T], opts ...WriteOption) (Written, error) {
+	attrs := make([]map[string]json.RawMessage, len(items))
+	nested := false
+	for i, item := range items {
+		if err := checkID(i, "id", item.ID); err != nil {
+			return Written{}, err
+		}
+		raw, err := encode(item.Attrs)
+		if err != nil {
+			return Written{}, fmt.Errorf("item %q: %w", item.ID, err)
+		}
+		if json.Unmarshal(raw, &attrs[i]) != nil {
+			return Written{}, api.BadField(fmt.Sprintf("[%d].attrs", i), "%T is not written as a JSON object", item.Attrs)
+		}
+		nested = nested || attrs[i]["id"] != nil || attrs[i]["collection"] != nil
+	}
+	// Members of earlier versions take only the flat form, so the nested one is used only where the names collide.
+	query := url.Values{}
+	if nested {
+		query.Set("attrs", "nested")
+	}
+	records := make([]any, len(items))
+	for i, item := range items {
+		record := map[string]any{"id": item.ID, "collection": c.name}
+		if nested {
+			record["attrs"] = attrs[i]
+		} else {
+			for name, value := range attrs[i] {
+				record[name] = value
+			}
+		}
+		records[i] = record
+	}
+	return c.post(ctx, "/items", query, records, opts)
+}
+
+// AddSignals counts signals, in one write of at most 4,096 signals and 1 MiB.
+func (c *Collection[T]) AddSignals(ctx context.Context, signals []Signal, opts ...WriteOption) (Written, error) {
+	records := make([]any, len(signals))
+	for i, s := range signals {
+		if err := cmp.Or(checkID(i, "item", s.Item), checkID(i, "signal", s.Type), checkOptionalID(i, "user", s.User), checkOptionalID(i, "key", s.Key)); err != nil {
+			return Written{}, err
+		}
+		record := api.Signal{Collection: c.name, Item: s.Item, Signal: s.Type, User: s.User, Key: s.Key}
+		if s.Weight != 0 {
+			record.Weight = &s.Weight
+		}
+		if !s.Time.IsZero() {
+			record.TS = json.RawMessage(`"` + s.Time.UTC().Format(time.RFC3339Nano) + `"`)
+		}
+		records[i] = record
+	}
+	return c.post(ctx, "/signals", nil, records, opts)
+}
+
+// PutEmbeddings sets the embeddings of items, in one write of at most 4,096 embeddings and 1 MiB.
+func (c *Collection[T]) PutEmbeddings(ctx context.Context, embeddings []Embedding, opts ...WriteOption) (Written, error) {
+	records := make([]any, len(embeddings))
+	for i, e := range embeddings {
+		if err := checkID(i, "item", e.Item); err != nil {
+			return Written{}, err
+		}
+		records[i] = api.Embedding{Collection: c.name, Item: e.Item, Vector: e.Vector}
+	}
+	return c.post(ctx, "/embeddings", nil, records, opts)
+}
+
+// Hide leaves an item out of the feeds and searches of a user.
+func (c *Collection[T]) Hide(ctx context.Context, user, item string, opts ...WriteOption) (Written, error) {
+	return c.hardNegative(ctx, api.OpHide, user, item, opts)
+}
+
+// Unhide reverses Hide.
+func (c *Collection[T]) Unhide(ctx context.Context, user, item string, opts ...WriteOption) (Written, error) {
+	return c.hardNegative(ctx, api.OpUnhide, user, item, opts)
+}
+
+func (c *Collection[T]) hardNegative(ctx context.Context, op, user, item string, opts []WriteOption) (Written, error) {
+	if err := cmp.Or(api.CheckID("user", user), api.CheckID("item", item)); err != nil {
+		return Written{}, err
+	}
+	return c.post(ctx, "/hardnegs", nil, []any{api.HardNeg{Collection: c.name, User: user, Item: item, Op: op}}, opts)
+}
+
+// DeleteItem removes an item with the totals of its signals and its embedding. It succeeds if there is no such item.
+func (c *Collection[T]) DeleteItem(ctx context.Context, id string, opts ...WriteOption) (Written, error) {
+	return c.delete(ctx, "/items/", id, opts)
+}
+
+// DeleteUser removes the interactions and the hidden items of a user from the collection.
+func (c *Collection[T]) DeleteUser(ctx context.Context, id string, opts ...WriteOption) (Written, error) {
+	return c.delete(ctx, "/users/", id, opts)
+}
+
+func (c *Collection[T]) delete(ctx context.Context, prefix, id string, opts []WriteOption) (Written, error) {
+	if err := api.CheckID("id", id); err != nil {
+		return Written{}, err
+	}
+	return c.send(ctx, keyed(request{method: http.MethodDelete, path: prefix + segment(id), query: url.Values{"collection": {c.name}}}, opts))
+}
+
+// post writes records as an array, also a single one, so that a refusal always has the same form.
+func (c *Collection[T]) post(ctx context.Context, path string, query url.Values, records []any, opts []WriteOption) (Written, error) {
+	if len(records) == 0 {
+		return Written{}, nil
+	}
+	body, err := encode(records)
+	if err != nil {
+		return Written{}, err
+	}
+	return c.send(ctx, keyed(request{method: http.MethodPost, path: path, query: query, body: body}, opts))
+}
+
+// keyed returns req with the idempotency key that the options choose.
+func keyed(req request, opts []WriteOption) request {
+	req.key, req.repeatable = NewOperationID(), true
+	for _, apply := range opts {
+		apply(&req)
+	}
+	return req
+}
+
+func (c *Collection[T]) send(ctx context.Context, req request) (Written, error) {
+	if err := api.CheckID("collection", c.name); err != nil {
+		return Written{}, err
+	}
+	// These two would fail in the transport, where they look like a lost connection.
+	if len(req.body) > api.MaxBodyBytes {
+		return Written{}, api.TooLarge("body", api.MaxBodyBytes)
+	}
+	if strings.ContainsFunc(req.key, unicode.IsControl) || strings.Trim(req.key, " ") != req.key {
+		return Written{}, api.BadField("Idempotency-Key", "%q has a control character, or a space at an end", req.key)
+	}
+	// If the cluster's default were ack=leader, the response would not list the refused records.
+	if req.query == nil {
+		req.query = url.Values{}
+	}
+	req.query.Set("ack", api.AckQuorum)
+	r, err := c.client.retryWrite(ctx, req)
+	if err != nil {
+		return Written{}, err
+	}
+	var written Written
+	if index := number(r.header.Get(api.HeaderIndex)); index != nil {
+		written.Index = *index
+	}
+	if r.status == http.StatusNoContent {
+		return written, nil
+	}
+	var outcome struct {
+		Accepted int           `json:"accepted"`
+		Refused  []api.Refusal `json:"refused"`
+	}
+	if err := json.Unmarshal(r.body, &outcome); err != nil {
+		return Written{}, &LostError{Endpoint: r.header.Get(api.HeaderMember), Key: req.key, Err: err}
+	}
+	if len(outcome.Refused) > 0 {
+		return written, &RefusedError{Accepted: outcome.Accepted, Refused: outcome.Refused}
+	}
+	return written, nil
+}

@@ -1,0 +1,35 @@
+package client
+
+import (
+	"net/url"
+	"strings"
+)
+
+// segment escapes a name as one segment of a path. The names "." and ".." would otherwise be resolved.
+func segment(name string) string {
+	if name == "." || name == ".." {
+		return strings.Repeat("%2E", len(name))
+	}
+	return url.PathEscape(name)
+}
+
+// below returns the URL of a caller's path, which may have a query, at an endpoint. No path leads to another host or out of
+// the endpoint's own path.
+func below(endpoint *url.URL, path string) (*url.URL, error) {
+	path, rawQuery, _ := strings.Cut(path, "?")
+	query, err := url.ParseQuery(rawQuery)
+	if err != nil {
+		return nil, err
+	}
+	segments := strings.Split(path, "/")
+	for i, escaped := range segments {
+		name, err := url.PathUnescape(escaped)
+		if err != nil {
+			return nil, err
+		}
+		segments[i] = segment(name)
+	}
+	target := endpoint.JoinPath(segments...)
+	target.RawQuery = query.Encode()
+	return target, nil
+}
