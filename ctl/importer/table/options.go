@@ -1,6 +1,12 @@
 package table
 
-import "time"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
 
 // Options overrides what Open would detect. The zero value detects everything. Errors refer to a field by the flag of
 // `tidalctl import` that its comment gives. Names of columns match as in Reader.Find.
@@ -30,4 +36,39 @@ type Options struct {
 
 	// Unguard (--unguard) removes the apostrophe that protects a cell such as '=1+1 from being run as a formula.
 	Unguard bool
+
+	zoneGiven bool
+}
+
+// normalize validates the options and fills in their defaults.
+func (o *Options) normalize() error {
+	o.Format = strings.Replace(strings.ToLower(o.Format), "jsonl", "ndjson", 1)
+	o.DateOrder, o.TimeUnit = strings.ToLower(o.DateOrder), strings.ToLower(o.TimeUnit)
+	characters := map[string]string{"tab": "\t", `\t`: "\t", "comma": ",", "semicolon": ";", "point": "."}
+	o.Delimiter, o.Decimal = cmp.Or(characters[o.Delimiter], o.Delimiter), cmp.Or(characters[o.Decimal], o.Decimal)
+	for _, f := range []struct {
+		flag, value string
+		allowed     []string
+	}{
+		{"--format", o.Format, []string{"csv", "tsv", "json", "ndjson"}},
+		{"--decimal", o.Decimal, []string{".", ","}},
+		{"--date-order", o.DateOrder, []string{"dmy", "mdy", "ymd"}},
+		{"--time-unit", o.TimeUnit, []string{"s", "ms", "us", "ns", "excel"}},
+	} {
+		if f.value != "" && !slices.Contains(f.allowed, f.value) {
+			return fmt.Errorf("%s %q is unknown; use one of %q", f.flag, f.value, f.allowed)
+		}
+	}
+	if len(o.Delimiter) > 1 || o.Delimiter != "" && !isDelimiter(o.Delimiter[0]) {
+		return fmt.Errorf("--delimiter %q must be tab, or one ASCII character other than a quote or a line break", o.Delimiter)
+	}
+	if o.HeaderLine < 0 {
+		return fmt.Errorf("--header-line %d must be at least 1", o.HeaderLine)
+	}
+	if o.Format == "tsv" {
+		o.Delimiter = cmp.Or(o.Delimiter, "\t")
+	}
+	o.zoneGiven = o.Location != nil
+	o.Location, o.ListSeparator = cmp.Or(o.Location, time.UTC), cmp.Or(o.ListSeparator, "|")
+	return nil
 }

@@ -3,6 +3,8 @@ package table
 import (
 	"bytes"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -17,6 +19,8 @@ const (
 	List    Type = "list"   // An array of strings.
 	Vector  Type = "vector" // An array of numbers, written as [1, 2], {1,2}, 1 2 or 1|2.
 	Time    Type = "time"   // Field.Time is set, and Field.JSON is an RFC 3339 string in UTC.
+	Date    Type = "date"   // Dates in another spelling than ISO 8601, which become strings such as 2025-04-03.
+	Empty   Type = "empty"  // The look-ahead has no value; the first value decides the type.
 	Any     Type = "any"    // Each value has its own type, as in a JSON file.
 	Skip    Type = "skip"   // The column is left out of the rows.
 )
@@ -44,7 +48,7 @@ type Description struct {
 type Field struct {
 	Name string    // The Name of its Column.
 	Text []byte    // The cell without quotes and padding, the content of a JSON string, or any other JSON value.
-	JSON []byte    // The value as compact JSON.
+	JSON []byte    // The value as JSON on one line.
 	Time time.Time // Set in a column of type Time.
 }
 
@@ -82,3 +86,16 @@ type RowError struct {
 }
 
 func (e *RowError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Reason) }
+
+func refuse(line int, raw []byte, reason string) *RowError {
+	return &RowError{Line: line, Raw: strings.ToValidUTF8(string(raw), "\ufffd"), Reason: reason}
+}
+
+// excerpt quotes the beginning of a user's text for a message, with control characters escaped.
+func excerpt(text []byte) string {
+	const limit = 60
+	if len(text) > limit {
+		return strconv.Quote(strings.ToValidUTF8(string(text[:limit]), "") + "…")
+	}
+	return strconv.Quote(string(text))
+}

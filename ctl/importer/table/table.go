@@ -1,153 +1,261 @@
 // Package table reads the rows of CSV, TSV, JSON and NDJSON files as people save them, in constant memory.
+//
+// Open decides the form of a file and the types of its columns from a bounded look-ahead. A question that the
+// look-ahead leaves open, such as the order of 03/04/2025, is an error before the first row. A later row that
+// contradicts a decision is refused with a RowError and never converted in another way, so the same file and options
+// always give the same rows. docs/import-files.md has the rules.
 package table
 
 import (
-	"bufio"
 	"bytes"
-	"encoding/csv"
-	"encoding/json"
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 )
 
-// MaxRow is the size limit of a row in bytes of UTF-8.
-const MaxRow = 1 << 20
+const (
+	// MaxRow is the size limit of a row in bytes.
+	MaxRow = 1 << 20
 
-// Reader reads the rows of one file.
-type Reader struct {
-	desc  Description
-	opts  Options
-	csv   *csv.Reader
-	lines *bufio.Scanner
-	line  int
+	maxColumns    = 1 << 14 // As in Excel.
+	lookAheadRows = 10_000
+)
+
+var errEmpty = errors.New("the file is empty")
+
+// source yields the records of a file.
+type source interface {
+	// next returns io.EOF after the last record. A record is valid until the following call.
+	next() (record, error)
+	// lookAhead returns a source of the buffered records. Reading it does not consume them.
+	lookAhead() source
 }
 
-// Open reads the beginning of a file and detects its form. The name is used in errors.
+// record is a row before its cells are converted.
+type record struct {
+	line  int
+	raw   []byte
+	cells []cell
+}
+
+type cell struct {
+	column  *column
+	text    []byte
+	json    []byte // Nil in a delimited file, and for null.
+	quoted  bool
+	padded  bool // Space precedes the cell.
+	guarded bool // The cell is text, because it was protected from being run as a formula.
+}
+
+func (c cell) filled() bool { return len(bytes.TrimSpace(c.text)) > 0 }
+
+// isJSON reports whether the cell is a JSON value other than a string.
+func (c *cell) isJSON() bool { return c.json != nil && c.json[0] != '"' }
+
+// Reader reads the rows of one file. It is not safe for concurrent use.
+type Reader struct {
+	name      string
+	opts      Options
+	desc      Description // Without the columns and their notes, which SetType can change.
+	charset   *charset
+	delimiter byte // Zero for JSON.
+	source    source
+	columns   []*column
+
+	started bool
+	err     error // The final error.
+	fields  []Field
+	values  []byte // Backs the JSON of fields.
+}
+
+// Open reads the beginning of a file and detects its form. The name is used in errors; its extension matters only for a
+// file that consists of one JSON object. Open blocks until it has read 4 MiB or the whole input.
 func Open(in io.Reader, name string, opts Options) (*Reader, error) {
-	b := bufio.NewReaderSize(in, MaxRow)
-	head, _ := b.Peek(MaxRow) // The next read returns the error again.
-	r := &Reader{opts: opts, desc: Description{Format: "csv", Encoding: "utf-8"}}
-	if bytes.HasPrefix(head, []byte("{")) {
-		var first map[string]json.RawMessage
-		if err := json.NewDecoder(bytes.NewReader(head)).Decode(&first); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		for _, k := range slices.Sorted(maps.Keys(first)) {
-			r.desc.Columns = append(r.desc.Columns, Column{k, Any})
-		}
-		r.desc.Format, r.lines = "ndjson", bufio.NewScanner(b)
-		r.lines.Buffer(nil, MaxRow)
-		return r, nil
+	if err := opts.normalize(); err != nil {
+		return nil, err
 	}
-	r.csv = csv.NewReader(b)
-	names, err := r.csv.Read()
-	if err != nil {
+	r := &Reader{name: name, opts: opts}
+	if err := r.open(in); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	r.desc.Delimiter, r.desc.HeaderLine = ",", 1
-	for _, n := range names {
-		r.desc.Columns = append(r.desc.Columns, Column{n, Any})
 	}
 	return r, nil
 }
 
-// Describe reports how the file is read.
-func (r *Reader) Describe() Description { return r.desc }
+func (r *Reader) open(in io.Reader) error {
+	in, head, packed, err := unpack(in)
+	if err != nil {
+		return err
+	}
+	r.desc.Gzip = packed
+	if in, r.charset, err = declaredCharset(in, head, r.opts.Encoding); err != nil {
+		return err
+	}
+	w := window{in: in, line: 1}
+	if err := w.fill(); err != nil {
+		return err
+	}
+	b := bytes.TrimPrefix(w.buf, []byte(byteOrderMark))
+	w.advance(len(w.buf) - len(b))
+	if isBinary(b) {
+		return errors.New("the file is not text; use CSV, TSV, JSON or NDJSON, or check --encoding")
+	}
+	if err := r.charset.decide(b); err != nil {
+		return err
+	}
+	if strings.HasSuffix(r.opts.Format, "json") || r.opts.Format == "" && r.opts.Delimiter == "" && beginsJSON(b) {
+		err = r.openJSON(w)
+	} else if err = jsonBelowText(b); err == nil {
+		err = r.openDelimited(w)
+	}
+	if err != nil {
+		return err
+	}
+	if err := r.sample(); err != nil {
+		return err
+	}
+	r.settle()
+	return r.applyTypes()
+}
+
+// sample gathers the evidence of the look-ahead.
+func (r *Reader) sample() error {
+	ahead := r.source.lookAhead()
+	for range lookAheadRows {
+		rec, err := ahead.next()
+		if errors.Is(err, io.EOF) || errors.Is(err, errLookAheadEnds) {
+			break
+		} else if _, refused := errors.AsType[*RowError](err); err != nil && !refused {
+			return err
+		}
+		for i := range rec.cells {
+			c := &rec.cells[i]
+			if r.delimiter == 0 && !c.column.listed && len(r.columns) < maxColumns {
+				r.columns, c.column.listed = append(r.columns, c.column), true
+			}
+			c.column.seen.add(rec.line, c, &r.opts)
+		}
+	}
+	return nil
+}
+
+// applyTypes sets the types that the options give.
+func (r *Reader) applyTypes() error {
+	for _, o := range []struct {
+		flag  string
+		names []string
+		to    Type
+	}{{"--text", r.opts.Text, Text}, {"--number", r.opts.Numbers, Number}, {"--list", r.opts.Lists, List}} {
+		for _, name := range o.names {
+			if c := r.find(name); c != nil && c.chosen && c.Type != o.to {
+				return fmt.Errorf("%s: another flag gives column %q the type %s", o.flag, c.Name, c.Type)
+			}
+			if err := r.SetType(name, o.to); err != nil {
+				return fmt.Errorf("%s: %w", o.flag, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Reader) note(format string, args ...any) {
+	r.desc.Notes = append(r.desc.Notes, fmt.Sprintf(format, args...))
+}
+
+// Describe reports how the file is read. The encoding of a file that begins with ASCII can change while it is read.
+func (r *Reader) Describe() Description {
+	d := r.desc
+	d.Encoding, d.Columns, d.Notes = cmp.Or(r.charset.name, nameUTF8), []Column{}, slices.Clone(d.Notes)
+	for _, c := range r.columns {
+		if !c.renamed || c.Type != Empty {
+			d.Columns, d.Notes = append(d.Columns, c.Column), append(d.Notes, c.notes(&r.opts)...)
+		}
+	}
+	return d
+}
 
 // Find returns the name of the column that matches the earliest of the given names. An exact match is preferred;
 // otherwise letter case, spaces, hyphens and underscores are ignored, so user_id finds userId and "User ID".
 func (r *Reader) Find(names ...string) (string, bool) {
-	loose := strings.NewReplacer(" ", "", "_", "", "-", "")
-	for _, n := range names {
-		for _, c := range r.desc.Columns {
-			if strings.EqualFold(loose.Replace(c.Name), loose.Replace(n)) {
-				return c.Name, true
-			}
+	for _, name := range names {
+		if c := r.find(name); c != nil {
+			return c.Name, true
 		}
 	}
 	return "", false
 }
 
+func (r *Reader) find(name string) *column {
+	loose := looseName(name)
+	for _, matches := range []func(*column) bool{
+		func(c *column) bool { return c.Name == name },
+		func(c *column) bool { return c.written == name && name != "" },
+		func(c *column) bool { return looseName(c.Name) == loose },
+	} {
+		if i := slices.IndexFunc(r.columns, matches); i >= 0 {
+			return r.columns[i]
+		}
+	}
+	return nil
+}
+
 // SetType replaces the inferred type of a column. Call it before the first Next: with Text for ids, which keeps their
 // spelling, and with Time for the time of an event.
 func (r *Reader) SetType(name string, t Type) error {
-	for i, c := range r.desc.Columns {
-		if c.Name == name {
-			r.desc.Columns[i].Type = t
-			return nil
-		}
+	if !slices.Contains([]Type{Text, Number, Boolean, List, Vector, Time, Date, Any, Skip}, t) {
+		return fmt.Errorf("a column cannot be given the type %q", t)
 	}
-	return fmt.Errorf("there is no column %q", name)
+	c := r.find(name)
+	if c == nil {
+		var names []string
+		for _, c := range r.columns[:min(len(r.columns), 20)] {
+			names = append(names, c.Name)
+		}
+		return fmt.Errorf("there is no column %q among %q", name, names)
+	}
+	c.Type, c.chosen = t, true
+	return nil
 }
 
 // Next returns the next row, or io.EOF after the last. After a *RowError the caller may go on; any other error is final.
+// The first call fails if the look-ahead leaves the values of a column ambiguous.
 func (r *Reader) Next() (Row, error) {
-	var row Row
-	if r.csv != nil {
-		cells, err := r.csv.Read()
-		if err != nil {
-			return row, err
-		}
-		row.Line, _ = r.csv.FieldPos(0)
-		row.Raw = []byte(strings.Join(cells, ","))
-		for i, c := range cells {
-			f := Field{Name: r.desc.Columns[i].Name, Text: []byte(c), JSON: []byte(c)}
-			if _, err := strconv.ParseFloat(c, 64); err != nil || !json.Valid(f.JSON) {
-				f.JSON, _ = json.Marshal(c) // A string always has an encoding.
+	if !r.started {
+		r.started = true
+		for _, c := range r.columns {
+			if err := r.ambiguity(c); err != nil {
+				return r.fail(err)
 			}
-			if c != "" {
-				row.Fields = append(row.Fields, f)
-			}
-		}
-	} else {
-		if !r.lines.Scan() {
-			if err := r.lines.Err(); err != nil {
-				return row, err
-			}
-			return row, io.EOF
-		}
-		r.line++
-		row.Line, row.Raw = r.line, r.lines.Bytes()
-		var members map[string]json.RawMessage
-		if err := json.Unmarshal(row.Raw, &members); err != nil {
-			return Row{}, &RowError{row.Line, string(row.Raw), err.Error()}
-		}
-		for _, k := range slices.Sorted(maps.Keys(members)) {
-			f := Field{Name: k, Text: members[k], JSON: members[k]}
-			if s := ""; json.Unmarshal(f.JSON, &s) == nil {
-				f.Text = []byte(s)
-			}
-			row.Fields = append(row.Fields, f)
 		}
 	}
-	for _, c := range r.desc.Columns {
-		switch f := row.Field(c.Name); {
-		case f != nil && c.Type == Text:
-			f.JSON, _ = json.Marshal(string(f.Text)) // A string always has an encoding.
-		case f != nil && c.Type == Time:
-			var err error
-			if f.Time, err = ParseTime(string(f.Text), r.opts); err != nil {
-				return Row{}, &RowError{row.Line, string(row.Raw), err.Error()}
-			}
-			f.JSON = strconv.AppendQuote(nil, f.Time.Format(time.RFC3339Nano))
+	if r.err != nil {
+		return Row{}, r.err
+	}
+	rec, err := r.source.next()
+	if _, refused := errors.AsType[*RowError](err); refused {
+		return Row{}, err
+	} else if err != nil {
+		return r.fail(err)
+	}
+	r.fields, r.values = r.fields[:0], r.values[:0]
+	for i := range rec.cells {
+		c := &rec.cells[i]
+		f := Field{Name: c.column.Name, Text: c.text}
+		if err := r.convert(&f, c); err != nil {
+			return Row{}, refuse(rec.line, rec.raw, c.column.explain(c.text, err))
+		}
+		if f.JSON != nil {
+			r.fields = append(r.fields, f)
 		}
 	}
-	return row, nil
+	return Row{Line: rec.line, Raw: rec.raw, Fields: r.fields}, nil
 }
 
-// ParseTime reads one time and returns it in UTC.
-func ParseTime(s string, _ Options) (time.Time, error) {
-	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
-		if n < 1e11 {
-			n *= 1000
-		}
-		return time.UnixMilli(n).UTC(), nil
+func (r *Reader) fail(err error) (Row, error) {
+	if r.err = err; !errors.Is(err, io.EOF) {
+		r.err = fmt.Errorf("%s: %w", r.name, err)
 	}
-	t, err := time.Parse(time.RFC3339, s)
-	return t.UTC(), err
+	return Row{}, r.err
 }

@@ -1,0 +1,266 @@
+package table
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// splitter divides delimited text into cells. Unlike encoding/csv, it accepts CR as a line ending, keeps the raw text,
+// does not allocate, and confines a stray quote to its line.
+type splitter struct {
+	delimiter byte
+	cells     []cell
+	unescaped []byte
+}
+
+// split reads the row at the start of b into s.cells and returns the index of its line ending, and whether a cell
+// contains a line break. A row with a problem has only the cells before the problem.
+func (s *splitter) split(b []byte) (end int, multiline bool, problem string) {
+	s.cells, s.unescaped = s.cells[:0], s.unescaped[:0]
+	for i := 0; ; i++ {
+		start := i
+		i = s.skipPadding(b, i)
+		c := cell{padded: i > start}
+		opens := i < len(b) && b[i] == '"'
+		if opens {
+			if closing, plain := closingQuote(b, i+1); closing >= 0 {
+				if after := s.skipPadding(b, closing+1); after == len(b) || s.endsCell(b[after]) {
+					c.text, i, c.quoted = b[i+1:closing], after, true
+					if !plain {
+						multiline = multiline || lineEnd(c.text) < len(c.text)
+						c.text = s.unescape(c.text)
+					}
+				}
+			}
+		}
+		if !c.quoted {
+			for start = i; i < len(b) && !s.endsCell(b[i]); {
+				i++
+			}
+			c.text = bytes.TrimSpace(b[start:i])
+			// Programs write tab-separated text without quoting. Elsewhere only a pair, as in "Weird Al" Yankovic, is text.
+			if opens && s.delimiter != '\t' && (bytes.Count(c.text, []byte(`"`))%2 == 1 || c.text[len(c.text)-1] == '"') {
+				return lineEnd(b), false, fmt.Sprintf("cell %d has a stray quote; close it, and double each quote within a quoted cell", len(s.cells)+1)
+			}
+		}
+		if len(s.cells) == maxColumns {
+			return lineEnd(b), false, fmt.Sprintf("the row has more than the limit of %d cells", maxColumns)
+		}
+		s.cells = append(s.cells, c)
+		if i == len(b) || b[i] != s.delimiter {
+			return i, multiline, ""
+		}
+	}
+}
+
+func (s *splitter) endsCell(c byte) bool { return c == s.delimiter || c == '\n' || c == '\r' }
+
+func (s *splitter) skipPadding(b []byte, i int) int {
+	for i < len(b) && (b[i] == ' ' || b[i] == '\t') && b[i] != s.delimiter {
+		i++
+	}
+	return i
+}
+
+// closingQuote returns the index of the first quote from i on that is not doubled, or -1. The text before it is plain
+// if it has no quotes and no line breaks.
+func closingQuote(b []byte, i int) (index int, plain bool) {
+	for plain = true; i < len(b); i++ {
+		switch b[i] {
+		case '"':
+			if i+1 == len(b) || b[i+1] != '"' {
+				return i, plain
+			}
+			i, plain = i+1, false
+		case '\r', '\n':
+			plain = false
+		}
+	}
+	return -1, false
+}
+
+// unescape undoubles quotes and turns each line ending into LF.
+func (s *splitter) unescape(text []byte) []byte {
+	start := len(s.unescaped)
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		switch c {
+		case '"':
+			i++
+		case '\r':
+			c, i = '\n', afterLineEnd(text, i)-1
+		}
+		s.unescaped = append(s.unescaped, c)
+	}
+	return s.unescaped[start:]
+}
+
+// delimited reads the records of a CSV or TSV file.
+type delimited struct {
+	window
+	splitter
+	charset *charset
+	unguard bool
+	header  []string // The cells of the header as the file has them, or nil.
+	columns []*column
+}
+
+func (d *delimited) lookAhead() source {
+	c := *d
+	c.window, c.splitter = d.preview(), splitter{delimiter: d.delimiter}
+	return &c
+}
+
+// scan reads the next record, whatever its content.
+func (d *delimited) scan() (record, error) {
+	b, err := d.rest()
+	if err != nil {
+		return record{}, err
+	}
+	if bytes.HasPrefix(b, []byte(byteOrderMark)) { // Concatenated files have one in the middle.
+		d.advance(len(byteOrderMark))
+		b = b[len(byteOrderMark):]
+	}
+	line, within := d.line, b[:min(len(b), MaxRow+1)]
+	end, multiline, problem := d.split(within)
+	if multiline && (end > MaxRow || len(d.cells) != len(d.columns) && d.isWholeRow(within[afterLineEnd(within, lineEnd(within)):])) {
+		// A stray quote has paired with a quote in a later row.
+		end, multiline, problem = d.split(within[:lineEnd(within)])
+	}
+	if end > MaxRow {
+		return record{}, d.refuseLongLine(b)
+	}
+	d.advance(afterLineEnd(b, end))
+	raw, converted, err := d.charset.decode(line, b[:end], b)
+	if err != nil {
+		return record{}, err
+	}
+	if multiline && d.enclosesRows(raw) {
+		problem = "a quoted cell encloses lines that look like rows; remove the stray quotes at its ends"
+	}
+	if problem != "" {
+		return record{}, refuse(line, raw, problem)
+	}
+	if converted {
+		d.split(raw)
+	}
+	if d.unguard {
+		for i := range d.cells {
+			d.cells[i].removeGuards()
+		}
+	}
+	return record{line: line, raw: raw, cells: d.cells}, nil
+}
+
+// isWholeRow reports whether the first line of b has a cell for each column.
+func (d *delimited) isWholeRow(b []byte) bool {
+	s := splitter{delimiter: d.delimiter}
+	_, _, problem := s.split(b[:lineEnd(b)])
+	return problem == "" && len(s.cells) == len(d.columns) && len(d.columns) > 1
+}
+
+// enclosesRows reports whether each line of a record has the delimiters of a whole row. Prose matches by chance in a
+// narrow table or over a few lines, so those records are taken as they are written.
+func (d *delimited) enclosesRows(raw []byte) bool {
+	lines := 0
+	for ; len(raw) > 0; lines++ {
+		end := lineEnd(raw)
+		if bytes.Count(raw[:end], []byte{d.delimiter}) != len(d.columns)-1 {
+			return false
+		}
+		raw = raw[afterLineEnd(raw, end):]
+	}
+	return len(d.columns) > 2 && lines > 3
+}
+
+// next reads the next record that holds data.
+func (d *delimited) next() (record, error) {
+	for {
+		rec, err := d.scan()
+		if err != nil {
+			return rec, err
+		}
+		if isDecoration(rec.cells) || d.repeatsHeader(rec.cells) || len(rec.cells) < len(d.columns) && isComment(rec.raw) {
+			continue
+		}
+		if problem := d.misfit(rec.cells); problem != "" {
+			return record{}, refuse(rec.line, rec.raw, problem)
+		}
+		rec.cells = rec.cells[:min(len(rec.cells), len(d.columns))]
+		for i := range rec.cells {
+			rec.cells[i].column = d.columns[i]
+		}
+		return rec, nil
+	}
+}
+
+// misfit returns the reason why cells are not a row of the table, if there is one.
+func (d *delimited) misfit(cells []cell) string {
+	width := len(d.columns)
+	switch {
+	case len(cells) > width && (slices.ContainsFunc(cells[width:], cell.filled) || splitsProse(cells)):
+		return fmt.Sprintf("the row has %d cells, but there are %d columns; put quotes around a cell that contains %q",
+			len(cells), width, string(d.delimiter))
+	case len(cells) == 1 && width > 1 && bytes.ContainsAny(cells[0].text, " \t,;"):
+		return fmt.Sprintf("the line has no delimiter %q, but there are %d columns", string(d.delimiter), width)
+	case isOneOf(cells[0].text, "total", "totals", "total:", "grand total", "sum", "summe") &&
+		slices.ContainsFunc(cells, func(c cell) bool { return !c.filled() }) &&
+		d.in == nil && len(bytes.Trim(d.buf[d.pos:], "\r\n\t ,;")) == 0:
+		return "the last row is a total; remove it"
+	}
+	return ""
+}
+
+// splitsProse reports whether only some cells follow a space, as when the comma of "Café, noir" is not quoted.
+func splitsProse(cells []cell) bool {
+	var padded, tight bool
+	for _, c := range cells[1:] {
+		if c.filled() {
+			padded, tight = padded || c.padded, tight || !c.padded
+		}
+	}
+	return padded && tight
+}
+
+func (d *delimited) repeatsHeader(cells []cell) bool {
+	return len(cells) > 1 && slices.EqualFunc(cells, d.header, func(c cell, name string) bool { return string(c.text) == name })
+}
+
+// isDecoration reports whether a row is empty or a ruler such as ---,---.
+func isDecoration(cells []cell) bool {
+	for _, c := range cells {
+		if c.filled() && (len(c.text) < 3 || len(bytes.TrimLeft(c.text, "-=+:")) > 0) {
+			return false
+		}
+	}
+	return true
+}
+
+func isComment(raw []byte) bool { return bytes.HasPrefix(raw, []byte("# ")) }
+
+// removeGuards removes each apostrophe that keeps a spreadsheet from running a formula: one that begins the cell or
+// follows a semicolon or a tab, and that precedes one of = + - @ after optional spaces and quotes.
+func (c *cell) removeGuards() {
+	if bytes.IndexByte(c.text, '\'') < 0 {
+		return
+	}
+	text := make([]byte, len(c.text))
+	start, formula := len(text), false
+	for rest := c.text; len(rest) > 0; {
+		r, size := utf8.DecodeLastRune(rest)
+		at := len(rest) - size
+		if r == '\'' && formula && (at == 0 || rest[at-1] == ';' || rest[at-1] == '\t') {
+			c.guarded = true
+		} else {
+			formula = strings.ContainsRune("=+-@＝＋－＠", r) || formula && (r == '"' || unicode.In(r, unicode.Z, unicode.C))
+			start -= size
+			copy(text[start:], rest[at:])
+		}
+		rest = rest[:at]
+	}
+	c.text = text[start:]
+}

@@ -1,0 +1,80 @@
+package table
+
+import (
+	"encoding/csv"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+func TestDelimited_Headers(t *testing.T) {
+	check(t, []fileCase{
+		{name: "only a header", file: "id,title\n"},
+		{name: "one column", file: "id\na\nb\n", want: rows(`id="a"`, `id="b"`)},
+		{name: "one column with a comma", file: "id\na\nb,c\nd\n", want: rows(`id="a"`, "refused line 3: …", `id="d"`)},
+		{name: "bars in every row", file: "name,tags\na,x|y|z\nb,x|y|z\n", want: rows(`name="a" tags="x|y|z"`, `name="b" tags="x|y|z"`)},
+		{name: "repeated and missing names", file: "id,Tag,tag,,tag_2\n1,a,b,c,d\n", want: rows(`id=1 tag="a" tag_3="b" column_4="c" tag_2="d"`)},
+		{name: "camel case", file: "movieId,Year\n1,2\n", want: rows(`movieId=1 year=2`)},
+		{name: "kept case", file: "ID,Year\n1,2\n", opts: Options{KeepCase: true}, want: rows(`ID=1 Year=2`)},
+		{name: "numbers as names", file: "id,0,1\na,2,3\n", want: rows(`id="a" 0=2 1=3`)},
+		{name: "a title as wide as the table", file: "Catalogue, spring\n\nname,price\na,1\n", want: rows(`name="a" price=1`)},
+		{name: "a title directly above", file: "Catalogue, spring\nid,price\na,1\n", want: rows(`id="a" price=1`)},
+		{name: "an empty row below the header", file: "slug,name\n\na,b\nc,d\n", want: rows(`slug="a" name="b"`, `slug="c" name="d"`)},
+		{name: "id as a value", file: "slug,lang\na,id\nb,en\n", want: rows(`slug="a" lang="id"`, `slug="b" lang="en"`)},
+		{name: "a title with a stray quote", file: "\"Spring\nid,t\n1,a\n", want: rows(`id=1 t="a"`)},
+		{name: "no header", file: "1,a\n2,b\n", want: rows(`failed f: line 1: "1,a" looks like data…--header…`)},
+		{name: "given names", file: "1,a\n", opts: Options{Header: rows("id", "T")}, want: rows(`id=1 T="a"`)},
+		{name: "given line", file: "id,x\nname,2024\na,1\n", opts: Options{HeaderLine: 2}, want: rows(`name="a" 2024=1`)},
+		{name: "replaced names", file: "a,b\n1,2\n", opts: Options{HeaderLine: 1, Header: rows("id", "n")}, want: rows(`id=1 n=2`)},
+		{name: "a line past the end", file: "id\n", opts: Options{HeaderLine: 9}, want: rows("failed f: --header-line 9: …")},
+		{name: "brackets", file: "[a],[b]\n1,2\n", want: rows(`[a]=1 [b]=2`)},
+	})
+}
+
+func TestDelimited_IrregularRows(t *testing.T) {
+	const header = "id,t,n\n"
+	check(t, []fileCase{
+		{name: "short", file: header + "1,a\n2\n3,,4\n", want: rows(`id=1 t="a"`, `id=2`, `id=3 n=4`)},
+		{name: "long", file: header + "1,a,b,2\n2,c,3\n", want: rows("refused line 2: the row has 4 cells, but there are 3 columns…", `id=2 t="c" n=3`)},
+		{name: "shifted into an empty cell", file: header + "1,Café, noir,\n2,c,3\n", want: rows("refused line 2: the row has 4 cells…", `id=2 t="c" n=3`)},
+		{name: "footer", file: header + "1,a,2\n(1 row)\n", want: rows(`id=1 t="a" n=2`, "refused line 3: the line has no delimiter…")},
+		{name: "total", file: header + "1,a,2\nTotal,,2\n\n", want: rows(`id=1 t="a" n=2`, "refused line 3: the last row is a total…")},
+		{name: "quotes as text", file: header + "1,12\" pizza,2\n2,\"Weird Al\" Yankovic,3\n", want: rows(`id=1 t="12\" pizza" n=2`, `id=2 t="\"Weird Al\" Yankovic" n=3`)},
+		{name: "unclosed quote", file: header + "1,\"a,2\n2,b,3\n3,\"c\",4\n", want: rows("refused line 2: cell 2 has a stray quote…", `id=2 t="b" n=3`, `id=3 t="c" n=4`)},
+		{name: "closed by a later row", file: header + "1,\"a,2\n2,b,3\n3,c,4\"\n", opts: Options{Text: rows("n")}, want: rows("refused line 2: …stray quote…", `id=2 t="b" n="3"`, `id=3 t="c" n="4\""`)},
+		{name: "enclosed rows", file: header + "1,\"a,2\n2,b,3\n3,c,4\n4,d\",5\n5,e,6\n", want: rows("refused line 2: a quoted cell encloses…", `id=5 t="e" n=6`)},
+		{name: "backslashes", file: header + `1,"a \"b\"",2`, want: rows("refused line 2: …stray quote…")},
+		{name: "TSV without quoting", file: "id\tt\n1\t\"a\n2\t\\N\n", want: rows(`id=1 t="\"a"`, `id=2`)},
+		{name: "guards", file: "id,'=t\n1,'=1+1\n2,'tis\n3,a;' @b\n4,'-5\n", opts: Options{Unguard: true}, want: rows(`id=1 =t="=1+1"`, `id=2 =t="'tis"`, `id=3 =t="a; @b"`, `id=4 =t="-5"`)},
+		{name: "guards stay by default", file: "id,t\n1,'=1+1\n", want: rows(`id=1 t="'=1+1"`)},
+	})
+}
+
+func TestDelimited_ReadsWhatEncodingCSVWrites(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.StringMatching("x[a1é \t\n\",;|#]{0,8}x")
+		want := rapid.SliceOfN(rapid.SliceOfN(text, 3, 3), 1, 6).Draw(t, "rows")
+		var file strings.Builder
+		w := csv.NewWriter(&file)
+		w.Comma, w.UseCRLF = rapid.SampledFrom([]rune(delimiters)).Draw(t, "delimiter"), rapid.Bool().Draw(t, "CRLF")
+		if err := w.WriteAll(append([][]string{{"id", "a", "b"}}, want...)); err != nil {
+			t.Fatal(err)
+		}
+		r, err := Open(strings.NewReader(file.String()), "f", Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, cells := range want {
+			row, err := r.Next()
+			if err != nil || len(row.Fields) != len(cells) {
+				t.Fatalf("%q: got %q, %v; want %q", file.String(), row.Raw, err, cells)
+			}
+			for i, f := range row.Fields {
+				if string(f.Text) != cells[i] {
+					t.Fatalf("%q: got %q, want %q", file.String(), f.Text, cells[i])
+				}
+			}
+		}
+	})
+}

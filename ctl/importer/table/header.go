@@ -1,0 +1,295 @@
+package table
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+const (
+	delimiters    = "\t;,|" // In the order of preference: a comma is more likely than a tab to be part of a cell.
+	layoutRows    = 200     // The rows from which the delimiter is chosen.
+	maxTitleRows  = 50
+	cleanNameBias = 0.3 // The share of fitting rows that a header without other delimiters outweighs.
+)
+
+// shape summarizes a row that is not empty, for the choice of the delimiter and the header.
+type shape struct {
+	line        int
+	cells       int
+	extent      int  // The number of cells up to the last filled one.
+	filled      int  // The number of filled cells.
+	values      int  // The number of cells that are numbers or dates.
+	usual       bool // The row has names that headers usually have.
+	mixed       bool // An unquoted cell contains another delimiter.
+	comment     bool
+	broken      bool
+	beforeEmpty bool
+}
+
+func shapes(w window, delimiter byte, fromLine int) []shape {
+	var rows []shape
+	s := splitter{delimiter: delimiter}
+	for len(rows) < layoutRows {
+		b, err := w.rest()
+		if err != nil {
+			break
+		}
+		end, _, problem := s.split(b[:min(len(b), MaxRow+1)])
+		row := shape{line: w.line, cells: len(s.cells), comment: isComment(b), broken: problem != ""}
+		w.advance(afterLineEnd(b, end))
+		switch {
+		case row.line < fromLine:
+		case row.broken || !isDecoration(s.cells):
+			row.count(s.cells, len(rows) <= maxTitleRows)
+			rows = append(rows, row)
+		case len(rows) > 0:
+			rows[len(rows)-1].beforeEmpty = true
+		}
+	}
+	return rows
+}
+
+func (row *shape) count(cells []cell, mayBeHeader bool) {
+	var user, item bool
+	for i, c := range cells {
+		if !c.filled() {
+			continue
+		}
+		row.filled, row.extent = row.filled+1, i+1
+		row.mixed = row.mixed || !c.quoted && bytes.ContainsAny(c.text, delimiters)
+		if !mayBeHeader || len(c.text) > maxTimeLength {
+			continue
+		}
+		if isValue(c.text) {
+			row.values++
+		}
+		user, item = user || isOneOf(c.text, "user"), item || isOneOf(c.text, "item")
+		tail := c.text[max(0, len(c.text)-3):]
+		row.usual = row.usual || user && item || isOneOf(c.text, "id", "sku", "timestamp", "userid", "itemid") ||
+			isOneOf(tail, "_id", " id") || bytes.HasSuffix(tail, []byte("Id"))
+	}
+}
+
+func isValue(text []byte) bool {
+	var buf [maxTimeLength]byte
+	_, point := appendNumber(buf[:0], text, '.')
+	_, comma := appendNumber(buf[:0], text, ',')
+	_, date := scanDate(text)
+	return point != notNumber || comma != notNumber || date
+}
+
+func median(rows []shape, of func(shape) int) int {
+	values := make([]int, len(rows))
+	for i, r := range rows {
+		values[i] = of(r)
+	}
+	slices.Sort(values)
+	return values[len(values)/2]
+}
+
+// findHeader returns the index of the header among rows, which must not be empty. Titles and metadata above it are
+// narrower than the table, contain values, or are set off by an empty row.
+func findHeader(rows []shape) int {
+	filled := median(rows, func(s shape) int { return s.filled })
+	extent := median(rows, func(s shape) int { return s.extent })
+	doubtful := -1
+	for i, row := range rows[:min(len(rows), maxTitleRows+1)] {
+		var below shape
+		if i+1 < len(rows) {
+			below = rows[i+1]
+		}
+		switch {
+		case row.comment && (row.filled < filled || !row.usual), row.broken, row.filled < min(2, filled):
+		case row.usual && (row.filled >= filled || row.values == 0 && !below.usual):
+			return i
+		case 2*row.filled <= filled:
+		case below.usual && below.values == 0 && i+2 < len(rows) && rows[i+2].values > 0 && doubtful < 0:
+		case row.values == 0 && row.extent >= extent && !row.beforeEmpty:
+			if doubtful < 0 || rows[doubtful].values > 0 || rows[doubtful].extent < row.extent || below.values > 0 && rows[doubtful].beforeEmpty {
+				return i
+			}
+			return doubtful
+		case doubtful < 0, row.values == 0 && row.filled > rows[doubtful].filled:
+			doubtful = i
+		case row.values > 0 && row.filled >= filled && rows[doubtful].values == 0 && rows[doubtful].extent >= extent:
+			return doubtful // The data has begun.
+		}
+	}
+	return max(doubtful, 0)
+}
+
+// findLayout returns the candidate under which the rows fit their header best, and that header.
+func findLayout(w window, candidates string, opts Options) (delimiter byte, header shape) {
+	best := -1.0
+	for _, d := range []byte(candidates) {
+		rows := shapes(w.preview(), d, opts.HeaderLine)
+		if len(rows) == 0 {
+			continue
+		}
+		at := 0
+		if opts.HeaderLine == 0 && len(opts.Header) == 0 {
+			at = findHeader(rows)
+		}
+		head, fit := rows[at], 0.0
+		for _, row := range rows[at:] {
+			switch {
+			case row.broken || row.cells < 2 || row.extent > head.cells:
+			case row.cells == head.cells:
+				fit++
+			default:
+				fit += 0.75
+			}
+		}
+		score := fit / float64(len(rows)-at)
+		switch {
+		case head.cells < 2 && d == ',':
+			score = 0.1 // A single column.
+		case head.cells < 2:
+			score = 0
+		case !head.mixed:
+			score += cleanNameBias
+		}
+		if score > best || score == best && head.cells > header.cells {
+			best, delimiter, header = score, d, head
+		}
+	}
+	return delimiter, header
+}
+
+// separatorLine recognizes the first line by which Excel declares a delimiter, such as sep=;.
+func separatorLine(b []byte) (delimiter byte, ok bool) {
+	line := bytes.TrimPrefix(b[:lineEnd(b)], []byte(`"`))
+	if len(line) < 5 || !isOneOf(line[:4], "sep=") || !isDelimiter(line[4]) || len(bytes.Trim(line[5:], "\" \t,;")) > 0 {
+		return 0, false
+	}
+	return line[4], true
+}
+
+func isDelimiter(c byte) bool { return c < 0x80 && c != '"' && c != '\r' && c != '\n' }
+
+// openDelimited finds the delimiter and the header, and leaves the source at the first row.
+func (r *Reader) openDelimited(w window) error {
+	candidates := delimiters
+	if declared, ok := separatorLine(w.buf[w.pos:]); ok {
+		candidates = string(declared)
+		if err := w.skipLine(); err != nil {
+			return err
+		}
+	}
+	if r.opts.Delimiter != "" {
+		candidates = r.opts.Delimiter
+	}
+	first := w.line
+	delimiter, head := findLayout(w, candidates, r.opts)
+	switch {
+	case r.opts.HeaderLine > 0 && head.line != r.opts.HeaderLine:
+		return fmt.Errorf("--header-line %d: no row begins on that line", r.opts.HeaderLine)
+	case head.line == 0:
+		return errEmpty
+	}
+	d := &delimited{window: w, splitter: splitter{delimiter: delimiter}, charset: r.charset, unguard: r.opts.Unguard}
+	r.source, r.delimiter = d, delimiter
+	r.desc.Format, r.desc.Delimiter = "csv", string(delimiter)
+	if delimiter == '\t' {
+		r.desc.Format = "tsv"
+	}
+	names := r.opts.Header
+	if len(names) == 0 || r.opts.HeaderLine > 0 {
+		if err := r.readHeader(d, head); err != nil {
+			return err
+		}
+		if head.line > first {
+			r.note("The header is on line %d, and the lines above it are skipped; --header-line chooses another line.", head.line)
+		}
+		if len(names) == 0 {
+			names = d.header
+		}
+	}
+	r.nameColumns(names)
+	d.columns = r.columns
+	return nil
+}
+
+func (r *Reader) readHeader(d *delimited, head shape) error {
+	for d.line < head.line {
+		if err := d.skipLine(); err != nil {
+			return err
+		}
+	}
+	rec, err := d.scan()
+	if refusal, ok := errors.AsType[*RowError](err); ok {
+		return fmt.Errorf("the header on %s", refusal.Error()) // Not a RowError, because no row can follow.
+	} else if errors.Is(err, io.EOF) {
+		return errEmpty
+	} else if err != nil {
+		return err
+	}
+	if head.values > 0 && !head.usual && r.opts.HeaderLine == 0 {
+		return fmt.Errorf("line %d: %s looks like data, not like a header; name the columns with --header, or give the header's line with --header-line",
+			rec.line, excerpt(rec.raw))
+	}
+	for _, c := range rec.cells {
+		d.header = append(d.header, string(c.text))
+	}
+	r.desc.HeaderLine = rec.line
+	return nil
+}
+
+// nameColumns gives each cell of the header a column with a name of its own.
+func (r *Reader) nameColumns(written []string) {
+	names, taken := make([]string, len(written)), map[string]bool{}
+	var lowered []string
+	for i, name := range written {
+		name = strings.Join(strings.Fields(name), " ")
+		if lower := strings.ToLower(name); lower != name && !r.opts.KeepCase && len(r.opts.Header) == 0 && !isCamelCase(name) {
+			lowered, name = append(lowered, name), lower
+		}
+		names[i], taken[name] = name, true
+	}
+	if len(lowered) > 0 {
+		r.note("Names such as %q are read in lower case; --keep-case keeps them.", lowered[0])
+	}
+	uses := map[string]int{}
+	for i, name := range names {
+		c := &column{Column: Column{Name: name, Type: Empty}, written: written[i]}
+		uses[name]++
+		if name == "" || uses[name] > 1 {
+			stem, n := name, uses[name]
+			if name == "" {
+				stem, n = "column", i+1
+			}
+			for ; taken[c.Name]; n++ {
+				c.Name = fmt.Sprintf("%s_%d", stem, n)
+			}
+			taken[c.Name], c.renamed = true, true
+		}
+		r.columns = append(r.columns, c)
+	}
+}
+
+// isCamelCase reports whether capitals separate the words of a name, as in releaseYear.
+func isCamelCase(name string) bool {
+	previous := ' '
+	for _, c := range name {
+		if unicode.IsUpper(c) && unicode.IsLower(previous) {
+			return true
+		}
+		previous = c
+	}
+	return false
+}
+
+// looseName removes the differences between spellings of a name.
+func looseName(name string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsSpace(c) || c == '_' || c == '-' {
+			return -1
+		}
+		return unicode.ToLower(c)
+	}, name)
+}

@@ -1,0 +1,291 @@
+package table
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// column is a Column with the state that converting its cells needs.
+type column struct {
+	Column
+	written string // The name in the header.
+	renamed bool   // The header has no name for it, or has its name twice.
+	listed  bool   // It is in Reader.columns.
+	chosen  bool   // The type was set, not inferred.
+	mark    byte   // The decimal mark, or 0 while it is unknown.
+	order   string // The order of dates, or empty while it is unknown.
+	seen    evidence
+}
+
+// example is the first cell of its kind in a column.
+type example struct {
+	line int // Zero if there is none.
+	text string
+}
+
+func (e *example) keep(line int, text []byte) {
+	if e.line == 0 {
+		*e = example{line, string(text[:min(len(text), 2*maxTimeLength)])}
+	}
+}
+
+func (e example) String() string {
+	return fmt.Sprintf("%s on line %d", excerpt([]byte(e.text)), e.line)
+}
+
+// evidence summarizes the cells of a column in the look-ahead.
+type evidence struct {
+	values       int // Cells that are neither empty nor a placeholder. The other counts are among them.
+	placeholders int
+	words        bool // A placeholder may be meant as a word: NA is also North America.
+	booleans     int
+	numbers      int // Quantities under either mark.
+	point, comma int // Quantities under that mark.
+	codes        int
+	dates        int // Dates that a Date column would take.
+	isoDates     int
+	times        int // Times, under one order of dates at least.
+
+	notNumber, byPoint, byComma example
+	eitherMark                  example // A number whose value depends on the mark.
+	fractional                  example // A number that is not spelled as an integer.
+	dayFirst, monthFirst        example
+	eitherOrder                 example
+	notTime, noOffset           example
+}
+
+func (e *evidence) add(line int, c *cell, opts *Options) {
+	text := bytes.TrimSpace(c.text)
+	if isMissing(text) {
+		e.placeholders += min(len(text), 1)
+		e.words = e.words || isOneOf(text, "na", "none")
+		return
+	}
+	e.values++
+	if c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, text) {
+		e.notNumber.keep(line, text)
+	}
+	if _, ok := parseBoolean(text); ok {
+		e.booleans++
+	}
+	e.addTime(line, text, opts)
+}
+
+func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
+	var a, b [maxTimeLength]byte
+	point, byPoint := appendNumber(a[:0], text, '.')
+	comma, byComma := appendNumber(b[:0], text, ',')
+	if byPoint == code || byComma == code {
+		e.codes++
+		return true
+	}
+	if byPoint == notNumber && byComma == notNumber {
+		return false
+	}
+	e.numbers++
+	if bytes.HasSuffix(text, []byte(".0")) || bytes.Contains(text, []byte("E+")) {
+		e.fractional.keep(line, text)
+	}
+	switch {
+	case c.isJSON(): // It has no bearing on the strings of its column.
+		e.point, e.comma = e.point+1, e.comma+1
+	case byComma == notNumber:
+		e.point++
+		e.byPoint.keep(line, text)
+	case byPoint == notNumber:
+		e.comma++
+		e.byComma.keep(line, text)
+	default:
+		e.point, e.comma = e.point+1, e.comma+1
+		if !bytes.Equal(point, comma) {
+			e.eitherMark.keep(line, text)
+		}
+	}
+	return true
+}
+
+func (e *evidence) addTime(line int, text []byte, opts *Options) {
+	_, err := parseTime(text, opts.DateOrder, opts)
+	switch {
+	case errors.Is(err, errDateOrder), errors.Is(err, errShortYear):
+		e.eitherOrder.keep(line, text)
+	case err != nil:
+		e.notTime.keep(line, text)
+		return
+	}
+	e.times++
+	d, ok := scanDate(text)
+	if !ok {
+		return
+	}
+	if !d.shortYear || d.order != "" || opts.DateOrder != "" { // 1.2.10 is more often a version.
+		e.dates++
+	}
+	if d.order == "ymd" && d.separator == '-' {
+		e.isoDates++
+	}
+	if !d.hasOffset {
+		e.noOffset.keep(line, text)
+	}
+	switch d.evidentOrder() {
+	case "dmy":
+		e.dayFirst.keep(line, text)
+	case "mdy":
+		e.monthFirst.keep(line, text)
+	}
+}
+
+// mark returns the decimal mark that the column's own numbers show, or 0.
+func (e *evidence) mark() byte {
+	switch {
+	case e.point > e.comma:
+		return '.'
+	case e.comma > e.point:
+		return ','
+	}
+	return 0
+}
+
+// order returns the order that the column's own dates show, or nothing.
+func (e *evidence) order() string {
+	switch day, month := e.dayFirst.line > 0, e.monthFirst.line > 0; {
+	case day && !month:
+		return "dmy"
+	case month && !day:
+		return "mdy"
+	}
+	return ""
+}
+
+// infer returns the type that fits every value.
+func (e *evidence) infer(mark byte) Type {
+	switch n := e.values; {
+	case n == 0 && e.words:
+		return Text
+	case n == 0:
+		return Empty
+	case e.point == n && mark != ',', e.comma == n && mark != '.':
+		return Number
+	case e.booleans == n:
+		return Boolean
+	case e.dates == n && e.isoDates < n:
+		return Date
+	}
+	return Text
+}
+
+// settle decides the decimal mark, the order of dates and the type of each column. A column that does not show its mark
+// or its order takes the one on which the other columns agree.
+func (r *Reader) settle() {
+	marks, orders := map[byte]bool{}, map[string]bool{}
+	for _, c := range r.columns {
+		if r.delimiter != 0 && c.seen.infer(0) == Number {
+			marks[c.seen.mark()] = true
+		}
+		if c.seen.times == c.seen.values && c.seen.dates > 0 {
+			orders[c.seen.order()] = true
+		}
+	}
+	var mark byte
+	var order string
+	binding := true
+	switch {
+	case r.opts.Decimal != "":
+		mark = r.opts.Decimal[0]
+	case marks['.'] && r.delimiter == ',': // Beside 12.5, the cell "1,2" is a list and not a number.
+		mark = '.'
+	case marks['.'] && !marks[',']:
+		mark, binding = '.', false
+	case marks[','] && !marks['.']:
+		mark, binding = ',', false
+	}
+	switch {
+	case orders["dmy"] && !orders["mdy"]:
+		order = "dmy"
+	case orders["mdy"] && !orders["dmy"]:
+		order = "mdy"
+	}
+	if mark != 0 {
+		r.desc.Decimal = string(mark)
+	}
+	for _, c := range r.columns {
+		if c.mark = c.seen.mark(); c.mark == 0 || mark != 0 && binding {
+			c.mark = mark
+		}
+		c.order = cmp.Or(r.opts.DateOrder, c.seen.order(), order)
+		if c.Type == Empty {
+			c.Type = c.seen.infer(c.mark)
+		}
+	}
+}
+
+// ambiguity returns an error if the look-ahead does not determine the values of a column.
+func (r *Reader) ambiguity(c *column) error {
+	e, dated := &c.seen, c.Type == Time || c.Type == Date
+	var at example
+	var err error
+	switch {
+	case c.Type == Number && c.mark == 0 && e.eitherMark.line > 0:
+		at = e.eitherMark
+		probe := *c
+		_, err = r.appendQuantity(nil, &probe, []byte(at.text))
+	case dated && r.opts.DateOrder == "" && e.dayFirst.line > 0 && e.monthFirst.line > 0:
+		at, err = e.dayFirst, fmt.Errorf("has the day first, but %s has the month first; choose with --date-order dmy or --date-order mdy", e.monthFirst)
+	case dated && e.eitherOrder.line > 0:
+		at = e.eitherOrder
+		_, err = parseTime([]byte(at.text), c.order, &r.opts)
+	case c.Type == Time && e.times == 0 && e.notTime.line > 0:
+		at = e.notTime
+		_, err = parseTime([]byte(at.text), c.order, &r.opts)
+	}
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("line %d: %s", at.line, c.explain([]byte(at.text), err))
+}
+
+// explain words the failure of a cell.
+func (c *column) explain(text []byte, err error) string {
+	reason := fmt.Sprintf("column %q: %s %v", c.Name, excerpt(text), err)
+	if !c.chosen {
+		reason += "; --text " + flagValue(c.Name) + " keeps the column as text"
+	}
+	return reason
+}
+
+// notes returns the remarks on the way in which a column is read.
+func (c *column) notes(opts *Options) []string {
+	var notes []string
+	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	e, name := &c.seen, flagValue(c.Name)
+	if c.renamed && c.Type != Skip {
+		add("A column whose name is missing or repeated is named %q.", c.Name)
+	}
+	inferredText := c.Type == Text && !c.chosen
+	switch {
+	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
+		add("Column %q is text because %s is not a number; --number %s reads numbers and refuses such rows.", c.Name, e.notNumber, name)
+	case inferredText && e.numbers == e.values && e.byPoint.line > 0 && e.byComma.line > 0:
+		add("Column %q is text because it has both %s and %s; --number %s with --decimal reads one form and refuses the other.", c.Name, e.byPoint, e.byComma, name)
+	case inferredText && e.numbers == e.values && e.values > 0:
+		add("Column %q is text because its numbers have another decimal mark than the file; --decimal chooses the mark.", c.Name)
+	case c.Type == Text && c.chosen && e.fractional.line > 0:
+		add("Column %q keeps %s as it is written; check that no program has reformatted it as a number.", c.Name, e.fractional)
+	case c.Type == Time && e.noOffset.line > 0 && !opts.zoneGiven:
+		add("Times without an offset, such as %s, are read as UTC; --time-zone chooses another zone.", e.noOffset)
+	case e.placeholders > 0 && (c.Type == Number || c.Type == Boolean || c.Type == Date || c.Type == Empty):
+		add("Placeholders such as N/A in column %q are read as empty cells; --text %s keeps them.", c.Name, name)
+	}
+	return notes
+}
+
+// flagValue quotes a name unless it is a plain word.
+func flagValue(name string) string {
+	if name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") == "" {
+		return name
+	}
+	return fmt.Sprintf("%q", name)
+}

@@ -1,0 +1,127 @@
+package table
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+)
+
+// numberKind classifies a cell under one decimal mark.
+type numberKind int
+
+const (
+	notNumber numberKind = iota
+	quantity
+	// code is a spelling that a number would not keep: a leading zero, the plus of a telephone number, or more digits
+	// than a float64 holds.
+	code
+)
+
+const maxExactInteger = "9007199254740992" // 2^53
+
+func isDigit(c byte) bool { return c-'0' < 10 }
+
+func countDigits(b []byte) int {
+	for i, c := range b {
+		if !isDigit(c) {
+			return i
+		}
+	}
+	return len(b)
+}
+
+// groupSeparator returns the length of the thousands separator at the start of b, or 0.
+func groupSeparator(b []byte, mark byte) int {
+	if len(b) == 0 || b[0] == mark {
+		return 0
+	}
+	for _, s := range [...]string{",", ".", " ", "'", "\u00a0", "\u202f", "\u2019"} {
+		if bytes.HasPrefix(b, []byte(s)) {
+			return len(s)
+		}
+	}
+	return 0
+}
+
+// appendNumber appends the shortest JSON spelling of b, whose decimal mark is a point or a comma. It copies the
+// digits, so none is lost. If b is not a number, dst is returned unchanged.
+func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
+	out, kind, plus := dst, quantity, false
+	switch {
+	case len(b) == 0:
+	case b[0] == '-':
+		out, b = append(out, '-'), b[1:]
+	case b[0] == '+':
+		plus, b = true, b[1:]
+	case bytes.HasPrefix(b, []byte("\u2212")):
+		out, b = append(out, '-'), b[len("\u2212"):]
+	}
+	start, n := len(out), countDigits(b)
+	digits := b[:n]
+	for len(digits) > 1 && digits[0] == '0' {
+		digits, kind = digits[1:], code
+	}
+	mayGroup := n >= 1 && n <= 3 && b[0] != '0'
+	out, b = append(out, digits...), b[n:]
+	if size := groupSeparator(b, mark); size > 0 && mayGroup {
+		for separator := b[:size]; bytes.HasPrefix(b, separator); b = b[size+3:] {
+			if countDigits(b[size:]) != 3 {
+				return dst, notNumber
+			}
+			out = append(out, b[size:size+3]...)
+		}
+	}
+	if whole := out[start:]; len(b) == 0 && (plus && len(whole) > 6 || len(whole) > len(maxExactInteger) ||
+		len(whole) == len(maxExactInteger) && string(whole) > maxExactInteger) {
+		kind = code
+	}
+	if len(b) > 1 && b[0] == mark && isDigit(b[1]) {
+		if n == 0 {
+			out = append(out, '0')
+		}
+		n = countDigits(b[1:])
+		if fraction := bytes.TrimRight(b[1:1+n], "0"); len(fraction) > 0 {
+			out = append(append(out, '.'), fraction...)
+		}
+		b = b[1+n:]
+	}
+	switch {
+	case n == 0:
+		return dst, notNumber
+	case len(b) == 0:
+		return out, kind
+	case b[0] != 'e' && b[0] != 'E' || len(b) > 5 || !isDigit(b[len(b)-1]):
+		return dst, notNumber
+	}
+	f, err := strconv.ParseFloat(string(append(out, b...)[len(dst):]), 64)
+	if err != nil {
+		return dst, notNumber
+	}
+	format := byte('f')
+	if size := max(f, -f); size != 0 && (size < 1e-6 || size >= 1e21) {
+		format = 'e'
+	}
+	return strconv.AppendFloat(dst, f, format, -1, 64), kind
+}
+
+// isOneOf reports whether b is one of the ASCII words, in any letter case.
+func isOneOf(b []byte, words ...string) bool {
+	for _, w := range words {
+		if len(b) == len(w) && strings.EqualFold(string(b), w) {
+			return true
+		}
+	}
+	return false
+}
+
+// isMissing recognizes the placeholders that databases, R, pandas and spreadsheets write for a missing value.
+func isMissing(b []byte) bool {
+	return len(b) == 0 || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
+		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?")
+}
+
+// parseBoolean also reads the words that spreadsheets write in German, French and Spanish.
+func parseBoolean(b []byte) (value, ok bool) {
+	value = isOneOf(b, "true", "wahr", "vrai", "verdadero")
+	return value, value || isOneOf(b, "false", "falsch", "faux", "falso")
+}

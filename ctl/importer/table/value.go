@@ -1,0 +1,185 @@
+package table
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// The errors continue a sentence that begins with the value.
+var (
+	errNotNumber  = errors.New("is not a number")
+	errCode       = errors.New("would not keep its digits as a number")
+	errEitherMark = errors.New(`can have a decimal mark or a thousands separator; choose with --decimal . or --decimal ,`)
+	errNotBoolean = errors.New("is neither true nor false")
+	errNotDate    = errors.New("is not a date")
+	errNotScalar  = errors.New("is an object or an array, where text is expected")
+	errNotVector  = errors.New("is not a list of numbers")
+)
+
+// convert sets the value of f from a cell. It leaves f.JSON nil if the cell has no value.
+func (r *Reader) convert(f *Field, c *cell) error {
+	col, text := c.column, bytes.TrimSpace(c.text)
+	if col.Type == Empty && !isMissing(text) {
+		var e evidence
+		e.add(1, c, &r.opts)
+		col.Type = e.infer(col.mark)
+	}
+	out := r.values
+	var err error
+	switch t := col.Type; {
+	case t == Skip, c.json == nil && (len(text) == 0 || string(text) == `\N`):
+		return nil
+	case c.isJSON() && (c.json[0] == '{' || c.json[0] == '[') && (t == Any || t == List || t == Vector):
+		out, err = jsontext.AppendFormat(out, c.json, jsontext.PreserveRawStrings(true))
+	case t == Any && c.json != nil, t == Text && c.json != nil && !c.isJSON(), t == Number && c.isJSON() && isDigit(text[len(text)-1]):
+		f.JSON = c.json
+		return nil
+	case t == Text && c.isJSON() && (c.json[0] == '{' || c.json[0] == '['):
+		return errNotScalar
+	case t == Text:
+		out, err = jsontext.AppendQuote(out, c.text)
+	case t == List:
+		out, err = appendList(out, text, r.opts.ListSeparator)
+	case t == Any:
+		if out, err = r.appendQuantity(out, col, text); errors.Is(err, errNotNumber) || errors.Is(err, errCode) {
+			out, err = jsontext.AppendQuote(out, c.text)
+		}
+	case isMissing(text):
+		return nil
+	case t == Number:
+		out, err = r.appendQuantity(out, col, text)
+	case t == Boolean:
+		value, ok := parseBoolean(text)
+		if !ok {
+			return errNotBoolean
+		}
+		out = strconv.AppendBool(out, value)
+	case t == Vector:
+		out, err = appendVector(out, text, col.mark)
+	case t == Time:
+		f.Time, err = parseTime(text, col.order, &r.opts)
+		out = append(f.Time.AppendFormat(append(out, '"'), time.RFC3339Nano), '"')
+	case t == Date:
+		d, ok := scanDate(text)
+		if !ok {
+			return errNotDate
+		}
+		out, err = d.appendISO(append(out, '"'), col.order)
+		out = append(out, '"')
+	}
+	if err == nil && len(out) > len(r.values) {
+		f.JSON, r.values = out[len(r.values):len(out):len(out)], out
+	}
+	return err
+}
+
+// appendQuantity appends a number. While the column's decimal mark is unknown, the first number that shows it sets it.
+func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, error) {
+	mark := c.mark
+	if mark == 0 {
+		mark = '.'
+	}
+	out, kind := appendNumber(dst, text, mark)
+	if c.mark == 0 && bytes.ContainsAny(text, ".,") {
+		var buf [maxTimeLength]byte
+		switch _, byComma := appendNumber(buf[:0], text, ','); {
+		case kind == notNumber && byComma == notNumber:
+		case kind == notNumber:
+			c.mark = ','
+			out, kind = appendNumber(dst, text, ',')
+		case byComma == notNumber:
+			c.mark = '.'
+		case r.delimiter != ',' || bytes.IndexByte(text, ',') >= 0: // Locales with decimal commas do not delimit by commas.
+			return dst, errEitherMark
+		}
+	}
+	switch {
+	case kind == notNumber && c.mark != 0 && bytes.ContainsAny(text, ".,"):
+		return dst, fmt.Errorf("%w with the decimal mark %q (see --decimal)", errNotNumber, string(c.mark))
+	case kind == notNumber:
+		return dst, errNotNumber
+	case kind == code && (!c.chosen || c.Type != Number):
+		return dst, errCode
+	}
+	return out, nil
+}
+
+// appendList appends an array of the parts of text, or nothing if it has none. It also reads arrays as JSON and Python
+// write them.
+func appendList(dst, text []byte, separator string) ([]byte, error) {
+	if len(text) > 0 && text[0] == '[' && jsontext.Value(text).IsValid() {
+		return jsontext.AppendFormat(dst, text)
+	}
+	python := bytes.HasPrefix(text, []byte("[")) && bytes.HasSuffix(text, []byte("]")) && bytes.Contains(text, []byte("'")) && bytes.ContainsAny(text[1:2], `'"`)
+	if python {
+		return appendPythonList(dst, text[1:len(text)-1])
+	}
+	out, next := dst, byte('[')
+	for part := range bytes.SplitSeq(text, []byte(separator)) {
+		if part = bytes.TrimSpace(part); len(part) > 0 {
+			var err error
+			if out, err = jsontext.AppendQuote(append(out, next), part); err != nil {
+				return dst, err
+			}
+			next = ','
+		}
+	}
+	if next == '[' {
+		return dst, nil
+	}
+	return append(out, ']'), nil
+}
+
+// appendPythonList reads the elements of a list such as ['Drama', "Children's"], which pandas writes into cells.
+func appendPythonList(dst, elements []byte) ([]byte, error) {
+	out, next := dst, byte('[')
+	for len(elements) > 0 {
+		part, rest, closed := bytes.Cut(elements[1:], elements[:1])
+		if !closed || elements[0] != '\'' && elements[0] != '"' || bytes.IndexByte(part, '\\') >= 0 {
+			return dst, errors.New("is not a list of plain strings; write it as a JSON array")
+		}
+		var err error
+		if out, err = jsontext.AppendQuote(append(out, next), part); err != nil {
+			return dst, err
+		}
+		next, elements = ',', bytes.TrimLeft(rest, ", ")
+	}
+	return append(out, ']'), nil
+}
+
+// appendVector appends an array of numbers. Commas separate them, unless semicolons or bars do, or spaces do in a file
+// with decimal commas.
+func appendVector(dst, text []byte, mark byte) ([]byte, error) {
+	text = bytes.TrimSpace(bytes.Trim(text, "[]{}()"))
+	commas := bytes.Count(text, []byte(","))
+	spaced := bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(", "))
+	if commas > 0 && mark != '.' && (spaced || bytes.ContainsAny(text, ";|")) {
+		mark = ','
+	} else {
+		mark = '.'
+	}
+	out, next := dst, byte('[')
+	for len(text) > 0 {
+		end := 0
+		for end < len(text) && text[end] > ' ' && text[end] != ';' && text[end] != '|' && (text[end] != ',' || mark == ',') {
+			end++
+		}
+		var kind numberKind
+		part := bytes.TrimSuffix(text[:end], []byte(".")) // NumPy prints 1.0 as "1.".
+		if out, kind = appendNumber(append(out, next), part, mark); kind == notNumber || mark == ',' && bytes.Contains(part, []byte(".")) {
+			return dst, errNotVector
+		}
+		if next, text = ',', bytes.TrimSpace(text[end:]); len(text) > 0 && (text[0] == ',' || text[0] == ';' || text[0] == '|') {
+			text = bytes.TrimSpace(text[1:])
+		}
+	}
+	if next == '[' {
+		return dst, nil
+	}
+	return append(out, ']'), nil
+}
