@@ -29,6 +29,7 @@ const (
 	CodeAttributeMismatch  Code = "attribute_mismatch"
 	CodeDimensionMismatch  Code = "dimension_mismatch"
 	CodeSchemaInUse        Code = "schema_in_use"
+	CodeSourceMoved        Code = "source_moved"
 	CodeTooManyCollections Code = "too_many_collections"
 	CodeTooManyFeeds       Code = "too_many_feeds"
 	CodeKeyMismatch        Code = "idempotency_mismatch"
@@ -110,6 +111,7 @@ func Codes() []CodeSpec {
 		{CodeAttributeMismatch, http.StatusBadRequest, 64, "An attribute is not of its declared type", false, EffectNone},
 		{CodeDimensionMismatch, http.StatusBadRequest, 64, "The collection has embeddings of another dimension", false, EffectNone},
 		{CodeSchemaInUse, http.StatusConflict, 6, "The collection has data that depends on what would change", false, EffectNone},
+		{CodeSourceMoved, http.StatusConflict, 6, "The source is not at the position that the request names", false, EffectNone},
 		{CodeTooManyCollections, http.StatusConflict, 6, "The limit of collections is reached", false, EffectNone},
 		{CodeTooManyFeeds, http.StatusConflict, 6, "The limit of change feeds is reached", false, EffectNone},
 		{CodeKeyMismatch, http.StatusUnprocessableEntity, 6, "The idempotency key belongs to another request", false, EffectNone},

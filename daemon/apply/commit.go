@@ -42,6 +42,9 @@ func (t *txn) commit() error {
 	if err := t.commitInteractions(); err != nil {
 		return fmt.Errorf("write interactions: %w", err)
 	}
+	if err := t.commitSources(); err != nil {
+		return err
+	}
 	if err := t.commitReceipts(); err != nil {
 		return err
 	}

@@ -97,6 +97,8 @@ type Machine struct {
 	// in the event hub. All members must use the same limits to reach the same state: only tests of the limits change
 	// them.
 	MaxKeys, MaxCollections, MaxClusters int
+	// MaxSources likewise limits the sources of a collection; 0: entity.MaxSources.
+	MaxSources int
 
 	// failed is the first error; every later call returns it. The cache may then hold uncommitted rows.
 	failed error
@@ -291,6 +293,7 @@ type txn struct {
 	receipts overlay[[16]byte, *receipt] // by hash of the idempotency key
 	users    overlay[userKey, userItems]
 	aliases  overlay[string, []byte]              // counts and blocks, by key in the store
+	sources  overlay[string, []byte]              // by key in the store; nil: deleted
 	codes    overlay[blockKey, []byte]            // filled by commit
 	centres  overlay[entity.CollectionID, []byte] // empty: deleted
 

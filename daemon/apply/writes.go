@@ -42,6 +42,8 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 		var err error
 		if key, ok := records.WriteKey(); ok {
 			outcomes[i], err = w.keyedWrite(key, records)
+		} else if records.IsPart() {
+			outcomes[i], err = w.part(records)
 		} else {
 			outcomes[i], err = w.write(records)
 		}
@@ -175,6 +177,10 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return done{}, nil // writes has applied it
 	case command.RecordCentres:
 		return w.replaceCentres(records.Centres()), nil
+	case command.RecordPart:
+		return refuse(command.CodeBadRequest, "a part must be the first record of a write without a key"), nil
+	case command.RecordSourceForget:
+		return w.forgetSource(records.SourceForget())
 	case command.RecordEvent:
 		return w.event(records.Event())
 	case command.RecordEventTrim:

@@ -48,6 +48,16 @@ func drawRecord(t *rapid.T) command.Record {
 		return command.Index{Most: rapid.Uint64Min(1).Draw(t, "most")}
 	case uint8(command.RecordCentres):
 		return command.Centres{Collection: collection, Data: raw("centres")}
+	case uint8(command.RecordPart):
+		position := func() entity.SourcePosition {
+			return entity.SourcePosition{Lines: rapid.Uint64().Draw(t, "lines"), Mark: text("mark")}
+		}
+		return command.Part{
+			Collection: collection, Source: text("source"), From: position(), To: position(),
+			Omitted: []entity.LineRefusal{{Line: rapid.Uint64().Draw(t, "line"), Code: text("code"), Detail: text("detail")}},
+		}
+	case uint8(command.RecordSourceForget):
+		return command.SourceForget{Collection: collection, Source: text("source"), Index: rapid.Uint64().Draw(t, "index")}
 	case uint8(command.RecordDeleteUser):
 		return command.DeleteUser{Collection: collection, User: text("user")}
 	case uint8(command.RecordOutboxForget):
@@ -495,6 +505,13 @@ func fixtures() map[string][]fixture {
 		},
 		"payloads-v7.txt": {
 			{"feature", command.EncodeFeature(ident.CapSearch)},
+		},
+		"payloads-sources.txt": {
+			{"part", writes(command.EncodeWrite(command.Write{Records: []command.Record{command.Part{
+				Collection: "films", Source: "ratings", From: entity.SourcePosition{Lines: 300, Mark: "a"}, To: entity.SourcePosition{Lines: 302, Mark: "b"},
+				Omitted: []entity.LineRefusal{{Line: 301, Code: "bad_request", Detail: "item: is missing"}},
+			}, signal}}))},
+			{"source forget", writes(one(command.SourceForget{Source: "ratings", Index: 300}))},
 		},
 		"payloads-centres-v1.txt": {
 			{"centres", writes(one(command.Centres{Collection: "films", Data: []byte{1, 2, 3}}))},

@@ -264,6 +264,10 @@ func (r *Records) Record() Record {
 		return r.d.readIndex()
 	case RecordCentres:
 		return r.d.centres()
+	case RecordPart:
+		return r.d.part()
+	case RecordSourceForget:
+		return r.d.sourceForget()
 	case RecordDeleteUser:
 		return r.d.deleteUser()
 	case RecordEvent:
@@ -359,6 +363,8 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapCopies | ident.CapFinding
 		case RecordCentres:
 			f.Needs |= ident.CapFinding
+		case RecordPart, RecordSourceForget:
+			f.Needs |= ident.CapManage
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordCollection, RecordSharded:
@@ -458,6 +464,10 @@ func (d *decoder) skip(kind RecordKind) {
 		d.index = max(d.index, d.readIndex().Most)
 	case RecordCentres:
 		d.centres()
+	case RecordPart:
+		d.part()
+	case RecordSourceForget:
+		d.sourceForget()
 	case RecordDeleteUser:
 		d.deleteUser()
 	case RecordEvent:

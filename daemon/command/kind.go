@@ -95,6 +95,8 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordInteraction), "interaction", ident.CapCopies},
 		{ScopeRecord, uint8(RecordTimedInteraction), "timed_interaction", ident.CapFinding},
 		{ScopeRecord, uint8(RecordCentres), "centres", ident.CapFinding},
+		{ScopeRecord, uint8(RecordPart), "part", ident.CapManage},
+		{ScopeRecord, uint8(RecordSourceForget), "source_forget", ident.CapManage},
 	}
 }
 

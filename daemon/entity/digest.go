@@ -36,7 +36,7 @@ func SumOf(key []byte) (sum int, ok bool) {
 	switch key[0] {
 	case tableRoster:
 		return SumRoster, true
-	case tableCollection:
+	case tableCollection, tableSource:
 		return SumCollections, true
 	case tableItem:
 		return SumItems, true

@@ -44,6 +44,7 @@
 //	hub         20                                          -> Hub
 //	event       21 | name of a cluster                      -> EventRow
 //	history     22 | revision u64                           -> EventChange
+//	source      2a | collection u32 | name                  -> Source
 //
 // An id is the last part of its key or is preceded by its length, so it may contain any bytes, and ids sort by
 // their bytes.

@@ -44,6 +44,9 @@ const (
 // tablePlacement is the table of the placement of shards.
 const tablePlacement = 0x28
 
+// tableSource is the table of the positions of sources.
+const tableSource = 0x2a
+
 // BulkyTables returns the tables with large values that signals do not change, ascending.
 func BulkyTables() []byte { return []byte{tableItem, tableEmbedding, tableTerms} }
 

@@ -16,7 +16,7 @@ func openAPI(routes []route) ([]byte, error) {
 		if !rt.forMembers() {
 			public = append(public, openapi.Route{
 				Method: rt.method, Path: rt.path, Like: strings.TrimPrefix(rt.path, pathSharded),
-				Params: rt.params, Role: rt.role, ForBackups: rt.forBackups(), Stream: rt.maxBody == aStream,
+				Params: rt.params, Role: rt.role, ForBackups: rt.forBackups(), Stream: rt.maxBody == aStream || rt.path == "/sources/{name}",
 			})
 		}
 	}

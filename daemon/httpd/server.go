@@ -107,6 +107,7 @@ type Server struct {
 	// The handlers, by what they serve.
 	writes      *writes
 	reads       *reads
+	sources     *sources
 	reports     *reports
 	commands    *commands
 	changeFeeds *changeFeeds
@@ -149,6 +150,7 @@ func New(opts Options) *Server {
 	s.relay = &memberRelay{forwarder: s.forward, client: opts.Client, followers: following}
 	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate}
 	s.reads = &reads{opts.Data, opts.Audit}
+	s.sources = &sources{writes: s.writes}
 	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat}
 	s.commands = &commands{s.forward, opts.Ops}
 	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request, opts.Activate, opts.Audit,

@@ -62,12 +62,17 @@ func (s *writes) write(w http.ResponseWriter, r *request, d *record.Decoder) (wr
 	if res.Denied != nil {
 		return written{}, refused(*res.Denied)
 	}
+	setAcknowledged(h, res.Written)
+	return res, nil
+}
+
+// setAcknowledged says in the header of a response which members have a write.
+func setAcknowledged(h http.Header, res proxy.Written) {
 	h[api.HeaderAck] = []string{res.Ack}
 	h[api.HeaderReplicatedTo] = []string{strconv.Itoa(res.Replicated)}
 	if len(res.Pending) > 0 {
 		h[api.HeaderPending] = []string{strings.Join(res.Pending, ",")}
 	}
-	return res, nil
 }
 
 // writeThrough puts a write into the log: here, if this member leads, or through the leader.

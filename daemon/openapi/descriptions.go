@@ -55,6 +55,10 @@ func descriptions() map[string]described {
 		"POST /embeddings":                  {"Write embeddings", api.Embedding{}, true, written(http.StatusNoContent, nil), false},
 		"POST /hardnegs":                    {"Hide items from a user, or show them again", api.HardNeg{}, true, orTaken(http.StatusNoContent, nil), false},
 		"POST /ingest":                      {"Write records, one a line, and receive an acknowledgement for each", line{}, false, map[int]any{200: oneOf{api.Ack{}, api.StreamEnd{}}}, true},
+		"POST /sources/{name}":              {"Write the next lines of a source, exactly once", line{}, false, map[int]any{200: api.Ack{}}, false},
+		"GET /sources":                      {"List the sources of a collection", nil, false, map[int]any{200: api.Sources{}}, false},
+		"GET /sources/{name}":               {"Read how far a source is loaded", nil, false, map[int]any{200: api.Source{}}, false},
+		"DELETE /sources/{name}":            {"Delete the position of a source, so that its lines can be loaded again", nil, false, map[int]any{204: nil}, false},
 		"PUT /collections/{name}":           {"Declare a collection", api.Schema{}, false, map[int]any{200: api.Declared{}, 201: api.Declared{}, 202: api.Declared{}}, false},
 		"GET /collections":                  {"List the collections with their sizes", nil, false, map[int]any{200: api.Collections{}}, false},
 		"GET /collections/{name}":           {"Read the schema of a collection", nil, false, map[int]any{200: api.CollectionAnswer{}}, false},
@@ -163,6 +167,10 @@ func parameters() map[string]object {
 		"prefix":      text("only changes of items whose ids begin with this"),
 		"attrs":       choice("nested: an item has its attributes in the object attrs, where id, collection, kind and key are names like any other", "flat", "nested"),
 		"lines":       choice("feed: the lines are those of a change feed, to copy a cluster", "feed"),
+		"from":        number("the number of lines of the source before these; default: 0", 0, 1<<53),
+		"from_mark":   text("the mark that the source has before these lines"),
+		"mark":        text("the mark of the source after these lines: any text of at most 2048 bytes"),
+		"index":       number("delete the source only if this log entry advanced it last", 1, 1<<53),
 		"part":        text("only changes of one part of the ids of items, like 2/4"),
 		"data":        choice("leave out the data, and say only what changed", "none"),
 	}
@@ -192,7 +200,7 @@ func tags() []object {
 
 func tagOf(rt Route) string {
 	switch first, _, _ := strings.Cut(strings.TrimPrefix(rt.Like, "/"), "/"); first {
-	case "items", "signals", "embeddings", "hardnegs", "ingest", "collections", "feed", "search":
+	case "items", "signals", "embeddings", "hardnegs", "ingest", "sources", "collections", "feed", "search":
 		return tagData
 	case "feeds":
 		return tagFeeds

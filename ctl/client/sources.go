@@ -1,0 +1,133 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// sourcePath returns the escaped path of a source. Dots are escaped, because "." and ".." are names too.
+func sourcePath(name string) string {
+	return "/sources/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E")
+}
+
+// StoredSource returns how far a source is loaded, including every part that was acknowledged before the call. A source that
+// does not exist is at the zero position.
+func (c *Client) StoredSource(ctx context.Context, collection, name string) (api.Source, error) {
+	s, _, err := get[api.Source](ctx, c, sourcePath(name), url.Values{"collection": {collection}, "consistency": {api.ConsistencyLinearizable}})
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeNotFound {
+		return api.Source{Name: name, Collection: collection}, nil
+	}
+	return s, err
+}
+
+// ForgetSource deletes the position of s, unless it has advanced since it was read. It makes one attempt. Errors: those of SendPart.
+func (c *Client) ForgetSource(ctx context.Context, s api.Source) error {
+	query := url.Values{"collection": {s.Collection}, "index": {strconv.FormatUint(s.Index, 10)}}
+	_, err := c.attemptLines(ctx, http.MethodDelete, sourcePath(s.Name), query, nil)
+	return err
+}
+
+// SendPart sends the next lines of a source; query has the parameters of POST /sources/{name}. It makes one attempt, and after a
+// failure the next one goes to another endpoint. Package load does the rest. Errors: a *ProblemError if a member refused the
+// request; a *LostError if it may have been carried out, or may succeed later; any other if a repetition would fail too.
+func (c *Client) SendPart(ctx context.Context, name string, query url.Values, lines []byte) (api.Ack, error) {
+	var ack api.Ack
+	body, err := c.attemptLines(ctx, http.MethodPost, sourcePath(name), query, lines)
+	if err == nil {
+		err = json.Unmarshal(body, &ack)
+	}
+	return ack, err
+}
+
+// SendLines sends lines to POST /ingest in one request, and returns the sum of the acknowledgements, also with an error. Attempts
+// and errors are those of SendPart.
+func (c *Client) SendLines(ctx context.Context, query url.Values, lines []byte) (sum api.Ack, _ error) {
+	endpoint := c.order()[0]
+	body, err := c.attemptLines(ctx, http.MethodPost, "/ingest", query, lines)
+	if err != nil {
+		return sum, err
+	}
+	address := addressOf(c.endpoints[endpoint])
+	for text := range bytes.Lines(body) {
+		var line struct { // an acknowledgement, or the end
+			Acked, Index uint64
+			Refused      json.RawMessage
+			Done         bool
+			Problem      *api.Problem
+		}
+		if json.Unmarshal(text, &line) != nil {
+			break
+		}
+		if line.Done {
+			return sum, nil
+		}
+		if line.Problem != nil {
+			c.avoid(endpoint)
+			return sum, &ProblemError{Endpoint: address, Problem: line.Problem}
+		}
+		var refused []api.LineRefusal
+		if line.Refused != nil && json.Unmarshal(line.Refused, &refused) != nil {
+			break
+		}
+		sum = api.Ack{Acked: line.Acked, Index: line.Index, Refused: append(sum.Refused, refused...)}
+	}
+	c.avoid(endpoint)
+	return sum, &LostError{Endpoint: address, Err: errors.New("the acknowledgements have no last line")}
+}
+
+// attemptLines sends one request to the preferred endpoint, and returns the body of the response.
+func (c *Client) attemptLines(ctx context.Context, method, path string, query url.Values, lines []byte) ([]byte, error) {
+	endpoint := c.order()[0]
+	target := c.endpoints[endpoint].JoinPath(path)
+	target.RawQuery = query.Encode()
+	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(lines))
+	if err != nil {
+		return nil, err
+	}
+	c.dress(ctx, req.Header, "application/json, "+api.NDJSONType)
+	req.Header.Set("Content-Type", api.NDJSONType)
+	lost := func(err error) error {
+		c.avoid(endpoint)
+		return &LostError{Endpoint: addressOf(c.endpoints[endpoint]), Err: cause(ctx, err)}
+	}
+	resp, err := c.patient.Do(req)
+	if err != nil {
+		return nil, lost(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	var body []byte
+	if err = checkAnswer(resp, target); err == nil {
+		body, err = readAnswer(resp)
+	}
+	p, refused := errors.AsType[*ProblemError](err)
+	switch status := resp.StatusCode; {
+	case err == nil:
+		return body, nil
+	case refused:
+		if p.otherMayAnswer() {
+			c.avoid(endpoint)
+		}
+		return nil, err
+	case status/100 == 3, status/100 == 4 && status != http.StatusTooManyRequests && status != http.StatusRequestTimeout:
+		return nil, fmt.Errorf("%s refused a request of %d bytes: %w", addressOf(c.endpoints[endpoint]), len(lines), err) // a proxy
+	}
+	return nil, lost(err)
+}
+
+// avoid makes the next endpoint the preferred one, unless another request has changed the preference already.
+func (c *Client) avoid(endpoint int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.preferred == endpoint {
+		c.mu.preferred = (endpoint + 1) % len(c.endpoints)
+	}
+}

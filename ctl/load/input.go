@@ -1,0 +1,147 @@
+package load
+
+import (
+	"bytes"
+	"fmt"
+	"hash"
+	"iter"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A part ends with the line that reaches one of these bounds. With that line, and with idempotency keys, it stays below the 1 MiB
+// that members and the default configuration of nginx accept.
+const (
+	partBytes = 512 << 10
+	partLines = api.MaxRecords
+	rawBytes  = 1 << 20
+
+	// Without a source only one request is under way, so it is larger.
+	plainBytes = 768 << 10
+	plainLines = 4 * api.MaxRecords
+)
+
+// part is a run of consecutive lines that travel in one request.
+type part struct {
+	text  []byte // the lines, each with its line break
+	raw   []byte
+	lines []partLine
+
+	// The sender owns the rest.
+	from, to Position
+	before   hash.Cloner // has digested all lines up to from
+	unknown  bool        // it was sent, and the outcome is not known
+	response chan response
+}
+
+// partLine locates a line in its part.
+type partLine struct {
+	text, raw span
+	number    uint64
+	cursor    string
+}
+
+type span struct{ start, end int }
+
+// line returns line i, from 0.
+func (p *part) line(i int) Line {
+	l := p.lines[i]
+	return Line{Text: p.text[l.text.start : l.text.end-1], Raw: p.raw[l.raw.start:l.raw.end], Number: l.number, Cursor: l.cursor}
+}
+
+// body returns the first n lines, at least one, as they are sent.
+func (p *part) body(n int) []byte { return p.text[p.lines[0].text.start:p.lines[n-1].text.end] }
+
+// input cuts the lines of the caller into parts.
+type input struct {
+	full      chan *part    // unbuffered, so that no line is added while a full part waits; closed after the last part
+	abandoned chan struct{} // closed when the sender has ended
+	maxBytes  int
+	maxLines  int
+	cursor    string // of the last line
+
+	mu   sync.Mutex
+	open *part // the part that is being filled; nil: it has no line yet
+	last *part // the last full part, for the sizes of the next one
+}
+
+func newInput(job Job) *input {
+	in := &input{full: make(chan *part), abandoned: make(chan struct{}), maxBytes: partBytes, maxLines: partLines}
+	if job.Source == "" {
+		in.maxBytes, in.maxLines = plainBytes, plainLines
+	}
+	if job.From != nil {
+		in.cursor = job.From.Mark
+	}
+	return in
+}
+
+// fill reads lines until they end or the sender has ended.
+func (in *input) fill(lines iter.Seq2[Line, error]) error {
+	defer close(in.full)
+	defer in.flush()
+	for l, err := range lines {
+		if err != nil {
+			return err
+		}
+		l.Text = bytes.TrimSuffix(l.Text, []byte("\n"))
+		if bytes.IndexByte(l.Text, '\n') >= 0 {
+			return fmt.Errorf("line %d contains a line break", l.Number)
+		}
+		if in.add(l) {
+			in.flush()
+		}
+		select {
+		case <-in.abandoned:
+			return nil
+		default:
+		}
+	}
+	return nil
+}
+
+// add adds a line to the open part, and reports whether that is full.
+func (in *input) add(l Line) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.open == nil {
+		in.open = &part{}
+		if like := in.last; like != nil {
+			in.open = &part{text: make([]byte, 0, cap(like.text)), raw: make([]byte, 0, min(cap(like.raw), rawBytes)), lines: make([]partLine, 0, in.maxLines)}
+		}
+	}
+	if l.Cursor != "" {
+		in.cursor = l.Cursor
+	}
+	p := in.open
+	text, raw := len(p.text), len(p.raw)
+	// The cluster refuses a line that is too long, and for that its beginning is enough.
+	p.text = append(append(p.text, l.Text[:min(len(l.Text), api.MaxLineBytes+1)]...), '\n')
+	p.raw = append(p.raw, l.Raw...)
+	p.lines = append(p.lines, partLine{span{text, len(p.text)}, span{raw, len(p.raw)}, l.Number, in.cursor})
+	full := len(p.lines) >= in.maxLines || len(p.text) >= in.maxBytes || len(p.raw) >= rawBytes
+	if full {
+		in.last = &part{text: p.text, raw: p.raw}
+	}
+	return full
+}
+
+// flush passes the open part to the sender.
+func (in *input) flush() {
+	if p := in.take(); p != nil {
+		select {
+		case in.full <- p:
+		case <-in.abandoned:
+		}
+	}
+}
+
+// take returns the open part, or nil. The sender calls it too, so that the lines of a slow input do not wait for a full part.
+func (in *input) take() *part {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	p := in.open
+	in.open = nil
+	return p
+}

@@ -1,0 +1,98 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// fallBack loads a source into a cluster that cannot store its position. Signals get idempotency keys instead.
+func (s *sender) fallBack(ctx context.Context, source string) error {
+	s.result.Source = ""
+	warning := "the cluster has a member of an earlier release and cannot store how far this input is loaded; "
+	key := signalKeys(s.job.Collection, source)
+	if s.job.Again {
+		key = signalKeys(s.job.Collection, rand.Text())
+	}
+	if s.job.Feed { // such lines take no keys
+		key, warning = nil, warning+"after a failure, signals may count twice"
+	} else {
+		warning += "signals get idempotency keys instead, of which it stores 1,000,000 for 12 hours: a later repetition counts them again"
+	}
+	if s.job.Warn != nil {
+		s.job.Warn(warning)
+	}
+	return s.sendPlain(ctx, key)
+}
+
+// keyer returns a line with an idempotency key. place identifies the line in its source.
+type keyer func(place string, text []byte) []byte
+
+// signalKeys returns a keyer for signals that have no key. Other records can be applied twice without harm.
+func signalKeys(collection, source string) keyer {
+	return func(place string, text []byte) []byte {
+		var fields map[string]json.RawMessage
+		if json.Unmarshal(text, &fields) != nil || string(fields["kind"]) != `"`+api.KindSignal+`"` || fields["key"] != nil {
+			return text
+		}
+		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", collection, source, place, text))
+		return fmt.Appendf(nil, `{"key":"%x",%s`, sum[:16], text[bytes.IndexByte(text, '{')+1:])
+	}
+}
+
+// sendPlain sends the parts to POST /ingest, one at a time to preserve their order. key may be nil.
+func (s *sender) sendPlain(ctx context.Context, key keyer) error {
+	query := s.query()
+	query.Set("ack", api.AckQuorum)
+	for {
+		if err := s.await(ctx); err != nil || len(s.queue) == 0 {
+			return err
+		}
+		p := s.queue[0]
+		request, cancel := context.WithTimeout(ctx, requestTimeout)
+		ack, failure := s.client.SendLines(request, query, s.keyed(p, key))
+		cancel()
+		n := int(min(ack.Acked, uint64(len(p.lines))))
+		if i := slices.IndexFunc(ack.Refused, func(r api.LineRefusal) bool { return r.Code == api.CodeTooManyKeys }); i >= 0 && key != nil {
+			return api.NewProblem(api.CodeTooManyKeys, ack.Refused[i].Detail+"; upgrade all members to load more signals exactly once")
+		}
+		if n > 0 {
+			if err := s.settle(p, n, 0, ack); err != nil {
+				return err
+			}
+		}
+		p.from.Lines, p.lines = p.from.Lines+uint64(n), p.lines[n:]
+		switch {
+		case len(p.lines) == 0:
+			s.queue = s.queue[1:]
+		case failure == nil:
+			return fmt.Errorf("the cluster has acknowledged only %d of %d lines", n, n+len(p.lines))
+		default:
+			if err := s.retry.pause(ctx, failure); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// keyed returns the lines of p as they are sent.
+func (s *sender) keyed(p *part, key keyer) (body []byte) {
+	if key == nil {
+		return p.body(len(p.lines))
+	}
+	for i := range p.lines {
+		l := p.line(i)
+		place := fmt.Sprint(p.from.Lines + uint64(i))
+		if s.job.From != nil { // the lines of such a source count from 0 in every run
+			place = l.Cursor
+		}
+		body = append(append(body, key(place, l.Text)...), '\n')
+	}
+	return body
+}

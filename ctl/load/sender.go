@@ -1,0 +1,321 @@
+package load
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// maxWindow is the number of parts under way. The leader puts them into the log in their order.
+	maxWindow = 4
+	// linger is how long the lines of a slow input wait for further lines.
+	linger = 50 * time.Millisecond
+)
+
+// sender sends the parts of one load. It is owned by one goroutine.
+type sender struct {
+	client *client.Client
+	job    Job
+	in     *input
+	retry  retrier
+	result Result
+
+	queue []*part     // read and not decided, in their order
+	ended bool        // the input has no further part
+	read  Position    // after the last line that was read
+	hash  hash.Cloner // has digested the lines up to read
+
+	// stored is the last known state of the source. While it is ahead of the queue, lines are skipped.
+	stored api.Source
+	// unattributed counts the refusals in stored that result does not have yet, and lost the lines that this load has probably
+	// applied since they were last attributed.
+	unattributed, lost uint64
+}
+
+// response is the outcome of one request.
+type response struct {
+	ack api.Ack
+	err error
+}
+
+func newSender(c *client.Client, job Job, in *input) *sender {
+	s := &sender{client: c, job: job, in: in, retry: retrier{patience: job.Patience}, hash: sha256.New().(hash.Cloner)}
+	if job.From != nil {
+		s.read, s.result.Cursor = *job.From, job.From.Mark
+	}
+	return s
+}
+
+// run sends all parts.
+func (s *sender) run(ctx context.Context) error {
+	if err := s.await(ctx); err != nil || len(s.queue) == 0 {
+		return err
+	}
+	if s.job.Source == "" {
+		return s.sendPlain(ctx, nil)
+	}
+	name := s.job.Source
+	if name == ByContent {
+		sum := sha256.Sum256(s.queue[0].body(1))
+		name = "import-" + hex.EncodeToString(sum[:16])
+	}
+	s.stored, s.result.Source = api.Source{Name: name, Collection: s.job.Collection}, name
+	err := s.open(ctx)
+	if err == nil {
+		err = s.sendOnce(ctx)
+	}
+	if unsupported(err) && s.stored.Lines == 0 {
+		return s.fallBack(ctx, name)
+	}
+	return err
+}
+
+// open reads the position of the source, and deletes it if the load starts over.
+func (s *sender) open(ctx context.Context) error {
+	if err := s.refresh(ctx); err != nil {
+		return err
+	}
+	if s.job.From != nil {
+		if s.stored.SourcePosition != *s.job.From {
+			return &MovedError{Stored: s.stored, Lines: s.job.From.Lines}
+		}
+		s.unattributed = 0
+		return nil
+	}
+	// If every line was refused, none can count twice, and the user has probably corrected the collection since.
+	if old := s.stored; old.Lines == 0 || !s.job.Again && old.Refused < old.Lines {
+		return nil
+	}
+	err := s.retry.do(ctx, func(ctx context.Context) error { return s.client.ForgetSource(ctx, s.stored) })
+	if moved(err) && s.job.Again {
+		return fmt.Errorf("another load of this input is running: %w", err)
+	} else if err != nil && !moved(err) {
+		return err
+	}
+	s.stored.Refused, s.unattributed = 0, 0
+	return s.refresh(ctx)
+}
+
+// refresh reads the position of the source.
+func (s *sender) refresh(ctx context.Context) error {
+	return s.retry.do(ctx, func(ctx context.Context) error {
+		now, err := s.client.StoredSource(ctx, s.stored.Collection, s.stored.Name)
+		if err == nil {
+			s.unattributed += now.Refused - min(now.Refused, s.stored.Refused)
+			s.stored = now
+		}
+		return err
+	})
+}
+
+// sendOnce sends the parts that follow the stored position. After a failure it reads the position again.
+func (s *sender) sendOnce(ctx context.Context) error {
+	for {
+		if err := s.skip(ctx); err != nil {
+			return err
+		}
+		failure, err := s.pipeline(ctx)
+		if err != nil || failure == nil {
+			return err
+		}
+		before := s.stored.Lines
+		if !moved(failure) {
+			if err := s.retry.pause(ctx, failure); err != nil {
+				return err
+			}
+		}
+		if err := s.refresh(ctx); err != nil {
+			return err
+		}
+		if s.stored.Lines > before {
+			s.retry.progressed()
+		} else if moved(failure) { // no explanation for the refusal yet, so do not repeat the request at once
+			if err := s.retry.pause(ctx, failure); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// pipeline sends parts, several at a time, until all are decided or a request has failed. It returns the error of that request as
+// failure, and an error that ends the load as err. When it returns, no request is running.
+func (s *sender) pipeline(ctx context.Context) (failure, err error) {
+	requests, cancel := context.WithCancel(ctx)
+	sent := 0 // the first parts of the queue are under way
+	defer func() {
+		cancel()
+		for _, p := range s.queue[:sent] {
+			if p.response != nil {
+				p.note((<-p.response).err)
+			}
+		}
+	}()
+	for window := 1; ; { // it grows with each response, which spares a cluster that is recovering and a slow network
+		for ; sent < min(window, len(s.queue)); sent++ {
+			s.start(requests, s.queue[sent])
+		}
+		if sent == 0 {
+			if err := s.await(ctx); err != nil || len(s.queue) == 0 {
+				return nil, err
+			}
+			continue
+		}
+		var next <-chan *part
+		if !s.ended && len(s.queue) < window {
+			next = s.in.full
+		}
+		select {
+		case p, ok := <-next:
+			s.enqueue(p, ok)
+		case r := <-s.queue[0].response:
+			p := s.queue[0]
+			if r.err != nil {
+				p.note(r.err)
+				return r.err, nil
+			}
+			s.queue, sent = s.queue[1:], sent-1
+			s.stored.SourcePosition = p.to
+			s.stored.Refused += uint64(len(r.ack.Refused))
+			if err := s.settle(p, len(p.lines), p.from.Lines, r.ack); err != nil {
+				return nil, err
+			}
+			window = min(window+1, maxWindow)
+		}
+	}
+}
+
+// note records the outcome of a request for p after which the position must be read again.
+func (p *part) note(err error) {
+	p.response = nil
+	problem, ok := errors.AsType[*api.Problem](err)
+	p.unknown = p.unknown || !ok || problem.Effect != api.EffectNone
+}
+
+// start sends p in the background. The outcome arrives on p.response.
+func (s *sender) start(ctx context.Context, p *part) {
+	query := s.query()
+	query.Set("collection", s.job.Collection)
+	query.Set("from", strconv.FormatUint(p.from.Lines, 10))
+	for name, mark := range map[string]string{"from_mark": p.from.Mark, "mark": p.to.Mark} {
+		if mark != "" {
+			query.Set(name, mark)
+		}
+	}
+	name, body, done := s.stored.Name, p.body(len(p.lines)), make(chan response, 1)
+	p.response = done
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		ack, err := s.client.SendPart(ctx, name, query, body)
+		done <- response{ack, err}
+	}()
+}
+
+// query returns the parameters that say how lines are read.
+func (s *sender) query() url.Values {
+	query := url.Values{}
+	if s.job.Feed {
+		query.Set("lines", "feed")
+	}
+	if s.job.Nested {
+		query.Set("attrs", "nested")
+	}
+	return query
+}
+
+// settle reports the first n lines of p, which the cluster has acknowledged. In ack, the first line of p has the number base+1.
+func (s *sender) settle(p *part, n int, base uint64, ack api.Ack) error {
+	s.retry.progressed()
+	refused := uint64(len(ack.Refused))
+	s.result.Applied += uint64(n) - refused
+	s.result.Refused += refused
+	s.result.Index = max(s.result.Index, ack.Index)
+	err := s.report(p, base, ack.Refused)
+	s.advance(p, n)
+	return err
+}
+
+// report calls Job.Refused for refused lines of p, whose first line has the number base+1.
+func (s *sender) report(p *part, base uint64, refused []api.LineRefusal) error {
+	for _, r := range refused {
+		if r.Line <= base || r.Line-base > uint64(len(p.lines)) {
+			return fmt.Errorf("the response refuses line %d, which was not in the request", r.Line)
+		}
+		if s.job.Refused == nil {
+			continue
+		}
+		if err := s.job.Refused(Refusal{Line: p.line(int(r.Line - base - 1)), Code: r.Code, Detail: r.Detail}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// advance counts the first n lines of p as decided.
+func (s *sender) advance(p *part, n int) {
+	s.result.Lines += uint64(n)
+	s.result.Cursor = p.lines[n-1].cursor
+	if s.job.Progress != nil {
+		s.job.Progress(s.result)
+	}
+}
+
+// await returns when the queue has a part, or the input has ended.
+func (s *sender) await(ctx context.Context) error {
+	if len(s.queue) > 0 {
+		return nil
+	}
+	tick := time.NewTicker(linger)
+	defer tick.Stop()
+	for len(s.queue) == 0 && !s.ended {
+		select {
+		case p, ok := <-s.in.full:
+			s.enqueue(p, ok)
+		case <-tick.C:
+			if p := s.in.take(); p != nil {
+				s.enqueue(p, true)
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// enqueue appends the next part of the input to the queue; without ok, the input has ended.
+func (s *sender) enqueue(p *part, ok bool) {
+	if s.ended = !ok; s.ended {
+		return
+	}
+	p.from, p.before = s.read, clone(s.hash)
+	p.to = s.positionAfter(p, len(p.lines), s.hash)
+	s.read, s.queue = p.to, append(s.queue, p)
+}
+
+// positionAfter returns the position after the first n lines of p. h has digested the lines before p, and digests these too.
+func (s *sender) positionAfter(p *part, n int, h hash.Cloner) Position {
+	at := Position{Lines: p.from.Lines + uint64(n), Mark: p.lines[n-1].cursor}
+	if s.job.From == nil && s.job.Source != "" {
+		_, _ = h.Write(p.body(n)) // a hash does not fail
+		at.Mark = hex.EncodeToString(h.Sum(nil))
+	}
+	return at
+}
+
+func clone(h hash.Cloner) hash.Cloner {
+	c, err := h.Clone()
+	if err != nil {
+		panic(err) // SHA-256 can be cloned
+	}
+	return c
+}

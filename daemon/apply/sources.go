@@ -1,0 +1,168 @@
+package apply
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// part applies a write that begins with a command.Part: all of its records if it continues the source, and otherwise none. The
+// records of a denied part are void, so change feeds and copies of shards skip them too.
+func (w *writer) part(records command.Records) (command.Outcome, error) {
+	whole := records
+	records.Next()
+	p := records.Part()
+	deny := func(why *command.Refusal) (command.Outcome, error) {
+		w.count(whole.Changes(), false)
+		return command.Outcome{Denied: why}, nil
+	}
+	c, refused := w.collection(p.Collection)
+	if refused != nil {
+		return deny(refused)
+	}
+	if err := entity.CheckID(p.Source); err != nil {
+		return deny(refuse(command.CodeBadRequest, "source: %v", err).refused)
+	}
+	if lines := uint64(records.Len() + len(p.Omitted)); lines == 0 || p.To.Lines < lines || p.To.Lines-lines != p.From.Lines {
+		return deny(refuse(command.CodeBadRequest, "%d lines do not lead from line %d to line %d", lines, p.From.Lines, p.To.Lines).refused)
+	}
+	key := string(entity.SourceKey(c.ID, p.Source))
+	source, exists, err := w.source(key)
+	switch {
+	case err != nil:
+		return command.Outcome{}, err
+	case source.Lines != p.From.Lines:
+		return deny(refuse(command.CodeSourceMoved, "source %q is at line %d, not %d", p.Source, source.Lines, p.From.Lines).refused)
+	case source.Mark != p.From.Mark:
+		return deny(refuse(command.CodeSourceMoved, "source %q has another mark at line %d", p.Source, source.Lines).refused)
+	}
+
+	w.seq++
+	w.count(1, false) // the position is no change of an item
+	out, err := w.write(records)
+	if err != nil {
+		return command.Outcome{}, err
+	}
+	out.First = ident.EntryID{} // this entry has advanced the source, also if its only record was repeated
+
+	if w.m.collections[p.Collection] != c { // a record of the part has deleted it
+		return out, nil
+	}
+	if !exists {
+		if err := w.evictSource(c.ID); err != nil {
+			return command.Outcome{}, err
+		}
+	}
+	source.Index, source.At = w.id.Index, w.stamp.Millis()
+	source.Advance(p.To, p.Refusals(out.Refused))
+	w.sources.set(key, source.Encode())
+	return out, nil
+}
+
+// forgetSource deletes the position of a source. Change feeds have no line for that, so the record is always void.
+func (w *writer) forgetSource(f command.SourceForget) (done, error) {
+	c, refused := w.collection(f.Collection)
+	if refused != nil {
+		return done{refused: refused}, nil
+	}
+	key := string(entity.SourceKey(c.ID, f.Source))
+	source, exists, err := w.source(key)
+	if err != nil || !exists {
+		return done{void: true}, err
+	}
+	if f.Index != 0 && f.Index != source.Index {
+		return refuse(command.CodeSourceMoved, "source %q was last advanced by entry %d, not %d", f.Source, source.Index, f.Index), nil
+	}
+	w.sources.set(key, nil)
+	return done{void: true}, nil
+}
+
+// source returns the source under key, with the changes of the batch.
+func (t *txn) source(key string) (s entity.Source, exists bool, err error) {
+	record, changed := t.sources.get(key)
+	if exists = record != nil; !changed {
+		record, exists, err = t.m.store.Get([]byte(key))
+	}
+	if err == nil && exists {
+		s, err = entity.DecodeSource(record)
+	}
+	if err != nil {
+		return entity.Source{}, false, fmt.Errorf("read source %q: %w", entity.SourceName([]byte(key)), err)
+	}
+	return s, exists, nil
+}
+
+// agedSource is the key of a source, and the entry that last advanced it.
+type agedSource struct {
+	key   string
+	index uint64
+}
+
+// sourcesOf returns the sources of a collection, with the changes of the batch, in no particular order.
+func (t *txn) sourcesOf(c entity.CollectionID) (all []agedSource, err error) {
+	add := func(key string, record []byte) error {
+		index, err := entity.SourceIndex(record)
+		all = append(all, agedSource{key, index})
+		return err
+	}
+	lower, upper := entity.SourceBounds(c)
+	view := t.m.store.NewView()
+	it := view.Iter(lower, upper)
+	for ok := it.First(); ok && err == nil; ok = it.Next() {
+		if key := string(it.Key()); !t.sources.has(key) {
+			err = add(key, it.Value())
+		}
+	}
+	for _, p := range t.sources.pairs {
+		if err == nil && p.value != nil && strings.HasPrefix(p.key, string(lower)) {
+			err = add(p.key, p.value)
+		}
+	}
+	if err := errors.Join(err, it.Close(), view.Close()); err != nil {
+		return nil, fmt.Errorf("read the sources of collection %d: %w", c, err)
+	}
+	return all, nil
+}
+
+// evictSource makes room for a new source of a collection: at the limit, it deletes the one that advanced least recently.
+func (t *txn) evictSource(c entity.CollectionID) error {
+	all, err := t.sourcesOf(c)
+	if err != nil || len(all) < cmp.Or(t.m.MaxSources, entity.MaxSources) {
+		return err
+	}
+	oldest := slices.MinFunc(all, func(a, b agedSource) int { return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key)) })
+	t.sources.set(oldest.key, nil)
+	return nil
+}
+
+// dropSources deletes all sources of a collection.
+func (t *txn) dropSources(c entity.CollectionID) error {
+	all, err := t.sourcesOf(c)
+	for _, s := range all {
+		t.sources.set(s.key, nil)
+	}
+	return err
+}
+
+// commitSources writes the changed sources.
+func (t *txn) commitSources() error {
+	for _, p := range t.sources.pairs {
+		key := []byte(p.key)
+		was, err := t.stored(key)
+		switch {
+		case err != nil:
+			return fmt.Errorf("read source %q: %w", entity.SourceName(key), err)
+		case p.value == nil:
+			t.delete(key, was)
+		default:
+			t.put(key, p.value, was)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// Source returns how far a source is loaded. Errors: *api.NotFoundError, *query.NoCollectionError, those of a read.
+func (d *Data) Source(ctx context.Context, collection, name string, read Read) (api.Source, Reflected, error) {
+	var out api.Source
+	ref, err := d.read(ctx, read, func(view *state.View, _ int64) error {
+		c, err := query.Collection(view, collection)
+		if err != nil {
+			return err
+		}
+		record, ok, err := view.Get(entity.SourceKey(c.ID, name))
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return &api.NotFoundError{What: "source", Name: name}
+		}
+		s, err := entity.DecodeSource(record)
+		out = sourceAnswer(collection, name, s)
+		out.LatestRefusals = LineRefusals(s.Latest)
+		return err
+	})
+	return out, ref, err
+}
+
+// Sources returns the first limit sources of a collection whose names sort after after. Errors: *query.NoCollectionError, those
+// of a read.
+func (d *Data) Sources(ctx context.Context, collection, after string, limit int, read Read) (api.Sources, Reflected, error) {
+	out := api.Sources{Sources: []api.Source{}}
+	ref, err := d.read(ctx, read, func(view *state.View, _ int64) (err error) {
+		c, err := query.Collection(view, collection)
+		if err != nil {
+			return err
+		}
+		_, upper := entity.SourceBounds(c.ID)
+		it := view.Iter(entity.SourceKey(c.ID, after+"\x00"), upper)
+		defer func() { err = errors.Join(err, it.Close()) }()
+		for ok := it.First(); ok; ok = it.Next() {
+			if len(out.Sources) == limit {
+				out.Next = out.Sources[limit-1].Name
+				break
+			}
+			s, err := entity.DecodeSource(it.Value())
+			if err != nil {
+				return err
+			}
+			out.Sources = append(out.Sources, sourceAnswer(collection, entity.SourceName(it.Key()), s))
+		}
+		return nil
+	})
+	return out, ref, err
+}
+
+func sourceAnswer(collection, name string, s entity.Source) api.Source {
+	return api.Source{
+		Name: name, Collection: collection, SourcePosition: api.SourcePosition(s.SourcePosition),
+		Refused: s.Refused, Index: s.Index, At: time.UnixMilli(s.At).UTC(),
+	}
+}
+
+// LineRefusals returns refused lines of a source as clients get them.
+func LineRefusals(refused []entity.LineRefusal) (out []api.LineRefusal) {
+	for _, r := range refused {
+		out = append(out, api.LineRefusal{Line: r.Line, Code: api.Code(r.Code), Detail: r.Detail})
+	}
+	return out
+}

@@ -1,0 +1,101 @@
+package entity
+
+import (
+	"encoding/binary"
+
+	"github.com/tidaldb/tidal/daemon/fields"
+)
+
+// Limits of sources. They determine the state, so all members must use the same ones.
+const (
+	MaxSources = 10_000 // of one collection
+
+	// A source stores at most MaxSourceRefusals refusals, all within its last SourceRefusalLines lines: those are the lines
+	// whose responses a client may have lost.
+	MaxSourceRefusals  = 256
+	SourceRefusalLines = 32_768
+)
+
+// SourceKey returns the key of a collection's source.
+func SourceKey(c CollectionID, name string) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{tableSource}, uint32(c)), name...)
+}
+
+// SourceBounds returns the half-open range of the keys of a collection's sources.
+func SourceBounds(c CollectionID) (lower, upper []byte) {
+	return SourceKey(c, ""), after(tableSource, c)
+}
+
+// SourceName returns the name in the key of a source.
+func SourceName(key []byte) string { return string(key[1+4:]) }
+
+// SourcePosition says how far a source is loaded. A source that does not exist is at the zero position.
+type SourcePosition struct {
+	Lines uint64 // applied or refused
+	Mark  string // the client's own text about these lines
+}
+
+// Source is a sequence of lines that a client loads in parts, each exactly once.
+type Source struct {
+	Index uint64 // of the entry that last advanced it
+	At    int64  // the time of that entry, Unix ms
+	SourcePosition
+	Refused uint64        // number of refused lines
+	Latest  []LineRefusal // the last of them, ascending
+}
+
+// LineRefusal reports why a line of a source was refused. Lines count from 1.
+type LineRefusal struct {
+	Line   uint64
+	Code   string
+	Detail string
+}
+
+// Advance moves s to a later position. refused has the refused lines in between, ascending.
+func (s *Source) Advance(to SourcePosition, refused []LineRefusal) {
+	s.SourcePosition = to
+	s.Refused += uint64(len(refused))
+	s.Latest = append(s.Latest, refused...)
+	for len(s.Latest) > MaxSourceRefusals || len(s.Latest) > 0 && to.Lines-s.Latest[0].Line >= SourceRefusalLines {
+		s.Latest = s.Latest[1:]
+	}
+}
+
+// The record of a source.
+//
+//	| 1 u8 | index uvarint | at varint | lines uvarint | mark text | refused uvarint | refusal … |
+//	refusal | line uvarint | code text | detail text |
+const sourceVersion = 1
+
+// Encode returns the record of s.
+func (s *Source) Encode() []byte {
+	b := binary.AppendVarint(binary.AppendUvarint([]byte{sourceVersion}, s.Index), s.At)
+	b = binary.AppendUvarint(appendText(binary.AppendUvarint(b, s.Lines), s.Mark), s.Refused)
+	for _, r := range s.Latest {
+		b = appendText(appendText(binary.AppendUvarint(b, r.Line), r.Code), r.Detail)
+	}
+	return b
+}
+
+// DecodeSource reads what Encode wrote. It shares no memory with b. Other bytes give a *FormatError.
+func DecodeSource(b []byte) (Source, error) {
+	d := fields.MakeReader(b)
+	d.Version(sourceVersion, sourceVersion)
+	s := Source{Index: d.Uvarint(), At: d.Varint(), SourcePosition: SourcePosition{Lines: d.Uvarint(), Mark: d.Text()}, Refused: d.Uvarint()}
+	for d.Len() > 0 && d.Err() == nil {
+		s.Latest = append(s.Latest, LineRefusal{Line: d.Uvarint(), Code: d.Text(), Detail: d.Text()})
+	}
+	if err := finish(&d, "source"); err != nil {
+		return Source{}, err
+	}
+	return s, nil
+}
+
+// SourceIndex returns the Index in the record of a source without reading the rest. Error: *FormatError.
+func SourceIndex(b []byte) (uint64, error) {
+	d := fields.MakeReader(b)
+	d.Version(sourceVersion, sourceVersion)
+	index := d.Uvarint()
+	d.Rest()
+	return index, finish(&d, "source")
+}

@@ -1,0 +1,240 @@
+package httpd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"net/http"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/daemon/replica"
+)
+
+const (
+	// sourcesPage is the default and the largest number of sources in one response.
+	sourcesPage = 1000
+	// maxSourceLines keeps positions within the integers that every JSON parser reads exactly.
+	maxSourceLines = 1 << 53
+	// overloadWait is how long a part waits for room in the queue of the log, before the client gets 429.
+	overloadWait = 2 * time.Second
+)
+
+// sources serves loads that apply each line exactly once.
+type sources struct {
+	*writes
+	order partOrder
+}
+
+// sourcePath returns the source that the path of a request is about, and its collection.
+func (r *request) sourcePath() (name, collection string, err error) {
+	name = r.PathValue("name")
+	if err := api.CheckID("name", name); err != nil {
+		return "", "", err
+	}
+	collection, err = r.params.id("collection", api.DefaultCollection)
+	return name, collection, err
+}
+
+func (s *sources) list(w http.ResponseWriter, r *request) error {
+	collection, collectionErr := r.params.id("collection", api.DefaultCollection)
+	after, afterErr := r.params.id("after", "")
+	limit, limitErr := r.params.uint("limit", sourcesPage, 1, sourcesPage)
+	read, readErr := r.params.read()
+	if err := cmp.Or(collectionErr, afterErr, limitErr, readErr); err != nil {
+		return err
+	}
+	page, ref, err := s.data.Sources(r.Context(), collection, after, int(limit), read)
+	if err != nil {
+		return err
+	}
+	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
+	return writeJSON(w, http.StatusOK, page)
+}
+
+func (s *sources) get(w http.ResponseWriter, r *request) error {
+	name, collection, pathErr := r.sourcePath()
+	read, readErr := r.params.read()
+	if err := cmp.Or(pathErr, readErr); err != nil {
+		return err
+	}
+	source, ref, err := s.data.Source(r.Context(), collection, name, read)
+	if err != nil {
+		return err
+	}
+	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
+	return writeJSON(w, http.StatusOK, source)
+}
+
+func (s *sources) forget(w http.ResponseWriter, r *request) error {
+	name, collection, pathErr := r.sourcePath()
+	index, indexErr := r.params.uint("index", 0, 1, math.MaxUint64)
+	if err := cmp.Or(pathErr, indexErr, api.CheckWritable("collection", collection), refuseKey(r)); err != nil {
+		return err
+	}
+	return s.onLeader(w, r, func(w http.ResponseWriter, r *request) error {
+		var write command.Builder
+		write.Add(command.SourceForget{Collection: collection, Source: name, Index: index})
+		wait, err := s.begin(r.Context(), write.Bytes())
+		if err != nil {
+			return err
+		}
+		res, err := settled(w, wait)
+		if err != nil {
+			return err
+		}
+		if len(res.Refused) > 0 {
+			return refused(res.Refused[0])
+		}
+		return noContent(w, written{})
+	})
+}
+
+func refuseKey(r *request) error {
+	if r.Header.Get("Idempotency-Key") != "" {
+		return api.BadField("Idempotency-Key", "a source takes none; its position makes a repetition safe")
+	}
+	return nil
+}
+
+// post takes the next lines of a source. The leader decodes them, because it checks their times, as it does for a stream.
+func (s *sources) post(w http.ResponseWriter, r *request) error {
+	if err := s.onLeader(w, r, s.postOnLeader); err != nil {
+		return err
+	}
+	// Later reads of sharded collections on this member must reflect the part, also if it was forwarded.
+	if index, err := strconv.ParseUint(w.Header().Get(api.HeaderIndex), 10, 64); err == nil && w.Header().Get(api.HeaderAck) != "" {
+		s.data.Shards.Acknowledged(api.AckQuorum, index)
+	}
+	return nil
+}
+
+func (s *sources) postOnLeader(w http.ResponseWriter, r *request) error {
+	p, err := partOf(r)
+	if err != nil {
+		return err
+	}
+	turn := s.order.join(p.Collection, p.Source)
+	defer turn.leave()
+	write, err := s.decodePart(r, &p)
+	if err != nil {
+		return err
+	}
+	// The position is read after join: a part that has left by then is applied.
+	stored, _, err := s.data.Source(r.Context(), p.Collection, p.Source, data.Read{})
+	if err != nil || stored.Lines < p.From.Lines { // the log decides about errors too
+		turn.await(r.Context(), p.From.Lines)
+	}
+	wait, err := s.begin(r.Context(), write)
+	turn.pass(p.To.Lines)
+	if err != nil {
+		return err
+	}
+	res, err := settled(w, wait)
+	if err != nil {
+		return err
+	}
+	ack := api.Ack{Acked: p.To.Lines, Index: res.ID.Index, Refused: data.LineRefusals(p.Refusals(res.Refused))}
+	s.metrics.lines.Add(float64(p.To.Lines - p.From.Lines))
+	s.metrics.refusedLines.Add(float64(len(ack.Refused)))
+	return writeJSON(w, http.StatusOK, ack)
+}
+
+// partOf returns the part that the parameters of a request describe, without lines.
+func partOf(r *request) (command.Part, error) {
+	name, collection, pathErr := r.sourcePath()
+	from, fromErr := r.params.uint("from", 0, 0, maxSourceLines)
+	err := cmp.Or(pathErr, fromErr, api.CheckWritable("collection", collection), refuseKey(r))
+	for _, param := range []string{"from_mark", "mark"} {
+		if mark := r.params[param]; len(mark) > api.MaxMarkBytes {
+			err = cmp.Or[error](err, api.BadField(param, "has %d bytes, limit %d", len(mark), api.MaxMarkBytes))
+		} else if !utf8.ValidString(mark) {
+			err = cmp.Or[error](err, api.BadField(param, "%q is not valid UTF-8", api.Shortened(mark)))
+		}
+	}
+	return command.Part{
+		Collection: collection, Source: name,
+		From: entity.SourcePosition{Lines: from, Mark: r.params["from_mark"]},
+		To:   entity.SourcePosition{Lines: from, Mark: r.params["mark"]},
+	}, err
+}
+
+// decodePart adds the lines of the request's body to p, and returns the write.
+func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
+	form, formErr := r.params.choice("lines", "feed")
+	nested, nestedErr := r.params.nested()
+	if err := cmp.Or(formErr, nestedErr); err != nil {
+		return nil, err
+	}
+	d := record.Decoder{Principal: principal(r.Request), CheckTime: s.data.CheckTime, Nested: nested}
+	read := d.Line
+	if form != "" {
+		read = d.Change
+	} else {
+		d.Collection = p.Collection
+	}
+	for line := range bytes.Lines(bytes.TrimPrefix(r.body, []byte("\ufeff"))) {
+		if p.To.Lines++; p.To.Lines-p.From.Lines > api.MaxRecords {
+			return nil, api.BadField("", "the body has more than %d lines", api.MaxRecords)
+		}
+		before := d.Out.Count()
+		var err error
+		if len(line) > api.MaxLineBytes {
+			err = api.TooLarge("line", api.MaxLineBytes)
+		} else if line = bytes.Trim(line, " \t\r\n"); len(line) > 0 {
+			err = read(line)
+		}
+		if err != nil {
+			why := api.ProblemOf(err)
+			p.Omitted = append(p.Omitted, entity.LineRefusal{Line: p.To.Lines, Code: string(why.Code), Detail: why.Detail})
+		} else if d.Out.Count() == before {
+			p.Omitted = append(p.Omitted, entity.LineRefusal{Line: p.To.Lines})
+		}
+	}
+	if p.To.Lines == p.From.Lines {
+		return nil, api.BadField("", "the body has no line")
+	}
+	return p.Write(&d.Out), nil
+}
+
+// begin puts a write into the log of this member, which leads. It activates the capabilities that the write needs.
+func (s *sources) begin(ctx context.Context, write []byte) (wait func() (proxy.Written, error), err error) {
+	if err := s.activate(ctx, command.Inspect(write).Needs&(ident.CapManage|ident.CapCopies)); err != nil {
+		return nil, err
+	}
+	for deadline := time.Now().Add(overloadWait); ; {
+		wait, err = s.data.Begin(ctx, proxy.Write{Data: write, Ack: api.AckQuorum})
+		if _, full := errors.AsType[*replica.OverloadedError](err); !full || time.Now().After(deadline) {
+			return wait, err
+		}
+		select {
+		case <-time.After(overloadPoll):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+// settled waits for a write that was begun, and sets the header of the response. A denial is the error.
+func settled(w http.ResponseWriter, wait func() (proxy.Written, error)) (proxy.Written, error) {
+	res, err := wait()
+	if err != nil {
+		return res, err
+	}
+	setReflected(w.Header(), res.ID.Term, res.ID.Index)
+	if res.Denied != nil {
+		return res, refused(*res.Denied)
+	}
+	setAcknowledged(w.Header(), res)
+	return res, nil
+}
