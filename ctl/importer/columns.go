@@ -1,0 +1,264 @@
+// Package importer turns the rows of a table into lines of POST /ingest. It decides what each column means and which
+// settings the collection needs. It sends no requests.
+//
+// Callers: the commands below `tidalctl import`.
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Kind is what the rows of a file are.
+type Kind string
+
+// The kinds, as the command line names them.
+const (
+	Items      Kind = "items"
+	Signals    Kind = "signals"
+	Embeddings Kind = "embeddings"
+)
+
+// Role is the meaning of a column. The flag --ROLE-column assigns it.
+type Role string
+
+// The roles.
+const (
+	ID     Role = "id"
+	Item   Role = "item"
+	User   Role = "user"
+	Signal Role = "signal"
+	Rating Role = "rating"
+	Weight Role = "weight"
+	Time   Role = "time"
+	Vector Role = "vector"
+)
+
+// Roles returns the roles of the columns of a kind. The first is required.
+func (k Kind) Roles() []Role {
+	switch k {
+	case Items:
+		return []Role{ID}
+	case Signals:
+		return []Role{Item, User, Signal, Rating, Weight, Time}
+	}
+	return []Role{Item, Vector}
+}
+
+// usualNames returns the names of the columns for a role in groups. A column of an earlier group wins over one of a later
+// group, and two columns of one group are ambiguous.
+func usualNames(k Kind, role Role) [][]string {
+	item := []string{"itemid", "item"}
+	product := strings.Fields(`sku movieid filmid productid articleid bookid songid trackid videoid postid gameid animeid recipeid
+		listingid contentid documentid docid asin isbn stockcode productcode itemcode itemno itemnumber`)
+	switch role {
+	case ID:
+		return [][]string{{"id"}, item, product, {"uuid", "objectid"}}
+	case Item:
+		if k == Embeddings {
+			return usualNames(k, ID)
+		}
+		// In a file of events, "id" is the id of the event.
+		return [][]string{item, product, strings.Fields("product movie film article book song track video")}
+	case User:
+		return [][]string{
+			{"userid", "user"},
+			strings.Fields("customerid customer visitorid visitor memberid accountid clientid reviewerid personid uid username distinctid"),
+		}
+	case Signal:
+		return [][]string{strings.Fields("signal signaltype"), strings.Fields("event eventtype eventname action interaction interactiontype"), {"type"}}
+	case Rating:
+		return [][]string{{"rating"}, strings.Fields("stars starrating userrating bookrating")}
+	case Weight:
+		return [][]string{{"weight"}, strings.Fields("count plays playcount")}
+	case Time:
+		return [][]string{
+			strings.Fields("timestamp ts datetime eventtime eventtimestamp"),
+			strings.Fields("time date eventdate createdat created occurredat ratedat viewedat orderdate invoicedate unixtime timestampms"),
+		}
+	}
+	return [][]string{strings.Fields("vector embedding embeddings vec emb"), {"values"}}
+}
+
+// Choices are the decisions that the user has made by flags.
+type Choices struct {
+	Collection string
+	// Columns names the columns of some roles. An empty name means that no column has the role.
+	Columns map[Role]string
+	// Signal is the type of all signals. If it is set, no column is taken for the signal or the rating.
+	Signal string
+	// DislikeUpTo is the highest rating that is a dislike. If it is nil, it follows from the highest rating of the file.
+	DislikeUpTo *float64
+}
+
+// ColumnError reports that the columns of a file do not fit. Its text names the flag that helps.
+type ColumnError struct{ Detail string }
+
+func (e *ColumnError) Error() string { return e.Detail }
+
+func columnError(format string, args ...any) error {
+	return &ColumnError{fmt.Sprintf(format, args...)}
+}
+
+// Mapping is the meaning of the columns of one file.
+type Mapping struct {
+	Kind Kind
+	// Columns has the column of each role that the file has.
+	Columns map[Role]string
+	// Components are the columns of a vector that has one number in each.
+	Components []string
+	// Unused are the columns that are not imported.
+	Unused []string
+
+	choices Choices
+}
+
+// Map finds the columns of r and sets their types. Call it before the first row is read. If no column or more than one
+// fits a role, the error is a *ColumnError.
+func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
+	m := &Mapping{Kind: kind, Columns: map[Role]string{}, choices: choices}
+	columns := slices.Clone(r.Describe().Columns)
+	var free []string
+	for _, c := range columns {
+		free = append(free, c.Name)
+	}
+	all := quoted(free)
+	take := func(role Role, name string) {
+		m.Columns[role] = name
+		free = slices.DeleteFunc(free, func(s string) bool { return s == name })
+	}
+
+	// Flags come first, so that a column is not also taken for the role of its name.
+	for _, role := range kind.Roles() {
+		if given := choices.Columns[role]; given != "" {
+			name, ok := r.Find(given)
+			if !ok {
+				return nil, columnError("--%s-column: there is no column %q; the file has %s", role, given, all)
+			}
+			take(role, name)
+		}
+	}
+	if m.has(Signal) && m.has(Rating) || choices.Signal != "" && (m.has(Signal) || m.has(Rating)) {
+		return nil, columnError("--signal, --signal-column and --rating-column each decide the type of the signals; pass only one of them")
+	}
+	for _, role := range kind.Roles() {
+		typed := choices.Signal != "" || m.has(Signal) || m.has(Rating)
+		if _, given := choices.Columns[role]; given || typed && (role == Signal || role == Rating) {
+			continue
+		}
+		switch fit := fitting(free, usualNames(kind, role)); len(fit) {
+		case 0:
+		case 1:
+			take(role, fit[0])
+		default:
+			return nil, columnError("the columns %s could each be the %s; choose one with --%s-column", quoted(fit), role, role)
+		}
+	}
+	if first := kind.Roles()[0]; !m.has(first) {
+		return nil, columnError("no column has a usual name for the %s, such as item_id or sku; the file has %s; name one with --%s-column", first, all, first)
+	}
+	if kind == Embeddings && !m.has(Vector) {
+		if m.Components = components(free); m.Components == nil {
+			return nil, columnError("no column has a usual name for the vector, such as embedding, and none are numbered like d0, d1; the file has %s; name one with --vector-column", all)
+		}
+	}
+	if kind != Items {
+		m.Unused = slices.DeleteFunc(free, func(name string) bool { return slices.Contains(m.Components, name) })
+	}
+	return m, m.setTypes(r)
+}
+
+func (m *Mapping) has(role Role) bool { return m.Columns[role] != "" }
+
+// setTypes makes r read each column as its role requires. Ids are text, so that 1 and 007 keep their spelling in every file.
+func (m *Mapping) setTypes(r *table.Reader) error {
+	types := map[string]table.Type{}
+	for _, name := range m.Unused {
+		types[name] = table.Skip
+	}
+	for _, name := range m.Components {
+		types[name] = table.Number
+	}
+	for _, role := range m.Kind.Roles() {
+		if name := m.Columns[role]; name != "" {
+			switch role {
+			case Rating, Weight:
+				types[name] = table.Number
+			case Time:
+				types[name] = table.Time
+			case Vector:
+				types[name] = table.Vector
+			default:
+				types[name] = table.Text
+			}
+		}
+	}
+	for name, t := range types {
+		if err := r.SetType(name, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fitting returns the columns that have a name of the first group that any of them has.
+func fitting(columns []string, groups [][]string) (fit []string) {
+	for _, names := range groups {
+		for _, c := range columns {
+			if slices.Contains(names, bare(c)) {
+				fit = append(fit, c)
+			}
+		}
+		if fit != nil {
+			break
+		}
+	}
+	return fit
+}
+
+// bare returns a name in lower case and without separators: movieId, movie_id and "Movie ID" are the same.
+func bare(name string) string {
+	return strings.Map(func(r rune) rune {
+		if strings.ContainsRune(" _-.@", r) {
+			return -1
+		}
+		return r
+	}, strings.ToLower(name))
+}
+
+// components returns the largest set of columns whose names differ only in a number at the end, in the order of those
+// numbers. It returns nil if no set has two columns.
+func components(columns []string) (largest []string) {
+	sets := map[string][]string{}
+	for _, c := range columns {
+		if stem := strings.TrimRight(c, "0123456789"); stem != c {
+			if sets[stem] = append(sets[stem], c); len(sets[stem]) > max(len(largest), 1) {
+				largest = sets[stem]
+			}
+		}
+	}
+	slices.SortFunc(largest, func(a, b string) int {
+		if len(a) != len(b) {
+			return len(a) - len(b)
+		}
+		return strings.Compare(a, b)
+	})
+	return largest
+}
+
+// quoted lists names for a message.
+func quoted(names []string) string {
+	const most = 20
+	var list []string
+	for _, name := range names[:min(len(names), most)] {
+		list = append(list, fmt.Sprintf("%q", api.Shortened(name)))
+	}
+	if len(names) > most {
+		list = append(list, fmt.Sprintf("and %d more", len(names)-most))
+	}
+	return strings.Join(list, ", ")
+}

@@ -1,0 +1,224 @@
+package importer
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// event is a row of signals. Its slices belong to the row.
+type event struct {
+	item, user, signal []byte
+	rating             float64
+	weight             float64 // 0 if the row has none
+	at                 time.Time
+}
+
+func refuseRow(row table.Row, format string, args ...any) error {
+	return &table.RowError{Line: row.Line, Raw: string(row.Raw), Reason: fmt.Sprintf(format, args...)}
+}
+
+// required returns the field of a role, or a *table.RowError if the row has none.
+func (m *Mapping) required(row table.Row, role Role) (*table.Field, error) {
+	f := row.Field(m.Columns[role])
+	if f == nil || len(f.Text) == 0 {
+		return nil, refuseRow(row, "the %s (column %s) is empty", role, m.Columns[role])
+	}
+	return f, nil
+}
+
+// name returns the text of a required id or signal type.
+func (m *Mapping) name(row table.Row, role Role) ([]byte, error) {
+	f, err := m.required(row, role)
+	if err != nil {
+		return nil, err
+	}
+	if len(f.Text) > api.MaxIDBytes {
+		return nil, refuseRow(row, "the %s (column %s) has %d bytes, limit %d", role, f.Name, len(f.Text), api.MaxIDBytes)
+	}
+	return f.Text, nil
+}
+
+// number returns a required number.
+func (m *Mapping) number(row table.Row, role Role) (float64, error) {
+	f, err := m.required(row, role)
+	if err != nil {
+		return 0, err
+	}
+	n, err := strconv.ParseFloat(string(f.JSON), 64)
+	if err != nil {
+		return 0, refuseRow(row, "the %s (column %s) is %q, expected a number", role, f.Name, api.Shortened(f.Text))
+	}
+	return n, nil
+}
+
+// filled reports whether the row has a value for an optional role.
+func (m *Mapping) filled(row table.Row, role Role) bool {
+	if !m.has(role) {
+		return false
+	}
+	f := row.Field(m.Columns[role])
+	return f != nil && len(f.Text) > 0
+}
+
+// event reads a row of signals. The error is a *table.RowError.
+func (m *Mapping) event(row table.Row) (e event, err error) {
+	e.item, err = m.name(row, Item)
+	if err == nil && m.filled(row, User) {
+		e.user, err = m.name(row, User)
+	}
+	if err == nil && m.has(Signal) {
+		e.signal, err = m.name(row, Signal)
+	}
+	if err == nil && m.has(Rating) {
+		e.rating, err = m.number(row, Rating)
+	}
+	if err == nil && m.filled(row, Weight) {
+		if e.weight, err = m.number(row, Weight); err == nil && (e.weight < api.MinWeight || e.weight > api.MaxWeight) {
+			err = refuseRow(row, "the weight (column %s) is %v, expected %v to %d", m.Columns[Weight], e.weight, api.MinWeight, int(api.MaxWeight))
+		}
+	}
+	// A row without its time would count as of today, and outweigh the rest of an old file.
+	if err == nil && m.has(Time) {
+		var f *table.Field
+		if f, err = m.required(row, Time); err == nil {
+			e.at = f.Time
+		}
+	}
+	return e, err
+}
+
+// check returns a *table.RowError if a row has no line.
+func (m *Mapping) check(row table.Row) error {
+	_, err := newEncoder(m, Types{}).line(row)
+	return err
+}
+
+// encoder writes lines into one buffer.
+type encoder struct {
+	*Mapping
+	types Types
+	buf   []byte
+	start int // the length of the beginning that all lines share
+}
+
+func newEncoder(m *Mapping, types Types) *encoder {
+	kind := map[Kind]string{Items: api.KindItem, Signals: api.KindSignal, Embeddings: api.KindEmbedding}[m.Kind]
+	buf := appendQuoted([]byte(`{"kind":"`+kind+`","collection":`), m.choices.Collection)
+	return &encoder{Mapping: m, types: types, buf: buf, start: len(buf)}
+}
+
+// line returns the line of a row, which is valid until the next call. The error is a *table.RowError.
+func (e *encoder) line(row table.Row) (line []byte, err error) {
+	switch line = e.buf[:e.start]; e.Kind {
+	case Items:
+		line, err = e.appendItem(line, row)
+	case Signals:
+		line, err = e.appendSignal(line, row)
+	default:
+		line, err = e.appendEmbedding(line, row)
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.buf = append(line, '}')
+	return e.buf, nil
+}
+
+func (e *encoder) appendItem(b []byte, row table.Row) ([]byte, error) {
+	id, err := e.name(row, ID)
+	if err != nil {
+		return nil, err
+	}
+	b = append(appendQuoted(append(b, `,"id":`...), id), `,"attrs":{`...)
+	empty, idColumn := len(b), e.Columns[ID]
+	for i := range row.Fields {
+		if f := &row.Fields[i]; f.Name != idColumn {
+			if len(b) > empty {
+				b = append(b, ',')
+			}
+			b = append(append(appendQuoted(b, f.Name), ':'), f.JSON...)
+		}
+	}
+	return append(b, '}'), nil
+}
+
+// leastMillis is the smallest number that a member takes for milliseconds and not for seconds.
+const leastMillis = 100_000_000_000
+
+// appendSignal decides the identity of a file in the cluster: if it writes other bytes for the same row, a file that an earlier
+// version has imported is counted again.
+func (e *encoder) appendSignal(b []byte, row table.Row) ([]byte, error) {
+	ev, err := e.event(row)
+	if err != nil {
+		return nil, err
+	}
+	signal, weight := e.types.of(ev)
+	b = appendQuoted(append(b, `,"item":`...), ev.item)
+	b = appendQuoted(append(b, `,"signal":`...), signal)
+	if ev.user != nil {
+		b = appendQuoted(append(b, `,"user":`...), ev.user)
+	}
+	if weight != 1 {
+		b = strconv.AppendFloat(append(b, `,"weight":`...), weight, 'f', -1, 64)
+	}
+	switch ms := ev.at.UnixMilli(); {
+	case !e.has(Time):
+	case ms >= leastMillis:
+		b = strconv.AppendInt(append(b, `,"ts":`...), ms, 10)
+	default:
+		b = append(time.UnixMilli(ms).UTC().AppendFormat(append(b, `,"ts":"`...), time.RFC3339Nano), '"')
+	}
+	return b, nil
+}
+
+func (e *encoder) appendEmbedding(b []byte, row table.Row) ([]byte, error) {
+	item, err := e.name(row, Item)
+	if err != nil {
+		return nil, err
+	}
+	return e.appendVector(append(appendQuoted(append(b, `,"item":`...), item), `,"vector":`...), row)
+}
+
+func (m *Mapping) appendVector(b []byte, row table.Row) ([]byte, error) {
+	if m.has(Vector) {
+		f, err := m.required(row, Vector)
+		if err != nil {
+			return nil, err
+		}
+		return append(b, f.JSON...), nil
+	}
+	separator, next := byte('['), 0
+	for _, name := range m.Components {
+		// Components are usually in order. Searching for each would take quadratic time.
+		for tried := 0; tried < len(row.Fields) && row.Fields[next].Name != name; tried++ {
+			next = (next + 1) % len(row.Fields)
+		}
+		if row.Fields[next].Name != name {
+			return nil, refuseRow(row, "the vector lacks a number: column %s is empty", name)
+		}
+		b, separator = append(append(b, separator), row.Fields[next].JSON...), ','
+	}
+	return append(b, ']'), nil
+}
+
+// appendQuoted appends a JSON string. Its only error is invalid UTF-8, which it replaces, and which the reader does not return.
+func appendQuoted[T string | []byte](b []byte, s T) []byte {
+	b, _ = jsontext.AppendQuote(b, s)
+	return b
+}
+
+// Preview returns the rows of Sample as they are sent: JSON objects, without the kind and the collection.
+func (f *File) Preview(rows []table.Row, types Types) (lines []string) {
+	e := newEncoder(f.Mapping, types)
+	for _, row := range rows {
+		line, _ := e.line(row) // Sample has checked the row.
+		lines = append(lines, "{"+string(line[e.start+1:]))
+	}
+	return lines
+}

@@ -1,0 +1,160 @@
+package importer
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const (
+	day  = 24 * time.Hour
+	year = 365 * day
+
+	// defaultHalfLife is that of a collection that declares none.
+	defaultHalfLife = 7 * day
+	// weightlessAfter is the age in half-lives at which a signal has less than a thousandth of its weight.
+	weightlessAfter = 10
+)
+
+// Plan is the state that the collection needs for an import.
+type Plan struct {
+	Schema api.Schema
+	// Create is set if the collection does not exist, and Declare if Schema has to be sent.
+	Create, Declare bool
+	HalfLife        time.Duration
+	// Changes and Warnings are sentences for the preview.
+	Changes, Warnings []string
+}
+
+// HalfLifeError reports that the collection cannot have a half-life that suits the file.
+type HalfLifeError struct {
+	Detail string
+	// Suitable is the half-life that the events need, or that was asked for.
+	Suitable time.Duration
+	// Weightless is set if no half-life was asked for, and InUse if the collection has signals.
+	Weightless, InUse bool
+}
+
+func (e *HalfLifeError) Error() string { return e.Detail }
+
+// MakePlan decides the settings of a collection. have is nil if the collection does not exist, s is nil unless the file has
+// signals, and halfLife is 0 unless the user has asked for one. The error is a *HalfLifeError or a *ColumnError.
+func MakePlan(have *api.CollectionAnswer, s *Survey, types Types, halfLife time.Duration) (Plan, error) {
+	p := Plan{Create: have == nil, Declare: have == nil, HalfLife: defaultHalfLife}
+	p.Schema.Signals = map[string]api.SignalType{}
+	if have != nil {
+		p.Schema, p.HalfLife = schemaOf(have), time.Duration(have.HalfLifeMS)*time.Millisecond
+	}
+	if err := p.addTypes(types); err != nil {
+		return p, err
+	}
+	if err := p.chooseHalfLife(s, halfLife, have != nil && have.InUse); err != nil {
+		return p, err
+	}
+	p.Schema.HalfLife = p.HalfLife.String()
+	return p, nil
+}
+
+// schemaOf returns the declaration that leaves a collection as it is.
+func schemaOf(c *api.CollectionAnswer) api.Schema {
+	s := api.Schema{
+		Signals: map[string]api.SignalType{}, Attributes: c.Attributes, Search: &c.Search, PersonalFeeds: &c.PersonalFeeds,
+		NewItemScore: c.NewItemScore, Sharded: c.Sharded,
+	}
+	maps.Copy(s.Signals, c.Signals)
+	if c.Dimension != nil {
+		s.Dimension = *c.Dimension
+	}
+	return s
+}
+
+func (p *Plan) addTypes(types Types) error {
+	var added []string
+	for _, name := range slices.Sorted(maps.Keys(types.Used)) {
+		if _, ok := p.Schema.Signals[name]; ok {
+			continue
+		}
+		t := types.Used[name]
+		p.Schema.Signals[name] = t
+		if t.Means != "" {
+			added = append(added, fmt.Sprintf("%q (means %s)", name, t.Means))
+		} else {
+			added = append(added, fmt.Sprintf("%q (weight %v)", name, t.Weight))
+		}
+	}
+	switch n := len(p.Schema.Signals); {
+	case n > maxTypes:
+		return columnError("the file has %d new signal types, with which the collection would have %d, limit %d; pass --signal or another --collection", len(added), n, maxTypes)
+	case n == 0:
+		p.Schema.Signals[typeView] = usualType(typeView)
+	case added != nil:
+		p.Declare, p.Changes = true, append(p.Changes, "new signal types: "+strings.Join(added, ", "))
+	}
+	return nil
+}
+
+// chooseHalfLife replaces only the default half-life of a collection without signals. Any other is a decision of the user.
+func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error {
+	if asked != 0 && asked != p.HalfLife {
+		if inUse {
+			return &HalfLifeError{Suitable: asked, InUse: true, Detail: fmt.Sprintf(
+				"the collection has signals and the half-life %s; an import does not change it to %s, because that affects them too", Duration(p.HalfLife), Duration(asked))}
+		}
+		p.HalfLife, p.Declare, p.Changes = asked, true, append(p.Changes, "the half-life becomes "+Duration(asked))
+	}
+	if s == nil || s.medianAge()/weightlessAfter <= p.HalfLife {
+		return nil
+	}
+	median, newest, suitable := s.medianAge(), s.now.Sub(s.Newest), suitableHalfLife(s.medianAge())
+	switch {
+	case asked == 0 && !inUse && p.HalfLife == defaultHalfLife:
+		p.Changes = append(p.Changes, fmt.Sprintf("the half-life becomes %s: half of the events are over %s old, and would be weightless with %s (--half-life)",
+			Duration(suitable), roughly(median), Duration(p.HalfLife)))
+		p.HalfLife, p.Declare = suitable, true
+	case asked == 0 && newest/weightlessAfter > p.HalfLife:
+		return &HalfLifeError{Suitable: suitable, Weightless: true, InUse: inUse, Detail: fmt.Sprintf(
+			"the events would be weightless: the newest is %s old, and the collection has the half-life %s, so each keeps less than a thousandth of its weight; pass --half-life %[2]s to import them nevertheless",
+			roughly(newest), Duration(p.HalfLife))}
+	default:
+		p.Warnings = append(p.Warnings, fmt.Sprintf("half of the events or more are weightless: they are over %s old, and the half-life is %s; %s would suit them",
+			roughly(median), Duration(p.HalfLife), Duration(suitable)))
+	}
+	return nil
+}
+
+// suitableHalfLife returns a round half-life with which an event of this age keeps half of its weight.
+func suitableHalfLife(age time.Duration) time.Duration {
+	for _, d := range []time.Duration{time.Hour, day, 7 * day, 30 * day, 90 * day, 180 * day, year, 2 * year, 5 * year, 10 * year, 20 * year, 50 * year} {
+		if age <= d {
+			return d
+		}
+	}
+	return 100 * year
+}
+
+// Duration writes a half-life in the form that --half-life takes.
+func Duration(d time.Duration) string {
+	switch {
+	case d%day == 0:
+		return fmt.Sprintf("%dd", d/day)
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return d.String()
+}
+
+// roughly writes an age, rounded down.
+func roughly(age time.Duration) string {
+	switch {
+	case age >= 2*year:
+		return fmt.Sprintf("%d years", age/year)
+	case age >= 2*day:
+		return fmt.Sprintf("%d days", age/day)
+	}
+	return words.Age(age)
+}

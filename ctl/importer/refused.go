@@ -1,0 +1,133 @@
+package importer
+
+import (
+	"encoding/csv"
+	"errors"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/tidaldb/tidal/ctl/importer/table"
+)
+
+// Refusal is a row that was not imported.
+type Refusal struct {
+	Line   int    `json:"line"` // in the file, from 1
+	Reason string `json:"reason"`
+	Row    string `json:"row"` // as it was written
+}
+
+// firstRefusals is the number of refusals that are kept for the summary.
+const firstRefusals = 5
+
+// RefusedFile collects refusals in a CSV file. Its columns are line, reason and those of the imported file, so the rows can be
+// corrected and imported from there; an object of a JSON file is one cell. The file is created at the first refusal, so a
+// clean import leaves none.
+type RefusedFile struct {
+	// Path is the name of the file. Unless Replace is set, an existing file is kept, and Path gets a number.
+	Path    string
+	Replace bool
+	// Form is that of the imported file.
+	Form table.Description
+
+	Count uint64
+	First []Refusal
+
+	mu   sync.Mutex
+	file *os.File
+	csv  *csv.Writer
+}
+
+// Add appends a refusal. It is safe for concurrent use.
+func (f *RefusedFile) Add(r Refusal) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.Count++; len(f.First) < firstRefusals {
+		f.First = append(f.First, r)
+	}
+	if f.file == nil {
+		if err := f.create(); err != nil {
+			return err
+		}
+	}
+	return f.write(append([]string{strconv.Itoa(r.Line), r.Reason}, f.cells(r.Row)...))
+}
+
+// cells splits a row. A row whose quotes are broken stays one cell.
+func (f *RefusedFile) cells(row string) []string {
+	if f.Form.Delimiter == "" {
+		return []string{row}
+	}
+	r := csv.NewReader(strings.NewReader(row))
+	r.Comma = f.csv.Comma
+	cells := []string{row}
+	if all, err := r.ReadAll(); err == nil && len(all) == 1 {
+		cells = all[0]
+	}
+	return append(cells, make([]string, max(0, len(f.Form.Columns)-len(cells)))...)
+}
+
+func (f *RefusedFile) write(cells []string) error {
+	for i := range cells {
+		cells[i] = inert(cells[i])
+	}
+	return f.csv.Write(cells)
+}
+
+func (f *RefusedFile) create() (err error) {
+	flags := os.O_WRONLY | os.O_CREATE | os.O_EXCL
+	if f.Replace {
+		flags = os.O_WRONLY | os.O_CREATE | os.O_TRUNC
+	}
+	stem := strings.TrimSuffix(f.Path, ".csv")
+	for n := 2; ; n++ {
+		if f.file, err = os.OpenFile(f.Path, flags, 0o600); !errors.Is(err, os.ErrExist) {
+			break
+		}
+		f.Path = stem + "-" + strconv.Itoa(n) + ".csv"
+	}
+	if err != nil {
+		return err
+	}
+	f.csv = csv.NewWriter(f.file)
+	if f.Form.Delimiter == "" {
+		return f.write([]string{"line", "reason", "row"})
+	}
+	f.csv.Comma = rune(f.Form.Delimiter[0])
+	header := []string{"line", "reason"}
+	for _, c := range f.Form.Columns {
+		header = append(header, c.Name)
+	}
+	return f.write(header)
+}
+
+// Close completes the file, if there is one.
+func (f *RefusedFile) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.file == nil {
+		return nil
+	}
+	f.csv.Flush()
+	return errors.Join(f.csv.Error(), f.file.Close())
+}
+
+var (
+	// formula matches text that a spreadsheet would run. A spreadsheet that expects another delimiter ignores the quotes
+	// around a cell of this file, so a formula can begin after any separator.
+	formula = regexp.MustCompile(`(?:^|[,;\t\r\n])["\s]*[=+\-@][^,;\t\r\n]*`)
+	number  = regexp.MustCompile(`^[+-][0-9.]+(?:[eE][+-]?[0-9]+)?"*$`)
+)
+
+// inert puts an apostrophe before each formula in s.
+func inert(s string) string {
+	return formula.ReplaceAllStringFunc(s, func(cell string) string {
+		i := strings.IndexAny(cell, "=+-@")
+		if number.MatchString(cell[i:]) {
+			return cell
+		}
+		return cell[:i] + "'" + cell[i:]
+	})
+}

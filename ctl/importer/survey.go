@@ -1,0 +1,111 @@
+package importer
+
+import (
+	"errors"
+	"io"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/importer/table"
+)
+
+const (
+	// maxTypes is the number of signal types that a collection can have.
+	maxTypes = 64
+	// maxSpellings bounds the values of a signal column, which may differ in their letter case.
+	maxSpellings = 16 * maxTypes
+	// sampledItems is the size of Survey.Items.
+	sampledItems = 25
+	// ageSteps is the number of buckets for each doubling of an age, so an age is known within 9 %.
+	ageSteps = 8
+)
+
+// Survey summarizes a whole file of signals in constant memory.
+type Survey struct {
+	Events uint64
+	// Refused counts the rows that cannot be imported, and FirstRefused is the first of them.
+	Refused      uint64
+	FirstRefused *table.RowError
+	// Signals are the values of the signal column, in the order of their first use.
+	Signals []string
+	// MinRating and MaxRating are the range of the rating column.
+	MinRating, MaxRating float64
+	// Oldest and Newest are the range of the times that are not in the future. They are zero if there is no such time.
+	Oldest, Newest time.Time
+	// Items has the item of each of some events, sampled uniformly.
+	Items []string
+
+	now   time.Time
+	timed uint64
+	ages  [40 * ageSteps]uint64 // by the logarithm of the age in seconds
+}
+
+// Survey reads all rows of a file of signals. Ages are taken at now.
+func (f *File) Survey(now time.Time) (*Survey, error) {
+	s := &Survey{now: now, MinRating: math.Inf(1), MaxRating: math.Inf(-1)}
+	random := rand.New(rand.NewPCG(1, 1)) // The same file gets the same preview.
+	spellings, types := map[string]bool{}, map[string]bool{}
+	for {
+		row, err := f.next()
+		var e event
+		if err == nil {
+			e, err = f.event(row)
+		}
+		if errors.Is(err, io.EOF) {
+			return s, nil
+		} else if err != nil {
+			bad, ok := errors.AsType[*table.RowError](err)
+			if !ok {
+				return nil, err
+			}
+			if s.Refused++; s.FirstRefused == nil {
+				s.FirstRefused = bad
+			}
+			continue
+		}
+		if s.Events++; s.Events <= sampledItems {
+			s.Items = append(s.Items, string(e.item))
+		} else if i := random.Uint64N(s.Events); i < sampledItems {
+			s.Items[i] = string(e.item)
+		}
+		if e.signal != nil && !spellings[string(e.signal)] {
+			name := string(e.signal)
+			spellings[name], types[strings.ToLower(name)], s.Signals = true, true, append(s.Signals, name)
+			if len(types) > maxTypes || len(spellings) > maxSpellings {
+				return nil, columnError("the column %q has more than %d different values, such as %s, and a collection has at most %[2]d signal types; choose another column with --signal-column, or one type for all rows with --signal",
+					f.Columns[Signal], maxTypes, quoted(slices.Clip(s.Signals[:3])))
+			}
+		}
+		s.MinRating, s.MaxRating = min(s.MinRating, e.rating), max(s.MaxRating, e.rating)
+		if f.has(Time) && !e.at.After(now) {
+			s.addTime(e.at)
+		}
+	}
+}
+
+func (s *Survey) addTime(at time.Time) {
+	if s.timed == 0 || at.Before(s.Oldest) {
+		s.Oldest = at
+	}
+	if s.timed == 0 || at.After(s.Newest) {
+		s.Newest = at
+	}
+	s.timed++
+	age := float64(s.now.Unix() - at.Unix())
+	s.ages[min(int(ageSteps*math.Log2(1+age)), len(s.ages)-1)]++
+}
+
+// medianAge returns an age that at least half of the events have. It is 0 if they have no times.
+func (s *Survey) medianAge() time.Duration {
+	var younger uint64
+	for i, n := range s.ages {
+		if younger += n; 2*younger > s.timed {
+			seconds := min(math.Exp2(float64(i)/ageSteps)-1, 200*year.Seconds())
+			return max(time.Duration(seconds)*time.Second, s.now.Sub(s.Newest))
+		}
+	}
+	return 0
+}

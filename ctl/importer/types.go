@@ -1,0 +1,132 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// The signal types of a file that names none.
+const (
+	typeView      = "view"
+	typeRating    = "rating"
+	typeLowRating = "low_rating"
+)
+
+// Types decides the signal type of each row. The zero value serves files of items and embeddings.
+type Types struct {
+	// Used has the types that the rows have, with the declaration that the collection has or needs for each.
+	Used map[string]api.SignalType
+
+	names       map[string]string // the type for each value of the signal column
+	only        string            // the type of all rows, if no column decides it
+	dislikeUpTo float64
+}
+
+// Types returns the types of a surveyed file in a collection that has the declared ones.
+func (m *Mapping) Types(s *Survey, declared map[string]api.SignalType) Types {
+	t := Types{Used: map[string]api.SignalType{}, names: map[string]string{}}
+	use := func(value string) string {
+		name := typeName(value, declared, t.Used)
+		declaration, ok := declared[name]
+		if !ok {
+			declaration = usualType(name)
+		}
+		t.Used[name], t.names[value] = declaration, name
+		return name
+	}
+	switch {
+	case m.has(Signal):
+		for _, value := range s.Signals {
+			use(value)
+		}
+	case m.has(Rating):
+		if t.dislikeUpTo = dislikeLimit(s.MinRating, s.MaxRating); m.choices.DislikeUpTo != nil {
+			t.dislikeUpTo = *m.choices.DislikeUpTo
+		}
+		if s.MaxRating > t.dislikeUpTo {
+			use(typeRating)
+		}
+		if s.MinRating <= t.dislikeUpTo {
+			use(typeLowRating)
+		}
+	default:
+		t.only = use(cmp.Or(m.choices.Signal, typeView))
+	}
+	return t
+}
+
+// of returns the type and the weight of an event.
+func (t Types) of(e event) (signal string, weight float64) {
+	switch {
+	case t.only != "" || e.signal != nil:
+		return cmp.Or(t.only, t.names[string(e.signal)], string(e.signal)), cmp.Or(e.weight, 1)
+	case e.rating <= t.dislikeUpTo:
+		return cmp.Or(t.names[typeLowRating], typeLowRating), cmp.Or(e.weight, 1)
+	}
+	return cmp.Or(t.names[typeRating], typeRating), cmp.Or(e.weight, max(e.rating, api.MinWeight))
+}
+
+// dislikeLimit returns the highest rating that is a dislike: two fifths of the scale, such as 2 of 5 stars. On a scale of
+// thumbs, such as 0 and 1, or one around zero, it is 0.
+func dislikeLimit(lowest, highest float64) float64 {
+	switch {
+	case highest <= 1 || lowest < 0:
+		return 0
+	case highest <= 5:
+		return 2
+	case highest <= 10:
+		return 4
+	}
+	return 40
+}
+
+// typeName returns the type for a value. Letter case does not make a new type, and a new type such as View or VIEW is in lower
+// case, while addToCart stays as it is.
+func typeName(value string, declared, used map[string]api.SignalType) string {
+	if _, ok := declared[value]; ok {
+		return value
+	}
+	for _, name := range append(slices.Sorted(maps.Keys(declared)), slices.Sorted(maps.Keys(used))...) {
+		if strings.EqualFold(name, value) {
+			return name
+		}
+	}
+	_, first := utf8.DecodeRuneInString(value)
+	if rest := value[first:]; rest == strings.ToLower(rest) || rest == strings.ToUpper(rest) {
+		return strings.ToLower(value)
+	}
+	return value
+}
+
+// usualType declares a new type by its name. Taking a dislike for interest would bring the user more of the same.
+func usualType(name string) api.SignalType {
+	switch bare(name) {
+	case "lowrating", "dislike", "thumbsdown", "downvote", "notinterested":
+		return api.SignalType{Means: "dislike"}
+	case "impression", "shown":
+		return api.SignalType{Means: "seen"}
+	}
+	return api.SignalType{Weight: 1}
+}
+
+// Explain returns a sentence about the types that the rows get, or "" if a column names them.
+func (t Types) Explain(m *Mapping) string {
+	switch {
+	case m.has(Signal):
+		return ""
+	case !m.has(Rating):
+		return fmt.Sprintf("every row is a signal %q (--signal)", t.only)
+	}
+	weight := " and has the rating as its weight"
+	if m.has(Weight) {
+		weight = ""
+	}
+	return fmt.Sprintf("a rating above %v is a signal %q, which shows interest%s; any other is a %q, a dislike (--dislike-up-to)",
+		t.dislikeUpTo, typeRating, weight, typeLowRating)
+}
