@@ -107,6 +107,7 @@ type delimited struct {
 	unguard bool
 	header  []string // The cells of the header as the file has them, or nil.
 	columns []*column
+	units   int // The line of a second header row, or 0.
 }
 
 func (d *delimited) lookAhead() source {
@@ -127,8 +128,7 @@ func (d *delimited) scan() (record, error) {
 	}
 	line, within := d.line, b[:min(len(b), MaxRow+1)]
 	end, multiline, problem := d.split(within)
-	if multiline && (end > MaxRow || len(d.cells) != len(d.columns) && d.isWholeRow(within[afterLineEnd(within, lineEnd(within)):])) {
-		// A stray quote has paired with a quote in a later row.
+	if multiline && (end > MaxRow || d.pairsStrayQuotes(within[:end])) {
 		end, multiline, problem = d.split(within[:lineEnd(within)])
 	}
 	if end > MaxRow {
@@ -156,15 +156,19 @@ func (d *delimited) scan() (record, error) {
 	return record{line: line, raw: raw, cells: d.cells}, nil
 }
 
-// isWholeRow reports whether the first line of b has a cell for each column.
-func (d *delimited) isWholeRow(b []byte) bool {
-	s := splitter{delimiter: d.delimiter}
-	_, _, problem := s.split(b[:lineEnd(b)])
+// pairsStrayQuotes reports whether the record that was just split spans lines only because a stray quote has paired with
+// a quote in a later row.
+func (d *delimited) pairsStrayQuotes(raw []byte) bool {
+	if len(d.cells) == len(d.columns) {
+		return false
+	}
+	second, s := raw[afterLineEnd(raw, lineEnd(raw)):], splitter{delimiter: d.delimiter}
+	_, _, problem := s.split(second[:lineEnd(second)])
 	return problem == "" && len(s.cells) == len(d.columns) && len(d.columns) > 1
 }
 
-// enclosesRows reports whether each line of a record has the delimiters of a whole row. Prose matches by chance in a
-// narrow table or over a few lines, so those records are taken as they are written.
+// enclosesRows reports whether each line of a record has the delimiters of a whole row. The commas of prose match by
+// chance in a narrow table or over a few lines, so those records are taken as they are written.
 func (d *delimited) enclosesRows(raw []byte) bool {
 	lines := 0
 	for ; len(raw) > 0; lines++ {
@@ -174,7 +178,7 @@ func (d *delimited) enclosesRows(raw []byte) bool {
 		}
 		raw = raw[afterLineEnd(raw, end):]
 	}
-	return len(d.columns) > 2 && lines > 3
+	return len(d.columns) > 2 && lines > 3 || len(d.columns) > 1 && d.delimiter == '\t'
 }
 
 // next reads the next record that holds data.
@@ -186,6 +190,9 @@ func (d *delimited) next() (record, error) {
 		}
 		if isDecoration(rec.cells) || d.repeatsHeader(rec.cells) || len(rec.cells) < len(d.columns) && isComment(rec.raw) {
 			continue
+		}
+		if rec.line == d.units {
+			return record{}, refuse(rec.line, rec.raw, "the row has text above numbers, like the units of a second header row; remove it")
 		}
 		if problem := d.misfit(rec.cells); problem != "" {
 			return record{}, refuse(rec.line, rec.raw, problem)
@@ -230,8 +237,11 @@ func (d *delimited) repeatsHeader(cells []cell) bool {
 	return len(cells) > 1 && slices.EqualFunc(cells, d.header, func(c cell, name string) bool { return string(c.text) == name })
 }
 
-// isDecoration reports whether a row is empty or a ruler such as ---,---.
+// isDecoration reports whether a row is empty, a ruler such as ---,--- or a Markdown fence.
 func isDecoration(cells []cell) bool {
+	if len(cells) == 1 && bytes.HasPrefix(cells[0].text, []byte("```")) {
+		return true
+	}
 	for _, c := range cells {
 		if c.filled() && (len(c.text) < 3 || len(bytes.TrimLeft(c.text, "-=+:")) > 0) {
 			return false

@@ -212,7 +212,29 @@ func (r *Reader) openDelimited(w window) error {
 	}
 	r.nameColumns(names)
 	d.columns = r.columns
+	d.units = unitsLine(d.lookAhead())
 	return nil
+}
+
+// unitsLine returns the line of the first row if it begins with an empty cell and has only text above values, or 0.
+func unitsLine(ahead source) int {
+	first, err := ahead.next()
+	if err != nil || first.cells[0].filled() {
+		return 0
+	}
+	var labels []int
+	for i, c := range first.cells {
+		if isValue(c.text) {
+			return 0
+		} else if c.filled() {
+			labels = append(labels, i)
+		}
+	}
+	second, err := ahead.next()
+	if err != nil || slices.ContainsFunc(labels, func(i int) bool { return i >= len(second.cells) || !isValue(second.cells[i].text) }) {
+		return 0
+	}
+	return first.line
 }
 
 func (r *Reader) readHeader(d *delimited, head shape) error {

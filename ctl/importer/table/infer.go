@@ -52,6 +52,8 @@ type evidence struct {
 	notNumber, byPoint, byComma example
 	eitherMark                  example // A number whose value depends on the mark.
 	fractional                  example // A number that is not spelled as an integer.
+	priced                      example // A number with a currency sign.
+	quoted                      example // A number in a JSON string.
 	dayFirst, monthFirst        example
 	eitherOrder                 example
 	notTime, noOffset           example
@@ -65,8 +67,14 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 		return
 	}
 	e.values++
-	if c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, text) {
+	amount, priced := withoutCurrency(text)
+	switch {
+	case c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, amount):
 		e.notNumber.keep(line, text)
+	case priced:
+		e.priced.keep(line, text)
+	case c.json != nil && !c.isJSON():
+		e.quoted.keep(line, text)
 	}
 	if _, ok := parseBoolean(text); ok {
 		e.booleans++
@@ -167,6 +175,7 @@ func (e *evidence) infer(mark byte) Type {
 		return Text
 	case n == 0:
 		return Empty
+	case e.priced.line > 0:
 	case e.point == n && mark != ',', e.comma == n && mark != '.':
 		return Number
 	case e.booleans == n:
@@ -268,6 +277,10 @@ func (c *column) notes(opts *Options) []string {
 	switch {
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
 		add("Column %q is text because %s is not a number; --number %s reads numbers and refuses such rows.", c.Name, e.notNumber, name)
+	case inferredText && e.numbers == e.values && e.priced.line > 0:
+		add("Column %q is text because %s has a currency sign; --number %s reads the amounts without it.", c.Name, e.priced, name)
+	case c.Type == Any && !c.chosen && e.codes == 0 && 2*e.numbers >= e.values && e.quoted.line > 0:
+		add("Column %q has numbers in quotes, such as %s, which stay text; --number %s converts them.", c.Name, e.quoted, name)
 	case inferredText && e.numbers == e.values && e.byPoint.line > 0 && e.byComma.line > 0:
 		add("Column %q is text because it has both %s and %s; --number %s with --decimal reads one form and refuses the other.", c.Name, e.byPoint, e.byComma, name)
 	case inferredText && e.numbers == e.values && e.values > 0:

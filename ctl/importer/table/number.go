@@ -2,8 +2,11 @@ package table
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // numberKind classifies a cell under one decimal mark.
@@ -46,6 +49,39 @@ func groupSeparator(b []byte, mark byte) int {
 // appendNumber appends the shortest JSON spelling of b, whose decimal mark is a point or a comma. It copies the
 // digits, so none is lost. If b is not a number, dst is returned unchanged.
 func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
+	var buf [64]byte
+	switch last := len(b) - 1; {
+	case last < 2:
+	case b[0] == '(' && b[last] == ')' && bytes.IndexByte(b, mark) > 0: // Accountants' negatives. (1995) is a year.
+		b = append(append(buf[:0], '-'), b[1:last]...)
+	case b[last] == '-' && bytes.IndexByte(b, mark) > 0:
+		b = append(append(buf[:0], '-'), b[:last]...)
+	case b[0] == 0xef:
+		b = bytes.Map(func(r rune) rune {
+			if r >= '＋' && r <= '９' { // The full-width forms are in the order of ASCII.
+				return r - '０' + '0'
+			}
+			return r
+		}, b)
+	}
+	return appendPlainNumber(dst, b, mark)
+}
+
+// withoutCurrency returns b without a currency sign, and whether it had one.
+func withoutCurrency(b []byte) ([]byte, bool) {
+	i := bytes.IndexFunc(b, func(r rune) bool { return r == '$' || r >= utf8.RuneSelf && unicode.Is(unicode.Sc, r) })
+	if i < 0 {
+		return b, false
+	}
+	_, size := utf8.DecodeRune(b[i:])
+	before, after := bytes.TrimSpace(b[:i]), bytes.TrimSpace(b[i+size:])
+	if len(after) > 0 && len(before) > 0 && string(before) != "-" {
+		return b, false
+	}
+	return slices.Concat(before, after), true
+}
+
+func appendPlainNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	out, kind, plus := dst, quantity, false
 	switch {
 	case len(b) == 0:

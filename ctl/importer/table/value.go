@@ -52,6 +52,9 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case isMissing(text):
 		return nil
 	case t == Number:
+		if col.chosen {
+			text, _ = withoutCurrency(text)
+		}
 		out, err = r.appendQuantity(out, col, text)
 	case t == Boolean:
 		value, ok := parseBoolean(text)

@@ -9,6 +9,9 @@ import (
 func TestColumns_Types(t *testing.T) {
 	check(t, []fileCase{
 		{name: "numbers", file: "n\n.5\n+3\n-1.50\n\u22122\n1e3\n1.5e-9\n", want: rows("n=0.5", "n=3", "n=-1.5", "n=-2", "n=1000", "n=1.5e-09")},
+		{name: "accounting", file: "n\n(2.25)\n1.50-\n１９．５\n", want: rows("n=-2.25", "n=-1.5", "n=19.5")},
+		{name: "a year in brackets", file: "n\n(1995)\n", want: rows(`n="(1995)"`)},
+		{name: "currency", file: "a;b\n$1,5;1,5 €\n$2;-£3\n", opts: Options{Numbers: rows("b")}, want: rows(`a="$1,5" b=1.5`, `a="$2" b=-3`)},
 		{name: "leading zero", file: "n\n12\n007\n", want: rows(`n="12"`, `n="007"`)},
 		{name: "telephone", file: "n\n+4930123456\n", want: rows(`n="+4930123456"`)},
 		{name: "19 digits", file: "n\n1234567890123456789\n", want: rows(`n="1234567890123456789"`)},
@@ -76,5 +79,17 @@ func TestDescribe_NotesDoubtfulColumns(t *testing.T) {
 	want := rows(`Column "id" keeps "1.0"…`, `Column "price" is text because "ask" on line 3…--number price…`, "Placeholders…--text stock…", "Times without an offset…--time-zone…")
 	if got := r.Describe().Notes; !slices.EqualFunc(got, want, matches) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDescribe_NotesNumbersThatStayText(t *testing.T) {
+	for _, file := range rows("id,price\na,$19.50\n", `{"id":"a","price":"19.50"}`) {
+		r, err := Open(strings.NewReader(file), "f", Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.Describe().Notes; !slices.EqualFunc(got, rows(`Column "price" …19.50"…--number price…`), matches) {
+			t.Errorf("%q: got the notes %q", file, got)
+		}
 	}
 }
