@@ -138,8 +138,17 @@ func (h *Hub) Publish(ctx context.Context, body []byte, may func(cluster string)
 
 // decode reads one event, or several.
 func decode(body []byte) (all []api.PublishedEvent, err error) {
-	d := jsontext.NewDecoder(bytes.NewReader(body))
+	if err := record.OtherFormat(body); err != nil {
+		return nil, err
+	}
+	d := jsontext.NewDecoder(bytes.NewReader(record.TrimBOM(body)))
 	for {
+		// The elements of an array are events, too. An error comes again from ReadValue.
+		if k := d.PeekKind(); k == '[' && d.StackDepth() == 0 || k == ']' && d.StackDepth() == 1 {
+			if _, err := d.ReadToken(); err == nil {
+				continue
+			}
+		}
 		v, err := d.ReadValue()
 		if errors.Is(err, io.EOF) {
 			break
@@ -154,6 +163,9 @@ func decode(body []byte) (all []api.PublishedEvent, err error) {
 			return nil, api.BadField("", "more than %d events; send them in several requests", api.MaxRecords).Exceeds(float64(len(all)+1), api.MaxRecords, "events")
 		default:
 			if err = record.Object(v, &e); err == nil {
+				if string(e.State) == "null" {
+					e.State = nil
+				}
 				err = check(e)
 			}
 			if err == nil && len(v) > api.MaxClusterEventBytes && e.Numbering == "" {

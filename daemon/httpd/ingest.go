@@ -286,7 +286,7 @@ func (st *stream) newPart() *part {
 func (st *stream) readLine(p *part) error {
 	line, err := st.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
-		return st.skipLine(p)
+		return st.skipLine(p, line)
 	}
 	if len(line) == 0 || err != nil && !errors.Is(err, io.EOF) {
 		return err // an incomplete line of a client that is gone does not count
@@ -307,8 +307,12 @@ func (st *stream) readLine(p *part) error {
 	return nil
 }
 
-// skipLine refuses a line that is too long.
-func (st *stream) skipLine(p *part) (err error) {
+// skipLine refuses a line that is too long, of which start was read.
+func (st *stream) skipLine(p *part, start []byte) (err error) {
+	why := api.TooLarge("line", api.MaxLineBytes)
+	if cause := record.NoLine(start); cause != nil {
+		why.Detail += "; " + api.ProblemOf(cause).Detail
+	}
 	for err = bufio.ErrBufferFull; errors.Is(err, bufio.ErrBufferFull); {
 		_, err = st.in.ReadSlice('\n')
 	}
@@ -317,7 +321,7 @@ func (st *stream) skipLine(p *part) (err error) {
 	}
 	st.line++
 	p.last = st.line
-	p.refuse(st.line, api.TooLarge("line", api.MaxLineBytes))
+	p.refuse(st.line, why)
 	return nil
 }
 

@@ -151,11 +151,11 @@ func TestIngest_SettlesLinesInOrder(t *testing.T) {
 				t.Errorf("refusal of line %d without a detail", r.Line)
 			}
 		}
-		if want := []string{"4 unknown_signal", "6 dimension_mismatch", "7 bad_request", "9 bad_request", "10 too_large", "12 bad_request"}; !reflect.DeepEqual(got, want) {
+		if want := []string{"4 unknown_signal", "6 dimension_mismatch", "9 bad_request", "10 too_large", "12 bad_request"}; !reflect.DeepEqual(got, want) {
 			t.Errorf("refused %q, want %q", got, want)
 		}
-		if e := s.end(); !e.Done || e.Acked != 13 || *e.Refused != 6 || e.Problem != nil {
-			t.Errorf("end %+v, want 13 done and 6 refused", e)
+		if e := s.end(); !e.Done || e.Acked != 13 || *e.Refused != 5 || e.Problem != nil {
+			t.Errorf("end %+v, want 13 done and 5 refused", e)
 		}
 		if i := decode[api.ItemAnswer](t, leader.get("/items/i")); i.Signals["view"].Count != 3 || *i.Dimension != 2 {
 			t.Errorf("item %+v, want 3 views and dimension 2", i)

@@ -101,6 +101,9 @@ func take(requests <-chan api.Subscription, to *feed.Gateway) error {
 func readSubscriptions(ctx context.Context, in io.Reader, requests chan<- api.Subscription) error {
 	lines := bufio.NewScanner(in)
 	for lines.Scan() {
+		if record.Blank(lines.Bytes()) {
+			continue
+		}
 		var q api.Subscription
 		if err := record.Object(lines.Bytes(), &q); err != nil {
 			return err

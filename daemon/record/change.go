@@ -18,12 +18,11 @@ import (
 // Change reads one line of a change feed, so that the lines of a feed make a copy of a cluster. A message about the
 // stream adds no record, and neither does a change that the snapshot before it already contains.
 func (d *Decoder) Change(line []byte) (err error) {
-	d.reset(line)
-	if d.found, err = d.fields(d.found[:0]); err == nil {
-		err = d.end()
+	if Blank(line) {
+		return nil
 	}
-	if err != nil {
-		return refusal(err)
+	if err := d.lineFields(line); err != nil {
+		return err
 	}
 	kind, err := d.take("kind")
 	if err != nil {

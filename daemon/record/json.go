@@ -31,6 +31,7 @@ type reader struct {
 }
 
 func (r *reader) reset(text []byte) {
+	text = TrimBOM(text)
 	r.text, r.source = text, *bytes.NewBuffer(text)
 	r.json.Reset(&r.source)
 }
@@ -145,13 +146,15 @@ func path(p jsontext.Pointer) string {
 // Object reads the body of a request, one JSON object, into the struct that v points to. It is as strict
 // as Decoder: a field that the struct does not have is refused.
 func Object(body []byte, v any) error {
-	err := json.Unmarshal(body, v, json.RejectUnknownMembers(true))
+	err := json.Unmarshal(TrimBOM(body), v, json.RejectUnknownMembers(true), usualForms)
 	e, ok := errors.AsType[*json.SemanticError](err)
 	switch {
 	case !ok:
-		return refusal(err)
+		return bodyRefusal(body, err)
 	case errors.Is(e.Err, json.ErrUnknownName):
 		return api.BadField(path(e.JSONPointer), "there is no such field")
+	case e.Err != nil && e.JSONKind == 0: // the error is that of usualForms
+		return api.BadField(path(e.JSONPointer), "%v", e.Err)
 	case e.Err != nil:
 		return api.BadField(path(e.JSONPointer), "%s: %v", describe(e.JSONKind), e.Err)
 	}

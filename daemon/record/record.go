@@ -13,7 +13,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -52,31 +51,36 @@ type Decoder struct {
 
 // Records reads a request body: one record of a kind (api.KindSignal and the like), or an array of them.
 func (d *Decoder) Records(body []byte, kind string) (array bool, err error) {
+	array, err = d.records(body, kind)
+	return array, bodyRefusal(body, err)
+}
+
+func (d *Decoder) records(body []byte, kind string) (array bool, err error) {
 	d.reset(body)
 	if d.array = d.json.PeekKind() == '['; !d.array {
 		if err := d.next(kind); err != nil {
-			return false, refusal(err)
+			return false, err
 		}
-		return false, refusal(d.end())
+		return false, d.end()
 	}
 	if err := d.open('['); err != nil {
-		return true, refusal(err)
+		return true, err
 	}
 	for d.json.PeekKind() != ']' {
 		if d.Out.Count() == api.MaxRecords {
 			return true, api.BadField("", "the array has more than %d records", api.MaxRecords)
 		}
 		if err := d.next(kind); err != nil {
-			return true, refusal(err)
+			return true, err
 		}
 	}
 	if _, err := d.json.ReadToken(); err != nil {
-		return true, refusal(err)
+		return true, err
 	}
 	if d.Out.Count() == 0 {
 		return true, api.BadField("", "the array is empty")
 	}
-	return true, refusal(d.end())
+	return true, d.end()
 }
 
 // next reads the next value as a record.
@@ -88,14 +92,13 @@ func (d *Decoder) next(kind string) (err error) {
 	return d.add(kind, d.found, int(d.json.InputOffset()-start))
 }
 
-// Line reads one line of a stream. Its field "kind" says what record it is.
-func (d *Decoder) Line(line []byte) (err error) {
-	d.reset(line)
-	if d.found, err = d.fields(d.found[:0]); err == nil {
-		err = d.end()
+// Line reads one line of a stream. Its field "kind" says what record it is. An empty line adds no record.
+func (d *Decoder) Line(line []byte) error {
+	if Blank(line) {
+		return nil
 	}
-	if err != nil {
-		return refusal(err)
+	if err := d.lineFields(line); err != nil {
+		return err
 	}
 	kind, err := d.take("kind")
 	if err != nil {
@@ -107,7 +110,7 @@ func (d *Decoder) Line(line []byte) (err error) {
 	if kind != api.KindItem {
 		return d.add(kind, d.found, len(line))
 	}
-	key, err := d.take("key") // which in a request is an attribute of the item
+	key, err := d.itemKey()
 	if err != nil {
 		return err
 	}
@@ -118,7 +121,34 @@ func (d *Decoder) Line(line []byte) (err error) {
 	return err
 }
 
-// take removes a field from those that were found and returns its value; empty: it was not there.
+// lineFields finds the fields of a line, which must be one object.
+func (d *Decoder) lineFields(line []byte) (err error) {
+	d.reset(line)
+	if d.found, err = d.fields(d.found[:0]); err == nil {
+		err = d.end()
+	}
+	if err != nil {
+		return lineRefusal(line, err)
+	}
+	return nil
+}
+
+// itemKey removes the idempotency key from the fields of an item in a stream; empty: it has none. Among flat attributes, a key
+// that is no string is refused, because it is more likely an attribute, which would be lost silently.
+func (d *Decoder) itemKey() (string, error) {
+	i := slices.IndexFunc(d.found, func(f field) bool { return f.name == "key" })
+	if i < 0 {
+		return "", nil
+	}
+	f := d.found[i]
+	d.found = slices.Delete(d.found, i, i+1)
+	if !d.Nested && !f.null() && f.value.Kind() != '"' {
+		return "", api.BadField("key", "is %s, expected a string: it is the idempotency key of the line; for an attribute of that name, use attrs=nested", describe(f.value.Kind()))
+	}
+	return d.optionalID(f)
+}
+
+// take removes a field from those that were found and returns its string; empty: it was not there.
 func (d *Decoder) take(name string) (string, error) {
 	i := slices.IndexFunc(d.found, func(f field) bool { return f.name == name })
 	if i < 0 {
@@ -126,7 +156,7 @@ func (d *Decoder) take(name string) (string, error) {
 	}
 	f := d.found[i]
 	d.found = slices.Delete(d.found, i, i+1)
-	return d.id(f)
+	return d.name(f)
 }
 
 // add adds one record, whose text has size bytes.
@@ -155,17 +185,21 @@ func (d *Decoder) signal(fields []field) error {
 		case "signal":
 			s.Type, err = d.id(f)
 		case "weight":
-			s.Milli, err = milli(d.named(f.name), f.value, api.MinWeight)
+			if !f.null() {
+				s.Milli, err = milli(d.named(f.name), unquotedNumber(f.value), api.MinWeight)
+			}
 		case "ts":
-			s.At, err = d.time(f)
+			if !f.null() {
+				s.At, err = d.time(f)
+			}
 		case "item":
 			s.Item, err = d.id(f)
 		case "user":
-			s.User, err = d.id(f)
+			s.User, err = d.optionalID(f)
 		case "collection":
 			s.Collection, err = d.collection(f)
 		case "key":
-			key, err = d.id(f)
+			key, err = d.optionalID(f)
 		default:
 			err = d.unknown(f, "a signal")
 		}
@@ -204,7 +238,7 @@ func (d *Decoder) embedding(fields []field) error {
 		case "collection":
 			e.Collection, err = d.collection(f)
 		case "key":
-			key, err = d.id(f)
+			key, err = d.optionalID(f)
 		default:
 			err = d.unknown(f, "an embedding")
 		}
@@ -260,7 +294,7 @@ func (d *Decoder) hardNeg(fields []field) error {
 		var err error
 		switch f.name {
 		case "op":
-			if op, err = d.id(f); err == nil && op != api.OpHide && op != api.OpUnhide {
+			if op, err = d.name(f); err == nil && op != api.OpHide && op != api.OpUnhide {
 				err = api.BadField(d.named("op"), "%q is neither hide nor unhide", api.Shortened(op))
 			}
 		case "item":
@@ -270,7 +304,7 @@ func (d *Decoder) hardNeg(fields []field) error {
 		case "collection":
 			h.Collection, err = d.collection(f)
 		case "key":
-			key, err = d.id(f)
+			key, err = d.optionalID(f)
 		default:
 			err = d.unknown(f, "a hard negative")
 		}
@@ -319,8 +353,31 @@ func (d *Decoder) keyLast(key string) {
 	}
 }
 
-// id reads a string of 1 to api.MaxIDBytes bytes.
+// id reads a string of 1 to api.MaxIDBytes bytes, or an integer, which stands for the string of its digits.
 func (d *Decoder) id(f field) (string, error) {
+	if f.value.Kind() != '0' {
+		return d.name(f)
+	}
+	v, err := numericID(f.value)
+	if err != nil {
+		return "", api.BadField(d.named(f.name), "is %s: %v", api.Shortened(f.value), err)
+	}
+	if len(v) > api.MaxIDBytes {
+		return "", api.CheckID(d.named(f.name), v)
+	}
+	return v, nil
+}
+
+// optionalID is id for a field that may be null, which gives the empty string.
+func (d *Decoder) optionalID(f field) (string, error) {
+	if f.null() {
+		return "", nil
+	}
+	return d.id(f)
+}
+
+// name reads a string of 1 to api.MaxIDBytes bytes.
+func (d *Decoder) name(f field) (string, error) {
 	if f.value.Kind() != '"' {
 		return "", wants(d.named(f.name), "a string", f.value)
 	}
@@ -331,43 +388,16 @@ func (d *Decoder) id(f field) (string, error) {
 	return v, nil
 }
 
-// collection reads the name of a collection that clients can write to.
+// collection reads the name of a collection that clients can write to. Null stands for that of records that name none.
 func (d *Decoder) collection(f field) (string, error) {
-	v, err := d.id(f)
+	if f.null() {
+		return d.Collection, nil
+	}
+	v, err := d.name(f)
 	if err == nil {
 		err = api.CheckWritable(d.named(f.name), v)
 	}
 	return v, err
-}
-
-// The times that a signal can have are those of RFC 3339: the years 1 to 9999.
-var (
-	minTime = time.Date(1, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
-	maxTime = time.Date(9999, 12, 31, 23, 59, 59, 999_000_000, time.UTC).UnixMilli()
-)
-
-// time reads the time of a signal: a string as in RFC 3339, or whole Unix milliseconds.
-func (d *Decoder) time(f field) (ms int64, err error) {
-	text := string(f.value)
-	switch f.value.Kind() {
-	case '"':
-		text = unquote(f.value)
-		t, err := time.Parse(time.RFC3339, text)
-		if err != nil {
-			return 0, api.BadField(d.named(f.name), "%q is not a time of RFC 3339", api.Shortened(text))
-		}
-		ms = t.UnixMilli()
-	case '0':
-		if ms, err = strconv.ParseInt(text, 10, 64); err != nil {
-			return 0, api.BadField(d.named(f.name), "%q is not a whole number of milliseconds", api.Shortened(text))
-		}
-	default:
-		return 0, wants(d.named(f.name), "a time", f.value)
-	}
-	if ms < minTime || ms > maxTime {
-		return 0, api.BadField(d.named(f.name), "%s is outside of the years 1 to 9999", api.Shortened(text))
-	}
-	return command.ObservedAt(ms), nil
 }
 
 // milli reads a weight from least to api.MaxWeight and returns it in thousandths.

@@ -66,13 +66,13 @@ func TestRecords_Signal(t *testing.T) {
 		{name: "null", in: `{"item":null,"signal":"view"}`, wantErr: `item: item: is null, expected a string`},
 		{name: "bad UTF-8", in: "{\"item\":\"\xff\",\"signal\":\"view\"}", wantErr: `item: item: invalid UTF-8 at byte 9`},
 		{name: "NaN", in: `{"item":"a","signal":"view","weight":NaN}`, wantErr: `weight: weight: invalid character 'N' at start of value at byte 37`},
-		{name: "weight as text", in: `{"item":"a","signal":"view","weight":"1"}`, wantErr: `weight: weight: is a string, expected a number`},
+		{name: "weight as text", in: `{"item":"a","signal":"view","weight":"1,5"}`, wantErr: `weight: weight: is a string, expected a number`},
 		{name: "weight too small", in: `{"item":"a","signal":"view","weight":0.0009}`, wantErr: `weight: weight: 0.0009 is below the least, 0.001 (0.0009/0.001 )`},
 		{name: "negative weight", in: `{"item":"a","signal":"view","weight":-1}`, wantErr: `weight: weight: -1 is below the least, 0.001 (-1/0.001 )`},
 		{name: "weight too large", in: `{"item":"a","signal":"view","weight":1000000.1}`, wantErr: `weight: weight: 1000000.1 is above the limit 1e+06 (1.0000001e+06/1e+06 )`},
 		{name: "weight out of range", in: `{"item":"a","signal":"view","weight":1e999}`, wantErr: `weight: weight: 1e999 is out of range`},
-		{name: "time with a fraction", in: `{"item":"a","signal":"view","ts":1.5}`, wantErr: `ts: ts: "1.5" is not a whole number of milliseconds`},
-		{name: "time in no calendar", in: `{"item":"a","signal":"view","ts":"2026-02-30T00:00:00Z"}`, wantErr: `ts: ts: "2026-02-30T00:00:00Z" is not a time of RFC 3339`},
+		{name: "time in 1970", in: `{"item":"a","signal":"view","ts":1.5}`, wantErr: `ts: ts: 1.5 ` + errTooEarly.Error()},
+		{name: "time in no calendar", in: `{"item":"a","signal":"view","ts":"2026-02-30T00:00:00Z"}`, wantErr: `ts: ts: "2026-02-30T00:00:00Z" ` + errNoTime.Error()},
 		{name: "time far away", in: `{"item":"a","signal":"view","ts":999999999999999}`, wantErr: `ts: ts: 999999999999999 is outside of the years 1 to 9999`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -137,7 +137,7 @@ func TestRecords_Items(t *testing.T) {
 		{name: "no id in an array", in: `[{"id":"a"},{"x":1}]`, wantErr: `[1].id: [1].id: is missing`},
 		{name: "id given twice", in: `{"id":"a","id":"a"}`, wantErr: `id: id: given twice`},
 		{name: "attribute given twice", in: `{"id":"a","x":1,"x":1}`, wantErr: `x: x: given twice`},
-		{name: "an id that is no text", in: `{"id":5}`, wantErr: `id: id: is a number, expected a string`},
+		{name: "an id that is no text", in: `{"id":true}`, wantErr: `id: id: is a boolean, expected a string`},
 		{name: "a bad attribute is named", in: `[{"id":"a","n":[1,nil]}]`, wantErr: `[0].n: [0].n: invalid character 'i' in literal null (expecting 'u') at byte 19`},
 		{name: "depth above the limit", in: `{"id":"a","x":` + deep(api.MaxJSONDepth) + `}`, wantErr: `x: x: is nested deeper than 32`},
 		{name: "a number that no float holds", in: `{"id":"a","x":[1,{"y":1e999}]}`, wantErr: `x: x: number 1e999 is out of range`},
@@ -284,8 +284,7 @@ func TestLine(t *testing.T) {
 		{in: `{"kind":"delete","item":"a"}`, want: command.Delete{Collection: "default", ID: "a"}},
 		{in: `{"kind":"delete_user","user":"u","collection":"c"}`, want: command.DeleteUser{Collection: "c", User: "u"}},
 		{in: `{"kind":"delete","user":"u"}`, wantErr: `item: item: is missing`},
-		{in: ``, wantErr: `: the JSON text is empty`},
-		{in: `[]`, wantErr: `: expected an object, not an array`},
+		{in: `7`, wantErr: `: expected an object, not a number`},
 		{in: `{"item":"a"}`, wantErr: `kind: kind: is missing`},
 		{in: `{"kind":"item","kind":"item","id":"a"}`, wantErr: `kind: kind: given twice`},
 		{in: `{"kind":7}`, wantErr: `kind: kind: is a number, expected a string`},
@@ -315,6 +314,8 @@ func FuzzSignals(f *testing.F) {
 		`{"item":"a","signal":"view"}`, `{"ts":1,"weight":2.5,"user":"u","collection":"c","signal":"view","item":"\u0061"}`,
 		`{"item":"a","signal":"view","ts":"2026-03-01T13:00:00.25+01:00"}`, `{"item":"a","signal":"view","zz":1}`, `{"item":"a","signal":"view"}{}`,
 		`[{"item":"a","signal":"view","key":"k"},{"item":"b","signal":"view"}]`, `[{"item":"a","signal":"view"},]`,
+		"\ufeff" + `{"item":12345678901234567890,"signal":"view","user":7.0,"weight":" 2.5","ts":"1772366400.25","key":1}`,
+		`[{"item":"a","signal":"view","user":null,"weight":null,"ts":null,"key":null,"collection":null}]`,
 	} {
 		f.Add([]byte(s))
 	}
@@ -351,12 +352,17 @@ func FuzzLine(f *testing.F) {
 	for _, s := range []string{
 		`{"kind":"signal","item":"a","signal":"view","weight":2.5}`, `{"kind":"item","id":"a","x":{"y":[1,"\n"]},"key":"k"}`,
 		`{"vector":[1,-0.5,1e-40],"kind":"embedding","item":"a"}`, `{"kind":"hardneg","item":"a","user":"u","op":"hide"}`, `{"kind":"x"}`,
+		"\ufeff" + `{"kind":"item","id":7,"x":null,"key":null,"collection":null}`, `{"kind":"hardneg","item":1,"user":2.0,"op":"hide"}`, " \r",
+		`{"kind":"delete","item":1}`, `{"kind":"delete_user","user":1,"collection":null}`,
 	} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		d := &Decoder{Principal: "me"}
 		if d.Line(in) != nil {
+			return
+		}
+		if in = bytes.TrimPrefix(in, []byte("\ufeff")); len(bytes.TrimSpace(in)) == 0 && d.Out.Count() == 0 {
 			return
 		}
 		w, err := command.DecodeWrite(d.Out.Bytes())
@@ -404,7 +410,8 @@ func FuzzLine(f *testing.F) {
 			if err := json.Unmarshal(in, &ref); err != nil {
 				t.Fatalf("decoded %q: %v", in, err)
 			}
-			if ref["kind"] != "item" || ref["id"] != r.ID {
+			var plain map[string]any
+			if err := json.Unmarshal(plainForm(t, in), &plain); err != nil || ref["kind"] != "item" || plain["id"] != r.ID {
 				t.Fatalf("decoded %q: %+v, encoding/json %+v", in, r, ref)
 			}
 			for _, name := range []string{"kind", "id", "key", "collection"} {
@@ -414,16 +421,26 @@ func FuzzLine(f *testing.F) {
 			if err := json.Unmarshal(r.Attrs, &attrs); err != nil || !reflect.DeepEqual(attrs, ref) {
 				t.Fatalf("decoded %q: attributes %s, %v, encoding/json %+v", in, r.Attrs, err, ref)
 			}
+		case command.Delete:
+			var refs []struct{ Kind, Collection, Item string }
+			if strictly(t, in, false, &refs); refs[0].Kind != "delete" || r.ID != refs[0].Item {
+				t.Fatalf("decoded %q: %+v, encoding/json %+v", in, r, refs[0])
+			}
+		case command.DeleteUser:
+			var refs []struct{ Kind, Collection, User string }
+			if strictly(t, in, false, &refs); refs[0].Kind != "delete_user" || r.User != refs[0].User {
+				t.Fatalf("decoded %q: %+v, encoding/json %+v", in, r, refs[0])
+			}
 		default:
 			t.Fatalf("decoded %q: %T", in, r)
 		}
 	})
 }
 
-// strictly reads in, one T or an array, as encoding/json does.
+// strictly reads in, one T or an array, as encoding/json does with its plain form.
 func strictly[T any](t *testing.T, in []byte, array bool, into *[]T) {
 	t.Helper()
-	dec := json.NewDecoder(bytes.NewReader(in))
+	dec := json.NewDecoder(bytes.NewReader(plainForm(t, in)))
 	dec.DisallowUnknownFields()
 	var err error
 	if array {
