@@ -362,7 +362,7 @@ func (d *Daemon) makeSurface() error {
 	}
 	h := httpd.Options{
 		Self: d.self, Cluster: cluster, Data: d.data, Ops: d.ops, Client: d.proxy,
-		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
+		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	d.audit = journal.NewAudit(d.journal)
 	h.Audit, h.Activate = d.audit, d.member.Changes().Activate

@@ -31,6 +31,8 @@ type Access struct {
 	// protects members without keys: a page of another site, whose name resolves to this machine, must not reach them
 	// through a browser on this machine.
 	Hosts func() []string
+	// Origins are the sites whose pages may call the API, as config.HTTP has them. Empty: responses have no CORS headers.
+	Origins []string
 }
 
 // fromPeer reports whether another member has forwarded r: it runs here or nowhere.
@@ -82,11 +84,14 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 	case !rt.permits(key):
 		keyName, code, why = key.Name, api.CodeNotAllowed, fmt.Sprintf("the key %s does not have it", key)
 	default:
+		r.searchOnly = rt.forSearches() && !key.Has(rt.role)
 		return key.Name, nil
 	}
 	role := string(rt.role)
 	if rt.forBackups() {
 		role += " or backup"
+	} else if rt.forSearches() {
+		role += " or search"
 	}
 	return keyName, api.NewProblem(code, fmt.Sprintf("%s %s needs a key with the role %s; %s", rt.method, rt.path, role, why))
 }
@@ -145,7 +150,7 @@ func (a Access) checkHost(r *http.Request) error {
 	if host := hostOf(r.Host); a.Hosts != nil && !isLoopback(host) && !isPrivateName(host) && !slices.ContainsFunc(a.Hosts(), func(h string) bool { return strings.EqualFold(h, host) }) {
 		return api.NewProblem(api.CodeForeignHost, fmt.Sprintf("without an API key this member answers as localhost and under the addresses of the cluster, not as %s", quoted(r.Host)))
 	}
-	if err := crossOrigin.Check(r); err != nil {
+	if err := crossOrigin.Check(r); err != nil && !a.allowsOrigin(r) {
 		return api.NewProblem(api.CodeForeignHost, "without an API key nothing is changed for the page of another site: "+err.Error())
 	}
 	return nil

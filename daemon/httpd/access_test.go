@@ -40,12 +40,14 @@ func TestServer_EveryRouteNeedsItsRole(t *testing.T) {
 			needs := string(rt.Role)
 			if rt.ForBackups {
 				needs += " or backup"
+			} else if rt.ForSearches {
+				needs += " or search"
 			}
 			if want := "the role " + needs + "; the request has no key"; !strings.Contains(p.Detail, want) {
 				t.Errorf("%s %s without a key: %q, want %q in it", rt.Method, path, p.Detail, want)
 			}
 			for _, r := range auth.Roles() {
-				if r == rt.Role || r == auth.Backup && rt.ForBackups {
+				if r == rt.Role || r == auth.Backup && rt.ForBackups || r == auth.Search && rt.ForSearches {
 					continue
 				}
 				p := wantProblem(t, n.do(rt.Method, path, "", "Authorization", "Bearer "+string(r),

@@ -7,13 +7,14 @@ type RouteRow struct {
 	Method, Path, Runs string
 	Role               auth.Role
 	ForBackups         bool
+	ForSearches        bool
 }
 
 // Routes returns the table of routes.
 func Routes() []RouteRow {
 	var all []RouteRow
 	for _, rt := range new(Server).routes() {
-		all = append(all, RouteRow{rt.method, rt.path, rt.class.String(), rt.role, rt.forBackups()})
+		all = append(all, RouteRow{rt.method, rt.path, rt.class.String(), rt.role, rt.forBackups(), rt.forSearches()})
 	}
 	return all
 }

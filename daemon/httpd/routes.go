@@ -72,7 +72,7 @@ func (rt route) forBackups() bool {
 
 // permits reports whether a key may use a route that needs one.
 func (rt route) permits(key auth.Principal) bool {
-	return key.Has(rt.role) || rt.forBackups() && key.Has(auth.Backup)
+	return key.Has(rt.role) || rt.forBackups() && key.Has(auth.Backup) || rt.forSearches() && key.Has(auth.Search)
 }
 
 // forMembers reports whether only members may call a route.
@@ -113,7 +113,7 @@ func (s *Server) routes() []route {
 		{"POST", "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one signal: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindSignal, s.writes.records(api.KindSignal, noContent))},
 		{"POST", "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one embedding: 204; an array: 200", s.writes.records(api.KindEmbedding, noContent)},
 		{"POST", "/hardnegs", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindHardNeg, s.writes.records(api.KindHardNeg, noContent))},
-		{"POST", pathIngest, writeOnLeader, append([]string{"lines"}, itemParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.writes.ingest},
+		{"POST", pathIngest, writeOnLeader, append([]string{"lines"}, itemParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.anyDuplex(s.writes.ingest)},
 		{"POST", "/sources/{name}", writeOnLeader, []string{"collection", "from", "from_mark", "mark", "lines", "attrs"}, api.MaxBodyBytes, auth.Write, "200; 409 if the source is not at from", s.sources.post},
 		{"GET", "/sources", inRegion, append([]string{"collection", "after", "limit"}, readParams...), 0, auth.Read, "200", s.sources.list},
 		{"GET", "/sources/{name}", inRegion, append([]string{"collection"}, readParams...), 0, auth.Read, "200", s.sources.get},
@@ -170,7 +170,7 @@ func (s *Server) routes() []route {
 		{"PUT", "/feeds/{name}", onLeader, nil, api.MaxVerbBytes, auth.Operate, "201 made, 200 changed", s.changeFeeds.putFeed},
 		{"DELETE", "/feeds/{name}", onLeader, nil, 0, auth.Operate, "200, the feed as it was", s.changeFeeds.deleteFeed},
 		{"POST", "/feeds/{name}/checkpoint", onLeader, nil, api.MaxVerbBytes, auth.Read, "200", s.changeFeeds.postCheckpoint},
-		{"POST", pathSubscribe, here, []string{"mode", "collection", "kind", "item", "prefix", "user", "part"}, aStream, auth.Read, "200, the changes of many subscriptions, one a line", s.changeFeeds.subscribe},
+		{"POST", pathSubscribe, here, []string{"mode", "collection", "kind", "item", "prefix", "user", "part"}, aStream, auth.Read, "200, the changes of many subscriptions, one a line", s.anyDuplex(s.changeFeeds.subscribe)},
 		{"GET", "/feeds/{name}/events", here, feedParams, 0, auth.Read, "200, one change a line", s.changeFeeds.feedEvents},
 		{"POST", "/api/v1/events", onLeader, nil, api.MaxPublishBytes, auth.Publish, "200", s.fleet.publishEvents},
 		{"GET", "/api/v1/events", here, nil, 0, auth.Read, "200, every cluster; 304", s.fleet.allEvents},

@@ -25,6 +25,8 @@ func TestRoutes_DocumentIsCurrent(t *testing.T) {
 			role = "none"
 		} else if rt.forBackups() {
 			role += " or backup"
+		} else if rt.forSearches() {
+			role += " or search"
 		}
 		fmt.Fprintf(&b, "| `%s %s` | %s | %s | %s | %s | %s |\n", rt.method, rt.path, rt.class, strings.Join(rt.params, ", "), body, role, rt.answers)
 	}

@@ -116,6 +116,8 @@ type Server struct {
 	// base is the context of every request; end ends it with errStopping.
 	base context.Context
 	end  context.CancelCauseFunc
+	// draining ends when the server begins to stop.
+	draining context.Context
 
 	mu struct {
 		sync.Mutex
@@ -141,6 +143,7 @@ func New(opts Options) *Server {
 	s := &Server{opts: opts, log: opts.Logger, metrics: newMetrics(opts.Metrics)}
 	s.base, s.end = context.WithCancelCause(context.Background())
 	draining, drain := context.WithCancel(s.base)
+	s.draining = draining
 
 	s.forward = &forwarder{opts.Self, opts.Cluster, proxy.NewRouter(proxy.RouterOptions{
 		Client: opts.Client, Leader: opts.Self.Leader, Cluster: func() string { return opts.Self.Cluster().String() },
@@ -283,6 +286,8 @@ type request struct {
 	earlier bool          // that member runs an earlier version
 	within  time.Duration // how long it may run where it is forwarded to; 0: as any
 
+	searchOnly bool // its key may use the route only through the role search
+
 	// until is when the caller's time is over, zero where it gave none. The context of Request ends then,
 	// caller only when the caller is gone; nil: the two are the same.
 	until  time.Time
@@ -358,10 +363,15 @@ func (s *Server) endpoint(rt route) http.Handler {
 		if targetOf(r) == p.Member {
 			rec.Header().Set(api.HeaderRelay, p.Member)
 		}
+		s.opts.setCORS(rec.Header(), r)
 		if err := s.serve(rec, r, rt); err != nil {
 			pr := api.ProblemOf(err)
 			if pr.Code == api.CodeInternal {
 				s.log.Error("request failed", slog.String("route", rt.path), slog.Any("err", err))
+			}
+			if !rec.bodyEnded && mustLinger(r, rt) {
+				linger(s.draining, rec, r.Body, func() { writeProblem(rec, pr) })
+				return
 			}
 			writeProblem(rec, pr)
 		}
@@ -382,6 +392,9 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		return err
 	}
 	req := &request{Request: r}
+	if len(s.opts.Origins) > 0 && isPreflight(r) {
+		return s.opts.preflight(w, r)
+	}
 	if rt.method == "" { // no route, or none with this method
 		return rt.handle(w, req)
 	}
@@ -425,7 +438,14 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 	defer stop()
 	r = req.Request
 	if rt.maxBody > 0 {
-		if req.body, err = readBody(w, r, rt.maxBody); err != nil {
+		req.body, err = readBody(w, r, rt.maxBody)
+		w.bodyEnded = err == nil || api.ProblemOf(err).Code != api.CodeTooLarge
+		if err != nil {
+			return err
+		}
+	}
+	if req.searchOnly {
+		if err := checkSearchScope(req); err != nil {
 			return err
 		}
 	}
@@ -471,6 +491,7 @@ type recorder struct {
 	http.ResponseWriter
 	status    int
 	forwarded bool // the request came from another member
+	bodyEnded bool // the body of the request was read to its end, or to an error of the connection
 }
 
 // Unwrap is for http.ResponseController.

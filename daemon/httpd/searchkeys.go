@@ -1,0 +1,33 @@
+package httpd
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/record"
+)
+
+// forSearches reports whether the role search permits a route, too.
+func (rt route) forSearches() bool {
+	path := strings.TrimPrefix(rt.path, pathSharded)
+	return path == "/search" || path == "/feed"
+}
+
+// checkSearchScope keeps a key with the role search out of the cluster's own collections, which describe change feeds and the
+// fleet. It runs before a request is forwarded, because the member that gets it no longer checks the key.
+func checkSearchScope(r *request) error {
+	var body api.SearchRequest
+	if r.Method == http.MethodPost {
+		if err := record.Object(r.body, &body); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{r.params["collection"], body.Collection} {
+		if strings.HasPrefix(name, api.ReservedPrefix) {
+			return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the collection %s belongs to the cluster; reading it needs a key with the role read", quoted(name)))
+		}
+	}
+	return nil
+}
