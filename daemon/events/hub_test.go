@@ -73,7 +73,7 @@ func TestPublish_Refuses(t *testing.T) {
 	for _, tc := range []struct{ body, field, detail string }{
 		{``, "", "no event"},
 		{`{"cluster":"a"`, "", "EOF"},
-		{`[` + good + `]`, "", "an array"},
+		{`[[` + good + `]]`, "", "an array"},
 		{`{"kind":"k","health":"ok"}`, "cluster", "empty"},
 		{`{"cluster":"a\u0007","kind":"k","health":"ok"}`, "cluster", "printed"},
 		{`{"cluster":"a","health":"ok"}`, "kind", "missing"},
