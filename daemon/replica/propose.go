@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
@@ -57,6 +58,10 @@ func (l *loop) proposeBatches() {
 			l.recycle(b)
 			return
 		}
+		if b.writes = slices.DeleteFunc(b.writes, l.refuseOutdated); len(b.writes) == 0 {
+			l.recycle(b)
+			continue
+		}
 		for _, w := range b.writes {
 			l.payloads = append(l.payloads, w.data)
 		}
@@ -68,6 +73,19 @@ func (l *loop) proposeBatches() {
 		l.inflight++
 		l.propose(b, &consensus.Proposal{Data: payload, Ack: b.writes[0].ack})
 	}
+}
+
+// refuseOutdated answers a write that is bound to another term than the present one, and reports whether it did.
+func (l *loop) refuseOutdated(w *write) bool {
+	if w.term == 0 {
+		return false
+	}
+	role := l.role.Load()
+	if w.term == role.Term {
+		return false
+	}
+	w.settle(Result{}, &NotLeaderError{Term: role.Term, Leader: role.Leader})
+	return true
 }
 
 // propose steps one proposal, answered through b.

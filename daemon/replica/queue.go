@@ -25,6 +25,8 @@ type write struct {
 	ack  consensus.Ack
 	// deletes: it only removes data, and may use the reserve of the disk.
 	deletes bool
+	// term is the only one in which it may be proposed; 0: any.
+	term uint64
 
 	// done has capacity 1: exactly one answer is sent, and sending never blocks. result and err are
 	// written before and read after.

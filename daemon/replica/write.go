@@ -46,7 +46,17 @@ func (r *Replica) Write(ctx context.Context, data []byte) (Result, error) {
 // *OverloadedError, *space.FullError, *NotProposedError, ErrLost, ErrClosed, *FailedError. The exception is
 // *UnknownOutcomeError: the write may have happened, or still happen.
 func (r *Replica) Begin(data []byte, ack consensus.Ack) (wait func(context.Context) (Result, error), err error) {
-	w, err := r.admit(data, ack)
+	return r.begin(data, ack, 0)
+}
+
+// BeginIn is Begin with consensus.AckQuorum for a write that was computed from the state in term. In another term it is not
+// proposed, and fails with a *NotLeaderError: another leader may have changed that state.
+func (r *Replica) BeginIn(term uint64, data []byte) (wait func(context.Context) (Result, error), err error) {
+	return r.begin(data, consensus.AckQuorum, term)
+}
+
+func (r *Replica) begin(data []byte, ack consensus.Ack, term uint64) (wait func(context.Context) (Result, error), err error) {
+	w, err := r.admitIn(term, data, ack)
 	if err != nil {
 		return nil, err
 	}
@@ -55,6 +65,11 @@ func (r *Replica) Begin(data []byte, ack consensus.Ack) (wait func(context.Conte
 
 // admit queues data, or says why nothing happened.
 func (r *Replica) admit(data []byte, ack consensus.Ack) (*write, error) {
+	return r.admitIn(0, data, ack)
+}
+
+// admitIn is admit for a write that may only be proposed in term; 0: in any.
+func (r *Replica) admitIn(term uint64, data []byte, ack consensus.Ack) (*write, error) {
 	if limit := r.opts.Limits.EntryBytes - entryOverhead; len(data) > limit {
 		return nil, &TooLargeError{Bytes: len(data), Limit: limit}
 	}
@@ -67,7 +82,7 @@ func (r *Replica) admit(data []byte, ack consensus.Ack) (*write, error) {
 		return nil, err
 	}
 	w := r.writes.Get().(*write)
-	w.data, w.ack, w.deletes = data, ack, deletes
+	w.data, w.ack, w.deletes, w.term = data, ack, deletes, term
 	wake, err := r.queue.admit(w)
 	if err != nil {
 		r.recycle(w)

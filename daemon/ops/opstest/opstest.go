@@ -251,6 +251,17 @@ func (m *Member) Status() member.Status {
 // Replica is the replica of a Member.
 type Replica struct{ m *Member }
 
+// BeginIn is Begin, if this member is in term.
+func (r Replica) BeginIn(term uint64, data []byte) (func(context.Context) (replica.Result, error), error) {
+	r.m.mu.Lock()
+	role := r.m.mu.role
+	r.m.mu.Unlock()
+	if role.Term != term {
+		return nil, &replica.NotLeaderError{Term: role.Term, Leader: role.Leader}
+	}
+	return r.Begin(data, consensus.AckQuorum)
+}
+
 // Begin applies data at once, if this member leads; BeforeWrite may delay that until the wait. With
 // consensus.AckLeader the result is as limited as that of a real replica.
 func (r Replica) Begin(data []byte, ack consensus.Ack) (func(context.Context) (replica.Result, error), error) {

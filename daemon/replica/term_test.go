@@ -1,0 +1,31 @@
+package replica_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/replica"
+)
+
+func TestReplica_BeginInProposesOnlyInItsTerm(t *testing.T) {
+	r := single(t, newDisk(1), nil)
+	first := <-begin(t, r, "a", consensus.AckQuorum)
+	if first.err != nil {
+		t.Fatal(first.err)
+	}
+	write := func(term uint64) (replica.Result, error) {
+		wait, err := r.BeginIn(term, signal("b"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return wait(deadline(t))
+	}
+	_, err := write(first.res.ID.Term + 1)
+	if _, refused := errors.AsType[*replica.NotLeaderError](err); !refused {
+		t.Errorf("in another term: %v, want a NotLeaderError", err)
+	}
+	if res, err := write(first.res.ID.Term); err != nil || res.ID.Index != first.res.ID.Index+1 {
+		t.Errorf("in its term: entry %s, %v; want the one after %s", res.ID, err, first.res.ID)
+	}
+}
