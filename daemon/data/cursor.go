@@ -29,24 +29,58 @@ func encodeCursor(list uint64, positions []int) string {
 
 // decodeCursor returns the count positions of a cursor for a list. Error: *api.Problem.
 func decodeCursor(cursor string, list uint64, count int) ([]int, error) {
-	damaged := func() ([]int, error) {
-		return nil, api.BadField("next", "the cursor is damaged; pass the value of next from the previous response unchanged")
-	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
 	end := len(b) - crc32.Size
 	if err != nil || end <= cursorHeader || b[0] != cursorVersion || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
-		return damaged()
+		return nil, damagedCursor()
 	}
 	var positions []int
 	for rest := b[cursorHeader:end]; len(rest) > 0; {
 		p, n := binary.Uvarint(rest)
 		if n <= 0 || p > maxPosition {
-			return damaged()
+			return nil, damagedCursor()
 		}
 		positions, rest = append(positions, int(p)), rest[n:]
 	}
 	if binary.BigEndian.Uint64(b[1:]) != list || len(positions) != count {
-		return nil, api.BadField("next", "the cursor belongs to another query; repeat the parameters that select and order the items, or begin again without next")
+		return nil, foreignCursor()
 	}
 	return positions, nil
+}
+
+func damagedCursor() error {
+	return api.BadField("next", "the cursor is damaged; pass the value of next from the previous response unchanged")
+}
+
+func foreignCursor() error {
+	return api.BadField("next", "the cursor belongs to another query; repeat the parameters that select and order the items, or begin again without next")
+}
+
+// The cursor of a list in the order of ids has its own version, one position, and then the last id that was examined.
+const idCursorVersion = 2
+
+func encodeIDCursor(list uint64, position int, id string) string {
+	b := binary.BigEndian.AppendUint64([]byte{idCursorVersion}, list)
+	b = append(binary.AppendUvarint(b, uint64(position)), id...)
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+}
+
+// decodeIDCursor reads what encodeIDCursor wrote for a list. The empty cursor is the beginning. Error: *api.Problem.
+func decodeIDCursor(cursor string, list uint64) (position int, id string, err error) {
+	if cursor == "" {
+		return 0, "", nil
+	}
+	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
+	end := len(b) - crc32.Size
+	if err != nil || end <= cursorHeader || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+		return 0, "", damagedCursor()
+	}
+	if b[0] != idCursorVersion || binary.BigEndian.Uint64(b[1:]) != list {
+		return 0, "", foreignCursor()
+	}
+	p, n := binary.Uvarint(b[cursorHeader:end])
+	if n <= 0 || p > maxPosition {
+		return 0, "", damagedCursor()
+	}
+	return int(p), string(b[cursorHeader+n : end]), nil
 }

@@ -39,6 +39,7 @@ import (
 // Replica is one open replica. *replica.Replica implements it.
 type Replica interface {
 	Begin(write []byte, ack consensus.Ack) (wait func(context.Context) (replica.Result, error), err error)
+	BeginIn(term uint64, write []byte) (wait func(context.Context) (replica.Result, error), err error)
 	ReadIndex(ctx context.Context) (uint64, error)
 	WaitApplied(ctx context.Context, index uint64) error
 	View() *state.View
@@ -90,6 +91,8 @@ type Data struct {
 	name     string // of this member; constant
 	searches *searches
 	metrics  *metrics
+	watches  watches
+	turns    turns
 
 	listedLog atomic.Pointer[api.Snapshot] // the last result of logAfter; read-only
 }
@@ -108,7 +111,7 @@ func New(opts Options) *Data {
 	if opts.LogTime == nil {
 		opts.LogTime = opts.Now
 	}
-	d := &Data{opts: opts, name: opts.Member.Status().Name, searches: newSearches()}
+	d := &Data{opts: opts, name: opts.Member.Status().Name, searches: newSearches(), turns: newTurns()}
 	d.metrics = newMetrics(opts.Metrics, d.searches)
 	d.Shards = &Shards{ShardOptions: opts.Shards, data: d}
 	return d
@@ -158,7 +161,7 @@ func (d *Data) Begin(ctx context.Context, w proxy.Write) (wait func() (proxy.Wri
 		ack = consensus.AckLeader
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, d.opts.QuorumTimeout, ErrQuorumTimeout)
-	settled, err := r.Begin(w.Data, ack)
+	settled, err := d.watches.begin(r, w.Data, ack)
 	if err != nil {
 		cancel()
 		return nil, err

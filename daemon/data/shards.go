@@ -113,6 +113,10 @@ type ShardQuery struct {
 	Latest bool `json:"latest,omitempty"` // asks for the time of the latest signal
 
 	Range *change.Range `json:"range,omitempty"` // of keys, for the snapshot of a change feed
+	// Select lets a shard skip pairs of Range, which has items. An older member ignores it, so the caller must select, too.
+	Select *Selection `json:"select,omitempty"`
+
+	History *query.HistoryRequest `json:"history,omitempty"`
 }
 
 // ShardTop asks for the first items of a shard, at most Limit after the first Skip.
@@ -139,6 +143,7 @@ type ShardPart struct {
 	Found      *query.SearchResult `json:"found,omitempty"`
 	Overlap    *query.Overlap      `json:"overlap,omitempty"`
 	Page       *change.Page        `json:"page,omitempty"`
+	History    *query.History      `json:"history,omitempty"`
 	Latest     *int64              `json:"latest,omitempty"` // Unix ms
 }
 
@@ -146,7 +151,7 @@ type ShardPart struct {
 func (p *ShardPart) answers(q ShardQuery) bool {
 	return (q.Feed == nil || p.Feed != nil) && (q.Words == nil && q.Terms == nil || p.Statistics != nil) &&
 		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil) &&
-		(q.Range == nil || p.Page != nil) && (!q.Latest || p.Latest != nil)
+		(q.Range == nil || p.Page != nil) && (!q.Latest || p.Latest != nil) && (q.History == nil || p.History != nil)
 }
 
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
@@ -378,6 +383,12 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		out.Feed = new(query.Ranking)
 		*out.Feed, err = query.FeedOf(view, c, r)
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
+	case q.History != nil:
+		out.History = new(query.History)
+		*out.History, err = query.HistoryOf(view, c, *q.History)
+	case q.Range != nil && q.Select != nil:
+		out.Page = new(change.Page)
+		*out.Page, err = q.Select.read(view, c.ID, *q.Range, top.Limit, room/4)
 	case q.Range != nil:
 		out.Page = new(change.Page)
 		*out.Page, err = change.ReadPage(view, *q.Range, top.Limit, room/4) // JSON is larger

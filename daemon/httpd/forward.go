@@ -67,10 +67,10 @@ func withoutResponse(name string, err error, reads bool) error {
 	return err
 }
 
-// forwarded returns r as another member gets it. A write carries its idempotency key inside.
+// forwarded returns r as another member gets it.
 func (s *forwarder) forwarded(r *request) *proxy.Request {
 	h := http.Header{api.HeaderCluster: {s.self.Cluster().String()}} // another member may use an outdated address
-	for _, name := range []string{"Authorization", "Content-Type", "Accept", "Last-Event-ID"} {
+	for _, name := range []string{"Authorization", "Content-Type", "Accept", "Last-Event-ID", "Idempotency-Key"} {
 		if v := r.Header.Values(name); len(v) > 0 {
 			h[name] = v
 		}

@@ -109,6 +109,9 @@ func (s *Server) routes() []route {
 	return []route{
 		{"POST", "/items", writeOnLeader, itemParams, api.MaxBodyBytes, auth.Write, "one item: 201 made, 200 replaced, 202 with ack=leader; an array: 200", s.writes.records(api.KindItem, replaced)},
 		{"GET", "/items/{id}", inRegion, append([]string{"collection"}, readParams...), 0, auth.Read, "200", s.reads.getItem},
+		{"GET", "/items", inRegion, append([]string{"collection", "filter", "limit", "next", "fields"}, readParams...), 0, auth.Read, "200", s.reads.listItems},
+		{"PATCH", "/items/{id}", writeOnLeader, append([]string{"collection", "attrs"}, writeParams...), api.MaxBodyBytes, auth.Write, "200", s.writes.whole(s.writes.patchItem)},
+		{"POST", "/deletions", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "200", s.writes.whole(s.writes.deleteItems)},
 		{"DELETE", "/items/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if there was none", s.writes.deleteItem},
 		{"POST", "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one signal: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindSignal, s.writes.records(api.KindSignal, noContent))},
 		{"POST", "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one embedding: 204; an array: 200", s.writes.records(api.KindEmbedding, noContent)},
@@ -122,6 +125,7 @@ func (s *Server) routes() []route {
 		{"GET", "/collections", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollections},
 		{"GET", "/collections/{name}", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollection},
 		{"GET", "/feed", inRegion, rankedParams, 0, auth.Read, "200", s.reads.getFeed},
+		{"GET", "/users/{id}", inRegion, append([]string{"collection", "limit", "next"}, readParams...), 0, auth.Read, "200, also if nothing is stored about the user", s.reads.getUser},
 		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user; collection=* is every collection", s.writes.deleteUser},
 		{"GET", "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, readParams), 0, auth.Read, "200", s.reads.getSearch},
 		{"POST", "/search", inRegion, readParams, 64 << 10, auth.Read, "200", s.reads.postSearch},

@@ -84,10 +84,8 @@ func (s *memberRelay) to(w http.ResponseWriter, r *request, rt route, name strin
 		defer stop(nil)
 	}
 	q := s.forwarded(r)
-	for _, field := range []string{"Idempotency-Key", "If-None-Match"} {
-		if v := r.Header.Values(field); len(v) > 0 {
-			q.Header[field] = v
-		}
+	if v := r.Header.Values("If-None-Match"); len(v) > 0 {
+		q.Header["If-None-Match"] = v
 	}
 	a, body, err := s.client.Relay(ctx, addr, r.RemoteAddr, q)
 	if err != nil {

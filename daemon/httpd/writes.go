@@ -57,13 +57,21 @@ func (s *writes) write(w http.ResponseWriter, r *request, d *record.Decoder) (wr
 	if err != nil {
 		return written{}, err
 	}
+	if err := s.acknowledge(h, res.Written); err != nil {
+		return written{}, err
+	}
+	return res, nil
+}
+
+// acknowledge describes a write that is in the log in the header of the response. If nothing of it was taken, that is the error.
+func (s *writes) acknowledge(h http.Header, res proxy.Written) error {
 	setReflected(h, res.ID.Term, res.ID.Index)
 	s.data.Shards.Acknowledged(res.Ack, res.ID.Index)
 	if res.Denied != nil {
-		return written{}, refused(*res.Denied)
+		return refused(*res.Denied)
 	}
-	setAcknowledged(h, res.Written)
-	return res, nil
+	setAcknowledged(h, res)
+	return nil
 }
 
 // setAcknowledged says in the header of a response which members have a write.

@@ -49,6 +49,10 @@ func descriptions() map[string]described {
 	return map[string]described{
 		"POST /items":                       {"Write items, each whole", item{}, true, written(http.StatusCreated, api.Written{}), false},
 		"GET /items/{id}":                   {"Read an item with its totals", nil, false, map[int]any{200: api.ItemAnswer{}}, false},
+		"GET /items":                        {"List items in the order of their ids", nil, false, map[int]any{200: api.ItemList{}}, false},
+		"PATCH /items/{id}":                 {"Change some attributes of an item, by a JSON Merge Patch", map[string]any{}, false, map[int]any{200: api.Written{}}, false},
+		"POST /deletions":                   {"Delete items by their ids or by a filter, or count them", api.DeletionRequest{}, false, map[int]any{200: api.Deletion{}}, false},
+		"GET /users/{id}":                   {"Read the interactions and the hidden items of a user", nil, false, map[int]any{200: api.UserHistory{}}, false},
 		"DELETE /users/{id}":                {"Delete what a collection stores about a user: interactions and hidden items", nil, false, map[int]any{204: nil}, false},
 		"DELETE /items/{id}":                {"Delete an item with its totals and its embedding", nil, false, map[int]any{204: nil, 202: nil}, false},
 		"POST /signals":                     {"Count signals", api.Signal{}, true, orTaken(http.StatusNoContent, nil), false},
@@ -200,7 +204,7 @@ func tags() []object {
 
 func tagOf(rt Route) string {
 	switch first, _, _ := strings.Cut(strings.TrimPrefix(rt.Like, "/"), "/"); first {
-	case "items", "signals", "embeddings", "hardnegs", "ingest", "sources", "collections", "feed", "search":
+	case "items", "deletions", "users", "signals", "embeddings", "hardnegs", "ingest", "sources", "collections", "feed", "search":
 		return tagData
 	case "feeds":
 		return tagFeeds

@@ -1,0 +1,93 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/proxy"
+)
+
+// DeletionRequest asks to delete the items with some ids, or those that match a filter.
+type DeletionRequest struct {
+	Collection string
+	IDs        []string      // at most api.MaxDeleted
+	Filter     filter.Filter // used if there are no IDs; not empty then
+	Page       Page          // with Filter: where to continue
+	DryRun     bool
+	Key        *[16]byte // with IDs: the hash of an idempotency key; nil: none
+}
+
+// Delete deletes items in one write, on the leader. The write is nil if none was needed. Errors: those of Items and of Write.
+func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *proxy.Written, error) {
+	list := ListRequest{Collection: req.Collection, Limit: api.MaxDeleted, Read: Read{Linearizable: true}, Page: req.Page}
+	list.Page.Fields = []string{}
+	if list.IDs = slices.Compact(slices.Sorted(slices.Values(req.IDs))); len(list.IDs) == 0 {
+		list.Filter = req.Filter
+	}
+	switch {
+	case req.DryRun:
+		list.Limit = api.MaxCounted
+		found, ref, err := d.Items(ctx, list)
+		return api.Deletion{DryRun: true, Matched: len(found.Items), Next: found.Next, Index: ref.AppliedIndex}, nil, err
+	case len(list.IDs) > 0:
+		return d.deleteIDs(ctx, list, req.Key)
+	}
+	return d.deleteMatches(ctx, list)
+}
+
+// deleteIDs writes a record for every id, because signals and an embedding can exist without their item. The read only counts.
+func (d *Data) deleteIDs(ctx context.Context, list ListRequest, key *[16]byte) (api.Deletion, *proxy.Written, error) {
+	found, ref, err := d.Items(ctx, list)
+	if err != nil {
+		return api.Deletion{}, nil, err
+	}
+	var b command.Builder
+	for _, id := range list.IDs {
+		b.Add(command.Delete{Collection: list.Collection, ID: id})
+	}
+	encoded := b.Bytes()
+	if key != nil {
+		encoded = b.Keyed(*key)
+	}
+	res, err := d.Write(ctx, proxy.Write{Data: encoded, Ack: api.AckQuorum})
+	out := api.Deletion{Matched: len(found.Items), Index: res.ID.Index}
+	if res.ID.Index > ref.AppliedIndex { // otherwise this is a repetition
+		out.Deleted = out.Matched
+	}
+	return out, &res, err
+}
+
+// deleteMatches deletes the items of one page of a list that still match when their records are queued.
+func (d *Data) deleteMatches(ctx context.Context, list ListRequest) (api.Deletion, *proxy.Written, error) {
+	w, err := d.watch(ctx, watched{collection: list.Collection})
+	if err != nil {
+		return api.Deletion{}, nil, err
+	}
+	defer d.watches.remove(w)
+	list.Read = Read{MinIndex: w.barrier.Index}
+	found, _, err := d.Items(ctx, list)
+	if err != nil {
+		return api.Deletion{}, nil, err
+	}
+	out := api.Deletion{Matched: len(found.Items), Next: found.Next, Index: w.barrier.Index}
+	ids := make([]string, len(found.Items))
+	for i, item := range found.Items {
+		ids[i] = item.ID
+	}
+	wait, n, err := d.beginUnwritten(ctx, w, nil, ids, func(id string) command.Record {
+		return command.Delete{Collection: list.Collection, ID: id}
+	})
+	if errors.Is(err, errWritten) {
+		return out, nil, nil
+	}
+	if err != nil {
+		return api.Deletion{}, nil, err
+	}
+	res, err := wait()
+	out.Deleted, out.Index = n, res.ID.Index
+	return out, &res, err
+}

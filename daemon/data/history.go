@@ -1,0 +1,83 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// HistoryRequest asks for a page of what a collection stores about a user.
+type HistoryRequest struct {
+	Collection, User string
+	Limit            int // of the interactions, and of the hidden items; from 1
+	Read
+	Page Page // without Offset and Fields
+}
+
+// History returns the interactions and the hidden items of a user. Errors as of Items.
+func (d *Data) History(ctx context.Context, req HistoryRequest) (api.UserHistory, Reflected, error) {
+	skip, after, err := decodeIDCursor(req.Page.Next, req.Page.List)
+	if err != nil {
+		return api.UserHistory{}, Reflected{}, err
+	}
+	var c entity.Collection
+	var all query.History
+	r := query.HistoryRequest{User: req.User, After: after, Limit: req.Limit + 1}
+	ref, err := d.read(ctx, req.Read, func(view *state.View, _ int64) (err error) {
+		if c, err = query.Collection(view, req.Collection); err == nil && !c.Sharded {
+			all, err = query.HistoryOf(view, c, r)
+		}
+		return err
+	})
+	if err == nil && c.Sharded {
+		q := d.Shards.query(c, req.Read, ref)
+		q.History = &r
+		var parts map[int]ShardPart
+		parts, err = d.Shards.readAll(ctx, q, 0, &ref)
+		for _, part := range parts {
+			all.Interactions = append(all.Interactions, part.History.Interactions...)
+			all.Hidden = append(all.Hidden, part.History.Hidden...)
+		}
+	}
+	out := historyPage(req, all, skip, after)
+	out.Reflects = ref.Reflects
+	return out, ref, err
+}
+
+// historyPage returns the page that follows skip interactions and the hidden item after.
+func historyPage(req HistoryRequest, all query.History, skip int, after string) api.UserHistory {
+	out := api.UserHistory{User: req.User, Collection: req.Collection, Interactions: []api.UserInteraction{}, Hidden: []api.HiddenItem{}}
+	slices.SortFunc(all.Interactions, func(a, b query.Interaction) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.Item, b.Item)) })
+	for i, x := range all.Interactions {
+		switch x.Meaning {
+		case entity.Seen:
+			out.Seen++
+		case entity.Dislike:
+			out.Dislikes++
+		default:
+			out.Interests++
+		}
+		if i < skip || len(out.Interactions) == req.Limit {
+			continue
+		}
+		shown := api.UserInteraction{Item: x.Item, Means: cmp.Or(x.Meaning.Name(), api.MeansInterest)}
+		if x.At != 0 {
+			shown.TS = new(time.UnixMilli(x.At).UTC())
+		}
+		out.Interactions = append(out.Interactions, shown)
+	}
+	slices.SortFunc(all.Hidden, func(a, b query.Hidden) int { return cmp.Compare(a.Item, b.Item) })
+	for _, h := range all.Hidden[:min(len(all.Hidden), req.Limit)] {
+		out.Hidden, after = append(out.Hidden, api.HiddenItem{Item: h.Item, TS: time.UnixMilli(h.At).UTC()}), h.Item
+	}
+	if skip += len(out.Interactions); skip < len(all.Interactions) || len(all.Hidden) > req.Limit {
+		out.Next = encodeIDCursor(req.Page.List, skip, after)
+	}
+	return out
+}

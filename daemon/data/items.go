@@ -1,0 +1,196 @@
+package data
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// A list of items is a scan of their keys in rounds. These limits bound the work of one request, however few items match.
+const (
+	roundItems = 8192     // that one round examines in one store
+	roundBytes = 16 << 20 // likewise
+	listRounds = 8
+	listTime   = time.Second // after which no further round begins
+	listBytes  = 4 << 20     // of attributes, after which a page ends
+)
+
+// Selection chooses items by their attributes, or by their ids. Members exchange it as JSON.
+type Selection struct {
+	Filter filter.Filter `json:"filter,omitempty"`
+	IDs    []string      `json:"ids,omitempty"` // ascending; empty: any
+}
+
+// matcher returns a function that decodes the pair of an item, and reports whether s has it. The attributes alias value.
+func (s Selection) matcher() func(key, value []byte) (api.ListedItem, bool, error) {
+	matches := s.Filter.Matcher()
+	return func(key, value []byte) (api.ListedItem, bool, error) {
+		_, _, id, _ := entity.ParseDataKey(key)
+		item, err := entity.DecodeItem(value)
+		if err != nil {
+			return api.ListedItem{}, false, fmt.Errorf("read item %q: %w", id, err)
+		}
+		_, named := slices.BinarySearch(s.IDs, id)
+		return api.ListedItem{ID: id, Version: item.Version, Attrs: item.Attrs}, (named || len(s.IDs) == 0) && matches(id, item.Attrs), nil
+	}
+}
+
+// read is change.ReadPage for the selected items of c. If the page has More, its last pair is the last one that was examined, and
+// need not be selected.
+func (s Selection) read(view *state.View, c entity.CollectionID, keys change.Range, limit, room int) (page change.Page, err error) {
+	it := view.Iter(keys.Lower, keys.Upper)
+	defer func() { err = errors.Join(err, it.Close()) }()
+	matches, examined, examinedBytes := s.matcher(), 0, 0
+	next := it.Next
+	if len(s.IDs) > 0 {
+		next = func() bool {
+			_, _, id, _ := entity.ParseDataKey(it.Key())
+			i, _ := slices.BinarySearch(s.IDs, id+"\x00")
+			return i < len(s.IDs) && it.SeekGE(entity.AppendItemKey(nil, c, s.IDs[i]))
+		}
+	}
+	for ok := it.First(); ok && !page.More; ok = next() {
+		value := it.Value()
+		_, selected, err := matches(it.Key(), value)
+		if err != nil {
+			return change.Page{}, err
+		}
+		examined, examinedBytes = examined+1, examinedBytes+len(value)
+		if selected {
+			limit, room = limit-1, room-len(it.Key())-len(value)
+		}
+		page.More = limit <= 0 || room <= 0 || examined >= roundItems || examinedBytes >= roundBytes
+		if selected || page.More {
+			page.Pairs = append(page.Pairs, change.Pair{Key: bytes.Clone(it.Key()), Value: bytes.Clone(value)})
+		}
+	}
+	return page, it.Error()
+}
+
+// ListRequest asks for a page of the items of a collection, in the order of their ids.
+type ListRequest struct {
+	Collection string
+	Selection
+	Limit int // from 1
+	Read
+	Page Page // without Offset
+}
+
+// Items returns a page of items. Its cursor holds an id, so a walk returns each item that exists all the time exactly once. With
+// IDs, a page is only short if the list ends. Errors: *ShardUnavailableError, *api.Problem, those of package query and of a read.
+func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
+	var c entity.Collection
+	ref, err = d.read(ctx, req.Read, func(view *state.View, _ int64) (err error) {
+		if c, err = query.Collection(view, req.Collection); err != nil || c.Sharded {
+			return err
+		}
+		out, err = listItems(c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
+			page, err := req.Selection.read(view, c.ID, keys, limit, listBytes)
+			return []change.Page{page}, err
+		})
+		return err
+	})
+	if err == nil && c.Sharded {
+		q := d.Shards.query(c, req.Read, ref)
+		q.Select = &req.Selection
+		out, err = listItems(c.ID, req, func(keys change.Range, limit int) (pages []change.Page, err error) {
+			q.Range = &keys
+			parts, err := d.Shards.readAll(ctx, q, limit, &ref)
+			for _, part := range parts {
+				pages = append(pages, *part.Page)
+			}
+			return pages, err
+		})
+	}
+	out.Reflects = ref.Reflects
+	return out, ref, err
+}
+
+// readAll asks every shard once, for its share of limit items. Errors: *ShardUnavailableError, *api.Problem, those of the replica.
+func (s *Shards) readAll(ctx context.Context, q ShardQuery, limit int, ref *Reflected) (map[int]ShardPart, error) {
+	p, err := s.placement()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
+	defer cancel()
+	x := s.over(ctx, p)
+	parts := x.ask(q, x.all(shard.FirstItems(limit, len(p.Shards))))
+	if _, err := s.end(x, p, ref, true); err != nil {
+		return nil, err
+	}
+	return parts, nil
+}
+
+// listItems fills a page. read returns the first pairs of a range from each store that has items, about limit in total.
+func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Range, limit int) ([]change.Page, error)) (api.ItemList, error) {
+	out := api.ItemList{Items: []api.ListedItem{}}
+	_, after, err := decodeIDCursor(req.Page.Next, req.Page.List)
+	if err != nil {
+		return out, err
+	}
+	matches, fields, size := req.matcher(), query.NewProjection(req.Page.Fields), 0
+	for round, start := 0, time.Now(); len(req.IDs) > 0 || round == 0 || round < listRounds && time.Since(start) < listTime; round++ {
+		var keys change.Range
+		if keys.Lower, keys.Upper = entity.DataItem.Bounds(c); after != "" {
+			keys.Lower = entity.AppendItemKey(nil, c, after+"\x00")
+		}
+		if i, _ := slices.BinarySearch(req.IDs, after+"\x00"); i < len(req.IDs) {
+			keys.Lower = entity.AppendItemKey(nil, c, req.IDs[i])
+		} else if len(req.IDs) > 0 {
+			return out, nil
+		}
+		pages, err := read(keys, req.Limit-len(out.Items)+1) // one item beyond the page shows whether another page follows
+		if err != nil {
+			return out, err
+		}
+		pairs, more := mergePages(pages)
+		for _, p := range pairs {
+			item, selected, err := matches(p.Key, p.Value)
+			if err != nil {
+				return out, err
+			}
+			if selected && (len(out.Items) == req.Limit || size >= listBytes) {
+				out.Next = encodeIDCursor(req.Page.List, 0, after)
+				return out, nil
+			}
+			if after = item.ID; !selected {
+				continue
+			}
+			if req.Page.Fields != nil {
+				item.Attrs = fields.Of(item.Attrs)
+			}
+			out.Items, size = append(out.Items, item), size+len(item.Attrs)
+		}
+		if !more {
+			return out, nil
+		}
+	}
+	out.Next = encodeIDCursor(req.Page.List, 0, after)
+	return out, nil
+}
+
+// mergePages returns the pairs of pages by key, as far as all stores were examined, and whether any store has more.
+func mergePages(pages []change.Page) (pairs []change.Pair, more bool) {
+	var end []byte
+	for _, page := range pages {
+		pairs = append(pairs, page.Pairs...)
+		if n := len(page.Pairs); page.More && n > 0 && (!more || bytes.Compare(page.Pairs[n-1].Key, end) < 0) {
+			end, more = page.Pairs[n-1].Key, true
+		}
+	}
+	pairs = slices.DeleteFunc(pairs, func(p change.Pair) bool { return more && bytes.Compare(p.Key, end) > 0 })
+	slices.SortFunc(pairs, func(a, b change.Pair) int { return bytes.Compare(a.Key, b.Key) })
+	return pairs, more
+}

@@ -1,0 +1,93 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/replica"
+)
+
+// Members of an earlier version ignore the selection. The list is still complete, and each request reads a bounded part.
+func TestListItems_SelectsAmongUnselectedShards(t *testing.T) {
+	t.Parallel()
+	var shards [3][]change.Pair
+	var want []string
+	for i := range 900 {
+		id, item := fmt.Sprintf("i%03d", i), entity.Item{Attrs: fmt.Appendf(nil, `{"n":%d}`, i%250)}
+		n := min(i%7, 2) // the last shard has most items, so the others get ahead of it
+		shards[n] = append(shards[n], change.Pair{Key: entity.AppendItemKey(nil, 1, id), Value: item.Append(nil)})
+		if i%250 == 8 {
+			want = append(want, id)
+		}
+	}
+	for _, selection := range []Selection{{Filter: filter.Filter{{Attribute: "n", Values: []string{"8"}}}}, {IDs: append(slices.Clone(want), "z")}} {
+		var got []string
+		for req := (ListRequest{Selection: selection, Limit: 3}); ; {
+			rounds := 0
+			page, err := listItems(1, req, func(keys change.Range, limit int) (pages []change.Page, _ error) {
+				rounds++
+				for _, pairs := range shards {
+					rest := slices.DeleteFunc(slices.Clone(pairs), func(p change.Pair) bool { return string(p.Key) < string(keys.Lower) })
+					pages = append(pages, change.Page{Pairs: rest[:min(limit, len(rest))], More: limit < len(rest)})
+				}
+				return pages, nil
+			})
+			if err != nil || rounds > listRounds {
+				t.Fatalf("%d rounds, %v", rounds, err)
+			}
+			for _, item := range page.Items {
+				got = append(got, item.ID)
+			}
+			if req.Page.Next = page.Next; page.Next == "" {
+				break
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%+v selects %q, want %q", selection, got, want)
+		}
+	}
+}
+
+// acceptingReplica queues every write.
+type acceptingReplica struct{ Replica }
+
+func (acceptingReplica) Begin([]byte, consensus.Ack) (func(context.Context) (replica.Result, error), error) {
+	return nil, nil
+}
+
+func TestWatches_NoteTheWritesOfTheirItems(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		record           command.Record
+		item, collection bool // whether the watch of the item a, and that of its collection, sees a write
+	}{
+		{command.Item{Collection: "c", ID: "a"}, true, true},
+		{command.Keyed{Record: command.Delete{Collection: "c", ID: "a"}}, true, true},
+		{command.Item{Collection: "c", ID: "b"}, false, true},
+		{command.Item{Collection: "other", ID: "a"}, false, false},
+		{command.Signal{Collection: "c", Item: "a"}, false, false},
+		{command.DeleteUser{Collection: "c", User: "a"}, false, false},
+	} {
+		var ws watches
+		item, collection := ws.add(watched{"c", "a"}), ws.add(watched{collection: "c"})
+		write := command.EncodeWrite(command.Write{Records: []command.Record{command.Signal{Item: "x"}, tc.record}})
+		if _, err := ws.begin(acceptingReplica{}, write, consensus.AckQuorum); err != nil {
+			t.Fatal(err)
+		}
+		saw := func(w *watch) bool { return w.all || len(w.written) > 0 }
+		if saw(item) != tc.item || saw(collection) != tc.collection {
+			t.Errorf("%+v: seen for the item %t, for the collection %t", tc.record, saw(item), saw(collection))
+		}
+		ws.remove(item)
+		if ws.remove(collection); len(ws.active) != 0 {
+			t.Errorf("%d watches are left", len(ws.active))
+		}
+	}
+}

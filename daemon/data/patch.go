@@ -1,0 +1,136 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// PatchRequest asks to replace the attributes of an item by a function of them.
+type PatchRequest struct {
+	Collection, ID string
+	// Change returns the new attributes, in canonical form like the present ones. It may be called several times.
+	Change func(attrs []byte) ([]byte, error)
+	// Key makes a repetition take effect once; nil: none. Its Body must be a hash of the request, because the result can differ.
+	Key *command.Key
+}
+
+// turns let the patches of an item run one after the other, which would otherwise invalidate each other. Items share them by hash.
+type turns struct {
+	seed  maphash.Seed
+	taken [512]chan struct{}
+}
+
+func newTurns() turns {
+	t := turns{seed: maphash.MakeSeed()}
+	for i := range t.taken {
+		t.taken[i] = make(chan struct{}, 1)
+	}
+	return t
+}
+
+func (t *turns) of(item watched) chan struct{} {
+	return t.taken[maphash.Comparable(t.seed, item)%uint64(len(t.taken))]
+}
+
+// Patch changes an item atomically, on the leader. The log gets an ordinary item record with the result. Errors: *api.Problem if the
+// item is written too often, and those of Item, of req.Change and of Write.
+func (d *Data) Patch(ctx context.Context, req PatchRequest) (proxy.Written, error) {
+	wait, err := d.beginPatch(ctx, req)
+	if err != nil {
+		return proxy.Written{}, err
+	}
+	return wait()
+}
+
+// beginPatch tries a patch until it is queued. Its turn ends then, so the barrier of the next patch can share an entry with it.
+func (d *Data) beginPatch(ctx context.Context, req PatchRequest) (wait func() (proxy.Written, error), err error) {
+	item := watched{req.Collection, req.ID}
+	limit, turn := time.NewTimer(d.opts.QuorumTimeout), d.turns.of(item)
+	defer limit.Stop()
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-limit.C:
+		return nil, contended("item %q is written too often for a patch to complete in %s", req.ID, d.opts.QuorumTimeout)
+	case <-ctx.Done():
+		return nil, contended("the request ended while other patches of item %q were running", req.ID)
+	}
+	for {
+		if wait, err = d.tryPatch(ctx, item, req); !errors.Is(err, errWritten) {
+			return wait, err
+		}
+		select {
+		case <-limit.C:
+			return nil, contended("item %q is written too often for a patch to complete in %s", req.ID, d.opts.QuorumTimeout)
+		default:
+		}
+	}
+}
+
+// contended refuses a request that has had no effect, and may succeed later.
+func contended(format string, args ...any) *api.Problem {
+	p := api.NewProblem(api.CodeOverloaded, fmt.Sprintf(format, args...))
+	p.RetryAfterMS = 100
+	return p
+}
+
+// tryPatch is one attempt. Error: errWritten calls for another.
+func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wait func() (proxy.Written, error), err error) {
+	w, err := d.watch(ctx, item)
+	if err != nil {
+		return nil, err
+	}
+	defer d.watches.remove(w)
+	read := Read{MinIndex: w.barrier.Index}
+	if req.Key != nil { // a repetition gets the first outcome, even if the item is gone by now
+		used, err := d.keyUsed(ctx, read, req.Key.Hash)
+		if err != nil {
+			return nil, err
+		}
+		if used {
+			return d.Begin(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{Key: req.Key}), Ack: api.AckQuorum})
+		}
+	}
+	now, _, err := d.Item(ctx, req.Collection, req.ID, read)
+	if err != nil {
+		return nil, err
+	}
+	attrs, err := req.Change(now.Attrs)
+	if err != nil {
+		return nil, err
+	}
+	wait, _, err = d.beginUnwritten(ctx, w, req.Key, []string{req.ID}, func(id string) command.Record {
+		return command.Item{Collection: req.Collection, ID: id, Attrs: attrs}
+	})
+	return wait, err
+}
+
+// keyUsed reports whether the state has the receipt of an idempotency key.
+func (d *Data) keyUsed(ctx context.Context, read Read, hash [16]byte) (used bool, err error) {
+	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
+		record, ok, err := view.Get(entity.ReceiptsKey())
+		if err != nil || !ok {
+			return err
+		}
+		receipts, err := entity.DecodeReceipts(record)
+		if err != nil {
+			return err
+		}
+		for _, period := range receipts.Periods() {
+			if _, used, err = view.Get(entity.AppendReceiptKey(nil, period, hash)); used || err != nil {
+				break
+			}
+		}
+		return err
+	})
+	return used, err
+}

@@ -1,0 +1,172 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/replica"
+)
+
+// A write that depends on the attributes of items, such as a patch, uses optimistic concurrency control on the leader:
+//
+//  1. It watches the items, and so learns of every later write to them that this member queues.
+//  2. It commits an empty write as a barrier. A state at that index has every earlier write, also those of former leaders.
+//  3. It reads the items at that index, and computes ordinary records from them.
+//  4. It queues the records unless the watch has seen a write, and only for the term of the barrier.
+//
+// The comparison cannot be left to apply: the replicated state does not have the items of sharded collections, and change feeds
+// must know from the log alone whether a record took effect. As a result, the log needs no new kind of record.
+
+// maxWatchedWrites bounds the ids that the watch of a whole collection stores. Beyond it, every item counts as written.
+const maxWatchedWrites = 100_000
+
+// watched names an item or, without an id, all items of a collection.
+type watched struct{ collection, id string }
+
+// watch records which of the watched items were written since it began.
+type watch struct {
+	of      watched
+	barrier ident.EntryID
+
+	mu      sync.Mutex // for writers, which share watches.mu
+	written map[string]bool
+	all     bool
+}
+
+// note records a write to an item or, without an id, to all of them.
+func (w *watch) note(id string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.all = w.all || id == "" || len(w.written) >= maxWatchedWrites; !w.all {
+		w.written[strings.Clone(id)] = true
+	}
+}
+
+// watches are the watches of a member. The zero value has none.
+type watches struct {
+	// mu is held while a write is noted and queued, so that no write is queued between the two. Only conditional writes and
+	// changes of the map hold it exclusively.
+	mu     sync.RWMutex
+	active map[watched]map[*watch]bool
+}
+
+// begin queues a write that has no condition.
+func (ws *watches) begin(r Replica, write []byte, ack consensus.Ack) (func(context.Context) (replica.Result, error), error) {
+	ws.mu.RLock()
+	defer ws.mu.RUnlock()
+	ws.note(write)
+	return r.Begin(write, ack)
+}
+
+// note reports a write to the watches of its items. REQUIRES: ws.mu is held.
+func (ws *watches) note(write []byte) {
+	if len(ws.active) == 0 {
+		return
+	}
+	for records := command.MakeRecords(write); records.Next(); {
+		collection, id := records.Subject()
+		switch kind := records.Kind(); {
+		case kind == command.RecordItem, kind == command.RecordDelete:
+			for _, of := range [...]watched{{collection, id}, {collection, ""}} {
+				for w := range ws.active[of] {
+					w.note(id)
+				}
+			}
+		case collection != "" && id == "" && kind != command.RecordDeleteUser: // it concerns the whole collection
+			for of, all := range ws.active {
+				for w := range all {
+					if of.collection == collection {
+						w.note("")
+					}
+				}
+			}
+		}
+	}
+}
+
+func (ws *watches) add(of watched) *watch {
+	w := &watch{of: of, written: map[string]bool{}}
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if ws.active == nil {
+		ws.active = map[watched]map[*watch]bool{}
+	}
+	if ws.active[of] == nil {
+		ws.active[of] = map[*watch]bool{}
+	}
+	ws.active[of][w] = true
+	return w
+}
+
+func (ws *watches) remove(w *watch) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if delete(ws.active[w.of], w); len(ws.active[w.of]) == 0 {
+		delete(ws.active, w.of)
+	}
+}
+
+// watch begins a watch and commits its barrier. Unless there is an error, the caller must remove the watch. Errors:
+// *ReadTimeoutError, and those of Write that have no effect.
+func (d *Data) watch(ctx context.Context, of watched) (*watch, error) {
+	w, start := d.watches.add(of), time.Now()
+	res, err := d.Write(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{}), Ack: api.AckQuorum})
+	if err != nil {
+		d.watches.remove(w)
+		if _, unknown := errors.AsType[*replica.UnknownOutcomeError](err); unknown { // the outcome of a barrier does not matter
+			err = &ReadTimeoutError{Waited: time.Since(start).Round(time.Millisecond)}
+		}
+		return nil, err
+	}
+	w.barrier = res.ID
+	return w, nil
+}
+
+// errWritten reports that a conditional write was not queued, because what it depends on was written meanwhile.
+var errWritten = errors.New("the items were written meanwhile")
+
+// beginUnwritten is Begin for a write with one record for each of ids that was not written since w began. It returns their number.
+// Errors: errWritten if there is no such id, those of Begin.
+func (d *Data) beginUnwritten(ctx context.Context, w *watch, key *command.Key, ids []string, record func(id string) command.Record) (wait func() (proxy.Written, error), n int, err error) {
+	r, err := d.opts.Replica()
+	if err != nil {
+		return nil, 0, err
+	}
+	d.watches.mu.Lock()
+	defer d.watches.mu.Unlock()
+	write := command.Write{Key: key}
+	for _, id := range ids {
+		if !w.all && !w.written[id] {
+			write.Records = append(write.Records, record(id))
+		}
+	}
+	if len(write.Records) == 0 {
+		return nil, 0, errWritten
+	}
+	encoded := command.EncodeWrite(write)
+	if err := d.Shards.admit(encoded); err != nil {
+		return nil, 0, err
+	}
+	d.watches.note(encoded)
+	settled, err := r.BeginIn(w.barrier.Term, encoded)
+	if err != nil {
+		return nil, 0, err
+	}
+	return func() (proxy.Written, error) {
+		ctx, cancel := context.WithTimeoutCause(ctx, d.opts.QuorumTimeout, ErrQuorumTimeout)
+		defer cancel()
+		res, err := settled(ctx)
+		if err != nil {
+			return proxy.Written{}, err
+		}
+		return d.written(res), nil
+	}, len(write.Records), nil
+}

@@ -1,0 +1,167 @@
+package httpd
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/record"
+)
+
+// listParams are the parameters that the lists of items and of a user's history have in common.
+type listParams struct {
+	collection string
+	limit      int
+	read       data.Read
+	page       data.Page
+}
+
+// inIDOrder reads the parameters of a list. kind distinguishes its cursors from those of other lists.
+func (p params) inIDOrder(kind string) (listParams, error) {
+	collection, badCollection := p.id("collection", api.DefaultCollection)
+	limit, badLimit := p.uint("limit", api.DefaultListLimit, 1, api.MaxListLimit)
+	read, badRead := p.read()
+	l, badPage := p.listing(kind, nil)
+	return listParams{collection, int(limit), read, l.page}, cmp.Or(badCollection, badLimit, badRead, badPage)
+}
+
+func (s *reads) listItems(w http.ResponseWriter, r *request) error {
+	l, err := r.params.inIDOrder("items")
+	if err != nil {
+		return err
+	}
+	conditions, err := filter.Parse(r.params["filter"])
+	if err != nil {
+		return err
+	}
+	list, ref, err := s.data.Items(r.Context(), data.ListRequest{
+		Collection: l.collection, Selection: data.Selection{Filter: conditions}, Limit: l.limit, Read: l.read, Page: l.page,
+	})
+	if err != nil {
+		return err
+	}
+	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
+	return writeJSON(w, http.StatusOK, list)
+}
+
+func (s *reads) getUser(w http.ResponseWriter, r *request) error {
+	user := r.PathValue("id")
+	l, err := r.params.inIDOrder("user " + user)
+	if err = cmp.Or(api.CheckID("id", user), err); err != nil {
+		return err
+	}
+	history, ref, err := s.data.History(r.Context(), data.HistoryRequest{Collection: l.collection, User: user, Limit: l.limit, Read: l.read, Page: l.page})
+	if err != nil {
+		return err
+	}
+	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
+	return writeJSON(w, http.StatusOK, history)
+}
+
+// whole returns the handler of a write that reads first, and that the leader must therefore run as a whole. It always waits for
+// a majority, whichever ack is asked for.
+func (s *writes) whole(h handler) handler {
+	return func(w http.ResponseWriter, r *request) error {
+		if _, err := r.params.ack(s.ack); err != nil {
+			return err
+		}
+		if err := s.onLeader(w, r, h); err != nil {
+			return err
+		}
+		// The client's next read of a shard through this member must reflect the write, also if it was forwarded.
+		if index, err := strconv.ParseUint(w.Header().Get(api.HeaderIndex), 10, 64); err == nil && w.Header().Get(api.HeaderAck) != "" {
+			s.data.Shards.Acknowledged(api.AckQuorum, index)
+		}
+		return nil
+	}
+}
+
+// acknowledgeAll is acknowledge for a write whose records are refused for the same reason, if at all.
+func (s *writes) acknowledgeAll(h http.Header, res proxy.Written) error {
+	if err := s.acknowledge(h, res); err != nil || len(res.Refused) == 0 {
+		return err
+	}
+	return refused(res.Refused[0])
+}
+
+func (s *writes) patchItem(w http.ResponseWriter, r *request) error {
+	id, collection, err := r.itemPath()
+	key, badKey := idempotencyKey(r.Request)
+	nested, badForm := r.params.nested()
+	if err = cmp.Or(err, api.CheckWritable("collection", collection), badKey, badForm); err != nil {
+		return err
+	}
+	d := record.Decoder{Collection: r.params["collection"], Nested: nested}
+	patch, err := d.Patch(r.body, id)
+	if err != nil {
+		return err
+	}
+	req := data.PatchRequest{Collection: cmp.Or(d.Collection, collection), ID: id, Change: patch.Apply}
+	if key != "" {
+		request := fmt.Sprintf("%q %q %s", req.Collection, id, []byte(patch))
+		req.Key = &command.Key{Hash: command.HashKey(principal(r.Request), key), Body: command.HashKey("patch", request)}
+	}
+	res, err := s.data.Patch(r.Context(), req)
+	if err != nil {
+		return err
+	}
+	if err := s.acknowledgeAll(w.Header(), res); err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, writtenBody(res, 1))
+}
+
+func (s *writes) deleteItems(w http.ResponseWriter, r *request) error {
+	req, err := deletionOf(r)
+	if err != nil {
+		return err
+	}
+	out, res, err := s.data.Delete(r.Context(), req)
+	if err == nil && res != nil {
+		err = s.acknowledgeAll(w.Header(), *res)
+	}
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, out)
+}
+
+// deletionOf decodes a request of POST /deletions.
+func deletionOf(r *request) (req data.DeletionRequest, err error) {
+	var body struct {
+		api.DeletionRequest
+		IDs record.IDs `json:"ids"`
+	}
+	if err := record.Object(r.body, &body); err != nil {
+		return req, err
+	}
+	req = data.DeletionRequest{Collection: cmp.Or(body.Collection, api.DefaultCollection), IDs: body.IDs, DryRun: body.DryRun}
+	key, badKey := idempotencyKey(r.Request)
+	if err := cmp.Or(badKey, api.CheckID("collection", req.Collection), api.CheckWritable("collection", req.Collection), checkNames("ids", req.IDs, api.MaxDeleted, "ids")); err != nil {
+		return req, err
+	}
+	if req.Filter, err = filter.Parse(body.Filter); err != nil {
+		return req, err
+	}
+	switch byIDs := len(req.IDs) > 0; {
+	case byIDs && (body.Filter != "" || body.Next != ""):
+		return req, api.BadField("ids", "cannot be combined with filter or next")
+	case byIDs && key != "":
+		req.Key = new(command.HashKey(principal(r.Request), key))
+	case byIDs:
+	case len(req.Filter) == 0:
+		return req, api.BadField("filter", "is empty, and there are no ids; name the items to delete, or use the filter id:* for all of them")
+	case key != "":
+		return req, api.BadField("Idempotency-Key", "a deletion by filter takes none: a repetition deletes the items that still match")
+	}
+	// The cursor of a dry run is beyond items that were not deleted, so a deletion must not take it.
+	list := params{"collection": req.Collection, "filter": body.Filter, "dry_run": strconv.FormatBool(body.DryRun)}.list("deletion", nil)
+	req.Page = data.Page{Next: body.Next, List: list}
+	return req, nil
+}

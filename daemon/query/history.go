@@ -1,0 +1,126 @@
+package query
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// HistoryRequest asks for what a collection stores about a user. Members exchange it and History as JSON.
+type HistoryRequest struct {
+	User string `json:"user"`
+	// After and Limit select the hidden items, whose number has no bound: the first Limit whose ids sort after After.
+	After string `json:"after"`
+	Limit int    `json:"limit"`
+}
+
+// History is what one store has about a user.
+type History struct {
+	Interactions []Interaction `json:"interactions"` // one for each item, in no order
+	Hidden       []Hidden      `json:"hidden"`       // ascending by item
+}
+
+// Interaction is the signal that holds for a user and an item.
+type Interaction struct {
+	Item    string         `json:"item"`
+	At      int64          `json:"at"` // Unix milliseconds; 0: not known
+	Meaning entity.Meaning `json:"meaning"`
+}
+
+// Hidden is an item that a user hides.
+type Hidden struct {
+	Item string `json:"item"`
+	At   int64  `json:"at"` // Unix milliseconds
+}
+
+// HistoryOf reads the history of a user from a view that has the items of c. It leaves out the interactions with deleted items,
+// and includes those with items that do not exist yet.
+func HistoryOf(view *state.View, c entity.Collection, r HistoryRequest) (h History, err error) {
+	if !c.NoInteractions {
+		if h.Interactions, err = interactionsOf(view, c.ID, r.User); err != nil {
+			return h, fmt.Errorf("read the interactions of a user: %w", err)
+		}
+	}
+	if h.Hidden, err = hiddenAfter(view, c.ID, r); err != nil {
+		return h, fmt.Errorf("read the hidden items of a user: %w", err)
+	}
+	return h, nil
+}
+
+func interactionsOf(view *state.View, c entity.CollectionID, user string) (all []Interaction, err error) {
+	record, ok, err := view.Get(entity.GenerationsKey(c))
+	if err != nil || !ok {
+		return nil, err
+	}
+	generations, err := entity.DecodeGenerations(record)
+	if err != nil {
+		return nil, err
+	}
+	if record, ok, err = view.Get(entity.SaltKey()); err != nil || !ok {
+		return nil, err
+	}
+	salt, err := entity.DecodeSalt(record)
+	if err != nil {
+		return nil, err
+	}
+	places := map[string]int{}
+	for _, generation := range generations.Stored() {
+		record, ok, err := view.Get(entity.AppendInteractionsKey(nil, c, generation, salt.User(user)))
+		var stored entity.Interactions
+		if err == nil && ok {
+			stored, err = entity.ReadInteractions(bytes.Clone(record))
+		}
+		if err != nil {
+			return nil, err
+		}
+		for ; !stored.Empty(); stored = stored.Rest() {
+			x := stored.First()
+			key := entity.AppendNumberKey(nil, c, x.Item)
+			if x.Item >= entity.FirstAlias {
+				key = entity.AliasKey(c, x.Item)
+			}
+			id, exists, err := view.Get(key)
+			if err != nil {
+				return nil, err
+			}
+			if !exists {
+				continue
+			}
+			next := Interaction{Item: string(id), At: x.At, Meaning: x.Meaning}
+			if i, known := places[next.Item]; !known {
+				places[next.Item], all = len(all), append(all, next)
+			} else if next.outweighs(all[i]) {
+				all[i] = next
+			}
+		}
+	}
+	return all, nil
+}
+
+// outweighs reports whether x holds instead of an interaction with the same item in a later generation, as it does in a feed.
+func (x Interaction) outweighs(later Interaction) bool {
+	if (x.Meaning == entity.Seen) != (later.Meaning == entity.Seen) {
+		return later.Meaning == entity.Seen
+	}
+	return x.At > later.At
+}
+
+func hiddenAfter(view *state.View, c entity.CollectionID, r HistoryRequest) (all []Hidden, err error) {
+	prefix := entity.AppendHardNegPrefix(nil, c, r.User)
+	_, upper := entity.DataHardNeg.Bounds(c)
+	it := view.Iter(entity.AppendHardNegKey(nil, c, r.User, r.After+"\x00"), upper)
+	defer func() { err = errors.Join(err, it.Close()) }()
+	for ok := it.First(); ok && len(all) < r.Limit && bytes.HasPrefix(it.Key(), prefix); ok = it.Next() {
+		h, err := entity.DecodeHardNeg(it.Value())
+		if err != nil {
+			return nil, err
+		}
+		if h.Hidden {
+			all = append(all, Hidden{Item: string(it.Key()[len(prefix):]), At: h.Stamp.Millis()})
+		}
+	}
+	return all, it.Error()
+}
