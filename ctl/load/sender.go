@@ -72,6 +72,7 @@ func (s *sender) run(ctx context.Context) error {
 	s.stored, s.result.Source = api.Source{Name: name, Collection: s.job.Collection}, name
 	err := s.open(ctx)
 	if err == nil {
+		s.retry.progressed() // skipping may take longer than the patience
 		err = s.sendOnce(ctx)
 	}
 	if unsupported(err) && s.stored.Lines == 0 {
