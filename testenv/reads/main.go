@@ -3,7 +3,7 @@
 // requests. Only ratios from one run count.
 //
 //	go run ./testenv/reads -peers DIRECTORY
-//	go run ./testenv/reads -items 1000000 -rows words,feed
+//	go run ./testenv/reads -items 1000000 -smaller 100000
 //
 // It needs Linux, where a process can read the processor clock of another. Rows whose peer is not installed have Tidal's
 // time alone.
@@ -28,15 +28,16 @@ import (
 )
 
 type options struct {
-	items, signals, rounds, rate  int
-	turn                          time.Duration
-	rows                          []row
-	tidald, before, peers, pprofs string
+	items, smaller, signals, rounds, rate int
+	turn                                  time.Duration
+	rows                                  []row
+	tidald, before, peers, pprofs         string
 }
 
 func main() {
 	var o options
 	flag.IntVar(&o.items, "items", 100_000, "number of items, at least 1,000")
+	flag.IntVar(&o.smaller, "smaller", 0, "compare with a Tidal that has this many items, instead of the peers")
 	flag.IntVar(&o.signals, "signals", 2, "signals for each item that are loaded first")
 	flag.IntVar(&o.rounds, "rounds", 5, "how often each server is measured for each row")
 	flag.IntVar(&o.rate, "rate", 50, "signals per second that are written to Tidal while it is measured, 0 to 10,000")
@@ -63,6 +64,8 @@ func (o options) check() error {
 		return errors.New("the processor time of other processes can be read only on Linux")
 	case o.items < 1000:
 		return fmt.Errorf("-items is %d, and must be at least 1000", o.items)
+	case o.smaller != 0 && (o.smaller < 1000 || o.smaller > o.items):
+		return fmt.Errorf("-smaller is %d, and must be from 1000 to %d", o.smaller, o.items)
 	case o.rate < 0 || o.rate > 10_000:
 		return fmt.Errorf("-rate is %d, and must be from 0 to 10000", o.rate)
 	case o.signals < 1 || o.rounds < 1 || o.turn <= 0:
@@ -89,11 +92,15 @@ func run(o options) error {
 		}
 	}
 	b := &bench{options: o, data: generate(o.items, o.signals*o.items)}
+	if o.smaller > 0 {
+		b.small = &bench{options: o, data: generate(o.smaller, o.signals*o.smaller), tidal: &tidal{}}
+		b.small.items = o.smaller
+	}
 	defer b.stop()
 	if err := b.load(ctx); err != nil {
 		return err
 	}
-	fmt.Printf("\n| %d items | Tidal | peer | its time | ratio | results: Tidal, peer |\n|---|--:|---|--:|--:|---|\n", o.items)
+	fmt.Printf("\n| %d items | Tidal | peer | its time | ratio | results: Tidal, peer | Tidal's memory |\n|---|--:|---|--:|--:|---|--:|\n", o.items)
 	var failures []error
 	for _, r := range o.rows {
 		line, err := b.measure(ctx, r)
@@ -103,7 +110,9 @@ func run(o options) error {
 		if err != nil {
 			failures, line = append(failures, fmt.Errorf("%s: %w", r.name, err)), "failed | | | |"
 		}
-		fmt.Printf("| %s | %s |\n", r.name, line)
+		resident, err := b.tidal.resident()
+		failures = append(failures, err)
+		fmt.Printf("| %s | %s | %d MB |\n", r.name, line, resident/1e6)
 	}
 	return errors.Join(failures...)
 }
@@ -115,12 +124,13 @@ type bench struct {
 	tidal, former *tidal
 	meili         *meilisearch
 	postgres      *postgres
+	small         *bench // with -smaller, the only peer
 }
 
 // load starts the servers and fills them, all at once.
 func (b *bench) load(ctx context.Context) error {
 	needs := func(peer string) bool {
-		return slices.ContainsFunc(b.rows, func(r row) bool { return r.peer == peer })
+		return b.small == nil && slices.ContainsFunc(b.rows, func(r row) bool { return r.peer == peer })
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	start := func(name, program string, load func(context.Context, string, *catalogue) error) {
@@ -135,6 +145,11 @@ func (b *bench) load(ctx context.Context) error {
 	}
 	b.tidal = &tidal{}
 	start("Tidal", b.tidald, b.tidal.load)
+	if b.small != nil {
+		start(peerSmaller, b.tidald, func(ctx context.Context, program string, _ *catalogue) error {
+			return b.small.tidal.load(ctx, program, b.small.data)
+		})
+	}
 	if needs(peerFormer) && b.before != "" {
 		b.former = &tidal{}
 		start(peerFormer, b.before, b.former.load)
@@ -171,6 +186,9 @@ func (b *bench) stop() {
 		if t != nil {
 			t.stop()
 		}
+	}
+	if b.small != nil {
+		b.small.stop()
 	}
 	if b.meili != nil {
 		b.meili.stop()

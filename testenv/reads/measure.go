@@ -77,6 +77,13 @@ func (b *bench) measure(ctx context.Context, r row) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if b.small != nil {
+		smaller, its, err := b.small.sides(ctx, r)
+		if err != nil {
+			return "", err
+		}
+		sides, note, r.peer = append(sides, smaller...), note+", "+its, peerSmaller
+	}
 	costs, perSignal := make([][]float64, len(sides)), make([]time.Duration, len(sides))
 	for i, s := range sides {
 		if err := settle(ctx, s.server, 250*time.Millisecond); err != nil {
@@ -138,7 +145,7 @@ func (b *bench) during(ctx context.Context, s server, work func() (requests int,
 	done := make(chan struct{})
 	if t, ok := s.(*tidal); ok && b.rate > 0 {
 		writer.Go(func() (err error) {
-			u.signals, err = t.writeSignals(ctx, b.data, b.rate, done)
+			u.signals, err = t.writeSignals(ctx, t.data, b.rate, done)
 			return err
 		})
 	}

@@ -84,6 +84,17 @@ func (p *process) stop() {
 
 func (p *process) used() (time.Duration, error) { return processorTime(p.cmd.Process.Pid) }
 
+// resident returns the bytes of memory that the server has now.
+func (p *process) resident() (int, error) {
+	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
+	if err != nil {
+		return 0, err
+	}
+	var size, pages int
+	_, err = fmt.Sscan(string(statm), &size, &pages)
+	return pages * os.Getpagesize(), err
+}
+
 // processorTime reads the clock that clock_getcpuclockid(3) returns on Linux. It counts nanoseconds, where /proc has ticks
 // of 10 ms.
 func processorTime(pid int) (time.Duration, error) {

@@ -13,6 +13,7 @@ const (
 	peerPostgres    = "PostgreSQL"
 	peerPgvector    = "pgvector"
 	peerFormer      = "earlier Tidal"
+	peerSmaller     = "smaller Tidal"
 
 	pageItems = 20
 	// rowRequests is the number of requests that are generated for a row.

@@ -23,6 +23,7 @@ type tidal struct {
 	process
 	endpoint
 	metrics endpoint
+	data    *catalogue // that it has loaded
 }
 
 func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
@@ -30,7 +31,7 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	if err := errors.Join(err, t.makeDir()); err != nil {
 		return err
 	}
-	t.endpoint, t.metrics = endpoint(addrs[0]), endpoint(addrs[2])
+	t.endpoint, t.metrics, t.data = endpoint(addrs[0]), endpoint(addrs[2]), c
 	config := filepath.Join(t.dir, "tidal.yaml")
 	if err := os.WriteFile(config, fmt.Appendf(nil, "members:\n  - {name: a, http_addr: %q, grpc_addr: %q}\n", addrs[0], addrs[1]), 0o600); err != nil {
 		return err
@@ -74,18 +75,29 @@ func (t *tidal) ingest(ctx context.Context, n int, line func(i int) string) erro
 		for ; i < n && body.Len() < ingestBytes; i++ {
 			body.WriteString(line(i) + "\n")
 		}
-		answer, err := t.do(ctx, http.MethodPost, "/ingest", "application/x-ndjson", &body)
-		if err != nil {
+		// On a busy machine a write can time out. Signals that are then counted twice do not matter to the cost of reads.
+		if err := until(ctx, 5*time.Minute, func() error { return t.ingestOnce(ctx, body.Bytes()) }); err != nil {
 			return err
 		}
-		answer = bytes.TrimSpace(answer)
-		var last struct {
-			Done    bool
-			Refused int
-		}
-		if err := json.Unmarshal(answer[bytes.LastIndexByte(answer, '\n')+1:], &last); err != nil || !last.Done || last.Refused > 0 {
-			return fmt.Errorf("not all lines were ingested: %.500s", answer)
-		}
+	}
+	return nil
+}
+
+func (t *tidal) ingestOnce(ctx context.Context, lines []byte) error {
+	answer, err := t.do(ctx, http.MethodPost, "/ingest", "application/x-ndjson", bytes.NewReader(lines))
+	if err != nil {
+		return err
+	}
+	answer = bytes.TrimSpace(answer)
+	var last struct {
+		Done    bool
+		Refused int
+	}
+	switch err := json.Unmarshal(answer[bytes.LastIndexByte(answer, '\n')+1:], &last); {
+	case err != nil || last.Refused > 0:
+		return fatal{fmt.Errorf("not all lines were ingested: %.500s", answer)}
+	case !last.Done:
+		return fmt.Errorf("the stream ended early: %.500s", answer)
 	}
 	return nil
 }
