@@ -32,6 +32,8 @@ func missingFrom(value any) (reasons []string) {
 		if v.Degraded && len(reasons) == 0 {
 			reasons = append(reasons, "the member reports that items may be missing")
 		}
+	case recommendation:
+		return missingFrom(api.SearchAnswer{UnavailableShards: v.UnavailableShards, Degraded: v.Degraded})
 	case operationsAnswer:
 		for _, silent := range v.Failed {
 			reasons = append(reasons, "no response from "+silent.String()+"; its operations are missing")

@@ -80,6 +80,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	}
 	must("feeds create search")
 	must("backup save DIR/store")
+	must("items set kept title=Kept --replace --yes")
 	must("feeds create paused")
 	must("feeds pause paused")
 	must("backup save DIR/store")
@@ -113,6 +114,9 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"feeds rewind":     {"search --after snapshot": 0, "search --after none": 64},
 		"fleet forget":     {"pg-17 --confirm=pg-17": 0, "none --confirm=none": 5},
 		"heal":             {"--all": 0},
+		"items delete":     {"--filter id:* --confirm=default": 0, "kept --confirm=default": 0, "--filter year:": 64, "kept --collection none": 5},
+		"items set":        {"kept year=1": 0, "new year=1 --replace": 0, "none year=1": 5, "kept year": 64},
+		"users delete":     {"ada --confirm=ada": 0, "ada --all-collections": 0, "ada --collection none": 5},
 		"join":             {"": 0, "--name none": 64},
 		"leader transfer":  {"FOLLOWER": 0},
 		"members promote":  {"FOLLOWER": 0},
