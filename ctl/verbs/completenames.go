@@ -33,7 +33,7 @@ func completeNames(f *ctl.Factory, all []*cobra.Command) {
 		collections = fromCluster(f, collectionNames)
 		clusters    = fromCluster(f, clusterNames)
 		operations  = fromCluster(f, operationNames)
-		kinds       = fixed(api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg, api.KindDelete, api.KindSchema, api.KindTotals, api.KindDeleteUser)
+		kinds       = fixed(api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg, api.KindDelete, api.KindSchema, api.KindTotals, api.KindDeleteUser, api.KindDeleteCollection)
 		modes       = fixed(api.ModeThroughput, api.ModeLowLatency)
 	)
 	table := map[string]cobra.CompletionFunc{

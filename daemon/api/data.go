@@ -99,7 +99,7 @@ type HardNeg struct {
 
 // Schema is the body of PUT /collections/{name}.
 type Schema struct {
-	HalfLife   string                `json:"half_life"`            // a duration: "168h"
+	HalfLife   string                `json:"half_life"`            // a duration: "168h", "30d"
 	Signals    map[string]SignalType `json:"signals"`              // at most 64
 	Attributes map[string]string     `json:"attributes,omitempty"` // string, number, bool or strings; at most 64
 	Dimension  int                   `json:"dimension,omitempty"`  // of embeddings; default: that of the first one
@@ -130,12 +130,14 @@ type CollectionAnswer struct {
 	Attributes map[string]string     `json:"attributes"`
 	Dimension  *int                  `json:"dimension"` // null: fixed by the first embedding
 	Search     SearchSettings        `json:"search"`
-	InUse      bool                  `json:"in_use"` // it has or had signals: half-life and weights are fixed
+	InUse      bool                  `json:"in_use"` // it has or had signals: only PATCH changes half-life and weights
 
 	PersonalFeeds bool `json:"personal_feeds"`
 	Sharded       bool `json:"sharded"` // only some members store each item
 	// NewItemScore is the score that an item has when it is created; left out: 0.
 	NewItemScore float64 `json:"new_item_score,omitempty"`
+	// ID differs between collections that have had the same name. Older members leave it out.
+	ID uint32 `json:"id,omitempty"`
 	Reflects
 }
 
@@ -151,6 +153,8 @@ type CollectionSize struct {
 	Sharded bool   `json:"sharded"`
 	// Items counts the items in the search index, without those of UnavailableShards.
 	Items uint64 `json:"items"`
+	// Bytes estimates the disk space of one copy of the data and its indexes, without the log. Older members leave it out.
+	Bytes *uint64 `json:"bytes,omitempty"`
 	// Indexing is there while some items are not indexed yet. Items lacks the new ones among them.
 	Indexing          *Indexing          `json:"indexing,omitempty"`
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`

@@ -17,6 +17,9 @@ const (
 	KindEnd        = "end"      // the member ends the stream
 )
 
+// KindDeleteCollection is a line which says that a collection was deleted with all its data.
+const KindDeleteCollection = "delete_collection"
+
 // KindInteraction is a line which says that a user has interacted with an item, in a snapshot or from a copy. Only a request with
 // include=IncludeInteractions gets such lines.
 const KindInteraction = "interaction"
@@ -174,6 +177,8 @@ type Change struct {
 	Weight     float64         `json:"weight,omitempty"`
 	Op         string          `json:"op,omitempty"`     // of a hard negative: hide or unhide
 	Schema     *Schema         `json:"schema,omitempty"` // of a collection that was declared or changed
+	// Reweigh says that Schema has another half-life or weight, which earlier signals do not prevent; see PATCH /collections/{name}.
+	Reweigh bool `json:"reweigh,omitempty"`
 
 	Totals map[string]Total `json:"totals,omitempty"` // by signal
 	Phase  string           `json:"phase,omitempty"`  // of a snapshot: begin or end

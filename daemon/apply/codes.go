@@ -80,14 +80,21 @@ func scrubCodes(view *state.View, pace func(bytes int) error) error {
 	var row entity.Row
 	var at []byte
 	want, have := 0, 0
+	swept, err := loadSweeps(view)
+	if err != nil {
+		return err
+	}
 	lower, upper := entity.EmbeddingBounds()
-	err := view.Scan(lower, upper, func(key, value []byte) error {
+	err = view.Scan(lower, upper, func(key, value []byte) error {
 		if pace != nil {
 			if err := pace(len(value)); err != nil {
 				return err
 			}
 		}
 		_, c, id, _ := entity.ParseDataKey(key)
+		if swept[c] {
+			return nil
+		}
 		e, err := entity.DecodeEmbedding(value)
 		if err != nil {
 			return wrong("embedding of item %q: %v", id, err)

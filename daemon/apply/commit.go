@@ -22,10 +22,8 @@ func (t *txn) commit() error {
 			return err
 		}
 	}
-	for _, c := range t.schemas {
-		if err := t.putOver(entity.CollectionKey(c.Name), c.Encode()); err != nil {
-			return err
-		}
+	if err := t.commitSchemas(); err != nil {
+		return err
 	}
 	if err := t.commitAliases(); err != nil {
 		return err

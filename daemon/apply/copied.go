@@ -60,14 +60,14 @@ func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (
 	}
 	now := w.stamp.Millis()
 	x.At = min(cmp.Or(i.Observed, i.At, now), now)
-	generation := entity.GenerationOf(min(cmp.Or(i.At, now), now), c.HalfLife)
+	generation := c.Generation(min(cmp.Or(i.At, now), now))
 	g, ok := w.m.interactions.generations[c.ID]
 	switch {
 	case !ok:
 		w.m.interactions.generations[c.ID] = &generations{Generations: entity.Generations{Current: generation}}
 	case generation > g.Current:
 		w.advance(c.ID, g, generation)
-	case g.Current > entity.GenerationOf(now, c.HalfLife): // deleteInteractions has skipped generations
+	case g.Current > c.Generation(now): // deleteInteractions has skipped generations
 		generation = g.Current
 	case generation+1 < g.Current:
 		return done{void: true}, nil // it has expired here

@@ -112,6 +112,10 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 	var summer state.Summer
 	var row entity.Row
 	var derived, number []byte
+	swept, err := loadSweeps(view)
+	if err != nil {
+		return s, err
+	}
 	err = view.Scan(lower, upper, func(key, value []byte) error {
 		if pace != nil {
 			if err := pace(len(key) + len(value)); err != nil {
@@ -132,7 +136,7 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 			}
 		}
 		c, id, isRow := entity.IsRow(key)
-		if !isRow {
+		if !isRow || swept[c] { // a sweep removes the derived keys first
 			return nil
 		}
 		if err := row.Decode(value); err != nil {

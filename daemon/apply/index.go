@@ -241,6 +241,9 @@ func (t *txn) indexPending(most allowance) (err error) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(t.m.indexes)) {
 		x, c := t.m.indexes[id], collections[id]
+		if c == nil {
+			continue // it is deleted, and its sweep removes the index
+		}
 		if x.Pending > 0 && !s.left.ended() {
 			if err := s.pendingItems(c); err != nil {
 				return fmt.Errorf("index pending items of collection %q: %w", c.Name, err)

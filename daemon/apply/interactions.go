@@ -101,7 +101,7 @@ func (w *writer) remind(c *entity.Collection, key userKey, x entity.Interaction)
 	}
 	if w.timed(c) {
 		// After deleteInteractions a generation is in use before its time.
-		began := entity.GenerationBegin(min(key.generation, entity.GenerationOf(w.stamp.Millis(), c.HalfLife)), c.HalfLife)
+		began := c.GenerationBegin(min(key.generation, c.Generation(w.stamp.Millis())))
 		next, changed, err := entity.InteractAt(u.now, x, began)
 		if changed {
 			w.setItems(key, userItems{was: u.was, now: next})
@@ -133,7 +133,7 @@ func (t *txn) salt() entity.Salt {
 
 // generation returns the current generation of a collection's interactions.
 func (t *txn) generation(c *entity.Collection) uint32 {
-	now := entity.GenerationOf(t.pos.Stamp.Millis(), c.HalfLife)
+	now := c.Generation(t.pos.Stamp.Millis())
 	g, ok := t.m.interactions.generations[c.ID]
 	if !ok {
 		g = &generations{Generations: entity.Generations{Current: now}}

@@ -87,6 +87,10 @@ type Machine struct {
 	interactions interactions
 	hub          entity.Hub
 
+	// lastDeleted is the highest id of a deleted collection, and sweeps the number of those that have keys left.
+	lastDeleted entity.CollectionID
+	sweeps      int
+
 	// voidsAfter is the index after which the state has the void records of every entry.
 	voidsAfter uint64
 
@@ -126,6 +130,9 @@ func New(store *state.Store) (*Machine, error) {
 	var err error
 	if m.collections, err = LoadSchemas(view); err != nil {
 		return nil, err
+	}
+	if err := m.loadDeletions(view); err != nil {
+		return nil, fmt.Errorf("load the deleted collections: %w", err)
 	}
 	if err := m.loadReceipts(view); err != nil {
 		return nil, fmt.Errorf("load the count of receipts: %w", err)
@@ -365,7 +372,7 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reads := entry.Index != 0 || entry.Kind == command.KindFeature; reads && t.pos.Applied != t.m.pos.Applied {
+	if reads := entry.Index != 0 || entry.Sweep != 0 || entry.Kind == command.KindFeature; reads && t.pos.Applied != t.m.pos.Applied {
 		t.full = true
 		return nil, nil
 	}

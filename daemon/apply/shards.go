@@ -60,11 +60,15 @@ type Effect struct {
 	record command.Records // at the record, which was not read yet
 }
 
+// place returns the position of the record in the log.
+func (x *Effect) place() entity.Place { return entity.Place{Index: x.id.Index, Record: x.seq - 1} }
+
 // AllSlots is the slot of a record that changes items in every shard.
 const AllSlots = -1
 
 // Effects calls each for every record of an entry that changes items of a sharded collection, with the slot of the
-// item, or AllSlots. The entry must be applied; void has its records that had no effect, and schemas the collections then or later.
+// item, or AllSlots. The entry must be applied; void has its records that had no effect, and schemas the collections then or later,
+// as LoadShardSchemas returns them.
 func Effects(e *pb.Entry, void entity.Void, schemas Schemas, each func(slot int, x Effect)) error {
 	if e.GetType() != pb.EntryNormal {
 		return nil
@@ -86,7 +90,7 @@ func Effects(e *pb.Entry, void entity.Void, schemas Schemas, each func(slot int,
 				continue
 			}
 			collection, item := records.Subject()
-			if c := schemas[collection]; c == nil || !c.Sharded {
+			if c := schemas.at(collection, x.place()); c == nil || !c.Sharded {
 				continue
 			}
 			slot := AllSlots
@@ -127,6 +131,10 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 		t.follow(schemas)
 		for i := range effects {
 			x := &effects[i]
+			if x.record.Kind() == command.RecordDeleteCollection {
+				t.followDeletion(schemas, x)
+				continue
+			}
 			w := writer{txn: t, id: x.id, stamp: x.stamp, seq: x.seq}
 			if err := w.effect(x.record); err != nil {
 				return fmt.Errorf("apply record %d of entry %s: %w", x.seq-1, x.id, err)
@@ -182,8 +190,11 @@ func (c *Copy) dropInteractions(schemas Schemas) error {
 }
 
 // Index does what index records do for the replicated state: it indexes the next items of collections whose settings have
-// changed, and merges postings. It reports whether there was anything to do.
+// changed, and merges postings. Before that, it does what sweep records do. It reports whether there was anything to do.
 func (c *Copy) Index(schemas Schemas) (some bool, err error) {
+	if c.Sweeping() {
+		return true, c.commit(c.m.pos.Applied, func(t *txn) error { return t.sweep(maxSweepKeys) })
+	}
 	for _, x := range c.m.indexes {
 		some = some || x.Unindexed() > 0 || x.postings.Backlog() >= postings.BacklogDue
 	}
@@ -191,10 +202,16 @@ func (c *Copy) Index(schemas Schemas) (some bool, err error) {
 		return false, nil
 	}
 	return true, c.commit(c.m.pos.Applied, func(t *txn) error {
-		t.follow(schemas)
+		if t.m.knows(schemas) {
+			t.follow(schemas)
+		}
 		return t.indexPending(allowance{entryItems, entryBytes})
 	})
 }
+
+// Sweeping reports whether the copy has keys of deleted collections. Each copy removes them at its own pace, so its CopySum cannot be
+// compared meanwhile.
+func (c *Copy) Sweeping() bool { return c.m.sweeps > 0 }
 
 // commit commits what change does in one batch, after which the copy is at the entry at.
 func (c *Copy) commit(at ident.EntryID, change func(*txn) error) (err error) {
@@ -222,24 +239,54 @@ func (c *Copy) commit(at ident.EntryID, change func(*txn) error) (err error) {
 // follow takes over the schemas of sharded collections. If the settings for the search have changed, their items are
 // indexed again.
 func (t *txn) follow(schemas Schemas) {
-	for name, now := range schemas {
-		was := t.m.collections[name]
-		if !now.Sharded || was != nil && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom &&
-			was.Analysis == now.Analysis && was.TimedFrom == now.TimedFrom {
-			continue // the first embedding sets the dimension, the first interaction its index
-		}
-		t.m.collections[name] = now
-		t.changed(now)
-		if now.InteractionsFrom != 0 {
-			t.m.interactions.salt, t.salted = now.Salt, true
-		}
-		if was == nil {
-			continue
-		}
-		if settings := was.Searched(); settings.Reindexes(now.Searched()) || was.Analysis != now.Analysis {
-			t.walkAgain(now.ID)
+	for name := range schemas {
+		t.adopt(schemas.nextSharded(name, entity.Place{Index: t.pos.Applied.Index + 1}))
+	}
+}
+
+// knows reports false if schemas may be older than a deletion that a copy has applied. A copy that was fetched can be ahead of
+// the replicated state of its member, and must not take a deleted collection over again.
+func (m *Machine) knows(schemas Schemas) bool {
+	for _, c := range schemas {
+		if c.Sharded && c.Deleted == (entity.Place{}) && c.ID <= m.lastDeleted {
+			if have := m.collections[c.Name]; have == nil || have.ID != c.ID {
+				return false
+			}
 		}
 	}
+	return true
+}
+
+// adopt takes over the schema of a sharded collection, which may be nil.
+func (t *txn) adopt(now *entity.Collection) {
+	if now == nil {
+		return
+	}
+	was := t.m.collections[now.Name]
+	if was != nil && was.ID == now.ID && was.Version == now.Version && was.Dimension == now.Dimension && was.InteractionsFrom == now.InteractionsFrom &&
+		was.Analysis == now.Analysis && was.TimedFrom == now.TimedFrom {
+		return // the first embedding sets the dimension, the first interaction its index
+	}
+	t.m.collections[now.Name] = now
+	t.changed(now)
+	if now.InteractionsFrom != 0 {
+		t.m.interactions.salt, t.salted = now.Salt, true
+	}
+	if was == nil {
+		return
+	}
+	if settings := was.Searched(); settings.Reindexes(now.Searched()) || was.Analysis != now.Analysis {
+		t.walkAgain(now.ID)
+	}
+}
+
+// followDeletion applies the effect that deletes a collection, and takes over the schema of the next one with its name.
+func (t *txn) followDeletion(schemas Schemas, x *Effect) {
+	name, _ := x.record.Subject()
+	at := x.place()
+	t.bury(schemas.at(name, at), at)
+	at.Record++
+	t.adopt(schemas.nextSharded(name, at))
 }
 
 // CopySum returns the digest of what is in a copy with the digest d. Copies of a shard at the same index have the same; what

@@ -141,15 +141,6 @@ func (t *txn) evictSource(c entity.CollectionID) error {
 	return nil
 }
 
-// dropSources deletes all sources of a collection.
-func (t *txn) dropSources(c entity.CollectionID) error {
-	all, err := t.sourcesOf(c)
-	for _, s := range all {
-		t.sources.set(s.key, nil)
-	}
-	return err
-}
-
 // commitSources writes the changed sources.
 func (t *txn) commitSources() error {
 	for _, p := range t.sources.pairs {

@@ -36,6 +36,11 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 			return nil, err
 		}
 	}
+	if entry.Sweep != 0 {
+		if err := t.sweep(entry.Sweep); err != nil {
+			return nil, err
+		}
+	}
 	outcomes := make([]command.Outcome, entry.Writes.Len())
 	for i := range outcomes {
 		records, _ := entry.Writes.Next()
@@ -173,8 +178,12 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.forget(records.OutboxForget())
 	case command.RecordDeleteUser:
 		return w.deleteUser(records.DeleteUser())
-	case command.RecordIndex:
+	case command.RecordIndex, command.RecordSweep:
 		return done{}, nil // writes has applied it
+	case command.RecordDeleteCollection:
+		return w.deleteCollection(records.DeleteCollection()), nil
+	case command.RecordAmend:
+		return w.amend(records.Amend())
 	case command.RecordCentres:
 		return w.replaceCentres(records.Centres()), nil
 	case command.RecordPart:
@@ -523,6 +532,11 @@ type hardNeg struct {
 
 // declare creates a collection, or changes its schema if no stored data depends on what changes.
 func (w *writer) declare(d command.Collection) (done, error) {
+	return w.declareWith(d, (*entity.Collection).Declare)
+}
+
+// declareWith is declare with the function that decides whether and how the schema changes.
+func (w *writer) declareWith(d command.Collection, declare func(*entity.Collection, entity.Schema) (bool, error)) (done, error) {
 	if err := entity.CheckID(d.Name); err != nil {
 		return refuse(command.CodeBadRequest, "collection: %v", err), nil
 	}
@@ -531,7 +545,12 @@ func (w *writer) declare(d command.Collection) (done, error) {
 	}
 	own := d.Schema.Clone()
 	c, exists := w.m.collections[d.Name]
+	var id entity.CollectionID
 	if !exists {
+		var left bool
+		if id, left = w.m.nextID(); !left {
+			return refuse(command.CodeTooManyCollections, "all ids of collections are used"), nil
+		}
 		if n := len(w.m.collections); n >= w.m.MaxCollections {
 			return refuse(command.CodeTooManyCollections, "there are %d collections, which is the limit", n), nil
 		}
@@ -544,7 +563,7 @@ func (w *writer) declare(d command.Collection) (done, error) {
 		return refuse(command.CodeSchemaInUse, "collection %q is replicated, which cannot change", d.Name), nil
 	}
 	settings, off := c.Searched(), c.NoInteractions
-	changed, err := c.Declare(own)
+	changed, err := declare(c, own)
 	if used, ok := errors.AsType[*entity.InUseError](err); ok {
 		return refuse(command.CodeSchemaInUse, "collection %q: %v", d.Name, used), nil
 	}
@@ -552,7 +571,7 @@ func (w *writer) declare(d command.Collection) (done, error) {
 		return done{}, err
 	}
 	if !exists {
-		c.ID = entity.CollectionID(len(w.m.collections) + 1) // unique: collections are never removed
+		c.ID = id
 		w.m.collections[c.Name] = c
 	}
 	if changed {

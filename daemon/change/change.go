@@ -130,6 +130,14 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 		r := records.Collection()
 		c.Kind, c.Collection, c.Schema = api.KindSchema, r.Name, schema(r.Schema)
 		c.Schema.Sharded = r.Sharded
+	case command.RecordAmend:
+		r := records.Amend()
+		c.Kind, c.Collection, c.Schema, c.Reweigh = api.KindSchema, r.Collection.Name, schema(r.Collection.Schema), r.Reweigh
+		if r.At != 0 {
+			*c.At = time.UnixMilli(r.At).UTC()
+		}
+	case command.RecordDeleteCollection:
+		c.Kind, c.Collection = api.KindDeleteCollection, records.DeleteCollection().Name
 	default:
 		return c, false
 	}
@@ -142,6 +150,13 @@ func floats(b []byte) []float32 {
 		v[i] = math.Float32frombits(binary.LittleEndian.Uint32(b[i*entity.FloatBytes:]))
 	}
 	return v
+}
+
+// Settings returns the settings of c as PUT /collections/{name} takes them.
+func Settings(c *entity.Collection) *api.Schema {
+	s := schema(c.Schema)
+	s.Sharded = c.Sharded
+	return s
 }
 
 // schema returns s as PUT /collections/{name} takes it.

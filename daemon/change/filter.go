@@ -9,7 +9,7 @@ import (
 
 // Kinds are the kinds of changes.
 func Kinds() []string {
-	return []string{api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg, api.KindDelete, api.KindSchema, api.KindTotals, api.KindDeleteUser}
+	return []string{api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg, api.KindDelete, api.KindSchema, api.KindTotals, api.KindDeleteUser, api.KindDeleteCollection}
 }
 
 // Filter selects the changes of a feed. An empty field matches every change.
@@ -34,6 +34,9 @@ func (f *Filter) Match(c *api.Change) bool {
 	}
 	if c.Kind == api.KindSchema && f.Schemas {
 		return true
+	}
+	if c.Kind == api.KindDeleteCollection { // it concerns every item and every user
+		return f.hasKind(c.Kind)
 	}
 	everyItem := c.Kind == api.KindDeleteUser // the user may have sent signals for any of them
 	return f.hasKind(c.Kind) &&

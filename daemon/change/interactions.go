@@ -34,7 +34,7 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 	if key, n, ok := withinUser(at.Row); ok && slices.Equal(key, p.Key) {
 		counter = n
 	}
-	began := entity.GenerationBegin(generation, c.HalfLife)
+	began := c.GenerationBegin(generation)
 	row := interaction(c.Name, "", salt, entity.InteractionsUser(p.Key), began)
 	row.AsOf = p.AsOf
 	end := at

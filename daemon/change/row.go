@@ -30,7 +30,7 @@ func Row(key, value []byte, collections map[entity.CollectionID]entity.Collectio
 		c.Kind, c.Totals = api.KindTotals, map[string]api.Total{}
 		for _, t := range r.Totals {
 			total := api.Total{Count: t.Count, Weight: float64(t.Sum) / entity.MilliPerWeight}
-			if t.Mass != (entity.Mass{}) {
+			if in.Types[t.Type].Milli != 0 { // no time gives a score to a type without a weight
 				total.At = new(time.UnixMilli(in.Moment(t.Type, t.Sum, t.Mass)).UTC())
 			}
 			c.Totals[in.Types[t.Type].Name] = total

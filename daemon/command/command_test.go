@@ -526,6 +526,11 @@ func fixtures() map[string][]fixture {
 			{"event forget", writes(one(command.EventForget{HubForget: entity.HubForget{Cluster: "pg-17"}}))},
 			{"event forget removal", writes(one(command.EventForget{HubForget: entity.HubForget{Cluster: "pg-17", Tombstone: true, If: entity.Condition{Given: true, Revision: 300}}}))},
 		},
+		"payloads-collections.txt": {
+			{"delete collection", writes(one(command.DeleteCollection{Name: "films"}))},
+			{"sweep", writes(one(command.Sweep{Most: 300}))},
+			{"amend", writes(one(command.Amend{Collection: command.Collection{Name: "films", Schema: schema}, Version: 300, Reweigh: true, At: 1_760_000_000_000}))},
+		},
 		"payloads-totals.txt": {
 			{"totals", writes(one(command.Totals{Item: "alien", Types: []command.SignalTotal{{Type: "view", Count: 300, Milli: 1 << 40, At: 1_760_000_000_000}}}))},
 		},

@@ -17,6 +17,7 @@ type Entry struct {
 	Writes Writes      // of KindWrites
 	// Index, of KindWrites, is the largest Most of the Index records in it; 0: there is none.
 	Index  uint64
+	Sweep  uint64 // likewise, of the Sweep records
 	Roster []byte // of KindRoster: for membership.DecodeRoster
 	// Features, of KindFeature, are the capabilities that the log uses from this entry on.
 	Features ident.Capabilities
@@ -57,7 +58,7 @@ func Decode(payload []byte) (Entry, error) {
 		e.Stamp = ident.Stamp(d.U64())
 		e.Writes = Writes{left: d.Count(1), d: d}
 		d.checkWrites(e.Writes.left)
-		e.Index = d.index
+		e.Index, e.Sweep = d.index, d.sweep
 	case e.Kind == KindRoster && version == rosterVersion:
 		e.Roster = d.Rest()
 	case e.Kind == KindFeature && version == featureVersion:
@@ -87,7 +88,7 @@ func StampOf(payload []byte) (ident.Stamp, bool) {
 	return ident.Stamp(binary.LittleEndian.Uint64(payload[2:])), true
 }
 
-// OfClients reports whether an entry with this payload has writes of clients. Index records and centres are not: members
+// OfClients reports whether an entry with this payload has writes of clients. Index records, sweeps and centres are not: members
 // append them for what clients wrote before. The payload need not be valid.
 func OfClients(payload []byte) bool {
 	if _, ok := StampOf(payload); !ok {
@@ -95,7 +96,7 @@ func OfClients(payload []byte) bool {
 	}
 	d := decoder{Reader: fields.MakeReader(payload[writesHeader:])}
 	for n := d.Count(1); n > 0; n-- {
-		if r := MakeRecords(d.Bytes()); !r.Next() || r.Kind() != RecordIndex && r.Kind() != RecordCentres {
+		if r := MakeRecords(d.Bytes()); !r.Next() || r.Kind() != RecordIndex && r.Kind() != RecordCentres && r.Kind() != RecordSweep {
 			return true
 		}
 	}
@@ -268,6 +269,12 @@ func (r *Records) Record() Record {
 		return r.d.part()
 	case RecordSourceForget:
 		return r.d.sourceForget()
+	case RecordDeleteCollection:
+		return r.DeleteCollection()
+	case RecordSweep:
+		return r.d.readSweep()
+	case RecordAmend:
+		return r.d.amend()
 	case RecordDeleteUser:
 		return r.d.deleteUser()
 	case RecordEvent:
@@ -312,6 +319,8 @@ func (r Records) Subject() (collection, item string) {
 		return i.Collection, i.Item
 	case RecordDeleteUser:
 		return r.DeleteUser().Collection, ""
+	case RecordDeleteCollection:
+		return r.DeleteCollection().Name, ""
 	}
 	return "", ""
 }
@@ -367,6 +376,10 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapManage
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
+		case RecordDeleteCollection, RecordSweep:
+			f.Needs |= ident.CapManage
+		case RecordAmend:
+			f.Needs |= ident.CapManage | ident.CapSearch | ident.CapFinding
 		case RecordCollection, RecordSharded:
 			c := r.Collection()
 			if !c.Sharded && c.Schema.NeedsSearch() {
@@ -393,6 +406,7 @@ type decoder struct {
 	only func(RecordKind) bool
 	// index is the largest Most of the Index records that skip has read.
 	index uint64
+	sweep uint64 // likewise, of the Sweep records
 }
 
 func (d *decoder) checkWrites(n int) {
@@ -404,7 +418,7 @@ func (d *decoder) checkWrites(n int) {
 		if err := w.checkInner(); err != nil {
 			d.Failf("write %d: %w", i, err)
 		}
-		d.index = max(d.index, w.index)
+		d.index, d.sweep = max(d.index, w.index), max(d.sweep, w.sweep)
 	}
 }
 
@@ -468,6 +482,12 @@ func (d *decoder) skip(kind RecordKind) {
 		d.part()
 	case RecordSourceForget:
 		d.sourceForget()
+	case RecordDeleteCollection:
+		d.collection()
+	case RecordSweep:
+		d.sweep = max(d.sweep, d.readSweep().Most)
+	case RecordAmend:
+		d.amend()
 	case RecordDeleteUser:
 		d.deleteUser()
 	case RecordEvent:

@@ -48,6 +48,10 @@ const (
 	RecordTimedInteraction RecordKind = 18 // a RecordInteraction with the time and the meaning of its signal
 
 	RecordCentres RecordKind = 19
+
+	RecordDeleteCollection RecordKind = 22
+	RecordSweep            RecordKind = 23
+	RecordAmend            RecordKind = 24
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -97,6 +101,9 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordCentres), "centres", ident.CapFinding},
 		{ScopeRecord, uint8(RecordPart), "part", ident.CapManage},
 		{ScopeRecord, uint8(RecordSourceForget), "source_forget", ident.CapManage},
+		{ScopeRecord, uint8(RecordDeleteCollection), "delete_collection", ident.CapManage},
+		{ScopeRecord, uint8(RecordSweep), "sweep", ident.CapManage},
+		{ScopeRecord, uint8(RecordAmend), "amend", ident.CapManage},
 	}
 }
 

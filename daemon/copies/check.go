@@ -37,7 +37,7 @@ func upToCheck(entries []*pb.Entry) ([]*pb.Entry, *pb.Entry) {
 
 // check takes note of the digest of a copy, which has just applied a check.
 func (h *held) check(e *pb.Entry) {
-	if entry, err := command.Decode(e.GetData()); err == nil && h.alive() {
+	if entry, err := command.Decode(e.GetData()); err == nil && h.alive() && !h.copy.Sweeping() {
 		x := &checked{trusted: entry.Trusted}
 		x.Checked, x.Version = e.GetIndex(), entity.DigestVersion
 		copy(x.Sum[:], apply.CopySum(h.store.Position().Digest).Append(nil))

@@ -589,7 +589,7 @@ func (m *Manager) loadSchemas(view *state.View) (err error) {
 	if len(sums) > 0 && m.schemas != nil && sums[entity.SumCollections] == m.schemaSum {
 		return nil
 	}
-	if m.schemas, err = apply.LoadSchemas(view); err == nil && len(sums) > 0 {
+	if m.schemas, err = apply.LoadShardSchemas(view); err == nil && len(sums) > 0 {
 		m.schemaSum = sums[entity.SumCollections]
 	}
 	return err

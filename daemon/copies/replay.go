@@ -130,7 +130,7 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 	p, err := apply.Placement(view)
 	var schemas apply.Schemas
 	if err == nil {
-		schemas, err = apply.LoadSchemas(view)
+		schemas, err = apply.LoadShardSchemas(view)
 	}
 	if err := errors.Join(err, view.Close()); err != nil {
 		return err

@@ -425,6 +425,15 @@ func (d *Data) Collection(ctx context.Context, name string, read Read) (api.Coll
 	return out, ref, err
 }
 
+// Schema returns a collection as it is stored, with all changes that were acknowledged before the call. Errors: as of Collection.
+func (d *Data) Schema(ctx context.Context, name string) (c entity.Collection, err error) {
+	_, err = d.read(ctx, Read{Linearizable: true}, func(view *state.View, _ int64) (err error) {
+		c, err = query.Collection(view, name)
+		return err
+	})
+	return c, err
+}
+
 // Collections returns the sorted names of the collections of clients, including all that were acknowledged before the call.
 // Errors: those of a linearizable read.
 func (d *Data) Collections(ctx context.Context) (names []string, err error) {
@@ -439,6 +448,7 @@ func (d *Data) Collections(ctx context.Context) (names []string, err error) {
 func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 	out := api.CollectionAnswer{
 		Name: c.Name, Version: c.Version, HalfLife: c.HalfLife.String(), HalfLifeMS: c.HalfLife.Milliseconds(), InUse: c.InUse, Sharded: c.Sharded,
+		ID:            uint32(c.ID),
 		PersonalFeeds: !c.NoInteractions,
 		NewItemScore:  float64(c.NewItemMilli) / entity.MilliPerWeight,
 		Signals:       make(map[string]api.SignalType, len(c.Types)),

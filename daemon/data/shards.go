@@ -111,6 +111,7 @@ type ShardQuery struct {
 	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
 
 	Latest bool `json:"latest,omitempty"` // asks for the time of the latest signal
+	Size   bool `json:"size,omitempty"`   // asks for the disk space of the collection
 
 	Range *change.Range `json:"range,omitempty"` // of keys, for the snapshot of a change feed
 	// Select lets a shard skip pairs of Range, which has items. An older member ignores it, so the caller must select, too.
@@ -145,6 +146,7 @@ type ShardPart struct {
 	Page       *change.Page        `json:"page,omitempty"`
 	History    *query.History      `json:"history,omitempty"`
 	Latest     *int64              `json:"latest,omitempty"` // Unix ms
+	Bytes      *uint64             `json:"bytes,omitempty"`
 }
 
 // answers reports whether p has what q asks for: an older binary may not know that.
@@ -395,6 +397,8 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Overlap != nil:
 		out.Overlap = new(query.Overlap)
 		*out.Overlap, err = query.OverlapOf(view, c, *q.Overlap)
+	case q.Size:
+		out.Bytes, err = bytesOf(view, c.ID)
 	case q.Latest:
 		out.Latest = new(int64)
 		*out.Latest, err = query.LatestOf(view, c)

@@ -10,10 +10,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Sizes returns the collections of clients with the numbers of their items. The numbers are those that the search index
+// Sizes returns the collections of clients with the numbers of their items and their bytes. The numbers are those that the search index
 // maintains, so no item is read. Errors: those of a read.
 func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected, error) {
 	out := api.Collections{Collections: []api.CollectionSize{}}
@@ -33,7 +34,11 @@ func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected
 			} else if counts, err = query.CountsOf(view, *all[name], nil); err != nil {
 				return err
 			}
-			out.Collections = append(out.Collections, sizeOf(*all[name], counts))
+			size := sizeOf(*all[name], counts)
+			if size.Bytes, err = bytesOf(view, all[name].ID); err != nil {
+				return err
+			}
+			out.Collections = append(out.Collections, size)
 		}
 		return nil
 	})
@@ -57,6 +62,7 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 		x, q := s.over(ctx, p), s.query(c, read, replicated)
 		x.missing, q.Words = missing, new("")
 		sizes[i] = sizeOf(c, x.statistics(q))
+		sizes[i].Bytes = s.bytes(ctx, p, q, missing)
 		cancel()
 		shards := replicated
 		if sizes[i].UnavailableShards, err = s.end(x, p, &shards, false); err != nil {
@@ -65,6 +71,39 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 		ref.AppliedIndex = min(ref.AppliedIndex, shards.AppliedIndex)
 	}
 	return nil
+}
+
+// bytes adds up the sizes of a collection in one copy of each shard that is not missing.
+func (s *Shards) bytes(ctx context.Context, p shard.Placement, q ShardQuery, missing map[int]bool) *uint64 {
+	q.Words, q.Size, q.Tops = nil, true, nil
+	for n := 1; n <= len(p.Shards); n++ {
+		if !missing[n] {
+			q.Tops = append(q.Tops, ShardTop{Shard: n})
+		}
+	}
+	var sum uint64
+	if len(q.Tops) > 0 {
+		for _, part := range s.gather(ctx, p, q) {
+			if part.Bytes == nil {
+				return nil // the member is older
+			}
+			sum += *part.Bytes
+		}
+	}
+	return &sum
+}
+
+// bytesOf estimates the disk space of a collection in one store.
+func bytesOf(view *state.View, c entity.CollectionID) (*uint64, error) {
+	var sum uint64
+	for _, r := range slices.Concat(entity.PrimaryRanges(c), entity.DerivedRanges(c)) {
+		n, err := view.Size(r.Lower, r.Upper)
+		if err != nil {
+			return nil, err
+		}
+		sum += n
+	}
+	return &sum, nil
 }
 
 func sizeOf(c entity.Collection, counts query.Statistics) api.CollectionSize {

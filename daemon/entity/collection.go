@@ -37,7 +37,7 @@ type Collection struct {
 	// Version is the index of the entry that last changed the schema.
 	Version uint64
 	Schema
-	// InUse reports that the collection has or had signals, or items with a start: its half-life and weights can then no longer change.
+	// InUse reports that the collection has or had signals, or items with a start: only Reweigh can then change its half-life and weights.
 	InUse bool
 	// Sharded reports that the items are in shards, and not in the replicated state. It never changes.
 	Sharded bool
@@ -51,6 +51,13 @@ type Collection struct {
 	// signals they add to Row.Recent; 0: there was none yet. Copies do not know the features of the log, and must all begin at
 	// the same entry.
 	TimedFrom uint64
+	// Decay is set once the half-life has changed while the collection was in use.
+	Decay Decay
+
+	// Deleted is the place of the record that deleted the collection; zero: it exists. Former is the deleted collection that had
+	// the name before. Neither is in the record of a collection: both come from tombstones.
+	Deleted Place
+	Former  *Collection
 }
 
 // Schema is the declared part of a collection.
@@ -186,20 +193,22 @@ func (s *Schema) Type(name string) (int, bool) {
 func (c *Collection) Mass(typ int, milli uint64, at int64) Mass {
 	hi, lo := bits.Mul64(milli, c.Types[typ].Milli) // hi is 0 for a single signal
 	n := bits.Len64(hi)
-	m := MakeMass(hi<<(64-n)|lo>>n, MakeTick(at, c.HalfLife))
+	m := MakeMass(hi<<(64-n)|lo>>n, c.Tick(at))
 	m.Exp += int64(n)
 	return m
 }
 
-// Moment returns the time at for which Mass returns m, to within a tick. m is not zero.
+// Moment returns the time at for which Mass returns m, to within a tick. The time is from MinMillis to MaxMillis, and the
+// earliest for the zero mass. The weight of the type is not 0.
 func (c *Collection) Moment(typ int, milli uint64, m Mass) int64 {
 	units := float64(milli) * float64(c.Types[typ].Milli)
-	halfLives := float64(m.Exp-63) + math.Log2(float64(m.Mant)/units)
-	return int64(math.Round(halfLives * float64(c.HalfLife.Milliseconds())))
+	whole, part := c.Decay.Shift.split()
+	halfLives := float64(m.Exp-63-whole) + math.Log2(float64(m.Mant)/units) - part
+	return int64(min(max(math.Round(halfLives*float64(c.HalfLife.Milliseconds())), MinMillis), MaxMillis))
 }
 
 // Score returns the score of m at now, a Unix time in milliseconds. See Mass.Score.
-func (c *Collection) Score(m Mass, now int64) float64 { return m.Score(now, c.HalfLife) }
+func (c *Collection) Score(m Mass, now int64) float64 { return m.score(now, c.HalfLife, c.Decay.Shift) }
 
 // CheckID returns an error if id is not a valid name of an item, a user, a signal type or a collection: 1 to
 // MaxIDBytes bytes of valid UTF-8. Any character is allowed.
@@ -236,7 +245,8 @@ func CheckID(id string) error {
 // With flag 16, which needs the capability finding, optional settings end the record; see extra. Flag 32 needs it too, and says
 // that texts are indexed by version 2 of the analysis.
 //
-// With flag 64, which needs it too, | timed from uvarint | precedes the count of types.
+// With flag 64, which needs it too, | timed from uvarint | precedes the count of types. With flag 128, which needs the capability
+// manage, the fields of Decay follow it.
 //
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
@@ -254,6 +264,7 @@ const (
 	collectionExtras         = 16
 	collectionAnalysis2      = 32
 	collectionTimed          = 64
+	collectionDecay          = 128
 )
 
 // Encode returns the record of c, which must be valid.
@@ -283,6 +294,9 @@ func (c Collection) Encode() []byte {
 	if c.TimedFrom != 0 {
 		flags |= collectionTimed
 	}
+	if c.Decay != (Decay{}) {
+		flags |= collectionDecay
+	}
 	tail := c.Extras()
 	if tail != nil {
 		flags |= collectionExtras
@@ -294,6 +308,9 @@ func (c Collection) Encode() []byte {
 	}
 	if c.TimedFrom != 0 {
 		b = binary.AppendUvarint(b, c.TimedFrom)
+	}
+	if c.Decay != (Decay{}) {
+		b = c.Decay.append(b)
 	}
 	b = binary.AppendUvarint(b, uint64(len(c.Types)))
 	for _, t := range c.Types {
@@ -321,9 +338,6 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 	var flags byte
 	if c.Version, c.InUse = 1, true; version > collectionVersion1 {
 		flags = d.U8()
-		if flags&^(collectionInUse|collectionNoInteractions|collectionSharded|collectionSalted|collectionExtras|collectionAnalysis2|collectionTimed) != 0 {
-			d.Failf("unknown flags %#x", flags)
-		}
 		c.InUse, c.Version = flags&collectionInUse != 0, d.Uvarint()
 		c.NoInteractions, c.Sharded = flags&collectionNoInteractions != 0, flags&collectionSharded != 0
 		if flags&collectionAnalysis2 != 0 {
@@ -339,6 +353,9 @@ func DecodeCollection(name string, b []byte) (Collection, error) {
 			if c.TimedFrom = d.Uvarint(); c.TimedFrom == 0 {
 				d.Failf("times of interactions from index 0")
 			}
+		}
+		if flags&collectionDecay != 0 {
+			c.Decay = readDecay(&d)
 		}
 	}
 	for range d.AtMost(MaxTypes, "signal types", d.Count(1)) {

@@ -9,8 +9,8 @@ const DigestVersion = 5
 // The sums of a state's digest: one for each primary table, and two for receipts, which are deleted a whole period
 // at a time.
 const (
-	SumRoster = iota
-	SumCollections
+	SumRoster      = iota
+	SumCollections // with the tombstones and sweeps of deleted ones
 	SumItems
 	SumRows
 	SumEmbeddings
@@ -36,7 +36,7 @@ func SumOf(key []byte) (sum int, ok bool) {
 	switch key[0] {
 	case tableRoster:
 		return SumRoster, true
-	case tableCollection, tableSource:
+	case tableCollection, tableSource, tableTombstone, tableSweep:
 		return SumCollections, true
 	case tableItem:
 		return SumItems, true

@@ -45,6 +45,8 @@
 //	event       21 | name of a cluster                      -> EventRow
 //	history     22 | revision u64                           -> EventChange
 //	source      2a | collection u32 | name                  -> Source
+//	tombstone   2c | collection u32                         -> a deleted collection, see Collection.Tombstone
+//	sweep       2d | collection u32                         -> its next key to be removed
 //
 // An id is the last part of its key or is preceded by its length, so it may contain any bytes, and ids sort by
 // their bytes.

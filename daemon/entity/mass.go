@@ -135,15 +135,24 @@ func (m Mass) valid() bool { return m.Mant>>63 == 1 || m == Mass{} }
 // Score returns the score of m at now, a Unix time in milliseconds: the sum over its signals of weight ·
 // 2^-((now-ts)/halfLife), within 6 millionths. It is finite and never negative; it is 0 if m is zero, or too old
 // for the range of a float64.
-func (m Mass) Score(now int64, halfLife time.Duration) float64 {
+func (m Mass) Score(now int64, halfLife time.Duration) float64 { return m.score(now, halfLife, 0) }
+
+// split returns t in whole half-lives and a fraction in [0, 1).
+func (t Tick) split() (whole int64, part float64) {
+	return int64(t >> tickBits), float64(t&(1<<tickBits-1)) / (1 << tickBits)
+}
+
+// score is Score on a time scale whose ticks are shifted, see Decay.
+func (m Mass) score(now int64, halfLife time.Duration, shift Tick) float64 {
 	now = min(max(now, MinMillis), MaxMillis)
 	h := halfLife.Milliseconds()
 	whole, part := now/h, now%h
 	if part < 0 {
 		whole, part = whole-1, part+h
 	}
-	x := float64(m.Mant) * math.Exp2(-float64(part)/float64(h)) / massUnits
-	exp := m.Exp - whole - 63
+	shiftWhole, shiftPart := shift.split()
+	x := float64(m.Mant) * math.Exp2(-float64(part)/float64(h)-shiftPart) / massUnits
+	exp := m.Exp - whole - shiftWhole - 63
 	return min(math.Ldexp(x, int(min(max(exp, -1<<20), 1<<20))), math.MaxFloat64)
 }
 

@@ -499,6 +499,15 @@ func fixtures() map[string][]fixture {
 			{"row with a start and recent signals", (&Row{Exists: true, Start: MakeMass(5, 9), Recent: Recent{MakeMass(7, 72), 1_760_000_000_000}}).Append(nil)},
 			{"key centres", CentresKey(1)},
 		},
+		"records-collections.txt": {
+			{"collection with a changed half-life", Collection{
+				ID: 2, Version: 7, Schema: DefaultCollection().Schema, Decay: Decay{Changed: 1_760_000_000_000, Shift: -300, Generation: 9, Began: 1_760_000_000_001},
+			}.Encode()},
+			{"tombstone", (&Collection{Name: "films", ID: 2}).Tombstone(Place{300, 4})},
+			{"tombstone of a sharded collection", (&Collection{Name: "films", ID: 2, Schema: DefaultCollection().Schema, Sharded: true}).Tombstone(Place{300, 4})},
+			{"key tombstone", TombstoneKey(2)},
+			{"key sweep", SweepKey(2)},
+		},
 		"records-events-v1.txt": {
 			{"event row", eventRow.Append(nil)},
 			{"event change", EventChange{Before: 299, Written: 70_000, At: 1_760_000_000_001, Row: eventRow}.Append(nil)},

@@ -9,7 +9,7 @@ import (
 
 // StartMass returns the mass with which an item begins that is created at a Unix time in milliseconds; see Schema.NewItemMilli.
 func (c *Collection) StartMass(at int64) Mass {
-	return MakeMass(c.NewItemMilli*MilliPerWeight, MakeTick(at, c.HalfLife))
+	return MakeMass(c.NewItemMilli*MilliPerWeight, c.Tick(at))
 }
 
 // startExtra stores Schema.NewItemMilli.

@@ -22,7 +22,7 @@ type Recent struct {
 
 // ObserveRecent adds a signal to r, given the arguments of Mass for a single signal.
 func (c *Collection) ObserveRecent(r *Recent, typ int, milli uint64, at int64) {
-	m := MakeMass(milli*c.Types[typ].Milli, RecentSpeed*MakeTick(at, c.HalfLife))
+	m := MakeMass(milli*c.Types[typ].Milli, RecentSpeed*c.Tick(at))
 	if m == (Mass{}) {
 		return
 	}
@@ -51,8 +51,9 @@ func (t Trend) Score() float64 {
 type Moment struct{ signals, recent Mass } // the masses of a score of 1
 
 // MakeMoment returns the moment at a Unix time in milliseconds.
-func MakeMoment(at int64, halfLife time.Duration) Moment {
-	t := MakeTick(at, halfLife)
+func MakeMoment(at int64, halfLife time.Duration) Moment { return momentOf(MakeTick(at, halfLife)) }
+
+func momentOf(t Tick) Moment {
 	return Moment{MakeMass(massUnits, t), MakeMass(massUnits, RecentSpeed*t)}
 }
 

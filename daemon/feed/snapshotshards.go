@@ -134,7 +134,7 @@ func (r *Reader) changedSince(l log, collection string, upto uint64) (touched, e
 }
 
 func (t *touched) add(c *api.Change, salt entity.Salt) {
-	t.schema = t.schema || c.Kind == api.KindSchema
+	t.schema = t.schema || c.Kind == api.KindSchema || c.Kind == api.KindDeleteCollection
 	if c.Item != "" {
 		t.items[c.Item] = true
 	}

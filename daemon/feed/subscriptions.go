@@ -79,9 +79,10 @@ func (s *subscription) key() key {
 }
 
 func (s *subscription) selects(c *api.Change) bool {
-	everyItem := c.Kind == api.KindDeleteUser
+	everyUser := c.Kind == api.KindDeleteCollection
+	everyItem := everyUser || c.Kind == api.KindDeleteUser
 	return (s.collection == "" || s.collection == c.Collection || slices.Contains(change.Collections(s.collection), c.Collection)) &&
-		(everyItem || (s.item == "" || s.item == c.Item) && strings.HasPrefix(c.Item, s.prefix)) && (s.user == "" || s.user == c.User)
+		(everyItem || (s.item == "" || s.item == c.Item) && strings.HasPrefix(c.Item, s.prefix)) && (everyUser || s.user == "" || s.user == c.User)
 }
 
 // at returns the position of s.
@@ -155,7 +156,7 @@ func (s *subscriptions) remove(name string) bool {
 // the line has.
 func (s *subscriptions) each(line *change.Line, in phase, do func(*subscription)) {
 	c := &line.Change
-	if c.Kind == api.KindDeleteUser && s.used[byItem]+s.used[byPrefix] > 0 { // it concerns every item, so no key finds them
+	if c.Kind == api.KindDeleteCollection || c.Kind == api.KindDeleteUser && s.used[byItem]+s.used[byPrefix] > 0 { // it concerns every item, so no key finds them
 		s.in(in, func(sub *subscription) {
 			if sub.selects(c) && line.Position.Compare(sub.at(line.Position.History)) > 0 {
 				do(sub)

@@ -75,6 +75,7 @@ type begin func(context.Context, proxy.Write) (wait func() (proxy.Written, error
 func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ack string, copies bool, put begin) *stream {
 	st := &stream{s: s, w: w, control: in.control, body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
+	st.d.MayDeleteCollections = copies && s.access.operates(r.Request)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
 	return st
 }
@@ -159,7 +160,7 @@ type stream struct {
 	copies  bool  // the lines are those of a change feed
 	put     begin // parts into the log
 
-	activated bool // the log takes copied interactions
+	activated ident.Capabilities // those that the lines of a change feed have needed so far
 
 	in    *bufio.Reader
 	d     record.Decoder
@@ -336,11 +337,13 @@ func (st *stream) begin(ctx context.Context, p *part) {
 	}
 	w := proxy.Write{Data: p.out.Bytes(), Ack: st.ack}
 	p.begun = time.Now()
-	if st.copies && !st.activated && command.Inspect(w.Data).Needs.Has(ident.CapCopies) {
-		if p.err = st.s.activate(ctx, ident.CapCopies); p.err != nil {
-			return
+	if st.copies {
+		if needs := command.Inspect(w.Data).Needs & (ident.CapCopies | ident.CapManage) &^ st.activated; needs != 0 {
+			if p.err = st.s.activate(ctx, needs); p.err != nil {
+				return
+			}
+			st.activated |= needs
 		}
-		st.activated = true
 	}
 	for {
 		if p.wait, p.err = st.put(ctx, w); p.err == nil {

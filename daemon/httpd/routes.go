@@ -122,6 +122,8 @@ func (s *Server) routes() []route {
 		{"GET", "/sources/{name}", inRegion, append([]string{"collection"}, readParams...), 0, auth.Read, "200", s.sources.get},
 		{"DELETE", "/sources/{name}", writeOnLeader, []string{"collection", "index"}, 0, auth.Write, "204, also if there was none", s.sources.forget},
 		{"PUT", "/collections/{name}", writeOnLeader, writeParams, 64 << 10, auth.Write, "201 made, 200 the same or changed, 202 with ack=leader", s.writes.putCollection},
+		{"PATCH", "/collections/{name}", onLeader, nil, 64 << 10, auth.Write, "200, the settings", s.writes.patchCollection},
+		{"DELETE", "/collections/{name}", onLeader, nil, 0, auth.Operate, "200, the settings as they were", s.writes.deleteCollection},
 		{"GET", "/collections", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollections},
 		{"GET", "/collections/{name}", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollection},
 		{"GET", "/feed", inRegion, rankedParams, 0, auth.Read, "200", s.reads.getFeed},

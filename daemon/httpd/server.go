@@ -151,7 +151,7 @@ func New(opts Options) *Server {
 	})}
 	following := &followers{draining: draining, metrics: s.metrics}
 	s.relay = &memberRelay{forwarder: s.forward, client: opts.Client, followers: following}
-	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate}
+	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access}
 	s.reads = &reads{opts.Data, opts.Audit}
 	s.sources = &sources{writes: s.writes}
 	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat}

@@ -26,6 +26,7 @@ type writes struct {
 	draining context.Context // ends when the server begins to stop
 	metrics  *metrics
 	activate func(context.Context, ident.Capabilities) error
+	access   Access
 }
 
 // written is a write that is in the log, wherever it was put there.
@@ -238,8 +239,8 @@ func (r *request) itemPath() (id, collection string, err error) {
 }
 
 func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
-	name := r.PathValue("name")
-	if err := cmp.Or(api.CheckID("name", name), api.CheckWritable("name", name)); err != nil {
+	name, err := r.collectionName()
+	if err != nil {
 		return err
 	}
 	if r.Header.Get("Idempotency-Key") != "" {
@@ -266,7 +267,7 @@ func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection
 	d.Out.Add(c)
 	res, err := s.writeOne(w, r, &d)
 	if err != nil {
-		return err
+		return pointToPatch(err, c.Name)
 	}
 	body := api.Declared{Name: c.Name, Written: writtenBody(res.Written, 1)}
 	if res.Version != 0 {

@@ -1,6 +1,10 @@
 package member
 
-import "context"
+import (
+	"context"
+
+	"github.com/tidaldb/tidal/daemon/state"
+)
 
 // Driver runs a member without goroutines, in place of Start: its caller decides when each part works. The parts do the
 // same as under Start. The simulator uses it, because its runs must repeat exactly. The replica has a Driver of its own.
@@ -41,7 +45,7 @@ func (d *Driver) Keep() {
 		k.Round(context.Background())
 	}
 	if m.space.Now().ShortBytes() > 0 {
-		m.reclaim(context.Background())
+		m.reclaim(context.Background(), (*state.Store).Reclaim)
 	}
 	m.handler.rollback.Save()
 }

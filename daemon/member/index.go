@@ -56,7 +56,7 @@ func (p *indexPace) step(quiet time.Duration) uint64 {
 	return min(few<<p.doubled, apply.StepItems)
 }
 
-// indexer has all members do what is left for the search indexes, while this member leads.
+// indexer has all members do what is left for the search indexes and of deleted collections, while this member leads.
 type indexer struct {
 	leads func() *lifecycle.Opening // nil: this member does not lead
 	log   *slog.Logger
@@ -64,6 +64,8 @@ type indexer struct {
 	// writes is the number of entries of clients that the replica had answered at the last check, and wrote is when it changed.
 	writes uint64
 	wrote  time.Time
+
+	swept bool // the last record was a sweep
 }
 
 // run appends index records, one after the other, until ctx ends.
@@ -105,7 +107,8 @@ func (x *indexer) quiet() time.Duration {
 	return time.Since(x.wrote)
 }
 
-// next appends a record that makes all members index at most so many items, and merge postings. applied waits until this member has applied it;
+// next appends a record that makes all members index at most so many items, and merge postings; or, in turns with
+// that, one that makes them sweep deleted collections for about as long. applied waits until this member has applied it;
 // nil: there was nothing to append. left is about how many items are not indexed yet.
 func (x *indexer) next(items uint64) (applied func(context.Context) error, left uint64) {
 	o := x.leads()
@@ -118,10 +121,18 @@ func (x *indexer) next(items uint64) (applied func(context.Context) error, left 
 	if err == nil && behind {
 		left, err = apply.Unindexed(view)
 	}
-	if err != nil || !behind {
+	var sweeps int
+	if err == nil {
+		sweeps, err = apply.Sweeps(view)
+	}
+	if err != nil || !behind && sweeps == 0 {
 		return nil, 0 // an error stops the replica too, and is reported there
 	}
-	wait, err := o.Replica.Begin(command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: items}}}), consensus.AckQuorum)
+	var record command.Record = command.Index{Most: items}
+	if x.swept = sweeps > 0 && (!behind || !x.swept); x.swept {
+		record = command.Sweep{Most: items * apply.SweepKeysPerItem}
+	}
+	wait, err := o.Replica.Begin(command.EncodeWrite(command.Write{Records: []command.Record{record}}), consensus.AckQuorum)
 	if err != nil {
 		x.log.Debug("index record not appended", slog.Any("err", err))
 		return nil, 0

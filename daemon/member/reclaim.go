@@ -19,7 +19,8 @@ const (
 	reclaimAfterFull = 10 * time.Minute
 )
 
-// runReclaim gives back the space of deleted data while the disk is short of it, until ctx ends.
+// runReclaim gives back the space of deleted data until ctx ends: that of deleted collections always, and any other while the disk is
+// short of it.
 func (m *Member) runReclaim(ctx context.Context) {
 	pulse := m.opts.Beat.Every(reclaimEvery)
 	defer pulse.Stop()
@@ -36,20 +37,22 @@ func (m *Member) runReclaim(ctx context.Context) {
 			next, until = start, start.Add(reclaimAfterFull)
 		}
 		if (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
-			m.reclaim(ctx)
+			m.reclaim(ctx, (*state.Store).Reclaim)
 			next = time.Now().Add(reclaimPause * time.Since(start))
+		} else if disk.ShortBytes() == 0 && !disk.Full { // only Reclaim checks that a compaction has room
+			m.reclaim(ctx, (*state.Store).CompactVacated)
 		}
 	}
 }
 
 // reclaim makes one pass over the state and the copies of shards.
-func (m *Member) reclaim(ctx context.Context) {
+func (m *Member) reclaim(ctx context.Context, pass func(*state.Store, context.Context) error) {
 	o := m.sound()
 	if o == nil {
 		return
 	}
 	for _, store := range append(m.copies.Stores(), o.Store) {
-		if err := store.Reclaim(ctx); err != nil && !errors.Is(err, state.ErrClosed) {
+		if err := pass(store, ctx); err != nil && !errors.Is(err, state.ErrClosed) {
 			m.log.Warn("space of deleted data not reclaimed", slog.Any("err", err))
 		}
 	}

@@ -65,6 +65,8 @@ func descriptions() map[string]described {
 		"DELETE /sources/{name}":            {"Delete the position of a source, so that its lines can be loaded again", nil, false, map[int]any{204: nil}, false},
 		"PUT /collections/{name}":           {"Declare a collection", api.Schema{}, false, map[int]any{200: api.Declared{}, 201: api.Declared{}, 202: api.Declared{}}, false},
 		"GET /collections":                  {"List the collections with their sizes", nil, false, map[int]any{200: api.Collections{}}, false},
+		"PATCH /collections/{name}":         {"Change settings of a collection with a JSON Merge Patch", map[string]any{}, false, map[int]any{200: api.CollectionAnswer{}}, false},
+		"DELETE /collections/{name}":        {"Delete a collection with all its data", nil, false, map[int]any{200: api.CollectionAnswer{}}, false},
 		"GET /collections/{name}":           {"Read the schema of a collection", nil, false, map[int]any{200: api.CollectionAnswer{}}, false},
 		"GET /feed":                         {"Read the best ranked items", nil, false, map[int]any{200: api.FeedAnswer{}}, false},
 		"GET /search":                       {"Find items by their text and attributes", nil, false, map[int]any{200: api.SearchAnswer{}}, false},

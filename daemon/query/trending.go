@@ -46,7 +46,7 @@ func (s *search) trends() (*columns.Columns, *columns.Trends, entity.Moment, err
 		return nil, nil, entity.Moment{}, err
 	}
 	// A shard may have applied later signals since it reported its latest one.
-	return table, trends, entity.MakeMoment(max(trends.Latest(), s.r.Sort[0].Latest), s.c.HalfLife), nil
+	return table, trends, s.c.TrendsAt(max(trends.Latest(), s.r.Sort[0].Latest)), nil
 }
 
 // trending is an item with what the order Trending compares.

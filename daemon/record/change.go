@@ -108,6 +108,9 @@ func (d *Decoder) asOf() (uint64, error) {
 
 // change adds the record of a change. The fields of a feed that records name differently are renamed.
 func (d *Decoder) change(kind string, fields []field, size int) error {
+	if kind == api.KindSchema && slices.ContainsFunc(fields, func(f field) bool { return f.name == "reweigh" }) {
+		return d.reweigh(fields)
+	}
 	if kind != api.KindSignal {
 		fields = slices.DeleteFunc(fields, func(f field) bool { return f.name == "at" })
 	}
@@ -161,6 +164,8 @@ func (d *Decoder) change(kind string, fields []field, size int) error {
 			return d.missing("collection")
 		}
 		return d.deletion(kind, fields)
+	case api.KindDeleteCollection:
+		return d.deleteCollection(fields)
 	case api.KindTotals:
 		totals, err := value("totals")
 		if err != nil {
@@ -337,7 +342,10 @@ func (c *copied) skips(p place, index uint64) (bool, error) {
 		return false, nil
 	}
 	item := place{collection: p.collection, item: p.item}
-	if c.deleted[item] {
+	if p.kind == api.KindDeleteCollection { // its rows are gone from the copy, as are those of a later collection with the name
+		c.deleted[place{collection: strings.Clone(p.collection)}] = true
+	}
+	if c.deleted[item] || c.deleted[place{collection: p.collection}] {
 		return false, nil
 	}
 	switch p.kind {

@@ -34,6 +34,8 @@ type Decoder struct {
 	// CheckTime refuses a signal whose time, in Unix milliseconds, is in the future. If it is nil, the member that
 	// accepts the write checks that.
 	CheckTime func(ms int64) error
+	// MayDeleteCollections lets Change take a line that deletes a collection.
+	MayDeleteCollections bool
 
 	reader
 	array  bool   // the record is an element of an array

@@ -75,10 +75,9 @@ func duration(f field) (time.Duration, error) {
 	if f.value.Kind() != '"' {
 		return 0, wants(f.name, "a duration like \"168h\"", f.value)
 	}
-	text := unquote(f.value)
-	d, err := time.ParseDuration(text)
+	d, err := api.ParseDuration(unquote(f.value))
 	if err != nil {
-		return 0, api.BadField(f.name, "%q is not a duration; expected a value like 168h or 90m", api.Shortened(text))
+		return 0, api.BadField(f.name, "%v", err)
 	}
 	return d, nil
 }

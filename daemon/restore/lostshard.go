@@ -187,7 +187,7 @@ func (r *lostReplay) apply(entries []*pb.Entry) (err error) {
 	}
 	view := r.replicated.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	schemas, err := apply.LoadSchemas(view)
+	schemas, err := apply.LoadShardSchemas(view)
 	if err != nil {
 		return err
 	}

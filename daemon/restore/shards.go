@@ -181,7 +181,7 @@ func (s shards) open(ctx context.Context, o state.Options, number int, empty boo
 
 // advance brings the copies to the target.
 func (s shards) advance(ctx context.Context, o state.Options, copies []*openCopy) error {
-	schemas, err := apply.LoadSchemas(s.replicated)
+	schemas, err := apply.LoadShardSchemas(s.replicated)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ type Batch struct {
 	err error // the first invalid key; Commit returns it
 
 	deletes bool // it removes keys
+	vacated []piece
 }
 
 var errSpent = errors.New("the batch was committed before")
@@ -115,6 +116,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	if b.deletes {
 		s.reclaimed.Store(false)
 	}
+	s.vacated.add(b.vacated)
 	s.metrics.committed.Add(float64(size))
 	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushBytes {
 		return s.startFlushLocked()

@@ -119,6 +119,7 @@ type Store struct {
 	background background
 	derived    derived
 	reclaimed  atomic.Bool // no key was removed since Reclaim last succeeded
+	vacated    vacated
 
 	// write is held during a commit or a flush.
 	write struct {

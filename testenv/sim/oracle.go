@@ -282,7 +282,7 @@ func (o *oracle) write(id ident.EntryID, records command.Records, outcome comman
 		case command.RecordOutbox:
 			o.c.outboxes.delivered(id.Index, first.Outbox(), outcome.Refused)
 			return
-		case command.RecordOutboxForget, command.RecordIndex, command.RecordCentres:
+		case command.RecordOutboxForget, command.RecordIndex, command.RecordCentres, command.RecordSweep:
 			return
 		}
 	}

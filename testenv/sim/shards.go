@@ -196,7 +196,7 @@ func (s *shards) take(e *pb.Entry) error {
 		}
 		s.refs = append(s.refs, r)
 	}
-	schemas, err := apply.LoadSchemas(view)
+	schemas, err := apply.LoadShardSchemas(view)
 	if err != nil {
 		return err
 	}

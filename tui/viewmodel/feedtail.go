@@ -92,7 +92,7 @@ func changeTone(kind string) Tone {
 	switch kind {
 	case api.KindSignal:
 		return ToneOK
-	case api.KindDelete, api.KindDeleteUser, api.KindSchema:
+	case api.KindDelete, api.KindDeleteUser, api.KindSchema, api.KindDeleteCollection:
 		return ToneWarn
 	}
 	return ToneStrong

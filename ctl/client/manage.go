@@ -1,0 +1,37 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// CurrentCollections is Collections with all writes that were acknowledged before the call. It needs a leader.
+func (c *Client) CurrentCollections(ctx context.Context) (api.Collections, Source, error) {
+	return get[api.Collections](ctx, c, "/collections", url.Values{"consistency": {"linearizable"}})
+}
+
+// CurrentCollection is Collection with all changes that were acknowledged before the call. It needs a leader.
+func (c *Client) CurrentCollection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
+	return get[api.CollectionAnswer](ctx, c, "/collections/"+segment(name), url.Values{"consistency": {"linearizable"}})
+}
+
+// PutCollection creates a collection, or replaces all its settings. It is safe to repeat. Errors as of Promote.
+func (c *Client) PutCollection(ctx context.Context, name string, settings api.Schema) (api.Declared, Source, error) {
+	return changeBy[api.Declared](ctx, c, http.MethodPut, "/collections/"+segment(name), settings, "")
+}
+
+// PatchCollection changes the settings of a collection that a JSON Merge Patch names, and returns all of them. It is safe to repeat.
+// Errors as of Promote.
+func (c *Client) PatchCollection(ctx context.Context, name string, patch json.RawMessage) (api.CollectionAnswer, Source, error) {
+	return changeBy[api.CollectionAnswer](ctx, c, http.MethodPatch, "/collections/"+segment(name), patch, "")
+}
+
+// DeleteCollection deletes a collection with all its data, and returns the settings that it had. The key needs the role operate.
+// Errors as of Promote.
+func (c *Client) DeleteCollection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
+	return changeBy[api.CollectionAnswer](ctx, c, http.MethodDelete, "/collections/"+segment(name), nil, "")
+}

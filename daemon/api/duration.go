@@ -1,0 +1,34 @@
+package api
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"time"
+)
+
+// longUnit matches a number of days or weeks at the beginning of a duration.
+var longUnit = regexp.MustCompile(`^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([dw])`)
+
+// ParseDuration is time.ParseDuration with two more units before the others: d is 24 hours, and w is 7 days. It reads 30d, 1w, 1d12h
+// and 1.5d.
+func ParseDuration(text string) (time.Duration, error) {
+	invalid := fmt.Errorf("%q is not a duration; expected a value like 30d, 1w, 168h or 90m", Shortened(text))
+	var sum time.Duration
+	for rest := text; ; {
+		part, times := rest, time.Duration(1)
+		if m := longUnit.FindStringSubmatch(rest); m == nil {
+			rest = ""
+		} else if part, times, rest = m[1]+"h", 24, rest[len(m[0]):]; m[2] == "w" {
+			times *= 7
+		}
+		d, err := time.ParseDuration(part)
+		signed := part != text && (part[0] == '-' || part[0] == '+')
+		if err != nil || signed || d > (math.MaxInt64-sum)/times {
+			return 0, invalid
+		}
+		if sum += d * times; rest == "" {
+			return sum, nil
+		}
+	}
+}

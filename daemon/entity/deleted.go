@@ -1,0 +1,104 @@
+package entity
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/tidaldb/tidal/daemon/fields"
+)
+
+// A collection is deleted in two phases. The record that deletes it replaces its schema by a tombstone, which frees the name and
+// makes its keys unreachable, because ids are never reused. A sweep then removes the keys in bounded steps. Both tables need the
+// capability manage.
+const (
+	tableTombstone = 0x2c
+	tableSweep     = 0x2d
+)
+
+// Place is the position of a record in the log: its entry, and its number there as in Void.
+type Place struct{ Index, Record uint64 }
+
+// After reports whether p comes later in the log than o.
+func (p Place) After(o Place) bool {
+	return p.Index > o.Index || p.Index == o.Index && p.Record > o.Record
+}
+
+// TombstoneKey returns the key of the tombstone of a deleted collection.
+func TombstoneKey(c CollectionID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{tableTombstone}, uint32(c))
+}
+
+// TombstoneBounds returns the half-open range of the keys of all tombstones, which sort by id.
+func TombstoneBounds() (lower, upper []byte) {
+	return []byte{tableTombstone}, []byte{tableTombstone + 1}
+}
+
+// SweepKey returns the key that exists while a deleted collection has keys left. Its value is the key at which the sweep continues.
+// An empty value means that the sweep has not begun, so the derived keys still exist.
+func SweepKey(c CollectionID) []byte {
+	return binary.BigEndian.AppendUint32([]byte{tableSweep}, uint32(c))
+}
+
+// SweepBounds returns the half-open range of the keys of all sweeps.
+func SweepBounds() (lower, upper []byte) { return []byte{tableSweep}, []byte{tableSweep + 1} }
+
+// DeletedCollection returns the collection in the key of a tombstone or a sweep.
+func DeletedCollection(key []byte) CollectionID {
+	return CollectionID(binary.BigEndian.Uint32(key[1:]))
+}
+
+// The record of a tombstone. Only a sharded collection keeps its schema, because a copy of a shard that is behind still has to apply
+// the writes from before the deletion.
+//
+//	| 1 u8 | index uvarint | record uvarint | name text | the record of the collection, if it was sharded |
+const tombstoneVersion = 1
+
+// Tombstone returns the record of the tombstone of c, which is deleted at a place of the log.
+func (c *Collection) Tombstone(at Place) []byte {
+	b := binary.AppendUvarint(binary.AppendUvarint([]byte{tombstoneVersion}, at.Index), at.Record)
+	if b = appendText(b, c.Name); c.Sharded {
+		b = append(b, c.Encode()...)
+	}
+	return b
+}
+
+// DecodeTombstone returns a deleted collection. One that was replicated has only Name, ID and Deleted. Errors: *FormatError.
+func DecodeTombstone(id CollectionID, b []byte) (c Collection, err error) {
+	d := fields.MakeReader(b)
+	d.Version(tombstoneVersion, tombstoneVersion)
+	at, name, record := Place{Index: d.Uvarint(), Record: d.Uvarint()}, d.Text(), d.Rest()
+	if err = finish(&d, "tombstone"); err == nil && len(record) > 0 {
+		c, err = DecodeCollection(name, record)
+	}
+	c.Name, c.ID, c.Deleted = name, id, at
+	return c, err
+}
+
+// KeyRange is a half-open range of keys.
+type KeyRange struct{ Lower, Upper []byte }
+
+func rangesOf(c CollectionID, tables ...byte) []KeyRange {
+	all := make([]KeyRange, len(tables))
+	for i, table := range tables {
+		all[i] = KeyRange{binary.BigEndian.AppendUint32([]byte{table}, uint32(c)), after(table, c)}
+	}
+	return all
+}
+
+// PrimaryRanges returns the ranges of a collection's keys that are part of the digest and grow with its data, ascending.
+func PrimaryRanges(c CollectionID) []KeyRange {
+	return rangesOf(c, tableItem, tableRow, tableEmbedding, tableHardNeg, tablePending, tableInteractions, tableAlias, tableSource)
+}
+
+// DerivedRanges returns the ranges of a collection's keys that are not part of the digest.
+func DerivedRanges(c CollectionID) []KeyRange {
+	return rangesOf(c, tableRank, tableNumber, tableTerms, tablePosting, tableOlder, tableRun, tableCodes)
+}
+
+// SingleKeys returns the keys of a collection's data that are in neither kind of range. They are part of the digest.
+func SingleKeys(c CollectionID) [][]byte {
+	return [][]byte{IndexKey(c), GenerationsKey(c), CentresKey(c)}
+}
+
+// MaxCollectionID is the last id that a collection can get.
+const MaxCollectionID CollectionID = math.MaxUint32

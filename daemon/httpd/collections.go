@@ -1,0 +1,125 @@
+package httpd
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/record"
+)
+
+// patchAttempts is how often a patch is merged with the settings. An attempt fails only because another change has succeeded.
+const patchAttempts = 100
+
+// collectionName returns the collection in the path of a request that changes it.
+func (r *request) collectionName() (string, error) {
+	name := r.PathValue("name")
+	return name, cmp.Or(api.CheckID("name", name), api.CheckWritable("name", name))
+}
+
+// deleteCollection runs on the leader. A name that does not exist is an error, because it is more likely mistyped than repeated.
+func (s *writes) deleteCollection(w http.ResponseWriter, r *request) error {
+	name, err := r.collectionName()
+	if err != nil {
+		return err
+	}
+	was, _, err := s.data.Collection(r.Context(), name, data.Read{Linearizable: true})
+	if err != nil {
+		return err
+	}
+	res, err := s.manage(w, r, command.DeleteCollection{Name: name})
+	if err != nil {
+		return err
+	}
+	if len(res.Refused) > 0 {
+		return refused(res.Refused[0])
+	}
+	return writeJSON(w, http.StatusOK, was)
+}
+
+// patchCollection runs on the leader. It merges the patch with the present settings and writes the result on the condition that they are
+// still the same, so the state machine needs no JSON.
+func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
+	name, err := r.collectionName()
+	if err != nil {
+		return err
+	}
+	for range patchAttempts {
+		have, err := s.data.Schema(r.Context(), name)
+		if err != nil {
+			return err
+		}
+		amend, err := amendment(&have, r.body)
+		if err != nil {
+			return err
+		}
+		res, err := s.manage(w, r, amend)
+		switch {
+		case err != nil:
+			return err
+		case len(res.Refused) == 0:
+			now, _, err := s.data.Collection(r.Context(), name, data.Read{MinIndex: res.ID.Index})
+			if err != nil {
+				return err
+			}
+			return writeJSON(w, http.StatusOK, now)
+		case res.Refused[0].Code != command.CodeSchemaChanged:
+			return refused(res.Refused[0])
+		}
+	}
+	return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("other requests changed collection %q %d times while this one was merged", name, patchAttempts))
+}
+
+// amendment returns the record that applies a patch to a collection.
+func amendment(c *entity.Collection, patch []byte) (command.Amend, error) {
+	want, sharded, err := record.PatchSchema(change.Settings(c), patch)
+	if err != nil {
+		return command.Amend{}, err
+	}
+	if sharded != c.Sharded {
+		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: whether it is sharded cannot change", c.Name))
+	}
+	return command.Amend{Collection: command.Collection{Name: c.Name, Schema: want}, Version: c.Version, Reweigh: c.Reweighs(&want)}, nil
+}
+
+// manage writes a record that needs the capability manage, on the leader. It always waits for a majority, because the response depends
+// on the outcome.
+func (s *writes) manage(w http.ResponseWriter, r *request, x command.Record) (proxy.Written, error) {
+	if err := s.activate(r.Context(), ident.CapManage); err != nil {
+		return proxy.Written{}, err
+	}
+	res, err := s.data.Write(r.Context(), proxy.Write{Data: command.EncodeWrite(command.Write{Records: []command.Record{x}}), Ack: api.AckQuorum})
+	if err == nil {
+		setReflected(w.Header(), res.ID.Term, res.ID.Index)
+	}
+	return res, err
+}
+
+// pointToPatch adds the remedy to the refusal of a PUT that would change the half-life or a weight. The text of the refusal itself is
+// part of the replicated state, which members of different versions compare.
+func pointToPatch(err error, name string) error {
+	p := api.ProblemOf(err)
+	if p.Code != api.CodeSchemaInUse || !strings.Contains(p.Detail, " is fixed at ") || !strings.HasSuffix(p.Detail, ": there are signals") {
+		return err
+	}
+	return api.NewProblem(p.Code, fmt.Sprintf("%s; use PATCH /collections/%s to change it from now on", p.Detail, name))
+}
+
+// operates reports whether the client of r has the role operate. A member that forwards a request passes its key on.
+func (a Access) operates(r *http.Request) bool {
+	if a.Key == nil {
+		return true
+	}
+	_, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	key, known := a.Key(strings.TrimSpace(secret))
+	return known && key.Has(auth.Operate)
+}

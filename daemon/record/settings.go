@@ -1,0 +1,77 @@
+package record
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// PatchSchema applies a JSON Merge Patch (RFC 7396) to the settings of a collection, and reads the result as Schema does. A setting
+// that the patch removes gets its default.
+func PatchSchema(have *api.Schema, patch []byte) (s entity.Schema, sharded bool, err error) {
+	var r reader
+	r.reset(patch)
+	if _, err = r.fields(nil); err == nil { // for the same errors as a whole schema has, such as for a name that is given twice
+		err = r.end()
+	}
+	if err != nil {
+		return s, false, refusal(err)
+	}
+	changes, err := generic(patch[bytes.IndexByte(patch, '{'):])
+	if err != nil {
+		return s, false, api.BadField("", "%v", err)
+	}
+	settings, err := settingsOf(have)
+	if err != nil {
+		return s, false, err
+	}
+	initial := entity.DefaultCollection()
+	merged := map[string]any{
+		"half_life": initial.HalfLife.String(),
+		"signals":   map[string]any{initial.Types[0].Name: api.SignalType{Weight: float64(initial.Types[0].Milli) / entity.MilliPerWeight}},
+	}
+	maps.Copy(merged, mergeSettings(settings, changes))
+	text, err := json.Marshal(merged)
+	if err != nil {
+		return s, false, err
+	}
+	return Schema(text)
+}
+
+func settingsOf(s *api.Schema) (map[string]any, error) {
+	text, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	return generic(text)
+}
+
+// generic decodes an object, and keeps the text of its numbers.
+func generic(text []byte) (object map[string]any, err error) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	err = d.Decode(&object)
+	return object, err
+}
+
+// mergeSettings changes target, which may be nil, as patch says.
+func mergeSettings(target, patch map[string]any) map[string]any {
+	if target == nil {
+		target = map[string]any{}
+	}
+	for name, value := range patch {
+		switch value := value.(type) {
+		case nil:
+			delete(target, name)
+		case map[string]any:
+			inner, _ := target[name].(map[string]any)
+			target[name] = mergeSettings(inner, value)
+		default:
+			target[name] = value
+		}
+	}
+	return target
+}
