@@ -384,6 +384,9 @@ func (st *stream) settle(p *part) {
 	st.s.data.Shards.Acknowledged(res.Ack, res.ID.Index)
 	ack := api.Ack{Acked: p.last, Index: max(res.ID.Index, st.index), Refused: p.refused}
 	for _, f := range res.Refused {
+		if api.Code(f.Code) == api.CodeKeyMismatch && !st.d.Nested {
+			f.Detail += "; for an item with an attribute named key, use attrs=nested"
+		}
 		ack.Refused = append(ack.Refused, api.LineRefusal{Line: p.lines[f.Record], Code: api.Code(f.Code), Detail: f.Detail})
 	}
 	slices.SortFunc(ack.Refused, func(a, b api.LineRefusal) int { return cmp.Compare(a.Line, b.Line) })

@@ -3,6 +3,7 @@ package httpd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -131,6 +132,9 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 			return writeJSON(w, http.StatusOK, writtenBody(res.Written, d.Out.Count()))
 		}
 		res, err := s.writeOne(w, r, d)
+		if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeUnknownCollection && kind == api.KindItem && !nested {
+			p.Detail += "; for an attribute named collection, use attrs=nested"
+		}
 		if err != nil {
 			return err
 		}

@@ -180,3 +180,15 @@ func TestObject_UsualForms(t *testing.T) {
 	checkProblem(t, Object([]byte(`{"user":1.5}`), &got), `user: user: `+errInexactID.Error())
 	checkProblem(t, Object([]byte("\xff\xfe{\x00}\x00"), &got), `: the text is in UTF-16 or UTF-32; save it as UTF-8`)
 }
+
+func TestSchema_UsualForms(t *testing.T) {
+	t.Parallel()
+	want, _, err := Schema([]byte(`{}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, sharded, err := Schema([]byte("\ufeff" + `{"half_life":null,"signals":null,"attributes":null,"dimension":null,"search":null,"sharded":null}`))
+	if err != nil || sharded || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded %+v, %v, want %+v", got, err, want)
+	}
+}

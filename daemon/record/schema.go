@@ -22,9 +22,9 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 		err = r.end()
 	}
 	if err != nil {
-		return s, false, refusal(err)
+		return s, false, bodyRefusal(body, err)
 	}
-	for _, f := range fields {
+	for _, f := range slices.DeleteFunc(fields, field.null) {
 		switch f.name {
 		case "half_life":
 			halfLife = true
