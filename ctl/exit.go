@@ -46,7 +46,7 @@ func ExitClasses() []ExitClass {
 	return []ExitClass{
 		{ExitOK, "ok", "done, or the condition holds"},
 		{ExitFailed, "failed", "the work failed or a member refused; the state is known"},
-		{ExitPartial, "partial", "several targets were named, and some failed; a backup was saved without some shards"},
+		{ExitPartial, "partial", "several targets were named, and some failed; a backup was saved without some shards; an import has refused rows"},
 		{ExitAuth, "auth", "no valid key, a missing role, or a refused certificate"},
 		{ExitNotFound, "not_found", "no such member, operation or other object"},
 		{ExitRefused, "refused", "a safety check or precondition failed; nothing changed"},

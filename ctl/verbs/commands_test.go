@@ -171,6 +171,9 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"shards reset":     "1 --confirm=1",
 		"verify":           "--trust a --confirm=a",
 	}
+	for _, kind := range []string{"items", "signals", "embeddings"} {
+		line["import "+kind] = "testdata/import.csv --yes"
+	}
 	var changed []string
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {

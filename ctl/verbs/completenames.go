@@ -97,6 +97,11 @@ func completeNames(f *ctl.Factory, all []*cobra.Command) {
 		"verify --trust":              oneOf(members),
 		"wait --for":                  oneOf(conditionNames(members)),
 	}
+	for _, kind := range []string{"items", "signals", "embeddings"} {
+		table["import "+kind] = firstArgument(files)
+		table["import "+kind+" --collection"] = oneOf(collections)
+		table["import "+kind+" --refused"] = files
+	}
 	for place, complete := range table {
 		path, flag, isFlag := strings.Cut(place, " --")
 		if cmd := commandAt(all, path); isFlag {

@@ -68,6 +68,7 @@ func documentKinds() []documentKind {
 		{"deleted-user", "A user who was deleted: users delete.", deletedUser{}},
 		{"recommendation", "A ranked feed with its reasons: recommend.", recommendation{}},
 		{"search", "Items that were found: search.", api.SearchAnswer{}},
+		{"import", "How a file was understood, and what became of its rows: import items, signals, embeddings.", importAnswer{}},
 		{"bench", "The result of a measurement: bench.", bench.Report{}},
 		{"contexts", "The named clusters: context list.", ctl.Contexts{}},
 		{"context", "One named cluster: context show, context use.", ctl.ContextInfo{}},

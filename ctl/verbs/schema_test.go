@@ -130,6 +130,10 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl recover plan":     {"recover plan --out " + filepath.Join(t.TempDir(), "plan.json")},
 		"tidalctl recover apply":    {"recover apply --confirm us-west " + survivorPlan(t, "127.0.0.1:1"), "recover apply --confirm us-west " + survivorPlan(t, survivor(t).addr)},
 	}
+	for _, kind := range []string{"items", "signals", "embeddings"} {
+		line := "import " + kind + " testdata/import.csv --timeout 100ms"
+		lines["tidalctl import "+kind] = []string{line + " --dry-run"}
+	}
 	moving := (&promoting{op: &api.Operation{State: api.OperationDone}}).start(t)
 	faulted := (&faulty{faults: api.Faults{Faults: west, Acked: []string{"us-west"}, Failed: []string{}, Errors: []api.MemberError{}}}).start(t)
 	exchanging := (&reconciling{answer: brings(2, 1, "0a0b")}).start(t)

@@ -72,6 +72,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"plan.json":   `{"schema":"` + api.RecoverPlanSchema + `","survivor":{"name":"` + leader.Name + `","http_addr":"` + strings.TrimPrefix(leader.HTTP, "http://") + `"}}`,
+		"rows.csv":    "item,user,vector\na,1,1 2\n",
 		"config.yaml": "contexts: [{name: here, endpoints: ['" + leader.HTTP + "']}]\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -131,6 +132,9 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"rolling restart":  {"--exec false": 0},
 		"shards reset":     {"1 --confirm=1": 6, "99": 5},
 		"verify":           {"": 0, "--trust LEADER --confirm=LEADER": 0, "--trust none": 5},
+	}
+	for _, kind := range []string{"items", "signals", "embeddings"} {
+		lines["import "+kind] = map[string]int{"DIR/rows.csv": 0, "DIR/rows.csv --collection new": 0, "DIR/none.csv": 5, "DIR/rows.csv --half-life 0s": 64}
 	}
 
 	// The leader appends entries of its own, such as periodic checks, so the index of the log is no part of the state.

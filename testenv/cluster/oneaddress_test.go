@@ -79,6 +79,7 @@ func (s *session) operate() {
 	s.run("recommend --user ada", "The Godfather", "not personal")
 	s.run("users show ada", "no interactions")
 	s.run("users delete ada --confirm=ada")
+	s.importTables()
 	s.run("bench --clients 2 --for 200ms")
 	s.run("verify --timeout 1m")
 	for _, name := range []string{"a", "b", "c"} {

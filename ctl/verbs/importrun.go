@@ -1,0 +1,258 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/importer"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// previewRows is the number of rows in the preview of an import.
+const previewRows = 3
+
+// importRun is one import: the file as it was understood, and the collection.
+type importRun struct {
+	*tableImport
+	f          *ctl.Factory
+	client     *client.Client
+	collection *client.Collection[json.RawMessage]
+
+	in     *tableInput
+	meter  *tableMeter
+	file   *importer.File
+	survey *importer.Survey // nil unless the file has signals
+	types  importer.Types
+	plan   importer.Plan
+	answer importAnswer
+}
+
+// run understands the file, shows the preview, and imports the file if that is confirmed.
+func (t *tableImport) run(ctx context.Context, f *ctl.Factory, path string) (err error) {
+	r := &importRun{tableImport: t, f: f}
+	if r.client, err = f.Client(f.Timeout(0)); err != nil {
+		return err
+	}
+	r.collection = client.NewCollection[json.RawMessage](r.client, t.choices.Collection).Linearizable()
+	if r.in, err = openTableInput(f, path); err != nil {
+		return err
+	}
+	defer r.in.close()
+	defer context.AfterFunc(ctx, r.in.interrupt)()
+	if r.in.is(t.refused) {
+		return badArgument("--refused names the file that is imported, which would be overwritten")
+	}
+
+	if err := r.understand(ctx); err != nil {
+		return r.withRemedy(err)
+	}
+	if t.dryRun {
+		return finish(f, importDocument(r.answer))
+	}
+	preview := r.answer.preview()
+	summary := ctl.Lines(preview...)
+	if f.IO.Notes == f.IO.Err { // The preview is also shown with --yes, unless notes are discarded.
+		for _, line := range preview {
+			f.Note(line)
+		}
+		summary = ctl.Lines()
+	}
+	if err := f.Confirm(ctx, t.yes, fmt.Sprintf("Import the %s into %q?", t.kind, t.choices.Collection), summary); err != nil {
+		return err
+	}
+	if err := r.send(ctx, path); err != nil {
+		return err
+	}
+	return finish(f, importDocument(r.answer))
+}
+
+// understand reads the beginning of the file, or all of a file of signals, and plans the import. It changes nothing.
+func (r *importRun) understand(ctx context.Context) error {
+	bytes, err := r.in.first(r.kind == importer.Signals)
+	if err != nil {
+		return err
+	}
+	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
+	if r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices); err != nil {
+		return r.unreadable(err)
+	}
+	rows, bad, err := r.file.Sample(previewRows)
+	if err != nil {
+		return r.unreadable(err)
+	}
+	have, err := r.settings(ctx)
+	if err != nil {
+		return err
+	}
+	if r.kind == importer.Signals {
+		r.meter.start(r.f, "phase 1 of 2, checking")
+		r.survey, err = r.file.Survey(time.Now())
+		if r.meter.clear(); err != nil {
+			return err
+		}
+		// The plan replaces all settings, so it must not start from those before a long survey.
+		if have, err = r.settings(ctx); err != nil {
+			return err
+		}
+		var declared map[string]api.SignalType
+		if have != nil {
+			declared = have.Signals
+		}
+		r.types, bad = r.file.Types(r.survey, declared), r.survey.FirstRefused
+	}
+	if r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife); err != nil {
+		return err
+	}
+	r.answer = r.describe(rows, bad)
+	if r.survey != nil {
+		return r.checkItems(ctx)
+	}
+	return nil
+}
+
+// unreadable makes a usage error of a file whose form is unknown or ambiguous. The text of err names the flag that helps.
+func (r *importRun) unreadable(err error) error {
+	if _, columns := errors.AsType[*importer.ColumnError](err); columns || r.meter.failed {
+		return err
+	}
+	return badArgument(err.Error())
+}
+
+// settings reads the collection, and returns nil if it does not exist.
+func (r *importRun) settings(ctx context.Context) (*api.CollectionAnswer, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.f.Timeout(client.ReadTimeout))
+	defer cancel()
+	have, err := r.collection.Settings(ctx)
+	if p, ok := errors.AsType[*client.ProblemError](err); ok && (p.Problem.Code == api.CodeUnknownCollection || p.Problem.Code == api.CodeNotFound) {
+		return nil, nil
+	}
+	return &have, err
+}
+
+// checkItems warns if most of a sample of signals name items that do not exist. Such signals are taken, so ids that are
+// spelled differently in two files would otherwise only show as an empty feed.
+func (r *importRun) checkItems(ctx context.Context) error {
+	exists, missing, example := map[string]bool{}, 0, ""
+	for _, id := range r.survey.Items {
+		if _, known := exists[id]; !known && !r.plan.Create {
+			_, err := r.collection.Item(ctx, id)
+			if exists[id] = err == nil; err != nil && !client.IsNotFound(err) {
+				return err
+			}
+		}
+		if !exists[id] {
+			missing, example = missing+1, cmp.Or(example, id)
+		}
+	}
+	if n := len(r.survey.Items); 2*missing > n {
+		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
+			"most signals name items that do not exist in %q (%d of a sample of %d, such as %q); they count once the items are imported with exactly these ids",
+			r.choices.Collection, missing, n, example))
+	}
+	return nil
+}
+
+// withRemedy gives the errors of the importer their exit codes and commands.
+func (r *importRun) withRemedy(err error) error {
+	if e, ok := errors.AsType[*importer.ColumnError](err); ok {
+		return badArgument(r.in.name + ": " + e.Detail)
+	}
+	e, ok := errors.AsType[*importer.HalfLifeError](err)
+	if !ok {
+		return err
+	}
+	halfLife := "--half-life " + importer.Duration(e.Suitable)
+	refused := &ctl.RefusedError{Code: string(api.CodeSchemaInUse), Detail: e.Detail}
+	if e.Weightless {
+		refused.Code = "events_weightless"
+	}
+	if e.InUse {
+		refused.Detail += "; for " + halfLife + ", import into a new --collection"
+	} else {
+		refused.Detail += ", or " + halfLife + " so that they count"
+	}
+	return refused
+}
+
+// send declares the collection and streams the rows. It completes r.answer.
+func (r *importRun) send(ctx context.Context, path string) error {
+	phase := "importing"
+	job := load.Job{Collection: r.choices.Collection, Nested: r.kind == importer.Items, Again: r.again, Interrupt: r.in.interrupt}
+	if r.kind == importer.Signals {
+		phase, job.Source = "phase 2 of 2, importing", cmp.Or(r.source, load.ByContent)
+		bytes, err := r.in.second()
+		if err != nil {
+			return err
+		}
+		r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size, total: r.survey.Events}
+		if r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices); err != nil {
+			return err
+		}
+	}
+	if r.plan.Declare {
+		if _, err := r.collection.Declare(ctx, r.plan.Schema); err != nil {
+			return err
+		}
+	}
+
+	refused := &importer.RefusedFile{Path: cmp.Or(r.refused, refusedName(path, r.kind)), Replace: r.refused != "", Form: r.file.Form()}
+	refuse := func(row importer.Refusal) error {
+		if err := refused.Add(row); err != nil {
+			return fmt.Errorf("write the refused rows (--refused names another file): %w", err)
+		}
+		return nil
+	}
+	job.Refused = func(line load.Refusal) error {
+		return refuse(importer.Refusal{Line: int(line.Number), Reason: line.Detail, Row: string(line.Raw)})
+	}
+	job.Progress = func(so load.Result) { r.meter.settled(so.Lines) }
+	job.Warn = func(warning string) {
+		r.meter.clear()
+		r.f.Note("warning: " + warning)
+	}
+	start := time.Now()
+	r.meter.start(r.f, phase)
+	result, err := load.Run(ctx, r.client, job, r.file.Lines(r.types, refuse))
+	r.meter.clear()
+	if err = cmp.Or(err, refused.Close()); err != nil {
+		return r.stopped(err, result, refused)
+	}
+	r.answer.complete(result, refused, time.Since(start))
+	return nil
+}
+
+// stopped explains an import that ended early.
+func (r *importRun) stopped(err error, result load.Result, refused *importer.RefusedFile) error {
+	if _, differs := errors.AsType[*load.DiffersError](err); differs {
+		return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() +
+			"; import only the new or corrected rows, or pass --source with a new name if all rows are other events, or --again to count them all once more"}
+	}
+	what := fmt.Sprintf("the import stopped after %s %s; it is safe to run it again", words.Count(result.Applied+result.Skipped), r.kind)
+	if refused.Count > 0 {
+		what += fmt.Sprintf(" (refused so far: %s, see %s)", words.Count(refused.Count), refused.Path)
+	}
+	stopped := &ctl.ActionError{What: what, Err: err}
+	if result.Applied > 0 || r.plan.Declare {
+		stopped.Effect = api.EffectApplied
+	}
+	return stopped
+}
+
+// refusedName returns the default name of the file of refused rows: ratings.refused.csv for data/ratings.csv.gz.
+func refusedName(path string, kind importer.Kind) string {
+	if path == "-" {
+		path = string(kind)
+	}
+	name := strings.TrimSuffix(filepath.Base(path), ".gz")
+	return strings.TrimSuffix(name, filepath.Ext(name)) + ".refused.csv"
+}
