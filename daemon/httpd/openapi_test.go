@@ -90,7 +90,7 @@ func TestOpenAPI_IsTheTableOfRoutes(t *testing.T) {
 			t.Errorf("%s %s: body %t in the document", rt.method, rt.path, body)
 		}
 		role := ""
-		if needs, ok := op["security"].([]any); ok {
+		if needs := op["security"].([]any); len(needs) > 1 {
 			role = needs[1].(map[string]any)["key"].([]any)[0].(string)
 		}
 		if role != string(rt.role) {

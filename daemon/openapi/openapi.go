@@ -1,5 +1,6 @@
-// Package openapi makes the OpenAPI 3.1 document of the HTTP surface from the table of routes, the types of package api, and the
-// texts in descriptions.go.
+// Package openapi makes the OpenAPI 3.1 document of the HTTP surface from the table of routes, the types of package api, and
+// four tables of its own: routes and parameters in descriptions.go, what differs by route in operations.go, the texts of fields in
+// fields.txt, and their limits in limits.go.
 //
 // Callers: httpd serves the document, and its tests compare the document with real responses.
 package openapi
@@ -29,6 +30,7 @@ type Route struct {
 	Role         auth.Role // that a key needs; empty: the route needs no key
 	ForBackups   bool      // the role backup permits it, too
 	Stream       bool      // the body has one JSON object a line
+	MaxBody      int64     // the largest body in bytes, unless it is a stream
 }
 
 // Document returns the document as JSON. maxTimeout is the largest value of api.HeaderTimeout. It fails if a route or a parameter
@@ -88,9 +90,17 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 			"schemas": schemas,
 			"responses": object{"Problem": object{
 				"description": "An error", "content": object{api.ProblemType: object{"schema": problem}},
+				"headers": object{"Retry-After": header("the seconds to wait before a retry")},
 			}},
 			"parameters": object{
-				"Cluster": object{"name": api.HeaderCluster, "in": "header", "description": "the cluster that the request is meant for", "schema": object{"type": "string"}},
+				"IdempotencyKey": object{
+					"name": "Idempotency-Key", "in": "header", "schema": object{"type": "string", "minLength": 1, "maxLength": api.MaxIDBytes},
+					"description": "makes the request safe to repeat for at least 12 hours: it is applied once, and a repetition gets the first response. " +
+						"Another request with the same key gets 422 idempotency_mismatch.",
+				},
+				"LastEventID": object{"name": "Last-Event-ID", "in": "header", "description": "the same as the parameter after, for server-sent events", "schema": object{"type": "string"}},
+				"IfNoneMatch": object{"name": "If-None-Match", "in": "header", "description": "the ETag of an earlier response: 304 if nothing has changed", "schema": object{"type": "string"}},
+				"Cluster":     object{"name": api.HeaderCluster, "in": "header", "description": "the cluster that the request is meant for", "schema": object{"type": "string"}},
 				"Timeout": object{
 					"name": api.HeaderTimeout, "in": "header", "description": "how long the caller waits, in milliseconds",
 					"schema": object{"type": "integer", "minimum": 1, "maximum": maxTimeout.Milliseconds()},
@@ -110,17 +120,20 @@ var pathParameter = regexp.MustCompile(`\{(\w+)\}`)
 
 // operationOf describes one route.
 func operationOf(components schema.Components, rt Route, d described, known map[string]object) (object, error) {
-	op := object{"summary": d.summary, "operationId": operationID(rt), "tags": []string{tagOf(rt)}}
+	op := object{"summary": d.summary, "operationId": operationID(rt), "tags": []string{tagOf(rt)}, "description": details(rt, d)}
 	list := []object{}
 	for _, m := range pathParameter.FindAllStringSubmatch(rt.Path, -1) {
-		list = append(list, object{"name": m[1], "in": "path", "required": true, "schema": object{"type": "string", "minLength": 1, "maxLength": api.MaxIDBytes}})
+		list = append(list, object{"name": m[1], "in": "path", "required": true, "description": pathText(m[1]), "schema": object{"type": "string", "minLength": 1, "maxLength": api.MaxIDBytes}})
 	}
 	for _, name := range rt.Params {
-		p, ok := known[name]
+		p, ok := parameterOf(rt, name, known)
 		if !ok {
 			return nil, fmt.Errorf("parameter %s of %s %s is not described", name, rt.Method, rt.Path)
 		}
 		list = append(list, object{"name": name, "in": "query", "description": p["description"], "schema": p["schema"]})
+	}
+	for _, name := range headersOf(rt) {
+		list = append(list, object{"$ref": "#/components/parameters/" + name})
 	}
 	if rt.Role != "" {
 		list = append(list, object{"$ref": "#/components/parameters/Cluster"}, object{"$ref": "#/components/parameters/Timeout"})
@@ -149,6 +162,8 @@ func operationOf(components schema.Components, rt Route, d described, known map[
 			security = append(security, object{"key": []auth.Role{auth.Backup}})
 		}
 		op["security"] = security
+	} else {
+		op["security"] = []object{{}}
 	}
 	answers := object{"default": object{"$ref": "#/components/responses/Problem"}}
 	for status, value := range d.answers {
@@ -185,7 +200,7 @@ func schemaOf(components schema.Components, value any) any {
 	return object{"oneOf": all}
 }
 
-// operationID is a name for generated clients: "getItem" of GET /items/{id}.
+// operationID is a name for generated clients: "getItemsById" of GET /items/{id}.
 func operationID(rt Route) string {
 	words := strings.FieldsFunc(pathParameter.ReplaceAllString(rt.Path, "By-$1"), func(r rune) bool { return r == '/' || r == '-' || r == '.' })
 	id := strings.ToLower(rt.Method)
@@ -197,8 +212,9 @@ func operationID(rt Route) string {
 
 // byName completes the schemas of structs, and returns them by name. Responses may get more fields; requests have no others.
 func byName(components schema.Components) (map[string]*schema.Schema, error) {
-	all := map[string]*schema.Schema{}
+	all, texts := map[string]*schema.Schema{}, parseTexts(fieldsText)
 	for t, s := range components {
+		texts.describe(t, s)
 		if all[schema.Name(t)] != nil {
 			return nil, fmt.Errorf("two types have the name %s", schema.Name(t))
 		}
@@ -213,7 +229,7 @@ func byName(components schema.Components) (map[string]*schema.Schema, error) {
 			}
 		}
 	}
-	return all, nil
+	return all, applyRules(all)
 }
 
 // requestOf reports whether t is sent to a member, which takes no field that it does not know.

@@ -37,6 +37,8 @@ type Schema struct {
 	Maximum     json.Number `json:"maximum,omitempty"`
 	MinLength   json.Number `json:"minLength,omitempty"`
 	MaxLength   json.Number `json:"maxLength,omitempty"`
+	MinItems    json.Number `json:"minItems,omitempty"`
+	MaxItems    json.Number `json:"maxItems,omitempty"`
 	Properties  *Properties `json:"properties,omitempty"`
 	Required    []string    `json:"required,omitempty"`
 	Items       *Schema     `json:"items,omitempty"`

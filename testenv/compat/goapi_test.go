@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,8 +23,11 @@ type release struct {
 	accepted []string // prefixes of the lines of apidiff and of the surface that may differ
 }
 
+// neverTaken matches the values of parameters that the OpenAPI documents of both releases listed, although their members refused them.
+var neverTaken = regexp.MustCompile(`^route (DELETE /(items|users)/\{id\}|POST /(items|embeddings|ingest|sharded/\w+)|PUT /collections/\{name\}) \?ack = local$`)
+
 func (r release) accepts(line string) bool {
-	return slices.ContainsFunc(r.accepted, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
+	return neverTaken.MatchString(line) || slices.ContainsFunc(r.accepted, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
 }
 
 var releases = []release{

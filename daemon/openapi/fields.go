@@ -1,0 +1,50 @@
+package openapi
+
+import (
+	"cmp"
+	_ "embed"
+	"reflect"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/schema"
+)
+
+//go:embed fields.txt
+var fieldsText string
+
+// texts are the descriptions in fields.txt, by "Schema" and by "Schema.field".
+type texts map[string]string
+
+func parseTexts(table string) texts {
+	all, section := texts{}, ""
+	for line := range strings.Lines(table) {
+		name, text, ok := strings.Cut(strings.TrimSpace(line), ":")
+		switch {
+		case !ok || strings.HasPrefix(name, "#"):
+		case strings.HasPrefix(line, " "):
+			all[section+"."+name] = strings.TrimSpace(text)
+		default:
+			section, all[name] = name, strings.TrimSpace(text)
+		}
+	}
+	return all
+}
+
+// describe adds the descriptions to the schema of the struct t. A missing one fails a test, and not the request for the document.
+func (all texts) describe(t reflect.Type, s *schema.Schema) {
+	s.Description = all[schema.Name(t)]
+	for _, p := range *s.Properties {
+		p.Schema.Description = cmp.Or(all.ofField(t, p.Name), all["*."+p.Name])
+	}
+}
+
+// ofField returns the description of a field of t, or of a struct that t embeds; empty: there is none.
+func (all texts) ofField(t reflect.Type, name string) string {
+	text := all[schema.Name(t)+"."+name]
+	for f := range t.Fields() {
+		if text == "" && f.Anonymous && f.Type.Kind() == reflect.Struct {
+			text = all.ofField(f.Type, name)
+		}
+	}
+	return text
+}

@@ -1,0 +1,113 @@
+package openapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/schema"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// rule adds to the schema of a field what a Go type cannot say.
+type rule func(*schema.Schema)
+
+func decimal(n float64) json.Number { return json.Number(strconv.FormatFloat(n, 'f', -1, 64)) }
+
+func between(least, most float64) rule {
+	return func(s *schema.Schema) { s.Minimum, s.Maximum = decimal(least), decimal(most) }
+}
+
+func words(all ...string) rule { return func(s *schema.Schema) { s.Enum = all } }
+
+func elements(least, most float64) rule {
+	return func(s *schema.Schema) {
+		s.Type, s.MinItems, s.MaxItems = schema.Types{"array"}, decimal(least), decimal(most)
+	}
+}
+
+// values applies r to the values of a map.
+func values(r rule) rule { return func(s *schema.Schema) { r(s.Values.(*schema.Schema)) } }
+
+// name is the rule of an id. JSON Schema counts characters and members count bytes, so only the limit of ASCII ids is exact.
+func name(s *schema.Schema) { s.MinLength, s.MaxLength = "1", decimal(api.MaxIDBytes) }
+
+func timestamp(s *schema.Schema) { s.Type = schema.Types{"string", "integer"} }
+
+// rules has the limits and enumerations of fields, by "Schema.field". TestOpenAPI_BodiesAreAccepted in package httpd sends each of
+// them to a member.
+func rules() map[string]rule {
+	return map[string]rule{
+		"Signal.item": name, "Signal.signal": name, "Signal.user": name, "Signal.collection": name, "Signal.key": name,
+		"Signal.weight": between(api.MinWeight, api.MaxWeight),
+		"Signal.ts":     timestamp,
+
+		"Embedding.item": name, "Embedding.collection": name, "Embedding.key": name,
+		"Embedding.vector": elements(1, api.MaxDimension),
+
+		"HardNeg.user": name, "HardNeg.item": name, "HardNeg.collection": name, "HardNeg.key": name,
+		"HardNeg.op": words(api.OpHide, api.OpUnhide),
+
+		"Schema.attributes":         values(words("string", "number", "bool", "strings")),
+		"Schema.dimension":          between(1, api.MaxDimension),
+		"Schema.new_item_score":     between(0, api.MaxWeight),
+		"SignalType.weight":         between(0, api.MaxWeight),
+		"SignalType.means":          words("seen", "dislike"),
+		"SearchSettings.fields":     values(between(1, 100)),
+		"SearchSettings.language":   words(text.Languages()...),
+		"SearchSettings.popularity": between(0, 10),
+
+		"SearchRequest.vector":      elements(0, api.MaxDimension),
+		"SearchRequest.limit":       between(0, api.MaxFeedLimit),
+		"SearchRequest.offset":      between(0, api.MaxOffset),
+		"SearchRequest.facets":      elements(0, api.MaxFacets),
+		"SearchRequest.highlight":   elements(0, api.MaxHighlighted),
+		"SearchRequest.fields":      elements(0, api.MaxFields),
+		"SearchRequest.exclude":     elements(0, api.MaxExclude),
+		"SearchRequest.require":     words(api.RequireComplete),
+		"SearchRequest.consistency": words(api.ConsistencyLocal, api.ConsistencyLinearizable),
+		"SearchRequest.order":       words(api.OrderNew, api.OrderTrending),
+
+		"FeedRequest.mode":      words(api.ModeThroughput, api.ModeLowLatency),
+		"PublishedEvent.health": words("ok", "degraded", "critical", "unknown"),
+
+		"MemberRequest.timeout_ms":       between(100, 600_000),
+		"PromoteRequest.timeout_ms":      between(100, 60_000),
+		"VerifyRequest.timeout_ms":       between(100, 60_000),
+		"ReseedRequest.stall_timeout_ms": between(1000, 3_600_000),
+	}
+}
+
+// optional lists the fields that members always write, but do not require.
+func optional() []string { return []string{"Schema.half_life", "Schema.signals", "SignalType.weight"} }
+
+// applyRules completes the schemas, by name. It fails if a rule has no field.
+func applyRules(all map[string]*schema.Schema) error {
+	for key, apply := range rules() {
+		field := fieldOf(all, key)
+		if field == nil {
+			return fmt.Errorf("%s has a rule, but is not a field", key)
+		}
+		apply(field)
+	}
+	for _, key := range optional() {
+		owner, field, _ := strings.Cut(key, ".")
+		all[owner].Required = slices.DeleteFunc(all[owner].Required, func(name string) bool { return name == field })
+	}
+	return nil
+}
+
+func fieldOf(all map[string]*schema.Schema, key string) *schema.Schema {
+	owner, field, _ := strings.Cut(key, ".")
+	if s := all[owner]; s != nil {
+		for _, p := range *s.Properties {
+			if p.Name == field {
+				return p.Schema
+			}
+		}
+	}
+	return nil
+}

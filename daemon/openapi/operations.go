@@ -1,0 +1,109 @@
+package openapi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// sourcesPage is the size of a page of GET /sources.
+const sourcesPage = 1000
+
+// parameterOf describes a query parameter of a route: as parameters does, unless this route takes other values or gives it another
+// meaning. TestOpenAPI_ParametersAreAccepted in package httpd sends each limit and word to a member.
+func parameterOf(rt Route, name string, known map[string]object) (object, bool) {
+	text := func(description string) object {
+		return object{"description": description, "schema": object{"type": "string"}}
+	}
+	choice := func(description string, words ...string) object {
+		return object{"description": description, "schema": object{"type": "string", "enum": words}}
+	}
+	limit := func(what string, least, most, def int) object {
+		return object{
+			"description": fmt.Sprintf("the largest number of %s; default %d", what, def),
+			"schema":      object{"type": "integer", "minimum": least, "maximum": most},
+		}
+	}
+	const ack = "when the write is acknowledged: once a majority has it and it is applied (quorum, the default unless replication.ack says otherwise), or once it is on the leader's disk (leader)"
+	if name == "ack" && (rt.Path == "/signals" || rt.Path == "/hardnegs") {
+		return choice(ack+"; local only waits for the disk of this member, also while it is cut off", api.AckQuorum, api.AckLeader, api.AckLocal), true
+	}
+	if name == "ack" {
+		return choice(ack, api.AckQuorum, api.AckLeader), true
+	}
+	switch rt.Method + " " + rt.Like + "?" + name {
+	case "GET /feed?limit":
+		return limit("results", 1, api.MaxFeedLimit, api.DefaultFeedLimit), true
+	case "GET /search?limit":
+		return limit("results", 0, api.MaxFeedLimit, api.DefaultFeedLimit), true
+	case "GET /items?limit", "GET /users/{id}?limit":
+		return limit("items", 1, api.MaxListLimit, api.DefaultListLimit), true
+	case "GET /sources?limit":
+		return limit("sources", 1, sourcesPage, sourcesPage), true
+	case "GET /feeds/{name}/events?limit":
+		return limit("changes", 1, api.MaxEventsLimit, api.DefaultEventsLimit), true
+	case "GET /fleet/clusters/{name}/events?limit":
+		return limit("events", 1, api.MaxEventsLimit, api.DefaultEventsLimit), true
+	case "GET /api/v2/events?limit", "GET /api/v2/events/changes?limit":
+		return limit("clusters", 1, api.MaxSnapshotLimit, api.DefaultSnapshotLimit), true
+	case "GET /fleet/status?limit":
+		return limit("rows", 0, api.MaxFleetRowsLimit, api.DefaultFleetRowsLimit), true
+	case "GET /search?order":
+		return choice("put the newest items first, or those whose signals rise; default: by relevance", api.OrderNew, api.OrderTrending), true
+	case "GET /search?user":
+		return text("the user whose hidden items are left out"), true
+	case "GET /feeds/{name}/events?include":
+		return choice(known[name]["description"].(string), api.IncludeInteractions), true
+	case "GET /feeds/{name}/events?collection", "POST /feeds/{name}/subscribe?collection":
+		return text("only changes of this collection; default: all"), true
+	case "DELETE /users/{id}?collection":
+		return text(`the collection, or * for every collection; default: "default"`), true
+	case "GET /api/v2/events/changes?after":
+		return text("where the changes begin: the next_cursor of the last page of GET /api/v2/events, or of this route"), true
+	case "GET /fleet/clusters/{name}/events?after":
+		return text("the next of the previous page: only earlier events"), true
+	}
+	p, ok := known[name]
+	return p, ok
+}
+
+// headersOf returns the components of the request headers that only some routes take.
+func headersOf(rt Route) []string {
+	switch rt.Method + " " + rt.Like {
+	case "POST /items", "POST /signals", "POST /embeddings", "POST /hardnegs", "PATCH /items/{id}", "DELETE /items/{id}", "POST /deletions",
+		"DELETE /users/{id}":
+		return []string{"IdempotencyKey"}
+	case "GET /cluster/events", "GET /feeds/{name}/events":
+		return []string{"LastEventID"}
+	case "GET /api/v1/events":
+		return []string{"IfNoneMatch"}
+	}
+	return nil
+}
+
+func pathText(name string) string {
+	return "the " + name + ", percent-encoded as one segment of the path"
+}
+
+// details returns the description of an operation, which follows from the tables.
+func details(rt Route, d described) string {
+	all := []string{d.summary + "."}
+	if d.array {
+		all = append(all, fmt.Sprintf("The body is one record, or an array of up to %d. An array can succeed without some of its records, which the response then lists in `refused`.", api.MaxRecords))
+	}
+	if rt.MaxBody > 0 {
+		all = append(all, fmt.Sprintf("The body has at most %d bytes.", rt.MaxBody))
+	}
+	if d.lines {
+		all = append(all, "The response has one JSON object in each line.")
+	}
+	if slices.Contains(headersOf(rt), "LastEventID") {
+		all = append(all, "With `Accept: text/event-stream`, it has server-sent events instead.")
+	}
+	if rt.Role != "" {
+		all = append(all, fmt.Sprintf("If the cluster has keys, the role `%s` permits it.", rt.Role))
+	}
+	return strings.Join(all, " ")
+}
