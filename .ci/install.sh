@@ -42,6 +42,22 @@ tool() {
   export PATH=$PATH:$dir/bin
 }
 
+# nodejs puts npm and Node.js 20.19 or later on PATH, or fails. If they are missing, it installs them from conda-forge if
+# micromamba is available, and else from Debian.
+nodejs() {
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/nodejs-22
+  if has_nodejs; then return 0; fi
+  if command -v micromamba > /dev/null; then
+    [ -x "$dir/bin/node" ] || micromamba create -y -q -p "$dir" --override-channels -c conda-forge nodejs=22
+    export PATH=$dir/bin:$PATH
+  else
+    debian nodejs npm
+  fi
+  has_nodejs || { echo 'this stage needs npm and Node.js 20.19 or later' >&2; return 1; }
+}
+
+has_nodejs() { command -v npm > /dev/null && printf '%s\n' v20.19.0 "$(node --version)" | sort --version-sort --check=quiet; }
+
 # mysql_server exports TIDAL_TEST_MYSQLD, the path of MySQL's server, unless it is set or micromamba is missing. PATH does not
 # count, because MariaDB installs a mysqld too.
 mysql_server() {

@@ -206,7 +206,11 @@ stage_mysql() {
 
 stage_s3() { go -C testenv/s3 test -count=1 ./...; }
 
-stage_openapi() { go -C testenv/openapi test -count=1 .; }
+stage_openapi() { # the test installs the packages of testenv/openapi/typescript
+  command -v python3 > /dev/null || debian python3
+  nodejs
+  go -C testenv/openapi test -count=1 -timeout 18m .
+}
 
 stage_release() {
   debian rpm man-db mandoc iproute2

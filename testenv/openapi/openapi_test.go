@@ -1,12 +1,10 @@
-// Package openapi shows that a public generator makes a client from the OpenAPI document, and that it works. It is a module of
-// its own, so that the product does not depend on the generator.
+// Package openapi shows that the OpenAPI document passes a public linter, that public generators make working clients from it,
+// and that the examples of docs/clients.md run. It is a module of its own, so that the product does not depend on the generators.
 package openapi
 
 import (
 	"bufio"
 	"encoding/json"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,28 +44,17 @@ func run(t *testing.T, name string, args ...string) string {
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %s: %v", name, args, err)
+		t.Fatalf("%s %s: %v\n%s", name, args, err, out)
 	}
 	return string(out)
 }
 
 func TestClient_IsGeneratedAndWorks(t *testing.T) {
 	url := member(t)
-	resp, err := http.Get(url + "/openapi.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	document, err := io.ReadAll(resp.Body)
-	resp.Body.Close()
-	if err != nil {
-		t.Fatal(err)
-	}
 	if err := os.MkdirAll("client", 0o755); err != nil { // not in git
 		t.Fatal(err)
 	}
-	if err := os.WriteFile("client/openapi.json", document, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	saveDocument(t, url, "client/openapi.json")
 	run(t, "go", "tool", "oapi-codegen", "-generate", "types,client", "-package", "client", "-o", "client/client.go", "client/openapi.json")
 	if got := run(t, "go", "run", "./use", url); got != "Heat\n" {
 		t.Errorf("the client read %q, want Heat", got)
