@@ -17,7 +17,7 @@ func openAPI(routes []route) ([]byte, error) {
 			public = append(public, openapi.Route{
 				Method: rt.method, Path: rt.path, Like: strings.TrimPrefix(rt.path, pathSharded),
 				Params: rt.params, Role: rt.role, ForBackups: rt.forBackups(), Stream: rt.maxBody == aStream || rt.path == "/sources/{name}",
-				MaxBody: rt.maxBody,
+				MaxBody: rt.maxBody, ForSearches: rt.forSearches(),
 			})
 		}
 	}

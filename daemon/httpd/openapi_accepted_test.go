@@ -36,6 +36,7 @@ type apiSchema struct {
 	Ref                  string `json:"$ref"`
 	Description          string
 	Type                 any
+	Required             []string
 	Enum                 []string
 	Minimum, Maximum     *float64
 	MaxLength, MaxItems  *int
@@ -43,6 +44,12 @@ type apiSchema struct {
 	OneOf                []apiSchema
 	Properties           map[string]apiSchema
 	AdditionalProperties json.RawMessage
+}
+
+// has reports whether a schema has several types, and this one among them.
+func (s apiSchema) has(name string) bool {
+	types, _ := s.Type.([]any)
+	return slices.Contains(types, any(name))
 }
 
 // documented starts a member with all capabilities of data, and returns the document that it serves.
@@ -113,10 +120,8 @@ func probes(t *testing.T, s apiSchema) (all []probe) {
 		}
 		all = append(all, probe{list[1:], true}, probe{list, false})
 	}
-	if types, ok := s.Type.([]any); ok && len(s.Enum) == 0 {
-		if slices.Contains(types, "string") && slices.Contains(types, "integer") {
-			all = append(all, probe{1_700_000_000_000, true})
-		}
+	if s.has("string") && (s.has("integer") || s.has("number")) {
+		all = append(all, probe{1_700_000_000, true})
 	}
 	if strings.HasPrefix(string(s.AdditionalProperties), "{") {
 		var values apiSchema
@@ -149,7 +154,7 @@ var validBodies = map[string]string{
 	"Line":             `{"kind":"item","id":"a"}`,
 	"Schema":           `{"half_life":"1h","signals":{"view":{"weight":1}}}`,
 	"SearchRequest":    `{}`,
-	"a patch":          `{"title":"x"}`,
+	"a patch":          `{"attrs":{"title":"x"}}`,
 	"DeletionRequest":  `{"ids":["a"]}`,
 	"FeedRequest":      `{}`,
 	"Subscription":     `{"sub":"s"}`,
@@ -191,12 +196,16 @@ func operations(doc apiDocument) (all []operation) {
 	return all
 }
 
-// head is node.do for a response that may be an endless stream: it reads the body only of an error.
-func (n *node) head(method, path, body string) got {
+// head is node.do for routes that may be streams: it has a connection of its own, and reads the body only of an error.
+func (n *node) head(method, path, body string, header ...string) got {
 	n.t.Helper()
 	req, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.addr+path, strings.NewReader(body))
 	if err != nil {
 		n.t.Fatal(err)
+	}
+	req.Close = true
+	for i := 0; i < len(header); i += 2 {
+		req.Header.Set(header[i], header[i+1])
 	}
 	resp, err := n.http.Do(req)
 	if err != nil {
@@ -248,6 +257,9 @@ func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
 	within = func(name string) (all []probe) {
 		for field, s := range doc.Components.Schemas[name].Properties {
 			found := probes(t, s)
+			if s.has("null") && !slices.Contains(doc.Components.Schemas[name].Required, field) {
+				found = append(found, probe{nil, true})
+			}
 			if s.Ref != "" {
 				found = within(strings.TrimPrefix(s.Ref, "#/components/schemas/"))
 			}
@@ -278,12 +290,12 @@ func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.check(t, op.method+" "+op.path, n.do(op.method, op.path, string(raw)))
+			p.check(t, op.method+" "+op.path, n.head(op.method, op.path, string(raw)))
 		}
 		if op.maxRecords > 0 {
 			for records, allowed := range map[int]bool{op.maxRecords: true, op.maxRecords + 1: false} {
 				body := "[" + strings.Repeat(valid+",", records-1) + valid + "]"
-				probe{records, allowed}.check(t, op.method+" "+op.path+" with records", n.do(op.method, op.path, body))
+				probe{records, allowed}.check(t, op.method+" "+op.path+" with records", n.head(op.method, op.path, body))
 			}
 		}
 	}
@@ -299,9 +311,9 @@ func TestOpenAPI_OffersIdempotencyKeysWhereTheyWork(t *testing.T) {
 		if !offered && !writes {
 			continue
 		}
-		n.do(http.MethodPost, "/items", validBodies["Item"])
-		first := n.do(op.method, op.path, validBodies[op.schema], "Idempotency-Key", op.method+op.path)
-		second := n.do(op.method, op.path, validBodies[op.schema], "Idempotency-Key", op.method+op.path)
+		n.head(http.MethodPost, "/items", validBodies["Item"])
+		first := n.head(op.method, op.path, validBodies[op.schema], "Idempotency-Key", op.method+op.path)
+		second := n.head(op.method, op.path, validBodies[op.schema], "Idempotency-Key", op.method+op.path)
 		once := first.status < 300 && second.status == first.status && second.header.Get(api.HeaderIndex) == first.header.Get(api.HeaderIndex)
 		if once != offered {
 			t.Errorf("%s %s: the header is offered: %t; the responses are %d %s and %d %s", op.method, op.path, offered, first.status, first.body, second.status, second.body)

@@ -35,20 +35,28 @@ func values(r rule) rule { return func(s *schema.Schema) { r(s.Values.(*schema.S
 // name is the rule of an id. JSON Schema counts characters and members count bytes, so only the limit of ASCII ids is exact.
 func name(s *schema.Schema) { s.MinLength, s.MaxLength = "1", decimal(api.MaxIDBytes) }
 
-func timestamp(s *schema.Schema) { s.Type = schema.Types{"string", "integer"} }
+// id is name for a field that also takes an integer.
+func id(s *schema.Schema) {
+	name(s)
+	s.Type = schema.Types{"string", "integer"}
+}
+
+func timestamp(s *schema.Schema) { s.Type = schema.Types{"string", "number"} }
 
 // rules has the limits and enumerations of fields, by "Schema.field". TestOpenAPI_BodiesAreAccepted in package httpd sends each of
 // them to a member.
 func rules() map[string]rule {
 	return map[string]rule{
-		"Signal.item": name, "Signal.signal": name, "Signal.user": name, "Signal.collection": name, "Signal.key": name,
+		"Item.id": id,
+
+		"Signal.item": id, "Signal.signal": name, "Signal.user": id, "Signal.collection": name, "Signal.key": id,
 		"Signal.weight": between(api.MinWeight, api.MaxWeight),
 		"Signal.ts":     timestamp,
 
-		"Embedding.item": name, "Embedding.collection": name, "Embedding.key": name,
+		"Embedding.item": id, "Embedding.collection": name, "Embedding.key": id,
 		"Embedding.vector": elements(1, api.MaxDimension),
 
-		"HardNeg.user": name, "HardNeg.item": name, "HardNeg.collection": name, "HardNeg.key": name,
+		"HardNeg.user": id, "HardNeg.item": id, "HardNeg.collection": name, "HardNeg.key": id,
 		"HardNeg.op": words(api.OpHide, api.OpUnhide),
 
 		"Schema.attributes":         values(words("string", "number", "bool", "strings")),
@@ -70,6 +78,8 @@ func rules() map[string]rule {
 		"SearchRequest.require":     words(api.RequireComplete),
 		"SearchRequest.consistency": words(api.ConsistencyLocal, api.ConsistencyLinearizable),
 		"SearchRequest.order":       words(api.OrderNew, api.OrderTrending),
+
+		"DeletionRequest.ids": elements(1, api.MaxDeleted),
 
 		"FeedRequest.mode":      words(api.ModeThroughput, api.ModeLowLatency),
 		"PublishedEvent.health": words("ok", "degraded", "critical", "unknown"),
@@ -96,6 +106,15 @@ func applyRules(all map[string]*schema.Schema) error {
 	for _, key := range optional() {
 		owner, field, _ := strings.Cut(key, ".")
 		all[owner].Required = slices.DeleteFunc(all[owner].Required, func(name string) bool { return name == field })
+	}
+	fieldOf(all, "Schema.signals").Type = schema.Types{"object"}
+	// In these bodies, null is the same as leaving a field out. An enumeration would have to list it, and generators make a constant of that.
+	for _, owner := range []string{"Item", "Signal", "Embedding", "HardNeg", "SearchRequest"} {
+		for _, p := range *all[owner].Properties {
+			if !slices.Contains(all[owner].Required, p.Name) && p.Schema.Enum == nil {
+				p.Schema.Type = append(p.Schema.Type, "null")
+			}
+		}
 	}
 	return nil
 }

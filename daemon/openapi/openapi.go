@@ -29,6 +29,7 @@ type Route struct {
 	Params       []string  // of the query
 	Role         auth.Role // that a key needs; empty: the route needs no key
 	ForBackups   bool      // the role backup permits it, too
+	ForSearches  bool      // the role search permits it, too
 	Stream       bool      // the body has one JSON object a line
 	MaxBody      int64     // the largest body in bytes, unless it is a stream
 }
@@ -98,6 +99,10 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 					"description": "makes the request safe to repeat for at least 12 hours: it is applied once, and a repetition gets the first response. " +
 						"Another request with the same key gets 422 idempotency_mismatch.",
 				},
+				"Duplex": object{
+					"name": "Tidal-Duplex", "in": "header", "schema": object{"type": "string", "enum": []string{"full"}},
+					"description": "the client reads the response while it sends a body with a Content-Length",
+				},
 				"LastEventID": object{"name": "Last-Event-ID", "in": "header", "description": "the same as the parameter after, for server-sent events", "schema": object{"type": "string"}},
 				"IfNoneMatch": object{"name": "If-None-Match", "in": "header", "description": "the ETag of an earlier response: 304 if nothing has changed", "schema": object{"type": "string"}},
 				"Cluster":     object{"name": api.HeaderCluster, "in": "header", "description": "the cluster that the request is meant for", "schema": object{"type": "string"}},
@@ -111,7 +116,7 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 				"Index": header("the applied index that the answer reflects; of an acknowledged write, that of its entry"),
 			},
 			"securitySchemes": object{"key": object{"type": "http", "scheme": "bearer", "description": "An API key, if the cluster has any. The roles that a route lists are those that the key needs: " +
-				"read (data, change feeds and the status), write (data), operate (changes of the cluster), publish (events to a fleet hub). Without a valid key the answer is 401 unauthorized, without the role 403 not_allowed."}},
+				"read (data, change feeds and the status), search (searches and ranked feeds alone), backup (snapshots), write (data), operate (changes of the cluster), publish (events to a fleet hub). Without a valid key the answer is 401 unauthorized, without the role 403 not_allowed."}},
 		},
 	})
 }
@@ -161,6 +166,9 @@ func operationOf(components schema.Components, rt Route, d described, known map[
 		if rt.ForBackups {
 			security = append(security, object{"key": []auth.Role{auth.Backup}})
 		}
+		if rt.ForSearches {
+			security = append(security, object{"key": []auth.Role{auth.Search}})
+		}
 		op["security"] = security
 	} else {
 		op["security"] = []object{{}}
@@ -172,15 +180,14 @@ func operationOf(components schema.Components, rt Route, d described, known map[
 			api.HeaderTerm:   object{"$ref": "#/components/headers/Term"},
 			api.HeaderIndex:  object{"$ref": "#/components/headers/Index"},
 		}}
-		if value != nil {
+		if value == (aFile{}) {
+			a["content"] = object{"application/octet-stream": object{}}
+		} else if value != nil {
 			media := "application/json"
 			if d.lines {
 				media = api.NDJSONType
 			}
 			a["content"] = object{media: object{"schema": schemaOf(components, value)}}
-			if value == (aFile{}) {
-				a["content"] = object{"application/octet-stream": object{}}
-			}
 		}
 		answers[strconv.Itoa(status)] = a
 	}

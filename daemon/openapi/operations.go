@@ -75,6 +75,8 @@ func headersOf(rt Route) []string {
 	case "POST /items", "POST /signals", "POST /embeddings", "POST /hardnegs", "PATCH /items/{id}", "DELETE /items/{id}", "POST /deletions",
 		"DELETE /users/{id}":
 		return []string{"IdempotencyKey"}
+	case "POST /ingest", "POST /feeds/{name}/subscribe":
+		return []string{"Duplex"}
 	case "GET /cluster/events", "GET /feeds/{name}/events":
 		return []string{"LastEventID"}
 	case "GET /api/v1/events":

@@ -40,7 +40,7 @@ var releases = []release{
 	{"29bf1a5", []string{
 		"ctl/client", "ctl/forward", "runbooks", "daemon", "daemon/api", "daemon/backup", "daemon/command", "daemon/config",
 		"daemon/fields", "daemon/record", "daemon/state", "daemon/wal",
-	}, nil},
+	}, []string{"schema AFile "}}, // an empty schema of the OpenAPI document, to which nothing referred
 }
 
 func TestSoak_OfferedPackagesOnlyGrow(t *testing.T) {
