@@ -24,6 +24,7 @@ type itemScope struct {
 	*client.Collection[json.RawMessage]
 	client   *client.Client
 	settings api.CollectionAnswer
+	source   client.Source // of the settings
 }
 
 // scopeFlag gives cmd the flag --collection, and returns the function that opens the collection. That function reads the
@@ -36,7 +37,7 @@ func scopeFlag(f *ctl.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 			return s, err
 		}
 		s.Collection = client.NewCollection[json.RawMessage](s.client, *name)
-		s.settings, _, err = s.client.Collection(ctx, cmp.Or(*name, api.DefaultCollection))
+		s.settings, s.source, err = s.client.Collection(ctx, cmp.Or(*name, api.DefaultCollection))
 		if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeUnknownCollection {
 			if all, _, unread := s.client.Collections(ctx); unread == nil {
 				if near := output.Nearest(*name, namesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })); len(near) > 0 {

@@ -136,7 +136,7 @@ func (c itemChange) check(ctx context.Context) error {
 		return err
 	}
 	if found.Matched == 0 && !c.replace {
-		return refusal(client.Source{}, api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no item %q", c.id)))
+		return refusal(c.source, api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no item %q", c.id)))
 	}
 	var schema entity.Schema
 	for _, typ := range entity.AttributeTypes() {
@@ -151,7 +151,7 @@ func (c itemChange) check(ctx context.Context) error {
 		return err
 	}
 	if err := schema.CheckAttributes(compact); err != nil {
-		return refusal(client.Source{}, api.NewProblem(api.CodeAttributeMismatch, err.Error()))
+		return refusal(c.source, api.NewProblem(api.CodeAttributeMismatch, err.Error()))
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (c itemChange) apply(ctx context.Context) (client.Written, error) {
 	type attrs = map[string]json.RawMessage
 	written, err := client.NewCollection[attrs](c.client, c.settings.Name).PutItems(ctx, []client.Item[attrs]{{ID: c.id, Attrs: c.attrs}})
 	if refused, ok := errors.AsType[*client.RefusedError](err); ok {
-		err = refusal(client.Source{}, api.NewProblem(refused.Refused[0].Code, refused.Refused[0].Detail))
+		err = refusal(c.source, api.NewProblem(refused.Refused[0].Code, refused.Refused[0].Detail))
 	}
 	return written, err
 }
