@@ -252,7 +252,7 @@ func TestSchema(t *testing.T) {
 		`{"half_life":"1h"}`:                                               `signals: signals: is missing`,
 		`{"half_life":"1h","signals":{}} x`:                                `: invalid character 'x' at start of value at byte 32`,
 		`{"half_life":3600,"signals":{}}`:                                  `half_life: half_life: is a number, expected a duration like "168h"`,
-		`{"half_life":"x","signals":{}}`:                                   `half_life: half_life: "x" is not a duration; expected a value like 168h or 90m`,
+		`{"half_life":"x","signals":{}}`:                                   `half_life: half_life: "x" is not a duration; expected a value like 30d, 1w, 168h or 90m`,
 		`{"half_life":"1ms","signals":{}}`:                                 `: half-life 1ms, expected whole milliseconds from 1s to 876000h0m0s`,
 		`{"half_life":"1h","signals":{"v":{}}}`:                            `signals.v.weight: signals.v.weight: is missing`,
 		`{"half_life":"1h","signals":{"v":{"weight":-1}}}`:                 `signals.v.weight: signals.v.weight: -1 is below the least, 0 (-1/0 )`,
