@@ -259,6 +259,7 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 		// An item that stays is a few bytes that no application reads.
 		_, _ = l.write(ctx, l.places[w.place], http.MethodDelete, "items/"+w.item+"?collection="+w.collection, nil)
 	}
+	deleteCollections(ctx, l.client)
 	return count, nil
 }
 

@@ -100,7 +100,7 @@ func TestIncomplete_IsSaidOnStderrInEveryFormat(t *testing.T) {
 func TestList_EveryNounTakesIt(t *testing.T) {
 	t.Parallel()
 	for noun, want := range map[string]string{
-		"members": "members", "shards": "shards", "feeds": "feeds", "ops": "operations", "faults": "faults", "drill": "drills",
+		"collections": "collections", "members": "members", "shards": "shards", "feeds": "feeds", "ops": "operations", "faults": "faults", "drill": "drills",
 		"context": "contexts", "quarantine": "quarantine", "fleet": "fleet", "history": "history", "schema": "schemas",
 	} {
 		exit, out, errs, _ := runInFakeTime(t, withNames(t), noun, "list", "-o", "template={{.schema}}")

@@ -56,7 +56,7 @@ func newDrillRunCmd(f *ctl.Factory) *cobra.Command {
 
 ` + list.String() + `
 A drill starts when the cluster is healthy. Clients then write to the collection "drills"
-and, if there are shards, to "drills-sharded".
+and, if there are shards, to "drills-sharded". Both are deleted after the audit.
 In the end, all faults are ended, and every member must have each acknowledged write.
 
 scale-3-5-3 is not one of all: it needs --local, and starts two more members.

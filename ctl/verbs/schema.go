@@ -27,6 +27,8 @@ func documentKinds() []documentKind {
 		{"members", "The members and their addresses: members list.", membersAnswer{}},
 		{"member", "One member with its status: members show.", memberAnswer{}},
 		{"events", "One event: events.", seenEvent{}},
+		{"collections", "The collections with their sizes: collections list.", collectionsAnswer{}},
+		{"collection", "One collection with its settings: collections show, create, set, delete.", collectionAnswer{}},
 		{"feeds", "Change feeds: feeds list, and the feed that a command has changed.", feedsAnswer{}},
 		{"feed", "One change feed with its settings: feeds show.", feedAnswer{}},
 		{"fleet", "The health of the clusters of an event hub: fleet status.", api.FleetStatus{}},

@@ -95,6 +95,12 @@ func (s *session) operate() {
 	s.run("backup copy store copy")
 	s.run("backup prune copy --keep 1 --dry-run")
 
+	s.run("collections create songs --half-life 30d", "30d")
+	s.run("collections set songs --signal like=5", "like=5")
+	s.run("collections list", "default")
+	s.run("collections show default", "view=1")
+	s.run("collections delete songs --confirm=songs")
+
 	s.run("feeds create changes --collection default --after snapshot")
 	s.healthy()
 	s.run("feeds list", "changes")
