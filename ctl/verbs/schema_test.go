@@ -134,6 +134,9 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		line := "import " + kind + " testdata/import.csv --timeout 100ms"
 		lines["tidalctl import "+kind] = []string{line + " --dry-run"}
 	}
+	for _, line := range []string{"list", "show films", "create films", "set films --half-life 30d", "delete films --confirm=films"} {
+		lines["tidalctl collections "+strings.Fields(line)[0]] = []string{"collections " + line + " --timeout 1s"}
+	}
 	moving := (&promoting{op: &api.Operation{State: api.OperationDone}}).start(t)
 	faulted := (&faulty{faults: api.Faults{Faults: west, Acked: []string{"us-west"}, Failed: []string{}, Errors: []api.MemberError{}}}).start(t)
 	exchanging := (&reconciling{answer: brings(2, 1, "0a0b")}).start(t)
