@@ -15,7 +15,6 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
 )
 
 func newItemsSetCmd(f *ctl.Factory) *cobra.Command {
@@ -97,10 +96,10 @@ func parseAssignments(args, unset []string, declared map[string]string) (map[str
 			return nil, badArgument(fmt.Sprintf("%q is not NAME=VALUE in UTF-8", api.Shortened(arg)), "tidalctl items set --help")
 		case attrs[name] != nil:
 			return nil, badArgument(fmt.Sprintf("the attribute %q is given twice", name))
-		case json.Valid([]byte(value)) && (declared[name] != entity.AttributeString.String() || value[0] == '"'):
+		case json.Valid([]byte(value)) && (declared[name] != "string" || value[0] == '"'):
 			attrs[name] = json.RawMessage(strings.TrimSpace(value))
 		default:
-			attrs[name] = entity.AppendString(nil, value)
+			attrs[name], _ = json.Marshal(value) // a string cannot fail
 		}
 	}
 	return attrs, nil
@@ -138,20 +137,22 @@ func (c itemChange) check(ctx context.Context) error {
 	if found.Matched == 0 && !c.replace {
 		return refusal(c.source, api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no item %q", c.id)))
 	}
-	var schema entity.Schema
-	for _, typ := range entity.AttributeTypes() {
-		for name, declared := range c.settings.Attributes {
-			if declared == typ.String() {
-				schema.Attributes = append(schema.Attributes, entity.Attribute{Name: name, Type: typ})
-			}
+	for name, value := range c.attrs {
+		var of any // a pointer to the declared type, into which null fits, too
+		declared := c.settings.Attributes[name]
+		switch declared {
+		case "string":
+			of = new(string)
+		case "number":
+			of = new(float64)
+		case "bool":
+			of = new(bool)
+		case "strings":
+			of = new([]string)
 		}
-	}
-	compact, err := json.Marshal(c.attrs)
-	if err != nil {
-		return err
-	}
-	if err := schema.CheckAttributes(compact); err != nil {
-		return refusal(c.source, api.NewProblem(api.CodeAttributeMismatch, err.Error()))
+		if of != nil && json.Unmarshal(value, of) != nil {
+			return refusal(c.source, api.NewProblem(api.CodeAttributeMismatch, fmt.Sprintf("attribute %q is not of type %s", name, declared)))
+		}
 	}
 	return nil
 }

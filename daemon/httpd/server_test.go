@@ -422,8 +422,8 @@ func TestServer_RefusesByName(t *testing.T) {
 			t.Errorf("%s %s: field %q, want %q: %s", tc.method, tc.path, p.Field, tc.field, g.body)
 		}
 	}
-	if g := n.do("DELETE", "/items", ""); g.header.Get("Allow") != "POST" {
-		t.Errorf("Allow of /items = %q, want POST", g.header.Get("Allow"))
+	if g := n.do("DELETE", "/items", ""); g.header.Get("Allow") != "POST, GET" {
+		t.Errorf("Allow of /items = %q, want POST, GET", g.header.Get("Allow"))
 	}
 	wantProblem(t, n.do("POST", "/signals", view, "Idempotency-Key", strings.Repeat("k", 257)), api.CodeBadRequest)
 	wantProblem(t, n.do("PUT", "/collections/c", `{"half_life":"1h","signals":{}}`, "Idempotency-Key", "k"), api.CodeBadRequest)
