@@ -3,7 +3,6 @@ package verbs
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -145,7 +144,7 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		t.choices.DislikeUpTo = &limit
 	}
 	if flags.Changed("half-life") {
-		t.halfLife, err = parseHalfLife(value("half-life"))
+		t.halfLife, err = api.ParseDuration(value("half-life"))
 		if err != nil || t.halfLife < time.Second || t.halfLife > 36500*24*time.Hour || t.halfLife%time.Millisecond != 0 {
 			return badArgument(fmt.Sprintf("--half-life: %q is not a duration from 1s to 36500d, such as 12h or 30d", value("half-life")))
 		}
@@ -156,13 +155,4 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		}
 	}
 	return nil
-}
-
-// parseHalfLife reads a duration such as 12h, or whole days such as 30d.
-func parseHalfLife(text string) (time.Duration, error) {
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		days, err := strconv.ParseUint(number, 10, 16)
-		return time.Duration(days) * 24 * time.Hour, err
-	}
-	return time.ParseDuration(text)
 }
