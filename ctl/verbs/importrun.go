@@ -177,7 +177,8 @@ func (r *importRun) withRemedy(err error) error {
 		refused.Code = "events_weightless"
 	}
 	if e.InUse {
-		refused.Detail += "; for " + halfLife + ", import into a new --collection"
+		refused.Detail += "; or change the half-life first, or import into a new --collection"
+		refused.Try = []string{"tidalctl collections set " + words.Quote(r.choices.Collection) + " " + halfLife}
 	} else {
 		refused.Detail += ", or " + halfLife + " so that they count"
 	}
