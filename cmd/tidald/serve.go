@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -82,6 +83,13 @@ func serve(ctx context.Context, flags config.Flags) error {
 	d, err := daemon.New(daemon.Options{Config: c, Version: buildinfo.Read(version).Version, Logger: log})
 	if err != nil {
 		return withCode(err)
+	}
+	if os.Getenv("GOGC") == "" {
+		pacing, stop := context.WithCancel(ctx)
+		var pacer sync.WaitGroup
+		pacer.Go(func() { paceCollections(pacing) })
+		defer pacer.Wait()
+		defer stop()
 	}
 	err = d.Start()
 	if err == nil {

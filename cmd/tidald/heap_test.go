@@ -1,0 +1,42 @@
+package main
+
+import (
+	"context"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"testing"
+)
+
+func TestGCPercent(t *testing.T) {
+	for megabytes, want := range map[uint64]int{0: 100, 96: 100, 192: 50, 230: 40, 10_000: 30} {
+		if got := gcPercent(megabytes << 20); got != want {
+			t.Errorf("with %d MiB live: %d, want %d", megabytes, got, want)
+		}
+	}
+}
+
+func TestPaceCollections_FollowsTheLiveHeap(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	ctx, cancel := context.WithCancel(t.Context())
+	var pacing sync.WaitGroup
+	pacing.Go(func() { paceCollections(ctx) })
+	defer pacing.Wait()
+	defer cancel()
+	await := func(want uint64) {
+		t.Helper()
+		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		for range 10_000 {
+			runtime.GC()
+			if metrics.Read(sample); sample[0].Value.Uint64() == want {
+				return
+			}
+		}
+		t.Fatalf("GOGC is %d, want %d", sample[0].Value.Uint64(), want)
+	}
+	cache := make([]byte, 170<<20)
+	await(50)
+	runtime.KeepAlive(cache)
+	await(100)
+}
