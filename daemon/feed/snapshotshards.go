@@ -59,13 +59,25 @@ func joinUsers(page change.Page) change.Page {
 	joined := page.Pairs[:0]
 	for _, p := range page.Pairs {
 		if n := len(joined); n > 0 && bytes.Equal(joined[n-1].Key, p.Key) {
-			joined[n-1].Items, joined[n-1].AsOf = append(joined[n-1].Items, p.Items...), min(joined[n-1].AsOf, p.AsOf)
+			joined[n-1] = joinRecords(joined[n-1], p)
 			continue
 		}
 		joined = append(joined, p)
 	}
 	page.Pairs = joined
 	return page
+}
+
+// joinRecords returns the interactions of both pairs, each with its own time and meaning. Those without a time are older, and come first.
+func joinRecords(a, b change.Pair) change.Pair {
+	if len(a.Details) > 0 && len(b.Details) == 0 {
+		a, b = b, a
+	}
+	a.Items, a.Details, a.AsOf = slices.Concat(a.Items, b.Items), slices.Concat(a.Details, b.Details), min(a.AsOf, b.AsOf)
+	if len(a.Details) > 0 {
+		a.Details = append(make([]change.Detail, len(a.Items)-len(a.Details)), a.Details...)
+	}
+	return a
 }
 
 // touched is what some entries of the log have changed in a collection.
