@@ -1,0 +1,178 @@
+package transfer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Observer is told how a Plan runs. Its functions are required, and are called one at a time.
+type Observer struct {
+	// Progress gets the number of lines that were read in this run.
+	Progress func(lines uint64)
+	// Refused gets a sentence about each line that the target has refused.
+	Refused func(string)
+	// Warn is called once if the target cannot store cursors.
+	Warn func(string)
+}
+
+// Result is the outcome of a Plan.
+type Result struct {
+	// Lines counts the lines that this run has read. Without an error, the target has decided them all.
+	Lines uint64
+	// Refused counts the lines that the target has refused, also in the earlier runs that this one resumes.
+	Refused uint64
+}
+
+// Run applies the input from the stored cursor on. The Result is valid with every error. Errors: *ConflictError, those of the input
+// and of load.Run.
+func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
+	a := &applier{Plan: p, Observer: o}
+	if p.Resumes {
+		a.at, a.result.Refused = p.stored.SourcePosition, p.stored.Refused
+	} else if err := p.forgetCursor(ctx); err != nil {
+		return Result{}, err
+	}
+	reading, stopReading := context.WithCancel(ctx)
+	defer stopReading()
+	next, stop := iter.Pull2(p.in.lines(reading, a.at.Mark, p.needsSalt))
+	defer stop()
+	for cursor := ""; ; {
+		barrier, err := a.sendData(ctx, cursor, next, stopReading)
+		if err != nil || barrier == nil {
+			return a.result, err
+		}
+		if err := a.changeCollection(ctx, *barrier); err != nil {
+			return a.result, err
+		}
+		cursor = barrier.Cursor
+	}
+}
+
+func (p *Plan) forgetCursor(ctx context.Context) error {
+	if p.stored.Lines == 0 {
+		return nil
+	}
+	return p.target.retry(ctx, func() error {
+		if err := p.target.Client.ForgetSource(ctx, p.stored); !hasCode(err, api.CodeNotFound) {
+			return err
+		}
+		return nil
+	})
+}
+
+// applier is the state of a running Plan.
+type applier struct {
+	*Plan
+	Observer
+	at     load.Position // as the target has stored it
+	result Result
+	warned bool
+}
+
+// sendData stores cursor, unless it is empty, and sends lines up to the next one that changes a collection as a whole. It returns
+// that line once all before it are decided; nil at the end of the input.
+func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line, error, bool), interrupt func()) (barrier *Line, err error) {
+	lines := func(yield func(load.Line, error) bool) {
+		if cursor != "" && !yield(load.Line{Cursor: cursor}, nil) {
+			return
+		}
+		for {
+			l, err, ok := next()
+			switch {
+			case !ok:
+				return
+			case err != nil:
+				yield(load.Line{}, err)
+				return
+			case l.Kind == api.KindInteraction && a.options.NoInteractions:
+				l.Text = nil
+			}
+			if len(l.Text) > 0 {
+				a.result.Lines++
+			}
+			if l.Kind == api.KindSchema || l.Kind == api.KindDeleteCollection {
+				barrier = &l
+				return
+			}
+			if !yield(load.Line{Text: l.Text, Cursor: l.Cursor, Number: a.result.Lines}, nil) {
+				return
+			}
+		}
+	}
+	before := a.result.Lines
+	done, err := load.Run(ctx, a.target.Client, load.Job{
+		Collection: cursorCollection, Source: a.in.name, From: new(a.at), Feed: true, Patience: a.target.Patience,
+		Progress: func(r load.Result) { a.Progress(before + r.Lines) }, Refused: a.refused, Warn: a.warn, Interrupt: interrupt,
+	}, lines)
+	a.result.Refused += done.Refused + done.RefusedEarlier
+	if done.Source != "" {
+		a.at = load.Position{Lines: a.at.Lines + done.Lines, Mark: done.Cursor}
+	}
+	return barrier, err
+}
+
+func (a *applier) warn(text string) {
+	if !a.warned {
+		a.warned = true
+		a.Warn(text)
+	}
+}
+
+// refused reports a line, or ends the run if all that follow would be refused, too.
+func (a *applier) refused(r load.Refusal) error {
+	var c api.Change
+	_ = json.Unmarshal(r.Text, &c) // a line that cannot be read has empty names
+	switch {
+	case c.Kind == api.KindInteraction && strings.HasPrefix(r.Detail, "salt: this cluster"):
+		return saltConflict()
+	case r.Code == api.CodeUnknownCollection:
+		return fmt.Errorf("the collection %q is gone from the target; --again begins anew", c.Collection)
+	}
+	a.Refused(fmt.Sprintf("%s of item %q in %q: %s", c.Kind, c.Item, c.Collection, r.Detail))
+	return nil
+}
+
+// changeCollection applies a line that declares or deletes a collection. Only PUT creates a sharded one, and no data may follow
+// settings that were refused. The cursor is stored afterwards, so a resumed run repeats the line, which does no harm.
+func (a *applier) changeCollection(ctx context.Context, l Line) error {
+	var c api.Change
+	if err := json.Unmarshal(l.Text, &c); err != nil {
+		return fmt.Errorf("read the settings of %q: %w", l.Collection, err)
+	}
+	var err error
+	if c.Schema != nil && !c.Reweigh {
+		err = a.target.retry(ctx, func() error {
+			_, err := client.NewCollection[struct{}](a.target.Client, c.Collection).Declare(ctx, *c.Schema)
+			return err
+		})
+	} else {
+		_, err = load.Run(ctx, a.target.Client, load.Job{Feed: true, Patience: a.target.Patience, Refused: func(r load.Refusal) error {
+			if c.Kind == api.KindDeleteCollection && r.Code == api.CodeUnknownCollection {
+				return nil
+			}
+			return errors.New(r.Detail)
+		}}, func(yield func(load.Line, error) bool) { yield(load.Line{Text: l.Text}, nil) })
+	}
+	switch {
+	case err != nil && c.Kind == api.KindDeleteCollection:
+		return fmt.Errorf("the source has deleted the collection %q, but the target did not: %w", c.Collection, err)
+	case err != nil:
+		return fmt.Errorf("the target did not take the settings of the collection %q: %w", c.Collection, err)
+	case c.Kind == api.KindDeleteCollection && c.Collection == cursorCollection: // and the cursor with it
+		a.at = load.Position{}
+	}
+	return nil
+}
+
+func hasCode(err error, code api.Code) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && p.Code == code
+}

@@ -1,0 +1,142 @@
+package transfer
+
+import (
+	"bufio"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// maxColumns is what spreadsheets open.
+const maxColumns = 16384
+
+// ExportCSV writes the items of the one selected collection to w, and returns their number. The header needs the attributes of all
+// items, so they pass through a temporary file. It calls progress with the number of items that were read.
+func (s *Source) ExportCSV(ctx context.Context, w io.Writer, progress func(uint64)) (items uint64, err error) {
+	least, _, err := s.open(ctx)
+	if err != nil {
+		return 0, err
+	}
+	spool, err := NewSpool()
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = spool.Close() }()
+	t, name := newItemTable(spool), s.Collections[0]
+	only := selecting(name)
+	only.Set("kind", api.KindItem)
+	err = s.rows(ctx, only, least, func(row api.Change) error {
+		if row.Kind != api.KindItem || row.Collection != name {
+			return nil
+		}
+		items++
+		progress(items)
+		return t.add(row.Item, row.Attrs)
+	})
+	if err != nil {
+		return items, err
+	}
+	return items, t.writeTo(w)
+}
+
+// itemTable collects items until their columns are known.
+type itemTable struct {
+	spool      io.ReadWriteSeeker
+	buffer     *bufio.Writer
+	encoder    *json.Encoder
+	attributes map[string]bool
+}
+
+type tableItem struct {
+	ID    string
+	Attrs map[string]json.RawMessage
+}
+
+func newItemTable(spool io.ReadWriteSeeker) *itemTable {
+	t := &itemTable{spool: spool, buffer: bufio.NewWriter(spool), attributes: map[string]bool{}}
+	t.encoder = json.NewEncoder(t.buffer)
+	t.encoder.SetEscapeHTML(false)
+	return t
+}
+
+func (t *itemTable) add(id string, attrs json.RawMessage) error {
+	item := tableItem{ID: id}
+	if err := json.Unmarshal(attrs, &item.Attrs); err != nil {
+		return fmt.Errorf("read the attributes of item %q: %w", id, err)
+	}
+	for name := range item.Attrs {
+		t.attributes[name] = true
+	}
+	if len(t.attributes) >= maxColumns {
+		return fmt.Errorf("the items need more than %d columns; export them as NDJSON", maxColumns)
+	}
+	return t.encoder.Encode(item)
+}
+
+func (t *itemTable) writeTo(w io.Writer) error {
+	if err := t.buffer.Flush(); err != nil {
+		return err
+	}
+	if _, err := t.spool.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(t.attributes))
+	row := []string{"id"}
+	for _, name := range names {
+		if name == "id" {
+			for name = "attrs.id"; t.attributes[name]; {
+				name = "attrs." + name
+			}
+		}
+		row = append(row, inert(name))
+	}
+	out := csv.NewWriter(w)
+	for items := json.NewDecoder(t.spool); ; {
+		if err := out.Write(row); err != nil {
+			return err
+		}
+		var item tableItem
+		if err := items.Decode(&item); errors.Is(err, io.EOF) {
+			out.Flush()
+			return out.Error()
+		} else if err != nil {
+			return fmt.Errorf("read the temporary file: %w", err)
+		}
+		row = append(row[:0], inert(item.ID))
+		for _, name := range names {
+			row = append(row, cell(item.Attrs[name]))
+		}
+	}
+}
+
+// cell returns a JSON value as a cell: texts without quotes, lists and objects as JSON, and null as nothing.
+func cell(value json.RawMessage) string {
+	var text string
+	switch {
+	case len(value) == 0 || json.Unmarshal(value, &text) == nil:
+		return inert(text)
+	case value[0] == '-': // a number, and no formula
+		return string(value)
+	}
+	return inert(string(value))
+}
+
+// formula matches where a spreadsheet may begin a formula: at the start of a cell, and after a semicolon or a tab, at which it splits
+// the cell if it expects these as delimiters. Some skip spaces and quotes first, and some take the signs in full width.
+var formula = regexp.MustCompile(`(^|[;\t])([\s\pZ\pC"]*[-=+@＝＋－＠])`)
+
+// inert returns text with an apostrophe before everything that a spreadsheet could run as a formula.
+func inert(text string) string {
+	for formula.MatchString(text) { // what a match has skipped can contain another tab
+		text = formula.ReplaceAllString(text, "$1'$2")
+	}
+	return text
+}

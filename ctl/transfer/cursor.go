@@ -1,0 +1,72 @@
+package transfer
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// stage says how far the collection of a cursor is.
+type stage string
+
+const (
+	stageWaiting  stage = "waiting"  // nothing of it was sent
+	stageRows     stage = "rows"     // its schema was sent, and its rows up to cursor.row
+	stageComplete stage = "complete" // all its rows were sent
+	stageLog      stage = "log"      // all collections are complete
+)
+
+// cursor is all that a stream needs to continue after a line. Collections are sent in the order of their names.
+type cursor struct {
+	log        string // the position in the change feed up to which the changes were sent
+	stage      stage
+	collection string
+	row        string // the part of a position in a snapshot after its "@"
+}
+
+// String returns the form that the target stores. It is less than api.MaxMarkBytes long.
+func (c cursor) String() string {
+	return c.log + " " + string(c.stage) + " " + c.row + " " + url.PathEscape(c.collection)
+}
+
+func parseCursor(text string) (cursor, error) {
+	if parts := strings.Split(text, " "); len(parts) == 4 && indexOf(parts[0]) != 0 {
+		name, err := url.PathUnescape(parts[3])
+		c := cursor{log: parts[0], stage: stage(parts[1]), row: parts[2], collection: name}
+		if err == nil && (c.stage == stageWaiting || c.stage == stageRows || c.stage == stageComplete || c.stage == stageLog) {
+			return c, nil
+		}
+	}
+	return cursor{}, fmt.Errorf("the target has stored the position %q, which this tidalctl does not understand", text)
+}
+
+// begun reports whether the target has a collection, so that it needs its changes. The snapshot of any other will contain them.
+func (c cursor) begun(collection string) bool {
+	return c.stage == stageLog || collection < c.collection || collection == c.collection && c.stage != stageWaiting
+}
+
+// filling reports whether the rows of a collection are being sent.
+func (c cursor) filling(collection string) bool {
+	return c.stage == stageRows && collection == c.collection
+}
+
+// indexOf returns the log index in a position of a change feed; 0 if it has none.
+func indexOf(position string) uint64 {
+	_, rest, _ := strings.Cut(position, "-")
+	rest, _, _ = strings.Cut(rest, "-")
+	index, _ := strconv.ParseUint(rest, 10, 64) // 0 is the result for bad text
+	return index
+}
+
+// afterEntry returns the position after the log entry with this index, in the history of another position.
+func afterEntry(position string, index uint64) string {
+	history, _, _ := strings.Cut(position, "-")
+	return history + "-" + strconv.FormatUint(index, 10)
+}
+
+// reaches reports whether a position includes all changes of the log entry with this index.
+func reaches(position string, index uint64) bool {
+	at := indexOf(position)
+	return at > index || at == index && strings.Count(position, "-") == 1
+}

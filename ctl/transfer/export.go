@@ -1,0 +1,215 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// The kinds of the first and the last line of an export.
+const (
+	kindHeader = "export"
+	kindEnd    = "export_end"
+)
+
+// exportVersion is the newest format that this program reads, and the one that it writes.
+const exportVersion = 1
+
+// maxLineBytes bounds a line of an export. Settings are the longest: 64 KiB, of which each byte may be escaped.
+const maxLineBytes = 1 << 20
+
+type header struct {
+	Kind    string    `json:"kind"`
+	Version int       `json:"version"`
+	At      time.Time `json:"at"`
+}
+
+type end struct {
+	Kind  string `json:"kind"`
+	Lines uint64 `json:"lines"` // between the header and this one
+}
+
+// Export writes the data to w, and returns the number of lines between the header and the end line. It calls progress with that
+// number after each line. Each write to w consists of whole lines.
+func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64)) (lines uint64, err error) {
+	out := bufio.NewWriterSize(w, 64<<10)
+	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond)}); err != nil {
+		return 0, err
+	}
+	for l, err := range s.lines(ctx, "", true) {
+		if err != nil {
+			return lines, err
+		}
+		if len(l.Text) == 0 {
+			continue
+		}
+		if len(l.Text) >= out.Available() {
+			if err := out.Flush(); err != nil {
+				return lines, err
+			}
+		}
+		if _, err := out.Write(append(l.Text, '\n')); err != nil {
+			return lines, err
+		}
+		lines++
+		progress(lines)
+	}
+	if err := out.Flush(); err != nil {
+		return lines, err
+	}
+	return lines, json.NewEncoder(w).Encode(end{kindEnd, lines})
+}
+
+// FormatError reports that a file is not a whole export.
+type FormatError struct{ Detail string }
+
+func (e *FormatError) Error() string { return e.Detail }
+
+func malformed(format string, args ...any) error { return &FormatError{fmt.Sprintf(format, args...)} }
+
+// ReadExport reads a whole export, which may be compressed with gzip, and returns it as an input with its number of lines. The input
+// reads file again. Its name in a target is a hash of its lines, so a copy of the file is the same input. Errors: *FormatError, those
+// of file.
+func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64, err error) {
+	in.sharded = map[string]bool{}
+	sum := sha256.New()
+	for l, err := range exportLines(ctx, file) {
+		if err != nil {
+			return Input{}, 0, err
+		}
+		lines++
+		_, _ = sum.Write(l.text) // a hash does not fail
+		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
+			in.sharded[l.Collection] = l.Schema.Sharded
+		} else if !known {
+			return Input{}, 0, malformed("line %d is of the collection %q, whose settings are not in a line before it", lines+1, l.Collection)
+		}
+		if l.Salt != "" {
+			in.salt = l.Salt
+		}
+	}
+	in.name = fmt.Sprintf("export-%x", sum.Sum(nil)[:16])
+	in.lines = func(ctx context.Context, after string, _ bool) iter.Seq2[Line, error] {
+		return linesAfter(ctx, file, after)
+	}
+	return in, lines, nil
+}
+
+// linesAfter returns the lines of an export after a cursor, which is their number.
+func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2[Line, error] {
+	return func(yield func(Line, error) bool) {
+		done, err := strconv.ParseUint(after, 10, 64)
+		if err != nil && after != "" {
+			yield(Line{}, fmt.Errorf("the target has stored the position %q, which is not the number of a line", after))
+			return
+		}
+		var n uint64
+		for l, err := range exportLines(ctx, file) {
+			if n++; n <= done && err == nil {
+				continue
+			}
+			if !yield(Line{Kind: l.Kind, Collection: l.Collection, Text: l.text, Cursor: strconv.FormatUint(n, 10)}, err) {
+				return
+			}
+		}
+	}
+}
+
+// exportLine has the fields of any line of an export that are not left to the target.
+type exportLine struct {
+	Kind       string      `json:"kind"`
+	Version    int         `json:"version"`
+	Lines      uint64      `json:"lines"`
+	Collection string      `json:"collection"`
+	Salt       string      `json:"salt"`
+	Schema     *api.Schema `json:"schema"`
+
+	text []byte
+}
+
+// exportLines returns the lines between the header and the end line. An error is the last element.
+func exportLines(ctx context.Context, file io.ReadSeeker) iter.Seq2[exportLine, error] {
+	return func(yield func(exportLine, error) bool) {
+		err := scanExport(ctx, file, func(l exportLine) bool { return yield(l, nil) })
+		if err != nil {
+			yield(exportLine{}, err)
+		}
+	}
+}
+
+func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) bool) error {
+	text, err := uncompressed(file)
+	if err != nil {
+		return err
+	}
+	lines := bufio.NewScanner(text)
+	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+	var n uint64
+	ended := false
+	for lines.Scan() {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		l := exportLine{text: bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))}
+		if len(l.text) == 0 {
+			continue
+		}
+		n++
+		err := json.Unmarshal(l.text, &l)
+		switch {
+		case n == 1 && (err != nil || l.Kind != kindHeader):
+			return malformed(`the first line is not the header of an export; "tidalctl import items" reads tables, also exported CSV`)
+		case n == 1 && l.Version > exportVersion:
+			return malformed("the export has version %d, and this tidalctl reads up to %d; upgrade tidalctl", l.Version, exportVersion)
+		case n == 1:
+		case ended:
+			return malformed("line %d follows the end line; import one export at a time", n)
+		case err != nil:
+			return malformed("line %d is cut or damaged: %v", n, err)
+		case l.Kind == kindEnd && l.Lines != n-2:
+			return malformed("the end line says that the export has %d lines of data, but it has %d", l.Lines, n-2)
+		case l.Kind == kindEnd:
+			ended = true
+		case !yield(l):
+			return nil
+		}
+	}
+	switch err := lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return malformed("line %d is longer than %d bytes, so it is not of an export", n+1, maxLineBytes)
+	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, io.ErrUnexpectedEOF):
+		return malformed("the compressed file is cut or damaged: %v", err)
+	case err != nil:
+		return err
+	case !ended:
+		return malformed("the file is cut: it has %d lines, and no end line", n)
+	}
+	return nil
+}
+
+// uncompressed returns the text of a file from its beginning.
+func uncompressed(file io.ReadSeeker) (io.Reader, error) {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	r := bufio.NewReader(file)
+	if magic, _ := r.Peek(2); string(magic) != "\x1f\x8b" { // the next read repeats an error
+		return r, nil
+	}
+	text, err := gzip.NewReader(r)
+	if err != nil {
+		return nil, malformed("the compressed file is cut or damaged: %v", err)
+	}
+	return text, nil
+}

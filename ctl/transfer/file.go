@@ -1,0 +1,75 @@
+package transfer
+
+import (
+	"compress/gzip"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// WriteFile gives the file at path what write writes, compressed if path ends with ".gz". The file has either all of it, on the
+// disk, or is as it was. Only its owner may read it, because it has personal data. A pipe or a device is written directly.
+func WriteFile(path string, write func(io.Writer) error) error {
+	if strings.HasSuffix(strings.ToLower(path), ".gz") {
+		write = compressed(write)
+	}
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(write(f), f.Close())
+	}
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		path = real
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.partial")
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = f.Close(), os.Remove(f.Name()) }() // both fail after a success
+	if err := write(f); err != nil {
+		return err
+	}
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		_, _ = dir.Sync(), dir.Close() // not every system can sync a directory, and the file is whole either way
+	}
+	return nil
+}
+
+func compressed(write func(io.Writer) error) func(io.Writer) error {
+	return func(w io.Writer) error {
+		z := gzip.NewWriter(w)
+		if err := write(z); err != nil {
+			return err
+		}
+		return z.Close()
+	}
+}
+
+// Spool is a temporary file.
+type Spool struct{ *os.File }
+
+// NewSpool creates a temporary file. Where the system allows it, the file has no name, so that it is gone after a kill.
+func NewSpool() (Spool, error) {
+	f, err := os.CreateTemp("", "tidalctl-*")
+	if err == nil {
+		_ = os.Remove(f.Name()) // otherwise Close does it
+	}
+	return Spool{f}, err
+}
+
+// Close closes and removes the file.
+func (s Spool) Close() error {
+	err := s.File.Close()
+	_ = os.Remove(s.Name()) // it usually has no name any more
+	return err
+}

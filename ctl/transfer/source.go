@@ -1,0 +1,103 @@
+package transfer
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+)
+
+// Line is one step of a transfer.
+type Line struct {
+	Kind, Collection string
+	// Text is a line for POST /ingest?lines=feed, without the line break. It is valid until the next line. If it is empty, only the
+	// cursor advances.
+	Text []byte
+	// Cursor is where the input continues after the line; empty: as after the line before.
+	Cursor string
+}
+
+// Input is data that a Plan can apply.
+type Input struct {
+	name    string          // under which the target stores its cursor
+	sharded map[string]bool // has every collection
+	salt    string          // of its interactions; empty: it has none
+	// lines returns the lines after a cursor. needsSalt says that the target has no salt yet.
+	lines func(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error]
+}
+
+// Collections returns the names of the collections, in order.
+func (in Input) Collections() []string { return slices.Sorted(maps.Keys(in.sharded)) }
+
+// Source is the data of a cluster.
+type Source struct {
+	*Cluster
+	// Collections selects collections; none: all.
+	Collections []string
+	// Follow continues with the changes of the cluster, without an end.
+	Follow bool
+	// CaughtUp is called with Follow once all that was acknowledged at the beginning was read. It may be nil.
+	CaughtUp func()
+}
+
+// UnknownCollectionError reports a selected collection that the source does not have.
+type UnknownCollectionError struct {
+	Name  string
+	Known []string
+}
+
+func (e *UnknownCollectionError) Error() string {
+	return fmt.Sprintf("there is no collection %q", e.Name)
+}
+
+// Input checks the selection, and returns the data as an input. clusterID is that of the source.
+func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
+	least, all, err := s.open(ctx)
+	if err != nil {
+		return Input{}, err
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
+	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, lines: s.lines}
+	for name, schema := range all.schemas {
+		if s.selects(name) {
+			in.sharded[name] = schema.Sharded
+		}
+	}
+	in.salt, err = s.salt(ctx, least, s.Collections...)
+	return in, err
+}
+
+// open returns the log index of all acknowledged writes, and the collections as of then or later.
+func (s *Source) open(ctx context.Context) (least uint64, all listing, err error) {
+	if least, err = s.committed(ctx); err != nil {
+		return 0, all, err
+	}
+	if all, err = s.list(ctx, least); err != nil {
+		return 0, all, err
+	}
+	for _, name := range s.Collections {
+		if _, ok := all.schemas[name]; !ok {
+			return 0, all, &UnknownCollectionError{Name: name, Known: slices.Sorted(maps.Keys(all.schemas))}
+		}
+	}
+	return least, all, nil
+}
+
+func (s *Source) selects(collection string) bool {
+	return len(s.Collections) == 0 || slices.Contains(s.Collections, collection)
+}
+
+// errAbandoned ends a stream whose consumer wants no more lines.
+var errAbandoned = errors.New("the consumer has stopped")
+
+func (s *Source) lines(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error] {
+	return func(yield func(Line, error) bool) {
+		st := &stream{Source: s, needsSalt: needsSalt, pageLimit: maxPageLimit, yield: func(l Line) bool { return yield(l, nil) }}
+		if err := st.run(ctx, after); err != nil && !errors.Is(err, errAbandoned) {
+			yield(Line{}, err)
+		}
+	}
+}

@@ -1,0 +1,292 @@
+package transfer
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	maxPageLimit = api.MaxEventsLimit
+	// smallPageBytes is the size of a page of the log below which the next one may be longer. The client reads 16 MiB at most.
+	smallPageBytes = 1 << 20
+)
+
+// stream merges the snapshots of the collections with the log.
+//
+// Each row of a snapshot shows the state at a log index of its own. Before a row, the stream sends all changes up to exactly that
+// index, and none beyond. A row replaces what it describes, so it supersedes the changes before it, and none of those after it is
+// in it. Hence nobody has to remember which row had which index, a cursor has a fixed size, and after the last row the lines add up
+// to the state at one moment.
+type stream struct {
+	*Source
+	yield func(Line) bool
+
+	at      cursor
+	schemas map[string]api.Schema // of the selected collections, as of at.log
+
+	page      client.Batch // its changes follow at.log
+	pageLimit int
+	needsSalt bool
+	text      bytes.Buffer
+}
+
+func (s *stream) run(ctx context.Context, after string) error {
+	_, all, err := s.open(ctx)
+	if err != nil {
+		return err
+	}
+	s.at, s.schemas = cursor{log: all.begin, stage: stageComplete}, all.schemas
+	maps.DeleteFunc(s.schemas, func(name string, _ api.Schema) bool { return !s.selects(name) })
+	if after != "" {
+		if s.at, err = parseCursor(after); err != nil {
+			return err
+		}
+	}
+	if err := s.catchUp(ctx, all.end); err != nil {
+		return err
+	}
+	for s.at.stage != stageLog {
+		if s.at.stage == stageComplete {
+			s.at = next(s.at, s.schemas)
+		} else if err := s.sendCollection(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.sendCursor(); err != nil || !s.Follow {
+		return err
+	}
+	if s.CaughtUp != nil {
+		s.CaughtUp()
+	}
+	return s.followLog(ctx)
+}
+
+// next returns the cursor before the collection that follows a complete one.
+func next(at cursor, schemas map[string]api.Schema) cursor {
+	to := cursor{log: at.log, stage: stageLog}
+	for name := range schemas {
+		if name > at.collection && (to.stage == stageLog || name < to.collection) {
+			to.stage, to.collection = stageWaiting, name
+		}
+	}
+	return to
+}
+
+// sendCollection sends the rest of the snapshot of the collection at the cursor.
+func (s *stream) sendCollection(ctx context.Context) error {
+	name := s.at.collection
+	only := selecting(name)
+	only.Set("include", api.IncludeInteractions)
+	least := func() uint64 { return indexOf(s.at.log) }
+	after := func() string {
+		if s.at.stage == stageWaiting {
+			return api.AfterSnapshot
+		}
+		// The log from where the snapshot began is not needed any more, and may be gone.
+		return afterEntry(s.at.log, least()) + "@" + s.at.row
+	}
+	return s.snapshot(ctx, only, after, least, func(row api.Change) error {
+		if err := s.catchUp(ctx, row.AsOf); err != nil {
+			return err
+		}
+		switch filling := s.at.filling(name); {
+		case s.at.stage == stageComplete: // it was deleted, and the log has all of a new one with its name
+			return errEnough
+		case isEnd(row):
+			s.at.stage, s.at.row = stageComplete, ""
+			if schema := s.schemas[name]; filling && restricts(schema) {
+				return s.send(api.Change{Kind: api.KindSchema, Collection: name, Schema: &schema})
+			}
+			return nil
+		case row.Collection != name:
+			return nil
+		case row.Kind == api.KindSchema && filling: // a change, which has come from the log
+			return nil
+		case row.Kind == api.KindSchema:
+			s.at.stage, s.schemas[name] = stageRows, *row.Schema
+		case !filling:
+			return fmt.Errorf("the snapshot of %q has a row before its schema, at %s", name, row.ID)
+		}
+		_, s.at.row, _ = strings.Cut(row.ID, "@")
+		return s.send(row)
+	})
+}
+
+// restricts reports whether relaxed changes a schema.
+func restricts(s api.Schema) bool {
+	return len(s.Attributes) > 0 || s.NewItemScore != relaxed(s).NewItemScore
+}
+
+// relaxed returns the schema that a collection has while it is filled. Items that are older than the declaration of an attribute
+// need not conform to it, and a copied item is not a new one. A sharded collection cannot get its new_item_score later.
+func relaxed(s api.Schema) api.Schema {
+	if s.Attributes = nil; !s.Sharded {
+		s.NewItemScore = 0
+	}
+	return s
+}
+
+// catchUp sends the changes up to the log entry with this index, and none after it.
+func (s *stream) catchUp(ctx context.Context, index uint64) error {
+	for !reaches(s.at.log, index) {
+		switch changes := s.page.Changes; {
+		case len(changes) > 0 && indexOf(changes[0].ID) <= index:
+			s.page.Changes = changes[1:]
+			if err := s.change(ctx, changes[0]); err != nil {
+				return err
+			}
+		case reaches(s.page.Position, index):
+			s.at.log = afterEntry(s.at.log, index)
+		default:
+			if err := s.readPage(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *stream) logQuery() url.Values {
+	query := selecting(s.Collections...)
+	query.Set("include", api.IncludeInteractions)
+	return query
+}
+
+// readPage reads the next changes, once those of the page before are sent. Unlike a stream, a page ends at the end of the log at
+// once.
+func (s *stream) readPage(ctx context.Context) error {
+	if s.page.Position != "" {
+		s.at.log = s.page.Position
+	}
+	return s.retry(ctx, func() error {
+		query := s.logQuery()
+		query.Set("after", s.at.log)
+		query.Set("limit", strconv.Itoa(s.pageLimit))
+		page, _, err := s.Client.Changes(ctx, api.DefaultFeed, query)
+		switch {
+		case err != nil:
+			s.pageLimit = max(s.pageLimit/4, 1) // the page may have been too large, or too slow
+			return err
+		case page.Position == "" || page.Position == s.at.log:
+			return errBehind
+		}
+		size := 0
+		for _, c := range page.Changes {
+			size += len(c.Attrs) + 12*len(c.Vector)
+		}
+		if s.page = page; size < smallPageBytes {
+			s.pageLimit = min(2*s.pageLimit, maxPageLimit)
+		}
+		return nil
+	})
+}
+
+// followLog sends changes until it fails.
+func (s *stream) followLog(ctx context.Context) error {
+	return s.follow(ctx, s.logQuery(), func() string { return s.at.log }, func(b client.Batch) error {
+		for _, c := range b.Changes {
+			if err := s.change(ctx, c); err != nil {
+				return err
+			}
+		}
+		if s.at.log == b.Position {
+			return nil
+		}
+		s.at.log = b.Position // also without changes, or the source would drop the log after the stored cursor
+		return s.sendCursor()
+	})
+}
+
+// change sends a change of the log, if the target needs it.
+func (s *stream) change(ctx context.Context, c api.Change) error {
+	name := c.Collection
+	needed := s.selects(name) && s.at.begun(name)
+	if needed && s.needsSalt && c.Kind == api.KindSignal && c.User != "" {
+		if err := s.sendSalt(ctx, c); err != nil {
+			return err
+		}
+	}
+	s.at.log = c.ID
+	switch {
+	case !s.selects(name):
+	case c.Kind == api.KindSchema:
+		c.Schema.Sharded = c.Schema.Sharded || s.schemas[name].Sharded // only the first declaration has to say so
+		s.schemas[name] = *c.Schema
+	case c.Kind == api.KindDeleteCollection:
+		if s.at.filling(name) {
+			s.at.stage, s.at.row = stageComplete, ""
+		}
+		if delete(s.schemas, name); name == api.DefaultCollection { // it begins again, empty
+			s.schemas[name] = api.Schema{}
+		}
+	}
+	if !needed {
+		return nil
+	}
+	return s.send(c)
+}
+
+// sendSalt sends the interaction of a signal ahead of it. The first signal with a user would otherwise make the target choose a salt
+// of its own, with which it could not take the interactions of the source any more.
+func (s *stream) sendSalt(ctx context.Context, signal api.Change) error {
+	if personal := s.schemas[signal.Collection].PersonalFeeds; personal != nil && !*personal {
+		return nil
+	}
+	salt, err := s.salt(ctx, indexOf(signal.ID))
+	if err != nil || salt == "" {
+		return err
+	}
+	hash, err := userHash(salt, signal.User)
+	if err != nil {
+		return err
+	}
+	return s.send(api.Change{Kind: api.KindInteraction, Collection: signal.Collection, Item: signal.Item, Signal: signal.Signal, TS: signal.At, Salt: salt, UserHash: hash})
+}
+
+// userHash returns the hash under which a cluster stores the interactions of a user. It is part of the stored format.
+func userHash(salt, user string) (string, error) {
+	raw, err := hex.DecodeString(salt)
+	if err != nil {
+		return "", fmt.Errorf("read the salt of the source: %w", err)
+	}
+	sum := blake3.Sum256(append(raw, user...))
+	return hex.EncodeToString(sum[:16]), nil
+}
+
+// send yields c with the present cursor.
+func (s *stream) send(c api.Change) error {
+	if c.Kind == api.KindSchema && s.at.filling(c.Collection) {
+		c.Schema = new(relaxed(*c.Schema))
+	}
+	s.needsSalt = s.needsSalt && c.Kind != api.KindInteraction
+	c.ID, c.AsOf = s.at.log, 0 // without as_of, the target applies every line
+	s.text.Reset()
+	out := json.NewEncoder(&s.text)
+	out.SetEscapeHTML(false) // escapes would count towards the size of an item
+	if err := out.Encode(c); err != nil {
+		return fmt.Errorf("encode the change at %s: %w", c.ID, err)
+	}
+	if !s.yield(Line{Kind: c.Kind, Collection: c.Collection, Text: bytes.TrimSuffix(s.text.Bytes(), []byte("\n")), Cursor: s.at.String()}) {
+		return errAbandoned
+	}
+	return nil
+}
+
+func (s *stream) sendCursor() error {
+	if !s.yield(Line{Cursor: s.at.String()}) {
+		return errAbandoned
+	}
+	return nil
+}
