@@ -277,7 +277,7 @@ complete up to its id.`,
 		"collection": "only changes in these `collections`, separated by commas",
 		"kind":       "only changes of these `kinds`, separated by commas",
 		"item":       "only changes of the item with this `id`",
-		"include":    "`interactions`: also what users have interacted with, for a copy of the cluster",
+		"include":    "`interactions`, the default for a snapshot of whole collections: also what personal feeds are made from; or none",
 		"prefix":     "only changes of items whose ids begin with this `text`",
 		"user":       "only changes by this `user`",
 		"mode":       "the `mode`: throughput, or low-latency to receive each change at once",
@@ -308,7 +308,13 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 		}
 		lost = true
 	}
-	err = c.Follow(ctx, q, func(b client.Batch) error {
+	implied := isWholeSnapshot(q)
+	if implied {
+		q.Only.Set("include", api.IncludeInteractions)
+	} else if q.Only.Get("include") == "none" {
+		q.Only.Del("include")
+	}
+	printBatch := func(b client.Batch) error {
 		if lost = false; b.Rewound {
 			f.Note("the feed " + q.Feed + " was rewound; continuing after " + b.After)
 		}
@@ -318,7 +324,24 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 				return err
 			}
 		}
+		q.After = b.Position
 		return nil
-	})
+	}
+	err = c.Follow(ctx, q, printBatch)
+	if implied && refusedWith(err, api.CodeBadRequest) { // 0.1.0 does not know the parameter
+		q.Only.Del("include")
+		err = c.Follow(ctx, q, printBatch)
+	}
 	return ctl.Failed(notRead, err)
+}
+
+// isWholeSnapshot reports whether q begins or resumes a snapshot with all data of its collections, and says nothing of interactions.
+// Such output is written to other clusters, which would lose their personal feeds without them.
+func isWholeSnapshot(q client.FeedQuery) bool {
+	for name := range q.Only {
+		if name != "collection" && name != "mode" {
+			return false
+		}
+	}
+	return q.Feed == api.DefaultFeed && (q.After == api.AfterSnapshot || strings.Contains(q.After, "@"))
 }
