@@ -17,5 +17,6 @@ understood before it writes, and --dry-run stops there.`,
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
 	cmd.AddCommand(importCommands(f)...)
+	cmd.AddCommand(newImportExportCmd(f))
 	return cmd
 }

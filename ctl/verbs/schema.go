@@ -71,6 +71,8 @@ func documentKinds() []documentKind {
 		{"recommendation", "A ranked feed with its reasons: recommend.", recommendation{}},
 		{"search", "Items that were found: search.", api.SearchAnswer{}},
 		{"import", "How a file was understood, and what became of its rows: import items, signals, embeddings.", importAnswer{}},
+		{"export", "A file that was written: export.", exportAnswer{}},
+		{"transfer", "Collections that were loaded: import export, copy.", transferAnswer{}},
 		{"bench", "The result of a measurement: bench.", bench.Report{}},
 		{"contexts", "The named clusters: context list.", ctl.Contexts{}},
 		{"context", "One named cluster: context show, context use.", ctl.ContextInfo{}},

@@ -81,6 +81,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	}
 	must("feeds create search")
 	must("backup save DIR/store")
+	must("export DIR/all.ndjson")
 	must("items set kept title=Kept --replace --yes")
 	must("feeds create paused")
 	must("feeds pause paused")
@@ -109,6 +110,8 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"collections delete": {"archive --confirm=archive": 0, "none --confirm=none": 5},
 		"collections set":    {"archive --half-life 30d": 0, "none --half-life 30d": 5, "archive": 64},
 		"context use":        {"here": 0, "none": 5},
+		"copy":               {"--to here": 6, "--to none": 5, "": 64},
+		"import export":      {"DIR/all.ndjson --merge": 0, "DIR/plan.json": 6},
 		"drill run":          {"leader-loss reseed --junit DIR/junit": 0, "all --exec touch": 0, "all": 64, "none": 5},
 		"feeds create":       {"new --kind item": 0, "search --after snapshot": 0, "new --kind none": 64, "new --part 5/4": 64, "new --mode none": 64, "default": 64},
 		"feeds forward":      {"search file://DIR/changes": 0, "none file://DIR/changes": 5},

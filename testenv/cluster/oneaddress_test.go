@@ -80,6 +80,9 @@ func (s *session) operate() {
 	s.run("users show ada", "no interactions")
 	s.run("users delete ada --confirm=ada")
 	s.importTables()
+	s.run("export all.ndjson", "exported")
+	s.exits(ctl.ExitRefused, "import export all.ndjson", "has data")
+	s.exits(ctl.ExitNotFound, "copy --to none", "no context") // the tests of copy have two clusters
 	s.run("bench --clients 2 --for 200ms")
 	s.run("verify --timeout 1m")
 	for _, name := range []string{"a", "b", "c"} {
