@@ -130,6 +130,9 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl recover plan":     {"recover plan --out " + filepath.Join(t.TempDir(), "plan.json")},
 		"tidalctl recover apply":    {"recover apply --confirm us-west " + survivorPlan(t, "127.0.0.1:1"), "recover apply --confirm us-west " + survivorPlan(t, survivor(t).addr)},
 	}
+	lines["tidalctl export"] = []string{"export " + filepath.Join(t.TempDir(), "all.ndjson") + " --timeout 10ms"}
+	lines["tidalctl import export"] = []string{"import export testdata/import.csv --dry-run"}
+	lines["tidalctl copy"] = []string{"copy --to nowhere", "copy --to nowhere --dry-run"}
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line := "import " + kind + " testdata/import.csv --timeout 100ms"
 		lines["tidalctl import "+kind] = []string{line + " --dry-run"}
