@@ -8,14 +8,23 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
 )
+
+// What members accept and assume, for a dry run to show. Package entity has the same values, but would bring the storage engine.
+const (
+	leastHalfLife   = time.Second
+	mostHalfLife    = 100 * 365 * 24 * time.Hour
+	initialHalfLife = 7 * 24 * time.Hour
+)
+
+var attributeTypes = []string{"string", "number", "bool", "strings"}
 
 // collectionSettings are the flags that collections create and collections set share.
 type collectionSettings struct {
@@ -56,8 +65,8 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	if given("half-life") {
 		if d, err := api.ParseDuration(o.halfLife); err != nil {
 			return nil, badArgument("--half-life: " + err.Error())
-		} else if d < entity.MinHalfLife || d > entity.MaxHalfLife {
-			return nil, badArgument(fmt.Sprintf("--half-life is %s; expected %s to %s", o.halfLife, entity.MinHalfLife, halfLifeText(entity.MaxHalfLife.Milliseconds())))
+		} else if d < leastHalfLife || d > mostHalfLife {
+			return nil, badArgument(fmt.Sprintf("--half-life is %s; expected %s to %s", o.halfLife, leastHalfLife, halfLifeText(mostHalfLife.Milliseconds())))
 		}
 		patch["half_life"] = o.halfLife
 	}
@@ -75,7 +84,7 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	}
 	for _, text := range o.attributes {
 		name, value := cutSetting(text)
-		if name == "" || !slices.ContainsFunc(entity.AttributeTypes(), func(t entity.AttributeType) bool { return t.String() == value }) {
+		if name == "" || !slices.Contains(attributeTypes, value) {
 			return nil, badArgument(fmt.Sprintf("--attribute %q: expected NAME=string, NAME=number, NAME=bool or NAME=strings", text))
 		}
 		within("attributes")[name] = value
@@ -107,15 +116,14 @@ func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error
 	if err != nil {
 		return s, err
 	}
-	initial := entity.DefaultCollection()
-	s.HalfLife = initial.HalfLife.String()
+	s.HalfLife = initialHalfLife.String()
 	d := json.NewDecoder(bytes.NewReader(patch))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&s); err != nil {
 		return s, badArgument("--settings: " + err.Error())
 	}
 	if s.Signals == nil {
-		s.Signals = map[string]api.SignalType{initial.Types[0].Name: {Weight: float64(initial.Types[0].Milli) / entity.MilliPerWeight}}
+		s.Signals = map[string]api.SignalType{"view": {Weight: 1}}
 	}
 	if d, err := api.ParseDuration(s.HalfLife); err == nil {
 		s.HalfLife = d.String() // older members do not read days

@@ -1,0 +1,17 @@
+package verbs
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+func TestCollectionSettings_AreThoseOfMembers(t *testing.T) {
+	t.Parallel()
+	initial := entity.DefaultCollection()
+	got := fmt.Sprint(leastHalfLife, mostHalfLife, initialHalfLife, attributeTypes)
+	if want := fmt.Sprint(entity.MinHalfLife, entity.MaxHalfLife, initial.HalfLife, entity.AttributeTypes()); got != want {
+		t.Errorf("tidalctl assumes %s, and members %s", got, want)
+	}
+}
