@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -63,14 +64,24 @@ func documented(t *testing.T) (*node, apiDocument) {
 func TestOpenAPI_DescribesEverything(t *testing.T) {
 	t.Parallel()
 	_, doc := documented(t)
+	used := map[string]bool{}
 	for name, s := range doc.Components.Schemas {
-		if s.Description == "" {
+		if used[name+": "+s.Description] = true; s.Description == "" {
 			t.Errorf("daemon/openapi/fields.txt lacks the schema %s", name)
 		}
 		for field, p := range s.Properties {
-			if p.Description == "" {
+			if used[field+": "+p.Description] = true; p.Description == "" {
 				t.Errorf("daemon/openapi/fields.txt lacks the field %s.%s", name, field)
 			}
+		}
+	}
+	table, err := os.ReadFile("../openapi/fields.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(table)) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' && !strings.HasSuffix(line, ":") && !used[line] {
+			t.Errorf("daemon/openapi/fields.txt has an unused line: %s", line)
 		}
 	}
 	for path, methods := range doc.Paths {
