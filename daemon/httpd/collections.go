@@ -23,6 +23,9 @@ const patchAttempts = 100
 // collectionName returns the collection in the path of a request that changes it.
 func (r *request) collectionName() (string, error) {
 	name := r.PathValue("name")
+	if r.Method != http.MethodPut && r.Header.Get("Idempotency-Key") != "" { // Ignoring it would let a repetition delete a new collection of that name.
+		return name, api.BadField("Idempotency-Key", "changing or deleting a collection takes none; before you repeat the request, read the collection")
+	}
 	return name, cmp.Or(api.CheckID("name", name), api.CheckWritable("name", name))
 }
 

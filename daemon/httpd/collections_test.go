@@ -57,6 +57,18 @@ func TestCollections_DeleteFreesTheName(t *testing.T) {
 	})
 }
 
+func TestCollections_RefuseAKeyThatTheyWouldIgnore(t *testing.T) {
+	t.Parallel()
+	onEach(t, options{}, func(t *testing.T, leader, n *node) {
+		fillClips(t, leader)
+		for method, body := range map[string]string{"DELETE": "", "PATCH": `{"half_life":"1d"}`} {
+			if p := wantProblem(t, n.do(method, "/collections/clips", body, "Idempotency-Key", "k"), api.CodeBadRequest); p.Field != "Idempotency-Key" {
+				t.Errorf("%s is refused for %q", method, p.Field)
+			}
+		}
+	})
+}
+
 func TestCollections_PatchChangesOnlyWhatItNames(t *testing.T) {
 	t.Parallel()
 	onEach(t, options{}, func(t *testing.T, leader, n *node) {
