@@ -17,15 +17,15 @@ func newColumnMetrics(stores func() []*state.Store) *columnMetrics {
 	return &columnMetrics{
 		stores: stores,
 		bytes: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "tidal_columns_bytes",
+			Name: "tidal_query_columns_bytes",
 			Help: "Memory of the columns and of the items that were read last, in the replicated state and all copies of shards.",
 		}),
 		builds: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "tidal_columns_builds_total",
+			Name: "tidal_query_columns_builds_total",
 			Help: "Columns that were built by reading a whole collection. If it keeps rising, state.columns is too small.",
 		}),
 		evictions: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "tidal_columns_evictions_total",
+			Name: "tidal_query_columns_evictions_total",
 			Help: "Columns that were dropped to stay within state.columns.",
 		}),
 	}
