@@ -112,6 +112,9 @@ func (j transferJob) run(ctx context.Context, f *ctl.Factory, yes bool, what str
 		}
 	}})
 	j.meter.end()
+	if err == nil && ctx.Err() == nil {
+		err = j.plan.CheckWhole(ctx)
+	}
 	if err != nil {
 		return transferStopped(what, err)
 	}

@@ -412,3 +412,16 @@ func TestCopy_SaysWhatDoesNotFitTheTarget(t *testing.T) {
 		}
 	}
 }
+
+func TestCopy_NoticesThatTheTargetHasLostACollection(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	const line = "-c old copy --to new"
+	p.exits(ctl.ExitOK, line, "is complete")
+	p.exits(ctl.ExitOK, "-c new collections delete whole --confirm=whole", "whole")
+	p.exits(ctl.ExitFailed, line, `"whole" was deleted in the target`)
+	p.exits(ctl.ExitOK, line+" --again --merge --yes", "is complete")
+	if err := p.new.Get(p.new.Members[0], "/items/f1199?collection=whole", nil); err != nil {
+		t.Errorf("after the second copy: %v", err)
+	}
+}
