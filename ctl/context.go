@@ -179,6 +179,13 @@ func (f *Factory) protected() (*clusterContext, error) {
 	return c, nil
 }
 
+// MayChange returns the error of Confirm for a protected context that the command line does not name. A command calls it before it
+// spends time on what it will ask about.
+func (f *Factory) MayChange() error {
+	_, err := f.protected()
+	return err
+}
+
 // Context returns the name of the context that the command uses; empty: none.
 func (f *Factory) Context() string {
 	c, _ := f.context() // clientOf returns the error

@@ -3,6 +3,7 @@ package verbs_test
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -171,6 +172,16 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"shards reset":     "1 --confirm=1",
 		"verify":           "--trust a --confirm=a",
 	}
+	maps.Copy(line, map[string]string{
+		"collections create": "songs --yes",
+		"collections delete": "songs --confirm=songs",
+		"collections set":    "songs --half-life 1d --yes",
+		"copy":               "", // --to is the name of the context that it changes
+		"import export":      "testdata/import.csv --yes",
+		"items delete":       "a --confirm=default",
+		"items set":          "a year=1995 --yes",
+		"users delete":       "ada --confirm=ada",
+	})
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line["import "+kind] = "testdata/import.csv --yes"
 	}

@@ -30,6 +30,9 @@ continues after an interruption, and changes nothing after a complete import.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgument(files),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.MayChange(); err != nil {
+				return ctl.Failed("the import was not begun", err)
+			}
 			var outcome error
 			err := withExport(cmd.Context(), f, args[0], o.Options, func(job transferJob, _ uint64) {
 				outcome = job.run(cmd.Context(), f, o.yes, "the import")

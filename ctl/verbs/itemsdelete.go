@@ -53,6 +53,9 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, ids []string) error {
 		ctx := cmd.Context()
+		if err := f.MayChange(); err != nil {
+			return ctl.Failed("no item was deleted", err)
+		}
 		s, sentence, err := plan(ctx, ids)
 		if err == nil {
 			f.Note(sentence + " will be deleted permanently, with signals and embeddings")
