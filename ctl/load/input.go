@@ -85,8 +85,7 @@ func (in *input) fill(lines iter.Seq2[Line, error]) error {
 		if err != nil {
 			return err
 		}
-		l.Text = bytes.TrimSuffix(l.Text, []byte("\n"))
-		if bytes.IndexByte(l.Text, '\n') >= 0 {
+		if bytes.IndexByte(bytes.TrimSuffix(l.Text, []byte("\n")), '\n') >= 0 {
 			return fmt.Errorf("line %d contains a line break", l.Number)
 		}
 		if in.add(l) {
@@ -99,6 +98,13 @@ func (in *input) fill(lines iter.Seq2[Line, error]) error {
 		}
 	}
 	return nil
+}
+
+// sent returns the text of a line as it is sent, without a line break. The cluster refuses a line that is too long, and for that its
+// beginning is enough.
+func sent(text []byte) []byte {
+	text = bytes.TrimSuffix(text, []byte("\n"))
+	return text[:min(len(text), api.MaxLineBytes+1)]
 }
 
 // add adds a line to the open part, and reports whether that is full.
@@ -116,8 +122,7 @@ func (in *input) add(l Line) bool {
 	}
 	p := in.open
 	text, raw := len(p.text), len(p.raw)
-	// The cluster refuses a line that is too long, and for that its beginning is enough.
-	p.text = append(append(p.text, l.Text[:min(len(l.Text), api.MaxLineBytes+1)]...), '\n')
+	p.text = append(append(p.text, sent(l.Text)...), '\n')
 	p.raw = append(p.raw, l.Raw...)
 	p.lines = append(p.lines, partLine{span{text, len(p.text)}, span{raw, len(p.raw)}, l.Number, in.cursor})
 	full := len(p.lines) >= in.maxLines || len(p.text) >= in.maxBytes || len(p.raw) >= rawBytes

@@ -54,6 +54,8 @@ type Job struct {
 	// Source is the name under which the position is stored, or ByContent. If it is empty, no position is stored, and lines may be
 	// applied twice after a failure, which suits items and embeddings.
 	Source string
+	// Aliases are further names under which Earlier finds the source. Each is stored as a source of its own.
+	Aliases []string
 	// Again deletes the stored position first, so that all lines are applied again. It has no effect with From.
 	Again bool
 	// From is for inputs that can seek, such as a change feed. It is the result of Stored, and the lines are those after its Mark.
@@ -77,6 +79,12 @@ type Job struct {
 	Warn func(string)
 	// Interrupt is called when the load has failed. Run cannot return while the iterator blocks, so this should unblock it.
 	Interrupt func()
+}
+
+func (job Job) withDefaults() Job {
+	job.Collection = cmp.Or(job.Collection, api.DefaultCollection)
+	job.Patience = cmp.Or(job.Patience, DefaultPatience)
+	return job
 }
 
 // Result counts the lines that are decided: Lines is Skipped + Applied + Refused. If two loads of the same input run at the same
@@ -138,8 +146,7 @@ func Stored(ctx context.Context, c *client.Client, collection, source string) (P
 // Run sends lines, and returns when all are decided. If the iterator yields an error, Run sends the lines before it and returns that
 // error. The Result is valid with every error. Other errors: *DiffersError, *MovedError, those of package client, the cause of ctx.
 func Run(ctx context.Context, c *client.Client, job Job, lines iter.Seq2[Line, error]) (Result, error) {
-	job.Collection = cmp.Or(job.Collection, api.DefaultCollection)
-	job.Patience = cmp.Or(job.Patience, DefaultPatience)
+	job = job.withDefaults()
 	in := newInput(job)
 	s := newSender(c, job, in)
 	var failed error

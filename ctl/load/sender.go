@@ -66,11 +66,13 @@ func (s *sender) run(ctx context.Context) error {
 	}
 	name := s.job.Source
 	if name == ByContent {
-		sum := sha256.Sum256(s.queue[0].body(1))
-		name = "import-" + hex.EncodeToString(sum[:16])
+		name = contentName(s.queue[0].body(1))
 	}
 	s.stored, s.result.Source = api.Source{Name: name, Collection: s.job.Collection}, name
 	err := s.open(ctx)
+	if err == nil {
+		err = s.storeAliases(ctx)
+	}
 	if err == nil {
 		s.retry.progressed() // skipping may take longer than the patience
 		err = s.sendOnce(ctx)

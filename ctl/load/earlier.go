@@ -1,0 +1,162 @@
+package load
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"iter"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// maxTargets is the number of sources that an alias remembers.
+	maxTargets = 8
+	// lookUps is the number of positions that are read at a time.
+	lookUps = 8
+)
+
+// contentName returns the name for ByContent. first is the first line with its line break.
+func contentName(first []byte) string {
+	sum := sha256.Sum256(first)
+	return "import-" + hex.EncodeToString(sum[:16])
+}
+
+// targets returns the sources that an alias refers to, the latest first. An alias is a source of empty lines whose mark is a JSON
+// array of names.
+func targets(alias api.Source) (names []string) {
+	if json.Unmarshal([]byte(alias.Mark), &names) != nil {
+		return nil
+	}
+	return names
+}
+
+// storeAliases makes the aliases of the job refer to its source. It precedes the first line, so that an interrupted load is found too.
+func (s *sender) storeAliases(ctx context.Context) error {
+	for _, name := range s.job.Aliases {
+		store := func(ctx context.Context) error {
+			alias, err := s.client.StoredSource(ctx, s.job.Collection, name)
+			names := targets(alias)
+			if err != nil || slices.Contains(names, s.stored.Name) {
+				return err
+			}
+			names = append([]string{s.stored.Name}, names[:min(len(names), maxTargets-1)]...)
+			var mark []byte
+			for ; mark == nil || len(mark) > api.MaxMarkBytes; names = names[:len(names)-1] {
+				mark, _ = json.Marshal(names) // Strings can always be encoded, and one name always fits.
+			}
+			query := url.Values{"collection": {s.job.Collection}, "from": {strconv.FormatUint(alias.Lines, 10)}, "mark": {string(mark)}}
+			if alias.Mark != "" {
+				query.Set("from_mark", alias.Mark)
+			}
+			_, err = s.client.SendPart(ctx, name, query, []byte("\n"))
+			return err
+		}
+		err := s.retry.do(ctx, store)
+		for moved(err) { // Another load has written the alias in between.
+			if err = s.retry.pause(ctx, err); err == nil {
+				err = s.retry.do(ctx, store)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Earlier returns the source whose lines the input begins with, so that Run would skip them under that name. It considers
+// job.Source and the sources that the aliases refer to, and changes nothing. The result is zero if none of them has lines that
+// count. If some have, and the input continues none, the error is a *DiffersError. lines is read only as far as necessary.
+func Earlier(ctx context.Context, c *client.Client, job Job, aliases []string, lines iter.Seq2[Line, error]) (api.Source, error) {
+	var (
+		open  []api.Source // not compared yet
+		found api.Source
+		other *DiffersError
+		n     uint64
+	)
+	digest, lineBreak := sha256.New(), []byte("\n")
+	for l, err := range lines {
+		if err != nil {
+			return api.Source{}, err
+		}
+		if n++; n == 1 {
+			if job.Source == ByContent {
+				job.Source = contentName(slices.Concat(sent(l.Text), lineBreak))
+			}
+			if open, err = candidates(ctx, c, job, aliases); err != nil {
+				return api.Source{}, err
+			}
+		}
+		_, _ = digest.Write(sent(l.Text)) // A hash does not fail.
+		_, _ = digest.Write(lineBreak)
+		open = slices.DeleteFunc(open, func(s api.Source) bool {
+			switch {
+			case s.Lines != n:
+				return false
+			case s.Mark != hex.EncodeToString(digest.Sum(nil)):
+				other = &DiffersError{Stored: s, Lines: n}
+			case n > found.Lines:
+				found = s
+			}
+			return true
+		})
+		if len(open) == 0 {
+			break
+		}
+	}
+	switch {
+	case found.Lines > 0:
+		return found, nil
+	case other != nil:
+		return found, other
+	case len(open) > 0:
+		return found, &DiffersError{Stored: open[0], Lines: n}
+	}
+	return found, nil
+}
+
+// candidates returns the source of the job and those that the aliases refer to, if any of their lines were applied.
+func candidates(ctx context.Context, c *client.Client, job Job, aliases []string) ([]api.Source, error) {
+	stored, err := readSources(ctx, c, job, aliases)
+	names := []string{job.Source}
+	for _, alias := range stored {
+		for _, name := range targets(alias) {
+			if !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	if err == nil {
+		stored, err = readSources(ctx, c, job, names)
+	}
+	if unsupported(err) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(stored, func(s api.Source) bool { return s.Refused >= s.Lines }), err
+}
+
+// readSources returns the sources in the order of their names.
+func readSources(ctx context.Context, c *client.Client, job Job, names []string) ([]api.Source, error) {
+	job = job.withDefaults()
+	sources := make([]api.Source, len(names))
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(lookUps)
+	for i, name := range names {
+		readers.Go(func() error {
+			retry := retrier{patience: job.Patience}
+			return retry.do(ctx, func(ctx context.Context) (err error) {
+				sources[i], err = c.StoredSource(ctx, job.Collection, name)
+				return err
+			})
+		})
+	}
+	return sources, readers.Wait()
+}
