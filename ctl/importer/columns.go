@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Kind is what the rows of a file are.
@@ -113,6 +114,8 @@ type Mapping struct {
 	Components []string
 	// Unused are the columns that are not imported.
 	Unused []string
+	// Warnings are sentences about choices between columns.
+	Warnings []string
 
 	choices Choices
 }
@@ -150,13 +153,24 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		if _, given := choices.Columns[role]; given || typed && (role == Signal || role == Rating) {
 			continue
 		}
-		switch fit := fitting(free, usualNames(kind, role)); len(fit) {
+		fit := fitting(free, usualNames(kind, role))
+		if role == Signal && len(fit) > 0 && bare(fit[0]) == "type" && m.mayHaveRating(free) {
+			// Beside a rating, "type" is more often that of the item than that of the event.
+			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s takes it instead",
+				fit[0], words.Quote(fit[0])))
+			continue
+		}
+		switch len(fit) {
 		case 0:
 		case 1:
 			take(role, fit[0])
 		default:
 			return nil, columnError("the columns %s could each be the %s; choose one with --%s-column", quoted(fit), role, role)
 		}
+	}
+	if _, chosen := choices.Columns[Signal]; !chosen && m.has(Signal) && m.mayHaveRating(free) {
+		m.Warnings = append(m.Warnings, fmt.Sprintf("the column %q decides the signal type, and the ratings are not imported; --rating-column %s takes them instead",
+			m.Columns[Signal], words.Quote(fitting(free, usualNames(kind, Rating))[0])))
 	}
 	if first := kind.Roles()[0]; !m.has(first) {
 		return nil, columnError("no column has a usual name for the %s, such as item_id or sku; the file has %s; name one with --%s-column", first, all, first)
@@ -173,6 +187,12 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 }
 
 func (m *Mapping) has(role Role) bool { return m.Columns[role] != "" }
+
+// mayHaveRating reports whether one of the columns is a rating by its name, and no flag says otherwise.
+func (m *Mapping) mayHaveRating(columns []string) bool {
+	_, given := m.choices.Columns[Rating]
+	return !given && fitting(columns, usualNames(m.Kind, Rating)) != nil
+}
 
 // setTypes makes r read each column as its role requires. Ids are text, so that 1 and 007 keep their spelling in every file.
 func (m *Mapping) setTypes(r *table.Reader) error {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"regexp"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/load"
@@ -15,11 +17,13 @@ type File struct {
 	*Mapping
 	reader *table.Reader
 	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
+	cells  []string  // Those of the last row, if it came from ahead.
 }
 
 type readRow struct {
-	row table.Row
-	err error
+	row   table.Row
+	err   error
+	cells []string
 }
 
 // Open reads the beginning of a file and finds its columns. The errors are those of table.Open and Map.
@@ -27,6 +31,9 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 	r, err := table.Open(in, name, form)
 	if err != nil {
 		return nil, err
+	}
+	if first := r.Peek(); strings.HasSuffix(r.Describe().Format, "json") && len(first) == 3 && first["kind"] == "export" && first["version"] != "" {
+		return nil, columnError(`this is a file of "tidalctl export" and not a table; load it with "tidalctl import export FILE"`)
 	}
 	m, err := Map(r, kind, choices)
 	if err != nil {
@@ -40,11 +47,20 @@ func (f *File) Form() table.Description { return f.reader.Describe() }
 
 func (f *File) next() (table.Row, error) {
 	if len(f.ahead) == 0 {
+		f.cells = nil
 		return f.reader.Next()
 	}
 	r := f.ahead[0]
-	f.ahead = f.ahead[1:]
+	f.ahead, f.cells = f.ahead[1:], r.cells
 	return r.row, r.err
+}
+
+// lastCells returns the cells of the row that next has just returned.
+func (f *File) lastCells() []string {
+	if f.cells != nil {
+		return f.cells
+	}
+	return f.reader.Cells()
 }
 
 // sampleReach is the number of rows in which Sample looks for good ones.
@@ -56,8 +72,9 @@ func (f *File) Sample(n int) (rows []table.Row, bad *table.RowError, _ error) {
 	for len(rows) < n && len(f.ahead) < sampleReach {
 		row, err := f.reader.Next()
 		row = row.Clone()
-		f.ahead = append(f.ahead, readRow{row, err})
+		f.ahead = append(f.ahead, readRow{row: row, err: err})
 		if err == nil {
+			f.ahead[len(f.ahead)-1].cells = f.reader.Cells()
 			err = f.check(row)
 		}
 		switch refused, ok := errors.AsType[*table.RowError](err); {
@@ -104,16 +121,27 @@ func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Lin
 	}
 }
 
-// LikelyLists returns the attributes that stay text although most of these rows have a value such as Drama|Crime.
+// listCell matches a cell such as Drama|Crime, and a list of JSON or Python. A bar between spaces is usual in titles.
+var listCell = regexp.MustCompile(`[^\s|]\|[^\s|]|^\[\s*(["'].*["']|[-\d][-\d.,\s]*,[-\d.,\s]*)\s*\]$`)
+
+// LikelyLists returns the attributes that stay text although one of these rows has a list in them, or most have a bar.
 func (f *File) LikelyLists(rows []table.Row) (columns []string) {
-	for _, c := range f.Form().Columns {
-		n := 0
-		for _, row := range rows {
-			if field := row.Field(c.Name); field != nil && field.JSON[0] == '"' && bytes.ContainsRune(field.Text, '|') {
-				n++
+	if f.Kind != Items {
+		return nil
+	}
+	bars, lists := map[string]int{}, map[string]bool{}
+	for _, row := range rows {
+		for _, field := range row.Fields {
+			if field.JSON[0] == '"' {
+				if bytes.ContainsRune(field.Text, '|') {
+					bars[field.Name]++
+				}
+				lists[field.Name] = lists[field.Name] || listCell.Match(field.Text)
 			}
 		}
-		if f.Kind == Items && c.Name != f.Columns[ID] && 2*n > len(rows) {
+	}
+	for _, c := range f.Form().Columns {
+		if c.Name != f.Columns[ID] && (lists[c.Name] || 2*bars[c.Name] > len(rows)) {
 			columns = append(columns, c.Name)
 		}
 	}

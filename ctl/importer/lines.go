@@ -1,13 +1,16 @@
 package importer
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -158,6 +161,9 @@ func (e *encoder) appendSignal(b []byte, row table.Row) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s := e.types.scale; s != nil && !s.has(bandOf(ev.rating)) {
+		return nil, refuseRow(row, "%s", e.outlier(api.Shortened(row.Field(e.Columns[Rating]).Text), *s))
+	}
 	signal, weight := e.types.of(ev)
 	b = appendQuoted(append(b, `,"item":`...), ev.item)
 	b = appendQuoted(append(b, `,"signal":`...), signal)
@@ -213,12 +219,23 @@ func appendQuoted[T string | []byte](b []byte, s T) []byte {
 	return b
 }
 
-// Preview returns the rows of Sample as they are sent: JSON objects, without the kind and the collection.
-func (f *File) Preview(rows []table.Row, types Types) (lines []string) {
+// Preview returns up to n of the rows of Sample as they are sent: JSON objects, without the kind and the collection.
+func (f *File) Preview(rows []table.Row, types Types, n int) (lines []string) {
 	e := newEncoder(f.Mapping, types)
 	for _, row := range rows {
-		line, _ := e.line(row) // Sample has checked the row.
-		lines = append(lines, "{"+string(line[e.start+1:]))
+		if line, err := e.line(row); err == nil && len(lines) < n { // Sample does not know the outliers.
+			lines = append(lines, "{"+string(line[e.start+1:]))
+		}
 	}
 	return lines
+}
+
+// RefusalOf returns the row of a line that the cluster has refused. Of a time in the future, the cluster says only how far it is ahead.
+func RefusalOf(line load.Refusal) Refusal {
+	r := Refusal{Line: int(line.Number), Reason: line.Detail, Row: string(line.Raw)}
+	var signal struct{ TS int64 }
+	if strings.Contains(line.Detail, "ahead of the leader's clock") && json.Unmarshal(line.Text, &signal) == nil && signal.TS != 0 {
+		r.Reason = fmt.Sprintf("the time %s is in the future by the leader's clock", time.UnixMilli(signal.TS).UTC().Format(time.RFC3339))
+	}
+	return r
 }

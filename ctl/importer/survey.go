@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 const (
@@ -21,7 +22,23 @@ const (
 	sampledItems = 25
 	// ageSteps is the number of buckets for each doubling of an age, so an age is known within 9 %.
 	ageSteps = 8
+	// clockSlack is how far this machine's clock may be behind that of the cluster, which refuses times in the future.
+	clockSlack = time.Minute
 )
+
+// Tally counts events of some sort.
+type Tally struct {
+	Count uint64
+	// Line is that of the first, and Value is its cell.
+	Line  int
+	Value string
+}
+
+func (t *Tally) add(row table.Row, column string) {
+	if t.Count++; t.Count == 1 {
+		t.Line, t.Value = row.Line, api.Shortened(row.Field(column).Text)
+	}
+}
 
 // Survey summarizes a whole file of signals in constant memory.
 type Survey struct {
@@ -31,16 +48,22 @@ type Survey struct {
 	FirstRefused *table.RowError
 	// Signals are the values of the signal column, in the order of their first use.
 	Signals []string
-	// MinRating and MaxRating are the range of the rating column.
+	// MinRating and MaxRating are the range of the rating column, without outliers.
 	MinRating, MaxRating float64
 	// Oldest and Newest are the range of the times that are not in the future. They are zero if there is no such time.
 	Oldest, Newest time.Time
 	// Items has the item of each of some events, sampled uniformly.
 	Items []string
+	// Future counts the events that the cluster will refuse for their time, and Nobody those with a user such as NULL.
+	Future, Nobody Tally
+	// Aliases are the names that an import of the file leaves, and Probes those that an earlier import of it may have left.
+	Aliases, Probes []string
 
-	now   time.Time
-	timed uint64
-	ages  [40 * ageSteps]uint64 // by the logarithm of the age in seconds
+	ratings [bands]ratingBand
+	scale   *scale // nil: any rating is taken
+	now     time.Time
+	timed   uint64
+	ages    [40 * ageSteps]uint64 // by the logarithm of the age in seconds
 }
 
 // Survey reads all rows of a file of signals. Ages are taken at now.
@@ -48,6 +71,7 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 	s := &Survey{now: now, MinRating: math.Inf(1), MaxRating: math.Inf(-1)}
 	random := rand.New(rand.NewPCG(1, 1)) // The same file gets the same preview.
 	spellings, types := map[string]bool{}, map[string]bool{}
+	latest := now.Add(clockSlack)
 	for {
 		row, err := f.next()
 		var e event
@@ -55,6 +79,7 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			e, err = f.event(row)
 		}
 		if errors.Is(err, io.EOF) {
+			s.settleRatings(f.Mapping)
 			return s, nil
 		} else if err != nil {
 			bad, ok := errors.AsType[*table.RowError](err)
@@ -79,9 +104,42 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 					f.Columns[Signal], maxTypes, quoted(slices.Clip(s.Signals[:3])))
 			}
 		}
-		s.MinRating, s.MaxRating = min(s.MinRating, e.rating), max(s.MaxRating, e.rating)
+		if f.has(Rating) {
+			b := &s.ratings[bandOf(e.rating)]
+			if b.add(row, f.Columns[Rating]); b.Count == 1 {
+				b.min, b.max = e.rating, e.rating
+			}
+			b.min, b.max = min(b.min, e.rating), max(b.max, e.rating)
+		}
+		if e.user != nil && table.IsMissing(e.user) {
+			s.Nobody.add(row, f.Columns[User])
+		}
+		if e.at.After(latest) {
+			s.Future.add(row, f.Columns[Time])
+		} else if n := s.Events + s.Refused; isProbe(n) {
+			s.addAliases(n, f.lastCells(), e, f.has(Time))
+		}
 		if f.has(Time) && !e.at.After(now) {
 			s.addTime(e.at)
+		}
+	}
+}
+
+// settleRatings finds the scale, and counts the ratings outside of it as refused. With a limit from the user, no scale is needed.
+func (s *Survey) settleRatings(m *Mapping) {
+	if m.has(Rating) && m.choices.DislikeUpTo == nil {
+		s.scale = new(scaleOf(&s.ratings))
+	}
+	for i, b := range s.ratings {
+		switch {
+		case b.Count == 0:
+		case s.scale == nil || s.scale.has(i):
+			s.MinRating, s.MaxRating = min(s.MinRating, b.min), max(s.MaxRating, b.max)
+		default:
+			s.Events, s.Refused = s.Events-b.Count, s.Refused+b.Count
+			if s.FirstRefused == nil || b.Line < s.FirstRefused.Line {
+				s.FirstRefused = &table.RowError{Line: b.Line, Reason: m.outlier(b.Value, *s.scale)}
+			}
 		}
 	}
 }

@@ -26,11 +26,12 @@ type Types struct {
 	names       map[string]string // the type for each value of the signal column
 	only        string            // the type of all rows, if no column decides it
 	dislikeUpTo float64
+	scale       *scale // nil: any rating is taken
 }
 
 // Types returns the types of a surveyed file in a collection that has the declared ones.
 func (m *Mapping) Types(s *Survey, declared map[string]api.SignalType) Types {
-	t := Types{Used: map[string]api.SignalType{}, names: map[string]string{}}
+	t := Types{Used: map[string]api.SignalType{}, names: map[string]string{}, scale: s.scale}
 	use := func(value string) string {
 		name := typeName(value, declared, t.Used)
 		declaration, ok := declared[name]

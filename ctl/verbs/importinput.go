@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// tableInput is the file of an import. A file of signals is read twice.
+// tableInput is the file of an import. A file of signals is read more than once.
 type tableInput struct {
 	name string
 	size int64 // -1 while it is unknown

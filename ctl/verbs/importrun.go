@@ -18,8 +18,12 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// previewRows is the number of rows in the preview of an import.
-const previewRows = 3
+const (
+	// previewRows is the number of rows in the preview of an import.
+	previewRows = 3
+	// sampleRows is the number of rows that the hints of the preview are taken from.
+	sampleRows = 100
+)
 
 // importRun is one import: the file as it was understood, and the collection.
 type importRun struct {
@@ -28,13 +32,14 @@ type importRun struct {
 	client     *client.Client
 	collection *client.Collection[json.RawMessage]
 
-	in     *tableInput
-	meter  *tableMeter
-	file   *importer.File
-	survey *importer.Survey // nil unless the file has signals
-	types  importer.Types
-	plan   importer.Plan
-	answer importAnswer
+	in      *tableInput
+	meter   *tableMeter
+	file    *importer.File
+	survey  *importer.Survey // nil unless the file has signals
+	types   importer.Types
+	plan    importer.Plan
+	earlier api.Source // the import that this one continues; zero: there is none
+	answer  importAnswer
 }
 
 // run understands the file, shows the preview, and imports the file if that is confirmed.
@@ -86,7 +91,7 @@ func (r *importRun) understand(ctx context.Context) error {
 	if r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices); err != nil {
 		return r.unreadable(err)
 	}
-	rows, bad, err := r.file.Sample(previewRows)
+	rows, bad, err := r.file.Sample(sampleRows)
 	if err != nil {
 		return r.unreadable(err)
 	}
@@ -113,11 +118,48 @@ func (r *importRun) understand(ctx context.Context) error {
 	if r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife); err != nil {
 		return err
 	}
+	if r.survey != nil && !r.plan.Create && !r.again {
+		if err := r.findEarlier(ctx); err != nil {
+			return err
+		}
+	}
 	r.answer = r.describe(rows, bad)
 	if r.survey != nil {
 		return r.checkItems(ctx)
 	}
 	return nil
+}
+
+// reopen begins another pass over a file of signals.
+func (r *importRun) reopen(ctx context.Context) (*importer.File, error) {
+	bytes, err := r.in.second()
+	if err != nil {
+		return nil, err
+	}
+	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
+	return importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
+}
+
+// findEarlier compares a file of signals with earlier imports. With --source, the user has said which one it continues.
+func (r *importRun) findEarlier(ctx context.Context) error {
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	job, aliases := load.Job{Collection: r.choices.Collection, Source: load.ByContent}, r.survey.Probes
+	if r.source != "" {
+		job.Source, aliases = r.source, nil
+	}
+	r.meter.start(r.f, "phase 1 of 2, comparing")
+	defer r.meter.clear()
+	r.earlier, err = load.Earlier(ctx, r.client, job, aliases, file.Lines(r.types, func(importer.Refusal) error { return nil }))
+	return err
+}
+
+// sourceDiffers explains a *load.DiffersError.
+func sourceDiffers(err error) error {
+	return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() + "; rows were changed, or other flags read them differently" +
+		"; import only the new or corrected rows, or all into a new --collection, or pass --source with a new name if all rows are other events, or --again to count them all once more"}
 }
 
 // unreadable makes a usage error of a file whose form is unknown or ambiguous. The text of err names the flag that helps.
@@ -167,6 +209,9 @@ func (r *importRun) withRemedy(err error) error {
 	if e, ok := errors.AsType[*importer.ColumnError](err); ok {
 		return badArgument(r.in.name + ": " + e.Detail)
 	}
+	if _, differs := errors.AsType[*load.DiffersError](err); differs {
+		return sourceDiffers(err)
+	}
 	e, ok := errors.AsType[*importer.HalfLifeError](err)
 	if !ok {
 		return err
@@ -190,15 +235,12 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	phase := "importing"
 	job := load.Job{Collection: r.choices.Collection, Nested: r.kind == importer.Items, Again: r.again, Interrupt: r.in.interrupt}
 	if r.kind == importer.Signals {
-		phase, job.Source = "phase 2 of 2, importing", cmp.Or(r.source, load.ByContent)
-		bytes, err := r.in.second()
+		phase, job.Source = "phase 2 of 2, importing", cmp.Or(r.source, r.earlier.Name, load.ByContent)
+		file, err := r.reopen(ctx)
 		if err != nil {
 			return err
 		}
-		r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size, total: r.survey.Events}
-		if r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices); err != nil {
-			return err
-		}
+		r.file, r.meter.total, job.Aliases = file, r.survey.Events, r.survey.Aliases
 	}
 	if r.plan.Declare {
 		if _, err := r.collection.Declare(ctx, r.plan.Schema); err != nil {
@@ -213,9 +255,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		}
 		return nil
 	}
-	job.Refused = func(line load.Refusal) error {
-		return refuse(importer.Refusal{Line: int(line.Number), Reason: line.Detail, Row: string(line.Raw)})
-	}
+	job.Refused = func(line load.Refusal) error { return refuse(importer.RefusalOf(line)) }
 	job.Progress = func(so load.Result) { r.meter.settled(so.Lines) }
 	job.Warn = func(warning string) {
 		r.meter.clear()
@@ -235,8 +275,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 // stopped explains an import that ended early.
 func (r *importRun) stopped(err error, result load.Result, refused *importer.RefusedFile) error {
 	if _, differs := errors.AsType[*load.DiffersError](err); differs {
-		return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() +
-			"; import only the new or corrected rows, or pass --source with a new name if all rows are other events, or --again to count them all once more"}
+		return sourceDiffers(err)
 	}
 	what := fmt.Sprintf("the import stopped after %s %s; it is safe to run it again", words.Count(result.Applied+result.Skipped), r.kind)
 	if refused.Count > 0 {

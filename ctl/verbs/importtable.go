@@ -150,9 +150,20 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		}
 	}
 	if flags.Changed("time-zone") {
-		if t.form.Location, err = time.LoadLocation(value("time-zone")); err != nil {
-			return badArgument(fmt.Sprintf("--time-zone: %q is not a known zone; expected a name such as Europe/Berlin, UTC or Local", value("time-zone")))
-		}
+		t.form.Location, err = timeZone(value("time-zone"), time.LoadLocation)
 	}
-	return nil
+	return err
+}
+
+// timeZone returns the zone of --time-zone. tidalctl has no copy of the zone database, and some systems have none either.
+func timeZone(name string, find func(string) (*time.Location, error)) (*time.Location, error) {
+	zone, err := find(name)
+	if err == nil {
+		return zone, nil
+	}
+	if _, err := find("Europe/Berlin"); err != nil {
+		return nil, badArgument(fmt.Sprintf("--time-zone: %q cannot be looked up, because this system has no time zone database; "+
+			"install tzdata, or set ZONEINFO to a zoneinfo.zip, or pass UTC or Local", name))
+	}
+	return nil, badArgument(fmt.Sprintf("--time-zone: %q is not a known zone; expected a name such as Europe/Berlin, UTC or Local", name))
 }

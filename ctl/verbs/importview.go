@@ -58,7 +58,7 @@ func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAn
 	a := importAnswer{
 		OK: true, DryRun: r.dryRun, Kind: string(r.kind), File: r.in.name, Collection: r.choices.Collection, Created: r.plan.Create,
 		HalfLifeMS: r.plan.HalfLife.Milliseconds(), Form: r.file.Form(), Columns: map[string]string{}, Unused: append([]string{}, m.Unused...),
-		Sample: append([]string{}, r.file.Preview(rows, r.types)...), Notes: []string{},
+		Sample: append([]string{}, r.file.Preview(rows, r.types, previewRows)...), Notes: []string{},
 		Changes: append([]string{}, r.plan.Changes...), Warnings: append([]string{}, r.plan.Warnings...),
 	}
 	for role, column := range m.Columns {
@@ -70,8 +70,9 @@ func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAn
 		note("the vector is the %d columns from %s to %s", n, m.Components[0], m.Components[n-1])
 	}
 	for _, column := range r.file.LikelyLists(rows) {
-		note("%s stays one text; --list %s would split it at |", column, words.Quote(column))
+		note("%s stays one text; --list %s would make it a list", column, words.Quote(column))
 	}
+	a.Warnings = append(a.Warnings, m.Warnings...)
 	if len(rows) == 0 && bad == nil {
 		warn("the file has no rows")
 	}
@@ -86,6 +87,21 @@ func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAn
 			note("%s events", words.Count(s.Events))
 		} else {
 			note("%s events from %s to %s", words.Count(s.Events), s.Oldest.UTC().Format(time.DateOnly), s.Newest.UTC().Format(time.DateOnly))
+		}
+		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); {
+		case n == 0:
+		case n == s.Events:
+			note("all %s events were imported by %s, and will be skipped (--again)", words.Count(n), at)
+		default:
+			note("the first %s of %s events were imported by %s, and will be skipped (--again)", words.Count(n), words.Count(s.Events), at)
+		}
+		if t := s.Future; t.Count > 0 {
+			warn("%s of %s events are in the future, and the cluster will refuse them; the first is line %d with %q (--time-zone, --time-unit, --date-order)",
+				words.Count(t.Count), words.Count(s.Events), t.Line, t.Value)
+		}
+		if t := s.Nobody; t.Count > 0 {
+			warn("%s events have a user such as %q (line %d), which is imported as a real user; leave the cell empty for an event without a user",
+				words.Count(t.Count), t.Value, t.Line)
 		}
 		if meaning := r.types.Explain(m); meaning != "" {
 			note("%s", meaning)

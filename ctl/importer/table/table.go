@@ -66,7 +66,8 @@ type Reader struct {
 	columns   []*column
 
 	started bool
-	err     error // The final error.
+	err     error  // The final error.
+	cells   []cell // Of the last row.
 	fields  []Field
 	values  []byte // Backs the JSON of fields.
 }
@@ -239,7 +240,7 @@ func (r *Reader) Next() (Row, error) {
 	} else if err != nil {
 		return r.fail(err)
 	}
-	r.fields, r.values = r.fields[:0], r.values[:0]
+	r.cells, r.fields, r.values = rec.cells, r.fields[:0], r.values[:0]
 	for i := range rec.cells {
 		c := &rec.cells[i]
 		f := Field{Name: c.column.Name, Text: c.text}
@@ -252,6 +253,32 @@ func (r *Reader) Next() (Row, error) {
 	}
 	return Row{Line: rec.line, Raw: rec.raw, Fields: r.fields}, nil
 }
+
+// Cells returns the filled cells of the row that Next has just returned, as they are written and with those of skipped columns.
+func (r *Reader) Cells() (cells []string) {
+	for _, c := range r.cells {
+		if c.filled() {
+			cells = append(cells, string(bytes.TrimSpace(c.text)))
+		}
+	}
+	return cells
+}
+
+// Peek returns the cells of the first row by their columns, or nil if it cannot be read. Call it before the first Next.
+func (r *Reader) Peek() map[string]string {
+	rec, err := r.source.lookAhead().next()
+	if err != nil {
+		return nil
+	}
+	cells := map[string]string{}
+	for _, c := range rec.cells {
+		cells[c.column.Name] = string(c.text)
+	}
+	return cells
+}
+
+// IsMissing reports whether text is a usual way to write that there is no value, such as NULL or N/A.
+func IsMissing(text []byte) bool { return isMissing(text) }
 
 func (r *Reader) fail(err error) (Row, error) {
 	if r.err = err; !errors.Is(err, io.EOF) {

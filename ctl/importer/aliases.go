@@ -1,0 +1,48 @@
+package importer
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+)
+
+// The name of a source follows from its first event, which a flag or a correction changes. So an import also leaves aliases that
+// are made from single rows, and looks for those of earlier imports. Like the bytes of a line, the names must not change.
+
+const (
+	// aliasedRows is the number of rows that leave aliases. With two, a file is still found when one of them is edited.
+	aliasedRows = 2
+	// lastProbe is the last row that can have an alias.
+	lastProbe = 1 << 16
+)
+
+// isProbe reports whether row n, counted from 1 with refused rows, can have an alias: 1 to 8, 12, 16, 24, 32, 48 and so on. Each
+// costs requests, and the later ones serve files whose first rows were all refused.
+func isProbe(n uint64) bool {
+	return n <= 8 || n <= lastProbe && n>>bits.TrailingZeros64(n) <= 3
+}
+
+// addAliases adds the aliases of row n. That of its cells is the same with any flags, and that of its event in any saved form.
+func (s *Survey) addAliases(n uint64, cells []string, e event, timed bool) {
+	alias := func(format string, args ...any) string {
+		sum := sha256.Sum256(fmt.Appendf(nil, format, args...))
+		return fmt.Sprintf("import-row-%x", sum[:16])
+	}
+	for i, cell := range cells {
+		cells[i] = strings.ToLower(cell)
+	}
+	slices.Sort(cells)
+	place := n // Without a time, an equal row at another place is likely to be another event.
+	if timed {
+		place = 0
+	}
+	names := []string{
+		alias("cells %d %q", n, cells),
+		alias("event %d %q %q %q %v %v %d", place, e.item, e.user, strings.ToLower(string(e.signal)), e.rating, e.weight, e.at.UnixMilli()),
+	}
+	if s.Probes = append(s.Probes, names...); len(s.Aliases) < aliasedRows*len(names) {
+		s.Aliases = append(s.Aliases, names...)
+	}
+}

@@ -1,0 +1,72 @@
+package importer
+
+import (
+	"fmt"
+	"math"
+)
+
+// A band is a range of ratings that all usual scales either include or exclude.
+const (
+	negative = iota
+	zero
+	upToOne
+	upToFive
+	upToTen
+	upToHundred
+	higher
+	bands
+)
+
+// bandTops has the highest rating of each band.
+var bandTops = [bands]float64{-math.SmallestNonzeroFloat64, 0, 1, 5, 10, 100, math.Inf(1)}
+
+func bandOf(rating float64) (band int) {
+	for rating > bandTops[band] {
+		band++
+	}
+	return band
+}
+
+// ratingBand summarizes the ratings of one band.
+type ratingBand struct {
+	Tally
+	min, max float64
+}
+
+// scale is the range of bands, both included, that the ratings of a file belong to.
+type scale struct{ low, high int }
+
+// scaleOf returns the smallest scale that leaves out only outliers: one rating of at least three, or at most 1 % of them.
+func scaleOf(ratings *[bands]ratingBand) scale {
+	count := func(from, to int) (n uint64) {
+		for _, b := range ratings[from:to] {
+			n += b.Count
+		}
+		return n
+	}
+	all := count(0, bands)
+	few := func(n uint64) bool { return n <= all/100 || n == 1 && all > 2 }
+	s := scale{low: negative, high: upToOne}
+	// Thumbs have ratings up and down. Without both, a higher rating shows that the others are stars.
+	if count(negative, upToOne) == 0 || ratings[upToOne].Count == 0 {
+		s.high = upToFive
+	}
+	for !few(count(s.high+1, bands)) {
+		s.high++
+	}
+	if count(upToFive, s.high+1) > 0 && few(ratings[negative].Count+count(s.high+1, bands)) {
+		s.low = zero
+	}
+	return s
+}
+
+func (s scale) has(band int) bool { return s.low <= band && band <= s.high }
+
+// outlier returns the reason for which a rating outside of the scale is refused.
+func (m *Mapping) outlier(rating string, s scale) string {
+	others := fmt.Sprintf("are at most %v", bandTops[s.high])
+	if s.low > negative && rating[0] == '-' {
+		others = "are not negative"
+	}
+	return fmt.Sprintf("the rating (column %s) is %s, but the others %s; with --dislike-up-to any rating is taken", m.Columns[Rating], rating, others)
+}

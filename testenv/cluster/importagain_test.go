@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+)
+
+// Each case has a collection of its own with the items a, b and c.
+func TestImport_MistakesAndTheirCorrections(t *testing.T) {
+	shared := startImporting(t, 1)
+	shared.write("items.csv", "id,title\na,A\nb,B\nc,C\n")
+	type importText func(exit int, text, flags string, want ...string)
+	try := func(name string, steps func(i *importing, signals importText)) {
+		t.Run(name, func(t *testing.T) {
+			i := &importing{Cluster: shared.Cluster, t: t, network: shared.network}
+			i.run(0, "import items items.csv --yes --collection "+name)
+			steps(i, func(exit int, text, flags string, want ...string) {
+				t.Helper()
+				i.write("f.csv", text)
+				i.run(exit, "import signals f.csv --yes --collection "+name+" "+flags, want...)
+			})
+		})
+	}
+	const differs = "source_differs"
+
+	try("flags", func(i *importing, signals importText) {
+		const text = "who,item,timestamp\nu,a,2025-01-02 10:00\nv,b,2025-01-02 11:00\n"
+		signals(0, text, "")
+		for _, flags := range []string{"--user-column who", "--time-zone Europe/Berlin", "--signal buy", "--time-column=", "--item-column who"} {
+			signals(ctl.ExitRefused, text, flags, differs, "nothing changed")
+		}
+		signals(ctl.ExitRefused, "ITEM;Who;Timestamp\r\na;u;2025-01-02 10:00\r\nb;v;2025-01-02 11:00\r\n", "--user-column who", differs)
+		i.views("flags", "a", 1)
+		signals(0, text, "--user-column who --again", "imported 2 signals")
+		signals(0, text, "--user-column who", "skipped 2")
+		signals(0, text, "", "skipped 2")
+		i.views("flags", "a", 2)
+	})
+	try("limit", func(_ *importing, signals importText) {
+		signals(0, "user,item,rating,ts\nu,a,3,1700000000\nu,b,5,1700000060\n", "")
+		signals(ctl.ExitRefused, "user;item;rating;ts\nu;a;3,0;2023-11-14 22:13:20\nu;b;5,0;2023-11-14 22:14:20\n", "--dislike-up-to 3", differs)
+	})
+	try("first", func(i *importing, signals importText) {
+		signals(ctl.ExitPartial, "user,item\nu,\nv,b\n", "", "imported 1 signals")
+		signals(ctl.ExitRefused, "user,item\nu,a\nv,b\n", "", differs)
+		signals(0, "line,reason,user,item\n2,empty,u,a\n", "", "imported 1 signals")
+		i.views("first", "b", 1)
+	})
+	try("many", func(_ *importing, signals importText) {
+		rest := strings.Repeat("v,b\n", 20)
+		signals(ctl.ExitPartial, "user,item\n"+strings.Repeat("u,\n", 20)+rest, "")
+		signals(ctl.ExitRefused, "user,item\n"+strings.Repeat("u,a\n", 20)+rest, "", differs)
+	})
+	try("named", func(_ *importing, signals importText) {
+		signals(0, "user,item\nu,a\n", "--source monday")
+		signals(0, "user,item\nu,a\nv,b\n", "", "imported 1 signals", "skipped 1")
+		signals(0, "user,item\nu,a\nv,b\n", "--source monday", "imported 0 signals")
+		signals(0, "user,item\nv,b\nu,a\n", "", "imported 2 signals") // Without times, equal rows may be other events.
+	})
+	try("future", func(_ *importing, signals importText) {
+		const text = "user,item,ts\nu,a,2162-01-02\nv,b,2025-01-02\n"
+		signals(0, text, "--dry-run", "1 of 2 events are in the future", "line 2")
+		signals(ctl.ExitPartial, text, "", "line 2: the time 2162-01-02T00:00:00Z is in the future")
+		signals(ctl.ExitRefused, strings.Replace(text, "2162", "2025", 1), "", differs)
+	})
+	try("outlier", func(_ *importing, signals importText) {
+		const text = "user,item,rating\nu,a,3\nu,b,5\n"
+		signals(0, text, "")
+		signals(ctl.ExitPartial, text+"u,c,44\n", "", "a rating above 2 is", "1 of 3 rows will be refused", "imported 0 signals", "skipped 2", "is 44")
+	})
+	try("preview", func(i *importing, signals importText) {
+		signals(0, "user,item\nu,a\nv,b\n", "")
+		signals(0, "user,item\nu,a\nv,b\nw,c\n", "--dry-run", "the first 2 of 3 events", "will be skipped")
+		signals(0, "user,item\nu,a\nv,b\n", "", "all 2 events", "will be skipped")
+		signals(ctl.ExitRefused, "user,item\nu,a\nw,c\n", "--dry-run", differs)
+		signals(0, "user,item\nu,a\nw,c\n", "--dry-run --again")
+		i.views("preview", "c", 0)
+	})
+	try("type", func(_ *importing, signals importText) {
+		const text = "user,item,rating,type\nu,a,5,movie\nu,b,1,series\n"
+		signals(0, text, "--dry-run", `"signal":"low_rating"`, "--signal-column type")
+		signals(0, text, "--dry-run --signal-column type", `"signal":"movie"`)
+		signals(0, "user,item,rating,event\nu,a,5,rate\n", "--dry-run", "--rating-column rating")
+	})
+	try("export", func(i *importing, _ importText) {
+		i.run(0, "export all.ndjson.gz --collection export")
+		for _, kind := range []string{"items", "signals", "embeddings"} {
+			i.run(ctl.ExitUsage, "import "+kind+" all.ndjson.gz --dry-run", "tidalctl import export")
+		}
+		i.write("own.ndjson", `{"kind":"export","version":1,"at":"dock 4","id":"x"}`+"\n")
+		i.run(0, "import items own.ndjson --dry-run")
+	})
+	try("nobody", func(_ *importing, signals importText) {
+		signals(0, "user,item\nu,a\nNULL,a\nNA,b\n", "--dry-run", `2 events have a user such as "NULL"`)
+		signals(0, `{"user":"\\N","item":"a"}`+"\n", "--dry-run", "1 events have a user such as")
+	})
+	try("lists", func(i *importing, _ importText) {
+		i.write("lists.csv", "id,genres,tags,cast\n1,a,\"[\"\"x\"\"]\",\n2,b,,\n3,c,,\n4,a|b,,['Al']\n")
+		i.run(0, "import items lists.csv --dry-run", "--list genres", "--list tags", "--list cast")
+	})
+}
