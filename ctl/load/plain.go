@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -21,7 +22,7 @@ func (s *sender) fallBack(ctx context.Context, source string) error {
 		key = signalKeys(s.job.Collection, rand.Text())
 	}
 	if s.job.Feed { // such lines take no keys
-		key, warning = nil, warning+"after a failure, signals may count twice"
+		key, warning = withoutMantissas, warning+"after a failure, signals may count twice, and items with almost equal scores may change places"
 	} else {
 		warning += "signals get idempotency keys instead, of which it stores 1,000,000 for 12 hours: a later repetition counts them again"
 	}
@@ -31,7 +32,7 @@ func (s *sender) fallBack(ctx context.Context, source string) error {
 	return s.sendPlain(ctx, key)
 }
 
-// keyer returns a line with an idempotency key. place identifies the line in its source.
+// keyer returns a line as such a cluster needs it, usually with an idempotency key. place identifies the line in its source.
 type keyer func(place string, text []byte) []byte
 
 // signalKeys returns a keyer for signals that have no key. Other records can be applied twice without harm.
@@ -44,6 +45,18 @@ func signalKeys(collection, source string) keyer {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", collection, source, place, text))
 		return fmt.Appendf(nil, `{"key":"%x",%s`, sum[:16], text[bytes.IndexByte(text, '{')+1:])
 	}
+}
+
+// mantissaField matches api.Total.Mantissa. Within a string, its quotes would be escaped.
+var mantissaField = regexp.MustCompile(`,\s*"mantissa"\s*:\s*"[0-9a-f]*"`)
+
+// withoutMantissas is the keyer for the lines of a change feed. A member of an earlier release refuses totals that have a mantissa.
+func withoutMantissas(_ string, text []byte) []byte {
+	var line struct{ Kind string }
+	if !bytes.Contains(text, []byte(`"mantissa"`)) || json.Unmarshal(text, &line) != nil || line.Kind != api.KindTotals {
+		return text
+	}
+	return mantissaField.ReplaceAll(text, nil)
 }
 
 // sendPlain sends the parts to POST /ingest, one at a time to preserve their order. key may be nil.

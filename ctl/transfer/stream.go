@@ -88,7 +88,7 @@ func next(at cursor, schemas map[string]api.Schema) cursor {
 func (s *stream) sendCollection(ctx context.Context) error {
 	name := s.at.collection
 	only := selecting(name)
-	only.Set("include", api.IncludeInteractions)
+	only.Set("include", api.IncludeAll)
 	least := func() uint64 { return indexOf(s.at.log) }
 	after := func() string {
 		if s.at.stage == stageWaiting {
@@ -160,7 +160,7 @@ func (s *stream) catchUp(ctx context.Context, index uint64) error {
 
 func (s *stream) logQuery() url.Values {
 	query := selecting(s.Collections...)
-	query.Set("include", api.IncludeInteractions)
+	query.Set("include", api.IncludeAll)
 	return query
 }
 

@@ -27,6 +27,9 @@ const KindInteraction = "interaction"
 // IncludeInteractions is the value of the parameter include that asks for lines of KindInteraction.
 const IncludeInteractions = "interactions"
 
+// IncludeAll is the value of the parameter include that asks for all that an exact copy needs: interactions, and Total.Mantissa.
+const IncludeAll = "all"
+
 // Modes of a change feed.
 const (
 	ModeThroughput = "throughput"  // events are sent in batches, about ten times a second
@@ -208,6 +211,8 @@ type Total struct {
 	Weight float64 `json:"weight"`
 	// At is when one signal of this weight would have the same score. null: the score is 0.
 	At *time.Time `json:"at,omitempty"`
+	// Mantissa has the digits of the score that the rounding of At loses, in hexadecimal. Only include=IncludeAll gets it.
+	Mantissa string `json:"mantissa,omitempty"`
 }
 
 // IsMessage reports whether c is a message about the stream, not a change of the data.

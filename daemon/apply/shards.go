@@ -340,7 +340,7 @@ func (w *writer) effect(r command.Records) (err error) {
 		if err == nil && !c.NoInteractions && w.id.Index >= c.InteractionsFrom {
 			_, err = w.storeInteraction(c, i)
 		}
-	case command.RecordTotals:
+	case command.RecordTotals, command.RecordExactTotals:
 		t := r.Totals()
 		c := schemas[t.Collection]
 		totals, refused := totalsOf(c, t)

@@ -198,7 +198,7 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.forgetCluster(records.EventForget())
 	case command.RecordInteraction, command.RecordTimedInteraction:
 		return w.interaction(records.Interaction())
-	case command.RecordTotals:
+	case command.RecordTotals, command.RecordExactTotals:
 		return w.totals(records.Totals())
 	case command.RecordCollection, command.RecordSharded:
 		return w.declare(records.Collection())
@@ -308,7 +308,7 @@ func totalsOf(c *entity.Collection, t command.Totals) ([]entity.Total, *command.
 		if slices.ContainsFunc(totals, func(have entity.Total) bool { return have.Type == typ }) {
 			return nil, refuse(command.CodeBadRequest, "signal %q is given twice", s.Type).refused
 		}
-		totals = append(totals, entity.Total{Type: typ, Count: s.Count, Sum: s.Milli, Mass: c.Mass(typ, s.Milli, s.At)})
+		totals = append(totals, entity.Total{Type: typ, Count: s.Count, Sum: s.Milli, Mass: c.Refine(c.Mass(typ, s.Milli, s.At), s.Mantissa)})
 	}
 	slices.SortFunc(totals, func(a, b entity.Total) int { return cmp.Compare(a.Type, b.Type) })
 	return totals, nil

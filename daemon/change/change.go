@@ -120,11 +120,11 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 		c = interaction(r.Collection, r.Item, r.Salt, r.User, cmp.Or(r.At, stamp.Millis()))
 		Detail{r.Observed, r.Meaning}.describe(&c)
 		c.Signal = r.Type
-	case command.RecordTotals:
+	case command.RecordTotals, command.RecordExactTotals:
 		r := records.Totals()
 		c.Kind, c.Collection, c.Item, c.Totals = api.KindTotals, r.Collection, r.Item, map[string]api.Total{}
 		for _, t := range r.Types {
-			c.Totals[t.Type] = api.Total{Count: t.Count, Weight: float64(t.Milli) / entity.MilliPerWeight, At: new(time.UnixMilli(t.At).UTC())}
+			c.Totals[t.Type] = api.Total{Count: t.Count, Weight: float64(t.Milli) / entity.MilliPerWeight, At: new(time.UnixMilli(t.At).UTC()), Mantissa: mantissa(t.Mantissa)}
 		}
 	case command.RecordCollection, command.RecordSharded:
 		r := records.Collection()

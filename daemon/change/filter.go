@@ -1,6 +1,7 @@
 package change
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -25,6 +26,8 @@ type Filter struct {
 	Schemas bool
 	// Interactions adds the lines of that kind, whatever Kinds has.
 	Interactions bool
+	// Exact leaves the mantissas in totals. Members of 0.1.0 refuse such lines, so a reader has to ask for them.
+	Exact bool
 }
 
 // Match reports whether c belongs to the feed.
@@ -71,6 +74,16 @@ func Collections(list string) []string {
 		return []string{list}
 	}
 	return append(strings.Split(list, ","), list)
+}
+
+// rounded returns c without the mantissas of its totals, and whether it had any. It does not change the map of c, which readers share.
+func rounded(c api.Change) (_ api.Change, changed bool) {
+	c.Totals = maps.Clone(c.Totals)
+	for name, t := range c.Totals {
+		changed, t.Mantissa = changed || t.Mantissa != "", ""
+		c.Totals[name] = t
+	}
+	return c, changed
 }
 
 // Bare returns c without its data: what changed, but not to what.

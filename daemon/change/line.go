@@ -24,6 +24,17 @@ func MakeLine(c api.Change, at Position) *Line {
 	return &Line{Change: c, Position: at, Text: text(&c)}
 }
 
+// Rounded returns l as a reader gets it that has not asked for the mantissas of totals.
+func (l *Line) Rounded() *Line {
+	if l.Totals == nil {
+		return l
+	}
+	if c, changed := rounded(l.Change); changed {
+		return MakeLine(c, l.Position)
+	}
+	return l
+}
+
 // text returns c as a line of JSON, as encoding/json does. For the frequent kinds it takes a fraction of the time.
 func text(c *api.Change) []byte {
 	if c.IsMessage() || c.Schema != nil || c.Totals != nil {

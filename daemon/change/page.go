@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -84,6 +85,9 @@ func (p Pair) AppendRows(rows []*Line, at Position, collections map[entity.Colle
 	at.Row = string(p.Key)
 	row, visible, err := Row(p.Key, p.Value, collections)
 	if visible && Matches(&row, filters...) {
+		if !slices.ContainsFunc(filters, func(f Filter) bool { return f.Exact }) {
+			row, _ = rounded(row)
+		}
 		row.AsOf = p.AsOf
 		rows = append(rows, MakeLine(row, at))
 	}

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -32,6 +33,7 @@ func Row(key, value []byte, collections map[entity.CollectionID]entity.Collectio
 			total := api.Total{Count: t.Count, Weight: float64(t.Sum) / entity.MilliPerWeight}
 			if in.Types[t.Type].Milli != 0 { // no time gives a score to a type without a weight
 				total.At = new(time.UnixMilli(in.Moment(t.Type, t.Sum, t.Mass)).UTC())
+				total.Mantissa = mantissa(in.Mantissa(t.Mass))
 			}
 			c.Totals[in.Types[t.Type].Name] = total
 		}
@@ -46,4 +48,12 @@ func Row(key, value []byte, collections map[entity.CollectionID]entity.Collectio
 		return c, err == nil && h.Hidden, err
 	}
 	return c, false, nil
+}
+
+// mantissa returns the text of api.Total.Mantissa.
+func mantissa(m uint64) string {
+	if m == 0 {
+		return ""
+	}
+	return strconv.FormatUint(m, 16)
 }

@@ -81,6 +81,10 @@ func drawRecord(t *rapid.T) command.Record {
 			Collection: collection, Item: text("item"), Salt: entity.MakeSalt(raw("salt")), Type: text("type"),
 			Observed: command.ObservedAt(rapid.Int64().Draw(t, "observed")), Meaning: entity.Meaning(rapid.IntRange(0, 2).Draw(t, "meaning")),
 		}
+	case uint8(command.RecordExactTotals):
+		return command.Totals{Collection: collection, Item: text("item"), Types: []command.SignalTotal{
+			{Type: text("type")}, {Type: text("type"), At: rapid.Int64().Draw(t, "at"), Mantissa: rapid.Uint64Min(1).Draw(t, "mantissa")},
+		}}
 	case uint8(command.RecordTotals):
 		totals := command.Totals{Collection: collection, Item: text("item")}
 		for range rapid.IntRange(0, 3).Draw(t, "types") {
@@ -533,6 +537,9 @@ func fixtures() map[string][]fixture {
 		},
 		"payloads-totals.txt": {
 			{"totals", writes(one(command.Totals{Item: "alien", Types: []command.SignalTotal{{Type: "view", Count: 300, Milli: 1 << 40, At: 1_760_000_000_000}}}))},
+		},
+		"payloads-exact-totals.txt": {
+			{"exact totals", writes(one(command.Totals{Item: "alien", Types: []command.SignalTotal{{Type: "view", Count: 300, Milli: 1 << 40, At: 1_760_000_000_000, Mantissa: 1<<63 | 5}}}))},
 		},
 		"payloads-copies.txt": {
 			{"interaction", writes(one(command.Interaction{Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, At: 1_760_000_000_000}))},

@@ -240,7 +240,7 @@ func (r *Records) Collection() Collection {
 // Totals returns the current record.
 func (r *Records) Totals() Totals {
 	r.unread = false
-	return r.d.totals()
+	return r.d.totals(r.kind)
 }
 
 // Record returns the current record, of any kind.
@@ -283,8 +283,8 @@ func (r *Records) Record() Record {
 		return r.d.eventTrim()
 	case RecordEventForget:
 		return r.d.eventForget()
-	case RecordTotals:
-		return r.d.totals()
+	case RecordTotals, RecordExactTotals:
+		return r.d.totals(r.kind)
 	case RecordInteraction, RecordTimedInteraction:
 		return r.d.interaction(r.kind)
 	default:
@@ -311,7 +311,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordDelete:
 		d := r.Delete()
 		return d.Collection, d.ID
-	case RecordTotals:
+	case RecordTotals, RecordExactTotals:
 		t := r.Totals()
 		return t.Collection, t.Item
 	case RecordInteraction, RecordTimedInteraction:
@@ -376,7 +376,7 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapManage
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
-		case RecordDeleteCollection, RecordSweep:
+		case RecordDeleteCollection, RecordSweep, RecordExactTotals:
 			f.Needs |= ident.CapManage
 		case RecordAmend:
 			f.Needs |= ident.CapManage | ident.CapSearch | ident.CapFinding
@@ -496,8 +496,8 @@ func (d *decoder) skip(kind RecordKind) {
 		d.eventTrim()
 	case RecordEventForget:
 		d.eventForget()
-	case RecordTotals:
-		d.totals()
+	case RecordTotals, RecordExactTotals:
+		d.totals(kind)
 	case RecordInteraction, RecordTimedInteraction:
 		d.interaction(kind)
 	default:
@@ -552,10 +552,17 @@ func (d *decoder) deleteUser() DeleteUser {
 	return DeleteUser{Collection: d.collection(), User: d.Alias()}
 }
 
-func (d *decoder) totals() Totals {
-	t := Totals{Collection: d.collection(), Item: d.Alias()}
+func (d *decoder) totals(kind RecordKind) Totals {
+	t, exact := Totals{Collection: d.collection(), Item: d.Alias()}, false
 	for n := d.Count(1); n > 0 && d.Err() == nil; n-- {
-		t.Types = append(t.Types, SignalTotal{Type: d.Alias(), Count: d.Uvarint(), Milli: d.Uvarint(), At: d.Varint()})
+		s := SignalTotal{Type: d.Alias(), Count: d.Uvarint(), Milli: d.Uvarint(), At: d.Varint()}
+		if kind == RecordExactTotals {
+			s.Mantissa = d.U64()
+		}
+		t.Types, exact = append(t.Types, s), exact || s.Mantissa != 0
+	}
+	if kind == RecordExactTotals && !exact { // a record has one encoding
+		d.Failf("exact totals without a mantissa")
 	}
 	return t
 }

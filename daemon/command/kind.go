@@ -52,6 +52,7 @@ const (
 	RecordDeleteCollection RecordKind = 22
 	RecordSweep            RecordKind = 23
 	RecordAmend            RecordKind = 24
+	RecordExactTotals      RecordKind = 25 // a RecordTotals in which each type ends with its mantissa, u64
 )
 
 // recordKeyed is set in the first byte of a record that carries an idempotency key.
@@ -104,6 +105,7 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordDeleteCollection), "delete_collection", ident.CapManage},
 		{ScopeRecord, uint8(RecordSweep), "sweep", ident.CapManage},
 		{ScopeRecord, uint8(RecordAmend), "amend", ident.CapManage},
+		{ScopeRecord, uint8(RecordExactTotals), "exact_totals", ident.CapManage},
 	}
 }
 

@@ -113,6 +113,8 @@ type SignalTotal struct {
 	Count uint64
 	Milli uint64 // the sum of their weights, in thousandths
 	At    int64  // Unix time in milliseconds at which one signal of this weight would have the same score
+	// Mantissa makes that score exact, see entity.Collection.Refine; 0: there is none. It needs the capability manage.
+	Mantissa uint64
 }
 
 // A payload. Integers are little-endian, uvarint and svarint (zigzag) are those of encoding/binary in
@@ -279,11 +281,20 @@ func (c Collection) append(b []byte) []byte {
 }
 
 func (t Totals) append(b []byte) []byte {
-	b = appendCollection(append(b, byte(RecordTotals)), t.Collection)
+	kind := RecordTotals
+	for _, s := range t.Types {
+		if s.Mantissa != 0 {
+			kind = RecordExactTotals
+		}
+	}
+	b = appendCollection(append(b, byte(kind)), t.Collection)
 	b = binary.AppendUvarint(appendText(b, t.Item), uint64(len(t.Types)))
 	for _, s := range t.Types {
 		b = binary.AppendUvarint(appendText(b, s.Type), s.Count)
 		b = binary.AppendVarint(binary.AppendUvarint(b, s.Milli), s.At)
+		if kind == RecordExactTotals {
+			b = binary.LittleEndian.AppendUint64(b, s.Mantissa)
+		}
 	}
 	return b
 }

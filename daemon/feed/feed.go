@@ -390,9 +390,12 @@ func (r *Reader) Next(ctx context.Context) (lines []*change.Line, err error) {
 	} else {
 		lines, err = r.page(ctx)
 	}
-	if r.Bare {
-		for i, line := range lines {
+	for i, line := range lines {
+		switch {
+		case r.Bare:
 			lines[i] = change.MakeLine(change.Bare(line.Change), line.Position)
+		case !r.Exact: // readers share the lines of the log, so those have all digits
+			lines[i] = line.Rounded()
 		}
 	}
 	return lines, err

@@ -245,6 +245,7 @@ func (g *Gateway) endAhead() {
 
 // send adds a change to what is sent.
 func (g *Gateway) send(sub *subscription, line *change.Line) {
+	line = line.Rounded()
 	sub.sent++
 	g.sent++
 	g.total++

@@ -279,11 +279,11 @@ func feedQuery(r *request) (q feed.Query, err error) {
 		}
 		q.Collections = change.Collections(c)
 	}
-	include, err := r.params.choice("include", api.IncludeInteractions)
+	include, err := r.params.choice("include", api.IncludeInteractions, api.IncludeAll)
 	if err != nil {
 		return q, err
 	}
-	q.Interactions = include != ""
+	q.Interactions, q.Exact = include != "", include == api.IncludeAll
 	q.Item, q.Prefix, q.User = r.params["item"], r.params["prefix"], r.params["user"]
 	if q.Part, err = change.ParsePart(r.params["part"]); err != nil {
 		return q, api.BadField("part", "%v", err)

@@ -169,7 +169,7 @@ func parameters() map[string]object {
 		"cursor":      text("the next_cursor of the page before"),
 		"by":          text("count the clusters also by the value of this label"),
 		"match":       text("only clusters that match all terms, separated by commas: label=value, or a pattern of names like carts-*"),
-		"include":     text("interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds"),
+		"include":     text("interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds; all: that, and the exact scores in totals"),
 		"prefix":      text("only changes of items whose ids begin with this"),
 		"attrs":       choice("nested: an item has its attributes in the object attrs, where id, collection, kind and key are names like any other", "flat", "nested"),
 		"lines":       choice("feed: the lines are those of a change feed, to copy a cluster", "feed"),

@@ -55,7 +55,7 @@ func parameterOf(rt Route, name string, known map[string]object) (object, bool) 
 	case "GET /search?user":
 		return text("the user whose hidden items are left out"), true
 	case "GET /feeds/{name}/events?include":
-		return choice(known[name]["description"].(string), api.IncludeInteractions), true
+		return choice(known[name]["description"].(string), api.IncludeInteractions, api.IncludeAll), true
 	case "GET /feeds/{name}/events?collection", "POST /feeds/{name}/subscribe?collection":
 		return text("only changes of this collection; default: all"), true
 	case "DELETE /users/{id}?collection":

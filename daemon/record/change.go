@@ -266,6 +266,10 @@ func (d *Decoder) totals(f field) (all []command.SignalTotal, err error) {
 				t.Milli, err = sum(path+".weight", v.value)
 			case "at":
 				t.At, err = d.time(v)
+			case "mantissa":
+				if t.Mantissa, err = strconv.ParseUint(strings.Trim(string(v.value), `"`), 16, 64); err != nil || v.value.Kind() != '"' {
+					err = api.BadField(path+".mantissa", "%s is not a string of at most 16 hexadecimal digits", api.Shortened(v.value))
+				}
 			default:
 				err = api.BadField(path+"."+api.Shortened(v.name), "a total has no such field")
 			}

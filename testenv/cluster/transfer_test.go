@@ -29,6 +29,8 @@ import (
 const (
 	transferItems = 1200
 	transferUsers = 40
+	// transferRivals is the number of further items, whose scores are almost equal.
+	transferRivals = 12
 )
 
 // twoClusters is a source with data and an empty target, which are the contexts "old" and "new" of tidalctl.
@@ -41,7 +43,9 @@ type twoClusters struct {
 }
 
 func startTwoClusters(t *testing.T, nodes int) *twoClusters {
-	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), Options{Nodes: nodes}), new: Start(t, Binary(t), Options{Nodes: nodes})}
+	// On a busy machine, the default limits would cause elections and missing shards that no test has asked for.
+	o := Options{Nodes: nodes, Args: append(steady(), "--set", "shards.deadline=8s", "--set", "shards.count=3")}
+	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), o), new: Start(t, Binary(t), o)}
 	endpoints := func(c *Cluster) (all []string) {
 		for _, m := range c.Members {
 			all = append(all, m.HTTP)
@@ -62,7 +66,7 @@ func startTwoClusters(t *testing.T, nodes int) *twoClusters {
 	p.must(p.old, "PUT", "/collections/whole", `{`+settings+`}`)
 	for _, name := range []string{"parts", "whole"} {
 		var items, embeddings []string
-		for i := range transferItems {
+		for i := range transferItems + transferRivals {
 			items = append(items, fmt.Sprintf(`{"collection":%q,"id":"f%04d","attrs":{"title":"movie <%d> t%d","year":%d,"kind":"=x"}}`, name, i, i, i/4, 1900+i%100))
 			if i < 60 {
 				embeddings = append(embeddings, fmt.Sprintf(`{"collection":%q,"item":"f%04d","vector":[1,%f]}`, name, i, float64(i*i)/900))
@@ -71,6 +75,15 @@ func startTwoClusters(t *testing.T, nodes int) *twoClusters {
 		p.must(p.old, "POST", "/items?attrs=nested", "["+strings.Join(items, ",")+"]")
 		p.must(p.old, "POST", "/embeddings", "["+strings.Join(embeddings, ",")+"]")
 		p.must(p.old, "POST", "/hardnegs", fmt.Sprintf(`{"collection":%q,"user":"u1","item":"f0002","op":"hide"}`, name))
+		// The scores of these items are a ten-millionth apart, which the rounded time of a total cannot tell.
+		var rivals []string
+		at := time.Now().Add(-time.Hour)
+		for i := range transferRivals {
+			const signal = `{"collection":%q,"item":"f%04d","signal":"view","weight":%d,"ts":%d}`
+			item := transferItems + i*5%transferRivals
+			rivals = append(rivals, fmt.Sprintf(signal, name, item, 999, at.UnixMilli()), fmt.Sprintf(signal, name, item, 1, at.Add(-time.Duration(i)*40*time.Second).UnixMilli()))
+		}
+		p.must(p.old, "POST", "/signals", "["+strings.Join(rivals, ",")+"]")
 		p.must(p.old, "POST", "/signals", fmt.Sprintf(`[{"collection":%q,"user":"u2","item":"f0003","signal":"less"},{"collection":%[1]q,"user":"u3","item":"later","signal":"view"}]`, name))
 	}
 	// The items have years that are numbers, and were written without a start.
@@ -84,8 +97,13 @@ func startTwoClusters(t *testing.T, nodes int) *twoClusters {
 // must repeats a write that can be repeated, until it is acknowledged.
 func (p *twoClusters) must(c *Cluster, method, path, body string) {
 	p.t.Helper()
+	repeated := false
 	c.Until(method+" "+path, func() error {
 		_, err := c.Do(method, c.Member(c.Leader()), path, json.RawMessage(body), nil)
+		if refusal, ok := errors.AsType[*api.Problem](err); ok && repeated && method == http.MethodDelete && refusal.Status == http.StatusNotFound {
+			return nil
+		}
+		repeated = true
 		return err
 	})
 }
@@ -181,8 +199,21 @@ func (p *twoClusters) interrupt(line string, part int64, then func() bool) (exit
 	return p.run(ctx, network, line)
 }
 
+// answer is one thing that a cluster says about a collection.
+type answer struct {
+	text string
+	// share is the score of an item in a feed by score, divided by the first one. Unlike a score, it does not depend on the time.
+	share float64
+}
+
+func (a answer) String() string { return fmt.Sprintf("%s (share %.14f)", a.text, a.share) }
+
+// equals allows only for the rounding of floats.
+func (a answer) equals(b answer) bool { return a.text == b.text && math.Abs(a.share-b.share) < 1e-12 }
+
 // answersOf returns what a cluster answers about a collection, without the numbers that depend on the time or on the log.
-func answersOf(c *Cluster, collection string) (all []string, err error) {
+func answersOf(c *Cluster, collection string) (all []answer, err error) {
+	add := func(text string) { all = append(all, answer{text: text}) }
 	get := func(path string, into any) {
 		if err != nil {
 			return
@@ -198,7 +229,7 @@ func answersOf(c *Cluster, collection string) (all []string, err error) {
 	var settings api.CollectionAnswer
 	err = c.Get(c.Members[0], "/collections/"+collection+"?consistency=linearizable", &settings)
 	text, _ := json.Marshal([]any{settings.HalfLife, settings.Signals, settings.Attributes, settings.Dimension, settings.Search, settings.Sharded, settings.NewItemScore})
-	all = append(all, string(text))
+	add(string(text))
 	lists := []string{"/feed?limit=300", "/feed?filter=year:1950..1960", "/feed?like=f0001,f0007&limit=10", "/search?q=t3", "/search?q=film+t5&limit=4"}
 	for u := range transferUsers {
 		lists = append(lists, fmt.Sprintf("/feed?user=u%d&limit=10", u))
@@ -209,16 +240,23 @@ func answersOf(c *Cluster, collection string) (all []string, err error) {
 			Results []struct {
 				ID    string
 				Attrs json.RawMessage
+				Score float64
 			}
 		}
 		if get(path+"&require=complete", &list); err == nil && (len(list.Results) == 0 || strings.Contains(path, "user=") && list.Order != api.OrderPersonal) {
 			err = fmt.Errorf("%s of %s has the order %q and %d results", path, collection, list.Order, len(list.Results))
 		}
-		all = append(all, fmt.Sprintf("%s: %s", path, list))
+		add(fmt.Sprintf("%s: %d results in the order %s", path, len(list.Results), list.Order))
+		for i, r := range list.Results {
+			add(fmt.Sprintf("%s: place %d is %s %s", path, i+1, r.ID, r.Attrs))
+			if path == lists[0] {
+				all[len(all)-1].share = r.Score / list.Results[0].Score
+			}
+		}
 	}
 	var item api.ItemAnswer
 	get("/items/f0003?min_index=1", &item)
-	all = append(all, fmt.Sprintf("%s %v %v %v", item.Attrs, item.Signals["view"].Count, item.Signals["less"].Count, math.Round(item.NewItemScore)))
+	add(fmt.Sprintf("%s %v %v %v", item.Attrs, item.Signals["view"].Count, item.Signals["less"].Count, math.Round(item.NewItemScore)))
 
 	// The totals of every item show a signal that is lost or counts twice.
 	reader, unusable := client.New(client.Options{Endpoints: []string{c.Members[0].HTTP}})
@@ -235,7 +273,7 @@ func answersOf(c *Cluster, collection string) (all []string, err error) {
 			case row.Kind == api.KindInteraction:
 				interactions[row.UserHash+row.Item] = true
 			default:
-				all = append(all, fmt.Sprint(row.Kind, row.Item, row.User, string(row.Attrs), row.Vector, row.Totals["view"].Count, row.Totals["view"].Weight))
+				add(fmt.Sprint(row.Kind, row.Item, row.User, string(row.Attrs), row.Vector, row.Totals["view"].Count, row.Totals["view"].Weight))
 			}
 		}
 		return nil
@@ -243,7 +281,8 @@ func answersOf(c *Cluster, collection string) (all []string, err error) {
 	if !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	return append(all, fmt.Sprint(len(interactions), " interactions")), nil
+	add(fmt.Sprint(len(interactions), " interactions"))
+	return all, nil
 }
 
 // same waits until both clusters answer alike. Indexes and copies of shards follow the log a little later.
@@ -260,8 +299,8 @@ func (p *twoClusters) same(when string) {
 				return err
 			}
 			for i := range min(len(got), len(want)) {
-				if got[i] != want[i] {
-					return fmt.Errorf("%s: the target has\n%.900s\nand the source\n%.900s", name, got[i], want[i])
+				if !got[i].equals(want[i]) {
+					return fmt.Errorf("%s: the target has\n%s\nand the source\n%s", name, got[i], want[i])
 				}
 			}
 			return nil
@@ -285,6 +324,14 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 	p.exits(ctl.ExitRefused, "-c new import export DIR/cut", "cut or damaged")
 	p.exits(ctl.ExitRefused, "-c old import export DIR/all.ndjson.gz", `has data in "parts", "whole"`)
 
+	target, err := client.New(client.Options{Endpoints: []string{p.new.Members[0].HTTP}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, _, err := target.Changes(t.Context(), api.DefaultFeed, map[string][]string{"after": {api.AfterSnapshot}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	const line = "-c new import export DIR/all.ndjson.gz"
 	if exit, printed := p.interrupt(line, 2, func() bool { return true }); exit == ctl.ExitOK {
 		t.Fatalf("the import was not interrupted: %s", printed)
@@ -292,9 +339,20 @@ func TestExport_AnImportAnswersAlike(t *testing.T) {
 	p.exits(ctl.ExitOK, line, "continuing")
 	p.same("after the import")
 
+	// Members of 0.1.0 refuse a mantissa, so only readers that ask get one: in a snapshot, and in the log of the import.
+	for _, after := range []string{api.AfterSnapshot, before.Position} {
+		for include, want := range map[string]bool{api.IncludeInteractions: false, api.IncludeAll: true} {
+			page, _, err := target.Changes(t.Context(), api.DefaultFeed, map[string][]string{"after": {after}, "kind": {api.KindTotals}, "include": {include}, "limit": {"10"}})
+			if err != nil || len(page.Changes) < 2 || (page.Changes[1].Totals["view"].Mantissa != "") != want {
+				t.Errorf("after=%s&include=%s: %+v, %v", after, include, page.Changes, err)
+			}
+		}
+	}
+
 	// A repetition would set the totals back, and the later item would show whether its signal was imported.
+	signal := fmt.Sprintf(`{"key":"once","collection":"whole","item":"f0003","signal":"view","user":"u7","ts":%d}`, time.Now().UnixMilli())
 	for _, c := range []*Cluster{p.old, p.new} {
-		p.must(c, "POST", "/signals", `{"collection":"whole","item":"f0003","signal":"view","user":"u7"}`)
+		p.must(c, "POST", "/signals", signal)
 		p.must(c, "POST", "/items", `{"collection":"whole","id":"later"}`)
 	}
 	p.exits(ctl.ExitOK, line, "complete already")
@@ -380,6 +438,11 @@ func TestCopy_ResumesExactly(t *testing.T) {
 		}
 	})
 	p.must(p.old, "PUT", "/collections/brief", `{}`)
+	p.new.Until("the copy to follow", func() error { return p.new.Get(p.new.Members[0], "/collections/brief", nil) })
+	for _, name := range []string{"parts", "whole"} {
+		p.must(p.old, "PATCH", "/items/f0003?collection="+name, `{"kind":null,"year":"1903"}`)
+		p.must(p.old, "DELETE", "/items/f0601?collection="+name, "null")
+	}
 	p.must(p.old, "DELETE", "/collections/brief", "null")
 	p.must(p.old, "PUT", "/collections/brief", `{"sharded":true}`)
 	p.must(p.old, "PATCH", "/collections/whole", `{"half_life":"24h","signals":{"view":{"weight":2}}}`)

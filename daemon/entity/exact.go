@@ -1,0 +1,35 @@
+package entity
+
+// momentSlack is how far the time of a total can be from its mass. It is rounded to a millisecond, which is 66 ticks of the shortest
+// half-life, and then to a tick.
+const momentSlack Tick = 64
+
+// shifted returns m · 2^(t/65536). It is exact for whole half-lives.
+func (m Mass) shifted(t Tick) Mass {
+	if m.Mant == 0 {
+		return m
+	}
+	s := MakeMass(m.Mant, t)
+	s.Exp += m.Exp - 63
+	return s
+}
+
+// Mantissa returns the digits of m that Moment rounds away, for Refine in another cluster; 0 for the zero mass. They do not depend on
+// earlier changes of the half-life.
+func (c *Collection) Mantissa(m Mass) uint64 { return m.shifted(-c.Decay.Shift).Mant }
+
+// Refine returns the mass with a result of Mantissa that rounded is the rounding of. If there is none, it returns rounded: the mantissa
+// is missing, or the total was made for another half-life or weight, and then only its time has a meaning.
+func (c *Collection) Refine(rounded Mass, mantissa uint64) Mass {
+	if rounded.Mant == 0 || mantissa>>63 == 0 {
+		return rounded
+	}
+	least, most := rounded.shifted(-momentSlack), rounded.shifted(momentSlack)
+	m := Mass{Mant: mantissa}.shifted(c.Decay.Shift)
+	for m.Exp = least.Exp; m.Exp <= most.Exp; m.Exp++ {
+		if m.Compare(least) >= 0 && m.Compare(most) <= 0 {
+			return m
+		}
+	}
+	return rounded
+}
