@@ -15,12 +15,13 @@ import (
 // counting is a cluster of a and b behind one URL. It refuses each third signal, and does not respond to each fifth, which
 // it may have counted.
 type counting struct {
-	t      *testing.T
-	wrong  int64 // how many more signals b has than a
-	counts map[string]int64
-	asked  int
-	enough chan struct{} // closed after 60 signals
-	mu     sync.Mutex
+	t       *testing.T
+	wrong   int64 // how many more signals b has than a
+	counts  map[string]int64
+	asked   int
+	deleted []string      // collections
+	enough  chan struct{} // closed after 60 signals
+	mu      sync.Mutex
 }
 
 func (c *counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -38,6 +39,13 @@ func (c *counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		respond(api.Members{Roster: api.Roster{Members: []api.Member{{Name: "a"}, {Name: "b"}}}})
 	case r.URL.Path == "/cluster/status":
 		respond(api.Status{Leader: new("a"), Consistent: true})
+	case r.URL.Path == "/collections": // The sharded collection has an item of another drill.
+		respond(api.Collections{Collections: []api.CollectionSize{{Name: collection}, {Name: shardedCollection, Items: 1}, {Name: "default"}}})
+	case r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/collections/"):
+		c.deleted = append(c.deleted, strings.TrimPrefix(r.URL.Path, "/collections/"))
+		respond(api.CollectionAnswer{})
+	case r.URL.Path == "/healthz": // A change looks for a member that responds.
+		respond(struct{}{})
 	case r.URL.Path == "/signals":
 		var s api.Signal
 		if err := json.NewDecoder(r.Body).Decode(&s); err != nil || s.Collection != collection {
@@ -96,5 +104,10 @@ func TestWrites_FindWhatIsLostAndWhatIsTooMuch(t *testing.T) {
 		if err != nil || got.verdict() != tc.want || got.Acknowledged < 20 || got.Unknown == 0 || (got.Lost > 0) != (tc.wrong < 0) || (got.Extra > 0) != (tc.wrong > 0) {
 			t.Errorf("with %d more on b: %s, %v", tc.wrong, got, err)
 		}
+		members.mu.Lock()
+		if len(members.deleted) != 1 || members.deleted[0] != collection {
+			t.Errorf("the audit has deleted the collections %q, want only its own empty one", members.deleted)
+		}
+		members.mu.Unlock()
 	}
 }
