@@ -13,8 +13,8 @@ type Batch struct {
 	b   *pebble.Batch
 	err error // the first invalid key; Commit returns it
 
-	deletes bool // it removes keys
-	vacated []piece
+	deletes bool     // it removes keys
+	vacated *vacated // nil: nothing; a pointer, so that Batch stays comparable
 }
 
 var errSpent = errors.New("the batch was committed before")
@@ -116,7 +116,9 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	if b.deletes {
 		s.reclaimed.Store(false)
 	}
-	s.vacated.add(b.vacated)
+	if b.vacated != nil {
+		s.vacated.add(b.vacated.take())
+	}
 	s.metrics.committed.Add(float64(size))
 	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushBytes {
 		return s.startFlushLocked()

@@ -37,7 +37,12 @@ func (v *vacated) take() (ranges []piece) {
 
 // Vacate notes that no key in [lower, upper) exists after this batch, so that CompactVacated frees the space. The note is not durable.
 // The batch keeps both slices.
-func (b *Batch) Vacate(lower, upper []byte) { b.vacated = append(b.vacated, piece{lower, upper}) }
+func (b *Batch) Vacate(lower, upper []byte) {
+	if b.vacated == nil {
+		b.vacated = &vacated{}
+	}
+	b.vacated.add([]piece{{lower, upper}})
+}
 
 // CompactVacated gives the space of the ranges that batches have vacated back to the file system. Pebble would do that only when
 // enough new data has arrived. It returns early when ctx ends or the store is being closed, and must not run together with Reclaim.
