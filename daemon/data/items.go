@@ -96,7 +96,7 @@ func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, re
 			return err
 		}
 		out, err = listItems(c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
-			page, err := req.Selection.read(view, c.ID, keys, limit, listBytes)
+			page, err := req.read(view, c.ID, keys, limit, listBytes)
 			return []change.Page{page}, err
 		})
 		return err
