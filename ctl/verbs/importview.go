@@ -88,9 +88,9 @@ func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAn
 		} else {
 			note("%s events from %s to %s", words.Count(s.Events), s.Oldest.UTC().Format(time.DateOnly), s.Newest.UTC().Format(time.DateOnly))
 		}
-		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); {
-		case n == 0:
-		case n == s.Events:
+		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); n {
+		case 0:
+		case s.Events:
 			note("all %s events were imported by %s, and will be skipped (--again)", words.Count(n), at)
 		default:
 			note("the first %s of %s events were imported by %s, and will be skipped (--again)", words.Count(n), words.Count(s.Events), at)
