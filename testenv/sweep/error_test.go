@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -41,11 +42,15 @@ type trap struct {
 	nth    int64 // among the calls of its kinds, from 1
 	seen   atomic.Int64
 	sprung atomic.Pointer[simfs.Op] // the call that failed; nil: none yet
+	synced atomic.Int64             // the syncs of the log before that call
 }
 
 func (p *trap) set(fs *simfs.FS) {
 	fs.SetFault(func(op simfs.Op) simfs.Fault {
 		if !p.of(op.Kind) || p.seen.Add(1) != p.nth {
+			if op.Kind == simfs.OpSync && strings.HasSuffix(op.Path, ".wal") && p.sprung.Load() == nil {
+				p.synced.Add(1)
+			}
 			return simfs.Fault{}
 		}
 		p.sprung.Store(&op)

@@ -228,7 +228,7 @@ func (k *memory) writeUntilRefused(n *node, p *trap) error {
 	defer cancel()
 	started := p.sprung.Load() == nil
 	for i := range 14 {
-		before := p.sprung.Load()
+		before, synced := p.sprung.Load(), p.synced.Load()
 		err := k.put(ctx, []string{item("alone", i)}, n)
 		after := p.sprung.Load()
 		now := n.Participating()
@@ -239,7 +239,9 @@ func (k *memory) writeUntilRefused(n *node, p *trap) error {
 			// The failed call was repeated since, or the replica did not depend on it.
 		case fatal(before) && err == nil:
 			return &violation{fmt.Sprintf("write %d was acknowledged after the error", i)}
-		case fatal(after) && before == nil && err == nil:
+		case fatal(after) && before == nil && err == nil && p.synced.Load() == synced:
+			// After a sync, the failed call may be that of an entry that the member appends by itself. Whether the
+			// write was durable by then shows at the restart.
 			return &violation{fmt.Sprintf("write %d was acknowledged though its own call failed", i)}
 		case fatal(before) && !refusedByName(err):
 			return &violation{fmt.Sprintf("write %d after the error returned: %v", i, err)}
