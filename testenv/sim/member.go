@@ -175,6 +175,9 @@ func (m *member) wall() time.Time {
 // clocks are those by which the process runs the time of the log. It alone sees that the wall clock is far ahead:
 // what a real process measures by its monotonic clock it measures here by wall.
 func (m *member) clocks() (monotonic time.Duration, wall time.Time) {
+	if m.clock.far != 0 && m.c.oneVoter() { // A removal has left it alone since clockAhead, which leaves such a voter out.
+		return m.c.now, m.wall()
+	}
 	return m.c.now, m.wall().Add(m.clock.far)
 }
 
