@@ -162,6 +162,10 @@ func (d *Daemon) openBackup() (*restore.Backup, error) {
 	if place == "" {
 		return nil, nil
 	}
+	if d.opts.Config.Join.NonVoter {
+		d.log.Info("--restore is ignored because a non-voter gets its data from the voters", "backup", place)
+		return nil, nil
+	}
 	if len(d.dir.Member().Groups) > 0 {
 		d.log.Warn("--restore is ignored because the data directory has data; remove the flag, or to restore, start every member with an empty directory",
 			"backup", place, "data_dir", d.opts.Config.DataDir)
@@ -195,7 +199,9 @@ func (d *Daemon) makeMember() error {
 		Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: topology, Restore: from,
-		Join: member.JoinOptions{Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, Remote: bootstrap.NewRemote(d.proxy)},
+		Join: member.JoinOptions{
+			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewRemote(d.proxy),
+		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		OnFatal:      func(err error) { d.fail("member", err) },
 		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
@@ -238,7 +244,7 @@ func declared(c *config.Config) []membership.Declared {
 		return all
 	}
 	for _, m := range c.Members {
-		all = append(all, membership.Declared{Name: m.Name, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr})
+		all = append(all, membership.Declared{Name: m.Name, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, NonVoter: m.NonVoter})
 	}
 	return all
 }

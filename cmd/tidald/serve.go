@@ -35,7 +35,8 @@ A member that the file does not declare joins a cluster that runs: it asks a see
 admitted, installs the data and becomes a voter automatically once it has caught up. It takes keys, timings
 and TLS from the file and ignores the members that it lists. It says where the others reach it with
 --advertise-grpc and --advertise-http, at later starts too, which need no seed. What it waits for is in
-the log and in GET /readyz.
+the log and in GET /readyz. With --non-voter it never becomes a voter: it serves reads and change feeds
+and forwards writes, and no write waits for it.
 
 It listens where it advertises: at an IP itself, at a host name on all interfaces; --grpc and --http say
 otherwise.
@@ -69,6 +70,8 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 	f.BoolVar(&flags.AwaitJoin, "await-join", false, "only listen until \"tidalctl join\" names a seed (TIDAL_AWAIT_JOIN)")
 	f.StringVar(&flags.Restore, "restore", "", "begin a new cluster with the newest full backup in `DIRECTORY`, or with DIRECTORY@ID, @TIME, @index=N or @latest; a member that has data ignores it (TIDAL_RESTORE)")
 	f.BoolVar(&flags.Rejoin, "rejoin", false, "join although a member of this name was removed (TIDAL_REJOIN)")
+	f.BoolVar(&flags.NonVoter, "non-voter", false, "join as a member that serves clients but never votes; once it has joined, the roster decides (TIDAL_NON_VOTER)")
+	f.BoolVar(&flags.HoldShards, "hold-shards", false, "let this non-voter hold copies of shards (TIDAL_HOLD_SHARDS)")
 }
 
 func serve(ctx context.Context, flags config.Flags) error {

@@ -83,6 +83,7 @@ const (
 	CodeCapabilityMissing  Code = "capability_missing"
 	CodeChangeInProgress   Code = "conf_change_in_progress"
 	CodeUnsafeRemoval      Code = "unsafe_removal"
+	CodeUnsafeDemotion     Code = "unsafe_demotion"
 	CodePromotionPending   Code = "promotion_pending"
 	CodeJoinPending        Code = "join_pending"
 	CodeRestart            Code = "restart"
@@ -165,6 +166,7 @@ func Codes() []CodeSpec {
 		{CodeCapabilityMissing, http.StatusConflict, 6, "A member does not support what the log would contain", false, EffectNone},
 		{CodeChangeInProgress, http.StatusConflict, 6, "Another change of the membership is in progress", true, EffectNone},
 		{CodeUnsafeRemoval, http.StatusConflict, 6, "The removal would be unsafe", true, EffectNone},
+		{CodeUnsafeDemotion, http.StatusConflict, 6, "The demotion would be unsafe", true, EffectNone},
 		{CodePromotionPending, http.StatusConflict, 6, "The member cannot become a voter yet", true, EffectNone},
 		{CodeJoinPending, http.StatusServiceUnavailable, 8, "The join was not applied in time; the same request continues it", true, EffectUnknown},
 		{CodeRestart, http.StatusConflict, 5, "The position is no longer valid: load all events again", false, EffectNone},

@@ -23,8 +23,8 @@ const (
 	PendingQuorum         = "quorum"                  // too few voters answer for a change
 )
 
-// JoinRequest is the body of POST /cluster/join: a member asks to be admitted, as a learner. Asked again by
-// the same incarnation it changes nothing.
+// JoinRequest is the body of POST /cluster/join: a member asks to be admitted, as a learner or a non-voter.
+// Asked again by the same incarnation it changes nothing.
 type JoinRequest struct {
 	Name        string `json:"name"`
 	Incarnation string `json:"incarnation"` // of its data directory: 32 hexadecimal digits
@@ -34,6 +34,10 @@ type JoinRequest struct {
 	Capabilities string `json:"capabilities,omitempty"`
 	// Rejoin has it taken although a member of this name was removed.
 	Rejoin bool `json:"rejoin,omitempty"`
+	// NonVoter has it admitted as a non-voter. A member that replaces a lost one of its name gets the role of that one.
+	NonVoter bool `json:"non_voter,omitempty"`
+	// HoldShards lets a non-voter hold copies of shards. It needs NonVoter.
+	HoldShards bool `json:"hold_shards,omitempty"`
 }
 
 // Joined is the answer of POST /cluster/join.
@@ -51,6 +55,9 @@ type Joined struct {
 type SeedRequest struct {
 	Seeds  []string `json:"seeds"`            // URLs of members, any
 	Rejoin bool     `json:"rejoin,omitempty"` // join although a member of this name was removed
+	// NonVoter and HoldShards are as in JoinRequest.
+	NonVoter   bool `json:"non_voter,omitempty"`
+	HoldShards bool `json:"hold_shards,omitempty"`
 }
 
 // Seeded is the answer of POST /cluster/seeds.
@@ -62,8 +69,8 @@ type Seeded struct {
 	ClusterID string `json:"cluster_id"`
 }
 
-// MemberRequest is the body of POST /cluster/members/promote, /remove and /replace. It names the member in Name or in
-// Region.
+// MemberRequest is the body of POST /cluster/members/promote, /demote, /remove and /replace. It names the member in Name
+// or in Region.
 type MemberRequest struct {
 	Name      string `json:"name,omitempty"`
 	TimeoutMS int64  `json:"timeout_ms,omitempty"` // until the outcome is known; 100 to 600000, default 60000
@@ -76,6 +83,8 @@ type MemberRequest struct {
 	OperationID string `json:"operation_id,omitempty"`
 	// Region is a synonym of Name, as in the bodies of the other commands.
 	Region string `json:"region,omitempty"`
+	// HoldShards, only for demote, lets the non-voter hold copies of shards. Without it, its copies move to other members.
+	HoldShards bool `json:"hold_shards,omitempty"`
 }
 
 // MemberChanged is the answer of the verbs of membership.
@@ -83,10 +92,10 @@ type MemberChanged struct {
 	OK     bool   `json:"ok"` // of a dry run: no check failed that is not overridden
 	DryRun bool   `json:"dry_run,omitempty"`
 	Op     string `json:"op"`
-	Verb   string `json:"verb"` // promote, remove, replace
+	Verb   string `json:"verb"` // promote, demote, remove, replace
 	Name   string `json:"name"`
 	ID     string `json:"id"`   // of the member it was about
-	Role   string `json:"role"` // afterwards: voter, learner, removed
+	Role   string `json:"role"` // afterwards: voter, learner, non_voter, removed
 	// Index is from which on the change shows; 0: nothing had to change.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`

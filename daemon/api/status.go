@@ -16,6 +16,8 @@ const (
 	RoleLearner = "learner"
 	RoleLeaving = "leaving" // is being replaced, and votes until that is done
 	RoleRemoved = "removed"
+	// RoleNonVoter receives the log and serves clients, but counts in no majority. Only an operator makes it a voter.
+	RoleNonVoter = "non_voter"
 )
 
 // Status is the body of GET /cluster/status: the cluster as one member sees it, every roster member
@@ -367,6 +369,8 @@ type Member struct {
 	HTTPAddr     string   `json:"http_addr"`
 	BootEpoch    uint64   `json:"boot_epoch"`
 	Capabilities []string `json:"capabilities"`
+	// HoldShards is set for a non-voter that holds copies of shards, as every voter does.
+	HoldShards bool `json:"hold_shards,omitempty"`
 }
 
 // Members is the body of GET /cluster/members.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -50,32 +51,53 @@ type JoinResponse struct {
 	Roster  membership.Roster // with this member in it; tombstones and history may be missing
 }
 
-// Invite replaces the seeds of this member, which belongs to no cluster yet.
-func (s *Seeker) Invite(seeds []string, rejoin bool) {
-	s.mu.Lock()
-	s.mu.seeds, s.mu.rejoin = slices.Clone(seeds), s.mu.rejoin || rejoin
-	s.mu.Unlock()
+// Invite replaces the seeds of this member, which belongs to no cluster yet. The error is an *api.Problem.
+func (s *Seeker) Invite(req api.SeedRequest) error {
+	if req.NonVoter && len(s.opts.Declared) > 0 && !s.declaredNonVoter() {
+		// The other declared members may create the cluster with this one as a voter at any moment.
+		return api.BadField("non_voter", "the topology file declares %s as a voter; set non_voter: true for it there, and restart it", s.opts.Name)
+	}
+	if req.NonVoter && !s.invitation().NonVoter && s.opts.Dir.Member().ID != 0 {
+		return api.BadField("non_voter", "%s was already admitted without it; to take its vote away: tidalctl members demote %[1]s", s.opts.Name)
+	}
+	s.accept(req)
 	select {
 	case s.invited <- struct{}{}:
 	default:
 	}
+	return nil
 }
 
-// invitation returns the seeds, and whether this member joins although one of its name was removed.
-func (s *Seeker) invitation() (seeds []string, rejoin bool) {
+// accept takes over the seeds of req, if it has any. What was asked for before stays: a flag that is missing at a later
+// start must not give a vote to a member that should have none.
+func (s *Seeker) accept(req api.SeedRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.mu.seeds, s.mu.rejoin
+	in := &s.mu.invitation
+	if len(req.Seeds) > 0 {
+		in.Seeds = slices.Clone(req.Seeds)
+	}
+	in.Rejoin, in.NonVoter, in.HoldShards = in.Rejoin || req.Rejoin, in.NonVoter || req.NonVoter, in.HoldShards || req.HoldShards
 }
 
-// storeSeeds makes durable whom this member asks, before it asks: a seed may admit it, and it may stop before it
-// receives the response.
+// invitation returns whom this member asks, and for what.
+func (s *Seeker) invitation() api.SeedRequest {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.invitation
+}
+
+// storeSeeds makes durable whom this member asks and for which role, before it asks: a seed may admit it, and it may stop
+// before it receives the response.
 func (s *Seeker) storeSeeds() error {
-	seeds, _ := s.invitation()
-	if len(seeds) == 0 || slices.Equal(seeds, s.opts.Dir.Seeds()) {
+	in := s.invitation()
+	if len(in.Seeds) == 0 {
 		return nil
 	}
-	if err := s.opts.Dir.SetSeeds(seeds); err != nil {
+	if was := s.opts.Dir.Invitation(); slices.Equal(in.Seeds, was.Seeds) && in.NonVoter == was.NonVoter && in.HoldShards == was.HoldShards {
+		return nil
+	}
+	if err := s.opts.Dir.SetInvitation(datadir.Invitation{Seeds: in.Seeds, NonVoter: in.NonVoter, HoldShards: in.HoldShards}); err != nil {
 		return fmt.Errorf("write the seeds: %w", err)
 	}
 	return nil
@@ -87,14 +109,32 @@ func (s *Seeker) waitForInvitation() {
 }
 
 // joins reports whether this member looks for a cluster that exists, and never makes one: no file
-// declares it, or it was admitted before to a cluster that existed.
-func (s *Seeker) joins() bool { return len(s.opts.Declared) == 0 || s.opts.Dir.Member().ID != 0 }
+// declares it as a voter, or it was admitted before to a cluster that existed.
+func (s *Seeker) joins() bool {
+	return len(s.opts.Declared) == 0 || s.declaredNonVoter() || s.opts.Dir.Member().ID != 0
+}
+
+func (s *Seeker) declaredNonVoter() bool {
+	return slices.ContainsFunc(s.opts.Declared, func(d membership.Declared) bool { return d.Name == s.opts.Name && d.NonVoter })
+}
+
+// declaredSeeds returns the addresses of the declared voters, for a declared non-voter.
+func (s *Seeker) declaredSeeds() (addrs []string) {
+	if !s.declaredNonVoter() {
+		return nil
+	}
+	for _, d := range s.opts.Declared {
+		if !d.NonVoter {
+			addrs = append(addrs, d.HTTPAddr)
+		}
+	}
+	return addrs
+}
 
 // askSeeds finds out which clusters the seeds belong to, for a bootstrap that cannot go on without.
 func (s *Seeker) askSeeds(ctx context.Context) []membership.Answer {
 	var answers []membership.Answer
-	seeds, _ := s.invitation()
-	for _, seed := range seeds {
+	for _, seed := range s.invitation().Seeds {
 		ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 		if l, err := s.opts.Remote.Locate(ctx, seed); err == nil && l.GRPCAddr != "" {
 			answers = append(answers, answerOf(s.opts.Probe(ctx, l.GRPCAddr)))
@@ -111,7 +151,7 @@ func (s *Seeker) askSeeds(ctx context.Context) []membership.Answer {
 // Every step is durable before the next, and a crash between any two leads back here at the next start,
 // before a replica was ever opened; the leader knows this incarnation and answers as it did before.
 //
-//  1. the leader commits a roster with this member in it, as a learner, and names its id
+//  1. the leader commits a roster with this member in it, as a learner or a non-voter, and names its id
 //  2. roster: where the other members are, for they may move away from the addresses of the seeds
 //     member: cluster, id, the genesis record, of which the leader is asked
 //  3. votes: the leader's term: this member takes part in no older one
@@ -169,8 +209,8 @@ func (s *Seeker) join(ctx context.Context, known []string) (serves bool, err err
 // setWaiting has said what each of them answered, or the member has learned that it was removed: the cluster did not
 // know its address before it had data. An error is one of the disk.
 func (s *Seeker) requestJoin(ctx context.Context, known []string) (JoinResponse, bool, error) {
-	seeds, rejoin := s.invitation()
-	seeds = slices.Concat(seeds, known, s.remembered())
+	invitation := s.invitation()
+	seeds := slices.Concat(invitation.Seeds, known, s.remembered())
 	if len(seeds) == 0 {
 		s.waitForInvitation()
 		return JoinResponse{}, false, nil
@@ -183,7 +223,7 @@ func (s *Seeker) requestJoin(ctx context.Context, known []string) (JoinResponse,
 		if slices.ContainsFunc(failed, func(w membership.Waiting) bool { return w.Name == seed }) {
 			continue
 		}
-		in, err := s.ask(ctx, seed, rejoin)
+		in, err := s.ask(ctx, seed, invitation)
 		if err == nil {
 			if i < len(seeds) {
 				s.turn = first + i
@@ -214,13 +254,13 @@ func (s *Seeker) neighbours(ctx context.Context, seed string) []string {
 	return l.Members
 }
 
-func (s *Seeker) ask(ctx context.Context, seed string, rejoin bool) (JoinResponse, error) {
+func (s *Seeker) ask(ctx context.Context, seed string, as api.SeedRequest) (JoinResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinWithin)
 	defer cancel()
 	id := s.opts.Dir.Member()
 	in, err := s.opts.Remote.Join(ctx, seed, membership.Candidate{
 		Name: id.Name, Incarnation: id.Incarnation, GRPCAddr: s.opts.GRPCAddr, HTTPAddr: s.opts.HTTPAddr,
-		Capabilities: ident.Supported, Rejoin: rejoin,
+		Capabilities: ident.Supported, Rejoin: as.Rejoin, NonVoter: as.NonVoter, HoldShards: as.HoldShards,
 	})
 	switch {
 	case err != nil:
@@ -276,6 +316,9 @@ func (s *Seeker) beAdmitted(in JoinResponse, genesis []byte) error {
 	}
 	if was != in.ID {
 		s.log.Info("admitted", slog.Any("cluster", in.Cluster), slog.Any("node", in.ID), slog.Uint64("term", in.Term), slog.String("leader", in.Leader.Name))
+		if self, _ := in.Roster.Member(in.ID); s.invitation().NonVoter && self.Role != membership.RoleNonVoter {
+			s.log.Warn("this member takes the place of a voter of its name, so it will vote; to change that: tidalctl members demote " + self.Name)
+		}
 	}
 	if in.Term > dir.Vote(0).Term {
 		if err := dir.SetVote(0, datadir.Vote{Term: in.Term}); err != nil {

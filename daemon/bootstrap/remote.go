@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -33,12 +34,16 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 	}
 	ask := proxy.Post("", "/cluster/join", api.JoinRequest{
 		Name: who.Name, Incarnation: who.Incarnation.String(), GRPCAddr: who.GRPCAddr, HTTPAddr: who.HTTPAddr,
-		Capabilities: strconv.FormatUint(uint64(who.Capabilities), 10), Rejoin: who.Rejoin,
+		Capabilities: strconv.FormatUint(uint64(who.Capabilities), 10), Rejoin: who.Rejoin, NonVoter: who.NonVoter, HoldShards: who.HoldShards,
 	})
 	ask.First = true
 	joined, err := proxy.Ask[api.Joined](ctx, r.client, at.GRPCAddr, ask)
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeRemoved && p.Field == "incarnation" {
 		err = &membership.RemovedError{Name: who.Name, Kept: true}
+	}
+	// An older leader refuses the fields that it does not know, so it never admits a non-voter as a learner.
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeBadRequest && p.Field == "non_voter" {
+		err = fmt.Errorf("the leader runs a version of tidald without non-voters; upgrade every member first (%w)", err)
 	}
 	if err != nil {
 		return JoinResponse{}, err
@@ -61,7 +66,7 @@ func joinResponse(j api.Joined) (in JoinResponse, err error) {
 	}
 	in.Roster = membership.Roster{Version: j.Roster.Version, NextID: uint64(next)}
 	for _, m := range j.Roster.Members {
-		x := membership.Member{Name: m.Name, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, BootEpoch: m.BootEpoch, Role: membership.ParseRole(m.Role)}
+		x := membership.Member{Name: m.Name, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, BootEpoch: m.BootEpoch, Role: membership.ParseRole(m.Role), HoldShards: m.HoldShards}
 		if x.ID, err = ident.ParseMemberID(m.ID); err != nil {
 			return in, err
 		}

@@ -3,6 +3,7 @@
 //
 //	declared, all of them fresh → one genesis record, the same first data everywhere
 //	declared, the others belong to a cluster → joins it, like one that no file declares
+//	declared as a non-voter → joins through the other declared members, once they have a cluster
 //	not declared → asks the seeds, receives a snapshot
 //
 // Package membership decides by what the others respond (DecideBootstrap). Every step here is durable before the next, and a
@@ -19,6 +20,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -51,7 +53,10 @@ type Options struct {
 
 	Seeds  []string // URLs of members of a cluster to join; may be empty
 	Rejoin bool     // join although a member of this name was removed
-	Remote Remote   // nil: this member can make a cluster, and not join one
+	// NonVoter asks for the role of a non-voter, and HoldShards for copies of shards in that role. A declared member must be
+	// declared as a non-voter for that.
+	NonVoter, HoldShards bool
+	Remote               Remote // nil: this member can make a cluster, and not join one
 
 	// Probe asks the member at addr what it is.
 	Probe func(ctx context.Context, addr string) (peer.ProbeReply, error)
@@ -88,32 +93,31 @@ type Seeker struct {
 
 	mu struct {
 		sync.Mutex
-		seeds   []string
-		rejoin  bool
-		joining bool                 // a cluster that exists
-		waiting []membership.Waiting // empty: for no one
-		waitLog waitLog
+		invitation api.SeedRequest
+		joining    bool                 // a cluster that exists
+		waiting    []membership.Waiting // empty: for no one
+		waitLog    waitLog
 	}
 }
 
 // New makes a Seeker. It starts nothing.
 func New(opts Options) *Seeker {
 	s := &Seeker{opts: opts, log: opts.Logger, invited: make(chan struct{}, 1)}
-	if s.mu.seeds, s.mu.rejoin = opts.Seeds, opts.Rejoin; len(s.mu.seeds) == 0 {
-		s.mu.seeds = opts.Dir.Seeds()
-	}
+	stored := opts.Dir.Invitation()
+	s.mu.invitation = api.SeedRequest{Seeds: stored.Seeds, NonVoter: stored.NonVoter, HoldShards: stored.HoldShards}
+	s.accept(api.SeedRequest{Seeds: opts.Seeds, Rejoin: opts.Rejoin, NonVoter: opts.NonVoter, HoldShards: opts.HoldShards})
 	return s
 }
 
 // Start begins to look for the cluster of a member that has none, and returns.
 func (s *Seeker) Start(ctx context.Context) error {
-	seeds, _ := s.invitation()
+	seeds := s.invitation().Seeds
 	if len(s.opts.Declared) == 1 && len(seeds) == 0 { // it asks no one: it serves when Start returns
 		if serves, err := s.Seek(ctx); serves || err != nil {
 			return err
 		}
 	}
-	if s.joins() && len(seeds) == 0 {
+	if s.joins() && len(seeds) == 0 && !s.declaredNonVoter() {
 		s.waitForInvitation() // before anyone can ask what it waits for
 	}
 	s.opts.Go(func() { s.run(ctx) })
@@ -160,12 +164,12 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 		return false, nil
 	}
 	if s.joins() {
-		return s.join(ctx, nil)
+		return s.join(ctx, s.declaredSeeds())
 	}
 	b := s.bootstrap(nil, s.askAll(ctx))
 	d := membership.DecideBootstrap(b)
 	undecided := d.Act == membership.BootstrapWait || d.Act == membership.BootstrapMake
-	if seeds, _ := s.invitation(); undecided && len(seeds) > 0 && s.opts.Remote != nil {
+	if undecided && len(s.invitation().Seeds) > 0 && s.opts.Remote != nil {
 		b.Seeds = s.askSeeds(ctx)
 		d = membership.DecideBootstrap(b)
 	}

@@ -56,6 +56,8 @@ type Flags struct {
 	AdvertiseHTTP string
 	AwaitJoin     bool // wait for a request with the seeds
 	Rejoin        bool // join although a member of this name was removed
+	NonVoter      bool // join as a member that does not vote
+	HoldShards    bool // hold copies of shards although it does not vote
 
 	Restore string // DIRECTORY@ID of the backup that a new cluster begins with
 }
@@ -106,6 +108,9 @@ type Member struct {
 	HTTPAddr string
 	GRPCBind string // empty: by Bind
 	HTTPBind string // empty: by Bind
+	// NonVoter is set for a member that joins as a non-voter once the others have created the cluster, and HoldShards if
+	// it then holds copies of shards.
+	NonVoter, HoldShards bool
 }
 
 // Replication says what an acknowledged write has gone through.
@@ -371,12 +376,16 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		c.Members = doc.members(ps)
 		c.Name, self = doc.choose(c.Name, ps)
 	}
+	if c.Join.HoldShards && !c.Join.NonVoter && (!c.Declared || self >= 0 && !c.Self().NonVoter) {
+		ps.all = append(ps.all, Problem{Key: joins.holdShards.key, Detail: "needs --non-voter: every voter holds shards"})
+	}
 	restore := given("--restore", flags.Restore, "TIDAL_RESTORE", getenv)
 	if c.Restore = restore.value; c.Restore != "" && !c.Declared {
 		ps.all = append(ps.all, Problem{Key: restore.key, Detail: "is for the members that the topology file declares; a member that joins gets its data from the others"})
 	}
 	c.Topology = TopologyDigest(c.Members)
 	if c.Declared && self >= 0 {
+		joins.declaredRole(c, ps)
 		joins.advertise(c) // after the digest, which is of the file
 	}
 	if self >= 0 {
@@ -467,7 +476,8 @@ func checkRetention(r Replication, doc *document, ps *problems) {
 }
 
 // TopologyDigest identifies a list of members: BLAKE3 over names and advertised addresses, in the
-// order of the file, for the order gives the ids. Where members listen is each one's own affair.
+// order of the file, for the order gives the ids. Where members listen is each one's own affair. Non-voters
+// are left out, because they take no part in creating a cluster.
 func TopologyDigest(members []Member) [32]byte {
 	h := blake3.New()
 	put := func(s string) {
@@ -476,6 +486,9 @@ func TopologyDigest(members []Member) [32]byte {
 	}
 	put("tidal topology 1")
 	for _, m := range members {
+		if m.NonVoter {
+			continue
+		}
 		put(m.Name)
 		put(strings.ToLower(m.GRPCAddr))
 		put(strings.ToLower(m.HTTPAddr))

@@ -104,7 +104,7 @@ metrics: {bind: "127.0.0.1:5"}
 	}
 	want := &Config{
 		File: "/etc/tidal/t.yaml", lines: c.lines, Name: "a", DataDir: "tidal-data",
-		Members:  []Member{{"a", "a.example:1", "a.example:2", "10.0.0.1:3", ":4"}},
+		Members:  []Member{{Name: "a", GRPCAddr: "a.example:1", HTTPAddr: "a.example:2", GRPCBind: "10.0.0.1:3", HTTPBind: ":4"}},
 		Declared: true, Topology: c.Topology,
 		HTTPBind: ":4", GRPCBind: "10.0.0.1:3", MetricsBind: "127.0.0.1:5",
 		Replication: Replication{
@@ -347,7 +347,7 @@ func TestTopologyDigest(t *testing.T) {
 	if TopologyDigest([]Member{ms[1], ms[0]}) == d {
 		t.Error("the order does not count")
 	}
-	local := []Member{{"a", "H:1", "h:2", "0.0.0.0:1", ":2"}, ms[1]}
+	local := []Member{{Name: "a", GRPCAddr: "H:1", HTTPAddr: "h:2", GRPCBind: "0.0.0.0:1", HTTPBind: ":2"}, ms[1]}
 	if TopologyDigest(local) != d {
 		t.Error("where a member listens counts, or how a host is written")
 	}

@@ -126,6 +126,9 @@ type declared struct {
 	HTTPAddr setting[string] `yaml:"http_addr"`
 	GRPCBind setting[string] `yaml:"grpc_bind"`
 	HTTPBind setting[string] `yaml:"http_bind"`
+
+	NonVoter   setting[bool] `yaml:"non_voter"`
+	HoldShards setting[bool] `yaml:"hold_shards"`
 }
 
 // setting is a value of the file with its line. The zero setting means that the value is missing; a key without a
@@ -270,7 +273,7 @@ var (
 // keys lists every key of the file, for suggestions.
 func keys() []string {
 	return []string{
-		"members", "name", "grpc_addr", "http_addr", "grpc_bind", "http_bind",
+		"members", "name", "grpc_addr", "http_addr", "grpc_bind", "http_bind", "non_voter", "hold_shards",
 		"replication", "ack", "quorum_timeout", "log_keep", "pin_cap", "pin_age", "artifact_ttl", "snapshot_rate", "log_segment",
 		"learner_promote_lag", "learner_promote_rounds",
 		"membership", "join_wait", "learner_ttl", "replace_lost", "replace_grace", "removal_giveup",
@@ -430,7 +433,16 @@ func (d *document) members(ps *problems) []Member {
 				ps.add(b.line, key(b.field), "%v", err)
 			}
 		}
-		members = append(members, Member{m.Name.value, m.GRPCAddr.value, m.HTTPAddr.value, m.GRPCBind.value, m.HTTPBind.value})
+		if m.HoldShards.value && !m.NonVoter.value {
+			ps.add(m.HoldShards.line, key("hold_shards"), "needs non_voter: true; every voter holds shards")
+		}
+		members = append(members, Member{
+			Name: m.Name.value, GRPCAddr: m.GRPCAddr.value, HTTPAddr: m.HTTPAddr.value, GRPCBind: m.GRPCBind.value, HTTPBind: m.HTTPBind.value,
+			NonVoter: m.NonVoter.value, HoldShards: m.HoldShards.value,
+		})
+	}
+	if len(members) > 0 && !slices.ContainsFunc(members, func(m Member) bool { return !m.NonVoter }) {
+		ps.add(d.Members[0].NonVoter.line, "members", "all of them have non_voter: true; at least one must vote")
 	}
 	return members
 }

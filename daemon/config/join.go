@@ -12,12 +12,16 @@ type Join struct {
 	Seeds  []string // URLs, http://HOST:PORT, in the order to be asked
 	Await  bool     // listen only, until tidalctl join sends seeds
 	Rejoin bool     // ask to be taken although a member of this name was removed
+	// NonVoter asks for the role of a non-voter, and HoldShards for copies of shards in that role: by a flag, the environment
+	// or the entry of this member in the file. Once the member has joined, the roster decides.
+	NonVoter, HoldShards bool
 }
 
 // joining is what flags and environment say about joining, each with the key that said it.
 type joining struct {
 	Join
 	seeds, await, rejoin option
+	nonVoter, holdShards option
 	grpc, http           option // advertised
 }
 
@@ -29,6 +33,9 @@ func joinOptions(f Flags, getenv func(string) string, ps *problems) joining {
 		http:   given("--advertise-http", f.AdvertiseHTTP, "TIDAL_ADVERTISE_HTTP", getenv),
 		await:  given("--await-join", yes(f.AwaitJoin), "TIDAL_AWAIT_JOIN", getenv),
 		rejoin: given("--rejoin", yes(f.Rejoin), "TIDAL_REJOIN", getenv),
+
+		nonVoter:   given("--non-voter", yes(f.NonVoter), "TIDAL_NON_VOTER", getenv),
+		holdShards: given("--hold-shards", yes(f.HoldShards), "TIDAL_HOLD_SHARDS", getenv),
 	}
 	for seed := range strings.SplitSeq(j.seeds.value, ",") {
 		if seed = strings.TrimSpace(seed); seed == "" {
@@ -42,6 +49,7 @@ func joinOptions(f Flags, getenv func(string) string, ps *problems) joining {
 		j.Seeds = append(j.Seeds, url)
 	}
 	j.Await, j.Rejoin = j.await.isTrue(ps), j.rejoin.isTrue(ps)
+	j.NonVoter, j.HoldShards = j.nonVoter.isTrue(ps), j.holdShards.isTrue(ps)
 	for _, a := range []option{j.grpc, j.http} {
 		if a.value == "" {
 			continue
@@ -111,6 +119,20 @@ func (j joining) self(name, file string, ps *problems) Member {
 		}
 	}
 	return Member{Name: name, GRPCAddr: j.grpc.value, HTTPAddr: j.http.value}
+}
+
+// declaredRole takes the role of a declared member from the file. A flag cannot take its vote away: the other members read
+// the file, and would create the cluster with it as a voter.
+func (j joining) declaredRole(c *Config, ps *problems) {
+	self := c.Self()
+	switch {
+	case self.NonVoter:
+		c.Join.NonVoter, c.Join.HoldShards = true, j.HoldShards || self.HoldShards
+	case j.NonVoter && c.File == "":
+		ps.all = append(ps.all, Problem{Key: j.nonVoter.key, Detail: "is for a member that joins a cluster, with --config and --seed; the only member of a cluster must vote"})
+	case j.NonVoter:
+		ps.all = append(ps.all, Problem{Key: j.nonVoter.key, Detail: fmt.Sprintf("%s declares %s as a voter; set non_voter: true for it there", c.File, c.Name)})
+	}
 }
 
 // advertise has a declared member say other addresses of itself than the file does.

@@ -17,7 +17,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/shard"
 )
@@ -131,8 +130,8 @@ func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error
 		holder, _ := roster.Member(id)
 		return shard.Loss{}, fmt.Errorf("shard %d has a sound copy on %s, from which other members get theirs", n, holder.Name)
 	}
-	if me, _ := roster.Member(m.opts.Self()); me.Role != membership.RoleVoter {
-		return shard.Loss{}, errors.New("this member is no voter, and only voters hold copies")
+	if me, _ := roster.Member(m.opts.Self()); !me.MayHoldShards() {
+		return shard.Loss{}, errors.New("this member holds no copies: only voters do, and non-voters that were asked to")
 	}
 	base, err := m.LongestLog(ctx)
 	return shard.Loss{Number: n, Cluster: m.opts.Cluster().String(), History: roster.History.String(), Placement: p, LogAfter: base}, err

@@ -270,7 +270,7 @@ func TestDir_VotesAfterASmallFileFailed(t *testing.T) {
 	t.Parallel()
 	for name, write := range map[string]func(*datadir.Dir) error{
 		"roster":     func(d *datadir.Dir) error { return d.CacheRoster([]byte("roster")) },
-		"seeds":      func(d *datadir.Dir) error { return d.SetSeeds([]string{"http://a:1"}) },
+		"seeds":      func(d *datadir.Dir) error { return d.SetInvitation(datadir.Invitation{Seeds: []string{"http://a:1"}}) },
 		"witness":    func(d *datadir.Dir) error { return d.SavePeerTerms([]byte("witness")) },
 		"operations": func(d *datadir.Dir) error { return d.KeepOperations([]byte("operations")) },
 		"removed":    func(d *datadir.Dir) error { return d.SetRemoved(datadir.Removed{ID: 2}) },

@@ -38,6 +38,7 @@ var requests = map[string]struct{ path, body string }{
 
 	"POST /cluster/members/promote": {"", `{"name":"a","dry_run":true}`},
 	"POST /cluster/members/remove":  {"", `{"name":"a","dry_run":true}`},
+	"POST /cluster/members/demote":  {"", `{"name":"a","dry_run":true}`},
 	"POST /cluster/members/replace": {"", `{"name":"a","dry_run":true}`},
 	"GET /cluster/why/{member}":     {"/cluster/why/a", ""},
 	"POST /cluster/verify":          {"", `{}`},

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
@@ -21,6 +22,7 @@ func (s *commands) join(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	c := membership.Candidate{Name: req.Name, GRPCAddr: req.GRPCAddr, HTTPAddr: req.HTTPAddr, Rejoin: req.Rejoin}
+	c.NonVoter, c.HoldShards = req.NonVoter, req.HoldShards
 	var err error
 	if c.Incarnation, err = ident.ParseIncarnation(req.Incarnation); err != nil {
 		return api.BadField("incarnation", "%v", err)
@@ -56,7 +58,14 @@ func (s *commands) seeds(w http.ResponseWriter, r *request) error {
 		}
 		req.Seeds[i] = u
 	}
-	return writeJSON(w, http.StatusOK, s.ops.Invite(req.Seeds, req.Rejoin))
+	if req.HoldShards && !req.NonVoter {
+		return api.BadField("hold_shards", "needs non_voter: every voter holds shards")
+	}
+	seeded, err := s.ops.Invite(req)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, seeded)
 }
 
 // memberVerb returns the handler of a verb about one member, which runs on the leader.
@@ -65,6 +74,9 @@ func (s *commands) memberVerb(verb string) handler {
 		req, err := decodeMemberVerb(r.body)
 		if err != nil {
 			return err
+		}
+		if req.HoldShards && verb != ops.VerbDemote {
+			return api.BadField("hold_shards", "is only for demote, not for %s", verb)
 		}
 		if req.Region != "" { // a leader of an earlier release accepts only name
 			req.Region = ""

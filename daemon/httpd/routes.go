@@ -149,6 +149,7 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/join", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.join},
 		{"POST", "/cluster/seeds", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.seeds},
 		{"POST", "/cluster/members/promote", commandOnLeader, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.memberVerb(ops.VerbPromote)},
+		{"POST", "/cluster/members/demote", commandOnLeader, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.memberVerb(ops.VerbDemote)},
 		{"POST", "/cluster/members/remove", commandOnLeader, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.memberVerb(ops.VerbRemove)},
 		{"POST", "/cluster/members/replace", commandOnLeader, nil, api.MaxVerbBytes, auth.Operate, "200; 202 with no_wait", s.commands.memberVerb(ops.VerbReplace)},
 		{"GET", "/cluster/why/{member}", here, nil, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getWhy)},

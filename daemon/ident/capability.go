@@ -55,8 +55,11 @@ const CapFinding Capabilities = 1 << 11
 // log has it from the first such record on.
 const CapManage Capabilities = 1 << 12
 
+// CapNonVoters is the role of a non-voter in the roster. The log has it from the first such member on.
+const CapNonVoters Capabilities = 1 << 13
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -97,6 +100,8 @@ func (c Capabilities) Names() []string {
 			names = append(names, "finding")
 		case b == CapManage:
 			names = append(names, "manage")
+		case b == CapNonVoters:
+			names = append(names, "non_voters")
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}

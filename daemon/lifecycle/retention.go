@@ -164,7 +164,7 @@ func (s *supplier) shardsNeed(o *Opening, now replica.Status) uint64 {
 			First: o.Log.FirstIndex(), Applied: view.Position().Applied.Index, Released: s.released.In(now.Term),
 			Pace: o.Log.KeepFrom(paceBytes), Half: o.Log.KeepFrom(longest / 2), Full: o.Log.KeepFrom(longest),
 		}
-		wanted := shard.Wanted(s.opts.ShardCopies, len(now.Conf.GetVoters()))
+		wanted := shard.Wanted(s.opts.ShardCopies, s.opts.Cluster.Roster().ShardHolders(now.Conf))
 		s.released.Set(now.Term, s.opts.Copies.Retain(p, s.opts.Cluster.Roster(), responds, wanted, log))
 	}
 	return max(s.released.In(now.Term), p.Begin().Index) + 1

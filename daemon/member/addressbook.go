@@ -160,7 +160,11 @@ func (b *AddressBook) Others() []membership.Member {
 func (b *AddressBook) Declared() []membership.Member {
 	all := make([]membership.Member, 0, len(b.declared))
 	for _, d := range b.declared {
-		all = append(all, membership.Member{Name: d.Name, GRPCAddr: d.GRPCAddr, HTTPAddr: d.HTTPAddr, Role: membership.RoleVoter})
+		m := membership.Member{Name: d.Name, GRPCAddr: d.GRPCAddr, HTTPAddr: d.HTTPAddr, Role: membership.RoleVoter}
+		if d.NonVoter {
+			m.Role = membership.RoleNonVoter
+		}
+		all = append(all, m)
 	}
 	return all
 }

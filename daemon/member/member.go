@@ -55,9 +55,11 @@ type Network interface {
 
 // JoinOptions say how a member whose directory is empty finds a cluster that exists.
 type JoinOptions struct {
-	Seeds  []string         // URLs of members of the cluster, any
-	Rejoin bool             // be taken although a member of this name was removed
-	Remote bootstrap.Remote // nil: a member can make a cluster, and not join one
+	Seeds  []string // URLs of members of the cluster, any
+	Rejoin bool     // be taken although a member of this name was removed
+	// NonVoter asks for the role of a non-voter, and HoldShards for copies of shards in that role.
+	NonVoter, HoldShards bool
+	Remote               bootstrap.Remote // nil: a member can make a cluster, and not join one
 }
 
 // Options configures New. Every field without a remark is required.
@@ -245,7 +247,7 @@ func (m *Member) newSeeker() *bootstrap.Seeker {
 	return bootstrap.New(bootstrap.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Name: o.Name, GRPCAddr: o.GRPCAddr, HTTPAddr: o.HTTPAddr,
 		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore,
-		Seeds: o.Join.Seeds, Rejoin: o.Join.Rejoin, Remote: o.Join.Remote,
+		Seeds: o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
 		Probe: m.prober.Probe, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
 		HadLeader: func() bool {
 			r, err := m.Replica()
@@ -394,13 +396,12 @@ func (m *Member) Copies() *copies.Manager { return m.copies }
 
 // Invite gives seeds to a member that belongs to no cluster yet, in place of earlier ones. It returns false if the
 // member already belongs to a cluster and needs none.
-func (m *Member) Invite(seeds []string, rejoin bool) bool {
-	p := m.phase()
-	fresh := p == PhaseWaiting || p == PhaseJoining
-	if fresh {
-		m.seeker.Invite(seeds, rejoin)
+func (m *Member) Invite(req api.SeedRequest) (accepted bool, err error) {
+	if p := m.phase(); p != PhaseWaiting && p != PhaseJoining {
+		return false, nil
 	}
-	return fresh
+	err = m.seeker.Invite(req)
+	return err == nil, err
 }
 
 // opened takes from the state what this member goes by, before its replica opens.

@@ -74,7 +74,7 @@ func (m *Member) copiesNotReady(s Status) []string {
 	if s.Phase != PhaseServing || s.Data == nil {
 		return nil
 	}
-	return m.copies.NotReady(shard.Wanted(m.opts.Policy.ShardCopies, len(s.Data.Replica.Conf.GetVoters())), s.Ready)
+	return m.copies.NotReady(shard.Wanted(m.opts.Policy.ShardCopies, m.Roster().ShardHolders(s.Data.Replica.Conf)), s.Ready)
 }
 
 // ReadLog serves entries of this member's log to a member of the cluster.

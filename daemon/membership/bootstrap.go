@@ -3,6 +3,7 @@ package membership
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/ident"
 )
@@ -12,6 +13,8 @@ type Declared struct {
 	Name     string
 	GRPCAddr string
 	HTTPAddr string
+	// NonVoter is set for a member that takes no part in creating the cluster, and joins it afterwards.
+	NonVoter bool
 }
 
 // AnswerKind is the outcome of a request to another member.
@@ -119,7 +122,8 @@ func (e *BootstrapError) JoinInstead() bool {
 //	fresh                               | otherwise                                   | waits
 //
 // A fresh member may adopt a genesis because it has never voted or acknowledged an entry. It waits while any declared
-// member is silent, so that the members cannot form two separate clusters.
+// voter is silent, so that the members cannot form two separate clusters. No member waits for a declared non-voter, but the
+// genesis that one has counts: the cluster exists.
 func DecideBootstrap(b Bootstrap) BootstrapDecision {
 	if b.Genesis != nil {
 		return b.decideInitialised()
@@ -127,6 +131,7 @@ func DecideBootstrap(b Bootstrap) BootstrapDecision {
 	if d, found := b.findGenesis(); found {
 		return d
 	}
+	b.Declared = slices.DeleteFunc(slices.Clone(b.Declared), func(d Declared) bool { return d.NonVoter })
 	return b.decideFresh()
 }
 

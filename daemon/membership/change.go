@@ -20,6 +20,8 @@ type Record struct {
 	// Conf is raft's configuration change that carries the roster; the caller fills in its context. nil: no role
 	// changes.
 	Conf *pb.ConfChangeV2
+	// Prepares is set if the record only makes the requested change possible. The request is decided again after it.
+	Prepares bool
 	// Does names the purpose of the record in a word or two.
 	Does string
 }

@@ -17,6 +17,7 @@ import (
 //	tombstone | id u64 | incarnation 16 | flags u8 | removed at i64 (Unix ms) | name |
 //	text      | length u32 | bytes |
 //
+// The highest bit of a role is set for a non-voter that holds shards.
 // Flags: 1 notified, 2 acked, 4 expired. A record has one encoding: what decodes encodes to the same bytes. A roster is of
 // version 2 where its cluster was recovered, which most never are.
 const (
@@ -30,6 +31,8 @@ const (
 	flagNotified = 1
 	flagAcked    = 2
 	flagExpired  = 4
+
+	roleHoldsShards = 0x80
 )
 
 // FormatError refuses bytes that are no record of ours: cut short, of an unknown version, or against
@@ -110,7 +113,11 @@ func appendMembers(b []byte, members []Member) []byte {
 	for _, m := range members {
 		b = binary.LittleEndian.AppendUint64(b, uint64(m.ID))
 		b = append(b, m.Incarnation[:]...)
-		b = append(b, byte(m.Role))
+		role := byte(m.Role)
+		if m.HoldShards {
+			role |= roleHoldsShards
+		}
+		b = append(b, role)
 		b = binary.LittleEndian.AppendUint64(b, m.BootEpoch)
 		b = binary.LittleEndian.AppendUint64(b, uint64(m.Capabilities))
 		b = appendText(b, m.Name)
@@ -160,6 +167,9 @@ func readMembers(d *fields.Reader) []Member {
 			Name:         readText(d),
 			GRPCAddr:     readText(d),
 			HTTPAddr:     readText(d),
+		}
+		if m := &members[i]; m.Role == RoleNonVoter|roleHoldsShards {
+			m.Role, m.HoldShards = RoleNonVoter, true
 		}
 	}
 	return members

@@ -43,11 +43,12 @@ func (r Roster) Missing(c ident.Capabilities) *CapabilityMissingError {
 }
 
 // Common returns those of the capabilities c that every member supports, and those that no member is known to lack. They
-// differ while a founding member with an older binary has not connected yet. Learners that have never connected do not count.
+// differ while a founding member with an older binary has not connected yet. Learners and non-voters that have never
+// connected do not count.
 func (r Roster) Common(c ident.Capabilities) (certain, possible ident.Capabilities) {
 	certain, possible = c, c
 	for _, m := range r.Members {
-		if m.Role == RoleLearner && m.BootEpoch == 0 {
+		if m.neverConnected() {
 			continue
 		}
 		certain &= m.Capabilities
@@ -79,12 +80,11 @@ func (v View) Activate(c ident.Capabilities) (Record, error) {
 }
 
 // Lacking returns the names of the members that would not understand an entry that needs want. It skips those in
-// without, and learners that have never connected.
+// without, and learners and non-voters that have never connected.
 func (r Roster) Lacking(want ident.Capabilities, without ...ident.MemberID) []string {
 	var names []string
 	for _, m := range r.Members {
-		neverSeen := m.Role == RoleLearner && m.BootEpoch == 0
-		if !m.Capabilities.Has(want) && !neverSeen && !slices.Contains(without, m.ID) {
+		if !m.Capabilities.Has(want) && !m.neverConnected() && !slices.Contains(without, m.ID) {
 			names = append(names, m.Name)
 		}
 	}

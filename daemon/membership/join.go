@@ -21,6 +21,9 @@ type Candidate struct {
 	Capabilities ident.Capabilities
 	// Rejoin says that the name is meant although a member of this name was removed.
 	Rejoin bool
+	// NonVoter asks for the role of a non-voter, and HoldShards for copies of shards in that role. Both only count for a
+	// name that the roster does not have.
+	NonVoter, HoldShards bool
 }
 
 // CandidateError refuses a candidate because of a field of its request.
@@ -116,9 +119,9 @@ func (e *ReplaceFlappingError) Problem() *api.Problem {
 }
 
 // Join decides about a candidate. If it already is a member, Join returns that member and an empty record. Otherwise
-// the candidate becomes the returned learner when the record is applied. Errors: *CandidateError,
-// *CapabilityMissingError, *NameTakenError, *RemovedError, *ReplaceManualError, *ReplaceFlappingError,
-// *ChangeInProgressError.
+// the candidate becomes the returned learner or non-voter when the record is applied, unless the record only prepares
+// for that. Errors: *CandidateError, *CapabilityMissingError, *NameTakenError, *RemovedError,
+// *ReplaceManualError, *ReplaceFlappingError, *ChangeInProgressError.
 func (v View) Join(c Candidate) (Record, Member, error) {
 	if err := c.validate(); err != nil {
 		return Record{}, Member{}, err
@@ -126,6 +129,10 @@ func (v View) Join(c Candidate) (Record, Member, error) {
 	for _, m := range v.Roster.Members {
 		switch {
 		case m.Incarnation != c.Incarnation:
+		case m.Name == c.Name && c.NonVoter && m.Role == RoleLearner && m.neverConnected() && len(v.Roster.AllNamed(m.Name)) == 1:
+			// An earlier request, whose response it may not have received, was without the wish.
+			record, err := v.Demote(m, c.HoldShards)
+			return record, m, err
 		case m.Name == c.Name:
 			return Record{}, m, nil
 		default:
@@ -138,14 +145,25 @@ func (v View) Join(c Candidate) (Record, Member, error) {
 	if err := v.Busy(); err != nil {
 		return Record{}, Member{}, err
 	}
-	next := v.Roster.next()
-	learner := next.add(Member{
+	learner := Member{
 		Incarnation: c.Incarnation, Name: c.Name, GRPCAddr: c.GRPCAddr, HTTPAddr: c.HTTPAddr, Role: RoleLearner, Capabilities: c.Capabilities,
-	})
+	}
+	old, replaces := v.Roster.Named(c.Name)
+	switch {
+	case replaces && old.Role == RoleNonVoter: // the roster decides, not the flags of the new process
+		learner.Role, learner.HoldShards = RoleNonVoter, old.HoldShards
+	case !replaces && c.NonVoter:
+		if first, err := v.allowNonVoters(); err != nil || !first.Empty() {
+			return first, Member{}, err
+		}
+		learner.Role, learner.HoldShards = RoleNonVoter, c.HoldShards
+	}
+	next := v.Roster.next()
+	learner = next.add(learner)
 	steps := []*pb.ConfChangeSingle{step(pb.ConfChangeAddLearnerNode, learner.ID)}
-	// A learner that lost its disk is removed at once: no commit ever depended on it.
+	// A learner or non-voter that lost its disk is removed at once: no commit ever depended on it.
 	var lost []ident.MemberID
-	if old, ok := v.Roster.Named(c.Name); ok && old.Role == RoleLearner {
+	if replaces && (old.Role == RoleLearner || old.Role == RoleNonVoter) {
 		lost = append(lost, old.ID)
 	}
 	conf := v.without(&next, steps, lost...)
@@ -218,6 +236,10 @@ func (c Candidate) validate() error {
 		return &CandidateError{"name", fmt.Sprintf("has %d bytes; expected 1 to %d", len(c.Name), maxNameBytes)}
 	case c.Incarnation.IsZero():
 		return &CandidateError{"incarnation", "is missing"}
+	case c.HoldShards && !c.NonVoter:
+		return &CandidateError{"hold_shards", "needs non_voter: every voter holds shards"}
+	case c.NonVoter && !c.Capabilities.Has(ident.CapNonVoters):
+		return &CandidateError{"non_voter", "needs the capability " + ident.CapNonVoters.String() + ", which capabilities does not have"}
 	}
 	for _, a := range []struct{ field, addr string }{{"grpc_addr", c.GRPCAddr}, {"http_addr", c.HTTPAddr}} {
 		host, port, err := net.SplitHostPort(a.addr)

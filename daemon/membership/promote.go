@@ -35,7 +35,7 @@ type Pending struct {
 	ETA time.Duration
 }
 
-// Promotion returns every rule for the promotion of a learner, in the order in which they are shown.
+// Promotion returns every rule for the promotion of a learner or a non-voter, in the order in which they are shown.
 func (v View) Promotion(m Member) []Check {
 	seen := v.Seen[m.ID]
 	lag := v.Last - min(seen.Match, v.Last)
@@ -150,11 +150,11 @@ func (v View) Behind() map[string]uint64 {
 	return behind
 }
 
-// Promote makes a learner a voter. Where it replaces a member, that one leaves in the same, joint,
-// change, so that there are never fewer voters. Whether it may is Pending's.
+// Promote makes a learner or a non-voter a voter. Where it replaces a member, that one leaves in the same,
+// joint, change, so that there are never fewer voters. Whether it may is Pending's.
 func (v View) Promote(m Member) Record {
 	next := v.Roster.next()
-	m.Role = RoleVoter
+	m.Role, m.HoldShards = RoleVoter, false
 	next.set(m)
 	steps := []*pb.ConfChangeSingle{step(pb.ConfChangeAddNode, m.ID)}
 	var lost []ident.MemberID

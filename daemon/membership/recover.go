@@ -55,7 +55,7 @@ func Recover(roster Roster, conf *pb.ConfState, r Recovery) ([]*pb.ConfChangeV2,
 		n := next()
 		for i := range n.Members {
 			if n.Members[i].ID == r.Survivor {
-				n.Members[i].Role = RoleVoter
+				n.Members[i].Role, n.Members[i].HoldShards = RoleVoter, false
 			}
 		}
 		add(n, pb.ConfChangeAddNode, r.Survivor)

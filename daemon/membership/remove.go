@@ -23,7 +23,7 @@ func (e *UnknownMemberError) Problem() *api.Problem {
 
 // UnsafeError refuses a change for the checks that failed.
 type UnsafeError struct {
-	Verb   string // "remove", "promote"
+	Verb   string // "remove", "replace", "promote", "demote"
 	Name   string
 	Failed Check // the first that prevents the change
 	Checks []Check
@@ -36,8 +36,11 @@ func (e *UnsafeError) Error() string {
 // Problem implements api.ClientError.
 func (e *UnsafeError) Problem() *api.Problem {
 	code := api.CodeUnsafeRemoval
-	if e.Verb == "promote" {
+	switch e.Verb {
+	case "promote":
 		code = api.CodePromotionPending
+	case "demote":
+		code = api.CodeUnsafeDemotion
 	}
 	if e.Failed.Code == GateSettled {
 		code = api.CodeChangeInProgress
@@ -52,9 +55,12 @@ func (e *UnsafeError) Problem() *api.Problem {
 	return p
 }
 
-// Removal returns every rule for the removal of members, in the order in which they are shown. Learners can always be
-// removed safely.
-func (v View) Removal(ids ...ident.MemberID) []Check {
+// Removal returns every rule for the removal of members, in the order in which they are shown. Learners and non-voters
+// can always be removed safely.
+func (v View) Removal(ids ...ident.MemberID) []Check { return v.withoutVotes("removed", ids...) }
+
+// withoutVotes returns the rules for a change after which members no longer vote. done says what happens to them.
+func (v View) withoutVotes(done string, ids ...ident.MemberID) []Check {
 	var stay []uint64
 	gone, alive := 0, false
 	for _, id := range v.Conf.GetVoters() {
@@ -73,7 +79,7 @@ func (v View) Removal(ids ...ident.MemberID) []Check {
 		Detail: fmt.Sprintf("remaining voters: %d", len(stay)),
 	}
 	if !last.OK {
-		last.Detail = "the last voter cannot be removed"
+		last.Detail = "the last voter cannot be " + done
 	}
 	checks := append([]Check{last}, v.majorities(stay)...)
 	var down []uint64
@@ -84,7 +90,7 @@ func (v View) Removal(ids ...ident.MemberID) []Check {
 	}
 	rest := Check{
 		Code: GateRest, OK: len(down) == 0, Measured: uint64(len(down)), Threshold: 0, Unit: "voters", Overridable: true,
-		Detail: "no reachable voter is removed while an unreachable one remains",
+		Detail: "no reachable voter is " + done + " while an unreachable one remains",
 	}
 	if !rest.OK {
 		rest.Detail = "the member responds, but these remaining voters do not: " + v.names(down) + "; remove or replace them first"

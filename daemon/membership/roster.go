@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -16,6 +18,8 @@ const (
 	RoleVoter   Role = 1 // votes and acknowledges
 	RoleLearner Role = 2 // receives the log, counts in no majority
 	RoleLeaving Role = 3 // is being replaced: votes until raft has left the joint configuration
+	// RoleNonVoter is a learner for raft, but the leader neither promotes it nor lets it expire. It needs ident.CapNonVoters.
+	RoleNonVoter Role = 4
 )
 
 // String returns the word of the HTTP interface.
@@ -27,13 +31,15 @@ func (r Role) String() string {
 		return "learner"
 	case RoleLeaving:
 		return "leaving"
+	case RoleNonVoter:
+		return "non_voter"
 	}
 	return fmt.Sprintf("role%d", uint8(r))
 }
 
 // ParseRole reads what String wrote; 0 for any other word.
 func ParseRole(s string) Role {
-	for _, r := range []Role{RoleVoter, RoleLearner, RoleLeaving} {
+	for _, r := range []Role{RoleVoter, RoleLearner, RoleLeaving, RoleNonVoter} {
 		if r.String() == s {
 			return r
 		}
@@ -54,6 +60,16 @@ type Member struct {
 	// BootEpoch and Capabilities are what the member last reported. BootEpoch is 0 until its first handshake.
 	BootEpoch    uint64
 	Capabilities ident.Capabilities
+	// HoldShards is set for a non-voter that was asked to hold copies of shards.
+	HoldShards bool
+}
+
+// MayHoldShards reports whether the leader places copies of shards on m.
+func (m Member) MayHoldShards() bool { return m.Role == RoleVoter || m.HoldShards }
+
+// neverConnected reports whether m was admitted, but has not opened a replica yet.
+func (m Member) neverConnected() bool {
+	return m.BootEpoch == 0 && (m.Role == RoleLearner || m.Role == RoleNonVoter)
 }
 
 // Tombstone is the record of a removed member. It is kept until the member has acknowledged its removal.
@@ -138,6 +154,17 @@ func (r Roster) Tombstone(id ident.MemberID) (Tombstone, bool) {
 	return r.Tombstones[i], true
 }
 
+// ShardHolders returns how many members may hold copies of shards: the voters of conf, and the non-voters that were asked to.
+func (r Roster) ShardHolders(conf *pb.ConfState) int {
+	n := len(conf.GetVoters())
+	for _, m := range r.Members {
+		if m.HoldShards {
+			n++
+		}
+	}
+	return n
+}
+
 // Removed reports whether id was a member and no longer is.
 func (r Roster) Removed(id ident.MemberID) bool {
 	_, member := r.Member(id)
@@ -148,8 +175,8 @@ func (r Roster) Removed(id ident.MemberID) bool {
 //
 //  1. members and tombstones ascend by id, from 1, below NextID; no id is in both.
 //  2. names are not empty; of one name there is at most one voter and one learner, which has the
-//     higher id; incarnations are not zero.
-//  3. roles are known; a tombstone that is acked is also notified.
+//     higher id, or else one non-voter; incarnations are not zero.
+//  3. roles are known, and only non-voters have HoldShards; a tombstone that is acked is also notified.
 func (r Roster) validate() error {
 	if err := validateMembers(r.Members); err != nil {
 		return err
@@ -186,8 +213,10 @@ func validateMembers(members []Member) error {
 			return fmt.Errorf("member %d has no name", m.ID)
 		case m.Incarnation.IsZero():
 			return fmt.Errorf("member %d has no incarnation", m.ID)
-		case m.Role != RoleVoter && m.Role != RoleLearner && m.Role != RoleLeaving:
+		case m.Role < RoleVoter || m.Role > RoleNonVoter:
 			return fmt.Errorf("member %d has unknown role %d", m.ID, uint8(m.Role))
+		case m.HoldShards && m.Role != RoleNonVoter:
+			return fmt.Errorf("member %d is a %s, but has the flag of a non-voter that holds shards", m.ID, m.Role)
 		case m.Role != RoleLeaving && taken && (other.Role != RoleVoter || m.Role != RoleLearner):
 			return fmt.Errorf("members %d and %d are both named %q", other.ID, m.ID, m.Name)
 		}

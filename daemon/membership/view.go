@@ -99,17 +99,18 @@ func DefaultPolicy() Policy {
 
 // The codes of a Check.
 const (
-	GateContact  = "contact"     // it responds to the leader
-	GateInstall  = "installed"   // it needs no snapshot
-	GateCapable  = "capable"     // its binary supports all records in the log
-	GateCaughtUp = "caught_up"   // it is close behind the leader, or keeps up
-	GateVerified = "verified"    // its state was compared with that of the others
-	GateSettled  = "settled"     // no other change is in progress
-	GateLast     = "other_voter" // another voter remains
-	GatePresent  = "present_majority"
-	GateNew      = "new_majority"
-	GateRest     = "rest_reachable" // the removal does not leave voters that are down
-	GateLost     = "lost"           // there was no contact for a while
+	GateContact   = "contact"     // it responds to the leader
+	GateInstall   = "installed"   // it needs no snapshot
+	GateCapable   = "capable"     // its binary supports all records in the log
+	GateCaughtUp  = "caught_up"   // it is close behind the leader, or keeps up
+	GateVerified  = "verified"    // its state was compared with that of the others
+	GateSettled   = "settled"     // no other change is in progress
+	GateLast      = "other_voter" // another voter remains
+	GatePresent   = "present_majority"
+	GateNew       = "new_majority"
+	GateRest      = "rest_reachable" // the removal does not leave voters that are down
+	GateReplacing = "not_replaced"   // no other member has its name
+	GateLost      = "lost"           // there was no contact for a while
 )
 
 // Check is one rule, with what was found.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -228,7 +229,11 @@ func (op *operation) judge(f findings) (result any, err error, settled bool) {
 	case op.verb == opMembers+VerbPromote && is && m.Role == membership.RoleVoter:
 		return changed(VerbPromote, api.RoleVoter)
 	case op.verb == opMembers+VerbPromote && is && f.decided:
-		return lost("%s is still a learner in term %d", op.about, f.term)
+		return lost("%s is still a %s in term %d", op.about, m.Role, f.term)
+	case op.verb == opMembers+VerbDemote && is && m.Role == membership.RoleNonVoter && m.HoldShards == strings.HasSuffix(op.request, holdsShards):
+		return changed(VerbDemote, api.RoleNonVoter)
+	case op.verb == opMembers+VerbDemote && is && f.decided:
+		return lost("%s is unchanged, a %s, in term %d", op.about, m.Role, f.term)
 	case op.verb == opPromote && f.leader == op.target:
 		return api.Promoted{
 			OK: true, Leader: &op.about, Term: f.term, Op: op.id, Checks: []api.Check{}, Acked: []string{}, Failed: []string{},

@@ -21,6 +21,7 @@ import (
 // The verbs of membership that are about one member.
 const (
 	VerbPromote = "promote"
+	VerbDemote  = "demote"
 	VerbRemove  = "remove"
 	VerbReplace = "replace"
 )
@@ -30,6 +31,7 @@ const (
 type Changes interface {
 	Join(ctx context.Context, c membership.Candidate) (reconfig.Admission, error)
 	Promote(ctx context.Context, name string, dryRun bool) (reconfig.Change, error)
+	Demote(ctx context.Context, name string, o reconfig.DemoteOptions) (reconfig.Change, error)
 	Remove(ctx context.Context, name string, o reconfig.RemoveOptions) (reconfig.Change, error)
 	Replace(ctx context.Context, name string, o reconfig.ReplaceOptions) (reconfig.Change, error)
 	ResetShard(ctx context.Context, number int, dryRun bool) (reconfig.Change, error)
@@ -37,6 +39,9 @@ type Changes interface {
 
 // Membership lets processes join, and changes the members of the cluster.
 type Membership struct{ *shared }
+
+// holdsShards ends the request of an operation that demotes a member and lets it hold shards.
+const holdsShards = " hold_shards"
 
 // errJoinWait is the cause of the end of a join that was not applied in time.
 var errJoinWait = errors.New("the join timed out")
@@ -65,18 +70,21 @@ func (o Membership) Join(ctx context.Context, c membership.Candidate) (api.Joine
 	return out, nil
 }
 
-// Invite gives this member, which belongs to no cluster yet, the members to ask.
-func (o Membership) Invite(seeds []string, rejoin bool) api.Seeded {
-	accepted := o.opts.Member.Invite(seeds, rejoin)
+// Invite gives this member, which belongs to no cluster yet, the members to ask. The error is an *api.Problem.
+func (o Membership) Invite(req api.SeedRequest) (api.Seeded, error) {
+	accepted, err := o.opts.Member.Invite(req)
+	if err != nil {
+		return api.Seeded{}, err
+	}
 	s := o.opts.Member.Status()
 	out := api.Seeded{Name: s.Name, Accepted: accepted, Phase: string(s.Phase), ID: status.IDText(s.ID)}
 	if !s.Cluster.IsZero() {
 		out.ClusterID = s.Cluster.String()
 	}
-	return out
+	return out, nil
 }
 
-// ChangeMember promotes, removes or replaces a member, from here, the leader. It returns the operation:
+// ChangeMember promotes, demotes, removes or replaces a member, from here, the leader. It returns the operation:
 // Wait for it, or ask for it by its id. Errors: *replica.NotLeaderError, those of Options.Replica, of an
 // operation's id.
 func (o Membership) ChangeMember(ctx context.Context, verb string, req api.MemberRequest) (*Started, error) {
@@ -90,6 +98,9 @@ func (o Membership) ChangeMember(ctx context.Context, verb string, req api.Membe
 	in := purpose{
 		verb: opMembers + verb, id: req.OperationID, request: fmt.Sprintf("%s dry_run=%t override=%s", req.Name, req.DryRun, strings.Join(req.Override, ",")),
 		about: req.Name, dry: req.DryRun,
+	}
+	if req.HoldShards {
+		in.request += holdsShards
 	}
 	if m, ok := o.opts.Member.Roster().Named(req.Name); ok {
 		in.target = m.ID
@@ -110,6 +121,8 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 	switch verb {
 	case VerbPromote:
 		c, err = o.opts.Changes.Promote(ctx, req.Name, req.DryRun)
+	case VerbDemote:
+		c, err = o.opts.Changes.Demote(ctx, req.Name, reconfig.DemoteOptions{DryRun: req.DryRun, Override: override, HoldShards: req.HoldShards})
 	case VerbRemove:
 		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{
 			DryRun: req.DryRun, Override: override, LoseShards: slices.Contains(req.Override, reconfig.GateLastCopy),
@@ -141,14 +154,21 @@ func (o Membership) overridden(ctx context.Context, verb string, req api.MemberR
 		p.Field = "override"
 		return false, p
 	}
-	look := o.opts.Changes.Remove
+	var c reconfig.Change
+	var err error
 	switch verb {
 	case VerbPromote:
 		return refuse("this command has no check that can be overridden")
+	case VerbDemote:
+		c, err = o.opts.Changes.Demote(ctx, req.Name, reconfig.DemoteOptions{DryRun: true, HoldShards: req.HoldShards})
+		if err == nil && c.Member.Role == membership.RoleNonVoter {
+			return false, nil // the request is repeated, and the checks of a voter no longer exist
+		}
 	case VerbReplace:
-		look = o.opts.Changes.Replace
+		c, err = o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{DryRun: true})
+	default:
+		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{DryRun: true})
 	}
-	c, err := look(ctx, req.Name, reconfig.RemoveOptions{DryRun: true})
 	if err != nil {
 		return false, err
 	}

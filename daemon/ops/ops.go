@@ -34,7 +34,7 @@ type Member interface {
 	Status() member.Status     // never blocks
 	Roster() membership.Roster // zero until the cluster is initialized
 	// Invite gives a member that belongs to no cluster the members to ask.
-	Invite(seeds []string, rejoin bool) bool
+	Invite(req api.SeedRequest) (accepted bool, err error)
 
 	// Outbox returns what this member has accepted without a leader.
 	Outbox() (*outbox.Box, error)

@@ -16,7 +16,7 @@ import (
 // approvedFor is how long an operator's request to replace a member is valid.
 const approvedFor = 10 * time.Minute
 
-// ErrHandOver: the leader is to be removed, but no other voter became the leader. Nothing changed.
+// ErrHandOver: the leader is to be removed or demoted, but no other voter became the leader. Nothing changed.
 var ErrHandOver = api.NewError(api.CodeTransferFailed, "no other voter has become the leader")
 
 // Admission is the result of a join.
@@ -51,6 +51,13 @@ type RemoveOptions struct {
 	Until time.Time
 }
 
+// DemoteOptions varies Demote.
+type DemoteOptions struct {
+	DryRun     bool // check the rules and change nothing
+	Override   bool // ignore the rules that may be overridden
+	HoldShards bool // the non-voter holds copies of shards
+}
+
 // ReplaceOptions varies Replace.
 type ReplaceOptions = RemoveOptions
 
@@ -61,8 +68,8 @@ type ReplaceOptions = RemoveOptions
 // request's turn), *membership.ChangeInProgressError, and the errors of each method. After *replica.UnknownOutcomeError
 // the change may have happened, or may still happen; it is safe to repeat the call.
 
-// Join makes a candidate a learner, or returns the member that it already is. Joins wait for each other. Errors as of
-// membership.View.Join.
+// Join makes a candidate a learner or a non-voter, or returns the member that it already is. Joins wait for each other.
+// Errors as of membership.View.Join.
 func (c *Coordinator) Join(ctx context.Context, who membership.Candidate) (Admission, error) {
 	v, err := c.BeginJoin(who)
 	if err != nil {
@@ -74,10 +81,17 @@ func (c *Coordinator) Join(ctx context.Context, who membership.Candidate) (Admis
 	return v.Admission()
 }
 
-// Promote makes a learner a voter now, without waiting until the leader does so automatically. It succeeds if the
-// member already is a voter. Errors: *membership.UnknownMemberError, *membership.UnsafeError.
+// Promote makes a non-voter a voter, or a learner without waiting until the leader does so automatically. It succeeds if
+// the member already is a voter. Errors: *membership.UnknownMemberError, *membership.UnsafeError.
 func (c *Coordinator) Promote(ctx context.Context, name string, dryRun bool) (Change, error) {
 	return c.do(ctx, func() (*Request, error) { return c.BeginPromote(name, dryRun) })
+}
+
+// Demote makes a member a non-voter. It succeeds if the member already is one. A leader transfers its leadership first, as
+// in Remove. The member keeps each of its copies of shards until the copy that replaces it is ready. Errors:
+// *membership.UnknownMemberError, *membership.UnsafeError, *membership.CapabilityMissingError, ErrHandOver.
+func (c *Coordinator) Demote(ctx context.Context, name string, o DemoteOptions) (Change, error) {
+	return c.do(ctx, func() (*Request, error) { return c.BeginDemote(name, o) })
 }
 
 // Remove removes a member from the cluster. It succeeds if the member was removed before. If the member leads, it
@@ -169,7 +183,7 @@ func (c *Coordinator) BeginPromote(name string, dryRun bool) (*Request, error) {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
 		}
 		out.Member = who
-		if who.Role != membership.RoleLearner {
+		if who.Role != membership.RoleLearner && who.Role != membership.RoleNonVoter {
 			return membership.Record{}, nil
 		}
 		out.Checks = c.confirmed(v).Promotion(who)
@@ -184,6 +198,37 @@ func (c *Coordinator) BeginPromote(name string, dryRun bool) (*Request, error) {
 			return membership.Record{}, errMustHandOver
 		}
 		return v.Promote(who), nil
+	}})
+}
+
+// BeginDemote begins a Demote.
+func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error) {
+	return c.ask(&Request{decide: func(v membership.View, out *Change) (membership.Record, error) {
+		who, ok := v.Roster.Named(name)
+		if !ok {
+			return membership.Record{}, &membership.UnknownMemberError{Name: name}
+		}
+		out.Member = who
+		record, err := v.Demote(who, o.HoldShards)
+		if err == nil && record.Empty() {
+			return record, nil
+		}
+		out.Checks = c.confirmed(v).Demotion(who)
+		switch failed, bad := membership.Failed(out.Checks, o.Override); {
+		case o.DryRun:
+			return membership.Record{}, errDryRun
+		case err != nil:
+			return membership.Record{}, err
+		case bad && failed.Code == membership.GateSettled:
+			return membership.Record{}, v.Busy()
+		case bad && v.Now.Sub(v.Led) < contactWithin: // a leader that is to be demoted has just handed over
+			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to respond to the new leader"}
+		case bad:
+			return membership.Record{}, &membership.UnsafeError{Verb: "demote", Name: name, Failed: failed, Checks: out.Checks}
+		case who.ID == v.Self:
+			return membership.Record{}, errMustHandOver
+		}
+		return record, nil
 	}})
 }
 

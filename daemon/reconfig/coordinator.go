@@ -1,5 +1,5 @@
 // Package reconfig carries out changes of the membership while this member leads, one at a time: joins, promotions,
-// removals and replacements. Package membership decides them; this package proposes them, waits for them, reports
+// demotions, removals and replacements. Package membership decides them; this package proposes them, waits for them, reports
 // their results, and notifies removed members.
 //
 // A change is complete when it is settled: a majority of the voters has applied it and has its commit on disk.
@@ -166,8 +166,8 @@ func (c *Coordinator) confirmed(v membership.View) membership.View {
 	return v.Confirmed(c.opts.Followers(c.removals.life, v.InContact()))
 }
 
-// Gates returns every rule for the next change of a member: the promotion of a learner, or the removal of a voter.
-// nil if this member does not lead, or if there is no such member.
+// Gates returns every rule for the next change of a member: the promotion of a learner or a non-voter, or the removal of
+// a voter. nil if this member does not lead, or if there is no such member.
 func (c *Coordinator) Gates(name string) []membership.Check {
 	v, ok := c.observer.view()
 	if !ok {
@@ -177,7 +177,7 @@ func (c *Coordinator) Gates(name string) []membership.Check {
 	switch {
 	case !ok:
 		return nil
-	case who.Role == membership.RoleLearner:
+	case who.Role == membership.RoleLearner, who.Role == membership.RoleNonVoter:
 		return c.confirmed(v).Promotion(who)
 	}
 	return c.confirmed(v).Removal(who.ID)

@@ -118,7 +118,9 @@ func (l *leader) take() {
 	switch {
 	case err == nil:
 		p.index, p.applied = id.Index, true
-		if p.request != nil {
+		if p.request != nil && p.record.Prepares {
+			l.requests.again(p.request)
+		} else if p.request != nil {
 			p.request.change.Index = id.Index
 			l.settling = append(l.settling, p.request)
 			l.approved.withdraw(p.request.change.Member.Name)

@@ -143,12 +143,12 @@ func (s *shards) follow(p shard.Placement, applied uint64) {
 }
 
 // mayHold returns the members that should hold copies of shards, and how many copies each shard should have. They are
-// the voters, but for those that are about to be removed, or are away. If too few are left, the latter
-// stay: otherwise copies would be given up that nothing replaces.
+// the voters and the non-voters that were asked to, but for those that are about to be removed, or are away. If too few
+// are left, the latter stay: otherwise copies would be given up that nothing replaces.
 func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number int) {
 	var away []ident.MemberID
 	for _, m := range v.Roster.Members {
-		if m.Role != membership.RoleVoter || v.Now.Before(s.leaving[m.ID]) {
+		if !m.MayHoldShards() || v.Now.Before(s.leaving[m.ID]) {
 			continue
 		}
 		if s.away(v, m.ID) {
@@ -212,7 +212,7 @@ func (s *shards) acceptOffer(v membership.View) membership.Record {
 			continue
 		}
 		for _, m := range v.Roster.Members {
-			if m.Role == membership.RoleVoter && !slices.Contains(x.Members, m.ID) && s.offers(m.ID, i+1) {
+			if m.MayHoldShards() && !slices.Contains(x.Members, m.ID) && s.offers(m.ID, i+1) {
 				return membership.Record{Placement: s.placement.With(i+1, m.ID).Encode(), Does: fmt.Sprintf("shard %d is restored on %s", i+1, m.Name)}
 			}
 		}

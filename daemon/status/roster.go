@@ -15,7 +15,7 @@ func RosterOf(r membership.Roster) api.Roster {
 	for _, m := range r.Members {
 		out.Members = append(out.Members, api.Member{
 			ID: m.ID.String(), Name: m.Name, Incarnation: m.Incarnation.String(), Role: m.Role.String(),
-			GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, BootEpoch: m.BootEpoch, Capabilities: m.Capabilities.Names(),
+			GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, BootEpoch: m.BootEpoch, Capabilities: m.Capabilities.Names(), HoldShards: m.HoldShards,
 		})
 	}
 	for _, t := range r.Tombstones {
@@ -27,11 +27,11 @@ func RosterOf(r membership.Roster) api.Roster {
 	return out
 }
 
-// declared returns the rows of a cluster before its bootstrap: all of its members will vote.
+// declared returns the rows of a cluster before its bootstrap, with the roles that its members will have.
 func declared(members []membership.Member) []api.Member {
 	out := make([]api.Member, 0, len(members))
 	for _, m := range members {
-		out = append(out, api.Member{Name: m.Name, Role: api.RoleVoter, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr})
+		out = append(out, api.Member{Name: m.Name, Role: m.Role.String(), GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr})
 	}
 	return out
 }

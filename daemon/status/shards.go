@@ -105,7 +105,13 @@ func (v *view) copiesWanted(voters int) int {
 			break
 		}
 	}
-	return shard.Wanted(setting, voters)
+	holders := voters
+	for _, r := range v.rows {
+		if r.Member.HoldShards {
+			holders++
+		}
+	}
+	return shard.Wanted(setting, holders)
 }
 
 // judgeShards says which shards have no copy, and which fewer than want; empty: none.
@@ -228,7 +234,7 @@ func (s *Self) countShards() (unavailable, short int) {
 		switch {
 		case ready == 0:
 			unavailable++
-		case ready < shard.Wanted(s.opts.ShardCopies, len(now.Conf.GetVoters())):
+		case ready < shard.Wanted(s.opts.ShardCopies, s.opts.Member.Roster().ShardHolders(now.Conf)):
 			short++
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -13,6 +14,7 @@ import (
 type Membership struct {
 	Join    func(context.Context, membership.Candidate) (reconfig.Admission, error)
 	Promote func(name string, dryRun bool) (reconfig.Change, error)
+	Demote  func(name string, o reconfig.DemoteOptions) (reconfig.Change, error)
 	Remove  func(name string, o reconfig.RemoveOptions) (reconfig.Change, error)
 	Replace func(name string, o reconfig.ReplaceOptions) (reconfig.Change, error)
 	Gates   []membership.Check
@@ -57,6 +59,15 @@ func (m *Member) Promote(_ context.Context, name string, dryRun bool) (reconfig.
 	return v.Promote(name, dryRun)
 }
 
+// Demote implements ops.Membership.
+func (m *Member) Demote(_ context.Context, name string, o reconfig.DemoteOptions) (reconfig.Change, error) {
+	v, err := m.verbs()
+	if err != nil || v.Demote == nil {
+		return reconfig.Change{}, err
+	}
+	return v.Demote(name, o)
+}
+
 // Remove implements ops.Membership.
 func (m *Member) Remove(_ context.Context, name string, o reconfig.RemoveOptions) (reconfig.Change, error) {
 	v, err := m.verbs()
@@ -98,8 +109,8 @@ func (m *Member) Membership() (reconfig.MembershipStatus, bool) {
 }
 
 // Invite implements ops.Membership.
-func (m *Member) Invite(seeds []string, rejoin bool) bool {
+func (m *Member) Invite(req api.SeedRequest) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.mu.membership.Invited != nil && m.mu.membership.Invited(seeds, rejoin)
+	return m.mu.membership.Invited != nil && m.mu.membership.Invited(req.Seeds, req.Rejoin), nil
 }
