@@ -11,6 +11,7 @@ resources:
   # - backup-cronjob.yaml   # needs a bucket
   # - backup-follow.yaml    # needs it too, and a key with the role backup
 components:
+  # - non-voters   # two more members that serve reads and do not vote
   # - monitoring   # needs the Prometheus Operator
 patches:
   # - path: restore.yaml   # to begin with a backup

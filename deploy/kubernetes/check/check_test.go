@@ -32,6 +32,9 @@ type manifests struct {
 	monitor    monitoring.PodMonitor
 	rule       monitoring.PrometheusRule
 	network    networking.NetworkPolicy
+
+	nonVoters          apps.StatefulSet
+	nonVoterDisruption policy.PodDisruptionBudget
 }
 
 // build runs kustomize, with everything that can be added or with nothing of it, and decodes each object. A field that its
@@ -77,6 +80,9 @@ func build(t *testing.T, all bool) manifests {
 			"batch/v1 CronJob": &m.backup, "apps/v1 Deployment": &m.follower, "networking.k8s.io/v1 NetworkPolicy": &m.network,
 			"monitoring.coreos.com/v1 PodMonitor": &m.monitor, "monitoring.coreos.com/v1 PrometheusRule": &m.rule,
 		}[o.GetApiVersion()+" "+o.GetKind()]
+		if o.GetName() == "tidal-non-voter" && o.GetKind() != "Service" {
+			into = map[string]any{"StatefulSet": &m.nonVoters, "PodDisruptionBudget": &m.nonVoterDisruption}[o.GetKind()]
+		}
 		if into == nil {
 			t.Fatalf("%s %s is not expected here", o.GetApiVersion(), o.GetKind())
 		}

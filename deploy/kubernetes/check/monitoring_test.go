@@ -1,7 +1,6 @@
 package check
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -20,8 +19,8 @@ func TestMonitoring_IsOptional(t *testing.T) {
 
 func TestMonitoring_ScrapesTheMembers(t *testing.T) {
 	m := build(t, true)
-	if got, want := m.monitor.Spec.Selector.MatchLabels, m.members.Spec.Selector.MatchLabels; !maps.Equal(got, want) {
-		t.Errorf("the PodMonitor selects %v, want %v", got, want)
+	if got := m.selected(t, &m.monitor.Spec.Selector); !slices.Equal(got, allMembers) {
+		t.Errorf("the PodMonitor selects %v, want %v", got, allMembers)
 	}
 	endpoints := m.monitor.Spec.PodMetricsEndpoints
 	if len(endpoints) != 1 || endpoints[0].Port == nil || *endpoints[0].Port != "metrics" {
@@ -35,9 +34,9 @@ func TestMonitoring_ScrapesTheMembers(t *testing.T) {
 // The policy closes every port that it does not name, so a new port of the container needs a decision here.
 func TestNetworkPolicy_OpensEachPortToItsUsers(t *testing.T) {
 	m := build(t, true)
-	members := m.members.Spec.Selector
-	if !reflect.DeepEqual(&m.network.Spec.PodSelector, members) {
-		t.Errorf("the policy selects %v, want %v", m.network.Spec.PodSelector, members)
+	members := &m.network.Spec.PodSelector
+	if got := m.selected(t, members); !slices.Equal(got, allMembers) {
+		t.Errorf("the policy selects %v, want %v", got, allMembers)
 	}
 	if got := m.network.Spec.PolicyTypes; !slices.Equal(got, []networking.PolicyType{networking.PolicyTypeIngress}) {
 		t.Errorf("the policy restricts %v; members must still reach DNS, each other and hubs", got)

@@ -6,7 +6,7 @@ metadata:
   name: tidal
 spec:
   podSelector:
-    matchLabels: {app.kubernetes.io/name: tidal}
+    matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [tidal, tidal-non-voter]}]
   policyTypes: [Ingress]
   ingress:
     # The API asks for keys, and is open to every client. If you add "from", include the members, which join through this
@@ -15,7 +15,7 @@ spec:
     - ports: [{port: grpc, protocol: TCP}]
       from:
         - podSelector:
-            matchLabels: {app.kubernetes.io/name: tidal}
+            matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [tidal, tidal-non-voter]}]
     # The metrics and the profiler ask for no key.
     - ports: [{port: metrics, protocol: TCP}]
       from:

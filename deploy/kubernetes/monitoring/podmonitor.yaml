@@ -6,7 +6,7 @@ metadata:
   name: tidal
 spec:
   selector:
-    matchLabels: {app.kubernetes.io/name: tidal}
+    matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [tidal, tidal-non-voter]}]
   podMetricsEndpoints:
     - port: metrics
       interval: 10s   # TidalNoLeader fires after 15s
