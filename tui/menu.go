@@ -25,6 +25,9 @@ type menuEntry struct {
 func (c console) offerActions() (console, tea.Cmd) {
 	kind, name, args := c.tabs.selection()
 	actions := c.tool().Actions(kind, name, args)
+	if role := c.tabs.state.RoleOf(name); kind == "member" && role != "" {
+		actions = slices.DeleteFunc(slices.Clone(actions), func(a Action) bool { return a.NotFor == role })
+	}
 	if line := c.tabs.suggested(); kind == "finding" && line != "" {
 		actions = append([]Action{{Title: "Fix it", About: line, Line: line}}, actions...)
 	}

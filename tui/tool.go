@@ -29,6 +29,8 @@ type Action struct {
 	Title, About string
 	// Line is the command. If it ends with a space, the user must complete it.
 	Line string
+	// NotFor is the role of the members for which the action is not offered; empty: it is offered for all.
+	NotFor string
 }
 
 // Context is a cluster with a name.

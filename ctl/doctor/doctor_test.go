@@ -38,6 +38,18 @@ func failing(failed ...uint64) func(*doctor.Input) {
 	}
 }
 
+// nonVoter adds a non-voter that harm has changed, with a reason of the health unless code is empty.
+func nonVoter(harm func(*api.Region), code string) func(*doctor.Input) {
+	return func(s *doctor.Input) {
+		r := sound().Regions[0]
+		r.Name, r.Role = "edge", api.RoleNonVoter
+		harm(&r)
+		if s.Regions = append(s.Regions, r); code != "" {
+			s.Health.Reasons = []api.Reason{{Code: code, Member: r.Name}}
+		}
+	}
+}
+
 func TestExamine_FindsWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	reason := func(code string) func(*doctor.Input) {
@@ -55,6 +67,12 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			s.Regions[1] = api.Region{Name: "b", Role: api.RoleVoter, LagEvents: new(uint64(5000))}
 			reason("member_unreachable")(s)
 		}, "none_to_spare page 0 tidalctl status\nunreachable ticket 1 tidalctl status\n"},
+		{"a non-voter is well", nonVoter(func(*api.Region) {}, ""), ""},
+		{"a non-voter is down", nonVoter(func(r *api.Region) { r.Reachable = false }, "member_unreachable"), "non_voter_reads ticket 1 tidalctl status\n"},
+		{"a non-voter is cut off", nonVoter(func(r *api.Region) { r.Partitioned = true }, "member_partitioned"), "non_voter_reads ticket 1 tidalctl status\n"},
+		{"a non-voter is not ready", nonVoter(func(r *api.Region) { r.Ready = new(false) }, "member_not_ready"), "non_voter_reads ticket 1 tidalctl status\n"},
+		{"a non-voter is behind", nonVoter(func(r *api.Region) { r.LagEvents = new(uint64(1025)) }, "member_behind"), "non_voter_reads ticket 1 tidalctl status\n"},
+		{"the full disk of a non-voter is no page", nonVoter(func(r *api.Region) { r.Disk.Full = true }, "disk_full"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"keys without a name", func(s *doctor.Input) { s.Regions[1].UnnamedKeyLines = []int{1, 4} }, "unnamed_keys warning 2 tidalctl explain unnamed_keys\n"},
 		{"cut off", reason("member_partitioned"), "unreachable ticket 1 tidalctl status\n"},
 		{"quarantined", reason("member_quarantined"), "quarantined ticket 1 tidalctl quarantine show\n"},

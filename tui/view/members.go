@@ -21,12 +21,16 @@ type column struct {
 // columns chooses the columns for a width. Their widths depend on the names alone, so that nothing moves
 // while numbers change.
 func (f *frame) columns(width int) []column {
+	role := len("learner")
+	if f.NonVoters > 0 {
+		role = len("non-voter")
+	}
 	all := []struct {
 		from int // the width from which the column is shown
 		column
 	}{
 		{0, column{title: "MEMBER", width: f.names(max(9, width/8)) + min(1, width/80), cell: func(m *viewmodel.Member) string { return m.Name }}},
-		{narrow, column{title: "ROLE", width: 7, cell: func(m *viewmodel.Member) string { return m.Role }, style: f.role}},
+		{narrow, column{title: "ROLE", width: role, cell: func(m *viewmodel.Member) string { return m.Role }, style: f.role}},
 		{0, column{title: "LINK", width: 7, cell: func(m *viewmodel.Member) string { return f.mark(m.Mark) + " " + m.Link }, style: f.link}},
 		{narrow, column{title: "BEHIND", width: 8, right: true, cell: func(m *viewmodel.Member) string { return m.Behind }}},
 		{70, column{title: "TIME", width: 6, right: true, cell: func(m *viewmodel.Member) string { return m.Delay }}},
@@ -230,6 +234,8 @@ func (f *frame) about() string {
 		return f.Dim.Render(fmt.Sprintf("%d of %d match %s", len(f.Members), f.Known, f.cut(f.Filter, 20)))
 	case f.Old:
 		return f.Warn.Render("as last seen")
+	case f.NonVoters > 0 && f.width >= narrow:
+		return f.Dim.Render(fmt.Sprintf("%d, %d without a vote%ssorted by %s", f.Known, f.NonVoters, f.Dot, f.Order))
 	}
 	return f.Dim.Render(fmt.Sprintf("%d%ssorted by %s", f.Known, f.Dot, f.Order))
 }

@@ -34,7 +34,7 @@ func (f *frame) small() []string {
 // smallCharts draws the charts as high as room lines allow, after the members and the last events.
 func (f *frame) smallCharts(room int) []string {
 	const events, mostRows = 4, 5
-	spare := room - 2 - min(f.Known, 7)
+	spare := room - 2 - min(f.Known, 9)
 	switch {
 	case f.width < narrow || spare < 2:
 		return nil

@@ -27,11 +27,11 @@ func (b *builder) advice() Advice {
 		f := longest(f)
 		return Advice{"This fault belongs to a drill and ends automatically in " + b.left(f) + ". To end it now:", "tidalctl heal " + words.Quote(f.ID)}
 	}
-	for _, r := range st.Health.Reasons {
+	for _, r := range nonVotersLast(st) {
 		name := words.Quote(r.Member)
 		switch r.Code {
 		case "no_leader", "no_quorum":
-			if st.ClusterID == "" && len(st.Regions) == 1 && st.Regions[0].Role == api.RoleLearner {
+			if st.ClusterID == "" && len(st.Regions) == 1 && st.Regions[0].Role != api.RoleVoter {
 				return Advice{st.Regions[0].Name + " waits for the address of a cluster to join:", "tidalctl join --seed http://HOST:9501"}
 			}
 			if st.ClusterID == "" {
@@ -63,6 +63,9 @@ func (b *builder) advice() Advice {
 			start := "Start"
 			if r.Detail == "timeout" { // it may run, and hang
 				start = "Restart"
+			}
+			if isNonVoter(st, r.Member) {
+				return Advice{start + " tidald on " + r.Member + ", or remove the non-voter if it is gone for good:", "tidalctl members remove " + name}
 			}
 			return Advice{start + " tidald on " + r.Member + ", or replace the member if its disk is lost:", "tidalctl members replace " + name}
 		case "member_partitioned":

@@ -16,6 +16,7 @@ var checkMeanings = map[string]struct{ calm, text string }{
 	"leaders_disagree":    {"members name one leader", "Members name different leaders. That is normal during an election; if it lasts, the network is split."},
 	"not_ready":           {"all members are ready", "A member responds but fails its readiness check, so load balancers send it no requests."},
 	"behind":              {"members keep up", "Counts the log entries that the slowest member has not applied. Its local reads are that much out of date."},
+	"non_voter_reads":     {"non-voters serve current reads", "A non-voter is down, cut off, full or behind, so reads in its region fail or are old. No write waits for it, and as many voters can fail as before."},
 	"reseed_stopped":      {"no reseed is stuck", "A member needs the data of another member, and the reseed failed or was refused."},
 	"disk_low":            {"free on the fullest disk", "Measures the free share of the fullest disk. Add space before the member reaches its reserve and refuses writes."},
 	"backup_age":          {"the newest backup is recent", "Measures the age of this cluster's newest backup in the store of the context. Without a follower, a restore loses all later writes."},

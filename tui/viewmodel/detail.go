@@ -104,6 +104,9 @@ func orUnknown(s *string) string {
 
 // meaning explains a condition to a reader who sees it for the first time.
 func meaning(c condition, r *api.Region) string {
+	if text := nonVoterMeaning(c); text != "" && r.Role == api.RoleNonVoter {
+		return text
+	}
 	switch c {
 	case quarantined:
 		if r.Quarantine.EndsWith == api.EndsWithReopen {

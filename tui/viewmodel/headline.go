@@ -35,6 +35,11 @@ func (b *builder) headline() []string {
 	case st.Leader == nil:
 		return []string{"There is no leader.", "Writes wait for an election."}
 	}
+	if c, names := worst(st, true); c > leading && onlyNonVoters(st) {
+		if others, _ := worst(st, false); others <= max(leading, min(c, faulty)) {
+			return nonVoterHeadline(c, names, b.outlook())
+		}
+	}
 	return []string{b.trouble(), b.outlook()}
 }
 
@@ -52,25 +57,51 @@ func (b *builder) successor() string {
 	return ""
 }
 
-// trouble says what is most wrong.
-func (b *builder) trouble() string {
-	st := b.good.Status
+// worst returns the worst condition of the non-voters, or of all other members, and the names of those that are in it.
+func worst(st *api.Status, nonVoters bool) (found condition, names []string) {
 	conditionOf := judge(st)
-	worst := well
-	var names []string
+	found = well
 	for i := range st.Regions {
-		c := conditionOf(&st.Regions[i])
-		if c > worst {
-			worst, names = c, nil
+		r := &st.Regions[i]
+		if (r.Role == api.RoleNonVoter) != nonVoters {
+			continue
 		}
-		if c == worst {
-			names = append(names, st.Regions[i].Name)
+		c := conditionOf(r)
+		if c > found {
+			found, names = c, nil
+		}
+		if c == found {
+			names = append(names, r.Name)
 		}
 	}
+	return found, names
+}
+
+// nonVoterHeadline is the headline of a cluster in which only the named non-voters have a problem, the condition c.
+func nonVoterHeadline(c condition, names []string, outlook string) []string {
+	if c >= behind {
+		outlook = "Only reads there are affected."
+	}
+	if len(names) == 1 {
+		names = []string{"Non-voter " + names[0]}
+	}
+	return []string{inCondition(c, names, "non-voters"), outlook}
+}
+
+// trouble says what is most wrong, leaving out the non-voters.
+func (b *builder) trouble() string {
+	c, names := worst(b.good.Status, false)
+	if c <= leading {
+		return shardsTrouble(b.good.Status)
+	}
+	return inCondition(c, names, "members")
+}
+
+// inCondition says that the named members are in a condition worse than leading. Of more than two, it has only the number
+// and the plural noun.
+func inCondition(c condition, names []string, noun string) string {
 	one, many := "", ""
-	switch worst {
-	case well, leading:
-		return shardsTrouble(st)
+	switch c {
 	case quarantined:
 		one, many = "is in quarantine", "are in quarantine"
 	case down, downLearner:
@@ -104,7 +135,7 @@ func (b *builder) trouble() string {
 	case 2:
 		return names[0] + " and " + names[1] + " " + many + "."
 	}
-	return fmt.Sprintf("%d members %s.", len(names), many)
+	return fmt.Sprintf("%d %s %s.", len(names), noun, many)
 }
 
 // shardsTrouble says what is wrong with the shards, while all members are well.
@@ -136,7 +167,7 @@ func shardsTrouble(st *api.Status) string {
 	}
 	switch n := len(st.Shards); {
 	case len(st.Health.Reasons) > 0: // a reason that no row shows, possibly of a newer version
-		r := st.Health.Reasons[0]
+		r := nonVotersLast(st)[0]
 		return cmp.Or(r.Member, "The cluster") + " has a problem: " + plainCode(r.Code) + "."
 	case st.Health.Level != api.HealthOK:
 		return "The health of the cluster is " + words.Or(st.Health.Level) + "."
@@ -159,6 +190,10 @@ func (b *builder) outlook() string {
 		return slices.ContainsFunc(st.Health.Reasons, func(r api.Reason) bool { return r.Code == code && r.Member == member })
 	}
 	_, byCopies := st.LimitingCopies()
+	noun := "member"
+	if _, nonVoters := NonVoters(st); nonVoters > 0 {
+		noun = "voter"
+	}
 	switch {
 	case st.Health.Level == api.HealthCritical && found("shard_unavailable", "") && !found("disk_full", *st.Leader):
 		return "Some items cannot be read."
@@ -171,9 +206,9 @@ func (b *builder) outlook() string {
 	case st.Quorum.Spare == 0:
 		return "One " + more + "failure stops writes."
 	case st.Quorum.Spare == 1:
-		return "One " + more + "member can fail."
+		return "One " + more + noun + " can fail."
 	}
-	return count(st.Quorum.Spare) + " " + more + "members can fail."
+	return count(st.Quorum.Spare) + " " + more + noun + "s can fail."
 }
 
 // count writes a small number as a word that begins a sentence.

@@ -8,7 +8,7 @@ import (
 )
 
 // links shows which member reaches which other one. Rows and columns have one order, that of the table of members,
-// so the diagonal is where a member meets itself. Learners have no column, and their rows come last.
+// so the diagonal is where a member meets itself. Learners and non-voters have no column, and their rows come last.
 func (b *builder) links() {
 	st := b.good.Status
 	var voters, others []int

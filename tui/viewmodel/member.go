@@ -20,7 +20,7 @@ func Role(r api.Region) string {
 	if r.IsLeader {
 		return "leader"
 	}
-	return words.Or(r.Role)
+	return RoleName(r.Role)
 }
 
 // Voters says how many voters are up and how many more can fail. A cluster without a voter is one that is not known yet.

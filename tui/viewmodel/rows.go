@@ -16,6 +16,7 @@ func (b *builder) members() {
 	conditionOf := judge(st)
 	b.history = history{b.past, b.vitals, b.tried.At, b.out.Span}
 	b.out.Known = len(st.Regions)
+	_, b.out.NonVoters = NonVoters(st)
 	b.out.Members = make([]Member, 0, len(st.Regions))
 	for _, i := range b.ordered(b.Order) {
 		m := b.member(i, conditionOf(&st.Regions[i]))
@@ -49,7 +50,7 @@ func (b *builder) member(row int, c condition) Member {
 	r, t := &b.good.Status.Regions[row], &b.tracks[row]
 	m := Member{
 		Name: words.Or(r.Name), Role: Role(*r), Leads: r.IsLeader,
-		Severity: c.severity(), Now: b.now(r, t, c), Progress: progress(r, t), Usage: b.usage(r), history: b.history, row: row,
+		Severity: rowSeverity(r, c), Now: b.now(r, t, c), Progress: progress(r, t), Usage: b.usage(r), history: b.history, row: row,
 	}
 	if r.UptimeMS != nil && r.Version != nil {
 		m.Uptime, m.Version = uptime(*r.UptimeMS), *r.Version

@@ -74,6 +74,8 @@ type Screen struct {
 	Order   string
 	Filter  string
 
+	NonVoters int // among the Known members
+
 	Endpoints []Endpoint // while no member answers, or none has answered yet
 	Events    []Event    // newest first
 	AllEvents string     // the command that shows all of them

@@ -148,7 +148,7 @@ func (s State) remember(took time.Duration) State {
 		if r.Reachable && r.AppliedIndex != nil {
 			d, _ := s.ends.delay(*r.AppliedIndex)
 			values[i] = int32(min(d.Milliseconds(), math.MaxInt32))
-			if r.Role == api.RoleVoter && !r.IsLeader { // a learner may have just begun
+			if r.Role == api.RoleVoter && !r.IsLeader { // a learner may have just begun, and no write waits for a non-voter
 				worst = max(worst, float64(values[i]))
 			}
 		} else if seen := tracks[i].seen; !seen.IsZero() {
@@ -229,7 +229,7 @@ func (o Order) Next() Order { return (o + 1) % orders }
 func (o Order) String() string { return [...]string{"severity", "name", "lag"}[o] }
 
 // ordered returns the positions of the good sample's rows in order o, but those first that are broken now,
-// whatever o is. The roster's order decides between equals.
+// whatever o is. Of equals in severity, non-voters come last. Otherwise the roster's order decides between equals.
 func (s State) ordered(o Order) []int {
 	regions := s.good.Status.Regions
 	at := make([]int, len(regions))
@@ -237,7 +237,7 @@ func (s State) ordered(o Order) []int {
 		at[i] = i
 	}
 	broken := func(i int) condition {
-		if c := s.tracks[i].now; c.severity() == Crit {
+		if c := s.tracks[i].now; rowSeverity(&regions[i], c) == Crit {
 			return c
 		}
 		return well
@@ -247,6 +247,12 @@ func (s State) ordered(o Order) []int {
 			return *n
 		}
 		return math.MaxUint64
+	}
+	last := func(i int) int {
+		if regions[i].Role == api.RoleNonVoter {
+			return 1
+		}
+		return 0
 	}
 	slices.SortStableFunc(at, func(a, b int) int {
 		if worse := cmp.Compare(broken(b), broken(a)); worse != 0 {
@@ -258,7 +264,7 @@ func (s State) ordered(o Order) []int {
 		case ByLag:
 			return cmp.Compare(lag(b), lag(a))
 		}
-		return cmp.Compare(s.tracks[b].shown, s.tracks[a].shown)
+		return cmp.Or(cmp.Compare(s.tracks[b].shown, s.tracks[a].shown), cmp.Compare(last(a), last(b)))
 	})
 	return at
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -46,6 +47,7 @@ func All() []Scene {
 				Lose(s, "eu-west", "refused", 33)
 			}
 		})},
+		{"non-voters", nonVoters()},
 		{"quarantine", play(Members(5), looks, quarantine)},
 		{"silent", append(play(Members(5), looks, func(int, *api.Status) {}), silence(looks), silence(looks+1))},
 	}
@@ -209,6 +211,33 @@ func down() []viewmodel.Sample {
 	for _, member := range []string{"us-east", "ap-south", "us-west"} {
 		event(s, 33, member, "peer_lost", "warn", "lost the stream to eu-west", `{"name":"eu-west"}`)
 	}
+	return s
+}
+
+// WithNonVoters is Status for three voters and six non-voters.
+func WithNonVoters(look int) api.Status {
+	names := []string{"us-east", "us-west", "us-south", "eu-west", "eu-north", "sa-east", "ap-south", "ap-east", "af-south"}
+	s := Status(names, look)
+	s.Quorum = api.Quorum{Voters: 3, Up: 3, Needed: 2, Spare: 1}
+	for i := range s.Regions {
+		r := &s.Regions[i]
+		r.Links = slices.DeleteFunc(r.Links, func(l api.Link) bool { return !slices.Contains(names[:3], l.Peer) })
+		if i >= 3 {
+			r.Role = api.RoleNonVoter
+		}
+	}
+	return s
+}
+
+// nonVoters is a cluster that lost one of its six non-voters.
+func nonVoters() []viewmodel.Sample {
+	s := play(nil, looks, func(i int, s *api.Status) {
+		if *s = WithNonVoters(i); i >= 33 {
+			Lose(s, "sa-east", "refused", 33)
+		}
+	})
+	event(s, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
+	event(s, 33, "us-east", "peer_lost", "warn", "lost the stream to sa-east", `{"name":"sa-east"}`)
 	return s
 }
 

@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// behindEntries is how many entries a member may lack and still count as caught up.
+const behindEntries = 1024
+
+// exceptNonVoters makes a measurement without the non-voters. What it would find about them concerns only their readers, and
+// nonVoterReads reports it.
+func exceptNonVoters(measure func(Input) measured) func(Input) measured {
+	return func(s Input) measured {
+		var names []string
+		s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
+			if r.Role == api.RoleNonVoter {
+				names = append(names, r.Name)
+			}
+			return r.Role == api.RoleNonVoter
+		})
+		s.Health.Reasons = slices.DeleteFunc(slices.Clone(s.Health.Reasons), func(r api.Reason) bool { return slices.Contains(names, r.Member) })
+		return measure(s)
+	}
+}
+
+// nonVoterReads counts the non-voters that serve no reads, or old ones.
+func nonVoterReads(s Input) measured {
+	m := measured{value: new(int64(0))}
+	var details []string
+	found := false
+	for _, r := range s.Regions {
+		if r.Role != api.RoleNonVoter {
+			continue
+		}
+		found = true
+		if why := impairment(r); why != "" {
+			*m.value++
+			if m.members = append(m.members, r.Name); !slices.Contains(details, why) {
+				details = append(details, why)
+			}
+		}
+	}
+	if !found {
+		return measured{unused: true, detail: "the cluster has no non-voters"}
+	}
+	if len(details) > 0 {
+		m.detail = strings.Join(details, "; ") + "; this affects reads there, not the majority"
+	}
+	return m
+}
+
+// impairment says why reads from a member fail or are old. It is empty if they are not.
+func impairment(r api.Region) string {
+	switch {
+	case !r.Reachable:
+		return "no response"
+	case r.Partitioned:
+		return "no contact with the leader"
+	case r.Disk != nil && r.Disk.Full:
+		return "full disk"
+	case r.Ready != nil && !*r.Ready:
+		return "not ready"
+	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > behindEntries:
+		return words.Count(*r.LagEvents) + " entries behind"
+	}
+	return ""
+}

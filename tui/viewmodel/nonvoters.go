@@ -1,0 +1,95 @@
+package viewmodel
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// RoleName is a role of the API as tables and sentences show it.
+func RoleName(role string) string {
+	if role == api.RoleNonVoter {
+		return "non-voter"
+	}
+	return words.Or(role)
+}
+
+// RoleOf returns the role of a member in the last status, as the API names it. It is empty if the member is unknown.
+func (s State) RoleOf(name string) string {
+	if !s.Known() {
+		return ""
+	}
+	return roleOf(s.good.Status, name)
+}
+
+func roleOf(st *api.Status, name string) string {
+	for i := range st.Regions {
+		if st.Regions[i].Name == name {
+			return st.Regions[i].Role
+		}
+	}
+	return ""
+}
+
+// NonVoters counts the non-voters of a status, and those of them that serve reads and have contact with the leader.
+func NonVoters(st *api.Status) (serving, all int) {
+	for i := range st.Regions {
+		if r := &st.Regions[i]; r.Role == api.RoleNonVoter {
+			all++
+			if r.Reachable && r.Ready != nil && *r.Ready && !CutOff(r, st.Leader) {
+				serving++
+			}
+		}
+	}
+	return serving, all
+}
+
+// isNonVoter reports whether the member called name is a non-voter.
+func isNonVoter(st *api.Status, name string) bool {
+	return roleOf(st, name) == api.RoleNonVoter
+}
+
+// rowSeverity returns how bad the condition of a member is. No majority depends on a non-voter, so it is never critical.
+func rowSeverity(r *api.Region, c condition) Severity {
+	if r.Role == api.RoleNonVoter {
+		return min(c.severity(), Warn)
+	}
+	return c.severity()
+}
+
+// nonVotersLast returns the reasons of the health in the order in which they deserve advice.
+func nonVotersLast(st *api.Status) []api.Reason {
+	var first, last []api.Reason
+	for _, r := range st.Health.Reasons {
+		if isNonVoter(st, r.Member) {
+			last = append(last, r)
+		} else {
+			first = append(first, r)
+		}
+	}
+	return append(first, last...)
+}
+
+// onlyNonVoters reports whether every reason of the health, if there is any, is about a non-voter. A drill does not count:
+// the voters keep up their side of its fault.
+func onlyNonVoters(st *api.Status) bool {
+	return !slices.ContainsFunc(st.Health.Reasons, func(r api.Reason) bool { return r.Code != "fault_injected" && !isNonVoter(st, r.Member) })
+}
+
+// nonVoterMeaning is meaning for the conditions that have other consequences for a non-voter. It is empty for the others.
+func nonVoterMeaning(c condition) string {
+	switch c {
+	case well:
+		return "It serves reads and forwards writes. It has no vote, so no write waits for it."
+	case down:
+		return "The process is gone, or the network to it is. Its clients must read from another member. It has no vote, so writes go on."
+	case cutOff:
+		return "It responds, but has no contact with the leader, so reads from it are old. It has no vote, so writes go on."
+	case reseeding:
+		return "Its data is being replaced by that of another member. Until then it serves what it has."
+	case quarantined:
+		return "Its data cannot be trusted, so its clients must read from another member. It has no vote, so writes go on."
+	}
+	return ""
+}
