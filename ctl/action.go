@@ -16,6 +16,8 @@ type Action struct {
 	// Args follow the command; "{}" stands for the arguments that name the selection. If they end with a space, the console
 	// opens the command line, so that the user can complete them.
 	Args string
+	// NotFor is the role of the members for which the action is not offered; empty: it is offered for all.
+	NotFor string
 
 	// Command is set by ActionsOn.
 	Command *cobra.Command `json:"-"`

@@ -13,10 +13,10 @@ const joinWithin = time.Hour
 
 // Books returns the runbooks beside the drills.
 func Books() []Runbook {
-	return []Runbook{RollingRestart(), replaceLost(), growAndShrink(), moveAll(), recoverMajority(), restoreBackup()}
+	return []Runbook{RollingRestart(), replaceLost(), growAndShrink(), addRegion(), moveAll(), recoverMajority(), restoreBackup()}
 }
 
-// RollingRestart restarts the followers, transfers leadership to one of them and restarts the former leader.
+// RollingRestart restarts the non-voters and then the followers, transfers leadership to a voter and restarts the former leader.
 func RollingRestart() Runbook {
 	return Runbook{
 		Name: "rolling-restart",
@@ -55,17 +55,15 @@ func replaceLost() Runbook {
 	return Runbook{
 		Name: "replace-a-lost-member",
 		Goal: "Start a member again whose machine or disk is lost.",
-		When: "If only its process has ended, start that again with its data. If the new member does not become a voter, `tidalctl why NAME` says what it waits for.",
+		When: "If only its process has ended, start that again with its data. If the new member does not become a voter, `tidalctl why NAME` says what it waits for. A non-voter stays a non-voter.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
-			i := slices.IndexFunc(s.Regions, func(m api.Region) bool { return !m.Reachable })
-			if i < 0 {
+			m, found := firstOf(s, func(m api.Region) bool { return !m.Reachable })
+			if !found {
 				return nil, fmt.Errorf("all members respond")
 			}
-			name := s.Regions[i].Name
-			return []Step{{
-				Name:    "on the new machine, start " + name + " with an empty directory",
-				Command: a.Start(name, "--seed "+seed(s)), Until: []string{"healthy"}, Within: joinWithin,
-			}}, nil
+			step := addLike(m, s, a, m.Name)
+			step.Name, step.Until = "on the new machine, start "+m.Name+" with an empty directory", []string{"healthy"}
+			return []Step{step}, nil
 		},
 	}
 }
@@ -74,7 +72,7 @@ func growAndShrink() Runbook {
 	return Runbook{
 		Name: "grow-and-shrink",
 		Goal: "Grow from three members to five, of which two can fail, and back.",
-		When: "Keep the number of members odd: with one more, no further member can fail. With sharded collections, a cluster can lose at most one member less than a shard has copies. By default there are 3 copies from five members on, so seven members can lose three only with `shards.copies: 4`.",
+		When: "Keep the number of voters odd: with one more, no further voter can fail. For more reads, [add non-voters](add-a-region-for-reads.md) instead. With sharded collections, a cluster can lose at most one member less than a shard has copies. By default there are 3 copies from five members on, so seven members can lose three only with `shards.copies: 4`.",
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, add(s, a, name))
@@ -87,16 +85,35 @@ func growAndShrink() Runbook {
 	}
 }
 
+func addRegion() Runbook {
+	return Runbook{
+		Name: "add-a-region-for-reads",
+		Goal: "Serve reads in another region without slowing writes down.",
+		When: "The new members are [non-voters](../docs/non-voters.md): they have the data and forward writes, but no write waits for them, and they do not change how many voters can fail. " +
+			"With two of them, the region keeps its reads during a restart. Every member must run a version that has non-voters.\n\n" +
+			"Afterwards, give their addresses to the clients in that region, followed by that of a voter. To undo it, use `tidalctl members remove`.",
+		Plan: func(s api.Status, a Args) (steps []Step, err error) {
+			for _, name := range a.New[:2] {
+				steps = append(steps, addNonVoter(s, a, name))
+			}
+			return append(steps, Step{Name: "check that they have the same data as the voters", Command: "tidalctl verify", Until: []string{"healthy"}, Within: 5 * time.Minute}), nil
+		},
+	}
+}
+
 func moveAll() Runbook {
 	return Runbook{
 		Name: "move-to-other-machines",
 		Goal: "Move a cluster to other machines while clients write.",
-		When: "The new members have new names. Give their addresses to clients, and to `TIDALCTL_ENDPOINTS`, before the last old member is removed.",
+		When: "The new members have new names. Give their addresses to clients, and to `TIDALCTL_ENDPOINTS`, before the last old member is removed. Start the successor of a non-voter with `TIDAL_NON_VOTER=true`.",
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			old := leaderLast(s)
+			if len(a.New) < len(old) {
+				return nil, fmt.Errorf("the cluster has %d members, and there are only %d new names", len(old), len(a.New))
+			}
 			for i, m := range old {
 				// The seed is a member that stays until the next one is there.
-				steps = append(steps, add(api.Status{Regions: old[i:]}, a, a.New[i]))
+				steps = append(steps, addLike(m, api.Status{Regions: old[i:]}, a, a.New[i]))
 				steps = append(steps, remove(a, m.Name)...)
 			}
 			return steps, nil
@@ -114,11 +131,11 @@ func recoverMajority() Runbook {
 			"The plan names both kinds. If it names shards to reset, [restoring a backup](restore-a-backup.md) may lose less.\n\n" +
 			"The new members below have new names. A replacement under the name of a member that was given up also needs `--rejoin` (`TIDAL_REJOIN=true`).",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
-			i := slices.IndexFunc(s.Regions, func(m api.Region) bool { return m.Reachable })
-			if i < 0 {
+			m, found := firstOf(s, responding)
+			if !found {
 				return nil, fmt.Errorf("no member responds")
 			}
-			survivor := s.Regions[i].Name
+			survivor := m.Name
 			steps := []Step{
 				{Name: "write a plan, which says what can be lost", Command: "tidalctl recover plan --out plan.json", Within: time.Minute},
 				{Name: "apply it", Command: "tidalctl recover apply plan.json --confirm=" + survivor, Until: []string{"leader=" + survivor}, Within: time.Minute},
@@ -161,13 +178,18 @@ func restoreBackup() Runbook {
 					Command: "systemctl stop tidald && mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)", Within: time.Minute,
 				},
 			}
+			var nonVoters []Step
 			for _, m := range s.Regions {
+				if m.Role == api.RoleNonVoter { // They join the restored cluster.
+					nonVoters = append(nonVoters, addNonVoter(s, a, m.Name))
+					continue
+				}
 				steps = append(steps, Step{
 					Name: "on its machine, start " + m.Name + " with an empty directory", Command: a.Start(m.Name, "--restore "+store), Within: time.Minute,
 				})
 			}
 			steps[len(steps)-1].Until, steps[len(steps)-1].Within = []string{"healthy"}, joinWithin // they wait for each other
-			return append(steps, Step{
+			return append(append(steps, nonVoters...), Step{
 				Name: "save the first backup of the new cluster, where the old one saved its own", Command: "tidalctl backup save " + store + " --override=other_cluster", Within: joinWithin,
 			}, Step{
 				Name: "on every machine, remove the setting, so that a member with a new disk does not begin with the backup", Command: "sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env", Within: time.Minute,
@@ -186,6 +208,22 @@ func add(s api.Status, a Args, name string) Step {
 	}
 }
 
+// addNonVoter starts a new non-voter and waits until it serves.
+func addNonVoter(s api.Status, a Args, name string) Step {
+	return Step{
+		Name:    "on its machine, start " + name + " as a non-voter with an empty directory",
+		Command: a.Start(name, "--seed "+seed(s)+" --non-voter"), Until: []string{"member=" + name + ":" + nonVoter, "member=" + name + ":ready"}, Within: joinWithin,
+	}
+}
+
+// addLike starts a new member that is to have the role of old.
+func addLike(old api.Region, s api.Status, a Args, name string) Step {
+	if old.Role == api.RoleNonVoter {
+		return addNonVoter(s, a, name)
+	}
+	return add(s, a, name)
+}
+
 // remove removes a member and then ends its process.
 func remove(a Args, name string) []Step {
 	return []Step{{
@@ -198,6 +236,25 @@ func remove(a Args, name string) []Step {
 
 // seed is the URL of a member that responds.
 func seed(s api.Status) string {
-	i := slices.IndexFunc(s.Regions, func(m api.Region) bool { return m.Reachable })
-	return "http://" + s.Regions[max(i, 0)].HTTPAddr
+	m, found := firstOf(s, responding)
+	if !found {
+		m = s.Regions[0]
+	}
+	return "http://" + m.HTTPAddr
+}
+
+func responding(m api.Region) bool { return m.Reachable }
+
+// firstOf returns the first member that fits. It returns a non-voter only if no other member fits.
+func firstOf(s api.Status, fits func(api.Region) bool) (m api.Region, found bool) {
+	for _, r := range s.Regions {
+		switch {
+		case !fits(r):
+		case r.Role != api.RoleNonVoter:
+			return r, true
+		case !found:
+			m, found = r, true
+		}
+	}
+	return m, found
 }

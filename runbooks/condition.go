@@ -21,7 +21,8 @@ import (
 //	leader                 there is a leader, and all members that respond agree on it
 //	leader=NAME            NAME leads
 //	leader!=NAME           another member than NAME leads
-//	member=NAME:ROLE       NAME is voter, learner, leader or removed
+//	member=NAME:ROLE       NAME is voter, non-voter, learner, leader or removed
+//	member=NAME:ready      NAME serves clients, and has contact with the leader
 //	member=NAME:boot=N     NAME responds from its Nth start, or a later one
 //	member=NAME:version=V  NAME responds, and runs V
 //
@@ -40,8 +41,13 @@ func (c Condition) Holds(s api.Status) (ok bool, seen string) { return c.holds(s
 // Forms lists the most useful conditions, for a usage error.
 const Forms = "leader, healthy, leader=NAME, leader!=NAME or member=NAME:ROLE"
 
+// nonVoter is api.RoleNonVoter as flags and tables spell it. A condition may have either spelling.
+const nonVoter = "non-voter"
+
 // roles are the words of member=NAME:ROLE.
-func roles() []string { return []string{api.RoleVoter, api.RoleLearner, api.RoleRemoved, "leader"} }
+func roles() []string {
+	return []string{api.RoleVoter, nonVoter, api.RoleLearner, api.RoleRemoved, "leader"}
+}
 
 // ParseCondition reads a condition.
 func ParseCondition(text string) (Condition, error) {
@@ -68,6 +74,10 @@ func ParseCondition(text string) (Condition, error) {
 	boot, err := strconv.ParseUint(value, 10, 64)
 	switch {
 	case name == "":
+	case what == nonVoter, what == api.RoleNonVoter:
+		c.holds = hasRole(name, api.RoleNonVoter)
+	case what == "ready":
+		c.holds = responds(name, ready)
 	case slices.Contains(roles(), what):
 		c.holds = hasRole(name, what)
 	case property == "version" && value != "":
@@ -80,7 +90,7 @@ func ParseCondition(text string) (Condition, error) {
 		})
 	}
 	if c.holds == nil {
-		return c, fmt.Errorf("expected member=NAME:ROLE with one of %s, or member=NAME:boot=N, or member=NAME:version=V", strings.Join(roles(), ", "))
+		return c, fmt.Errorf("expected member=NAME:ROLE with one of %s, or member=NAME:ready, or member=NAME:boot=N, or member=NAME:version=V", strings.Join(roles(), ", "))
 	}
 	return c, nil
 }
@@ -98,6 +108,16 @@ func healthy(s api.Status) (bool, string) {
 		seen += " (" + strings.ReplaceAll(strings.Join(lines, "; "), "  ", " ") + ")"
 	}
 	return s.Health.Level == api.HealthOK, seen
+}
+
+func ready(r api.Region) (bool, string) {
+	switch {
+	case r.Ready == nil || !*r.Ready:
+		return false, "is not ready"
+	case r.Partitioned:
+		return false, "has no contact with the leader"
+	}
+	return true, "is ready"
 }
 
 func leads(fits func(leader string) bool) func(api.Status) (bool, string) {

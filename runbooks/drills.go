@@ -163,17 +163,18 @@ func roster(s api.Status) (leader api.Region, followers []api.Region, err error)
 	return leader, followers, nil
 }
 
-// leaderLast returns the members with the leader at the end.
+// leaderLast returns the members in the order of the harm that their failure does: the non-voters first, and the leader last.
 func leaderLast(s api.Status) []api.Region {
-	list := slices.Clone(s.Regions)
-	slices.SortStableFunc(list, func(a, b api.Region) int {
+	rank := func(m api.Region) int {
 		switch {
-		case a.IsLeader == b.IsLeader:
+		case m.IsLeader:
+			return 2
+		case m.Role == api.RoleNonVoter:
 			return 0
-		case a.IsLeader:
-			return 1
 		}
-		return -1
-	})
+		return 1
+	}
+	list := slices.Clone(s.Regions)
+	slices.SortStableFunc(list, func(a, b api.Region) int { return rank(a) - rank(b) })
 	return list
 }

@@ -39,6 +39,7 @@ func byUnit(name, flags string) string {
 	if store, ok := strings.CutPrefix(flags, "--restore "); ok {
 		lines = []string{"chgrp -R tidal " + store, "echo TIDAL_RESTORE=" + store + " >> /etc/tidal/tidald.env"}
 	} else {
+		flags = strings.Replace(flags, " --non-voter", " TIDAL_NON_VOTER=true", 1)
 		lines = []string{
 			"printf '%s\\n' TIDAL_SEED=" + strings.TrimPrefix(flags, "--seed ") + " TIDAL_ADVERTISE_GRPC=" + name + ".example:9600 \\",
 			"  TIDAL_ADVERTISE_HTTP=" + name + ".example:9500 >> /etc/tidal/tidald.env",

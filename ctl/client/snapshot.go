@@ -125,11 +125,14 @@ func (c *Client) snapshotOf(ctx context.Context, places []Place, part string, ne
 	return nil, verdict(endpoints, failed)
 }
 
-// snapshotRank orders the members that can make a snapshot: followers, the leader, and those without a response in the status.
+// snapshotRank orders the members that can make a snapshot: followers, the leader, non-voters, and those without a response in
+// the status. A non-voter is usually far away, and nothing bounds how far it is behind.
 func snapshotRank(s api.Status, p Place) int {
 	i := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == p.Member })
 	switch {
 	case i < 0 || !s.Regions[i].Reachable:
+		return 3
+	case s.Regions[i].Role == api.RoleNonVoter:
 		return 2
 	case s.Regions[i].IsLeader:
 		return 1

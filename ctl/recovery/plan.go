@@ -31,6 +31,7 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 			compareBool(!mayBeWrong(a), !mayBeWrong(b)),
 			cmp.Compare(a.Last.Term, b.Last.Term),
 			cmp.Compare(a.Last.Index, b.Last.Index),
+			compareBool(!lastResort(a, views), !lastResort(b, views)),
 			cmp.Compare(a.CommitIndex, b.CommitIndex),
 			compareBool(a.Quarantine == nil, b.Quarantine == nil),
 			compareBool(a.Running, b.Running),
@@ -63,6 +64,9 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 		switch {
 		case m.ID == best.ID:
 			x.Why = fmt.Sprintf("it has the newest log, which ends at index %d in term %d", best.Last.Index, best.Last.Term)
+			if m.Role == api.RoleNonVoter {
+				x.Why += "; it is a non-voter, and becomes a voter"
+			}
 			p.Survivor = x
 		case found && !votes:
 			x.Why = fmt.Sprintf("it is quarantined (%s) and cannot vote; stop it before you apply the plan, and let it join with an empty directory", v.Quarantine.Cause)
@@ -91,6 +95,17 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 	p.ShardsFromLog, p.ShardsToReset = shardsWithoutCopy(best.Shards, stay)
 	p.MayLose = append(lostShards(best, p.ShardsToReset), mayLose(best, voters)...)
 	return p, nil
+}
+
+// lastResort reports whether v is a non-voter, and a sound, running voter has the same log. The voter is then the better survivor,
+// because the operator chose its region for the leader.
+func lastResort(v api.RecoverView, views []api.RecoverView) bool {
+	has := func(v api.RecoverView, role string) bool {
+		return slices.ContainsFunc(v.Roster.Members, func(m api.Member) bool { return m.ID == v.ID && m.Role == role })
+	}
+	return has(v, api.RoleNonVoter) && slices.ContainsFunc(views, func(other api.RecoverView) bool {
+		return has(other, api.RoleVoter) && other.Last == v.Last && other.Running && other.Quarantine == nil
+	})
 }
 
 // oneCluster keeps the views of the latest history, and refuses those that cannot be of one cluster that

@@ -155,3 +155,22 @@ func TestPlan_SaysWhichShardsDependOnADamagedLog(t *testing.T) {
 		t.Errorf("%q, %v", p.MayLose, err)
 	}
 }
+
+// Of three voters and two non-voters, d and e, the voter c and the non-voters are left. They are no majority.
+func TestPlan_NonVoters(t *testing.T) {
+	t.Parallel()
+	view := func(id int, index, commit uint64) api.RecoverView {
+		v := lostCluster(5, id, 5, index)
+		v.Roster.Members[3].Role, v.Roster.Members[4].Role, v.CommitIndex = api.RoleNonVoter, api.RoleNonVoter, commit
+		return v
+	}
+	for want, views := range map[string][]api.RecoverView{
+		"c": {view(3, 9, 7), view(4, 9, 9), view(5, 8, 8)},
+		"d": {view(3, 9, 7), view(4, 10, 9), view(5, 8, 8)},
+	} {
+		p, err := Plan(views, 7, time.Time{})
+		if err != nil || p.Survivor.Name != want || len(p.Keeps) != 2 || strings.Contains(p.Survivor.Why, "becomes a voter") != (want == "d") {
+			t.Errorf("the survivor is %+v and %d members stay (%v), want %s and 2", p.Survivor, len(p.Keeps), err, want)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -111,6 +112,9 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		out.Warnings = append(out.Warnings, fmt.Sprintf("the backup is of cluster %s, but the cluster that responds is %s; the steps do not name its members", out.ClusterID, m.ClusterID))
 	} else {
 		out.Members = append(out.Members, namesOf(m.Members, func(m api.Member) string { return m.Name })...)
+		if slices.ContainsFunc(m.Roster.Members, func(m api.Member) bool { return m.Role == api.RoleNonVoter }) {
+			out.Warnings = append(out.Warnings, "non-voters do not restore the backup: stop them too, and let them join the new cluster with --non-voter and an empty directory or volume")
+		}
 	}
 	identity := ""
 	if r, _ := recipientsOf(ctx, store); r != nil { // The store was used, so the answer is known.

@@ -160,6 +160,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"join":             "--seed http://b:1 --yes",
 		"leader transfer":  "a --yes",
 		"members promote":  "a --yes",
+		"members demote":   "a --yes",
 		"members remove":   "a --confirm=a",
 		"members replace":  "a --confirm=a",
 		"partition":        "--isolate a --for 1s --confirm=a",

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -218,7 +219,7 @@ func conditionNames(members nameSource) nameSource {
 		all := fixed("healthy", "leader")(ctx)
 		for _, m := range members(ctx) {
 			all = append(all, offer{name: "leader=" + m.name})
-			for _, role := range []string{api.RoleVoter, api.RoleLearner, api.RoleRemoved} {
+			for _, role := range []string{api.RoleVoter, viewmodel.RoleName(api.RoleNonVoter), api.RoleLearner, api.RoleRemoved, "ready"} {
 				all = append(all, offer{name: "member=" + m.name + ":" + role})
 			}
 		}

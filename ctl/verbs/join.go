@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -37,6 +38,9 @@ type joinOptions struct {
 	Yes    bool
 	NoWait bool
 	Stall  time.Duration
+
+	NonVoter   bool
+	HoldShards bool // although it does not vote
 }
 
 func newJoinCmd(f *ctl.Factory) *cobra.Command {
@@ -52,11 +56,16 @@ snapshot, catch up, promote. The joining member is the first --endpoint, by defa
 http://127.0.0.1:9501. An endpoint of the context, or of TIDALCTL_ENDPOINTS, is only used
 if it is on this machine.
 
+With --non-voter, the member serves reads and forwards writes, but never votes, and the
+command returns as soon as the member is ready. It is refused if this member or one of the
+cluster runs a version without non-voters.
+
 The command can be repeated at any time. Ctrl-C only stops the display, and the member
 continues to join. There is no time limit unless --timeout is given, but without
 progress for --stall-timeout, the command ends with exit code 124. Exit 6: this member
-belongs to another cluster than the seed.`,
+belongs to another cluster than the seed, or cannot join as a non-voter.`,
 		Example: `  tidalctl join --seed http://10.0.0.1:9501 --yes
+  tidalctl join --seed http://10.0.0.1:9501 --non-voter --yes
   tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -67,6 +76,8 @@ belongs to another cluster than the seed.`,
 	flags.StringArrayVar(&o.Seeds, "seed", nil, "`URL` of any member of the cluster; may be repeated")
 	flags.StringVar(&o.Name, "name", "", "refuse if the member on this machine does not have this `name`")
 	flags.BoolVar(&o.Rejoin, "rejoin", false, "join even if a member of this name was removed")
+	flags.BoolVar(&o.NonVoter, "non-voter", false, "join as a member that serves reads and never votes")
+	flags.BoolVar(&o.HoldShards, "hold-shards", false, usageHoldShards)
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
 	flags.BoolVar(&o.NoWait, "no-wait", false, "send the seeds and return")
 	flags.DurationVar(&o.Stall, "stall-timeout", stallTimeout, "stop after this `duration` without progress")
@@ -87,6 +98,9 @@ type joinAnswer struct {
 // inspect finds the joining member, and compares it with the flags.
 func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.LocalStatus, err error) {
 	const notDone = "no member joined"
+	if o.HoldShards && !o.NonVoter {
+		return nil, s, badArgument("--hold-shards needs --non-voter: every voter holds shards", "tidalctl join --seed URL --non-voter --hold-shards")
+	}
 	c, err = o.f.Local(client.EndpointTimeout)
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
@@ -109,6 +123,11 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if s.Phase == phaseRemoved {
 		return nil, s, ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
 	}
+	if o.NonVoter {
+		if err := canBeNonVoter(s); err != nil {
+			return nil, s, ctl.Failed(s.Name+" did not join as a non-voter", err)
+		}
+	}
 	for _, seed := range o.Seeds {
 		if err := o.compare(ctx, s, seed, joins(s)); err != nil {
 			return nil, s, ctl.Failed(s.Name+" did not join", err)
@@ -130,7 +149,18 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 	case len(o.Seeds) == 0:
 		return nil, noSeed()
 	}
-	return []api.Check{effect("%s would ask %s to admit it as a learner, and become a voter automatically", s.Name, strings.Join(o.Seeds, ", "))}, nil
+	return []api.Check{effect("%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission())}, nil
+}
+
+// admission says in which role the member joins.
+func (o *joinOptions) admission() string {
+	switch {
+	case o.HoldShards:
+		return "as a non-voter that holds copies of shards"
+	case o.NonVoter:
+		return "as a non-voter"
+	}
+	return "as a learner, and become a voter automatically unless it was started with --non-voter"
 }
 
 // admitted reports whether a member that joins needs no more seeds.
@@ -151,11 +181,11 @@ func runJoin(ctx context.Context, o *joinOptions) error {
 			return ctl.Failed(s.Name+" did not join", err)
 		}
 	} else if a := joinStep(s); a.Phase == joinDone {
-		a.Detail = s.Name + " is already a voter, as member " + s.ID + "; nothing changed"
+		a.Detail = s.Name + " is already a " + viewmodel.RoleName(a.Role) + ", as member " + s.ID + "; nothing changed"
 		return o.f.Printer().Print(joinDocument(a))
 	}
 	if o.NoWait {
-		return o.f.Printer().Print(joinDocument(joinStep(s)))
+		return o.f.Printer().Print(joinDocument(o.step(s)))
 	}
 	return o.watch(ctx, c, s.Name, start)
 }
@@ -179,6 +209,8 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 			Try: []string{"tidalctl --endpoint http://NEW:9501 join --seed " + seed}}
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
 		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
+	case o.NonVoter && joins:
+		return admitsNonVoters(there, here.Name)
 	}
 	return nil
 }
@@ -211,15 +243,18 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 		}
 		return noSeed()
 	}
-	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
+	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically, unless it was started with --non-voter. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
+	if o.NonVoter {
+		summary = fmt.Sprintf("%s will join the cluster of %s %s. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "), o.admission())
+	}
 	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {
 		return err
 	}
-	_, _, err := c.Invite(ctx, api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin})
+	_, _, err := c.Invite(ctx, api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards})
 	return err
 }
 
-// watch shows the progress of the member until it votes.
+// watch shows the progress of the member until it votes or, as a non-voter, serves.
 func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, start time.Time) error {
 	p := progress{io: o.f.IO, prefix: "joining " + name, start: start}
 	defer p.end()
@@ -237,12 +272,15 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 		case err != nil:
 			p.show("no response")
 		default:
-			a := joinStep(s)
+			a := o.step(s)
 			if a.Phase != last.Phase || a.Detail != last.Detail {
 				last, moved = a, time.Now()
 			}
 			if a.Phase == joinDone {
 				p.end()
+				if o.NonVoter && a.Role != api.RoleNonVoter {
+					return joinedAsVoter(name)
+				}
 				a.TookMS = time.Since(start).Milliseconds()
 				return o.f.Printer().Print(joinDocument(a))
 			}
@@ -266,7 +304,16 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 // joinDone is the last phase.
 const joinDone = "done"
 
-// joinStep says how far a member is on its way to be a voter.
+// step is joinStep with the phases counted for the role: a non-voter has no promotion.
+func (o *joinOptions) step(s api.LocalStatus) joinAnswer {
+	a := joinStep(s)
+	if o.NonVoter || a.Role == api.RoleNonVoter {
+		a.Phase = strings.NewReplacer("1/4", "1/3", "2/4", "2/3", "3/4", "3/3").Replace(a.Phase)
+	}
+	return a
+}
+
+// joinStep says how far a member is on its way to be a voter, or a non-voter that serves.
 func joinStep(s api.LocalStatus) joinAnswer {
 	a := joinAnswer{Name: s.Name, ID: s.ID, ClusterID: s.ClusterID}
 	var g api.GroupStatus
@@ -287,8 +334,12 @@ func joinStep(s api.LocalStatus) joinAnswer {
 		a.Phase, a.Detail = "3/4 catch up", "no contact with a leader yet"
 	case a.Role == api.RoleVoter:
 		a.Phase, a.Detail = joinDone, fmt.Sprintf("%s is a voter, as member %s", s.Name, s.ID)
+	case a.Role == api.RoleNonVoter && s.Ready:
+		a.Phase, a.Detail = joinDone, fmt.Sprintf("%s serves as a non-voter, as member %s", s.Name, s.ID)
 	case *g.LeaderLast > g.AppliedIndex:
 		a.Phase, a.Detail = "3/4 catch up", fmt.Sprintf("%s entries behind", words.Count(*g.LeaderLast-g.AppliedIndex))
+	case a.Role == api.RoleNonVoter:
+		a.Phase, a.Detail = "3/4 catch up", notReady(s)
 	default:
 		a.Phase, a.Detail = "4/4 promote", "the leader is making it a voter"
 	}
@@ -321,7 +372,7 @@ func installText(i api.Install) string {
 func joinDocument(a joinAnswer) output.Document {
 	return output.Document{Kind: "join", Value: a, Names: []string{a.Name}, View: func(bool) output.View {
 		t := table("member", "id", "role", "phase", "detail", "took")
-		t.Rows = [][]string{{a.Name, words.Or(a.ID), words.Or(a.Role), a.Phase, a.Detail, age(a.TookMS)}}
+		t.Rows = [][]string{{a.Name, words.Or(a.ID), viewmodel.RoleName(a.Role), a.Phase, a.Detail, age(a.TookMS)}}
 		return output.View{Sections: []output.Section{t}}
 	}}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -26,20 +27,34 @@ type memberVerb struct {
 	effect   string // what is said before the question
 	fits     fit
 	override bool
+	shards   bool // it has --hold-shards
 	action   ctl.Action
 }
 
 func memberVerbs() []memberVerb {
 	return []memberVerb{
 		{
-			name: "promote", short: "Make a learner a voter", action: ctl.Action{On: "member", Rank: 20, Title: "Make {} a voter", Args: "{}"},
-			long: `Make a learner a voter. The leader does this automatically as soon as the learner has
-caught up. This command requests it now, waits until it is done, and otherwise shows the
-check that fails. It does not change a member that is a voter already. To transfer
-leadership, use "tidalctl promote".`,
+			name: "promote", short: "Make a learner or a non-voter a voter", action: ctl.Action{On: "member", Rank: 20, Title: "Make {} a voter", Args: "{}", NotFor: api.RoleVoter},
+			long: `Make a learner or a non-voter a voter. The leader promotes a learner automatically as soon
+as it has caught up, and a non-voter only with this command. It waits until the member
+votes, and otherwise shows the check that fails. It does not change a member that is a
+voter already. To transfer leadership, use "tidalctl promote".`,
 			example: `  tidalctl members promote eu-west --dry-run
   tidalctl members promote eu-west --yes`,
-			impact: ctl.ImpactChange, notDone: "was not made a voter", effect: "It becomes a voter. To undo: tidalctl members remove %s", fits: learners,
+			impact: ctl.ImpactChange, notDone: "was not made a voter", effect: "It becomes a voter. To undo: tidalctl members demote %s", fits: promotable,
+		},
+		{
+			name: "demote", short: "Make a voter a non-voter", action: ctl.Action{On: "member", Rank: 25, Title: "Make {} a non-voter", Args: "{}", NotFor: api.RoleNonVoter},
+			long: `Make a voter a non-voter. It keeps its data, serves reads and forwards writes, but counts
+in no majority, so no write waits for it. The voters that respond now must be a majority
+before and after the change. A leader transfers leadership first. The member's copies of
+shards move to other members, unless --hold-shards is given. For a member that is a
+non-voter already, the command only sets whether it holds shards.`,
+			example: `  tidalctl members demote eu-west --dry-run
+  tidalctl members demote eu-west --yes
+  tidalctl members demote eu-west --hold-shards --yes`,
+			impact: ctl.ImpactChange, notDone: "was not made a non-voter", effect: "It serves reads, and counts in no majority. To undo: tidalctl members promote %s", fits: demotable,
+			override: true, shards: true,
 		},
 		{
 			name: "remove", short: "Remove a member permanently", action: ctl.Action{On: "member", Rank: 90, Title: "Remove {}", Args: "{}"},
@@ -69,8 +84,17 @@ its old process still responds. Start the new process before or after the comman
 	}
 }
 
-// learners fit where a member is made a voter.
-func learners(m completionMember) (string, bool) {
+// demotable fits where a member is made a non-voter.
+func demotable(m completionMember) (string, bool) {
+	description, _ := anyMember(m)
+	return description, m.Role == api.RoleVoter
+}
+
+// promotable fits where a member is made a voter.
+func promotable(m completionMember) (string, bool) {
+	if m.Role == api.RoleNonVoter {
+		return anyMember(m)
+	}
 	if m.Role != api.RoleLearner {
 		return "", false
 	}
@@ -83,6 +107,7 @@ func learners(m completionMember) (string, bool) {
 func newMemberChangeCmd(f *ctl.Factory, v memberVerb) *cobra.Command {
 	o := changing{f: f, within: promoteTimeout}
 	var override []string
+	var holdShards bool
 	cmd := &cobra.Command{
 		Use: v.name + " NAME", Short: v.short,
 		Long: v.long + `
@@ -95,17 +120,20 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return perform(cmd, &o, name+" "+v.notDone, func(c *client.Client, operation string) change[api.MemberChanged] {
-				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, TimeoutMS: membersTimeout(f)}
+				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, TimeoutMS: membersTimeout(f)}
 				plan := change[api.MemberChanged]{
 					Doubt:    "it is unknown whether " + name + " " + strings.Replace(v.notDone, "was not", "was", 1),
 					Question: "Continue?",
-					Summary: func(ctx context.Context, _ *api.Status) (lines []string) {
-						if dry, _, err := c.ChangeMember(ctx, v.name, api.MemberRequest{Name: name, DryRun: true, TimeoutMS: api.MinMemberTimeoutMS * 20}); err == nil {
+					Summary: func(ctx context.Context, s *api.Status) (lines []string) {
+						if dry, _, err := c.ChangeMember(ctx, v.name, api.MemberRequest{Name: name, DryRun: true, HoldShards: holdShards, TimeoutMS: api.MinMemberTimeoutMS * 20}); err == nil {
 							for _, check := range dry.Checks {
 								if !check.OK {
 									lines = append(lines, "check "+check.Code+" fails: "+check.Detail)
 								}
 							}
+						}
+						if after := votersAfter(s, v.name, name); after != "" {
+							lines = append(lines, "The majority changes"+after+".")
 						}
 						return append(lines, fmt.Sprintf(v.effect, name))
 					},
@@ -117,7 +145,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 					},
 					Seen: func(ctx context.Context) (api.MemberChanged, client.Source, bool) {
 						m, source, err := c.Members(ctx)
-						role, id := v.seenIn(m, name)
+						role, id := v.seenIn(m, req)
 						done := api.MemberChanged{OK: true, Op: operation, Verb: v.name, Name: name, ID: id, Role: role, Term: m.Term, Checks: []api.Check{}}
 						return done, source, err == nil && role != ""
 					},
@@ -135,16 +163,22 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 	if v.override {
 		cmd.Flags().StringArrayVar(&override, "override", nil, "continue even if this `check` fails (repeatable)")
 	}
+	if v.shards {
+		cmd.Flags().BoolVar(&holdShards, "hold-shards", false, usageHoldShards)
+	}
 	return ctl.Offer(cmd, v.action)
 }
 
 // seenIn returns the role and the id of the member if the roster is as was asked for, and otherwise nothing.
-func (v memberVerb) seenIn(m api.Members, name string) (role, id string) {
+func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id string) {
+	name := req.Name
 	i := slices.IndexFunc(m.Roster.Members, func(m api.Member) bool { return m.Name == name })
 	switch {
 	case m.Leader == nil:
 	case v.name == "promote" && i >= 0 && m.Roster.Members[i].Role == api.RoleVoter:
 		return api.RoleVoter, m.Roster.Members[i].ID
+	case v.name == "demote" && i >= 0 && m.Roster.Members[i].Role == api.RoleNonVoter && m.Roster.Members[i].HoldShards == req.HoldShards:
+		return api.RoleNonVoter, m.Roster.Members[i].ID
 	case v.name == "remove" && i < 0:
 		for _, t := range m.Roster.Tombstones {
 			if t.Name == name {
@@ -155,6 +189,27 @@ func (v memberVerb) seenIn(m api.Members, name string) (role, id string) {
 	return role, id
 }
 
+// votersAfter ends a sentence with the number of voters after a promotion or a demotion, and how many of them can fail. No check
+// shows that a demotion from three voters to two costs all fault tolerance. It is empty if the voters stay, or s is nil.
+func votersAfter(s *api.Status, verb, name string) string {
+	has := func(role string) bool {
+		return s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Role == role })
+	}
+	var voters int
+	switch {
+	case verb == "promote" && has(api.RoleNonVoter):
+		voters = s.Quorum.Voters + 1
+	case verb == "demote" && has(api.RoleVoter):
+		voters = s.Quorum.Voters - 1
+	default:
+		return ""
+	}
+	if voters <= 2 {
+		return fmt.Sprintf(": with %s, any failure stops writes", count(voters, "voter"))
+	}
+	return fmt.Sprintf(": of %d voters, %d can fail", voters, (voters-1)/2)
+}
+
 // memberChangeAnswer is the output of a change of the membership: the response, and the member that sent it.
 type memberChangeAnswer struct {
 	api.MemberChanged
@@ -162,8 +217,8 @@ type memberChangeAnswer struct {
 }
 
 func memberChangeDocument(c api.MemberChanged, source client.Source, s *api.Status) output.Document {
-	does := map[string]string{"promote": "be a voter", "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
-	c.Checks = withEffect(c.Checks, c.DryRun && c.OK, "%s would %s", c.Name, does[c.Verb])
+	does := map[string]string{"promote": "be a voter", "demote": "be a non-voter", "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
+	c.Checks = withEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], votersAfter(s, c.Verb, c.Name))
 	return output.Document{Kind: "member-change", Value: memberChangeAnswer{c, seenBy(source, s)}, Names: []string{c.Name}, View: func(bool) output.View {
 		v := headOf(s)
 		switch {
@@ -174,9 +229,9 @@ func memberChangeDocument(c api.MemberChanged, source client.Source, s *api.Stat
 				fmt.Sprintf("now start tidald for %s with an empty data directory: for ten minutes, it can replace member %s", c.Name, words.Or(c.ID)),
 				"to wait until it has done so: tidalctl wait --for=healthy --timeout 10m")
 		case c.Index == 0:
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, words.Or(c.Role)))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, viewmodel.RoleName(c.Role)))
 		default:
-			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), words.Or(c.Role), words.Count(c.Index))
+			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), viewmodel.RoleName(c.Role), words.Count(c.Index))
 			if !c.Settled {
 				note += "; a majority of the voters has not applied it yet"
 			}

@@ -17,6 +17,8 @@ type changing struct {
 	op     *api.Operation // what is known of the operation; nil: not found
 	seeds  []string       // that it has received
 	steps  []api.LocalStatus
+
+	invited api.SeedRequest // the last one
 }
 
 func (c *changing) start(t *testing.T) string {
@@ -90,7 +92,7 @@ func (c *changing) start(t *testing.T) string {
 		if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
 			t.Error(err)
 		}
-		c.seeds = append(c.seeds, req.Seeds...)
+		c.seeds, c.invited = append(c.seeds, req.Seeds...), req
 		reply(w, http.StatusOK, api.Seeded{Name: "eu-west", Accepted: true})
 	})
 	s := httptest.NewServer(mux)
@@ -106,6 +108,7 @@ func TestMembersRemove_AsksForTheName(t *testing.T) {
 		"members remove ap-south":                    "pass --confirm=ap-south",
 		"members remove ap-south --confirm=us-east":  "--confirm=us-east does not match the target, which is ap-south",
 		"members replace ap-south --confirm ap-sout": "does not match the target",
+		"members demote ap-south":                    "pass --yes",
 		"members promote ap-south":                   "pass --yes",
 	} {
 		if exit, out, errs := run(t, []string{url}, strings.Fields(args)...); exit != 64 || out != "" || !strings.Contains(errs, want) {

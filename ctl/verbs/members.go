@@ -157,7 +157,7 @@ func membersDocument(a membersAnswer, removed bool) output.Document {
 			v.Notes = append(v.Notes, settlingText(*a.Settling))
 		}
 		t := table("id>", "member", "role", "http", "grpc")
-		note := len(a.Pending) > 0
+		note := len(a.Pending) > 0 || slices.ContainsFunc(a.Roster.Members, func(m api.Member) bool { return m.HoldShards })
 		if note {
 			t.Columns = append(t.Columns, output.Column{Title: "note"})
 		}
@@ -165,12 +165,14 @@ func membersDocument(a membersAnswer, removed bool) output.Document {
 			t.Columns = append(t.Columns, output.Column{Title: "boot", Right: true}, output.Column{Title: "capabilities"}, output.Column{Title: "incarnation"})
 		}
 		for _, m := range a.Roster.Members {
-			row := []string{words.Or(m.ID), words.Or(m.Name), words.Or(m.Role), words.Or(m.HTTPAddr), words.Or(m.GRPCAddr)}
+			row := []string{words.Or(m.ID), words.Or(m.Name), viewmodel.RoleName(m.Role), words.Or(m.HTTPAddr), words.Or(m.GRPCAddr)}
 			if a.Leader != nil && m.Name == *a.Leader {
 				row[2] = "leader"
 			}
 			if p, ok := a.Pending[m.Name]; ok && m.Role == api.RoleLearner {
 				row = append(row, pendingText(p))
+			} else if m.HoldShards {
+				row = append(row, "holds shards")
 			} else if note {
 				row = append(row, "")
 			}
@@ -196,14 +198,15 @@ func settlingText(s api.Settling) string {
 	return text
 }
 
+func yes(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
 func tombstonesTable(tombstones []api.Tombstone) output.Section {
 	t := output.Section{Title: "removed", Columns: []output.Column{{Title: "id", Right: true}, {Title: "member"}, {Title: "removed"}, {Title: "notified"}, {Title: "acked"}, {Title: "note"}}}
-	yes := func(b bool) string {
-		if b {
-			return "yes"
-		}
-		return "no"
-	}
 	for _, x := range tombstones {
 		note := ""
 		if x.Expired {
@@ -229,6 +232,9 @@ func memberDocument(a memberAnswer) output.Document {
 			state, applied, lag, contact, note = stateOf(r, a.Leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r), viewmodel.Note(r)
 		}
 		add("role", viewmodel.Role(r))
+		if m.Role == api.RoleNonVoter {
+			add("holds shards", yes(m.HoldShards))
+		}
 		add("state", state)
 		if note != "" {
 			add("note", note)

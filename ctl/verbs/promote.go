@@ -27,7 +27,7 @@ func newPromoteCmd(f *ctl.Factory) *cobra.Command {
 	cmd := newTransferCmd(f)
 	cmd.Use, cmd.SuggestFor = "promote NAME", []string{"failover", "switchover", "step-down", "transfer"}
 	cmd.Example = strings.ReplaceAll(cmd.Example, "leader transfer", "promote")
-	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 10, Title: "Make {} the leader", Args: "{}"})
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 10, Title: "Make {} the leader", Args: "{}", NotFor: api.RoleNonVoter})
 }
 
 // newLeaderCmd makes `tidalctl leader transfer NAME`, which is the same.
@@ -57,7 +57,7 @@ campaigns. If it already is the leader, nothing changes.
 Exit 0: the member is the leader. 6: a check failed, and nothing changed. 1: it did not
 become the leader; the message names the current one. 9: the outcome is unknown.
 
-To make a learner a voter, use "tidalctl members promote".`,
+To make a learner or a non-voter a voter, use "tidalctl members promote".`,
 		Example: `  tidalctl leader transfer us-west
   tidalctl leader transfer us-west --dry-run
   tidalctl leader transfer us-west --yes -o json`,

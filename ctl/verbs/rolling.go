@@ -105,8 +105,8 @@ func newRollingRestartCmd(f *ctl.Factory) *cobra.Command {
 		Use:        "restart --exec COMMAND",
 		SuggestFor: []string{"upgrade"},
 		Short:      "Restart all members, one after the other",
-		Long: `Restart all members, one after the other: the followers first, then the former leader,
-after another member has taken over.
+		Long: `Restart all members, one after the other: the non-voters first, then the followers, then
+the former leader, after another voter has taken over.
 
 The command runs on this machine, in a shell, once for each member. In it, {name} is the
 name of the member, and {host} the host of its HTTP address. The next member follows when

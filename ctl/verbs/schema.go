@@ -55,7 +55,7 @@ func documentKinds() []documentKind {
 		{"backup-restore", "The steps of a restore: backup restore.", restorePlan{}},
 		{"backup-prune", "Backups that were removed: backup prune.", prunedBackups{}},
 		{"cleared", "Old data that was removed: quarantine clear.", clearedAnswer{}},
-		{"member-change", "A change of the membership, or its checks: members promote, remove, replace.", memberChangeAnswer{}},
+		{"member-change", "A change of the membership, or its checks: members promote, demote, remove, replace.", memberChangeAnswer{}},
 		{"join", "A member that has joined or is joining: join.", joinAnswer{}},
 		{"why", "The checks for what a member can do: why.", whyAnswer{}},
 		{"history", "Changes of leadership and membership: history.", historyAnswer{}},

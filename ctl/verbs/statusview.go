@@ -32,6 +32,9 @@ func statusView(s api.Status, wide bool) output.View {
 	if s.Settling != nil {
 		v.Notes = append(v.Notes, settlingText(*s.Settling))
 	}
+	if serving, all := viewmodel.NonVoters(&s); all > 0 {
+		v.Notes = append(v.Notes, fmt.Sprintf("non-voters  %d of %d serve current reads; they count in no majority", serving, all))
+	}
 	if len(s.Shards) > 0 {
 		v.Notes = append(v.Notes, shardsNote(s.Shards))
 	}

@@ -49,7 +49,7 @@ func (t *consoleTool) Actions(kind, name string, args []string) []tui.Action {
 		} else if a.Args != "" {
 			line += " " + strings.ReplaceAll(strings.TrimLeft(a.Args, " "), "{}", joinLine(args))
 		}
-		actions = append(actions, tui.Action{Title: strings.ReplaceAll(a.Title, "{}", name), About: strings.TrimPrefix(line, "tidalctl "), Line: line})
+		actions = append(actions, tui.Action{Title: strings.ReplaceAll(a.Title, "{}", name), About: strings.TrimPrefix(line, "tidalctl "), Line: line, NotFor: a.NotFor})
 	}
 	return actions
 }

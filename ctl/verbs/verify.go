@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -92,7 +93,7 @@ func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.
 			if m.Sum != nil {
 				sum = fmt.Sprintf("%.16s", *m.Sum)
 			}
-			t.Rows = append(t.Rows, []string{m.Name, m.Role, m.State, index, sum})
+			t.Rows = append(t.Rows, []string{m.Name, viewmodel.RoleName(m.Role), m.State, index, sum})
 		}
 		out.Sections = []output.Section{t}
 		if len(v.Shards) > 0 {

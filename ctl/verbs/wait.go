@@ -33,7 +33,8 @@ func newWaitCmd(f *ctl.Factory) *cobra.Command {
   --for=healthy                the health is ok
   --for=leader                 there is a leader, and all members that respond agree on it
   --for=leader=NAME            the member leads; leader!=NAME: another one does
-  --for=member=NAME:ROLE       the member is voter, learner, leader or removed; it need not exist yet
+  --for=member=NAME:ROLE       the member is voter, non-voter, learner, leader or removed; it need not exist yet
+  --for=member=NAME:ready      the member serves clients, and has contact with the leader
   --for=member=NAME:boot=N     the member responds from its Nth start or a later one (status -o wide)
   --for=member=NAME:version=V  the member responds and runs this version
 

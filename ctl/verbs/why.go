@@ -47,7 +47,7 @@ func whyDocument(w api.Why, _ client.Source, s *api.Status) output.Document {
 	a := whyAnswer{w, healthOf(s)}
 	return output.Document{Kind: "why", Value: a, Names: []string{w.Member}, View: func(wide bool) output.View {
 		v := healthView(a.Health, a.Quorum, w.Leader, w.Term)
-		who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), words.Or(w.Role))
+		who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
 		if w.Error != nil {
 			who += ", does not respond: " + w.Error.Detail
 		}

@@ -138,6 +138,7 @@ func (s *session) operate() {
 	s.run("quarantine clear c --confirm=c")
 	s.exits(ctl.ExitRefused, "shards reset 1 --confirm=1")
 	s.run("members promote c --yes")
+	s.run("members demote c --dry-run")
 	s.run("members remove c --dry-run")
 	s.exits(ctl.ExitRefused, "members replace c --dry-run")
 	s.run("join --seed "+s.Member("b").HTTP+" --endpoint "+s.Member("a").HTTP, "already a voter")

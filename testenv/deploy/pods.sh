@@ -22,10 +22,12 @@ get() { # get NAME PORT PATH prints the status line
   ip netns exec "$1" bash -ec 'exec 3<> "/dev/tcp/$0/$1"; printf "GET $2 HTTP/1.0\r\n\r\n" >&3; head -1 <&3' "$(< "$1/addr")" "$2" "$3"
 }
 
+link_of() { echo "to-$(cksum <<< "$1" | cut -d " " -f 1)"; } # the name of an interface has at most 15 characters
+
 start() { # start NAME
   ip netns add "$1"
-  ip link add "to-$1" type veth peer name eth0 netns "$1"
-  ip link set "to-$1" master pods up
+  ip link add "$(link_of "$1")" type veth peer name eth0 netns "$1"
+  ip link set "$(link_of "$1")" master pods up
   ip -n "$1" addr add "$(< "$1/addr")/24" dev eth0
   ip -n "$1" link set eth0 up
   ip -n "$1" link set lo up
@@ -38,7 +40,7 @@ start() { # start NAME
 address_of() { cat "$1/addr"; }
 take_away() {
   ip netns pids "$1" | xargs -r kill -KILL
-  ip link del "to-$1"
+  ip link del "$(link_of "$1")"
   ip netns del "$1"
 }
 lose_disk() { find "$1/data" -mindepth 1 -delete; }

@@ -180,16 +180,18 @@ func secret(dir string) map[string]string {
 	return map[string]string{dir + "/peer.key": strings.Repeat("k", 32), dir + "/operator.key": operatorKey, dir + "/api.keys": "operator read,write,operate " + operatorKey}
 }
 
-// kubernetes starts the pods of the StatefulSet, and one more, as with a larger number of replicas. Then it loses their data
-// and restores a backup.
+// kubernetes starts the pods of the StatefulSet, one more, as with a larger number of replicas, and a non-voter. Then it loses
+// their data and restores a backup.
 func (i image) kubernetes(t *testing.T) {
 	type probe struct {
 		HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
 	}
-	var set struct {
-		Spec struct {
-			Replicas int
-			Template struct {
+	var set, nonVoters struct {
+		Metadata struct{ Name string }
+		Spec     struct {
+			Replicas    int
+			ServiceName string `yaml:"serviceName"`
+			Template    struct {
 				Metadata struct{ Annotations map[string]string }
 				Spec     struct {
 					Containers []struct {
@@ -211,6 +213,7 @@ func (i image) kubernetes(t *testing.T) {
 		}
 	}
 	decode(t, files+"kubernetes/statefulset.yaml", &set)
+	decode(t, files+"kubernetes/non-voters/statefulset.yaml", &nonVoters)
 	template := set.Spec.Template
 	tidald := template.Spec.Containers[0]
 	mounted := map[string]string{}
@@ -223,9 +226,14 @@ func (i image) kubernetes(t *testing.T) {
 		}
 	}
 	var pods []pod
-	for n := range set.Spec.Replicas + 1 {
-		p := pod{name: fmt.Sprintf("tidal-%d", n), files: mounted}
-		p.names = []string{p.name + ".tidal-peers"}
+	for n := range set.Spec.Replicas + 2 {
+		of, ordinal := set, n
+		if n > set.Spec.Replicas {
+			of, ordinal = nonVoters, 0
+		}
+		tidald := of.Spec.Template.Spec.Containers[0]
+		p := pod{name: fmt.Sprintf("%s-%d", of.Metadata.Name, ordinal), files: mounted}
+		p.names = []string{p.name + "." + of.Spec.ServiceName}
 		if n == 0 {
 			p.names = append(p.names, "tidal") // the Service for clients
 		}
@@ -249,6 +257,7 @@ func (i image) kubernetes(t *testing.T) {
 		return "0"
 	}
 	script := "in_pod tidal-0 tidalctl wait --for=healthy --for=member=tidal-3:voter --timeout 2m; "
+	script += "in_pod tidal-non-voter-0 tidalctl wait --for=member=tidal-non-voter-0:non-voter --for=member=tidal-non-voter-0:ready --timeout 2m; "
 	for _, get := range []string{
 		port(tidald.ReadinessProbe.HTTPGet.Port) + " " + tidald.ReadinessProbe.HTTPGet.Path,
 		port(tidald.LivenessProbe.HTTPGet.Port) + " " + tidald.LivenessProbe.HTTPGet.Path,

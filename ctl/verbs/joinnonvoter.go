@@ -1,0 +1,60 @@
+package verbs
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// capabilityNonVoters is the capability of a tidald that has non-voters.
+const capabilityNonVoters = "non_voters"
+
+const usageHoldShards = "let the non-voter hold copies of shards, as a voter does"
+
+// canBeNonVoter refuses a joining member that would vote, or already does. It must be called before the member receives a seed.
+func canBeNonVoter(s api.LocalStatus) error {
+	if !slices.Contains(s.Capabilities, capabilityNonVoters) {
+		return tooOldForNonVoters(s.Name + " runs tidald " + words.Or(s.Version) + ", which has no non-voters; upgrade it first")
+	}
+	if role := joinStep(s).Role; !joins(s) && role != api.RoleNonVoter {
+		return &ctl.RefusedError{Code: "other_role", Detail: s.Name + " has already joined as a " + words.Or(role), Try: []string{"tidalctl members demote " + words.Quote(s.Name)}}
+	}
+	return nil
+}
+
+// admitsNonVoters refuses the cluster of seed if one of its members has no non-voters. The leader would refuse as well, but
+// the joining member would then try forever. An earlier member under the name of the joining one does not count.
+func admitsNonVoters(seed api.LocalStatus, joining string) error {
+	var old []string
+	if !slices.Contains(seed.Capabilities, capabilityNonVoters) {
+		old = append(old, seed.Name)
+	}
+	if seed.Roster != nil {
+		for _, m := range seed.Roster.Members {
+			// A member that has only the base capability may not have reported yet, so the leader decides.
+			if m.Name != seed.Name && m.Name != joining && len(m.Capabilities) > 1 && !slices.Contains(m.Capabilities, capabilityNonVoters) {
+				old = append(old, m.Name)
+			}
+		}
+	}
+	if len(old) == 0 {
+		return nil
+	}
+	return tooOldForNonVoters("the version of tidald on " + strings.Join(old, ", ") + " has no non-voters; upgrade every member first")
+}
+
+func tooOldForNonVoters(detail string) error {
+	return &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: detail, Try: []string{"tidalctl version"}}
+}
+
+// joinedAsVoter is the error of a member that was to join as a non-voter and votes.
+func joinedAsVoter(name string) error {
+	return &ctl.ActionError{
+		What: name + " has joined, but as a voter", Err: errors.New("it replaced a voter of its name, or was admitted before without --non-voter"),
+		Effect: api.EffectApplied, Try: []string{"tidalctl members demote " + words.Quote(name)},
+	}
+}

@@ -1,0 +1,68 @@
+package verbs_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// joiningAs is joining for a tidald that has non-voters and ends in role. It is ready only in its last step.
+func joiningAs(role string) []api.LocalStatus {
+	steps := joining()
+	for i := range steps {
+		steps[i].Capabilities, steps[i].Ready = []string{"base", "non_voters"}, i == len(steps)-1
+		if role == api.RoleNonVoter && steps[i].Phase == api.PhaseServing {
+			steps[i].Groups[0].Role = role
+		}
+	}
+	return steps
+}
+
+func TestJoin_NonVoterWaitsUntilItServes(t *testing.T) {
+	t.Parallel()
+	c := &changing{steps: joiningAs(api.RoleNonVoter)}
+	url, seed := c.start(t), dead(t)
+	exit, out, errs := run(t, []string{url}, "join", "--seed", seed, "--non-voter", "--hold-shards", "--yes")
+	if exit != 0 || !strings.Contains(out, "eu-west serves as a non-voter") || !c.invited.NonVoter || !c.invited.HoldShards {
+		t.Errorf("exit %d after %+v: %s%s", exit, c.invited, out, errs)
+	}
+	if !strings.Contains(errs, "3/3 catch up: 3,000 entries behind") || strings.Contains(errs, "promote") {
+		t.Errorf("the progress is\n%s", errs)
+	}
+	if exit, out, _ := run(t, []string{url}, "join", "--non-voter"); exit != 0 || !strings.Contains(out, "already a non-voter") {
+		t.Errorf("join again: exit %d, %s", exit, out)
+	}
+}
+
+func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
+	t.Parallel()
+	current, old := []string{"base", "non_voters"}, []string{"base", "search"}
+	seed := func(own, other []string) string {
+		roster := &api.Roster{Members: []api.Member{{Name: "us-east", Capabilities: own}, {Name: "us-west", Capabilities: other}, {Name: "eu-west", Capabilities: old}}}
+		return (&changing{steps: []api.LocalStatus{{Name: "us-east", Capabilities: own, Roster: roster}}}).start(t)
+	}
+	fresh := joiningAs(api.RoleNonVoter)
+	for name, c := range map[string]struct {
+		steps   []api.LocalStatus
+		args    string
+		exit    int
+		want    string
+		invited bool
+	}{
+		"an old member":       {joining(), "--non-voter --seed " + seed(current, current), 6, "which has no non-voters", false},
+		"its dry run":         {joining(), "--non-voter --dry-run --seed " + seed(current, current), 6, "which has no non-voters", false},
+		"an old seed":         {fresh, "--non-voter --seed " + seed(old, current), 6, "tidald on us-east has no non-voters", false},
+		"another old member":  {fresh, "--non-voter --seed " + seed(current, old), 6, "tidald on us-west has no non-voters", false},
+		"a dry run":           {fresh, "--non-voter --dry-run --seed " + seed(current, current), 0, "admit it as a non-voter", false},
+		"a voter":             {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
+		"it replaces a voter": {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
+		"shards of a voter":   {fresh, "--hold-shards --seed " + seed(current, current), 64, "--hold-shards needs --non-voter", false},
+	} {
+		member := &changing{steps: c.steps}
+		exit, out, errs := run(t, []string{member.start(t)}, strings.Fields("join --yes "+c.args)...)
+		if exit != c.exit || !strings.Contains(out+errs, c.want) || (len(member.seeds) > 0) != c.invited {
+			t.Errorf("%s: exit %d with the seeds %v, want %d and %q: %s%s", name, exit, member.seeds, c.exit, c.want, out, errs)
+		}
+	}
+}
