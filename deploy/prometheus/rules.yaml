@@ -76,6 +76,17 @@ groups:
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}.
           command: tidalctl status
 
+      - alert: TidalBehind   # no write waits for a non-voter, so nothing else shows that one cannot keep up
+        expr: max by (job) (tidal_replica_commit_index) - on (job) group_right () tidal_replica_applied_index > 1024
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            is {{ $value }} entries behind, so reads from it are old.
+          command: tidalctl why {member}
+
       - alert: TidalQuarantined
         expr: tidal_replica_quarantined == 1
         for: 15m

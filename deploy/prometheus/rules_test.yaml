@@ -283,3 +283,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a, what: certificate}
             exp_annotations: {summary: "us-east (version 0.2.0) cannot use its changed certificate, and uses the previous one. Its log says why.", command: tidalctl status}
+
+  - name: one non-voter falls behind, and another is only far away
+    interval: 1m
+    input_series:
+      - {series: 'tidal_replica_commit_index{job="j", instance="a", group="0"}', values: 10000+1000x20}
+      - {series: 'tidal_replica_applied_index{job="j", instance="a", group="0"}', values: 10000+1000x20}
+      - {series: 'tidal_replica_applied_index{job="j", instance="far", group="0"}', values: 9500+1000x20}
+      - {series: 'tidal_replica_applied_index{job="j", instance="slow", group="0"}', values: 10000+500x20}
+      - {series: 'tidal_member_info{job="j", instance="slow", member="sa-east", version="0.2.0"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: TidalBehind}
+      - eval_time: 14m
+        alertname: TidalBehind
+        exp_alerts:
+          - exp_labels: {job: j, instance: slow, group: "0", severity: ticket}
+            exp_annotations:
+              summary: sa-east (version 0.2.0) is 7000 entries behind, so reads from it are old.
+              command: tidalctl why {member}
