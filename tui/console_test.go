@@ -28,7 +28,7 @@ func (*fakeTool) Actions(_, name string, _ []string) (actions []Action) {
 	for _, verb := range []string{"lead", "remove", "refused"} {
 		actions = append(actions, Action{Title: verb + " " + name, Line: verb + " " + name})
 	}
-	return actions
+	return append(actions, Action{Title: "promote " + name, Line: "lead " + name, NotFor: api.RoleVoter})
 }
 
 func (*fakeTool) Drills() []Action { return []Action{{Title: "open", Line: "remove "}} }
@@ -98,6 +98,21 @@ func newDesk(t *testing.T, edit func(*Options, *fakeTool)) *desk {
 	sample, _ := healthy(context.Background())
 	d.send(sampleMsg{sample: sample})
 	return d
+}
+
+func TestMenu_LeavesOutWhatTheRoleRulesOut(t *testing.T) {
+	for role, want := range map[string]bool{api.RoleVoter: false, api.RoleNonVoter: true} {
+		d := newDesk(t, nil)
+		sample, _ := healthy(context.Background())
+		for i := range sample.Status.Regions {
+			sample.Status.Regions[i].Role = role
+		}
+		d.send(sampleMsg{sample: sample})
+		d.send(tea.KeyMsg{Type: tea.KeyRunes, Runes: []rune("a")})
+		if screen := d.View(); strings.Contains(screen, "promote ") != want || !strings.Contains(screen, "remove ") {
+			t.Errorf("the actions for a %s:\n%s", role, screen)
+		}
+	}
 }
 
 func (d *desk) send(msg tea.Msg) {

@@ -50,7 +50,7 @@ func (f *frame) large() []string {
 // divide returns how many of room lines the members and the charts get. The rest is for the bottom row.
 func (f *frame) divide(room int) (table, gauges int) {
 	table = min(f.Known+3, max(8, room-leastBottom-leastGauges-room/8))
-	bottom := min(max(leastBottom, (room-table)*3/10, min(len(f.Links.Rows), 7)+3), room-table-leastGauges)
+	bottom := min(max(leastBottom, (room-table)*3/10, min(len(f.Links.Rows), 9)+3), room-table-leastGauges)
 	return table, (room - table - bottom) &^ 1
 }
 

@@ -225,6 +225,13 @@ func (f *frame) dated(s theme.Style) theme.Style {
 	return s
 }
 
+func nonVoters(n int) string {
+	if n == 1 {
+		return "1 non-voter"
+	}
+	return fmt.Sprintf("%d non-voters", n)
+}
+
 // about says which members are shown, and how they are sorted.
 func (f *frame) about() string {
 	switch {
@@ -235,7 +242,7 @@ func (f *frame) about() string {
 	case f.Old:
 		return f.Warn.Render("as last seen")
 	case f.NonVoters > 0 && f.width >= narrow:
-		return f.Dim.Render(fmt.Sprintf("%d, %d without a vote%ssorted by %s", f.Known, f.NonVoters, f.Dot, f.Order))
+		return f.Dim.Render(fmt.Sprintf("%d, of which %s%ssorted by %s", f.Known, nonVoters(f.NonVoters), f.Dot, f.Order))
 	}
 	return f.Dim.Render(fmt.Sprintf("%d%ssorted by %s", f.Known, f.Dot, f.Order))
 }

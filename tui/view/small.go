@@ -54,6 +54,8 @@ func (f *frame) share(room int) int {
 	switch {
 	case f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0:
 		others = min(9, (room+1)/2)
+	case room-members == 3: // One more member is worth more than a third event.
+		others = 3
 	case room >= 13:
 		others = 4
 	}

@@ -61,6 +61,7 @@ type report struct {
 		Bytes    int64    `json:"bytes"`
 		From     string   `json:"from"`
 		Replaces string   `json:"replaces"`
+		Role     string   `json:"role"`
 		Verb     string   `json:"verb"`
 		Reason   string   `json:"reason"`
 		Was      any      `json:"was"` // a state or a term, by the kind
@@ -168,6 +169,9 @@ func (j journal) lines(st *api.Status) []Event {
 		}
 		if len(e.lost) > 0 && st != nil && len(e.lost) >= len(st.Regions)-1 { // no other member is left to confirm it
 			e.Severity = Crit
+		}
+		if len(e.lost) > 0 && st != nil && isNonVoter(st, e.Member) {
+			e.Severity = Warn
 		}
 		if !mirrored {
 			out = append(out, e)

@@ -1,6 +1,7 @@
 package viewmodel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,12 +59,14 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			e.Text = "needs new data: " + plainCode(f.Reason)
 		}
 	case "member_added":
-		about("was added as a learner")
+		about("was added as a " + RoleName(cmp.Or(f.Role, api.RoleLearner))) // An earlier version names no role.
 		if f.Replaces != "" && f.Replaces != "0" {
 			e.Text += ", to replace " + j.nameOf(f.Replaces, st)
 		}
 	case "member_promoted":
 		about("became a voter")
+	case "member_demoted":
+		about("became a non-voter")
 	case "member_removed":
 		about("was removed")
 	case "learner_expired":

@@ -1,6 +1,8 @@
 package viewmodel_test
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +11,25 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
+
+func TestBuild_NonVotersInEventsAndLinks(t *testing.T) {
+	const edge = `{"name":"eu-west","role":"non_voter"}`
+	s := scenes.WithNonVoters(1)
+	got := watch([]viewmodel.Sample{{At: s.At, Status: &s, Events: []api.Event{
+		reported(0, "us-east", "member_added", edge), reported(1, "us-east", "member_demoted", `{"name":"sa-east"}`),
+		reported(2, "us-east", "peer_lost", edge), reported(3, "us-west", "peer_lost", edge),
+	}}}, 0, viewmodel.Choices{})
+	var lines []string
+	for _, e := range got.Events {
+		lines = append(lines, fmt.Sprint(e.Severity, " ", e.Member, " ", e.Text))
+	}
+	if want := []string{"1 eu-west lost contact with us-east and us-west", "0 sa-east became a non-voter", "0 eu-west was added as a non-voter"}; !slices.Equal(lines, want) {
+		t.Errorf("the events are %q, want %q", lines, want)
+	}
+	if m := got.Members[3]; m.Name != "eu-west" || m.Link != "36ms" {
+		t.Errorf("the link of %s is %q, want the round trip from eu-west to the leader", m.Name, m.Link)
+	}
+}
 
 // A problem of a non-voter is a warning about its reads, and never hides a problem of a voter.
 func TestBuild_NonVoters(t *testing.T) {

@@ -162,6 +162,13 @@ func (s State) remember(took time.Duration) State {
 			}
 		}
 	}
+	for i := range st.Regions { // The leader reports no links to non-voters, but each of them reports its own to the leader.
+		if r := &st.Regions[i]; r.Role == api.RoleNonVoter && st.Leader != nil {
+			if l := slices.IndexFunc(r.Links, func(l api.Link) bool { return l.Peer == *st.Leader }); l >= 0 {
+				tracks[i] = tracks[i].reached(r.Links[l].RTTMS, at)
+			}
+		}
+	}
 	s.tracks, s.past = tracks, s.past.add(at, st.Regions, values)
 	s.writes, s.worst = add(s.writes, reading{at, written}), add(s.worst, reading{at, worst})
 	return s
