@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -83,5 +84,51 @@ func TestParse_RefusesJoining(t *testing.T) {
 				t.Errorf("Parse = %v, want %q", err, tc.want)
 			}
 		})
+	}
+}
+
+func TestParse_NonVoter(t *testing.T) {
+	const voter = "members:\n  - {name: a, grpc_addr: \"127.0.0.1:1\", http_addr: \"127.0.0.1:2\"%s}\n"
+	const key = "auth: {peer_key_file: /k}\n"
+	file := func(a, edge string) string {
+		return key + fmt.Sprintf(voter+"  - {name: edge, grpc_addr: \"127.0.0.1:3\", http_addr: \"127.0.0.1:4\"%s}\n", a, edge)
+	}
+	joins := Flags{Name: "eu", Seeds: []string{"http://127.0.0.1:2"}, AdvertiseGRPC: "127.0.0.1:7", AdvertiseHTTP: "127.0.0.1:8"}
+	for _, tc := range []struct {
+		name, text     string
+		flags          Flags
+		env            []string
+		nonVoter, hold bool
+		problem        string
+	}{
+		{name: "by the environment", text: key, flags: joins, env: []string{"TIDAL_NON_VOTER", "1", "TIDAL_HOLD_SHARDS", "true"}, nonVoter: true, hold: true},
+		{name: "declared", text: file("", ", non_voter: true, hold_shards: true"), flags: Flags{Name: "edge"}, nonVoter: true, hold: true},
+		{name: "declared, with flags", text: file("", ", non_voter: true"), flags: Flags{Name: "edge", HoldShards: true}, nonVoter: true, hold: true},
+		{name: "beside a declared one", text: file("", ", non_voter: true"), flags: Flags{Name: "a"}},
+		{name: "a declared voter", text: file("", ""), flags: Flags{Name: "edge", NonVoter: true}, problem: "--non-voter: t.yaml declares edge as a voter"},
+		{name: "no voter", text: file(", non_voter: true", ", non_voter: true"), flags: Flags{Name: "a"}, problem: "at least one must vote"},
+		{name: "shards alone in the file", text: file("", ", hold_shards: true"), flags: Flags{Name: "a"}, problem: "members[1].hold_shards: needs non_voter"},
+		{name: "shards alone", text: key, flags: joins, env: []string{"TIDAL_HOLD_SHARDS", "1"}, problem: "TIDAL_HOLD_SHARDS: needs --non-voter"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			c, err := Parse("t.yaml", []byte(tc.text), tc.flags, env(tc.env...))
+			switch {
+			case tc.problem != "":
+				if err == nil || !strings.Contains(err.Error(), tc.problem) {
+					t.Errorf("Parse: %v, want %q", err, tc.problem)
+				}
+			case err != nil:
+				t.Fatal(err)
+			case c.Join.NonVoter != tc.nonVoter || c.Join.HoldShards != tc.hold:
+				t.Errorf("Join = %+v", c.Join)
+			}
+		})
+	}
+	if _, err := Parse("", nil, Flags{NonVoter: true}, none); err == nil || !strings.Contains(err.Error(), "must vote") {
+		t.Errorf("without a file: %v", err)
+	}
+	a := Member{Name: "a", GRPCAddr: "h:1", HTTPAddr: "h:2"}
+	if TopologyDigest([]Member{a}) != TopologyDigest([]Member{{Name: "edge", NonVoter: true}, a}) {
+		t.Error("files that differ only in their non-voters do not form one cluster")
 	}
 }

@@ -32,6 +32,9 @@ type Options struct {
 	// is the distance of a leader's heartbeats, below ElectionTicks; 0 means 1.
 	ElectionTicks, HeartbeatTicks int
 
+	// NonVoter reports whether this member is a learner that will not be promoted; nil: it is not. It must not block.
+	NonVoter func() bool
+
 	// Nonce differs at every opening of a replica, within a process too (random, or a durable
 	// counter). It keeps late answers to the reads of an earlier life from being taken for ours.
 	Nonce uint64
@@ -119,6 +122,10 @@ type Machine struct {
 	quiet         int
 	electionTicks int
 
+	// nonVoter is Options.NonVoter. silent counts the ticks of a follower since the last message of its leader.
+	nonVoter func() bool
+	silent   int
+
 	// lost is the leadership that Input.LostLead last gave up. It is given up only once: a later message of the same
 	// leader shows that it runs.
 	lost Role
@@ -182,6 +189,7 @@ func New(o Options) (m *Machine, err error) {
 		responded:     map[uint64]uint64{},
 		patience:      uint64(o.ElectionTicks),
 		electionTicks: o.ElectionTicks,
+		nonVoter:      o.NonVoter,
 	}, nil
 }
 
@@ -323,6 +331,7 @@ func (m *Machine) tick() {
 	defer m.reads.tick(m.readPatience)
 	if !m.lastResort || m.role.State == raft.StateLeader {
 		m.rn.Tick()
+		m.tickNonVoter()
 		return
 	}
 	m.quiet++
@@ -333,6 +342,17 @@ func (m *Machine) tick() {
 		}
 	case past >= 0 && m.role.Leader == 0 && past%m.electionTicks == int(m.id)%m.electionTicks: // not all at once
 		_ = m.rn.Campaign()
+	}
+}
+
+// tickNonVoter forgets a leader that has been silent for as long as any voter waits. A voter does so by campaigning. A
+// non-voter would name its last leader forever, send it writes, and refuse a recovery because of it.
+func (m *Machine) tickNonVoter() {
+	if m.role.State != raft.StateFollower || m.role.Leader == 0 {
+		return
+	}
+	if m.silent++; m.silent >= 2*m.electionTicks && m.nonVoter != nil && m.nonVoter() {
+		_ = m.rn.ForgetLeader()
 	}
 }
 
@@ -347,7 +367,7 @@ func (m *Machine) receive(msg *pb.Message) error {
 	}
 	current := msg.GetTerm() >= m.role.Term // raft lets older terms do nothing
 	if t := msg.GetType(); current && (t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap) {
-		m.quiet = 0
+		m.quiet, m.silent = 0, 0
 	}
 	switch msg.GetType() {
 	case pb.MsgTimeoutNow:

@@ -191,6 +191,11 @@ func (d *Data) written(res replica.Result) proxy.Written {
 	if out.Replicated < len(roster.Members)-1 {
 		out.Pending = d.pending(roster, res.Replicated)
 	}
+	for _, id := range res.Replicated {
+		if roster.IsNonVoter(id) {
+			out.Replicated--
+		}
+	}
 	return out
 }
 
@@ -216,11 +221,11 @@ func (d *Data) checkTime(ms int64, record int) error {
 	return nil
 }
 
-// pending names the other members that are not in have.
+// pending names the other members that are not in have, but for non-voters.
 func (d *Data) pending(r membership.Roster, have []ident.MemberID) []string {
 	var names []string
 	for _, m := range r.Members {
-		if m.Name != d.name && !slices.Contains(have, m.ID) {
+		if m.Name != d.name && m.Role != membership.RoleNonVoter && !slices.Contains(have, m.ID) {
 			names = append(names, m.Name)
 		}
 	}

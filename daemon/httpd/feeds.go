@@ -209,7 +209,7 @@ func (s *changeFeeds) feedOfOther(ctx context.Context, w http.ResponseWriter, r 
 	oldest, self := here.Oldest, s.self.Position().Member
 	var silent []string
 	for _, m := range s.self.Members().Roster.Members {
-		if m.Name == self {
+		if m.Name == self || m.Role == api.RoleNonVoter { // a lost non-voter must not keep a consumer waiting
 			continue
 		}
 		there, a, err := s.streamOf(ctx, r, m.GRPCAddr)

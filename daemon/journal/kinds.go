@@ -32,6 +32,7 @@ const (
 	KindFaultEnded    Kind = "fault_ended"
 	KindMemberAdded   Kind = "member_added"
 	KindPromoted      Kind = "member_promoted"
+	KindDemoted       Kind = "member_demoted"
 	KindMemberRemoved Kind = "member_removed"
 	KindExpired       Kind = "learner_expired"
 	KindMoved         Kind = "address_changed"
@@ -98,8 +99,9 @@ func Kinds() []Spec {
 		{OperationStarted{}, LevelInfo, "This member starts an operation that a client has requested"},
 		{FaultBegun{}, LevelWarn, "This member applies a fault of a drill: it drops or delays messages for a limited time"},
 		{FaultEnded{}, LevelInfo, "A fault of a drill has ended"},
-		{MemberAdded{}, LevelInfo, "A new member has joined as a learner, possibly to replace a lost one"},
-		{MemberPromoted{}, LevelInfo, "A learner has become a voter"},
+		{MemberAdded{}, LevelInfo, "A new member has joined as a learner or a non-voter, possibly to replace a lost one"},
+		{MemberPromoted{}, LevelInfo, "A learner or a non-voter has become a voter"},
+		{MemberDemoted{}, LevelInfo, "A member has become a non-voter"},
 		{MemberRemoved{}, LevelInfo, "A member was removed"},
 		{LearnerExpired{}, LevelWarn, "A learner was removed because it never connected"},
 		{AddressChanged{}, LevelInfo, "The addresses of a member have changed"},
@@ -185,11 +187,17 @@ func (Joined) Same() string { return "" }
 type RosterApplied struct {
 	Version uint64   `json:"version"`
 	Members []string `json:"members"` // names, by id
+	// NonVoters are those of Members that have this role.
+	NonVoters []string `json:"non_voters"`
 }
 
 func (RosterApplied) Kind() Kind { return KindRosterApplied }
 func (f RosterApplied) Text() string {
-	return fmt.Sprintf("the members are %s (roster version %d)", strings.Join(f.Members, ", "), f.Version)
+	members := strings.Join(f.Members, ", ")
+	if len(f.NonVoters) > 0 {
+		members += "; non-voters: " + strings.Join(f.NonVoters, ", ")
+	}
+	return fmt.Sprintf("the members are %s (roster version %d)", members, f.Version)
 }
 func (f RosterApplied) Same() string { return fmt.Sprintf("%s/%d", KindRosterApplied, f.Version) }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -13,18 +14,23 @@ type MemberAdded struct {
 	Name     string         `json:"name"`
 	Version  uint64         `json:"version"`         // of the roster
 	Replaces ident.MemberID `json:"replaces,string"` // 0: none
+	Role     string         `json:"role"`            // learner or non_voter
 }
 
 func (MemberAdded) Kind() Kind { return KindMemberAdded }
 func (f MemberAdded) Text() string {
-	if f.Replaces != 0 {
-		return fmt.Sprintf("%s joined as member %s, to replace member %s", f.Name, f.ID, f.Replaces)
+	text := fmt.Sprintf("%s joined as member %s", f.Name, f.ID)
+	if f.Role == api.RoleNonVoter {
+		text += ", a non-voter"
 	}
-	return fmt.Sprintf("%s joined as member %s", f.Name, f.ID)
+	if f.Replaces != 0 {
+		text += fmt.Sprintf(", to replace member %s", f.Replaces)
+	}
+	return text
 }
 func (f MemberAdded) Same() string { return fmt.Sprintf("%s/%s", KindMemberAdded, f.ID) }
 
-// MemberPromoted is a learner that became a voter.
+// MemberPromoted is a learner or a non-voter that became a voter.
 type MemberPromoted struct {
 	ID      ident.MemberID `json:"id,string"`
 	Name    string         `json:"name"`
@@ -35,7 +41,20 @@ func (MemberPromoted) Kind() Kind { return KindPromoted }
 func (f MemberPromoted) Text() string {
 	return fmt.Sprintf("%s, member %s, is a voter", f.Name, f.ID)
 }
-func (f MemberPromoted) Same() string { return fmt.Sprintf("%s/%s", KindPromoted, f.ID) }
+func (f MemberPromoted) Same() string { return fmt.Sprintf("%s/%s/%d", KindPromoted, f.ID, f.Version) }
+
+// MemberDemoted is a voter or a learner that became a non-voter.
+type MemberDemoted struct {
+	ID      ident.MemberID `json:"id,string"`
+	Name    string         `json:"name"`
+	Version uint64         `json:"version"`
+}
+
+func (MemberDemoted) Kind() Kind { return KindDemoted }
+func (f MemberDemoted) Text() string {
+	return fmt.Sprintf("%s, member %s, is a non-voter", f.Name, f.ID)
+}
+func (f MemberDemoted) Same() string { return fmt.Sprintf("%s/%s/%d", KindDemoted, f.ID, f.Version) }
 
 // MemberRemoved: a member was removed.
 type MemberRemoved struct {

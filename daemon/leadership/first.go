@@ -2,6 +2,7 @@ package leadership
 
 import (
 	"context"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 
@@ -19,7 +20,9 @@ func (l *Leadership) First() {
 // CampaignFirst campaigns if this member may campaign first and a majority is connected. It is called whenever a peer was
 // connected, and not after a failure: a campaign sends messages, which can fail again.
 func (l *Leadership) CampaignFirst() {
-	enough := len(l.opts.Connected())+1 >= membership.Majority(len(l.opts.Roster().Members))
+	roster := l.opts.Roster()
+	connected := slices.DeleteFunc(slices.Clone(l.opts.Connected()), roster.IsNonVoter)
+	enough := len(connected)+1 >= membership.Majority(len(roster.Core()))
 	if o := l.opts.Participating(); enough && l.mayCampaignFirst() && o != nil && o.Replica.Status().State != raft.StateCandidate {
 		o.Replica.Campaign()
 	}

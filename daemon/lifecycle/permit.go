@@ -99,9 +99,10 @@ func (s *supplier) Permit(ctx context.Context, asker ident.MemberID) (peer.Permi
 		return peer.PermitReply{}, &replica.NotLeaderError{Term: now.Term, Leader: now.Leader}
 	}
 	p := permission{self: s.opts.Self, asker: asker, conf: now.Conf}
+	roster := s.opts.Cluster.Roster()
 	var others []ident.MemberID
 	for _, x := range now.Progress {
-		if x.Active && x.ID != p.asker {
+		if x.Active && x.ID != p.asker && !roster.IsNonVoter(x.ID) {
 			others = append(others, x.ID)
 		}
 		p.starved = p.starved || x.ID == p.asker && x.State == tracker.StateSnapshot

@@ -155,7 +155,7 @@ func (r *reseeder) reseed(ctx context.Context) error {
 	if o == nil || !asked && pending == nil {
 		return nil
 	}
-	if pending != nil && o.Quarantine == nil && len(r.m.opts.Cluster.Roster().Members) == 1 {
+	if pending != nil && o.Quarantine == nil && r.m.opts.Cluster.Roster().Alone(r.m.opts.Self) {
 		return d.end(pending) // the open data is sound, and no other member could provide better data
 	}
 	if o.Quarantine != nil && !o.Quarantine.Cause.Conduct().Heals {
@@ -503,7 +503,7 @@ func (m *Maintainer) Reseed(from ident.MemberID) error {
 	switch {
 	case o == nil:
 		return ErrNoData
-	case len(m.opts.Cluster.Roster().Members) < 2:
+	case len(m.opts.Cluster.Roster().Members) < 2, m.opts.Cluster.Roster().Alone(m.opts.Self):
 		return ErrNoSource
 	case o.Quarantine != nil && !o.Quarantine.Cause.Conduct().Heals:
 		return &QuarantinedError{Quarantine: *o.Quarantine}

@@ -60,9 +60,16 @@ func (r *reseeder) chosenSource() (source, bool) {
 }
 
 // otherSource returns another member than the leader to fetch from, if it is the turn of one: any open replica may
-// serve what it has applied.
+// serve what it has applied. Non-voters come last, because they are often far away.
 func (r *reseeder) otherSource(leader source) (source, bool) {
-	others := slices.DeleteFunc(slices.Clone(r.m.opts.Cluster.Roster().Members), func(x membership.Member) bool {
+	roster := r.m.opts.Cluster.Roster()
+	others := roster.Core()
+	for _, x := range roster.Members {
+		if x.Role == membership.RoleNonVoter {
+			others = append(others, x)
+		}
+	}
+	others = slices.DeleteFunc(others, func(x membership.Member) bool {
 		return x.ID == leader.ID || x.ID == r.m.opts.Self
 	})
 	i, ok := OtherSource(vain(r.stuck, r.unfit), len(others))

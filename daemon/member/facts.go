@@ -54,9 +54,12 @@ func recordRoster(to *journal.Journal, was, now membership.Roster) {
 	if was.Version == now.Version {
 		return
 	}
-	f := journal.RosterApplied{Version: now.Version, Members: make([]string, 0, len(now.Members))}
+	f := journal.RosterApplied{Version: now.Version, Members: make([]string, 0, len(now.Members)), NonVoters: []string{}}
 	for _, x := range now.Members {
 		f.Members = append(f.Members, x.Name)
+		if x.Role == membership.RoleNonVoter {
+			f.NonVoters = append(f.NonVoters, x.Name)
+		}
 	}
 	to.Add(f)
 	for _, f := range rosterFacts(was, now) {
@@ -74,12 +77,14 @@ func rosterFacts(was, now membership.Roster) []journal.Fact {
 		before, known := was.Member(x.ID)
 		switch {
 		case !known:
-			f := journal.MemberAdded{ID: x.ID, Name: x.Name, Version: now.Version}
+			f := journal.MemberAdded{ID: x.ID, Name: x.Name, Version: now.Version, Role: x.Role.String()}
 			if old, ok := was.Named(x.Name); ok {
 				f.Replaces = old.ID
 			}
 			facts = append(facts, f)
-		case before.Role == membership.RoleLearner && x.Role == membership.RoleVoter:
+		case before.Role != membership.RoleNonVoter && x.Role == membership.RoleNonVoter:
+			facts = append(facts, journal.MemberDemoted{ID: x.ID, Name: x.Name, Version: now.Version})
+		case before.Role != membership.RoleVoter && x.Role == membership.RoleVoter:
 			facts = append(facts, journal.MemberPromoted{ID: x.ID, Name: x.Name, Version: now.Version})
 		}
 		if known && (before.GRPCAddr != x.GRPCAddr || before.HTTPAddr != x.HTTPAddr) {

@@ -66,7 +66,7 @@ func TestRecord_OnlyWhatChanged(t *testing.T) {
 		got = append(got, e.Fact)
 	}
 	want := []journal.Fact{
-		journal.RosterApplied{Version: 1, Members: []string{"a", "b"}},
+		journal.RosterApplied{Version: 1, Members: []string{"a", "b"}, NonVoters: []string{}},
 		journal.PeerConnected{ID: 2, Name: "b", Addr: "b:9600"},
 		journal.PeerLost{ID: 2, Name: "b", Addr: "b:9600", Failure: "refused", Detail: "connection refused"},
 	}

@@ -433,7 +433,7 @@ func (m *Member) serve(ctx context.Context, id datadir.Member, createdNow bool, 
 	k.Start(ctx)
 	m.Local.begin(PhaseServing)
 	m.seeker.Found()
-	if first := createdNow && id.ID == bootstrap.FirstMember || len(m.Roster().Members) == 1; !first {
+	if first := createdNow && id.ID == bootstrap.FirstMember || m.Roster().Alone(id.ID); !first {
 		return
 	}
 	m.leadership.First()

@@ -63,6 +63,7 @@ func TestCodec_Fixtures(t *testing.T) {
 	}{
 		{"roster-v1.hex", testRoster().Encode(), func(b []byte) (any, error) { return DecodeRoster(b) }, testRoster()},
 		{"roster-v2.hex", recoveredRoster().Encode(), func(b []byte) (any, error) { return DecodeRoster(b) }, recoveredRoster()},
+		{"roster-v1-non-voters.hex", nonVotersRoster().Encode(), func(b []byte) (any, error) { return DecodeRoster(b) }, nonVotersRoster()},
 		{"genesis-v1.hex", testGenesis().Encode(), func(b []byte) (any, error) { return DecodeGenesis(b) }, testGenesis()},
 	} {
 		t.Run(tc.file, func(t *testing.T) {
@@ -107,6 +108,7 @@ func TestDecodeRoster_RefusesWhatBreaksARule(t *testing.T) {
 		{"a name twice", func(r *Roster) { r.Members[2].Name = "us-west" }, `members 1 and 3 are both named "us-west"`},
 		{"no name", func(r *Roster) { r.Members[2].Name = "" }, "member 3 has no name"},
 		{"no incarnation", func(r *Roster) { r.Members[2].Incarnation = ident.Incarnation{} }, "member 3 has no incarnation"},
+		{"a voter with the flag for shards", func(r *Roster) { r.Members[2].HoldShards = true }, "member 3 has unknown role 129"},
 		{"unknown role", func(r *Roster) { r.Members[2].Role = 5 }, "member 3 has unknown role 5"},
 		{"tombstone of a member", func(r *Roster) { r.Tombstones[0].ID = 3 }, "id 3 is a member and has a tombstone"},
 		{"tombstone above next id", func(r *Roster) { r.Tombstones[1].ID = 7 }, "tombstone 7 is not below next id 7"},

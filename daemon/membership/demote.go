@@ -34,10 +34,8 @@ func (v View) Demote(m Member, holdShards bool) (Record, error) {
 	if first, err := v.allowNonVoters(); err != nil || !first.Empty() {
 		return first, err
 	}
-	r := Record{Roster: v.Roster.next(), Does: "demotion"}
-	if m.Role == RoleVoter {
-		r.Conf = change(step(pb.ConfChangeAddLearnerNode, m.ID))
-	}
+	// For raft the step changes nothing unless m votes, but only a change of the configuration is settled.
+	r := Record{Roster: v.Roster.next(), Conf: change(step(pb.ConfChangeAddLearnerNode, m.ID)), Does: "demotion"}
 	m.Role, m.HoldShards = RoleNonVoter, holdShards
 	r.Roster.set(m)
 	return r, nil

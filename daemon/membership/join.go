@@ -131,6 +131,9 @@ func (v View) Join(c Candidate) (Record, Member, error) {
 		case m.Incarnation != c.Incarnation:
 		case m.Name == c.Name && c.NonVoter && m.Role == RoleLearner && m.neverConnected() && len(v.Roster.AllNamed(m.Name)) == 1:
 			// An earlier request, whose response it may not have received, was without the wish.
+			if err := v.Busy(); err != nil {
+				return Record{}, Member{}, err
+			}
 			record, err := v.Demote(m, c.HoldShards)
 			return record, m, err
 		case m.Name == c.Name:

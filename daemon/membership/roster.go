@@ -154,6 +154,23 @@ func (r Roster) Tombstone(id ident.MemberID) (Tombstone, bool) {
 	return r.Tombstones[i], true
 }
 
+// IsNonVoter reports whether id is a member with the role of a non-voter.
+func (r Roster) IsNonVoter(id ident.MemberID) bool {
+	m, _ := r.Member(id)
+	return m.Role == RoleNonVoter
+}
+
+// Core returns the members that vote or are about to: all but the non-voters.
+func (r Roster) Core() []Member {
+	return slices.DeleteFunc(slices.Clone(r.Members), func(m Member) bool { return m.Role == RoleNonVoter })
+}
+
+// Alone reports whether id is the only member apart from non-voters.
+func (r Roster) Alone(id ident.MemberID) bool {
+	core := r.Core()
+	return len(core) == 1 && core[0].ID == id
+}
+
 // ShardHolders returns how many members may hold copies of shards: the voters of conf, and the non-voters that were asked to.
 func (r Roster) ShardHolders(conf *pb.ConfState) int {
 	n := len(conf.GetVoters())

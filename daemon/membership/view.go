@@ -2,6 +2,7 @@ package membership
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -135,11 +136,11 @@ func Failed(checks []Check, override bool) (Check, bool) {
 }
 
 // InContact returns the members whose replicas responded to the leader within an election timeout, but for the
-// leader itself.
-func (v View) InContact() []ident.MemberID {
+// leader itself. No check counts a non-voter, so none has to wait for one: they are left out, unless also names them.
+func (v View) InContact(also ...ident.MemberID) []ident.MemberID {
 	var ids []ident.MemberID
 	for _, m := range v.Roster.Members {
-		if m.ID != v.Self && v.Seen[m.ID].Active {
+		if m.ID != v.Self && v.Seen[m.ID].Active && (m.Role != RoleNonVoter || slices.Contains(also, m.ID)) {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -147,10 +148,11 @@ func (v View) InContact() []ident.MemberID {
 }
 
 // Confirmed returns v after the members in contact were asked whether they follow the leader: those that do not
-// respond no longer count as in contact. Every decision that counts live members is made by such a view.
-func (v View) Confirmed(follow map[ident.MemberID]bool) View {
+// respond no longer count as in contact. Every decision that counts live members is made by such a view. also is as
+// in InContact.
+func (v View) Confirmed(follow map[ident.MemberID]bool, also ...ident.MemberID) View {
 	v.Seen = maps.Clone(v.Seen)
-	for _, id := range v.InContact() {
+	for _, id := range v.InContact(also...) {
 		seen := v.Seen[id]
 		seen.Active = follow[id]
 		v.Seen[id] = seen

@@ -199,10 +199,11 @@ func (o Leadership) campaign(ctx context.Context, r Replica, self membership.Mem
 }
 
 // confirm asks every member until it names leader in term or a later one, for the time that a fan-out may take at most.
+// It leaves non-voters out: nothing waits for them.
 func (o Leadership) confirm(leader ident.MemberID, term uint64) (acked, failed []string) {
 	ctx, cancel := o.opts.Cluster.Within(o.operations.life)
 	defer cancel()
-	members := o.opts.Member.Roster().Members
+	members := o.opts.Member.Roster().Core()
 	confirmed := make([]bool, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {

@@ -186,7 +186,7 @@ func (c *Coordinator) BeginPromote(name string, dryRun bool) (*Request, error) {
 		if who.Role != membership.RoleLearner && who.Role != membership.RoleNonVoter {
 			return membership.Record{}, nil
 		}
-		out.Checks = c.confirmed(v).Promotion(who)
+		out.Checks = c.promotion(v, who)
 		switch failed, bad := membership.Failed(out.Checks, false); {
 		case dryRun:
 			return membership.Record{}, errDryRun

@@ -166,6 +166,11 @@ func (c *Coordinator) confirmed(v membership.View) membership.View {
 	return v.Confirmed(c.opts.Followers(c.removals.life, v.InContact()))
 }
 
+// promotion returns the rules for the promotion of who, which is asked like the voters although it may be a non-voter.
+func (c *Coordinator) promotion(v membership.View, who membership.Member) []membership.Check {
+	return v.Confirmed(c.opts.Followers(c.removals.life, v.InContact(who.ID)), who.ID).Promotion(who)
+}
+
 // Gates returns every rule for the next change of a member: the promotion of a learner or a non-voter, or the removal of
 // a voter. nil if this member does not lead, or if there is no such member.
 func (c *Coordinator) Gates(name string) []membership.Check {
@@ -178,7 +183,7 @@ func (c *Coordinator) Gates(name string) []membership.Check {
 	case !ok:
 		return nil
 	case who.Role == membership.RoleLearner, who.Role == membership.RoleNonVoter:
-		return c.confirmed(v).Promotion(who)
+		return c.promotion(v, who)
 	}
 	return c.confirmed(v).Removal(who.ID)
 }

@@ -118,6 +118,7 @@ type Options struct {
 	Tick           time.Duration // of the raft clock
 	Beat           beat.Beat     // the timer of its ticks; zero: a separate one
 	ElectionTicks  int           // 0: 10
+	NonVoter       func() bool   // see consensus.Options; may be nil
 	HeartbeatTicks int           // 0: 1
 
 	FlushEvery time.Duration    // state is flushed at least this often; 0: 30 s
@@ -210,6 +211,7 @@ func Open(opts Options) (*Replica, error) {
 		Applied:        pos.Applied,
 		Conf:           pos.Conf,
 		ElectionTicks:  opts.ElectionTicks,
+		NonVoter:       opts.NonVoter,
 		HeartbeatTicks: opts.HeartbeatTicks,
 		Nonce:          binary.LittleEndian.Uint64(nonce[:]),
 		Limits:         opts.Limits.Consensus,

@@ -240,7 +240,7 @@ func newView(rows []Report) view {
 		v.term = newest
 	}
 	v.last, v.lastAge = v.relayLog()
-	v.skews = skews(v.leads())
+	v.skews = skews(v.leads(), rows)
 	if l := v.leading(); l != nil && l.group() != nil {
 		v.acked = l.group().AckedIndex
 	}

@@ -389,3 +389,28 @@ func TestFullText(t *testing.T) {
 		}
 	}
 }
+
+// Non-voters that are lost, or whose clocks are wrong, are reported. They change neither the quorum nor which clock is right.
+func TestAggregate_NonVotersDoNotCount(t *testing.T) {
+	rows := []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, 0), says("3", "c", "1", 7, 9, 0)}
+	rows[0].Local.ClockLimitMS, rows[0].Local.Clocks = 500, []api.Clock{{ID: "2"}, {ID: "3"}}
+	for _, id := range []string{"4", "5", "6", "7"} {
+		r := silent(id, "edge"+id, "refused")
+		r.Member.Role = api.RoleNonVoter
+		rows = append(rows, r)
+		rows[0].Local.Clocks = append(rows[0].Local.Clocks, api.Clock{ID: id, SkewMS: 60_000})
+	}
+	s := aggregate("a", rows, testNow)
+	if want := (api.Quorum{Voters: 3, Up: 3, Needed: 2, Spare: 1}); s.Quorum != want || s.Health.Level != api.HealthDegraded {
+		t.Errorf("quorum %+v, health %s", s.Quorum, s.Health.Level)
+	}
+	codes := map[string]int{}
+	for _, r := range s.Health.Reasons {
+		if codes[r.Code]++; len(r.Member) == 1 {
+			t.Errorf("a voter is blamed: %+v", r)
+		}
+	}
+	if codes[reasonUnreachable] != 4 || codes[reasonClockSkew] != 4 {
+		t.Errorf("reasons: %+v", s.Health.Reasons)
+	}
+}

@@ -22,8 +22,8 @@ func clocks(all []member.ClockStatus) []api.Clock {
 // skews returns how far the clock of each member, by id, is ahead of most members' clocks, in
 // milliseconds: of the middle one. All of them were measured by one member, leader, so every observer
 // returns the same. If there are two in the middle, the one closer to the leader's counts. A leader that did not
-// answer, or is alone, measures nothing.
-func skews(leader *api.LocalStatus) map[string]int64 {
+// answer, or is alone, measures nothing. The clocks of the non-voters in rows are judged, but do not move the middle.
+func skews(leader *api.LocalStatus, rows []Report) map[string]int64 {
 	if leader == nil || len(leader.Clocks) == 0 {
 		return nil
 	}
@@ -31,7 +31,9 @@ func skews(leader *api.LocalStatus) map[string]int64 {
 	sorted := []int64{0}
 	for _, c := range leader.Clocks {
 		off[c.ID] = c.SkewMS
-		sorted = append(sorted, c.SkewMS)
+		if !slices.ContainsFunc(rows, func(r Report) bool { return r.Member.ID == c.ID && r.Member.Role == api.RoleNonVoter }) {
+			sorted = append(sorted, c.SkewMS)
+		}
 	}
 	slices.Sort(sorted)
 	n := len(sorted)

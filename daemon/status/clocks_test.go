@@ -29,7 +29,7 @@ func TestSkews(t *testing.T) {
 		{"of two it is unknown which is right, so the leader's counts", of(-10_000), map[string]int64{"1": 0, "2": -10_000}},
 		{"of four", of(0, 10_000, 10_000), map[string]int64{"1": 0, "2": 0, "3": 10_000, "4": 10_000}},
 	} {
-		if got := skews(tc.leader); !maps.Equal(got, tc.want) {
+		if got := skews(tc.leader, nil); !maps.Equal(got, tc.want) {
 			t.Errorf("%s: skews = %v, want %v", tc.name, got, tc.want)
 		}
 	}

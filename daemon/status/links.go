@@ -23,8 +23,8 @@ func linked(p peer.PeerStatus, now time.Time) bool {
 	return p.Connected && now.Sub(p.LastContact) < linkLost
 }
 
-// links returns the connections to the other voters, in the order of their ids. Those to learners are left
-// out: a cluster may have hundreds, and the status has a row for each.
+// links returns the connections to the other voters, in the order of their ids. Those to learners and
+// non-voters are left out: a cluster may have hundreds, and the status has a row for each.
 func links(peers []peer.PeerStatus, roster membership.Roster, now time.Time) []api.Link {
 	var out []api.Link
 	for _, p := range peers {

@@ -17,7 +17,10 @@ import (
 func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target membership.Member) []api.Check {
 	p, isVoter := progressOf(s, target.ID)
 	voter := api.Check{Code: api.CheckVoter, OK: isVoter, Detail: target.Name + " is a voter"}
-	if !isVoter {
+	switch {
+	case target.Role == membership.RoleNonVoter:
+		voter.OK, voter.Detail = false, target.Name+" is a non-voter, which never leads; to make it a voter: tidalctl members promote "+target.Name
+	case !isVoter:
 		voter.Detail = target.Name + " is a learner; to make it a voter: tidalctl members promote"
 	}
 	reachable := api.Check{Code: api.CheckReachable, OK: p.Active, Detail: target.Name + " responds to " + c.self.name}

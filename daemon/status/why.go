@@ -222,12 +222,16 @@ func (c *Cluster) gates(ctx context.Context, name string, m membership.Member) (
 			w.Pending = new(pending(p))
 		}
 	}
-	if m.Role == membership.RoleLearner {
+	switch m.Role {
+	case membership.RoleLearner:
 		question(api.WhyVoter, "it may vote, and will in a moment", "it may not vote yet", membership.Checks(c.self.opts.Changes.Gates(name)))
+	case membership.RoleNonVoter:
+		question(api.WhyVoter, "it is a non-voter; tidalctl members promote "+name+" would make it a voter", "it is a non-voter, and could not be promoted now",
+			membership.Checks(c.self.opts.Changes.Gates(name)))
 	}
 	if r, err := c.self.opts.Replica(); err == nil {
 		s := r.Status()
-		if m.Role != membership.RoleLearner {
+		if m.Role != membership.RoleLearner && m.Role != membership.RoleNonVoter {
 			question(api.WhyVoter, "it votes", "it is a voter, and takes no part", []api.Check{contact(s, m)})
 		}
 		if s.Leader == m.ID {
