@@ -34,6 +34,8 @@
 //     stop
 //   - members.go: a completed change of the membership survives a power failure of all members; a removed member
 //     stops; a member that lost its disk never gets its old id again
+//   - nonvoters.go: a non-voter never votes, campaigns or leads, is in no set of voters, and keeps its role until it is
+//     promoted by request, also over the loss of its disk
 //   - guarantee.go: every write to a shard is on as many disks as the shard has copies, less those that were lost
 //   - address.go: after members moved, or exchanged addresses, all of them and the log agree on the new addresses
 //

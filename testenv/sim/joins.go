@@ -16,6 +16,7 @@ const playsJoins = true
 // invite has the process ask others to be taken in.
 func (m *member) invite(o *daemon.Options) {
 	o.Join = daemon.JoinOptions{Seeds: m.seeds, Rejoin: m.rejoin, Remote: port{m}}
+	o.Join.NonVoter, o.Join.HoldShards = m.c.nonVoters.flags(m)
 }
 
 // pendingJoin is a join that was asked for.

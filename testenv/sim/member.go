@@ -378,6 +378,7 @@ func (m *member) newRole(role consensus.Role) {
 	c := m.c
 	m.role = role
 	c.note(m.id, "role", role.Term, uint64(role.Leader), uint64(role.State))
+	c.nonVoters.checkRole(m, role)
 	if role.State == raft.StateLeader {
 		c.oracle.leads(m.as, role.Term)
 	}

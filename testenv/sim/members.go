@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/datadir"
@@ -36,7 +37,7 @@ type requested struct {
 	life uint64
 	v    *reconfig.Request
 
-	removes ident.MemberID // of a removal
+	removes ident.MemberID // from the voters, by a removal or a demotion
 	allowed bool           // it passed its checks, and its record is on its way
 }
 
@@ -209,12 +210,12 @@ func (c *cluster) removeAfterCrash(_ *member, span time.Duration) bool {
 	return c.kill(others[0], span) && c.remove(others[1], span)
 }
 
-// checkAllowed judges the removals that the leader m has allowed in this very moment: of the voters that stay, a
+// checkAllowed judges the removals and demotions that the leader m has allowed in this very moment: of the voters that stay, a
 // majority is there.
 func (c *cluster) checkAllowed(m *member) {
 	status, leads := m.process.Changes().Membership()
 	for _, x := range c.changes {
-		if x.what != "removal" || x.at != m || x.life != m.life {
+		if x.removes == 0 || x.at != m || x.life != m.life {
 			continue
 		}
 		was := x.allowed
@@ -240,9 +241,9 @@ func (c *cluster) checkAllowed(m *member) {
 				there = append(there, o.as)
 			}
 		}
-		c.sometimes("removal allowed")
+		c.sometimes(x.what + " allowed")
 		if !majority(there, stay) {
-			c.violated("member %d allows the removal of %s: of the voters %v that stay only %v are there", m.id, x.removes, stay, there)
+			c.violated("member %d allows the %s of %s: of the voters %v that stay only %v are there", m.id, x.what, x.removes, stay, there)
 		}
 	}
 }
@@ -257,6 +258,7 @@ func (c *cluster) promote(*member, time.Duration) bool {
 		if x.Role != membership.RoleLearner {
 			continue
 		}
+		c.nonVoters.promoting(x.Name) // it may be demoted before the leader decides
 		v, err := leader.process.Changes().BeginPromote(x.Name, false)
 		if err != nil {
 			return false
@@ -355,14 +357,19 @@ func (c *cluster) mayLose(m *member, removed bool) bool {
 	return true
 }
 
-// removing counts the removals under way.
+// removing counts the removals and demotions under way.
 func (c *cluster) removing() (n int) {
 	for _, x := range c.changes {
-		if x.what == "removal" && x.at.life == x.life {
+		if x.removes != 0 && x.at.life == x.life {
 			n++
 		}
 	}
 	return n
+}
+
+// awaits reports whether a request is under way whose description begins with what.
+func (c *cluster) awaits(what string) bool {
+	return slices.ContainsFunc(c.changes, func(x *requested) bool { return strings.HasPrefix(x.what, what) && x.at.life == x.life })
 }
 
 // SetPeers replaces the dial table.

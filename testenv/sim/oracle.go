@@ -249,7 +249,7 @@ func (o *oracle) choose(e *pb.Entry) {
 	now := choice{id: id, data: hashEntry(e), state: h, sums: o.store.Position().Digest, conf: o.store.Position().Conf, roster: cmp.Or(run.Roster, was.roster)}
 	o.chosen = append(o.chosen, now)
 	if now.roster != was.roster {
-		err = o.checkRoster(now.roster)
+		err = cmp.Or(o.checkRoster(now.roster), o.c.nonVoters.checkChange(was.roster, &now))
 	}
 	if err := cmp.Or(err, checkSuccessor(was.conf, now.conf)); err != nil {
 		o.c.violated("entry %s: %w", id, err)

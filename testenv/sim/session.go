@@ -129,6 +129,7 @@ func (m *member) mayLeave(msg *pb.Message) {
 	if m.expelled != "" {
 		m.c.violated("member %d sends %s after it was quarantined: %s", m.id, msg.GetType(), m.expelled)
 	}
+	m.c.nonVoters.checkMessage(m, msg)
 	if msg.GetType() == pb.MsgVoteResp && !msg.GetReject() && m.forgot == nil { // otherwise no member may accept it
 		m.c.oracle.votes(m.as, datadir.Vote{Term: msg.GetTerm(), Vote: msg.GetTo()})
 	}

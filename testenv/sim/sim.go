@@ -54,6 +54,8 @@ type Options struct {
 	Shards bool
 	// Catalogue adds a collection with bulk loads, changing search settings and personal feeds.
 	Catalogue bool
+	// NonVoters adds machines that join as non-voters, and demotions and promotions.
+	NonVoters bool
 	// Restore is the backup with which the cluster begins, see SaveFormer; nil: it begins without data.
 	Restore *restore.Backup
 	// Each is called after every event with the hash of what happened so far, in the calls of every file
@@ -174,6 +176,7 @@ type cluster struct {
 	consumers consumers
 	shards    shards
 	catalogue *catalogue
+	nonVoters *nonVoters
 	oracle    oracle
 	healed    bool
 	done      bool
@@ -235,6 +238,7 @@ func newCluster(seed uint64, opts Options) *cluster {
 	if opts.Shards && seed%2 == 1 {
 		c.plan.outlastCompactions()
 	}
+	c.nonVoters = newNonVoters(c)
 	c.oracle = newOracle(c)
 	c.net = newNetwork(c)
 	for i := range c.plan.members + c.plan.spares {
@@ -383,12 +387,12 @@ func (c *cluster) awaitAgreement(until time.Duration) {
 	core := c.core()
 	equal := true
 	for _, m := range c.members {
-		// Every machine that was about to join does so, and becomes a voter.
+		// Every machine that was about to join does so, and becomes a voter unless it is a non-voter.
 		equal = equal && (!m.joining() || !m.mayJoin()) && (!m.divergent || !c.belongs(m))
 	}
 	for _, x := range c.oracle.newest().roster.Members {
 		m := c.byID(x.ID)
-		equal = equal && (x.Role == membership.RoleVoter || m != nil && m.damaged) // a damaged one cannot be promoted
+		equal = equal && (x.Role == membership.RoleVoter || x.Role == membership.RoleNonVoter || m != nil && m.damaged) // a damaged one cannot be promoted
 	}
 	for _, m := range core {
 		equal = equal && m.serving() && m.applied == core[0].applied && m.applied.Index >= c.clients.newest
