@@ -179,6 +179,40 @@ func TestMembers_VerbsRunOnTheLeader(t *testing.T) {
 	}
 }
 
+func TestMembers_Demote(t *testing.T) {
+	t.Parallel()
+	nodes := start(t, options{}, "a", "b", "c")
+	rest := membership.Check{Code: membership.GateRest, Detail: "c does not answer", Overridable: true}
+	nodes[0].member.OnMembership(opstest.Membership{Demote: func(name string, o reconfig.DemoteOptions) (reconfig.Change, error) {
+		c := reconfig.Change{Member: membership.Member{ID: 2, Name: name}, Checks: []membership.Check{rest}}
+		switch {
+		case o.DryRun:
+		case !o.Override:
+			return c, &membership.UnsafeError{Verb: "demote", Name: name, Failed: rest, Checks: c.Checks}
+		case o.HoldShards:
+			c.Index = 7
+		}
+		return c, nil
+	}})
+	const path = "/cluster/members/demote"
+	wantProblem(t, nodes[1].do("POST", path, `{"name":"b"}`), api.CodeUnsafeDemotion)
+	g := nodes[1].do("POST", path, `{"name":"b","override":["rest_reachable"],"hold_shards":true,"operation_id":"op-1"}`)
+	if c := decode[api.MemberChanged](t, g); !c.OK || c.Index != 7 || c.Verb != "demote" {
+		t.Errorf("overridden = %d %s", g.status, g.body)
+	}
+	if g := nodes[1].do("POST", path, `{"name":"b","override":["rest_reachable"],"operation_id":"op-1"}`); g.status == 200 {
+		t.Errorf("another request with the same id = %d %s", g.status, g.body)
+	}
+	for path, body := range map[string]string{
+		"/cluster/members/promote": `{"name":"b","hold_shards":true}`,
+		"/cluster/seeds":           `{"seeds":["http://127.0.0.1:1"],"hold_shards":true}`,
+	} {
+		if p := wantProblem(t, nodes[0].do("POST", path, body), api.CodeBadRequest); p.Field != "hold_shards" {
+			t.Errorf("%s: field %q", path, p.Field)
+		}
+	}
+}
+
 // If the leader is removed, it transfers its leadership, and the request continues at the new leader.
 func TestMembers_RemoveFollowsTheLeader(t *testing.T) {
 	t.Parallel()

@@ -102,6 +102,8 @@ type node struct {
 	// joins: no file declares it, and its next start names these seeds.
 	joins bool
 	seeds []string
+	// nonVoter: the file declares it as a non-voter.
+	nonVoter bool
 }
 
 // newLab starts the cluster that declares these names.
@@ -171,7 +173,7 @@ func (l *lab) declared() []membership.Declared {
 		if slices.ContainsFunc(l.nodes[:i], func(o *node) bool { return o.name == n.name }) {
 			continue // it is to take the place of the other one
 		}
-		all = append(all, membership.Declared{Name: n.name, GRPCAddr: n.name + ":1", HTTPAddr: n.name + ":2"})
+		all = append(all, membership.Declared{Name: n.name, GRPCAddr: n.name + ":1", HTTPAddr: n.name + ":2", NonVoter: n.nonVoter})
 	}
 	return all
 }
@@ -219,7 +221,7 @@ func (n *node) make() {
 		Dir: dir, DataDir: "/data", FS: fs, Connect: func(*Member) Network { return labPort{n} }, Name: n.name, GRPCAddr: n.addr, HTTPAddr: n.name + ":2", Declared: declared, Topology: n.lab.topology(), Restore: n.lab.restore,
 		Tick: labTick, HeartbeatTicks: 1, ElectionTicks: 10, SegmentBytes: 64 << 10, FirstSegmentBytes: 16 << 10, Foreground: true,
 		Now: func() time.Time { return n.lab.now }, Journal: journal.New(journal.Options{}), Policy: n.lab.policy, Retention: n.lab.retention, ManualReseed: n.manual, Metrics: n.metrics,
-		Join: JoinOptions{Remote: labRemote{n}, Seeds: n.seeds},
+		Join: JoinOptions{Remote: labRemote{n}, Seeds: n.seeds, NonVoter: n.nonVoter},
 	})
 }
 

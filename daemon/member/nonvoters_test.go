@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -78,6 +79,25 @@ func TestNonVoter_KeepsItsRoleUntilItIsPromoted(t *testing.T) {
 		t.Fatalf("promotion: %+v, %v", c, err)
 	}
 	l.voters("edge", "n1", "n2", "n3")
+}
+
+// A declared non-voter needs no seed, and the voters create the cluster without it although it is declared first.
+func TestNonVoter_Declared(t *testing.T) {
+	t.Parallel()
+	l := leaderlessLab(t, lifecycle.Retention{})
+	edge, a, b := l.machine("edge"), l.machine("n1"), l.machine("n2")
+	edge.nonVoter, edge.seeks, a.seeks, b.seeks = true, true, true, true
+	l.nodes = []*node{edge, a, b}
+	a.start()
+	if _, err := a.m.Invite(api.SeedRequest{Seeds: []string{"n2:2"}, NonVoter: true}); err == nil {
+		t.Error("a declared voter accepts an invitation as a non-voter")
+	}
+	b.start()
+	l.voters("n1", "n2")
+	edge.start()
+	l.level(edge)
+	l.run(10 * time.Second)
+	l.wantNonVoter(edge)
 }
 
 // The leader still has recent contact with a non-voter that crashed a moment ago.
