@@ -122,7 +122,7 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 				return err
 			}
 		}
-		sum := summer.Pair(key, value)
+		sum := sumOf(&summer, key, value)
 		if i, primary := entity.SumOf(key); primary {
 			s.digest.Sums[i] = s.digest.Sums[i].Plus(sum)
 		} else if entity.IsRank(key) {
@@ -189,7 +189,23 @@ func (g *digested) end() state.Digest {
 
 // pair returns the sum of a pair.
 func (t *txn) pair(key, value []byte) state.Sum {
-	return t.digest.summer.Pair(key, value)
+	return sumOf(&t.digest.summer, key, value)
+}
+
+// sumOf returns what a pair adds to the digest. Each arrival in a record of interactions counts as a pair of its own, so that one
+// can be appended without reading the record.
+func sumOf(summer *state.Summer, key, value []byte) (sum state.Sum) {
+	if _, _, ok := entity.ParseInteractionsKey(key); !ok {
+		return summer.Pair(key, value)
+	}
+	ordered, arrivals := entity.SplitArrivals(value)
+	if len(ordered) > 0 || len(arrivals) == 0 {
+		sum = summer.Pair(key, ordered)
+	}
+	for arrival := range slices.Chunk(arrivals, entity.ArrivalBytes) {
+		sum = sum.Plus(summer.Pair(key, arrival))
+	}
+	return sum
 }
 
 // stored returns the sum of the pair under key in the store; zero if it does not exist.
@@ -203,7 +219,7 @@ func (t *txn) stored(key []byte) (state.Sum, error) {
 
 // put sets a pair of a primary table other than the ranks, and returns its sum; was is the sum of the pair
 // that it replaces. All writes to these tables go through put or delete, at most one for each key in a batch.
-// The only exception are receipts of past periods, which are deleted as a range.
+// The exceptions are ranges that are deleted as a whole, and the arrivals that commitInteractions appends.
 func (t *txn) put(key, value []byte, was state.Sum) state.Sum {
 	t.batch.Set(key, value)
 	is := t.pair(key, value)

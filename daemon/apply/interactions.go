@@ -3,8 +3,10 @@ package apply
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -54,8 +56,24 @@ type userKey struct {
 
 // userItems is the record of a user's interactions, which is not written to the store yet.
 type userItems struct {
-	was []byte // the record in the store; nil: there is none
-	now []byte // the record to be written; nil: none
+	// read reports that was is known. Otherwise now has only arrivals, which are appended to whatever the store has.
+	read bool
+	was  []byte // the record in the store; nil: there is none
+	now  []byte // the record to be written; nil: none
+}
+
+// mergeOneIn is how many arrivals the record of a user gets, on average, until they are merged into it. Fewer would rewrite the 20 kB
+// of an active user more often, and more would leave more work to each reader. It is part of the format: members must agree on it.
+const mergeOneIn = 64
+
+// mergesAt reports whether the record of a user is merged after record seq of the entry at index. Counting the arrivals would take
+// the read that they are there to save, so the decision is pseudo-random. It does not depend on how entries are batched.
+func mergesAt(user entity.User, index, seq uint64) bool {
+	const odd = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
+	x := (binary.LittleEndian.Uint64(user[:]) ^ index) * odd
+	x = (x ^ x>>32 ^ seq) * odd
+	x = (x ^ x>>32) * odd
+	return x>>32%mergeOneIn == 0
 }
 
 // timed reports whether the interactions of the current entry are stored with times, meanings and aliases, and its signals
@@ -95,17 +113,11 @@ func (w *writer) interact(c *entity.Collection, typ int, s command.Signal, r *ca
 
 // remind adds an interaction to the record of a user.
 func (w *writer) remind(c *entity.Collection, key userKey, x entity.Interaction) error {
+	if w.timed(c) {
+		return w.arrive(c, key, x)
+	}
 	u, err := w.itemsOf(key)
 	if err != nil {
-		return err
-	}
-	if w.timed(c) {
-		// After deleteInteractions a generation is in use before its time.
-		began := c.GenerationBegin(min(key.generation, c.Generation(w.stamp.Millis())))
-		next, changed, err := entity.InteractAt(u.now, x, began)
-		if changed {
-			w.setItems(key, userItems{was: u.was, now: next})
-		}
 		return err
 	}
 	most := entity.FormerInteractions
@@ -113,8 +125,28 @@ func (w *writer) remind(c *entity.Collection, key userKey, x entity.Interaction)
 		most = entity.MaxInteractions
 	}
 	if next, changed := entity.Interact(u.now, x.Item, most); changed {
-		w.setItems(key, userItems{was: u.was, now: next})
+		w.setItems(key, userItems{read: true, was: u.was, now: next})
 	}
+	return nil
+}
+
+// arrive is remind for records with times.
+func (w *writer) arrive(c *entity.Collection, key userKey, x entity.Interaction) (err error) {
+	merges := mergesAt(key.user, w.id.Index, w.seq)
+	var u userItems
+	if !merges {
+		u, _ = w.users.get(key)
+	} else if u, err = w.itemsOf(key); err != nil {
+		return err
+	}
+	// After deleteInteractions a generation is in use before its time.
+	began := c.GenerationBegin(min(key.generation, c.Generation(w.stamp.Millis())))
+	if u.now = entity.AppendArrival(u.now, x, began); merges {
+		if u.now, err = entity.MergeArrivals(u.now); err != nil {
+			return err
+		}
+	}
+	w.setItems(key, u)
 	return nil
 }
 
@@ -167,10 +199,10 @@ func (t *txn) changedGenerations(c entity.CollectionID, g *generations) {
 	}
 }
 
-// itemsOf returns the interactions of a user in one generation.
+// itemsOf returns the whole record of a user's interactions in one generation.
 func (t *txn) itemsOf(key userKey) (userItems, error) {
-	u, ok := t.users.get(key)
-	if ok {
+	u, _ := t.users.get(key)
+	if u.read {
 		return u, nil
 	}
 	t.key = entity.AppendInteractionsKey(t.key[:0], key.collection, key.generation, key.user)
@@ -178,7 +210,8 @@ func (t *txn) itemsOf(key userKey) (userItems, error) {
 	if err != nil {
 		return userItems{}, fmt.Errorf("read the interactions of a user: %w", err)
 	}
-	return userItems{was: record, now: record}, nil
+	// Appending to now leaves the bytes of was as they are.
+	return userItems{read: true, was: record, now: append(record, u.now...)}, nil
 }
 
 func (t *txn) setItems(key userKey, u userItems) {
@@ -221,7 +254,7 @@ func (w *writer) clearUser(c *entity.Collection, d command.DeleteUser) (done, er
 		}
 		if u.now != nil {
 			had = true
-			w.setItems(key, userItems{was: u.was})
+			w.setItems(key, userItems{read: true, was: u.was})
 		}
 	}
 	return done{void: !had}, nil
@@ -260,7 +293,14 @@ func (t *txn) commitInteractions() error {
 			t.batch.DeleteRange(entity.InteractionsBounds(c, 0, g.Current-1)) // Current is above another one
 		}
 	}
-	for _, p := range t.users.pairs {
+	// The store inserts a key much faster next to the key before it.
+	order := make([]uint64, len(t.users.pairs))
+	for i, p := range t.users.pairs {
+		order[i] = uint64(binary.BigEndian.Uint32(p.key.user[:]))<<32 | uint64(i)
+	}
+	slices.Sort(order)
+	for _, i := range order {
+		p := &t.users.pairs[uint32(i)]
 		g := t.m.interactions.generations[p.key.collection]
 		sum := &g.Now
 		if p.key.generation != g.Current {
@@ -273,9 +313,14 @@ func (t *txn) commitInteractions() error {
 		if p.value.was != nil {
 			was = t.pair(t.key, p.value.was)
 		}
-		if p.value.now != nil {
+		switch {
+		case !p.value.read:
+			t.batch.Append(t.key, p.value.now)
+			is = t.pair(t.key, p.value.now)
+			t.digest.replace(t.key, state.Sum{}, is)
+		case p.value.now != nil:
 			is = t.put(t.key, p.value.now, was)
-		} else {
+		default:
 			t.delete(t.key, was)
 		}
 		*sum = state.Sum(*sum).Minus(was).Plus(is)

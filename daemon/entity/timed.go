@@ -2,7 +2,6 @@ package entity
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/fields"
 )
@@ -12,7 +11,7 @@ import (
 //	| 2 u8 | interaction … |
 //	interaction | number or alias u32 | 4 × time in Unix milliseconds + meaning u48 |
 //
-// Little-endian; the latest interaction comes first.
+// Little-endian; the latest interaction comes first. Arrivals may follow, see AppendArrival.
 const (
 	interactionsTimed = 2
 
@@ -33,8 +32,17 @@ type Interactions struct {
 	size int // of one
 }
 
-// ReadInteractions checks a record, of which the result is a part. Other bytes give a *FormatError.
+// ReadInteractions checks a record, and merges its arrivals. The result may be a part of b. Other bytes give a *FormatError.
 func ReadInteractions(b []byte) (Interactions, error) {
+	b, err := MergeArrivals(b)
+	if err != nil {
+		return Interactions{}, err
+	}
+	return readOrdered(b)
+}
+
+// readOrdered is ReadInteractions for a record without arrivals.
+func readOrdered(b []byte) (Interactions, error) {
 	d := fields.MakeReader(b)
 	size := numberBytes
 	if d.Version(interactionsVersion, interactionsTimed) == interactionsTimed {
@@ -70,79 +78,4 @@ func (x Interaction) append(b []byte) []byte {
 	v := uint64(x.At)<<2 | uint64(x.Meaning)
 	b = binary.LittleEndian.AppendUint32(b, x.Item)
 	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(b, uint32(v)), uint16(v>>32))
-}
-
-// replaces reports whether x replaces an interaction with the same item that arrived before it. That an item was merely seen
-// says less than any other signal; otherwise the later one holds.
-func (x Interaction) replaces(was Interaction) bool {
-	if (x.Meaning == Seen) != (was.Meaning == Seen) {
-		return was.Meaning == Seen
-	}
-	return x.At >= was.At
-}
-
-// InteractAt returns the record b with the interaction x, in the order of their times; of equal ones, x comes first. b is not
-// changed; nil: the user has no interactions yet. If b has no times, its interactions get the time began. The record keeps at
-// most MaxInteractions items. Error: *FormatError.
-func InteractAt(b []byte, x Interaction, began int64) (next []byte, changed bool, err error) {
-	all, err := timed(b, min(max(began, 1), lastInteraction))
-	if err != nil {
-		return nil, false, err
-	}
-	x.At = min(max(x.At, 1), lastInteraction)
-	at := func(offset int) Interaction { return Interactions{all[offset:], timedBytes}.First() }
-	place := 0
-	for place < len(all) && at(place).At > x.At {
-		place += timedBytes
-	}
-	drop := 0
-	for drop < len(all) && binary.LittleEndian.Uint32(all[drop:]) != x.Item {
-		drop += timedBytes
-	}
-	known := drop < len(all)
-	if known && (!x.replaces(at(drop)) || drop == place && at(drop) == x) {
-		return b, false, nil
-	}
-	next = append(append(make([]byte, 0, 1+len(all)+timedBytes), interactionsTimed), all[:place]...)
-	next = append(x.append(next), all[place:]...)
-	switch {
-	case known && drop >= place:
-		drop += timedBytes
-	case known:
-	case len(all) == MaxInteractions*timedBytes:
-		drop = expendable(next[1:])
-	default:
-		return next, true, nil
-	}
-	return slices.Delete(next, 1+drop, 1+drop+timedBytes), true, nil
-}
-
-// timed returns the interactions of a record in the form that has times.
-func timed(b []byte, began int64) (all []byte, err error) {
-	if b == nil {
-		return nil, nil
-	}
-	r, err := ReadInteractions(b)
-	if err != nil || r.size == timedBytes {
-		return r.all, err
-	}
-	for ; !r.Empty(); r = r.Rest() {
-		all = Interaction{Item: r.First().Item, At: began}.append(all)
-	}
-	return all, nil
-}
-
-// expendable returns the offset of the interaction that a full record loses: the oldest one. But items that were merely seen
-// take at most half of the record from the others, so that impressions do not push out what a user likes.
-func expendable(all []byte) int {
-	seen, oldest := 0, 0
-	for r := (Interactions{all, timedBytes}); !r.Empty(); r = r.Rest() {
-		if r.First().Meaning == Seen {
-			seen, oldest = seen+1, len(all)-len(r.all)
-		}
-	}
-	if seen > MaxInteractions/2 {
-		return oldest
-	}
-	return len(all) - timedBytes
 }

@@ -1,0 +1,188 @@
+package entity
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/fields"
+)
+
+// An arrival is an interaction at the end of a user's record, which was appended without reading the record. The ordered part before
+// the arrivals may have either version, or be missing.
+//
+//	record  | ordered part | arrival … |
+//	arrival | 0 u32 | interaction | time u48 |
+//
+// No item has the number 0, so the first one marks the end of the ordered part. The time is for the interactions of an ordered part
+// that has none.
+const (
+	// ArrivalBytes is the size of an arrival.
+	ArrivalBytes = numberBytes + timedBytes + timeBytes
+
+	timeBytes = 6
+)
+
+// AppendArrival appends the interaction x to the record b; nil: the user has no interactions yet. If b has no times, its interactions
+// get the time began, in Unix milliseconds. Without b, the result can be appended to any record later.
+func AppendArrival(b []byte, x Interaction, began int64) []byte {
+	x.At, began = min(max(x.At, 1), lastInteraction), min(max(began, 1), lastInteraction)
+	b = x.append(binary.LittleEndian.AppendUint32(slices.Grow(b, ArrivalBytes), 0))
+	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(b, uint32(began)), uint16(began>>32))
+}
+
+// SplitArrivals returns the two parts of a record. It checks neither of them.
+func SplitArrivals(b []byte) (ordered, arrivals []byte) {
+	if len(b) == 0 || b[0] == 0 {
+		return nil, b
+	}
+	size := numberBytes
+	if b[0] == interactionsTimed {
+		size = timedBytes
+	}
+	for at := 1; at+ArrivalBytes <= len(b); at += size {
+		if binary.LittleEndian.Uint32(b[at:]) == 0 {
+			return b[:at], b[at:]
+		}
+	}
+	return b, nil
+}
+
+// MergeArrivals returns the record b with its arrivals among the other interactions, in the order of their times; of equal ones, the
+// later arrival comes first. The record keeps at most MaxInteractions items. b is not changed; without arrivals, it is the result.
+// Error: *FormatError.
+func MergeArrivals(b []byte) ([]byte, error) {
+	ordered, arrivals := SplitArrivals(b)
+	if len(arrivals) == 0 {
+		return b, nil
+	}
+	var news latest
+	began, err := news.read(arrivals)
+	if err != nil {
+		return nil, err
+	}
+	olds, err := withTimes(ordered, began)
+	if err != nil {
+		return nil, err
+	}
+	// The interactions that stay are collected at the end of the result, and move forward as the new ones are put among them.
+	gap := 1 + len(news.all)*timedBytes
+	merged := news.appendUnreplaced(make([]byte, gap, gap+len(olds)), olds)
+	rest := Interactions{merged[gap:], timedBytes}
+	merged = append(merged[:0], interactionsTimed)
+	slices.Reverse(news.all)
+	slices.SortStableFunc(news.all, func(a, b Interaction) int { return cmp.Compare(b.At, a.At) })
+	for _, x := range news.all {
+		for ; !rest.Empty() && rest.First().At > x.At; rest = rest.Rest() {
+			merged = append(merged, rest.all[:timedBytes]...)
+		}
+		merged = x.append(merged)
+	}
+	merged = append(merged, rest.all...)
+	return merged[:1+len(trim(merged[1:]))], nil
+}
+
+// replaces reports whether x replaces an interaction with the same item that arrived before it. That an item was merely seen
+// says less than any other signal; otherwise the later one holds.
+func (x Interaction) replaces(was Interaction) bool {
+	if (x.Meaning == Seen) != (was.Meaning == Seen) {
+		return was.Meaning == Seen
+	}
+	return x.At >= was.At
+}
+
+// latest has the arrival that holds for each item, in the order of arrival.
+type latest struct {
+	all    []Interaction
+	filter [64]uint64 // has bit n%4096 for each item n: most searches are not necessary
+}
+
+// index returns the position of an item in l.all, or -1.
+func (l *latest) index(item uint32) int {
+	if l.filter[item>>6&63]&(1<<(item&63)) == 0 {
+		return -1
+	}
+	return slices.IndexFunc(l.all, func(x Interaction) bool { return x.Item == item })
+}
+
+// read adds arrivals, and returns the time in the first one.
+func (l *latest) read(arrivals []byte) (began int64, err error) {
+	l.all = make([]Interaction, 0, len(arrivals)/ArrivalBytes)
+	for a := range slices.Chunk(arrivals, ArrivalBytes) {
+		if len(a) < ArrivalBytes || binary.LittleEndian.Uint32(a) != 0 || binary.LittleEndian.Uint32(a[numberBytes:]) == 0 {
+			d := fields.MakeReader(nil)
+			d.Failf("%x is no arrival", a)
+			return 0, finish(&d, "interactions")
+		}
+		x := Interactions{a[numberBytes:], timedBytes}.First()
+		if i := l.index(x.Item); i >= 0 {
+			if !x.replaces(l.all[i]) {
+				continue
+			}
+			l.all = slices.Delete(l.all, i, i+1)
+		}
+		l.all = append(l.all, x)
+		l.filter[x.Item>>6&63] |= 1 << (x.Item & 63)
+	}
+	return int64(binary.LittleEndian.Uint64(arrivals[ArrivalBytes-8:]) >> (64 - 8*timeBytes)), nil
+}
+
+// appendUnreplaced appends those of the earlier interactions olds that no arrival replaces, and removes the arrivals that lose to one.
+func (l *latest) appendUnreplaced(b, olds []byte) []byte {
+	from := 0
+	for at := 0; at < len(olds); at += timedBytes {
+		switch i := l.index(binary.LittleEndian.Uint32(olds[at:])); {
+		case i < 0:
+		case l.all[i].replaces(Interactions{olds[at:], timedBytes}.First()):
+			b, from = append(b, olds[from:at]...), at+timedBytes
+		default:
+			l.all = slices.Delete(l.all, i, i+1)
+		}
+	}
+	return append(b, olds[from:]...)
+}
+
+// withTimes returns the interactions of an ordered part in the form that has times.
+func withTimes(ordered []byte, began int64) (all []byte, err error) {
+	if len(ordered) == 0 {
+		return nil, nil
+	}
+	r, err := readOrdered(ordered)
+	if err != nil || r.size == timedBytes {
+		return r.all, err
+	}
+	for ; !r.Empty(); r = r.Rest() {
+		all = Interaction{Item: r.First().Item, At: began}.append(all)
+	}
+	return all, nil
+}
+
+// trim removes, in place, the interactions beyond MaxInteractions: the oldest ones. But items that were merely seen take at most half
+// of a full record from the others, so that impressions do not push out what a user likes.
+func trim(all []byte) []byte {
+	const most = MaxInteractions * timedBytes
+	if len(all) <= most {
+		return all
+	}
+	isSeen := func(at int) bool { return Meaning(all[at+numberBytes]&3) == Seen }
+	seen := 0
+	for at := 0; at < len(all); at += timedBytes {
+		if isSeen(at) {
+			seen++
+		}
+	}
+	keep := max(seen-(len(all)-most)/timedBytes, MaxInteractions/2) // of the seen ones
+	if seen <= keep {
+		return all[:most]
+	}
+	kept := all[:0]
+	for at := 0; at < len(all); at += timedBytes {
+		if isSeen(at) {
+			if keep--; keep < 0 {
+				continue
+			}
+		}
+		kept = append(kept, all[at:at+timedBytes]...)
+	}
+	return kept[:most]
+}
