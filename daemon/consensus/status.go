@@ -68,6 +68,9 @@ func (m *Machine) Transferee() ident.MemberID {
 	return ident.MemberID(m.rn.BasicStatus().LeadTransferee)
 }
 
+// Uncommitted reports whether the log has entries that are not known to be committed.
+func (m *Machine) Uncommitted() bool { return m.commit < m.last }
+
 // Status returns the position of the machine. After a Fatal it is the last one before that.
 func (m *Machine) Status() Status {
 	s := Status{

@@ -31,6 +31,8 @@ type loop struct {
 	// Invariant: inflight <= Limits.InflightBatches.
 	pending  map[consensus.Token]*batch
 	inflight int
+	// pacer is nil under a Driver, which has no timers.
+	pacer *pacer
 
 	// standIn counts the ticks until this replica campaigns to replace a lost leader; 0: it does not.
 	standIn int
@@ -66,6 +68,8 @@ func (l *loop) run() {
 	defer l.end()
 	pulse := l.opts.Beat.Every(l.opts.Tick)
 	defer pulse.Stop()
+	l.pacer = newPacer()
+	defer l.pacer.timer.Stop()
 	for {
 		select {
 		case <-l.stop:
@@ -73,6 +77,7 @@ func (l *loop) run() {
 		case <-pulse.C:
 			pulse.Took()
 			l.tick()
+		case <-l.pacer.timer.C:
 		case <-l.wake:
 		}
 		l.turn()
@@ -88,6 +93,7 @@ func (l *loop) turn() {
 	l.watchTransfer()
 	l.startReads()
 	l.proposeBatches()
+	l.flushMessages()
 	l.publish()
 }
 
@@ -210,7 +216,7 @@ func (l *loop) step(in consensus.Input) {
 		if l.transfer != nil {
 			l.transfer.note(fx.Send)
 		}
-		l.opts.Net.Send(l.opts.Group, fx.Send)
+		l.send(fx.Send)
 	}
 	if len(fx.Apply) > 0 {
 		l.applies.put(fx.Apply...)

@@ -52,6 +52,9 @@ func (l *loop) proposeBatches() {
 		return
 	}
 	for l.inflight < l.opts.Limits.InflightBatches && l.failed.Load() == nil {
+		if l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
+			return
+		}
 		b := l.newBatch()
 		b.writes = l.queue.take(b.writes, l.opts.Limits.EntryBytes-entryOverhead, writeOverhead)
 		if len(b.writes) == 0 {
@@ -71,6 +74,7 @@ func (l *loop) proposeBatches() {
 		l.metrics.batchWrites.Observe(float64(len(b.writes)))
 		l.metrics.batchBytes.Observe(float64(len(payload)))
 		l.inflight++
+		l.pacer.noteProposal()
 		l.propose(b, &consensus.Proposal{Data: payload, Ack: b.writes[0].ack})
 	}
 }

@@ -1,0 +1,95 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// An entry costs every member a sync and several messages, whatever its size. So while one entry waits for its commit, the writes for
+// the next one gather.
+const (
+	// gatherFor is how long they gather at most. Members in one region commit an entry sooner. Over a slower link, entries are
+	// pipelined at this distance, and a write still takes one round trip.
+	gatherFor = 4 * time.Millisecond
+	// gatherBytes is the size of the queue from which on waiting saves nothing.
+	gatherBytes = 128 << 10
+)
+
+// pacer lets a loop that runs in real time make fewer entries and messages. A nil pacer delays nothing.
+type pacer struct {
+	proposed time.Time   // when the newest batch was proposed
+	timer    *time.Timer // wakes the loop when gatherFor is over
+	armed    bool        // the timer is set for the newest batch
+	unsent   []*pb.Message
+}
+
+func newPacer() *pacer {
+	p := &pacer{timer: time.NewTimer(time.Hour)}
+	p.timer.Stop()
+	return p
+}
+
+// holds reports whether the queued bytes wait for more. uncommitted: the log has entries that are not committed.
+func (p *pacer) holds(uncommitted bool, queued int64) bool {
+	if p == nil || !uncommitted || queued >= gatherBytes {
+		return false
+	}
+	left := gatherFor - time.Since(p.proposed)
+	if left > 0 && queued > 0 && !p.armed {
+		p.timer.Reset(left)
+		p.armed = true
+	}
+	return left > 0
+}
+
+// noteProposal records that a batch is proposed now.
+func (p *pacer) noteProposal() {
+	if p == nil {
+		return
+	}
+	if p.proposed = time.Now(); p.armed {
+		p.timer.Stop()
+		p.armed = false
+	}
+}
+
+// send sends messages, or keeps them until the end of the turn.
+func (l *loop) send(msgs []*pb.Message) {
+	if l.pacer == nil {
+		l.opts.Net.Send(l.opts.Group, msgs)
+		return
+	}
+	for _, m := range msgs {
+		l.pacer.unsent = appendMessage(l.pacer.unsent, m)
+	}
+}
+
+// flushMessages sends the messages of a turn, unless the replica has failed meanwhile.
+func (l *loop) flushMessages() {
+	if l.pacer == nil || len(l.pacer.unsent) == 0 {
+		return
+	}
+	if l.failed.Load() == nil {
+		l.opts.Net.Send(l.opts.Group, l.pacer.unsent)
+	}
+	clear(l.pacer.unsent)
+	l.pacer.unsent = l.pacer.unsent[:0]
+}
+
+// appendMessage appends m to unsent messages. It drops the last one to the same peer if that only announces a commit, and m says the
+// same and more. Raft sends such a message after each commit, and the peer would answer it.
+func appendMessage(unsent []*pb.Message, m *pb.Message) []*pb.Message {
+	for i, last := range slices.Backward(unsent) {
+		if last.GetTo() != m.GetTo() {
+			continue
+		}
+		if last.GetType() == pb.MsgApp && m.GetType() == pb.MsgApp && len(last.GetEntries()) == 0 &&
+			last.GetTerm() == m.GetTerm() && last.GetIndex() == m.GetIndex() && last.GetCommit() <= m.GetCommit() {
+			unsent = slices.Delete(unsent, i, i+1)
+		}
+		break
+	}
+	return append(unsent, m)
+}
