@@ -167,6 +167,7 @@ type stream struct {
 	line  uint64     // lines read
 	parts chan *part // begun, to be settled
 	free  chan *part // settled, for their memory
+	room  *window
 
 	// What the settling goroutine knows; the handler's reads it after the end of that one.
 	end   api.StreamEnd
@@ -198,7 +199,7 @@ func (st *stream) run(r *request) {
 		_, _ = st.in.ReadSlice('\n') // such a member begins a stream with an empty line
 	}
 	st.parts, st.free = make(chan *part, partsMax), make(chan *part, partsMax+2)
-	st.end.Refused = new(uint64(0))
+	st.room, st.end.Refused = newWindow(), new(uint64(0))
 	if err := st.open(); err != nil {
 		return
 	}
@@ -206,7 +207,9 @@ func (st *stream) run(r *request) {
 	go func() {
 		defer close(settled)
 		for p := range st.parts {
+			begun := p.begun // settle passes p on
 			st.settle(p)
+			st.room.leave(time.Since(begun))
 		}
 	}()
 	err := st.read(r.Context())
@@ -246,8 +249,9 @@ func (st *stream) read(ctx context.Context) error {
 		if err == nil && p.out.Len() < partBytes && p.out.Count() < api.MaxRecords && len(p.refused) < api.MaxRecords && st.ready() {
 			continue
 		}
+		st.room.enter()
 		st.begin(ctx, p)
-		st.parts <- p // waits while as many are under way as may be
+		st.parts <- p
 		if err != nil {
 			return ended(err)
 		}
@@ -332,11 +336,10 @@ func (p *part) refuse(line uint64, why *api.Problem) {
 
 // begin puts p into the log, and waits while there is no room for it.
 func (st *stream) begin(ctx context.Context, p *part) {
-	if p.out.Count() == 0 {
+	if p.begun = time.Now(); p.out.Count() == 0 {
 		return
 	}
 	w := proxy.Write{Data: p.out.Bytes(), Ack: st.ack}
-	p.begun = time.Now()
 	if st.copies {
 		if needs := command.Inspect(w.Data).Needs & (ident.CapCopies | ident.CapManage) &^ st.activated; needs != 0 {
 			if p.err = st.s.activate(ctx, needs); p.err != nil {
