@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -19,8 +20,11 @@ const (
 	pauseFactor = 4
 	maxPause    = 20 * time.Millisecond
 
+	// dueSublevels is the number of overlapping layers of new tables at which a compaction begins. Signals change keys all over
+	// their tables, so a compaction rewrites these tables whole, however few layers it merges into them.
+	dueSublevels = 4
 	// urgentSublevels is the number of overlapping layers of new tables from which on compactions do not pause. Each layer slows reads.
-	urgentSublevels = 6
+	urgentSublevels = 8
 
 	// compactionCategory is what Pebble passes to the file system for the output of a compaction.
 	compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
@@ -64,6 +68,16 @@ func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, 
 func (bg *background) hurry() (done func()) {
 	bg.waiting.Add(1)
 	return func() { bg.waiting.Add(-1) }
+}
+
+// throttle returns how long a flush waits for compactions at this number of layers. A compaction of a large store takes longer than a
+// write may wait for its majority, so a load that is too fast is slowed down in steps, long before it has to stop.
+func throttle(sublevels int32) time.Duration {
+	const from, step = 12, 50 * time.Millisecond
+	if sublevels > maxSublevels {
+		return math.MaxInt64
+	}
+	return time.Duration(max(sublevels-from, 0)) * step
 }
 
 // pause returns how long a compaction or a flush pauses after it has worked for some time.

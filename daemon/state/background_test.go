@@ -27,3 +27,16 @@ func TestBackground_PausesUnlessWorkIsUrgent(t *testing.T) {
 		}
 	}
 }
+
+func TestThrottle_SlowsDownBeforeItStops(t *testing.T) {
+	t.Parallel()
+	if got := throttle(urgentSublevels); got != 0 {
+		t.Errorf("flushes wait %s while compactions may still pause", got)
+	}
+	if half, full := throttle(maxSublevels/2), throttle(maxSublevels); half <= 0 || full <= half || full > 1500*time.Millisecond {
+		t.Errorf("flushes wait %s, then %s; want growing waits within half the default quorum timeout", half, full)
+	}
+	if got := throttle(maxSublevels + 1); got < 24*time.Hour {
+		t.Errorf("above the limit, a flush begins after %s", got)
+	}
+}

@@ -20,6 +20,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -47,9 +48,9 @@ const (
 	// defaultCacheBytes is the size of the cache for blocks and memtables.
 	defaultCacheBytes = 32 << 20
 
-	// maxSublevels is the number of overlapping layers of new tables above which commits wait for
-	// compactions.
-	maxSublevels = 20
+	// maxSublevels is the number of overlapping layers of new tables above which commits wait until a
+	// compaction has removed some.
+	maxSublevels = 40
 )
 
 // ErrClosed is returned by every call after Close.
@@ -258,6 +259,8 @@ func open(o Options, fresh bool) (*Store, error) {
 		FS:                 &fusedFS{FS: o.FS, fuse: s.fuse, dir: o.Dir, copies: &s.copies, obsolete: s.obsolete, background: &s.background},
 		Logger:             logger{log: o.Logger, fuse: s.fuse},
 		MemTableSize:       memtableBytes,
+		// Pebble compacts at half as many layers as this says.
+		L0CompactionThreshold: 2 * dueSublevels,
 		// Pebble's own stalls wait for flushes and compactions forever, and would block Close when those
 		// fail. Commits wait in startFlushLocked instead.
 		MemTableStopWritesThreshold: 1 << 20,
@@ -295,6 +298,7 @@ func fitToDisk(opts *pebble.Options, diskBytes uint64) {
 		opts.TargetFileSizes[i] = max(int64(diskBytes>>10), 64<<10)
 	}
 	opts.LBaseMaxBytes = 32 * opts.TargetFileSizes[0] // as by default
+	opts.L0CompactionThreshold = 0                    // Pebble's default: a compaction of more layers needs more room
 }
 
 // abandon releases what a failed open has acquired, and returns the errors of doing so.
@@ -393,13 +397,9 @@ func (s *Store) startFlushLocked() error {
 	if err := s.awaitFlushLocked(); err != nil {
 		return err
 	}
-	m := s.db.Metrics()
-	for ; m.Levels[0].Sublevels > maxSublevels; m = s.db.Metrics() {
-		select {
-		case <-s.compacted:
-		case <-s.fuse.blown:
-			return s.fuse.error()
-		}
+	m, err := s.awaitCompactionsLocked()
+	if err != nil {
+		return err
 	}
 	s.background.sublevels.Store(m.Levels[0].Sublevels)
 	s.background.large.Store(m.Total().TablesSize+s.background.unflushed.Load() >= flushBytes)
@@ -412,6 +412,23 @@ func (s *Store) startFlushLocked() error {
 	s.write.flush = &flush{done: done, index: index}
 	s.background.unflushed.Store(0)
 	return nil
+}
+
+// awaitCompactionsLocked waits as long as throttle says, and returns the metrics after that. REQUIRES: write held.
+func (s *Store) awaitCompactionsLocked() (*pebble.Metrics, error) {
+	for began := time.Now(); ; {
+		m := s.db.Metrics()
+		left := throttle(m.Levels[0].Sublevels) - time.Since(began)
+		if left <= 0 {
+			return m, nil
+		}
+		select {
+		case <-s.compacted:
+		case <-time.After(left):
+		case <-s.fuse.blown:
+			return nil, s.fuse.error()
+		}
+	}
 }
 
 // sublevels returns the number of overlapping layers of new tables.
