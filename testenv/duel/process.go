@@ -50,7 +50,7 @@ func (p *processes) stop() {
 
 // until calls do until it succeeds.
 func until(what string, do func() error) (err error) {
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if err = do(); err == nil {
 			return nil
 		}

@@ -18,6 +18,7 @@ import (
 
 // tidal is a cluster of this repository, followed by change feeds.
 type tidal struct {
+	ports   int // added to the usual ports, for a second cluster
 	dev     *exec.Cmd
 	members []struct {
 		Name string `json:"name"`
@@ -28,7 +29,10 @@ type tidal struct {
 }
 
 func (t *tidal) start(ctx context.Context, bin, dir string) error {
-	t.dev = exec.Command(filepath.Join(bin, "tidald"), "dev", "--empty", "-o", "json", "--http-base", "27500", "--grpc-base", "27600", "--dir", filepath.Join(dir, "dev"))
+	t.dev = exec.Command(filepath.Join(bin, "tidald"), "dev", "--empty", "-o", "json", "--dir", filepath.Join(dir, "dev"),
+		"--http-base", strconv.Itoa(27500+t.ports), "--grpc-base", strconv.Itoa(27600+t.ports),
+		"--metrics-base", strconv.Itoa(27700+t.ports), // for profiles
+		"--set", "election.tick=100ms", "--set", "election.election_ticks=10") // the defaults of tidald serve, and of etcd
 	log, err := os.Create(filepath.Join(dir, "log"))
 	if err != nil {
 		return err
