@@ -33,7 +33,8 @@ const (
 // background decides how flushes and compactions write their files. It leaves a small store to Pebble's defaults: there, the
 // work takes milliseconds, and more files would cost more than they save.
 type background struct {
-	bulky []byte // see Options
+	bulky         []byte // see Options
+	moreMemtables int64  // memtableScale, less one
 
 	large     atomic.Bool  // the store had at least flushBytes when the last flush began
 	waiting   atomic.Int32 // calls that wait for a flush, or for all background work
@@ -64,6 +65,9 @@ func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, 
 	return policy, nil, nil
 }
 
+// scaled returns a size that follows that of the memtables.
+func (bg *background) scaled(bytes int64) int64 { return bytes * (1 + bg.moreMemtables) }
+
 // hurry makes all background work urgent until done is called.
 func (bg *background) hurry() (done func()) {
 	bg.waiting.Add(1)
@@ -82,7 +86,7 @@ func throttle(sublevels int32) time.Duration {
 
 // pause returns how long a compaction or a flush pauses after it has worked for some time.
 func (bg *background) pause(compaction bool, worked time.Duration) time.Duration {
-	behind := bg.unflushed.Load() >= flushBytes/4 // commits would soon wait for the flush
+	behind := bg.unflushed.Load() >= bg.scaled(flushBytes)/4 // commits would soon wait for the flush
 	if compaction {
 		behind = bg.sublevels.Load() >= urgentSublevels
 	}

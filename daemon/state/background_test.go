@@ -40,3 +40,16 @@ func TestThrottle_SlowsDownBeforeItStops(t *testing.T) {
 		t.Errorf("above the limit, a flush begins after %s", got)
 	}
 }
+
+func TestMemtableScale(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		cache int64
+		disk  uint64
+		want  int64
+	}{{1 << 20, 1 << 40, 1}, {defaultCacheBytes, 1 << 40, 1}, {128 << 20, 1 << 40, 4}, {1 << 40, 1 << 40, 8}, {1 << 30, 16 << 30, 2}, {1 << 30, 1 << 30, 1}, {1 << 30, 0, 1}} {
+		if got := memtableScale(c.cache, c.disk); got != c.want {
+			t.Errorf("with a cache of %d bytes on a disk of %d: %d, want %d", c.cache, c.disk, got, c.want)
+		}
+	}
+}

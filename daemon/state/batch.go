@@ -120,7 +120,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		s.vacated.add(b.vacated.take())
 	}
 	s.metrics.committed.Add(float64(size))
-	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushBytes {
+	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= s.background.scaled(flushBytes) {
 		return s.startFlushLocked()
 	}
 	return s.noteFlushLocked()

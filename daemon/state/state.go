@@ -36,7 +36,7 @@ const (
 	// an older binary cannot open a store with a newer format.
 	formatMajorVersion = pebble.FormatTableFormatV6
 
-	// memtableBytes bounds one memtable. flushBytes is how much is committed between two flushes. It is
+	// memtableBytes bounds one memtable, see memtableScale. flushBytes is how much is committed between two flushes. It is
 	// lower, so that this package usually starts a flush, and so can track it, before Pebble flushes a
 	// full memtable. One flush runs at a time, so about three memtables bound the data that is not on
 	// disk yet.
@@ -246,6 +246,8 @@ func open(o Options, fresh bool) (*Store, error) {
 	if s.metrics, err = newMetrics(o.Metrics, s); err != nil {
 		return nil, err
 	}
+	usage, _ := o.FS.GetDiskUsage(o.Dir) // Without it the size is 0, which means unknown.
+	s.background.moreMemtables = memtableScale(o.CacheBytes, usage.TotalBytes) - 1
 	cache := pebble.NewCache(o.CacheBytes)
 	defer cache.Unref()
 	filter := bloom.FilterPolicy(10)
@@ -258,7 +260,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		FormatMajorVersion: formatMajorVersion,
 		FS:                 &fusedFS{FS: o.FS, fuse: s.fuse, dir: o.Dir, copies: &s.copies, obsolete: s.obsolete, background: &s.background},
 		Logger:             logger{log: o.Logger, fuse: s.fuse},
-		MemTableSize:       memtableBytes,
+		MemTableSize:       uint64(s.background.scaled(memtableBytes)),
 		// Pebble compacts at half as many layers as this says.
 		L0CompactionThreshold: 2 * dueSublevels,
 		// Pebble's own stalls wait for flushes and compactions forever, and would block Close when those
@@ -272,9 +274,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	// times a second for permission to start more, which wakes an idle member.
 	opts.Experimental.CompactionScheduler = scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), s.fuse}
 	opts.Experimental.SpanPolicyFunc = s.background.span
-	if usage, err := o.FS.GetDiskUsage(o.Dir); err == nil {
-		fitToDisk(opts, usage.TotalBytes)
-	}
+	fitToDisk(opts, usage.TotalBytes)
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = filter
 	}
@@ -286,6 +286,12 @@ func open(o Options, fresh bool) (*Store, error) {
 		s.removeObsolete()
 	}
 	return s, nil
+}
+
+// memtableScale returns by how much memtables are enlarged in a larger cache, of which they take as much as they do of the default one.
+// Fewer flushes mean fewer compactions. Those that are not flushed must fit into the reserve of the disk.
+func memtableScale(cacheBytes int64, diskBytes uint64) int64 {
+	return max(min(cacheBytes/defaultCacheBytes, int64(diskBytes>>10)/memtableBytes, 8), 1)
 }
 
 // fitToDisk makes the tables smaller on a small disk. A compaction needs room for about ten tables beside its input, and has to fit
