@@ -57,6 +57,7 @@ func main() {
 	bin := flag.String("bin", "", "directory with the binaries; those that are missing are built into it")
 	write := flag.Bool("writes", false, "compare writes with those of etcd instead")
 	rows := flag.String("rows", "", "with -writes, only these tables, separated by commas: requests, users, items")
+	cache := flag.String("cache", "", "with -writes, the setting state.cache of Tidal")
 	clusters := flag.Int("fleet", 0, "measure an event hub with this many clusters instead")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -64,7 +65,8 @@ func main() {
 	var err error
 	switch {
 	case *write:
-		err = writes(ctx, *bin, *rounds, *load, strings.FieldsFunc(*rows, func(r rune) bool { return r == ',' }))
+		d := &writeDuel{bin: *bin, rounds: *rounds, load: *load, cache: *cache}
+		err = d.run(ctx, strings.FieldsFunc(*rows, func(r rune) bool { return r == ',' }))
 	case *clusters > 0:
 		err = fleet(ctx, *bin, *rounds, *clusters, *load)
 	default:

@@ -18,7 +18,8 @@ import (
 
 // tidal is a cluster of this repository, followed by change feeds.
 type tidal struct {
-	ports   int // added to the usual ports, for a second cluster
+	ports   int    // added to the usual ports, for a second cluster
+	cache   string // the setting state.cache; empty: its default
 	dev     *exec.Cmd
 	members []struct {
 		Name string `json:"name"`
@@ -33,6 +34,9 @@ func (t *tidal) start(ctx context.Context, bin, dir string) error {
 		"--http-base", strconv.Itoa(27500+t.ports), "--grpc-base", strconv.Itoa(27600+t.ports),
 		"--metrics-base", strconv.Itoa(27700+t.ports), // for profiles
 		"--set", "election.tick=100ms", "--set", "election.election_ticks=10") // the defaults of tidald serve, and of etcd
+	if t.cache != "" {
+		t.dev.Args = append(t.dev.Args, "--set", "state.cache="+t.cache)
+	}
 	log, err := os.Create(filepath.Join(dir, "log"))
 	if err != nil {
 		return err

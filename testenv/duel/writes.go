@@ -28,6 +28,7 @@ type writeDuel struct {
 	bin, dir string
 	rounds   int
 	load     time.Duration
+	cache    string // see tidal
 }
 
 // side is one of the two clusters, with its load.
@@ -58,9 +59,8 @@ func p99(t turn) float64 {
 	return t.took[len(t.took)*99/100].Seconds()
 }
 
-// writes prints the figures of docs/performance.md; rows names some of them, and is empty for all.
-func writes(ctx context.Context, bin string, rounds int, load time.Duration, rows []string) error {
-	d := &writeDuel{bin: bin, rounds: rounds, load: load}
+// run prints the figures of docs/performance.md; rows names some of them, and is empty for all.
+func (d *writeDuel) run(ctx context.Context, rows []string) error {
 	tables := map[string]func(context.Context) error{
 		"requests": d.requests,
 		"users": func(ctx context.Context) error {
@@ -83,7 +83,7 @@ func writes(ctx context.Context, bin string, rounds int, load time.Duration, row
 		return err
 	}
 	defer os.RemoveAll(d.dir)
-	if bin == "" {
+	if d.bin == "" {
 		d.bin = d.dir
 	}
 	if err := errors.Join(build(ctx, d.bin, "etcd", "go.etcd.io/etcd/server/v3"), build(ctx, d.bin, "tidald", "")); err != nil {
@@ -99,6 +99,7 @@ func writes(ctx context.Context, bin string, rounds int, load time.Duration, row
 
 // begin starts a cluster with the items and the history of a catalogue. The caller stops it.
 func (d *writeDuel) begin(ctx context.Context, t *tidal, c catalogue) error {
+	t.cache = d.cache
 	dir, err := os.MkdirTemp(d.dir, "tidal-")
 	if err == nil {
 		err = t.start(ctx, d.bin, dir)
