@@ -149,8 +149,10 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 						done := api.MemberChanged{OK: true, Op: operation, Verb: v.name, Name: name, ID: id, Role: role, Term: m.Term, Checks: []api.Check{}}
 						return done, source, err == nil && role != ""
 					},
-					Document: memberChangeDocument,
-					Exit:     func(done api.MemberChanged) error { return refusedUnless(done.OK) },
+					Document: func(done api.MemberChanged, source client.Source, s *api.Status) output.Document {
+						return memberChangeDocument(done, holdShards, source, s)
+					},
+					Exit: func(done api.MemberChanged) error { return refusedUnless(done.OK) },
 				}
 				if v.impact == ctl.ImpactDestroy {
 					plan.Target = name
@@ -216,8 +218,12 @@ type memberChangeAnswer struct {
 	asSeen
 }
 
-func memberChangeDocument(c api.MemberChanged, source client.Source, s *api.Status) output.Document {
-	does := map[string]string{"promote": "be a voter", "demote": "be a non-voter", "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
+func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.Source, s *api.Status) output.Document {
+	role := viewmodel.RoleName(c.Role)
+	if c.Verb == "demote" { // For a non-voter, the shards are all that changes.
+		role = map[bool]string{false: "a non-voter without shards", true: "a non-voter with shards"}[holdShards]
+	}
+	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
 	c.Checks = withEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], votersAfter(s, c.Verb, c.Name))
 	return output.Document{Kind: "member-change", Value: memberChangeAnswer{c, seenBy(source, s)}, Names: []string{c.Name}, View: func(bool) output.View {
 		v := headOf(s)
@@ -229,9 +235,9 @@ func memberChangeDocument(c api.MemberChanged, source client.Source, s *api.Stat
 				fmt.Sprintf("now start tidald for %s with an empty data directory: for ten minutes, it can replace member %s", c.Name, words.Or(c.ID)),
 				"to wait until it has done so: tidalctl wait --for=healthy --timeout 10m")
 		case c.Index == 0:
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, viewmodel.RoleName(c.Role)))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, role))
 		default:
-			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), viewmodel.RoleName(c.Role), words.Count(c.Index))
+			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), role, words.Count(c.Index))
 			if !c.Settled {
 				note += "; a majority of the voters has not applied it yet"
 			}

@@ -43,6 +43,7 @@ func TestCluster_OperateNonVoters(t *testing.T) {
 	expect("join --non-voter --endpoint "+edge.HTTP, "edge has already joined as a voter")
 	expect("members demote edge --hold-shards --yes -o json", `"role": "non_voter"`)
 	expect("members list", "holds shards")
+	expect("members demote edge --dry-run", "edge would be a non-voter without shards")
 	expect("wait --for=member=edge:non-voter --for=member=edge:ready --for=healthy", "3 of 3 voters up, can lose 1")
 
 	edge.Kill()

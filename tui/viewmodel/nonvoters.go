@@ -37,7 +37,7 @@ func NonVoters(st *api.Status) (serving, all int) {
 	for i := range st.Regions {
 		if r := &st.Regions[i]; r.Role == api.RoleNonVoter {
 			all++
-			if r.Reachable && r.Ready != nil && *r.Ready && !CutOff(r, st.Leader) {
+			if r.Reachable && r.Ready != nil && *r.Ready && !r.Partitioned {
 				serving++
 			}
 		}

@@ -31,6 +31,15 @@ func TestBuild_NonVotersInEventsAndLinks(t *testing.T) {
 	}
 }
 
+// Without a leader no member counts as cut off, but its reads are old all the same.
+func TestNonVoters_ServeCurrentReadsOnlyWithALeader(t *testing.T) {
+	s := scenes.WithNonVoters(0)
+	s.Leader, scenes.Row(&s, "eu-west").Partitioned, scenes.Row(&s, "sa-east").Ready = nil, true, new(false)
+	if serving, all := viewmodel.NonVoters(&s); serving != 4 || all != 6 {
+		t.Errorf("%d of %d serve, want 4 of 6", serving, all)
+	}
+}
+
 // A problem of a non-voter is a warning about its reads, and never hides a problem of a voter.
 func TestBuild_NonVoters(t *testing.T) {
 	lose := func(names ...string) func(*api.Status) {
