@@ -52,8 +52,10 @@ func (s shelf) send(method, path, query, body, key string) (int, string) {
 func (s shelf) ok(method, path, query, body string, into any) {
 	s.Helper()
 	status, text := s.send(method, path, query, body, "")
+	poll := time.NewTicker(10 * time.Millisecond) // Some refusals come at once, such as that of an index that is behind.
+	defer poll.Stop()
 	for end := time.Now().Add(time.Minute); (status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable) && time.Now().Before(end); {
-		time.Sleep(10 * time.Millisecond) // Some refusals come at once, such as that of an index that is behind.
+		<-poll.C
 		status, text = s.send(method, path, query, body, "")
 	}
 	if status/100 != 2 || into != nil && json.Unmarshal([]byte(text), into) != nil {
