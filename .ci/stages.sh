@@ -90,7 +90,7 @@ stage_sweeps() { soak -timeout 35m ./testenv/sweep; }
 
 stage_simulation() { # the fixed seeds in two processes, because the simulator has one thread
   local failed=0
-  soak -timeout 35m -run 'Sim_(Seeds|Shards|Restores|Repeats)' ./testenv/sim &
+  soak -timeout 35m -run 'Sim_(Seeds|Shards|Restores|Repeats|NonVoters)' ./testenv/sim &
   soak -timeout 35m -run Sim_Kept ./testenv/sim || failed=1
   wait $!
   [ $failed = 0 ]
