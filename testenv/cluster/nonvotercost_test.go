@@ -189,7 +189,7 @@ func BenchmarkCostOfNonVoters(b *testing.B) {
 	}
 }
 
-// BenchmarkCostOfDistance measures the latency of single writes in round trips, with 50 ms between any two voters:
+// BenchmarkCostOfDistance measures the latency of single writes at the leader in round trips, with 50 ms between any two voters:
 //
 //	go test -tags soak -run none -bench CostOfDistance -benchtime 1x ./testenv/cluster
 func BenchmarkCostOfDistance(b *testing.B) {
@@ -204,26 +204,25 @@ func BenchmarkCostOfDistance(b *testing.B) {
 		for _, m := range r.Members {
 			sides = append(sides, []string{m.Name})
 		}
-		trips := func(name string) (all []float64) {
+		leader := r.Member(r.Leader())
+		trips := func() (all []float64) {
 			for range writes {
 				start := time.Now()
-				if _, err := r.Do(http.MethodPost, r.Member(name), "/signals", api.Signal{Item: "i", Signal: "view"}, nil); err != nil {
+				if _, err := r.Do(http.MethodPost, leader, "/signals", api.Signal{Item: "i", Signal: "view"}, nil); err != nil {
 					b.Fatal(err)
 				}
 				all = append(all, float64(time.Since(start))/float64(roundTrip))
 			}
 			return all
 		}
-		leader, other := r.Leader(), follower(r.Cluster)
-		_, floor := quartiles("%.2f", trips(leader))
+		_, floor := quartiles("%.2f", trips())
 		r.delayed(roundTrip, sides, func() {
-			direct, text := quartiles("%.2f", trips(leader))
-			_, forwarded := quartiles("%.2f", trips(other))
+			direct, text := quartiles("%.2f", trips())
 			if direct < 1 {
 				b.Fatalf("a write took %s round trips, so the delay was not in force", text)
 			}
 			b.ReportMetric(direct, "round-trips")
-			b.Logf("a write at the leader takes %s round trips of %s, of which %s remain without the delay; at a follower %s", text, roundTrip, floor, forwarded)
+			b.Logf("a write at the leader takes %s round trips of %s, of which %s remain without the delay", text, roundTrip, floor)
 		})
 		r.Stop()
 	}
