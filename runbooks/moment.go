@@ -93,13 +93,27 @@ func (m *Mistake) Start(ctx context.Context) (Writes, error) {
 	m.place = places[0]
 	for _, name := range []string{collection, shardedCollection} {
 		schema := api.Schema{HalfLife: "24h", Signals: map[string]api.SignalType{signal: {Weight: 1}}, Sharded: name == shardedCollection}
-		if _, err := m.Client.WriteAt(ctx, m.place, http.MethodPut, "collections/"+name, schema); err != nil {
+		if err := m.insist(ctx, http.MethodPut, "collections/"+name, schema); err != nil {
 			return nil, fmt.Errorf("make the collection %s: %w", name, err)
 		}
 	}
 	ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 	m.running.Go(func() { m.write(ctx) })
 	return m, nil
+}
+
+// insist sends a write that is safe to repeat, for up to a minute while the cluster cannot serve it. An election is no finding of
+// this drill.
+func (m *Mistake) insist(ctx context.Context, method, path string, record any) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		_, err := m.Client.WriteAt(ctx, m.place, method, path, record)
+		p, refused := errors.AsType[*api.Problem](err)
+		if err == nil || refused && !p.Retryable && p.Effect != api.EffectUnknown || pause(ctx, pollInterval) != nil {
+			return err
+		}
+	}
 }
 
 func (m *Mistake) write(ctx context.Context) {
@@ -135,7 +149,8 @@ func (m *Mistake) delete(ctx context.Context) error {
 	}
 	for n := range mistakes {
 		in, id := entryOf(n)
-		if _, err := m.Client.WriteAt(ctx, m.place, http.MethodDelete, "items/"+id+"?collection="+in, nil); err != nil {
+		// An item is missing if its write has failed, or if an earlier attempt has deleted it. The audit finds those that were lost.
+		if err := m.insist(ctx, http.MethodDelete, "items/"+id+"?collection="+in, nil); err != nil && !client.IsNotFound(err) {
 			return fmt.Errorf("delete %s: %w", id, err)
 		}
 	}
