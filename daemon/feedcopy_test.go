@@ -31,6 +31,21 @@ func (r *regions) changePage(name, query string) (changes []api.Change, text str
 	return changes, text, last
 }
 
+// wholePage is changePage for a page that must reach its end. It asks again if a shard or the majority has responded too late.
+func (r *regions) wholePage(name, query string) (changes []api.Change, text string, last api.Change) {
+	r.t.Helper()
+	r.until("a page with "+query, func() error {
+		if changes, text, last = r.changePage(name, query); last.Problem != nil && last.Problem.Retryable {
+			return last.Problem
+		}
+		return nil
+	})
+	if last.Kind != api.KindResolved {
+		r.t.Fatalf("the page of %s with %s ends with %+v", name, query, last.Problem)
+	}
+	return changes, text, last
+}
+
 // ingestLines writes lines through the first member, and returns its answer.
 func (r *regions) ingestLines(query, lines string) string {
 	r.t.Helper()
@@ -48,7 +63,7 @@ func (r *regions) tastes(collection string) (all []string) {
 		f := r.feedOf(r.names[0], fmt.Sprintf("consistency=linearizable&require=complete&collection=%s&user=u%d", collection, u))
 		all = append(all, fmt.Sprintf("u%d: %v", u, ids(f)))
 	}
-	rows, _, _ := r.changePage(r.names[0], "after=snapshot&limit=1000&include=interactions&collection="+collection)
+	rows, _, _ := r.wholePage(r.names[0], "after=snapshot&limit=1000&include=interactions&collection="+collection)
 	var data []string
 	for _, c := range rows {
 		if c.Kind != api.KindSchema {
@@ -63,12 +78,13 @@ func (r *regions) tastes(collection string) (all []string) {
 // items, totals and personal feeds. Later signals and deletions of users have the same effect in both clusters.
 func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 	t.Parallel()
-	source, other := startRegions(t, "us-east", "us-west", "ap-south"), startRegions(t, "eu-west")
+	source, other := startWith(t, "", patient, "us-east", "us-west", "ap-south"), startWith(t, "", patient, "eu-west")
 	collections := []string{"parts", "whole"}
 	source.must("us-east", "PUT", "/collections/parts", `{"sharded":true}`, nil)
 	source.must("us-east", "PUT", "/collections/whole", `{}`, nil)
 	other.must("eu-west", "PUT", "/collections/parts", `{"sharded":true}`, nil)
 	source.untilCopies(0)
+	other.feedOf("eu-west", "require=complete&collection=parts") // Its shards are open.
 	both := func(format string, args ...any) (lines string) {
 		for _, c := range collections {
 			lines += fmt.Sprintf(`{"collection":%q,`, c) + fmt.Sprintf(format, args...) + "}\n"
@@ -100,10 +116,7 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 			name = source.names[n%3]
 		}
 		source.feedOf(name, "consistency=linearizable&collection=whole")
-		changes, text, last := source.changePage(name, "limit=17&include=interactions&collection=parts,whole&after="+after)
-		if last.Kind != api.KindResolved {
-			t.Fatalf("the page after %s ends with %+v", after, last.Problem)
-		}
+		changes, text, last := source.wholePage(name, "limit=17&include=interactions&collection=parts,whole&after="+after)
 		if feed, after = feed+text, last.ID; !inSnapshot && len(changes) == 0 {
 			break
 		}
@@ -131,7 +144,7 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 	}
 	compare("after more writes")
 
-	if _, text, _ := source.changePage("us-west", "after=snapshot&limit=1000"); strings.Contains(text, api.KindInteraction) {
+	if _, text, _ := source.wholePage("us-west", "after=snapshot&limit=1000"); strings.Contains(text, api.KindInteraction) {
 		t.Error("a request that does not ask for interactions gets them")
 	}
 	zeros := strings.Repeat("0", 31)
@@ -144,7 +157,7 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 // With one copy of each shard, a member can fail with its shards while the majority goes on.
 func TestFeeds_ASnapshotDoesNotEndWithoutAShard(t *testing.T) {
 	t.Parallel()
-	r := startWith(t, "", "shards: {copies: 1}\n", "us-east", "us-west", "ap-south")
+	r := startWith(t, "", patient+"shards: {copies: 1, deadline: 5s}\n", "us-east", "us-west", "ap-south")
 	r.must("us-east", "PUT", "/collections/parts", `{"sharded":true}`, nil)
 	down := "us-west"
 	if leader := r.status(down).Leader; leader != nil && *leader == down { // An election would only make the test slower.

@@ -10,7 +10,7 @@ import (
 
 func TestFeeds_TroubleIsTheSameOnEveryMember(t *testing.T) {
 	t.Parallel()
-	r := startRegions(t, "us-east", "us-west", "ap-south")
+	r := startWith(t, "", patient, "us-east", "us-west", "ap-south")
 	_, others := r.leader()
 	r.must(others[0], "PUT", "/feeds/search", `{}`, nil)
 	r.must(others[0], "POST", "/items", `{"id":"a"}`, nil)

@@ -21,8 +21,20 @@ type shelf struct {
 	url, name string
 }
 
-// send returns the status and the body of a request about the collection. key is its idempotency key, if any.
+// send returns the status and the body of a request about the collection. key is its idempotency key, if any. It repeats the
+// request while that has had no effect and may succeed later.
 func (s shelf) send(method, path, query, body, key string) (int, string) {
+	status, text := s.sendOnce(method, path, query, body, key)
+	poll := time.NewTicker(10 * time.Millisecond) // Some refusals come at once, such as that of an index that is behind.
+	defer poll.Stop()
+	for end := time.Now().Add(time.Minute); (status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable) && time.Now().Before(end); {
+		<-poll.C
+		status, text = s.sendOnce(method, path, query, body, key)
+	}
+	return status, text
+}
+
+func (s shelf) sendOnce(method, path, query, body, key string) (int, string) {
 	if strings.HasPrefix(path, "/items/") || method == "GET" {
 		query += "&collection=" + s.name
 	}
@@ -48,16 +60,10 @@ func (s shelf) send(method, path, query, body, key string) (int, string) {
 	return resp.StatusCode, string(text)
 }
 
-// ok repeats a request while it has had no effect and may succeed later, and decodes its response.
+// ok sends a request that must succeed, and decodes its response.
 func (s shelf) ok(method, path, query, body string, into any) {
 	s.Helper()
 	status, text := s.send(method, path, query, body, "")
-	poll := time.NewTicker(10 * time.Millisecond) // Some refusals come at once, such as that of an index that is behind.
-	defer poll.Stop()
-	for end := time.Now().Add(time.Minute); (status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable) && time.Now().Before(end); {
-		<-poll.C
-		status, text = s.send(method, path, query, body, "")
-	}
 	if status/100 != 2 || into != nil && json.Unmarshal([]byte(text), into) != nil {
 		s.Errorf("%s %s?%s: %d %s", method, path, query, status, text)
 	}
@@ -108,7 +114,7 @@ func (s shelf) walk(query string, between func(page api.ItemList)) (ids []string
 }
 
 func TestItems_AreManaged(t *testing.T) {
-	r := startRegions(t, "us-east", "us-west", "ap-south")
+	r := startWith(t, "", patient, "us-east", "us-west", "ap-south")
 	_, others := r.leader()
 	for name, sharded := range map[string]bool{"whole": false, "parts": true} {
 		r.must(others[0], "PUT", "/collections/"+name, fmt.Sprintf(`{"sharded":%t,"half_life":"87600h","attributes":{"year":"number"},
@@ -116,11 +122,15 @@ func TestItems_AreManaged(t *testing.T) {
 	}
 	r.untilCopies(0)
 	for _, name := range []string{"whole", "parts"} {
-		for what, test := range map[string]func(shelf){
-			"list": listsItems, "history": showsHistory, "patch": patchesItems, "races": patchesAtomically, "delete": deletesItems,
-		} {
+		// The tests share the collection, so their order is fixed.
+		run := func(what string, test func(shelf)) {
 			t.Run(name+"/"+what, func(t *testing.T) { test(shelf{t, "http://" + r.at[others[0]].http, name}) })
 		}
+		run("history", showsHistory)
+		run("patch", patchesItems)
+		run("races", patchesAtomically)
+		run("list", listsItems)
+		run("delete", deletesItems)
 	}
 }
 

@@ -31,7 +31,7 @@ type shardLoss struct {
 }
 
 func startShardLoss(t *testing.T) *shardLoss {
-	r := startWith(t, "", "replication: {log_keep: 64KiB, log_segment: 64KiB}\n", "us-east", "us-west", "ap-south")
+	r := startWith(t, "", "replication: {log_keep: 64KiB, log_segment: 64KiB, quorum_timeout: 20s}\nforward: {request: 30s}\n", "us-east", "us-west", "ap-south")
 	c, err := client.New(client.Options{Endpoints: []string{"http://" + r.at[r.names[0]].http}, Transport: httpClient.Transport})
 	if err != nil {
 		t.Fatal(err)
@@ -113,11 +113,19 @@ func (l *shardLoss) restoreOn(member string, from backup.Store, dry bool) error 
 	return RestoreShard(l.t.Context(), ShardRestore{Shard: lostShard, From: from, DataDir: filepath.Join(l.dir, member), DryRun: dry, Say: func(string) {}})
 }
 
+// refused waits for a refusal with this reason: a member that has just started may have another one. No attempt may succeed.
 func (l *shardLoss) refused(from backup.Store, reason string) {
 	l.t.Helper()
-	if err := l.restoreOn(l.names[0], from, false); err == nil || !strings.Contains(err.Error(), reason) {
-		l.t.Errorf("RestoreShard = %v, want a refusal with %q", err, reason)
-	}
+	l.until("a refusal with "+reason, func() error {
+		err := l.restoreOn(l.names[0], from, false)
+		if err == nil {
+			l.t.Fatalf("the shard was restored, want a refusal with %q", reason)
+		}
+		if strings.Contains(err.Error(), reason) {
+			return nil
+		}
+		return err
+	})
 }
 
 func (l *shardLoss) signalsOf(member, id string, index uint64) (item api.ItemAnswer, err error) {
@@ -187,9 +195,7 @@ func TestRestoreShard_BringsEveryAcknowledgedWriteBack(t *testing.T) {
 
 			l.refused(withoutLog, "there is a gap")
 			l.refused(foreign, "of cluster another")
-			if err := l.restoreOn(target, store, true); err != nil {
-				t.Fatal(err)
-			}
+			l.until("a dry run on "+target, func() error { return l.restoreOn(target, store, true) })
 			l.savesTheRest(index)
 			if err := l.restoreOn(target, store, false); err != nil {
 				t.Fatal(err)
@@ -197,8 +203,10 @@ func TestRestoreShard_BringsEveryAcknowledgedWriteBack(t *testing.T) {
 			l.untilCopies(index)
 			for _, member := range l.names {
 				for _, id := range l.itemsOfLostShard() {
-					if item, err := l.signalsOf(member, id, index); err != nil || item.Signals["view"].Count != uint64(l.writes) {
-						t.Errorf("%s on %s has %+v, %v; want %d signals", id, member, item.Signals, err, l.writes)
+					var item api.ItemAnswer
+					l.read(member, fmt.Sprintf("/items/%s?collection=parts&min_index=%d", id, index), &item)
+					if item.Signals["view"].Count != uint64(l.writes) {
+						t.Errorf("%s on %s has %+v; want %d signals", id, member, item.Signals, l.writes)
 					}
 				}
 			}

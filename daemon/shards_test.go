@@ -19,14 +19,23 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// feedOf reads a feed of up to 100 items from one member.
+// feedOf reads a feed of up to 100 items from one member. It waits while the member refuses for the moment.
 func (r *regions) feedOf(name, query string) (f api.FeedAnswer) {
 	r.t.Helper()
-	st, body := request(r.t, "GET", "http://"+r.at[name].http+"/feed?limit=100&"+query, "")
-	if err := json.Unmarshal([]byte(body), &f); st != http.StatusOK || err != nil {
-		r.t.Fatalf("feed of %s with %s: %d %s", name, query, st, body)
-	}
+	r.read(name, "/feed?limit=100&"+query, &f)
 	return f
+}
+
+// read is must for a GET, which it repeats after each problem that is retryable.
+func (r *regions) read(name, path string, into any) {
+	r.t.Helper()
+	r.until("GET "+path+" of "+name, func() error {
+		_, err := r.do(name, "GET", path, "", into)
+		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || !p.Retryable) {
+			r.t.Fatalf("GET %s of %s: %v", path, name, err)
+		}
+		return err
+	})
 }
 
 // films writes the same 40 items and their signals to a sharded and to a replicated collection, each through another

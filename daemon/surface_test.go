@@ -28,6 +28,9 @@ import (
 // refuses connections, which the others notice without a timeout.
 const steady = "election: {tick: 20ms, election_ticks: 150}\nstatus: {member: 3s}\nshards: {deadline: 5s}\n"
 
+// patient are further settings for tests whose writes cannot be repeated: a stall does not leave their outcome unknown.
+const patient = "replication: {quorum_timeout: 20s}\nforward: {request: 30s}\n"
+
 // regions are the members of a cluster, in this process, on real ports.
 type regions struct {
 	t       testing.TB
@@ -191,7 +194,7 @@ func (r *regions) leader() (string, []string) {
 
 func (r *regions) until(what string, f func() error) {
 	r.t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(time.Minute)
 	for {
 		err := f()
 		if err == nil {
