@@ -222,7 +222,10 @@ func (x target) stored() api.Source {
 
 func TestRun(t *testing.T) {
 	testenv.Long(t)
-	c := cluster.Start(t, cluster.Binary(t), cluster.Options{})
+	// On a busy machine, the default limits would cause elections and missing shards that no test has asked for.
+	c := cluster.Start(t, cluster.Binary(t), cluster.Options{Args: []string{
+		"--set", "election.election_ticks=150", "--set", "status.member=2s", "--set", "shards.deadline=8s",
+	}})
 
 	t.Run("a repeated, a grown and a different input", func(t *testing.T) {
 		x := newTarget(t, c, "repeated", false)

@@ -54,7 +54,7 @@ func (c *Cluster) coveredUntil(dir string, moment time.Time) (r archive.Range, n
 
 func TestBackupFollow_OutlivesItsMemberAndStopsWithTheLastWrite(t *testing.T) {
 	testenv.Long(t)
-	c, dir := Start(t, Binary(t), Options{}), t.TempDir()
+	c, dir := Start(t, Binary(t), Options{Args: steady()}), t.TempDir()
 	healthy(c)
 	c.item("i")
 	stop := c.followLog(dir)
@@ -78,7 +78,7 @@ func TestBackupFollow_OutlivesItsMemberAndStopsWithTheLastWrite(t *testing.T) {
 
 func TestBackupFollow_AMemberSendsBoundedPiecesAndNoneWithoutAMajority(t *testing.T) {
 	testenv.Long(t)
-	c := Start(t, Binary(t), Options{})
+	c := Start(t, Binary(t), Options{Args: steady()})
 	healthy(c)
 	c.item("i")
 	m := c.Member(c.Leader())

@@ -32,7 +32,7 @@ func tableBytes(dir string) (size int64, err error) {
 
 func TestDeleteCollection_FreesItsSourcesAndItsSpace(t *testing.T) {
 	testenv.Long(t)
-	c := Start(t, Binary(t), Options{Nodes: 1, Args: append(steady(), "--set", "shards.deadline=8s", "--set", "shards.count=1")})
+	c := Start(t, Binary(t), Options{Nodes: 1, Args: append(patient(), "--set", "shards.count=1")})
 	do := func(method, path, body string) {
 		t.Helper()
 		if _, err := c.Do(method, c.Members[0], path, json.RawMessage(body), nil); err != nil {

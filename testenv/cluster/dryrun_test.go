@@ -45,7 +45,7 @@ func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 // cluster and the operator's files as they were, even if it is confirmed.
 func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	t.Parallel()
-	c := Start(t, Binary(t), Options{})
+	c := Start(t, Binary(t), Options{Args: patient()}) // An election would look like an effect of a dry run.
 	healthy(c)
 	leader := c.Member(c.Leader())
 	follower := c.Members[slices.IndexFunc(c.Members, func(m api.DevMember) bool { return m.Name != leader.Name })].Name

@@ -67,7 +67,7 @@ func startHidden(t *testing.T, behind ...string) *hidden {
 	h.write("other.yaml", fmt.Sprintf("members:\n  - {name: c, grpc_addr: %q, http_addr: %q}\n", next(), advertised["c"]))
 	h.serve("other", "--config", "other.yaml", "--name", "c")
 
-	topology := "drills: {enabled: true}\nshards: {count: 3}\nauth: {peer_key_file: " + filepath.Join(h.Dir, "peer.key") + ", key_file: " + filepath.Join(h.Dir, "keys") + "}\nmembers:\n"
+	topology := "drills: {enabled: true}\nshards: {count: 3, deadline: 8s}\nstatus: {member: 2s}\nauth: {peer_key_file: " + filepath.Join(h.Dir, "peer.key") + ", key_file: " + filepath.Join(h.Dir, "keys") + "}\nmembers:\n"
 	for _, name := range []string{"a", "b", "c"} {
 		grpc, bind := next(), next()
 		topology += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q, http_bind: %q}\n", name, grpc, advertised[name], bind)

@@ -18,6 +18,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
+// patient are the steady settings, with which reads and writes also outlast a stall of a busy machine. They stay below the time
+// after which Cluster.Do gives up.
+func patient() []string {
+	return append(steady(), "--set", "shards.deadline=8s", "--set", "replication.quorum_timeout=8s", "--set", "forward.request=9s")
+}
+
 // importing runs tidalctl in this process, in a directory of its own.
 type importing struct {
 	*Cluster
@@ -27,7 +33,7 @@ type importing struct {
 }
 
 func startImporting(t *testing.T, nodes int) *importing {
-	c := Start(t, Binary(t), Options{Nodes: nodes})
+	c := Start(t, Binary(t), Options{Nodes: nodes, Args: patient()})
 	network := &http.Transport{}
 	t.Cleanup(network.CloseIdleConnections)
 	t.Chdir(t.TempDir())

@@ -115,6 +115,15 @@ func (s *session) operate() {
 	s.post("/items", `{"id":"unread"}`)
 	s.healthy()
 	s.run("feeds pause changes")
+	for _, m := range s.Members { // The next command keeps the pause that it reads, on whichever member.
+		s.Until("the pause on "+m.Name, func() error {
+			var f api.Feed
+			if err := s.Get(m, "/feeds/changes", &f); err != nil || f.Paused {
+				return err
+			}
+			return fmt.Errorf("the feed is %s", f.State)
+		})
+	}
 	s.run("feeds create changes --mode low-latency", "paused")
 	s.run("feeds resume changes")
 	s.exits(ctl.ExitUsage, "feeds follow changes --item a --item b", "--item is given 2 times")

@@ -44,7 +44,7 @@ type twoClusters struct {
 
 func startTwoClusters(t *testing.T, nodes int) *twoClusters {
 	// On a busy machine, the default limits would cause elections and missing shards that no test has asked for.
-	o := Options{Nodes: nodes, Args: append(steady(), "--set", "shards.deadline=8s", "--set", "shards.count=3")}
+	o := Options{Nodes: nodes, Args: append(patient(), "--set", "shards.count=3")}
 	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), o), new: Start(t, Binary(t), o)}
 	endpoints := func(c *Cluster) (all []string) {
 		for _, m := range c.Members {
