@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // A webhook gets every change in order, signed, and again after it has failed. The secret may be replaced meanwhile.
@@ -70,27 +72,23 @@ func TestForward_ToAWebhook(t *testing.T) {
 // The URL of a webhook can contain a password, and often contains a secret. No error repeats it.
 func TestForward_HidesTheURL(t *testing.T) {
 	t.Parallel()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Connection", "close") // the next request must connect again
-		w.WriteHeader(http.StatusForbidden)
-	}))
-	host := strings.TrimPrefix(s.URL, "http://")
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer s.Close()
 	file := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(file, []byte("0123456789abcdef01234567"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	to, err := To("search", "http://user:pass-secret@"+host+"/path-secret?key=query-secret", file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"403", "refused"} {
-		err := to.send(t.Context(), someChanges(1))
+	for want, host := range map[string]string{"403": strings.TrimPrefix(s.URL, "http://"), "refused": ports.Addr(t)} {
+		to, err := To("search", "http://user:pass-secret@"+host+"/path-secret?key=query-secret", file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = to.send(t.Context(), someChanges(1))
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), host) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%v; want %s and no secret", err, want)
 		}
-		s.Close()
-	}
-	if _, err := To("search", "htps://user:pass-secret@"+host, file); err == nil || strings.Contains(err.Error(), "secret") {
-		t.Errorf("a wrong URL: %v", err)
+		if _, err := To("search", "htps://user:pass-secret@"+host, file); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("a wrong URL: %v", err)
+		}
 	}
 }

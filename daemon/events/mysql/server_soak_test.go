@@ -21,6 +21,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
+	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // server is a MariaDB or a MySQL of this test's own, on loopback. It is five hours ahead of UTC, and has a certificate for db.test.
@@ -103,10 +104,7 @@ func startServer(t testing.TB) *server {
 	}
 	out, err := initialize.CombinedOutput()
 	fail(string(out), err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	fail("find a port", err)
-	s.addr = l.Addr().String()
-	fail("find a port", l.Close())
+	s.addr = ports.Addr(t) // The reservation ends with the first test, when the server has the port.
 	_, port, _ := net.SplitHostPort(s.addr)
 	ca, cert, key := authtest.NewCA(t, s.dir, "authority"), filepath.Join(s.dir, "db.pem"), filepath.Join(s.dir, "db.key")
 	ca.Issue(cert, key, time.Hour, "db.test")
