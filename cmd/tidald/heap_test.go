@@ -7,6 +7,7 @@ import (
 	"runtime/metrics"
 	"sync"
 	"testing"
+	"time"
 )
 
 func TestGCPercent(t *testing.T) {
@@ -27,7 +28,7 @@ func TestPaceCollections_FollowsTheLiveHeap(t *testing.T) {
 	await := func(want uint64) {
 		t.Helper()
 		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-		for range 10_000 {
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 			runtime.GC()
 			if metrics.Read(sample); sample[0].Value.Uint64() == want {
 				return
