@@ -13,7 +13,7 @@ spec:
           image: tidal
           command: [/usr/bin/tidalctl, backup, copy, "s3://your-bucket/tidal@7c1f20aa", /restore]
           # For an encrypted store, enable this line and the two that name the volume "identity", after
-          #   kubectl -n tidal create secret generic tidal-backup-identity --from-file=identity=backup.key
+          #   kubectl -n tidal create secret generic tidal-backup-identity --from-file=identity=identity.key
           # Only this container gets the key. Delete the Secret once the cluster runs.
           # args: [--identity, /identity/identity]
           envFrom:
