@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 
@@ -17,6 +18,18 @@ func (c *Client) CurrentCollections(ctx context.Context) (api.Collections, Sourc
 // CurrentCollection is Collection with all changes that were acknowledged before the call. It needs a leader.
 func (c *Client) CurrentCollection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
 	return get[api.CollectionAnswer](ctx, c, "/collections/"+segment(name), url.Values{"consistency": {"linearizable"}})
+}
+
+// CurrentFeed is Feed with all settings that were acknowledged before the call, for callers that write them back. It needs a leader.
+func (c *Client) CurrentFeed(ctx context.Context, name string) (api.Feed, Source, error) {
+	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Feed, Source, error) {
+		// The route of a feed has no consistency, but a member that has answered a linearizable read has caught up.
+		_, source, err := getAt[api.CollectionAnswer](ctx, c, endpoint, "/collections/"+api.DefaultCollection, url.Values{"consistency": {"linearizable"}})
+		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Status != http.StatusNotFound) {
+			return api.Feed{}, source, err
+		}
+		return getAt[api.Feed](ctx, c, endpoint, feedPath(name), nil)
+	})
 }
 
 // PutCollection creates a collection, or replaces all its settings. It is safe to repeat. Errors as of Promote.

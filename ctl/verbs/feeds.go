@@ -145,7 +145,7 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 			}
 			return changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 				warnOfCollections(ctx, f, c, req.Collections)
-				now, source, err := c.Feed(ctx, args[0])
+				now, source, err := c.CurrentFeed(ctx, args[0])
 				if err != nil && !refusedWith(err, api.CodeNotFound) {
 					return now, source, err
 				}
@@ -174,7 +174,7 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 // editFeed changes a part of the settings of a feed.
 func editFeed(cmd *cobra.Command, f *ctl.Factory, name string, edit func(*api.FeedRequest)) error {
 	return changeFeed(cmd, f, name, func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
-		now, source, err := c.Feed(ctx, name)
+		now, source, err := c.CurrentFeed(ctx, name)
 		if err != nil {
 			return now, source, err
 		}
