@@ -13,7 +13,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// One poll reads at most tailPages pages of tailPage changes. The first one begins tailPage entries before the end of the log.
+// One poll reads at most tailPages consecutive pages of tailPage changes, and then skips to the newest ones with seekNewest.
+// The first poll begins tailPage entries before the end of the log.
 const (
 	tailPage  = 500
 	tailPages = 3
@@ -60,25 +61,32 @@ func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed)
 		p.tail, p.selects, p.position = viewmodel.FeedTail{Feed: f.Name}, selects, ""
 	}
 	p.tail.Error, p.tail.Behind = "", false
-	for range tailPages {
-		if p.position != "" {
-			query.Set("after", p.position)
+	read := func(after string) (tailRead, error) {
+		if after != "" {
+			query.Set("after", after)
 		}
 		page, _, err := c.Changes(ctx, api.DefaultFeed, query)
+		full := len(page.Changes) == tailPage
+		return tailRead{position: page.Position, full: full, changes: slices.DeleteFunc(page.Changes, func(x api.Change) bool {
+			return len(f.Collections) > 1 && x.Collection != api.AllCollections && !slices.Contains(f.Collections, x.Collection)
+		})}, err
+	}
+	for n := 1; ; n++ {
+		page, err := read(p.position)
+		skips := err == nil && page.full && n == tailPages
+		if skips {
+			page, err = seekNewest(read, p.position, f.Newest)
+		}
 		if err != nil {
 			// The position may be what was refused, after a compaction or a recovery.
 			p.tail.Error, p.position = err.Error(), f.Newest
 			return p.tail
 		}
-		full := len(page.Changes) == tailPage
-		p.position = page.Position
-		p.tail = p.tail.Add(slices.DeleteFunc(page.Changes, func(x api.Change) bool {
-			return len(f.Collections) > 1 && x.Collection != api.AllCollections && !slices.Contains(f.Collections, x.Collection)
-		}))
-		if !full {
+		p.tail, p.position = p.tail.Add(page.changes), page.position
+		// A gap is only visible if changes from before it remain in the tail.
+		p.tail.Behind = skips && (page.full || len(p.tail.Changes) > len(page.changes))
+		if skips || !page.full {
 			return p.tail
 		}
 	}
-	p.tail.Behind, p.position = true, f.Newest
-	return p.tail
 }

@@ -35,7 +35,7 @@ func clientOfHandler(t *testing.T, respond func(http.ResponseWriter, *http.Reque
 	return c
 }
 
-// The tail of a paused feed has the newest changes that the feed selects, each once. It says when it leaves some out, and
+// The tail of a paused feed has the newest changes that the feed selects, each once. If it is far behind, it
 // continues at the end of the log.
 func TestFeedsPoller_FollowsTheEndOfTheLog(t *testing.T) {
 	t.Parallel()
@@ -65,7 +65,7 @@ func TestFeedsPoller_FollowsTheEndOfTheLog(t *testing.T) {
 		end    int64
 		newest string
 		behind bool
-	}{{4, "4 3 1", false}, {4, "4 3 1", false}, {7, "7 6 4 3", false}, {9000, "1507 1506 1504 1503", true}, {9003, "9003 9001 1507 1506", false}} {
+	}{{4, "4 3 1", false}, {4, "4 3 1", false}, {7, "7 6 4 3", false}, {9000, "9000 8998 8997 8995", false}, {9003, "9003 9001 9000 8998", false}} {
 		end.Store(step.end)
 		report, err := p.fetch(t.Context(), c, viewmodel.Query{Name: "f"})
 		var items []string

@@ -18,7 +18,7 @@ const tailChanges = 64
 type FeedTail struct {
 	Feed    string       `json:"feed"`
 	Changes []TailChange `json:"changes,omitempty"` // newest first
-	Behind  bool         `json:"behind,omitempty"`  // changes arrive faster than they are read, so there are newer ones
+	Behind  bool         `json:"behind,omitempty"`  // changes arrive faster than they are read, so some are left out
 	Error   string       `json:"error,omitempty"`   // why newer changes were not read
 
 	pending bool // the first poll is under way
