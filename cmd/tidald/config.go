@@ -35,7 +35,11 @@ must be able to start here. The other flags, and their twins in the environment,
 			for _, w := range warnings {
 				cmd.PrintErrln("warning:", w)
 			}
-			_, err = fmt.Printf("%s: ok, %d members\n", args[0], n)
+			members := "members"
+			if n == 1 {
+				members = "member"
+			}
+			_, err = fmt.Printf("%s: ok, %d %s\n", args[0], n, members)
 			return err
 		},
 	}

@@ -109,6 +109,8 @@ func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.
 
 func verifyNote(v api.Verified) string {
 	switch {
+	case v.OK && len(v.Members) == 1:
+		return fmt.Sprintf("the only member has reported its state at index %s; there is no other to compare it with", words.Count(v.Index))
 	case v.OK:
 		return fmt.Sprintf("all %d members have the same state at index %s", len(v.Members), words.Count(v.Index))
 	case v.Differs && v.Trust != "":

@@ -27,6 +27,13 @@ func Names() []string {
 	return []string{"us-east", "us-west", "ap-south", "eu-west", "eu-north", "sa-east", "af-south"}
 }
 
+func countMembers(n int) string {
+	if n == 1 {
+		return "1 member"
+	}
+	return strconv.Itoa(n) + " members"
+}
+
 // Options configures Run.
 type Options struct {
 	Nodes    int // 1 to 7
@@ -77,7 +84,7 @@ func (o Options) validate() error {
 		}
 	}
 	if d := o.HTTPBase - o.GRPCBase; d > -o.Nodes && d < o.Nodes {
-		return &UsageError{fmt.Sprintf("--http-base %d and --grpc-base %d: the ports of %d members overlap", o.HTTPBase, o.GRPCBase, o.Nodes)}
+		return &UsageError{fmt.Sprintf("--http-base %d and --grpc-base %d: the ports of %s overlap", o.HTTPBase, o.GRPCBase, countMembers(o.Nodes))}
 	}
 	if _, err := o.metricsAddrs(); err != nil { // checks the settings too
 		return err
@@ -134,7 +141,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := family.start(); err != nil {
 		return err
 	}
-	fmt.Fprintf(o.Err, "starting %d members in %s\n", o.Nodes, dir)
+	fmt.Fprintf(o.Err, "starting %s in %s\n", countMembers(o.Nodes), dir)
 	c := newClient(members, o.APIKey)
 	within := readyWithin
 	if o.Restore != "" {

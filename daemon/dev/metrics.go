@@ -43,7 +43,7 @@ func (o Options) metricsAddrs() ([]string, error) {
 		base int
 	}{{"--http-base", o.HTTPBase}, {"--grpc-base", o.GRPCBase}} {
 		if first <= other.base+o.Nodes && last > other.base {
-			return nil, &UsageError{fmt.Sprintf("%s and %s %d: the ports of %d members overlap", flag, other.flag, other.base, o.Nodes)}
+			return nil, &UsageError{fmt.Sprintf("%s and %s %d: the ports of %s overlap", flag, other.flag, other.base, countMembers(o.Nodes))}
 		}
 	}
 	var addrs []string

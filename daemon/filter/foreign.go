@@ -48,7 +48,6 @@ var (
 		{regexp.MustCompile(`[\s;&](` + namePattern + `:)[^\s/]`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `\s*[<>]=?)\s*-?\d`), joinHint},
 		{regexp.MustCompile(`^(').*'$`), "only double quotes enclose a text"},
-		{regexp.MustCompile(`^(null)$`), "write -genre:* for items without a value"},
 		{regexp.MustCompile(`^[^*]*\pL[^*]{2,}(\*)$`), "values are compared whole; search for words with q"},
 		{regexp.MustCompile(`^(\*)\pL[^*]{2,}\*?$`), "values are compared whole; search for words with q"},
 	}
@@ -59,6 +58,7 @@ var (
 		{regexp.MustCompile(`^\d{4}-\d\d-\d\dT[\d:.]+( \d\d:\d\d)$`), "write the + of a time zone as %2B in a URL"},
 		{regexp.MustCompile(`^-?\d+(?:\.\d+)?\s*([)\]};]|\s(?:and|or)\s)`), joinHint},
 	}
+	plainName      = regexp.MustCompile(`^[\pL_][\pL\pN_.-]*$`)
 	otherCondition = regexp.MustCompile(`^(` + namePattern + `)(?::[^\s/]|[<>]=?-?\d)`)
 )
 
@@ -79,6 +79,9 @@ func foreignName(t token) error { return find(nameMistakes, t) }
 
 // foreignValue checks the next value or bound of c.
 func foreignValue(t token, c *Condition) error {
+	if t.text == "null" && !t.quoted {
+		return &Error{t.at, `"null" is not understood here`, nullHint(c) + orQuote}
+	}
 	if err := find(valueMistakes, t); err != nil {
 		return err
 	}
@@ -89,6 +92,18 @@ func foreignValue(t token, c *Condition) error {
 			"| separates values of one attribute, as in genre:Drama|Crime" + orQuote}
 	}
 	return nil
+}
+
+// nullHint returns the condition that was meant by c with the value null.
+func nullHint(c *Condition) string {
+	name := c.Attribute
+	if !plainName.MatchString(name) {
+		name = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(name) + `"`
+	}
+	if c.Not {
+		return "write " + name + ":* for items with a value"
+	}
+	return "write -" + name + ":* for items without a value"
 }
 
 func checkBound(t token) error {

@@ -110,7 +110,10 @@ func (p params) vector(name string) (v []byte, err error) {
 	}
 	for number := range strings.SplitSeq(text, ",") {
 		x, err := strconv.ParseFloat(number, 32)
-		if err != nil || math.IsNaN(x) || math.IsInf(x, 0) {
+		if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(x) {
+			return nil, api.BadField(name, "%s is not a number", quoted(api.Shortened(number)))
+		}
+		if err != nil || math.IsInf(x, 0) {
 			return nil, api.BadField(name, "%s does not fit in a 32-bit float", quoted(api.Shortened(number)))
 		}
 		v = binary.LittleEndian.AppendUint32(v, math.Float32bits(float32(x)))

@@ -39,7 +39,7 @@ func TestServe_RefusesMistakes(t *testing.T) {
 		{"a directory of another program", []string{"serve", "--data-dir", c.Dir, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"}, 78, "(--data-dir, TIDAL_DATA_DIR): foreign_data_dir: " + c.Dir + " holds "},
 		{"a file in place of the directory", []string{"serve", "--data-dir", config, "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"}, 78, config + " is a file"},
 		{"a configuration that cannot work", []string{"config", "check", noKeys}, 78, "nokeys.yaml:2: auth.key_file: "},
-		{"the configuration of a running member", []string{"config", "check", config, "--name", m.Name, "--data-dir", m.Dir}, 0, "ok, 1 members"},
+		{"the configuration of a running member", []string{"config", "check", config, "--name", m.Name, "--data-dir", m.Dir}, 0, "ok, 1 member\n"},
 		{"an unknown name", []string{"serve", "--config", config, "--name", "us-eats"}, 78, "us-east"},
 		{"keys that are not there", []string{"serve", "--config", noKeys, "--data-dir", t.TempDir()}, 78, "none.keys"},
 		{"half a certificate", []string{"serve", "--config", halfTLS, "--data-dir", t.TempDir()}, 78, "tls.key_file"},
