@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -69,6 +70,8 @@ func Explain(err error, impact Impact) Fault {
 		f.Details = map[string]any{"name": e.Name, "nearest": nonNil(e.Nearest)}
 	} else if e, ok := errors.AsType[*RefusedError](err); ok {
 		f.Exit, f.Code, f.Try, f.Retryable = ExitRefused, e.Code, e.Try, e.Retryable
+	} else if _, ok := errors.AsType[*crypt.RecipientsError](err); ok {
+		f.Exit, f.Code = ExitRefused, "recipients_differ"
 	} else if e, ok := errors.AsType[*ConditionError](err); ok {
 		f.Exit, f.Code = e.Exit, classOf(e.Exit)
 	} else if e, ok := errors.AsType[*bugError](err); ok {

@@ -40,7 +40,7 @@ func TestBackup_Encrypted(t *testing.T) {
 		{"backup verify DIR/a --identity DIR/B.key", 1, "encrypted for PUB_A"},
 		{"backup copy DIR/a PLAIN", 1, "encrypted for PUB_A; pass --identity"},
 		{"drill run restore --backup DIR/a", 1, "encrypted for PUB_A; pass --identity"},
-		{"backup copy PLAIN DIR/a --recipient PUB_B", 1, "not for PUB_B"},
+		{"backup copy PLAIN DIR/a --recipient PUB_B", 6, "not for PUB_B"},
 		{"backup copy DIR/a DIR/mirror", 0, "encrypted for 1 recipient"},
 		{"backup copy DIR/mirror DIR/both --identity DIR/A.key --recipient PUB_A --recipients-file DIR/B.pub", 0, "encrypted for 2 recipients"},
 		{"backup copy DIR/both DIR/restore --identity DIR/B.key", 0, "3 B of it new"},

@@ -55,6 +55,9 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
+	if _, err := recipientsOf(ctx, store); err != nil { // before a member makes a snapshot in vain
+		return output.Document{}, err
+	}
 	c, err := o.f.Client(client.ReadTimeout)
 	if err != nil {
 		return output.Document{}, err

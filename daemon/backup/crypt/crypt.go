@@ -116,7 +116,7 @@ func (s *Store) resolveEncrypted(ctx context.Context, v survey, m *mode) error {
 		case r == nil:
 			continue
 		case want != nil && r.id != want.id:
-			return fmt.Errorf("the backup store is encrypted for %s, not for %s; the recipients of a store never change, so use an empty store for others", r, want)
+			return &RecipientsError{fmt.Sprintf("the backup store is encrypted for %s, not for %s; the recipients of a store never change, so use an empty store for others", r, want)}
 		}
 		m.recipients, sound = r, sound+1
 	}

@@ -118,8 +118,13 @@ func plainFile(ctx context.Context, s backup.Store) (string, error) {
 	return "", nil
 }
 
+// RecipientsError refuses recipients for a store that is plain, or encrypted for others. Nothing was written to the store.
+type RecipientsError struct{ detail string }
+
+func (e *RecipientsError) Error() string { return e.detail }
+
 func notEmpty(name string) error {
-	return fmt.Errorf("the backup store is not encrypted and has %s, so it cannot take recipients; use an empty store, and move backups there with tidalctl backup copy --recipient", name)
+	return &RecipientsError{fmt.Sprintf("the backup store is not encrypted and has %s, so it cannot take recipients; use an empty store, and move backups there with tidalctl backup copy --recipient", name)}
 }
 
 // mark makes an empty store an encrypted one, or repairs the markers of one. It writes before it looks, as a plain
