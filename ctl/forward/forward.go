@@ -20,6 +20,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
+// ErrNoCheckpoint refuses the feed api.DefaultFeed, the only one that cannot record what a target has.
+var ErrNoCheckpoint = errors.New("the feed " + api.DefaultFeed + " has no checkpoint; create a feed of your own with tidalctl feeds create")
+
 // Follower reads a change feed. *client.Client implements it.
 type Follower interface {
 	Follow(context.Context, client.FeedQuery, func(client.Batch) error) error
@@ -55,8 +58,12 @@ type Forwarder struct {
 }
 
 // Run forwards changes until ctx ends. While the target fails, the feed shows its error. Run waits for a directory that another
-// forwarder of the feed writes to, and fails if the directory is that of another feed.
+// forwarder of the feed writes to, and fails if the directory is that of another feed. For the default feed it returns
+// ErrNoCheckpoint, and sends nothing.
 func (f Forwarder) Run(ctx context.Context, from Follower) error {
+	if f.Feed == api.DefaultFeed {
+		return ErrNoCheckpoint
+	}
 	if f.Report == nil {
 		f.Report = func(string, error) {}
 	}

@@ -73,6 +73,9 @@ on its standard input. It has the batch when it has read all of it and exits wit
 			}
 			report := func(what string, err error) { f.Report(ctl.Failed(what, err), ctl.ImpactRead) }
 			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), c); err != nil {
+				if errors.Is(err, forward.ErrNoCheckpoint) {
+					return ctl.Failed("the feed "+args[0]+" was not forwarded", badArgument(err.Error(), "tidalctl feeds create --help"))
+				}
 				if errors.Is(err, forward.ErrGone) {
 					err = &ctl.RefusedError{Code: "webhook_gone", Detail: err.Error() + "; the feed and its checkpoint remain", Try: []string{"tidalctl feeds list"}}
 				}
