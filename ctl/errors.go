@@ -20,6 +20,8 @@ type ActionError struct {
 	// Effect is what the command left behind, if the command knows that better than its cause. Empty: as the cause
 	// says.
 	Effect api.Effect
+	// State says what is left in the command's own words. Empty: those that belong to the effect.
+	State string
 	// Try are commands to paste, in the place of those that belong to the cause. nil: those.
 	Try []string
 	// Exit replaces the exit code that belongs to the cause. 0: that one.

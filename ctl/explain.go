@@ -122,6 +122,9 @@ func Explain(err error, impact Impact) Fault {
 		if action.Effect != "" {
 			f.Effect = action.Effect
 		}
+		if action.State != "" {
+			f.State = action.State
+		}
 		if action.Try != nil {
 			f.Try = action.Try
 		}

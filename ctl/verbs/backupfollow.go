@@ -99,11 +99,15 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 	if err := o.checkRecipients(ctx, store); err != nil {
 		return err
 	}
-	return follow.Run(ctx, follow.Options{
+	err = follow.Run(ctx, follow.Options{
 		Cluster: &followedCluster{o: o, c: c, log: c.LogReader(), store: store, saver: &backup.Saver{To: store}}, Store: store, FullEvery: o.FullEvery,
 		Accept: o.acceptsCluster,
 		Log:    func(line string) { o.f.Note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
 	})
+	if err != nil && ctx.Err() != nil { // It has run until it was stopped.
+		return &ctl.ActionError{What: "the log is not being copied", Err: err, State: "nothing changed in the cluster; the store keeps what was copied"}
+	}
+	return err
 }
 
 // checkRecipients returns an error if the store responds and is not for the recipients that were named. A store that does not

@@ -324,7 +324,7 @@ func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
 				return err
 			}
 		}
-		q.After = b.Position
+		q.After, notRead = b.Position, "the feed "+q.Feed+" was read up to "+b.Position+", and no further"
 		return nil
 	}
 	err = c.Follow(ctx, q, printBatch)

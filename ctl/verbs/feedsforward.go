@@ -71,15 +71,16 @@ on its standard input. It has the batch when it has read all of it and exits wit
 			if err != nil {
 				return ctl.Failed(notDone, err)
 			}
-			report := func(what string, err error) { f.Report(ctl.Failed(what, err), ctl.ImpactRead) }
-			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), c); err != nil {
+			from := &forwardProgress{Client: c}
+			report := func(what string, err error) { f.Report(from.failed(what, err), ctl.ImpactRead) }
+			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), from); err != nil {
 				if errors.Is(err, forward.ErrNoCheckpoint) {
 					return ctl.Failed("the feed "+args[0]+" was not forwarded", badArgument(err.Error(), "tidalctl feeds create --help"))
 				}
 				if errors.Is(err, forward.ErrGone) {
 					err = &ctl.RefusedError{Code: "webhook_gone", Detail: err.Error() + "; the feed and its checkpoint remain", Try: []string{"tidalctl feeds list"}}
 				}
-				return ctl.Failed(notDone, err)
+				return from.failed(notDone, err)
 			}
 			return nil
 		},

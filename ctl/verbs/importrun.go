@@ -284,6 +284,8 @@ func (r *importRun) stopped(err error, result load.Result, refused *importer.Ref
 	stopped := &ctl.ActionError{What: what, Err: err}
 	if result.Applied > 0 || r.plan.Declare {
 		stopped.Effect = api.EffectApplied
+	} else if _, signaled := errors.AsType[*ctl.InterruptedError](err); signaled {
+		stopped.Effect = api.EffectUnknown // Rows may be on their way.
 	}
 	return stopped
 }
