@@ -112,7 +112,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		out.Warnings = append(out.Warnings, fmt.Sprintf("the backup is of cluster %s, but the cluster that responds is %s; the steps do not name its members", out.ClusterID, m.ClusterID))
 	} else {
 		out.Members = append(out.Members, namesOf(m.Members, func(m api.Member) string { return m.Name })...)
-		if slices.ContainsFunc(m.Roster.Members, func(m api.Member) bool { return m.Role == api.RoleNonVoter }) {
+		if slices.ContainsFunc(m.Members, func(m api.Member) bool { return m.Role == api.RoleNonVoter }) {
 			out.Warnings = append(out.Warnings, "non-voters do not restore the backup: stop them too, and let them join the new cluster with --non-voter and an empty directory or volume")
 		}
 	}

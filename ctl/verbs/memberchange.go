@@ -135,6 +135,9 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 						if after := votersAfter(s, v.name, name); after != "" {
 							lines = append(lines, "The majority changes"+after+".")
 						}
+						if lost := copiesAfter(s, v.name, name, holdShards); lost != "" {
+							lines = append(lines, "Warning: "+lost+".")
+						}
 						return append(lines, fmt.Sprintf(v.effect, name))
 					},
 					Do: func(ctx context.Context) (api.MemberChanged, client.Source, error) {
@@ -212,6 +215,29 @@ func votersAfter(s *api.Status, verb, name string) string {
 	return fmt.Sprintf(": of %d voters, %d can fail", voters, (voters-1)/2)
 }
 
+// copiesAfter warns if a demotion leaves fewer members that hold shards than a shard has copies. It is empty otherwise, or if s is nil.
+func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
+	if s == nil || verb != "demote" || holdShards {
+		return ""
+	}
+	holders, copies := map[string]bool{}, 0
+	for _, r := range s.Regions {
+		if r.Role == api.RoleVoter {
+			holders[r.Name] = true
+		}
+	}
+	for _, shard := range s.Shards {
+		copies = max(copies, len(shard.Copies))
+		for _, c := range shard.Copies {
+			holders[c.Member] = true
+		}
+	}
+	if delete(holders, name); len(holders) >= copies {
+		return ""
+	}
+	return fmt.Sprintf("the copies of each shard fall from %d to %d, because no other member can take those of %s; --hold-shards keeps them", copies, len(holders), name)
+}
+
 // memberChangeAnswer is the output of a change of the membership: the response, and the member that sent it.
 type memberChangeAnswer struct {
 	api.MemberChanged
@@ -242,6 +268,9 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 				note += "; a majority of the voters has not applied it yet"
 			}
 			v.Notes = append(v.Notes, note)
+		}
+		if lost := copiesAfter(s, c.Verb, c.Name, holdShards); lost != "" {
+			v.Notes = append(v.Notes, "warning: "+lost)
 		}
 		v.Sections = checksTable(c.Checks)
 		return v
