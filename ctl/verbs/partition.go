@@ -184,6 +184,9 @@ func partitionedDocument(p api.Partitioned, source client.Source, s *api.Status)
 		} else {
 			v.Notes = append(v.Notes, fmt.Sprintf("fault %s is active on %s until %s; to end it: tidalctl heal %s", p.ID, words.Or(strings.Join(p.Acked, ", ")), clock(p.ExpiresAt), p.ID))
 		}
+		if s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Reachable && r.Partitioned }) {
+			v.Notes = append(v.Notes, "the leader is cut off; writes wait until the others have elected a new one")
+		}
 		v.Notes = append(v.Notes, notTaken(p.Errors)...)
 		v.Sections = checksTable(p.Checks)
 		return v

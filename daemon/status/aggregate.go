@@ -125,6 +125,9 @@ type view struct {
 	// acked is up to where the leader knows the log of each other member, by id.
 	acked map[string]uint64
 	now   time.Time
+	// electing is a member of the majority that a fault has cut the leader off from; nil: there is none. That side has not
+	// noticed yet, but it is the cluster, and the leader is the member that is lost.
+	electing *Report
 }
 
 // seen returns the last contact of a member with any member that responds, itself included; nil: none.
@@ -244,7 +247,23 @@ func newView(rows []Report) view {
 	if l := v.leading(); l != nil && l.group() != nil {
 		v.acked = l.group().AckedIndex
 	}
+	v.electing = v.majorityWithoutLeader()
 	return v
+}
+
+// majorityWithoutLeader returns the value of view.electing.
+func (v *view) majorityWithoutLeader() *Report {
+	together := func(_, _ *Report) bool { return false }
+	l := v.leading()
+	if l == nil || v.side(l, together).Reached() {
+		return nil
+	}
+	if q, pivot := v.largestSide(together); pivot != nil && q.Reached() {
+		if _, apart := separation(l, pivot); apart {
+			return pivot
+		}
+	}
+	return nil
 }
 
 // relayLog returns the leader's last index. If the leader does not respond, it is the largest one that a responding
@@ -286,15 +305,29 @@ func (v *view) leading() *Report {
 	return nil
 }
 
-// partitioned reports whether a member that answers is cut off from the leader, by a fault or for so long
-// that it must be; why is for people.
+// partitioned reports whether a member that answers is cut off from the leader, or from the majority that replaces it, by a
+// fault or for so long that it must be; why is for people.
 func (v *view) partitioned(r *Report) (why string, cut bool) {
-	if l := v.leading(); l != nil && l != r {
-		if f, ok := separation(r, l); ok {
-			return fmt.Sprintf("fault %s on %s cuts it off from %s until %s", f.ID, f.Member, l.Member.Name, f.ExpiresAt.Format(clockTime)), true
+	if pivot := cmp.Or(v.electing, v.leading()); pivot != nil && pivot != r {
+		if f, ok := separation(r, pivot); ok {
+			why = fmt.Sprintf("fault %s on %s cuts it off from %s until %s", f.ID, f.Member, strings.Join(v.apartFrom(r, f.ID), ", "), f.ExpiresAt.Format(clockTime))
+			if r == v.leading() {
+				why += "; the others are electing a new leader"
+			}
+			return why, true
 		}
 	}
 	return "no contact with a leader for more than " + contactLost.String(), r.cutOff()
+}
+
+// apartFrom returns the names of the members that the fault with this id separates r from.
+func (v *view) apartFrom(r *Report, id string) (names []string) {
+	for i := range v.rows {
+		if f, ok := separation(r, &v.rows[i]); ok && f.ID == id {
+			names = append(names, v.rows[i].Member.Name)
+		}
+	}
+	return names
 }
 
 // views returns the sides of a cluster that is split: one entry for each leader that members name, newest term first, and
@@ -392,11 +425,11 @@ func (v *view) region(r *Report) api.Region {
 	return out
 }
 
-// quorum counts the voters that can take part: with the leader or, where there is none, with the one that
+// quorum counts the voters that can take part: with the leader or, where there is none or it is cut off, with the one that
 // most of them reach.
 func (v *view) quorum() membership.Quorum {
 	together := func(_, _ *Report) bool { return false }
-	if v.leader != "" {
+	if v.leader != "" && v.electing == nil {
 		return v.side(v.leading(), together)
 	}
 	q, _ := v.largestSide(together)

@@ -47,7 +47,7 @@ func TestAggregate_Faults(t *testing.T) {
 		{"one way", []Report{a, faulty(b, keeps("a", "drop", "in")), c}, "b", 2, "degraded", "member_partitioned:b fault_injected:b"},
 		{"two followers from each other", []Report{a, faulty(b, keeps("c", "drop", "both")), faulty(c, keeps("b", "drop", "both"))}, "", 3, "degraded", "fault_injected:b fault_injected:c"},
 		{"a slow one", []Report{a, faulty(b, keeps("a", "delay", "out")), c}, "", 3, "degraded", "fault_injected:b"},
-		{"the leader, which was not replaced yet", []Report{faulty(a, keeps("b", "drop", "both"), keeps("c", "drop", "both")), b, c}, "b c", 1, "critical", "no_quorum member_partitioned:b member_partitioned:c fault_injected:a"},
+		{"the leader, which was not replaced yet", []Report{faulty(a, keeps("b", "drop", "both"), keeps("c", "drop", "both")), b, c}, "a", 2, "degraded", "member_partitioned:a fault_injected:a"},
 		{"no leader, and two that reach each other", []Report{faulty(a, keeps("b", "drop", "both"), keeps("c", "drop", "both"), leaderless), faulty(b, leaderless), faulty(c, leaderless)}, "", 2, "critical", "no_leader fault_injected:a"},
 		{"no leader, and no member reaches another", []Report{faulty(a, keeps("b", "drop", "both"), keeps("c", "drop", "both"), leaderless), faulty(b, keeps("c", "drop", "in"), leaderless), faulty(c, leaderless)}, "", 1, "critical", "no_leader no_quorum fault_injected:a fault_injected:b"},
 	} {

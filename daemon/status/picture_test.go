@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -62,7 +63,7 @@ func TestAggregate_TheConsoleShowsTheSame(t *testing.T) {
 		if !v.initialized {
 			continue
 		}
-		pivot := v.leading()
+		pivot := cmp.Or(v.electing, v.leading())
 		if pivot == nil {
 			_, pivot = v.largestSide(func(_, _ *Report) bool { return false })
 		}
