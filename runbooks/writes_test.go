@@ -36,7 +36,7 @@ func (c *counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case r.URL.Path == "/cluster/members":
-		respond(api.Members{Roster: api.Roster{Members: []api.Member{{Name: "a"}, {Name: "b"}}}})
+		respond(api.Members{Roster: api.Roster{Members: []api.Member{{Name: "a", HTTPAddr: r.Host}, {Name: "b", HTTPAddr: r.Host}}}})
 	case r.URL.Path == "/cluster/status":
 		respond(api.Status{Leader: new("a"), Consistent: true})
 	case r.URL.Path == "/collections": // The sharded collection has an item of another drill.
