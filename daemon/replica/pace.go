@@ -10,19 +10,20 @@ import (
 // An entry costs every member a sync and several messages, whatever its size. So while one entry waits for its commit, the writes for
 // the next one gather.
 const (
-	// gatherFor is how long they gather at most. Members in one region commit an entry sooner. Over a slower link, entries are
-	// pipelined at this distance, and a write still takes one round trip.
-	gatherFor = 4 * time.Millisecond
+	// They gather for gatherEach for each write in that entry, and at most for gatherLongest. Members in one region commit a large
+	// entry sooner. Over a slower link, entries are pipelined at this distance, and a write at a quiet cluster takes one round trip.
+	gatherEach    = time.Millisecond
+	gatherLongest = 16 * time.Millisecond
 	// gatherBytes is the size of the queue from which on waiting saves nothing.
 	gatherBytes = 128 << 10
 )
 
 // pacer lets a loop that runs in real time make fewer entries and messages. A nil pacer delays nothing.
 type pacer struct {
-	proposed time.Time   // when the newest batch was proposed
-	timer    *time.Timer // wakes the loop when gatherFor is over
-	armed    bool        // the timer is set for the newest batch
-	unsent   []*pb.Message
+	until  time.Time   // up to when writes gather behind the newest batch
+	timer  *time.Timer // wakes the loop then
+	armed  bool        // the timer is set for the newest batch
+	unsent []*pb.Message
 }
 
 func newPacer() *pacer {
@@ -36,7 +37,7 @@ func (p *pacer) holds(uncommitted bool, queued int64) bool {
 	if p == nil || !uncommitted || queued >= gatherBytes {
 		return false
 	}
-	left := gatherFor - time.Since(p.proposed)
+	left := time.Until(p.until)
 	if left > 0 && queued > 0 && !p.armed {
 		p.timer.Reset(left)
 		p.armed = true
@@ -44,12 +45,12 @@ func (p *pacer) holds(uncommitted bool, queued int64) bool {
 	return left > 0
 }
 
-// noteProposal records that a batch is proposed now.
-func (p *pacer) noteProposal() {
+// noteProposal records that a batch of so many writes is proposed now.
+func (p *pacer) noteProposal(writes int) {
 	if p == nil {
 		return
 	}
-	if p.proposed = time.Now(); p.armed {
+	if p.until = time.Now().Add(min(time.Duration(writes)*gatherEach, gatherLongest)); p.armed {
 		p.timer.Stop()
 		p.armed = false
 	}

@@ -16,8 +16,8 @@ func TestPacer_HoldsSmallBatchesBehindAnUncommittedEntry(t *testing.T) {
 		if p.holds(true, 1) {
 			t.Error("the first write waits")
 		}
-		for range 2 {
-			p.noteProposal()
+		for writes, gatherFor := range map[int]time.Duration{1: gatherEach, 3: 3 * gatherEach, 1000: gatherLongest} {
+			p.noteProposal(writes)
 			proposed := time.Now()
 			time.Sleep(gatherFor / 4)
 			if p.holds(false, 1) || p.holds(true, gatherBytes) {

@@ -74,7 +74,7 @@ func (l *loop) proposeBatches() {
 		l.metrics.batchWrites.Observe(float64(len(b.writes)))
 		l.metrics.batchBytes.Observe(float64(len(payload)))
 		l.inflight++
-		l.pacer.noteProposal()
+		l.pacer.noteProposal(len(b.writes))
 		l.propose(b, &consensus.Proposal{Data: payload, Ack: b.writes[0].ack})
 	}
 }
