@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the figures of docs/performance.md in its order. It takes about 40 minutes on an idle machine with 2 cores and
+# Prints the figures of docs/performance.md in its order. It takes about an hour on an idle machine with 2 cores and
 # needs 6 GB of disk. TIDAL_RANKING names a directory with judged data for the quality of search and feeds.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -12,7 +12,9 @@ figures() { # figures TITLE COMMAND...
 cluster() { figures "$1" go test -tags soak -count=1 -timeout 30m ./testenv/cluster "${@:2}"; }
 
 uptime
-figures 'Writes, beside etcd' go -C testenv/duel run . -writes
+figures 'Writes, beside etcd' go -C testenv/duel run . -writes -rows requests,users
+figures 'Writes to a million items' go -C testenv/duel run . -writes -rows items -cache 256MiB
+cluster 'Non-voters' -run none -bench 'CostOfNonVoters|CostOfDistance' -benchtime 1x
 figures 'Change feeds, beside etcd and NATS' go -C testenv/duel run . -rounds 3 -for 1s
 cluster 'Failures' -v -run 'Soak_FailsOver|Cluster_PromotesUnderLoad'
 cluster 'Resources' -run none -bench CostOfIdling -benchtime 1x
