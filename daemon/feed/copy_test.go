@@ -20,7 +20,7 @@ import (
 )
 
 // data returns the rows of a snapshot of r, without their positions.
-func (r *replica) data(t *rapid.T) (rows []api.Change) {
+func (r *replica) data(t rapid.TB) (rows []api.Change) {
 	reader, err := r.source().Open(context.Background(), feed.Query{After: api.AfterSnapshot, Limit: 10_000})
 	if err != nil {
 		t.Fatal(err)
@@ -38,13 +38,11 @@ func (r *replica) data(t *rapid.T) (rows []api.Change) {
 		rows = append(rows, row)
 	}
 	// The first embedding fixes the dimension. A copy does not receive it if it was deleted while the snapshot was read.
-	if !slices.ContainsFunc(rows, func(c api.Change) bool { return c.Kind == api.KindEmbedding }) {
-		for i := range rows {
-			if rows[i].Schema != nil {
-				schema := *rows[i].Schema
-				schema.Dimension = 0
-				rows[i].Schema = &schema
-			}
+	for i, row := range rows {
+		if row.Schema != nil && !slices.ContainsFunc(rows, func(c api.Change) bool { return c.Kind == api.KindEmbedding && c.Collection == row.Collection }) {
+			schema := *row.Schema
+			schema.Dimension = 0
+			rows[i].Schema = &schema
 		}
 	}
 	return rows

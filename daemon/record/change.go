@@ -1,10 +1,8 @@
 package record
 
 import (
-	"fmt"
 	"math"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -70,7 +68,7 @@ func (d *Decoder) Change(line []byte) (err error) {
 	if kind == api.KindInteraction {
 		return d.interaction(d.found)
 	}
-	return d.change(kind, d.found, len(line))
+	return d.change(kind, d.found, len(line), asOf > 0)
 }
 
 // index removes the id of the line, and returns the log index in it: see change.Position.
@@ -106,8 +104,8 @@ func (d *Decoder) asOf() (uint64, error) {
 	return n, nil
 }
 
-// change adds the record of a change. The fields of a feed that records name differently are renamed.
-func (d *Decoder) change(kind string, fields []field, size int) error {
+// change adds the record of a change, or of a row of a snapshot. The fields of a feed that records name differently are renamed.
+func (d *Decoder) change(kind string, fields []field, size int, row bool) error {
 	if kind == api.KindSchema && slices.ContainsFunc(fields, func(f field) bool { return f.name == "reweigh" }) {
 		return d.reweigh(fields)
 	}
@@ -157,7 +155,12 @@ func (d *Decoder) change(kind string, fields []field, size int) error {
 		if err != nil {
 			return err
 		}
-		d.Out.Add(command.Collection{Name: c.collection, Schema: parsed})
+		declared := command.Collection{Name: c.collection, Schema: parsed}
+		if row && d.copied.reweighs(c.collection, parsed) {
+			d.Out.Add(command.Amend{Collection: declared, Reweigh: true})
+		} else {
+			d.Out.Add(declared)
+		}
 		return nil
 	case api.KindDelete, api.KindDeleteUser:
 		if !slices.ContainsFunc(fields, func(f field) bool { return f.name == "collection" }) {
@@ -285,110 +288,3 @@ func (d *Decoder) totals(f field) (all []command.SignalTotal, err error) {
 
 // place is what a line of a feed is about.
 type place struct{ kind, collection, item, user string }
-
-// copied is what the rows of a snapshot contain, so that no change is applied twice.
-//
-// A snapshot is read in pieces, each from a newer state: as_of. The changes since the first piece follow, and some are
-// in the rows of later pieces. The rows come in the order of their keys: by kind, in the order of rowKinds, then by
-// collection and item. So few numbers say for each item which state its row shows. Where there is no row, an older state
-// is assumed: then all changes of the item are applied, its deletion included.
-type copied struct {
-	whole bool             // the snapshot is known from its beginning
-	rows  bool             // others than schemas have come
-	views map[place][]view // by kind and collection, ascending by item
-	last  uint64           // as_of of the last row
-	// deleted has the items that were deleted after the state that their row shows. What the snapshot contains of them
-	// is gone from the copy, so that every later change counts.
-	deleted map[place]bool
-	salt    entity.Salt // of the interactions in the snapshot; zero: it has none
-}
-
-// view says which state the rows show, from an item on.
-type view struct {
-	from string
-	asOf uint64
-}
-
-// maxDeleted bounds the memory for items that are deleted while they are copied.
-const maxDeleted = 100_000
-
-// rowKinds are the kinds of rows in the order in which a snapshot contains them, without hard negatives: the newest one
-// of these decides, however often they are applied.
-var rowKinds = []string{api.KindSchema, api.KindItem, api.KindTotals, api.KindEmbedding}
-
-// row notes a row of a snapshot. It returns false if the row must be left out: its collection was created after the
-// schemas were sent, and all changes of it follow.
-func (c *copied) row(p place, asOf uint64) bool {
-	if c.views == nil {
-		c.views, c.deleted = map[place][]view{}, map[place]bool{}
-	}
-	schema := c.views[place{kind: api.KindSchema, collection: p.collection}]
-	c.rows = c.rows || p.kind != api.KindSchema
-	if c.whole && c.rows && schema == nil {
-		return false
-	}
-	of := place{kind: strings.Clone(p.kind), collection: strings.Clone(p.collection)}
-	all := c.views[of]
-	if all == nil {
-		all = append(all, view{asOf: c.last})
-	}
-	if all[len(all)-1].asOf != asOf {
-		all = append(all, view{strings.Clone(p.item), asOf})
-	}
-	c.views[of], c.last = all, asOf
-	return true
-}
-
-// skips reports whether the snapshot contains a change.
-func (c *copied) skips(p place, index uint64) (bool, error) {
-	if index > c.last { // as are all later ones
-		*c = copied{}
-		return false, nil
-	}
-	item := place{collection: p.collection, item: p.item}
-	if p.kind == api.KindDeleteCollection { // its rows are gone from the copy, as are those of a later collection with the name
-		c.deleted[place{collection: strings.Clone(p.collection)}] = true
-	}
-	if c.deleted[item] || c.deleted[place{collection: p.collection}] {
-		return false, nil
-	}
-	switch p.kind {
-	case api.KindHardNeg, api.KindDeleteUser, api.KindInteraction: // whose order in the log decides
-		return false, nil
-	case api.KindSignal:
-		return index <= c.shown(api.KindTotals, p), nil
-	case api.KindDelete:
-		if index <= c.shown(api.KindItem, p) {
-			return true, nil
-		}
-		if len(c.deleted) >= maxDeleted {
-			return false, api.NewProblem(api.CodeOverloaded, fmt.Sprintf("more than %d items were deleted while they were copied; copy the data again", maxDeleted))
-		}
-		item.collection, item.item = strings.Clone(p.collection), strings.Clone(p.item)
-		c.deleted[item] = true
-		return false, nil
-	}
-	return index <= c.shown(p.kind, p), nil
-}
-
-// shown returns up to which log entry the snapshot contains the changes of a kind of p. Later kinds are read from later
-// states.
-func (c *copied) shown(kind string, p place) (asOf uint64) {
-	for _, k := range rowKinds {
-		all := c.views[place{kind: k, collection: p.collection}]
-		i := len(all)
-		switch {
-		case k != api.KindSchema:
-			i = sort.Search(len(all), func(i int) bool { return all[i].from > p.item })
-		case kind != api.KindSchema: // the first time: a schema that changes is sent again
-			i = min(i, 1)
-		}
-		if i > 0 {
-			asOf = max(asOf, all[i-1].asOf)
-		}
-		if k == kind {
-			break
-		}
-	}
-	return asOf
-}
