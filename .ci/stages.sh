@@ -100,6 +100,15 @@ stage_simulation() { # the fixed seeds in two processes, because the simulator h
 
 stage_floors() { soak -timeout 55m -run Sim_Soak ./testenv/sim -fresh 400 -first $((CI_SEED + 120)); }
 
+stage_properties() { # the tests whose body calls rapid
+  local package files tests
+  for package in $(git grep --untracked -lF 'seeded.Properties()' -- '*_test.go' | xargs -n1 dirname); do
+    files=("$package"/*_test.go)
+    tests=$(awk '/^func / { name = $2; sub(/\(.*/, "", name) } /rapid\.(Make)?Check\(/ && name ~ /^Test/ { print name }' "${files[@]}" | sort -u | paste -sd'|')
+    RAPID_SEED=$CI_SEED RAPID_CHECKS=${RAPID_CHECKS:-1000} go test -count=1 -timeout 30m -run "^($tests)\$" "./$package"
+  done
+}
+
 stage_replays() { # in two processes, because the simulator has one thread
   local failed=0
   soak -timeout 35m -run 'Sim_Restores|Sim_Catalogue' ./testenv/sim -restored 40 &

@@ -12,6 +12,7 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 	"go.uber.org/goleak"
 
+	"github.com/tidaldb/tidal/testenv/seeded"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
@@ -25,6 +26,7 @@ const childEnv = "TIDAL_TUI_CHILD"
 const binEnv = "TIDAL_TUI_BIN"
 
 func TestMain(m *testing.M) {
+	seeded.Properties()
 	if what := os.Getenv(childEnv); what != "" {
 		os.Exit(child(what))
 	}

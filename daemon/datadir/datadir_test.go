@@ -24,9 +24,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/durable/durabletest"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
 func TestMain(m *testing.M) {
+	seeded.Properties()
 	if dir := os.Getenv("DATADIR_TEST_HOLD"); dir != "" {
 		hold(dir)
 	}

@@ -20,9 +20,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	seeded.Properties()
+	goleak.VerifyTestMain(m)
+}
 
 // fataler is what testing.T and rapid.T share.
 type fataler interface {

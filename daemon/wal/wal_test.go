@@ -21,9 +21,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	seeded.Properties()
+	goleak.VerifyTestMain(m)
+}
 
 // testOptions are small segments in a memory file system, with one order of file operations.
 func testOptions(fs vfs.FS) Options {

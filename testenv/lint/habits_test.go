@@ -49,6 +49,18 @@ func TestTests_DoNotSleep(t *testing.T) {
 	}
 }
 
+// A property that draws other cases in every run can fail for a commit that has nothing to do with it.
+func TestProperties_AreSeeded(t *testing.T) {
+	for _, p := range packages(t) {
+		imports := func(path string) bool {
+			return slices.ContainsFunc(p.files, func(f file) bool { return f.test && slices.Contains(f.imports, path) })
+		}
+		if imports("pgregory.net/rapid") && !imports(module+"testenv/seeded") {
+			t.Errorf("%s has property tests, but its TestMain does not call seeded.Properties", p.path)
+		}
+	}
+}
+
 // pure are the packages whose decisions depend on their inputs alone.
 var pure = []string{"daemon/consensus", "daemon/membership", "daemon/entity", "daemon/command", "daemon/shard", "daemon/apply", "daemon/change", "daemon/query", "daemon/recommend", "daemon/vector", "tui/view", "tui/viewmodel", "tui/theme"}
 

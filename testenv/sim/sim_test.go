@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
 var (
@@ -49,6 +50,7 @@ func seedCount(quick, soak uint64) uint64 {
 
 // TestMain collects garbage less often: a run allocates much, and holds little.
 func TestMain(m *testing.M) {
+	seeded.Properties()
 	debug.SetGCPercent(400)
 	os.Exit(m.Run())
 }
