@@ -14,6 +14,7 @@ func TestDelimited_Headers(t *testing.T) {
 		{name: "one column", file: "id\na\nb\n", want: rows(`id="a"`, `id="b"`)},
 		{name: "one column with a comma", file: "id\na\nb,c\nd\n", want: rows(`id="a"`, "refused line 3: …", `id="d"`)},
 		{name: "bars in every row", file: "name,tags\na,x|y|z\nb,x|y|z\n", want: rows(`name="a" tags="x|y|z"`, `name="b" tags="x|y|z"`)},
+		{name: "a header's likeness in a cell", file: "id;t\n1;\"a\n\t\tb\"\n2;c\t\td\n", want: rows(`id=1 t="a\n\t\tb"`, `id=2 t="c\t\td"`)},
 		{name: "repeated and missing names", file: "id,Tag,tag,,tag_2\n1,a,b,c,d\n", want: rows(`id=1 tag="a" tag_3="b" column_4="c" tag_2="d"`)},
 		{name: "camel case", file: "movieId,Year\n1,2\n", want: rows(`movieId=1 year=2`)},
 		{name: "kept case", file: "ID,Year\n1,2\n", opts: Options{KeepCase: true}, want: rows(`ID=1 Year=2`)},

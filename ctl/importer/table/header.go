@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -154,7 +155,8 @@ func findLayout(w window, candidates string, opts Options) (delimiter byte, head
 		case !head.mixed:
 			score += cleanNameBias
 		}
-		if score > best || score == best && head.cells > header.cells {
+		// Of two layouts that fit equally well, the one that skips fewer lines as titles explains more of the file.
+		if cmp.Or(cmp.Compare(score, best), cmp.Compare(header.line, head.line), cmp.Compare(head.cells, header.cells)) > 0 {
 			best, delimiter, header = score, d, head
 		}
 	}
