@@ -54,7 +54,7 @@ func TestGoClient_KeepsEveryID(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	songs, _ := songsOf(t)
-	for _, id := range []string{"a/b", "a b", ".", "..", "../x", "a//b/", "100%", "a?b#c", "é+", `"a\b",c|d..*`, "a\nb", "//"} {
+	for _, id := range []string{"a/b", "a b", ".", "..", "../x", "a//b/", "100%", "a?b#c", "é+", `"a\b",c|d..*`, "a\nb", "//", "/"} {
 		want := song{Title: id, Key: "C"}
 		if _, err := songs.PutItems(ctx, []client.Item[song]{{ID: id, Attrs: want}}); err != nil {
 			t.Fatal(err)

@@ -309,9 +309,9 @@ func (s *Server) newMux(routes []route) *http.ServeMux {
 			return api.NewProblem(api.CodeMethodNotAllowed, fmt.Sprintf("%s has no %s, only %s", p, quoted(r.Method), list))
 		}}))
 	}
-	mux.Handle("/", s.endpoint(route{path: "none", handle: func(_ http.ResponseWriter, r *request) error {
+	mux.Handle("/", withSlashID(mux, s.endpoint(route{path: "none", handle: func(_ http.ResponseWriter, r *request) error {
 		return noRoute(r)
-	}}))
+	}})))
 	return mux
 }
 

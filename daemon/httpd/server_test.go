@@ -364,7 +364,7 @@ func TestServer_IDsInPaths(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{}, "a")[0]
 	for _, tc := range []struct{ id, path string }{
-		{"a/b", "a%2Fb"}, {"..", "%2E%2E"}, {"é ?#", "%C3%A9%20%3F%23"}, {"%41", "%2541"}, {"\x00", "%00"},
+		{"a/b", "a%2Fb"}, {"..", "%2E%2E"}, {"é ?#", "%C3%A9%20%3F%23"}, {"%41", "%2541"}, {"\x00", "%00"}, {"/", "%2f"},
 	} {
 		body, err := json.Marshal(map[string]string{"id": tc.id})
 		if err != nil {
@@ -389,6 +389,8 @@ func TestServer_RefusesByName(t *testing.T) {
 		field              string
 	}{
 		{"GET", "/no/such", "", api.CodeNoRoute, ""},
+		{"GET", "/no/%2F", "", api.CodeNoRoute, ""},
+		{"POST", "/items/%2F", "", api.CodeMethodNotAllowed, ""},
 		{"GET", "/", "", api.CodeNoRoute, ""},
 		{"GET", "/items/", "", api.CodeNoRoute, ""},
 		{"GET", "//feed", "", api.CodeNoRoute, ""},
