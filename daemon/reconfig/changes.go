@@ -203,7 +203,7 @@ func (c *Coordinator) BeginPromote(name string, dryRun bool) (*Request, error) {
 
 // BeginDemote begins a Demote.
 func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error) {
-	return c.ask(&Request{decide: func(v membership.View, out *Change) (membership.Record, error) {
+	return c.ask(&Request{unseats: name, decide: func(v membership.View, out *Change) (membership.Record, error) {
 		who, ok := v.Roster.Named(name)
 		if !ok {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
@@ -221,8 +221,6 @@ func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error
 			return membership.Record{}, err
 		case bad && failed.Code == membership.GateSettled:
 			return membership.Record{}, v.Busy()
-		case bad && v.Now.Sub(v.Led) < contactWithin: // a leader that is to be demoted has just handed over
-			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to respond to the new leader"}
 		case bad:
 			return membership.Record{}, &membership.UnsafeError{Verb: "demote", Name: name, Failed: failed, Checks: out.Checks}
 		case who.ID == v.Self:
@@ -234,7 +232,7 @@ func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error
 
 // BeginRemove begins a Remove.
 func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error) {
-	return c.ask(&Request{until: o.Until, decide: func(v membership.View, out *Change) (membership.Record, error) {
+	return c.ask(&Request{unseats: name, until: o.Until, decide: func(v membership.View, out *Change) (membership.Record, error) {
 		var ids []ident.MemberID
 		leads, leaving := false, false
 		for _, x := range v.Roster.AllNamed(name) {
@@ -265,8 +263,6 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 			return membership.Record{}, v.Busy()
 		case leaving:
 			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the removal of the replaced " + name}
-		case bad && len(move) > 0 && v.Now.Sub(v.Led) < contactWithin:
-			return membership.Record{}, &membership.ChangeInProgressError{Waits: "waits for the members to respond to the new leader"}
 		case bad:
 			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: failed, Checks: out.Checks}
 		}

@@ -31,6 +31,8 @@ type leader struct {
 	led      time.Time
 	proposed *proposal  // nil: no record is in progress
 	settling []*Request // applied, and not settled
+	// handing is when the last transfer of the leadership for a request began; zero: none did in this term.
+	handing time.Time
 }
 
 // proposal is a record that was proposed.
@@ -100,7 +102,7 @@ func (l *leader) abort(proposed, waiting error) {
 		l.proposed.request.finish(proposed)
 	}
 	finishAll(l.settling, proposed)
-	l.term, l.proposed, l.settling = 0, nil, nil
+	l.term, l.proposed, l.settling, l.handing = 0, nil, nil, time.Time{}
 	clear(l.shards.leaving)
 	l.observer.forget()
 	l.approved.clear()
@@ -167,6 +169,9 @@ func (l *leader) complete(x *Request, v membership.View, settled bool) {
 func (l *leader) next(o *lifecycle.Opening, v membership.View) {
 	for l.proposed == nil {
 		x, record := l.nextRequest(o, v)
+		if l.handsOver(v) {
+			return
+		}
 		if x == nil {
 			if record = v.Duty(); record.Conf != nil { // it counts live members
 				record = l.confirmed(v).Duty()
@@ -189,6 +194,9 @@ func (l *leader) next(o *lifecycle.Opening, v membership.View) {
 // waiting.
 func (l *leader) nextRequest(o *lifecycle.Opening, v membership.View) (*Request, membership.Record) {
 	for _, x := range l.requests.all() {
+		if l.handsOver(v) { // The requests go to the next leader.
+			break
+		}
 		record, stays, err := l.decide(o, v, x)
 		switch {
 		case stays, !l.requests.drop(x): // it waits, or its caller has given up
@@ -212,6 +220,8 @@ func (l *leader) decide(o *lifecycle.Opening, v membership.View, x *Request) (re
 	switch {
 	case moving && v.Now.Before(x.until):
 		return membership.Record{}, true, nil
+	case err != nil && missesMembers(x.change.Checks) && (isNew(v) || l.isMoving(o)):
+		return membership.Record{}, true, nil
 	case errors.Is(err, errMustHandOver):
 		return membership.Record{}, l.handOver(o, x, v), ErrHandOver
 	case busy && (x.patient || v.Now.Sub(x.asked) < l.opts.Patience):
@@ -222,21 +232,6 @@ func (l *leader) decide(o *lifecycle.Opening, v membership.View, x *Request) (re
 		return membership.Record{}, true, nil
 	}
 	return record, false, err
-}
-
-// handOver transfers the leadership, because the record of x needs another leader. It reports whether the transfer
-// may still succeed. Afterwards x ends with an error that names the new leader.
-func (l *leader) handOver(o *lifecycle.Opening, x *Request, v membership.View) bool {
-	if !x.handOver.IsZero() {
-		return v.Now.Sub(x.handOver) < l.opts.Handover
-	}
-	x.handOver = v.Now
-	successors := l.opts.Successors(o.Replica.Status())
-	if len(successors) == 0 {
-		return false
-	}
-	o.Replica.Transfer(successors[0])
-	return true
 }
 
 // handOverToPromote transfers the leadership when a learner is ready to replace this member.

@@ -21,11 +21,12 @@ type Request struct {
 	patient bool
 	asked   time.Time
 	until   time.Time // how long it waits for copies of shards to move
+	unseats string    // the name of the member that loses its vote by it; empty: none does
 	// decide builds the record when it is the request's turn, and again if the record was refused. It fills in the
 	// Change. An empty record: nothing has to be appended.
 	decide func(v membership.View, c *Change) (membership.Record, error)
-	// handOver is when the transfer of the leadership began, after decide returned errMustHandOver.
-	handOver time.Time
+	// handedOver is set once a transfer of the leadership has begun because decide returned errMustHandOver.
+	handedOver bool
 
 	done   chan struct{} // closed when the rest is set
 	change Change

@@ -20,9 +20,6 @@ const (
 	upToDate = 1024
 	// reportsWithin is how long a new leader waits for the members to report their copies before it believes that there is none.
 	reportsWithin = 5 * time.Second
-	// contactWithin is how long a new leader waits for the first response of a member before it refuses to move copies away
-	// for a removal. A leader that is to be removed transfers its leadership just before.
-	contactWithin = time.Second
 	// leavingFor is how long the copies of a member move away after the last request to remove it.
 	leavingFor = time.Hour
 )

@@ -1,0 +1,63 @@
+package reconfig
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/membership"
+)
+
+// contactWithin is the least time for which a leader counts as new.
+const contactWithin = time.Second
+
+// isNew reports whether the leader was elected so recently that healthy members may not have responded to it yet, and that
+// requests which waited at the previous leader may still be on their way.
+func isNew(v membership.View) bool { return v.Now.Sub(v.Led) < max(contactWithin, v.Policy.Round) }
+
+// missesMembers reports whether a check fails because a member does not respond to the leader or does not follow it. While
+// the leadership moves, that says nothing about the member.
+func missesMembers(checks []membership.Check) bool {
+	gates := []string{membership.GateContact, membership.GatePresent, membership.GateNew, membership.GateRest}
+	return slices.ContainsFunc(checks, func(c membership.Check) bool { return !c.OK && slices.Contains(gates, c.Code) })
+}
+
+// isMoving reports whether the leadership has begun to move since this round of decisions began, for whatever reason.
+func (l *leader) isMoving(o *lifecycle.Opening) bool {
+	s := o.Replica.Status()
+	return s.State != raft.StateLeader || s.Term != l.term || s.Transferee != 0
+}
+
+// handsOver reports whether a transfer that handOver began may still succeed. The status of the replica shows it too late.
+func (l *leader) handsOver(v membership.View) bool {
+	return !l.handing.IsZero() && v.Now.Sub(l.handing) < l.opts.Handover
+}
+
+// handOver transfers the leadership, because the record of x needs another leader. It reports whether the transfer
+// may still succeed. Afterwards x ends with an error that names the new leader.
+//
+// A new leader first serves the other requests. Otherwise two members that are both to lose their votes could pass the
+// leadership back and forth for ever.
+func (l *leader) handOver(o *lifecycle.Opening, x *Request, v membership.View) bool {
+	if x.handedOver {
+		return false
+	}
+	if isNew(v) {
+		return true
+	}
+	successors := l.opts.Successors(o.Replica.Status())
+	if len(successors) == 0 {
+		return false
+	}
+	waiting := l.requests.all()
+	stays := slices.IndexFunc(successors, func(id ident.MemberID) bool {
+		m, _ := v.Roster.Member(id)
+		return !slices.ContainsFunc(waiting, func(x *Request) bool { return x.unseats == m.Name })
+	})
+	x.handedOver, l.handing = true, v.Now
+	o.Replica.Transfer(successors[max(stays, 0)])
+	return true
+}
