@@ -91,17 +91,44 @@ func perform[T any](cmd *cobra.Command, o *changing, notDone string, plan func(c
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	operation := client.NewOperationID()
-	c := plan(members, operation)
-	c.NotDone, c.Operation, c.Timeout = notDone, cmp.Or(c.Operation, operation), cmp.Or(c.Timeout, o.f.Timeout(o.within))
-	c.Dry, c.NoWait, c.Note = o.DryRun, o.NoWait, o.f.Note
+	// Each attempt is an operation of its own: a member remembers the refusal of the earlier one, and a look-up could find that.
+	attempt := func() change[T] {
+		operation := client.NewOperationID()
+		c := plan(members, operation)
+		c.NotDone, c.Operation, c.Timeout = notDone, cmp.Or(c.Operation, operation), cmp.Or(c.Timeout, o.f.Timeout(o.within))
+		c.Dry, c.NoWait, c.Note = o.DryRun, o.NoWait, o.f.Note
+		return c
+	}
+	c := attempt()
 	if c.Dry {
 		wouldAsk(ctx, c.Target)
 	} else if err := c.confirm(ctx, o, members); err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	return withNearest(cmd, members, c.run(ctx, members, o.f.Printer()))
+	start, limit, noted := time.Now(), c.Timeout, ""
+	for {
+		err := c.run(ctx, members, o.f.Printer())
+		busy, ok := errors.AsType[*client.ProblemError](err)
+		// The second half of the time is left for the change itself.
+		if !ok || busy.Problem.Code != api.CodeChangeInProgress || time.Since(start)+busyPause > limit/2 {
+			return withNearest(cmd, members, err)
+		}
+		if busy.Problem.Detail != noted {
+			noted = busy.Problem.Detail
+			c.Note("waiting: " + noted)
+		}
+		select {
+		case <-ctx.Done():
+			return ctl.Failed(notDone, context.Cause(ctx))
+		case <-time.After(busyPause):
+		}
+		c = attempt()
+		c.Timeout = limit - time.Since(start)
+	}
 }
+
+// busyPause is the pause before a change is requested again that was refused because another one is in progress.
+const busyPause = 200 * time.Millisecond
 
 func (c change[T]) confirm(ctx context.Context, o *changing, members changer) error {
 	summary := func(ctx context.Context) []string {
