@@ -207,6 +207,22 @@ func TestVerify_SpeaksThroughItsExit(t *testing.T) {
 	}
 }
 
+func TestVerify_DoesNotShowAnEarlierResultAsItsOwn(t *testing.T) {
+	t.Parallel()
+	row := func(name string, index uint64, sum string) api.VerifiedRow {
+		return api.VerifiedRow{Name: name, Role: "voter", Digest: api.Digest{State: "verified", Index: &index, VerifiedIndex: &index, Sum: &sum}}
+	}
+	url := (&mending{verified: api.Verified{Index: 90, Members: []api.VerifiedRow{row("a", 90, "aaaa"), row("b", 70, "bbbb")}}}).start(t)
+	exit, out, _ := run(t, []string{url}, "verify")
+	if said := strings.Join(strings.Fields(out), " "); exit != 3 || !strings.Contains(said, "a voter verified 90 aaaa b voter not checked in this run") || strings.Contains(said, "bbbb") {
+		t.Errorf("exit %d:\n%s", exit, out)
+	}
+	_, out, _ = run(t, []string{url}, "verify", "-o", "json")
+	if said := strings.Join(strings.Fields(out), ""); strings.Count(said, `"state":"verified"`) != 1 || !strings.Contains(said, `"not_checked":["b"]`) {
+		t.Errorf("as JSON:\n%s", out)
+	}
+}
+
 func TestQuarantine_ShowAndClear(t *testing.T) {
 	t.Parallel()
 	m := &mending{regions: func(regions []api.Region) {

@@ -76,24 +76,34 @@ report its digest.`,
 // verifyAnswer is what verify prints.
 type verifyAnswer struct {
 	api.Verified
+	// NotChecked names the members that have not reported their state in this run. Their index and sum are of an earlier one.
+	NotChecked []string `json:"not_checked"`
 	asSeen
 }
 
 func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.Document {
-	a := verifyAnswer{v, seenBy(source, s)}
+	a := verifyAnswer{Verified: v, NotChecked: []string{}, asSeen: seenBy(source, s)}
+	for i, m := range v.Members {
+		v.Members[i] = m.At(v.Index) // A leader of an earlier version has not done this.
+		if !wasChecked(m, v.Index) {
+			a.NotChecked = append(a.NotChecked, m.Name)
+		}
+	}
 	return output.Document{Kind: "verify", Value: a, Names: namesOf(v.Members, func(m api.VerifiedRow) string { return m.Name }), View: func(bool) output.View {
 		out := headOf(s)
 		out.Notes = append(out.Notes, verifyNote(v))
 		t := table("member", "role", "state", "check>", "digest")
 		for _, m := range v.Members {
-			index, sum := words.Unknown, words.Unknown
-			if m.Index != nil {
-				index = words.Count(*m.Index)
+			state, index, sum := "not checked in this run", words.Unknown, words.Unknown
+			switch {
+			case wasChecked(m, v.Index):
+				if state, index = m.State, words.Count(*m.Index); m.Sum != nil {
+					sum = fmt.Sprintf("%.16s", *m.Sum)
+				}
+			case m.State != api.DigestUnverified:
+				state += "; earlier: " + m.State
 			}
-			if m.Sum != nil {
-				sum = fmt.Sprintf("%.16s", *m.Sum)
-			}
-			t.Rows = append(t.Rows, []string{m.Name, viewmodel.RoleName(m.Role), m.State, index, sum})
+			t.Rows = append(t.Rows, []string{m.Name, viewmodel.RoleName(m.Role), state, index, sum})
 		}
 		out.Sections = []output.Section{t}
 		if len(v.Shards) > 0 {
@@ -106,6 +116,9 @@ func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.
 		return out
 	}}
 }
+
+// wasChecked reports whether a member has reported its digest for the check at index, or for a later one.
+func wasChecked(m api.VerifiedRow, index uint64) bool { return m.Index != nil && *m.Index >= index }
 
 func verifyNote(v api.Verified) string {
 	switch {
@@ -125,7 +138,7 @@ func verifyNote(v api.Verified) string {
 		}
 	}
 	for _, m := range v.Members {
-		if m.Index == nil || *m.Index < v.Index {
+		if !wasChecked(m, v.Index) {
 			silent = append(silent, m.Name)
 		}
 	}

@@ -136,6 +136,20 @@ type VerifiedRow struct {
 	Digest
 }
 
+// The states of a Digest that are no finding.
+const (
+	DigestVerified   = "verified"
+	DigestUnverified = "unverified"
+)
+
+// At returns the row as a result of the check at index: a member that was only verified by an earlier check is unverified.
+func (r VerifiedRow) At(index uint64) VerifiedRow {
+	if r.State == DigestVerified && r.VerifiedIndex != nil && *r.VerifiedIndex < index {
+		r.State, r.Since = DigestUnverified, nil
+	}
+	return r
+}
+
 // ClearRequest is the body of POST /cluster/quarantine/clear.
 type ClearRequest struct {
 	Region      string `json:"region"` // name of the member whose kept data is removed

@@ -223,7 +223,7 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 		for _, m := range roster.Members {
 			v, ok := o.opts.Member.Verdict(m.ID)
 			all = all && ok && settled(v, index)
-			out.Members = append(out.Members, api.VerifiedRow{Name: m.Name, ID: m.ID.String(), Role: m.Role.String(), Digest: *status.DigestOf(v)})
+			out.Members = append(out.Members, api.VerifiedRow{Name: m.Name, ID: m.ID.String(), Role: m.Role.String(), Digest: *status.DigestOf(v)}.At(index))
 		}
 		out.Shards = o.verifyShards(index)
 		all = all && !slices.ContainsFunc(out.Shards, func(s api.VerifiedShard) bool { return s.State == integrity.Unverified })
