@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/feed/round"
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
@@ -50,6 +51,7 @@ func (f Feeds) Reports(ctx context.Context) (members []string, reports []round.R
 	for i, r := range rows {
 		members = append(members, r.Member.Name)
 		if errs[i] == nil && answers[i].Member == r.Member.Name && answers[i].Cluster == c.self.Cluster().String() {
+			answers[i].NonVoter = r.Member.Role == api.RoleNonVoter
 			reports = append(reports, answers[i])
 		}
 	}

@@ -42,6 +42,8 @@ type Report struct {
 	Applied uint64 `json:"applied"`           // the log index at which it was made
 	CutOff  bool   `json:"cut_off,omitempty"` // The member has lost contact with the leader.
 	Feeds   []Feed `json:"feeds"`             // sorted by name
+	// NonVoter is set by the member that gathers the reports, from its roster.
+	NonVoter bool `json:"-"`
 }
 
 // Round is the condition of the named feeds in the cluster. It is not changed once it is made.
@@ -116,7 +118,7 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 		}
 	}
 	var stream Feed // the worst trouble of a stream
-	read := false
+	read, partial := false, false
 	for _, r := range reports {
 		f, ok := find(r.Feeds, newest.Name)
 		if !ok {
@@ -135,13 +137,16 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 			continue
 		}
 		if f.State == api.FeedExpired {
-			expiredOn = append(expiredOn, r.Member)
+			// No consumer depends on the log of a non-voter: it relays older changes from a voter, and no member asks it.
+			if partial = true; !r.NonVoter {
+				expiredOn = append(expiredOn, r.Member)
+			}
 			continue
 		}
 		if out.State == api.FeedExpired {
 			out.State, out.HeldBy = f.State, f.HeldBy
 		}
-		if out.Expiring == "" {
+		if out.Expiring == "" && !r.NonVoter {
 			out.Expiring = f.Expiring
 		}
 		if f.Lag != nil {
@@ -157,8 +162,8 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 	case out.State == api.FeedUnread && read:
 		out.State, out.HeldBy = api.FeedNormal, ""
 	}
-	if len(expiredOn) > 0 {
-		out.Partial, out.Expiring = true, "its changes are no longer in the log of "+strings.Join(expiredOn, ", ")
+	if out.Partial = partial; len(expiredOn) > 0 {
+		out.Expiring = "its changes are no longer in the log of " + strings.Join(expiredOn, ", ")
 	}
 	if checkpoint != nil {
 		if resolved == nil { // Without a stream, nothing after the checkpoint is on its way.

@@ -53,6 +53,29 @@ func TestMerge_States(t *testing.T) {
 	}
 }
 
+// The log of a non-voter with a new disk begins at its snapshot. Its consumers get older changes from a voter.
+func TestMerge_TheLogOfANonVoterIsNoCauseOfAWarning(t *testing.T) {
+	t.Parallel()
+	normal, expired := Feed{After: "p2", State: api.FeedNormal}, Feed{After: "p2", State: api.FeedExpired}
+	for name, c := range map[string]struct {
+		nonVoter, voter Feed
+		warning         string
+	}{
+		"it lacks the changes":   {expired, normal, ""},
+		"it is about to":         {Feed{After: "p2", State: api.FeedNormal, Expiring: "80%"}, normal, ""},
+		"the voter is about to":  {expired, Feed{After: "p2", State: api.FeedNormal, Expiring: "80%"}, "80%"},
+		"no other has them left": {normal, expired, "its changes are no longer in the log of b"},
+	} {
+		edge := report("a", 9, c.nonVoter)
+		edge.NonVoter = true
+		r := Merge(Round{}, members, []Report{edge, report("b", 9, c.voter)}, time.Time{})
+		shown := api.Feed{Name: "search", State: c.nonVoter.State, Expiring: c.nonVoter.Expiring, Checkpoint: &api.Checkpoint{After: "p2"}}
+		if r.Apply(&shown); r.Summary().Expiring.Cause != c.warning || shown.State != api.FeedNormal || shown.Expiring != c.warning {
+			t.Errorf("%s: the round has %+v, and the non-voter shows %s, %q; want normal, %q", name, r.Feeds[0], shown.State, shown.Expiring, c.warning)
+		}
+	}
+}
+
 func TestMerge_PublishesLagOnlyFromCompleteRounds(t *testing.T) {
 	t.Parallel()
 	a := report("a", 9, Feed{After: "p2", Lag: &Lag{5000, 5000}})
