@@ -246,6 +246,10 @@ type LocalStatus struct {
 	HTTPAddr     string    `json:"http_addr"`
 	// Phase is what the member is doing: waiting (until the cluster is initialized), joining, serving, stopped.
 	Phase string `json:"phase"`
+	// JoinsAs is the role that the member asks for, learner or non_voter, until a roster has it. JoinsWithShards is set
+	// meanwhile if it asks to hold shards as a non-voter.
+	JoinsAs         string `json:"joins_as,omitempty"`
+	JoinsWithShards bool   `json:"joins_with_shards,omitempty"`
 	// WaitingFor names the members whose response is missing for that.
 	WaitingFor []string      `json:"waiting_for"`
 	Ready      bool          `json:"ready"`

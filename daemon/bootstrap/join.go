@@ -87,6 +87,12 @@ func (s *Seeker) invitation() api.SeedRequest {
 	return s.mu.invitation
 }
 
+// Asks reports whether this member asks to join as a non-voter, and to hold shards in that role.
+func (s *Seeker) Asks() (nonVoter, holdShards bool) {
+	in := s.invitation()
+	return in.NonVoter, in.HoldShards
+}
+
 // storeSeeds makes durable whom this member asks and for which role, before it asks: a seed may admit it, and it may stop
 // before it receives the response.
 func (s *Seeker) storeSeeds() error {

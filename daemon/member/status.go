@@ -41,6 +41,8 @@ type Status struct {
 	Ready       bool
 	// NotReady says why not, one line a reason; empty when ready.
 	NotReady []string
+	// AsksNonVoter and AsksShards are what it asks for when it joins. Once the roster has the member, that decides.
+	AsksNonVoter, AsksShards bool
 }
 
 // Status returns what this member knows now.
@@ -53,6 +55,7 @@ func (m *Member) Status() Status {
 		GRPCAddr: m.opts.GRPCAddr, HTTPAddr: m.opts.HTTPAddr, Roster: m.Roster(), Ready: m.ready.Load(), Disk: m.space.Now(),
 		Removed: m.removal.gone(), Clocks: m.clocks.all(), MaxDrift: m.opts.MaxDrift,
 	}
+	s.AsksNonVoter, s.AsksShards = m.seeker.Asks()
 	if k != nil {
 		if data, ok := k.Status(); ok {
 			s.Data = &data

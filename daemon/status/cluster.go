@@ -109,7 +109,7 @@ func (s *Self) rows() []Report {
 	}
 	if len(members) == 0 { // the file does not declare this member, and it has not joined
 		m := s.opts.Member.Status()
-		members = []api.Member{{Name: m.Name, ID: IDText(m.ID), Role: api.RoleLearner, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr}}
+		members = []api.Member{{Name: m.Name, ID: IDText(m.ID), Role: cmp.Or(joinsAs(m), api.RoleLearner), GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, HoldShards: m.AsksShards}}
 	}
 	rows := make([]Report, len(members))
 	for i := range members {

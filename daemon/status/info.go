@@ -1,11 +1,17 @@
 package status
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"cmp"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
 
 // info exports the names and the version that queries join to the other metrics, which have only addresses and ids.
 type info struct {
-	self         *Self
-	member, peer *prometheus.Desc
+	self               *Self
+	member, role, peer *prometheus.Desc
 }
 
 func newInfo(s *Self) *info {
@@ -13,6 +19,8 @@ func newInfo(s *Self) *info {
 		self: s,
 		member: prometheus.NewDesc("tidal_member_info", "Always 1. The labels are the name and the version of this member, and its ids once it has joined a cluster.",
 			[]string{"member", "version", "member_id", "cluster_id"}, nil),
+		role: prometheus.NewDesc("tidal_member_role", "Always 1. The label is the role of this member, such as voter, learner or non_voter; before it has joined, the role that it asks for.",
+			[]string{"role"}, nil),
 		peer: prometheus.NewDesc("tidal_peer_info", "Always 1. The labels are the id and the name of another member.", []string{"peer", "peer_name"}, nil),
 	}
 }
@@ -20,6 +28,7 @@ func newInfo(s *Self) *info {
 // Describe implements prometheus.Collector.
 func (c *info) Describe(to chan<- *prometheus.Desc) {
 	to <- c.member
+	to <- c.role
 	to <- c.peer
 }
 
@@ -37,6 +46,7 @@ func (c *info) Collect(to chan<- prometheus.Metric) {
 		cluster = m.Cluster.String()
 	}
 	send(c.member, m.Name, m.Version, IDText(m.ID), cluster)
+	send(c.role, cmp.Or(roleOf(m), joinsAs(m), api.RoleRemoved))
 	for _, other := range m.Roster.Members {
 		if other.ID != m.ID {
 			send(c.peer, other.ID.String(), other.Name)

@@ -24,6 +24,8 @@ func (s *Self) Local() api.LocalStatus {
 		Ready: m.Ready, Checks: readyChecks(m), Groups: []api.GroupStatus{},
 		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now), Samples: s.vitals.Samples(1),
 	}
+	out.JoinsAs = joinsAs(m)
+	out.JoinsWithShards = out.JoinsAs != "" && m.AsksShards
 	if s.opts.UnnamedKeys != nil {
 		out.UnnamedKeyLines = s.opts.UnnamedKeys()
 	}
@@ -93,3 +95,14 @@ func outboxOf(s outbox.Status, now time.Time) api.Outbox {
 
 // millisSince never returns less than 0: the wall clock may have been set back.
 func millisSince(t, now time.Time) int64 { return max(now.Sub(t).Milliseconds(), 0) }
+
+// joinsAs returns the role that a member asks for; empty: its roster has it, or it was removed.
+func joinsAs(m member.Status) string {
+	switch {
+	case roleOf(m) != "", m.Removed != nil:
+		return ""
+	case m.AsksNonVoter:
+		return api.RoleNonVoter
+	}
+	return api.RoleLearner
+}
