@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type joinOptions struct {
 
 	NonVoter   bool
 	HoldShards bool // although it does not vote
+	// ShardsGiven is set if --hold-shards is on the command line, true or false. Otherwise the member keeps its setting.
+	ShardsGiven bool
 }
 
 func newJoinCmd(f *ctl.Factory) *cobra.Command {
@@ -58,7 +61,8 @@ if it is on this machine.
 
 With --non-voter, the member serves reads and forwards writes, but never votes, and the
 command returns as soon as the member is ready. It is refused if this member or one of the
-cluster runs a version without non-voters.
+cluster runs a version without non-voters. Without --hold-shards, the member holds shards
+if it was started with that flag. A --hold-shards that can no longer take effect is refused.
 
 The command can be repeated at any time. Ctrl-C only stops the display, and the member
 continues to join. There is no time limit unless --timeout is given, but without
@@ -68,6 +72,7 @@ belongs to another cluster than the seed, or cannot join as a non-voter.`,
   tidalctl join --seed http://10.0.0.1:9501 --non-voter --yes
   tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
 		Annotations: ctl.ImpactChange.Annotation(),
+		PreRun:      func(cmd *cobra.Command, _ []string) { o.ShardsGiven = o.NonVoter && cmd.Flags().Changed("hold-shards") },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runJoin(cmd.Context(), o)
 		},
@@ -124,7 +129,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 		return nil, s, ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
 	}
 	if o.NonVoter {
-		if err := canBeNonVoter(s); err != nil {
+		if err := cmp.Or(canBeNonVoter(s), o.canHaveShards(s)); err != nil {
 			return nil, s, ctl.Failed(s.Name+" did not join as a non-voter", err)
 		}
 	}
@@ -149,18 +154,18 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 	case len(o.Seeds) == 0:
 		return nil, noSeed()
 	}
-	return []api.Check{effect("%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission())}, nil
+	return []api.Check{effect("%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))}, nil
 }
 
 // admission says in which role the member joins.
-func (o *joinOptions) admission() string {
+func (o *joinOptions) admission(s api.LocalStatus) string {
 	switch {
-	case o.HoldShards:
+	case o.HoldShards, s.JoinsWithShards:
 		return "as a non-voter that holds copies of shards"
-	case o.NonVoter:
+	case o.asNonVoter(s):
 		return "as a non-voter"
 	}
-	return "as a learner, and become a voter automatically unless it was started with --non-voter"
+	return "as a learner, and become a voter automatically"
 }
 
 // admitted reports whether a member that joins needs no more seeds.
@@ -243,9 +248,9 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 		}
 		return noSeed()
 	}
-	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically, unless it was started with --non-voter. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
-	if o.NonVoter {
-		summary = fmt.Sprintf("%s will join the cluster of %s %s. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "), o.admission())
+	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
+	if o.asNonVoter(s) {
+		summary = fmt.Sprintf("%s will join the cluster of %s %s. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))
 	}
 	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {
 		return err
@@ -268,7 +273,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			o.f.Note(name + " continues to join; to see its progress: tidalctl join")
 			return ctl.Doubtful("it is unknown whether "+name+" has joined", context.Cause(ctx), "tidalctl join")
 		case err != nil && !client.Transient(err):
-			return ctl.Failed("the progress of "+name+" is unknown", err)
+			return ctl.Doubtful("the progress of "+name+" is unknown", err, "tidalctl join")
 		case err != nil:
 			p.show("no response")
 		default:
@@ -280,6 +285,9 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 				p.end()
 				if o.NonVoter && a.Role != api.RoleNonVoter {
 					return joinedAsVoter(name)
+				}
+				if o.shardsDiffer(s) {
+					return o.joinedWithOtherShards(s)
 				}
 				a.TookMS = time.Since(start).Milliseconds()
 				return o.f.Printer().Print(joinDocument(a))
@@ -307,7 +315,7 @@ const joinDone = "done"
 // step is joinStep with the phases counted for the role: a non-voter has no promotion.
 func (o *joinOptions) step(s api.LocalStatus) joinAnswer {
 	a := joinStep(s)
-	if o.NonVoter || a.Role == api.RoleNonVoter {
+	if o.asNonVoter(s) || a.Role == api.RoleNonVoter {
 		a.Phase = strings.NewReplacer("1/4", "1/3", "2/4", "2/3", "3/4", "3/3").Replace(a.Phase)
 	}
 	return a
@@ -336,6 +344,9 @@ func joinStep(s api.LocalStatus) joinAnswer {
 		a.Phase, a.Detail = joinDone, fmt.Sprintf("%s is a voter, as member %s", s.Name, s.ID)
 	case a.Role == api.RoleNonVoter && s.Ready:
 		a.Phase, a.Detail = joinDone, fmt.Sprintf("%s serves as a non-voter, as member %s", s.Name, s.ID)
+		if own, _ := inRoster(s); own.HoldShards {
+			a.Detail = fmt.Sprintf("%s serves as %s, as member %s", s.Name, nonVoterWith(true), s.ID)
+		}
 	case *g.LeaderLast > g.AppliedIndex:
 		a.Phase, a.Detail = "3/4 catch up", fmt.Sprintf("%s entries behind", words.Count(*g.LeaderLast-g.AppliedIndex))
 	case a.Role == api.RoleNonVoter:

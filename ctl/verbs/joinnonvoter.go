@@ -58,3 +58,66 @@ func joinedAsVoter(name string) error {
 		Effect: api.EffectApplied, Try: []string{"tidalctl members demote " + words.Quote(name)},
 	}
 }
+
+// asNonVoter reports whether the member is to join as a non-voter, by the flag of this command or by its own.
+func (o *joinOptions) asNonVoter(s api.LocalStatus) bool {
+	return o.NonVoter || s.JoinsAs == api.RoleNonVoter
+}
+
+// inRoster returns the entry of a member in its own roster; false: it was not admitted yet.
+func inRoster(s api.LocalStatus) (api.Member, bool) {
+	if s.Roster != nil {
+		for _, m := range s.Roster.Members {
+			if m.ID == s.ID {
+				return m, true
+			}
+		}
+	}
+	return api.Member{}, false
+}
+
+// nonVoterWith names the role of a non-voter that holds shards, or holds none.
+func nonVoterWith(shards bool) string {
+	if shards {
+		return "a non-voter with shards"
+	}
+	return "a non-voter without shards"
+}
+
+// shardsDiffer reports whether the member was admitted as a non-voter with another setting than --hold-shards gives.
+func (o *joinOptions) shardsDiffer(s api.LocalStatus) bool {
+	own, _ := inRoster(s)
+	return o.ShardsGiven && own.Role == api.RoleNonVoter && own.HoldShards != o.HoldShards
+}
+
+// setShards returns the command that gives a non-voter the setting of --hold-shards.
+func (o *joinOptions) setShards(name string) []string {
+	command := "tidalctl members demote " + words.Quote(name)
+	if o.HoldShards {
+		command += " --hold-shards"
+	}
+	return []string{command}
+}
+
+// canHaveShards refuses a --hold-shards that would have no effect: the roster decides once it has the member, and until
+// then the member keeps what it has asked for.
+func (o *joinOptions) canHaveShards(s api.LocalStatus) error {
+	var detail string
+	switch {
+	case o.shardsDiffer(s):
+		detail = s.Name + " was already admitted as " + nonVoterWith(!o.HoldShards) + ", and only a demotion changes that"
+	case o.ShardsGiven && !o.HoldShards && s.JoinsWithShards:
+		detail = s.Name + " was started with --hold-shards, or got it from an earlier join; join without the flag, and demote it afterwards"
+	default:
+		return nil
+	}
+	return &ctl.RefusedError{Code: "other_role", Detail: detail, Try: o.setShards(s.Name)}
+}
+
+// joinedWithOtherShards is the error of a non-voter that has joined with another setting than --hold-shards gives.
+func (o *joinOptions) joinedWithOtherShards(s api.LocalStatus) error {
+	return &ctl.ActionError{
+		What: s.Name + " has joined, but as " + nonVoterWith(!o.HoldShards), Err: errors.New("it replaced a non-voter of its name and got its setting, or was admitted before this command"),
+		Effect: api.EffectApplied, Try: o.setShards(s.Name),
+	}
+}

@@ -66,3 +66,40 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 		}
 	}
 }
+
+func TestJoin_HoldShardsTakesEffectOrIsRefused(t *testing.T) {
+	t.Parallel()
+	// member was started with or without the flag, and is admitted with or without shards.
+	member := func(started, admitted bool) []api.LocalStatus {
+		steps := joiningAs(api.RoleNonVoter)
+		for i := range steps {
+			if s := &steps[i]; s.ID == "" {
+				s.JoinsAs, s.JoinsWithShards = api.RoleNonVoter, started
+			} else {
+				s.Roster = &api.Roster{Members: []api.Member{{ID: s.ID, Name: s.Name, Role: api.RoleNonVoter, HoldShards: admitted}}}
+			}
+		}
+		return steps
+	}
+	for name, c := range map[string]struct {
+		steps   []api.LocalStatus
+		flag    string
+		exit    int
+		want    string
+		invited bool
+	}{
+		"it is added":            {member(false, true), "--hold-shards", 0, "serves as a non-voter with shards", true},
+		"that of the start":      {member(true, true), "", 0, "serves as a non-voter with shards", true},
+		"its dry run":            {member(true, true), "--dry-run", 0, "as a non-voter that holds copies of shards", false},
+		"it cannot be taken off": {member(true, true), "--hold-shards=false", 6, "was started with --hold-shards", false},
+		"admitted without":       {member(false, false)[2:], "--hold-shards", 6, "tidalctl members demote eu-west --hold-shards", false},
+		"admitted with":          {member(true, true)[2:], "--hold-shards=false", 6, "was already admitted as a non-voter with shards", false},
+		"it replaces another":    {member(false, false), "--hold-shards", 1, "has joined, but as a non-voter without shards", true},
+	} {
+		m := &changing{steps: c.steps}
+		exit, out, errs := run(t, []string{m.start(t)}, strings.Fields("join --yes --non-voter --seed "+dead(t)+" "+c.flag)...)
+		if exit != c.exit || !strings.Contains(out+errs, c.want) || (len(m.seeds) > 0) != c.invited {
+			t.Errorf("%s: exit %d with the seeds %v, want %d and %q: %s%s", name, exit, m.seeds, c.exit, c.want, out, errs)
+		}
+	}
+}

@@ -247,7 +247,7 @@ type memberChangeAnswer struct {
 func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.Source, s *api.Status) output.Document {
 	role := viewmodel.RoleName(c.Role)
 	if c.Verb == "demote" { // For a non-voter, the shards are all that changes.
-		role = map[bool]string{false: "a non-voter without shards", true: "a non-voter with shards"}[holdShards]
+		role = nonVoterWith(holdShards)
 	}
 	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
 	c.Checks = withEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], votersAfter(s, c.Verb, c.Name))
