@@ -93,7 +93,7 @@ func (f Finding) Fails() bool { return f.Bad() && f.Severity != Warning }
 func Checks() []Check {
 	return []Check{
 		{Name: "no_leader", Severity: Page, Unit: Count, Limit: 1, Least: true, Command: "tidalctl status", measure: leaders},
-		{Name: "requests_fail", Severity: Page, Unit: Count, Limit: 2, Command: "tidalctl status", measure: ofUpkeep(failingMinutes)},
+		{Name: "requests_fail", Severity: Page, Unit: Count, Limit: failingMinutesLimit, Command: "tidalctl status", measure: exceptNonVoters(ofUpkeep(failingMinutes))},
 		{Name: "none_to_spare", Severity: Page, Unit: Count, Limit: 1, Least: true, Command: "tidalctl status", measure: spare},
 		{Name: "unresolved", Severity: Page, Unit: Count, Command: "tidalctl verify", measure: reasons("divergence_unresolved")},
 		{Name: "disk_full", Severity: Page, Unit: Count, Command: "tidalctl status", measure: exceptNonVoters(reasons("disk_full"))},

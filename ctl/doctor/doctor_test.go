@@ -73,6 +73,9 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"a non-voter is not ready", nonVoter(func(r *api.Region) { r.Ready = new(false) }, "member_not_ready"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"a non-voter is behind", nonVoter(func(r *api.Region) { r.LagEvents = new(uint64(1025)) }, "member_behind"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"the full disk of a non-voter is no page", nonVoter(func(r *api.Region) { r.Disk.Full = true }, "disk_full"), "non_voter_reads ticket 1 tidalctl status\n"},
+		{"the failed requests of a non-voter are no page", nonVoter(func(r *api.Region) {
+			r.Upkeep.Minutes = []api.RequestCount{{Requests: 9, Failed: 9}, {Requests: 9, Failed: 9}, {Requests: 9, Failed: 9}}
+		}, ""), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"keys without a name", func(s *doctor.Input) { s.Regions[1].UnnamedKeyLines = []int{1, 4} }, "unnamed_keys warning 2 tidalctl explain unnamed_keys\n"},
 		{"cut off", reason("member_partitioned"), "unreachable ticket 1 tidalctl status\n"},
 		{"quarantined", reason("member_quarantined"), "quarantined ticket 1 tidalctl quarantine show\n"},

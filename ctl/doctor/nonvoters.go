@@ -66,6 +66,8 @@ func impairment(r api.Region) string {
 		return "not ready"
 	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > behindEntries:
 		return words.Count(*r.LagEvents) + " entries behind"
+	case r.Upkeep != nil && *failingMinutes(Input{Status: api.Status{Regions: []api.Region{r}}}).value > failingMinutesLimit:
+		return "requests fail"
 	}
 	return ""
 }

@@ -180,3 +180,6 @@ func failingMinutes(s Input) measured {
 	}
 	return m
 }
+
+// failingMinutesLimit is in how many of the last five minutes too many requests may have failed.
+const failingMinutesLimit = 2

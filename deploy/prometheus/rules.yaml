@@ -2,6 +2,7 @@
 # "ticket" can wait until the morning. The annotation "command" is where to look first.
 # Summaries look up the names of members, and fall back to the address or the id for a version that exports none. A join in the
 # expression would instead drop those members, and would restart an alert with each upgrade.
+# The trouble of a non-voter alone is never a page. A member that exports no role counts as a voter.
 groups:
   - name: tidal
     rules:
@@ -25,8 +26,10 @@ groups:
 
       - alert: TidalRequestsFail
         expr: |
-          sum by (job) (rate(tidal_httpd_requests_total{status=~"5..", route!="GET /readyz"}[5m]))
-            / sum by (job) (rate(tidal_httpd_requests_total{route!="GET /readyz"}[5m])) > 0.05
+          sum by (job) (rate(tidal_httpd_requests_total{status=~"5..", route!="GET /readyz"}[5m])
+              unless on (job, instance) tidal_member_role{role="non_voter"})
+            / sum by (job) (rate(tidal_httpd_requests_total{route!="GET /readyz"}[5m])
+              unless on (job, instance) tidal_member_role{role="non_voter"}) > 0.05
         for: 5m
         labels: {severity: page}
         annotations:
@@ -107,7 +110,7 @@ groups:
           command: tidalctl verify
 
       - alert: TidalDiskFull
-        expr: tidal_member_disk_full == 1
+        expr: tidal_member_disk_full == 1 unless on (job, instance) tidal_member_role{role="non_voter"}
         for: 1m
         labels: {severity: page}
         annotations:
@@ -116,6 +119,33 @@ groups:
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
             is full: it takes no writes.
+          command: tidalctl status
+
+      - alert: TidalNonVoterReads   # in the place of TidalDiskFull
+        expr: tidal_member_disk_full == 1 and on (job, instance) tidal_member_role{role="non_voter"}
+        for: 1m
+        labels: {severity: ticket, cause: disk_full}
+        annotations:
+          summary: >-
+            The disk of the non-voter
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            is full. This affects its clients, not the majority.
+          command: tidalctl status
+
+      - alert: TidalNonVoterReads   # in the place of TidalRequestsFail
+        expr: |
+          sum by (job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!="GET /readyz"}[5m]))
+            / sum by (job, instance) (rate(tidal_httpd_requests_total{route!="GET /readyz"}[5m])) > 0.05
+            and on (job, instance) tidal_member_role{role="non_voter"}
+        for: 5m
+        labels: {severity: ticket, cause: requests_fail}
+        annotations:
+          summary: >-
+            The non-voter
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
+            fails {{ $value | humanizePercentage }} of its requests.
           command: tidalctl status
 
       - alert: TidalDiskFillsInADay

@@ -301,3 +301,33 @@ tests:
             exp_annotations:
               summary: sa-east (version 0.2.0) is 7000 entries behind, so reads from it are old.
               command: tidalctl why {member}
+
+  - name: the trouble of a non-voter is a ticket, and that of a voter a page; old runs a version that exports no role
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_role{job="j", instance="a", role="voter"}', values: 1x20}
+      - {series: 'tidal_member_role{job="j", instance="edge", role="non_voter"}', values: 1x20}
+      - {series: 'tidal_member_role{job="other", instance="a", role="non_voter"}', values: 1x20}
+      - {series: 'tidal_member_info{job="j", instance="edge", member="sa-east", version="0.2.0"}', values: 1x20}
+      - {series: 'tidal_member_disk_full{job="j", instance="a"}', values: 1x20}
+      - {series: 'tidal_member_disk_full{job="j", instance="old"}', values: 1x20}
+      - {series: 'tidal_member_disk_full{job="j", instance="edge"}', values: 1x20}
+      - {series: 'tidal_httpd_requests_total{job="j", instance="a", route="GET /feed", status="200"}', values: 0+90x20}
+      - {series: 'tidal_httpd_requests_total{job="j", instance="edge", route="GET /feed", status="200"}', values: 0+60x20}
+      - {series: 'tidal_httpd_requests_total{job="j", instance="edge", route="POST /items", status="503"}', values: 0+60x20}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: TidalRequestsFail}
+      - eval_time: 15m
+        alertname: TidalDiskFull
+        exp_alerts:
+          - exp_labels: {severity: page, job: j, instance: a}
+            exp_annotations: {summary: "The disk of a is full: it takes no writes.", command: tidalctl status}
+          - exp_labels: {severity: page, job: j, instance: old}
+            exp_annotations: {summary: "The disk of old is full: it takes no writes.", command: tidalctl status}
+      - eval_time: 15m
+        alertname: TidalNonVoterReads
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: edge, cause: disk_full}
+            exp_annotations: {summary: "The disk of the non-voter sa-east (version 0.2.0) is full. This affects its clients, not the majority.", command: tidalctl status}
+          - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail}
+            exp_annotations: {summary: "The non-voter sa-east (version 0.2.0) fails 50% of its requests.", command: tidalctl status}

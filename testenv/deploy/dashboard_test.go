@@ -20,6 +20,7 @@ func TestDashboard_NamesMembers(t *testing.T) {
 	var input, checks []object
 	for _, series := range []string{
 		`tidal_member_info{job="j", instance="a", member="us-east", version="0.2.0"}`,
+		`tidal_member_role{job="j", instance="a", role="voter"}`,
 		`tidal_peer_info{job="j", instance="a", peer="2", peer_name="us-west"}`,
 		`tidal_member_disk_full{job="j", instance="a"}`,
 		`tidal_member_disk_full{job="j", instance="b"}`,
@@ -32,14 +33,14 @@ func TestDashboard_NamesMembers(t *testing.T) {
 	all := queries(t)
 	for panel, want := range map[string][]string{
 		"Leader":                     {`{member="us-east"}`},
-		"Members and versions":       {`{member="us-east", version="0.2.0"}`, `{member="b"}`},
+		"Members and versions":       {`{member="us-east", version="0.2.0", role="voter"}`, `{member="b"}`},
 		"Round trip between members": {`{member="us-east", peer_name="us-west"}`, `{member="b", peer_name="1"}`},
 	} {
 		var samples []object
 		for _, labels := range want {
 			samples = append(samples, object{"labels": labels, "value": 1})
 		}
-		query := "sum by (member, version, peer_name) (" + strings.ReplaceAll(all[panel], "$job", "j") + ")"
+		query := "sum by (member, version, role, peer_name) (" + strings.ReplaceAll(all[panel], "$job", "j") + ")"
 		checks = append(checks, object{"expr": query, "eval_time": "0m", "exp_samples": samples})
 	}
 	text, err := yaml.Marshal(object{"tests": []object{{"interval": "1m", "input_series": input, "promql_expr_test": checks}}})
