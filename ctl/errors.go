@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -125,7 +126,11 @@ func (e *TimeoutError) Error() string {
 // InterruptedError is the cause of a context that a signal ended.
 type InterruptedError struct{ Signal os.Signal }
 
-func (e *InterruptedError) Error() string { return "stopped by " + e.Signal.String() }
+func (e *InterruptedError) Error() string {
+	// Signal.String gives descriptions such as "terminated".
+	names := map[os.Signal]string{syscall.SIGINT: "SIGINT", syscall.SIGTERM: "SIGTERM", syscall.SIGQUIT: "SIGQUIT", syscall.SIGHUP: "SIGHUP"}
+	return "stopped by " + cmp.Or(names[e.Signal], e.Signal.String())
+}
 
 // exit returns the code a shell gives to a program that the signal killed.
 func (e *InterruptedError) exit() int {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // joinWithin is how long a page waits for a new member: most of it is the transfer of a snapshot.
@@ -109,7 +110,7 @@ func moveAll() Runbook {
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			old := leaderLast(s)
 			if len(a.New) < len(old) {
-				return nil, fmt.Errorf("the cluster has %d members, and there are only %d new names", len(old), len(a.New))
+				return nil, fmt.Errorf("the cluster has %s, and needs a new name for each; it got %d", words.Quantity(float64(len(old)), "members"), len(a.New))
 			}
 			for i, m := range old {
 				// The seed is a member that stays until the next one is there.

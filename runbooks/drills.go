@@ -158,7 +158,7 @@ func roster(s api.Status) (leader api.Region, followers []api.Region, err error)
 	case s.Quorum.Spare < 1 && byCopies:
 		return leader, nil, fmt.Errorf("%s, and a drill needs 2: see shards.copies", words.ShardCopies(copies))
 	case s.Quorum.Spare < 1:
-		return leader, nil, fmt.Errorf("the cluster has %d voters, and a drill needs 3: the loss of one must not stop writes", s.Quorum.Voters)
+		return leader, nil, fmt.Errorf("the cluster has %s, and a drill needs 3: the loss of one must not stop writes", words.Quantity(float64(s.Quorum.Voters), "voters"))
 	}
 	return leader, followers, nil
 }

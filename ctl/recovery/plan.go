@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Plan chooses the best survivor among the members of views, and decides what happens to all others.
@@ -87,6 +88,8 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 	switch {
 	case p.Survivor.ID == "":
 		return api.RecoverPlan{}, fmt.Errorf("according to its own log, %s was removed from the cluster", best.Name)
+	case answer == 1 && voters == 1:
+		return api.RecoverPlan{}, errors.New("the only voter is available, which is a majority: start it, and it will become the leader")
 	case answer > voters/2:
 		return api.RecoverPlan{}, fmt.Errorf("%d of %d voters are available, which is a majority: start them, and they will elect a leader", answer, voters)
 	case len(p.GivesUp) == 0 && p.Quarantine == "":
@@ -185,17 +188,23 @@ func mayLose(v api.RecoverView, voters int) []string {
 	if q := v.Quarantine; q != nil && !mayBeWrong(v) {
 		lines = append(lines, fmt.Sprintf("Entries after index %d may be missing, also acknowledged ones: %s is quarantined (%s: %s).", v.Last.Index, v.Name, q.Cause, q.Detail))
 	} else {
-		lines = append(lines, fmt.Sprintf("Writes after index %[3]d, if a majority of the %[1]d voters acknowledged them without %[2]s. It is unknown whether there are any.", voters, v.Name, v.Last.Index))
+		quorum := fmt.Sprintf("a majority of the %d voters", voters)
+		if voters == 1 {
+			quorum = "the only voter"
+		}
+		lines = append(lines, fmt.Sprintf("Writes after index %d, if %s acknowledged them without %s. It is unknown whether there are any.", v.Last.Index, quorum, v.Name))
 	}
 	if mayBeWrong(v) {
 		lines = append(lines, fmt.Sprintf("Any data of %s may be wrong: it is quarantined (%s: %s).", v.Name, v.Quarantine.Cause, v.Quarantine.Detail))
 	}
 	if v.LeaderLast != nil {
 		if missing := int64(*v.LeaderLast) - int64(v.Last.Index); missing > 0 {
-			lines = append(lines, fmt.Sprintf("At least %[2]d entries, which may have been acknowledged: the last known index of the leader was %[1]d.", *v.LeaderLast, missing))
+			lines = append(lines, fmt.Sprintf("At least %s, which may have been acknowledged: the last known index of the leader was %d.", words.Quantity(float64(missing), "entries"), *v.LeaderLast))
 		}
 	}
-	if n := v.Last.Index - min(v.CommitIndex, v.Last.Index); n > 0 {
+	if n := v.Last.Index - min(v.CommitIndex, v.Last.Index); n == 1 {
+		lines = append(lines, fmt.Sprintf("The entry after index %d may not have been committed. It becomes committed, so writes for which clients received an error can take effect.", v.CommitIndex))
+	} else if n > 1 {
 		lines = append(lines, fmt.Sprintf("The %d entries after index %d may not have been committed. They become committed, so writes for which clients received an error can take effect.", n, v.CommitIndex))
 	}
 	return lines

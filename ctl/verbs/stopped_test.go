@@ -39,6 +39,15 @@ func TestStoppedBySIGTERM_SaysWhatWasDone(t *testing.T) {
 	}
 }
 
+func TestStopped_NamesTheSignal(t *testing.T) {
+	t.Parallel()
+	for signal, name := range map[syscall.Signal]string{syscall.SIGTERM: "SIGTERM", syscall.SIGINT: "SIGINT", syscall.SIGQUIT: "SIGQUIT"} {
+		if got := (&ctl.InterruptedError{Signal: signal}).Error(); got != "stopped by "+name {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
 func TestBackupFollow_StoppedEarlyDoesNotDenyWhatItCopied(t *testing.T) {
 	t.Parallel()
 	_, _, errs, _ := runInFakeTime(t, http.NotFoundHandler(), "backup", "follow", t.TempDir(), "--timeout", "1s")
