@@ -14,6 +14,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+const notCopied = "the backup was not copied"
+
 func newBackupCopyCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
 	return withPreview(f, o.Keys.addIdentity(o.Keys.addRecipients(&cobra.Command{
@@ -28,7 +30,7 @@ Members are restored from a directory: copy a backup from a bucket to it first.`
 		Example:     "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(2),
-		RunE:        o.run("the backup was not copied", runBackupCopy),
+		RunE:        o.run(notCopied, runBackupCopy),
 	})), o.previewCopy)
 }
 
@@ -54,11 +56,12 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 	saver := o.saver(to, &done)
 	saved, err := saver.Save(ctx, p.Backup.Snapshot, backup.Stored(from), p.Backup.TakenAt)
 	if err != nil {
-		return output.Document{}, err
+		return output.Document{}, unsaved(notCopied, err, saver)
 	}
 	log, err := archive.CopyLog(ctx, to, from, p, t, saver.Waiting, saver.Progress)
 	if err != nil {
-		return output.Document{}, ctl.Failed("the full backup was copied, but not all of its log", err)
+		return output.Document{}, halfway("the full backup was copied, but not all of its log", err,
+			fmt.Sprintf("the store has the full backup %s, and has got %s of its log; the same command continues", saved.Short(), words.Bytes(log.NewBytes)))
 	}
 	saved.CheckedBytes, saved.Repaired = saved.CheckedBytes+log.CheckedBytes, append(saved.Repaired, log.Repaired...)
 	d := backupDocument(saved, time.Since(start))

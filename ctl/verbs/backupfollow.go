@@ -104,7 +104,7 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 		Accept: o.acceptsCluster,
 		Log:    func(line string) { o.f.Note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
 	})
-	if err != nil && ctx.Err() != nil { // It has run until it was stopped.
+	if err != nil { // It may have run for a long time.
 		return &ctl.ActionError{What: "the log is not being copied", Err: err, State: "nothing changed in the cluster; the store keeps what was copied"}
 	}
 	return err

@@ -104,7 +104,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	if !o.DryRun {
 		var done int64
 		if p, err = archive.Prune(ctx, store, policy, now, false, o.progress(&done)); err != nil {
-			return output.Document{}, ctl.Failed("not everything was removed; run the command again", err)
+			return output.Document{}, unpruned(p, err)
 		}
 	}
 	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes,
@@ -112,6 +112,18 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	out.Checks = withEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", count(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
 		strings.Join(rangeLines("; the moments from ", p.Lost, " would be lost"), ""))
 	return prunedDocument(out), nil
+}
+
+// unpruned is the error of a prune that has removed p before it failed.
+func unpruned(p archive.Pruned, err error) error {
+	if len(p.Backups)+p.Files == 0 {
+		return err
+	}
+	done := fmt.Sprintf("removed %s and %s of %s", count(len(p.Backups), "backup"), count(p.Files, "file"), words.Bytes(p.Bytes))
+	if len(p.Backups) > 0 {
+		done += "; gone: " + strings.Join(namesOf(p.Backups, backup.Backup.Short), ", ")
+	}
+	return halfway("not everything was removed; run the command again", err, done)
 }
 
 func prunedDocument(p prunedBackups) output.Document {

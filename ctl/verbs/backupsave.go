@@ -19,6 +19,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+const notSaved = "no backup was saved"
+
 func newBackupSaveCmd(f *ctl.Factory) *cobra.Command {
 	o := &backupOptions{f: f}
 	cmd := &cobra.Command{
@@ -41,7 +43,7 @@ store of the old one.`,
 		Example:     "  tidalctl backup save /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(1),
-		RunE:        o.run("no backup was saved", runBackupSave),
+		RunE:        o.run(notSaved, runBackupSave),
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
@@ -69,10 +71,10 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	for copied := int64(-1); ; {
 		s, err := o.snapshot(ctx, c)
 		if err != nil {
-			return output.Document{}, err
+			return output.Document{}, unsaved(notSaved, err, saver)
 		}
 		if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
-			return output.Document{}, err
+			return output.Document{}, unsaved(notSaved, err, saver)
 		}
 		done = 0
 		b, err = saver.Save(ctx, s.Snapshot, s, time.Now())
@@ -80,7 +82,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 			break
 		}
 		if _, gone := errors.AsType[*client.SnapshotError](err); !gone || ctx.Err() != nil || done <= copied {
-			return output.Document{}, err
+			return output.Document{}, unsaved(notSaved, err, saver)
 		}
 		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
 		copied = done

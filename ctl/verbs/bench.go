@@ -102,7 +102,11 @@ func runBench(ctx context.Context, o *benchOptions) error {
 		return ctl.Failed("nothing was measured", err)
 	}
 	if ctx.Err() != nil {
-		return ctl.Failed("the measurement was interrupted", context.Cause(ctx))
+		const what = "the measurement was interrupted"
+		if o.Load.Op == bench.OpFeed {
+			return ctl.Failed(what, context.Cause(ctx))
+		}
+		return halfway(what, context.Cause(ctx), "the writes that were acknowledged stay")
 	}
 	if err := o.Out.Print(benchDocument(report)); err != nil {
 		return err

@@ -46,6 +46,21 @@ func TestBench_PrintsARowAnEndpoint(t *testing.T) {
 	})
 }
 
+func TestBench_InterruptedDoesNotDenyItsWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		io, _, _ := iostreams.Test()
+		o := &benchOptions{
+			Target: func() ([]string, string, error) { return []string{"http://127.0.0.1:9501"}, "", nil }, IO: io,
+			Load: bench.Options{Op: bench.OpSignals, Clients: 2, For: time.Minute, Ack: "quorum", Keys: "uniform", Space: 3, Transport: accepting{}},
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if f := ctl.Explain(runBench(ctx, o), ctl.ImpactChange); !strings.Contains(f.State, "the writes that were acknowledged stay") {
+			t.Errorf("%s: %s", f.What, f.State)
+		}
+	})
+}
+
 // If no write succeeds, there is no measurement, and the exit code says so.
 func TestBench_ExitOfNothing(t *testing.T) {
 	t.Parallel()

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // What members accept and assume, for a dry run to show. Package entity has the same values, but would bring the storage engine.
@@ -185,7 +186,14 @@ settings are not replaced by mistake: change them with "collections set".`,
 				if err != nil {
 					return none, source, err
 				}
-				return c.CurrentCollection(ctx, args[0])
+				created, source, err := c.CurrentCollection(ctx, args[0])
+				if err != nil {
+					err = &ctl.ActionError{
+						What: "the collection " + args[0] + " was created, but could not be read afterwards", Err: err,
+						Effect: api.EffectApplied, State: "changed: the collection exists", Try: []string{"tidalctl collections show " + words.Quote(args[0])},
+					}
+				}
+				return created, source, err
 			})
 		},
 	}

@@ -316,7 +316,7 @@ func (o *drillOptions) keep(r runbooks.Report) error {
 		err = os.WriteFile(filepath.Join(o.JUnit, r.Name+".xml"), raw, 0o644)
 	}
 	if err != nil {
-		return ctl.Failed("the JUnit file of "+r.Name+" was not written", err)
+		return halfway("the JUnit file of "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
 	}
 	return nil
 }

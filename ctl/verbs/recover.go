@@ -208,12 +208,16 @@ func runRecoverApply(ctx context.Context, f *ctl.Factory, file, confirmed string
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout(recoverTimeout))
 	defer cancel()
 	answer, err := c.Recover(ctx, p)
-	if _, lost := errors.AsType[*client.LostError](err); lost && ctx.Err() == nil {
+	_, lost := errors.AsType[*client.LostError](err)
+	if lost && ctx.Err() == nil {
 		f.Note("the response was lost; sending the plan again, which is safe")
 		answer, err = c.Recover(ctx, p)
 	}
-	if _, lost := errors.AsType[*client.LostError](err); lost {
-		return ctl.Doubtful("it is unknown whether the cluster was recovered", err, "tidalctl recover apply "+words.Quote(file))
+	if lost && err != nil { // That the second request has failed says nothing about the first.
+		return &ctl.ActionError{
+			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: ctl.ExitUnknown,
+			Try: []string{"tidalctl recover apply " + words.Quote(file)},
+		}
 	}
 	if err != nil {
 		return ctl.Failed(notDone, err)

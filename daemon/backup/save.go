@@ -34,6 +34,9 @@ type Saver struct {
 
 	mu   sync.Mutex
 	done Progress
+	// copiedFiles and copiedBytes count what all calls of Save have put into the store.
+	copiedFiles int
+	copiedBytes int64
 	// unusable has the sums of the stored files that failed their check and are not replaced yet, with true for damage and
 	// false for an error of the store. A snapshot may expire during the checks; the next call then copies these at once.
 	unusable map[string]bool
@@ -198,6 +201,7 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 		}
 		delete(v.unusable, f.Sum)
 		out.NewBytes += f.Bytes
+		v.copiedFiles, v.copiedBytes = v.copiedFiles+1, v.copiedBytes+f.Bytes
 		v.advance(f)
 	}
 	if source, ok := from.(stored); ok {
@@ -220,6 +224,13 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 		copied(f)
 		return nil
 	})
+}
+
+// Copied returns how many files, of how many bytes, all calls of Save have put into the store. They stay there after a failure.
+func (v *Saver) Copied() (files int, bytes int64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.copiedFiles, v.copiedBytes
 }
 
 // advance reports that a file is done. The caller holds mu.
