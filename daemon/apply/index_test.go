@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -70,6 +71,27 @@ func TestIndexing_ContinuesFromAnyState(t *testing.T) {
 			t.Errorf("from entry %d on\n%s\nthe others\n%s", from.log, got, want)
 		}
 		c.close()
+	}
+}
+
+// A word leaves the index with the last item that has it, whether that is deleted or replaced.
+func TestIndexing_ForgetsWords(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]command.Record{"deleted": command.Delete{ID: "a"}, "replaced": doc("a", `{"text":"horn"}`)} {
+		g := newGroup(t)
+		g.numbered(t)
+		indexed := func(word string) bool {
+			key := entity.AppendPostingKey(nil, entity.DefaultCollection().ID, "\x02"+word) // the first byte says that the term is a word
+			return strings.Contains(dump(t, g.store), fmt.Sprintf("%x", key))
+		}
+		g.write(doc("a", `{"text":"drum horn"}`), doc("b", `{"text":"horn"}`))
+		if !indexed("drum") {
+			t.Fatalf("the word is not indexed:\n%s", dump(t, g.store))
+		}
+		if g.write(change); indexed("drum") || !indexed("horn") {
+			t.Errorf("after the item was %s, drum is indexed: %t, and horn: %t", name, indexed("drum"), indexed("horn"))
+		}
+		g.close()
 	}
 }
 
