@@ -340,6 +340,7 @@ func (d *Daemon) makeSurface() error {
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
 		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
 		Backups:       copies.Backups{Of: d.member.Copies()},
+		Disk:          d.member.Disk,
 		KeepLog:       d.member.KeepLog,
 		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift, AwaitCapabilities: d.member.AwaitCapabilities,
 		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) }, Metrics: d.registry,

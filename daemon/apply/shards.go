@@ -63,6 +63,9 @@ type Effect struct {
 // place returns the position of the record in the log.
 func (x *Effect) place() entity.Place { return entity.Place{Index: x.id.Index, Record: x.seq - 1} }
 
+// DeletesItem reports whether the record deletes an item.
+func (x *Effect) DeletesItem() bool { return x.record.Kind() == command.RecordDelete }
+
 // AllSlots is the slot of a record that changes items in every shard.
 const AllSlots = -1
 
@@ -195,10 +198,7 @@ func (c *Copy) Index(schemas Schemas) (some bool, err error) {
 	if c.Sweeping() {
 		return true, c.commit(c.m.pos.Applied, func(t *txn) error { return t.sweep(maxSweepKeys) })
 	}
-	for _, x := range c.m.indexes {
-		some = some || x.Unindexed() > 0 || x.postings.Backlog() >= postings.BacklogDue
-	}
-	if !some {
+	if !c.Behind() {
 		return false, nil
 	}
 	return true, c.commit(c.m.pos.Applied, func(t *txn) error {
@@ -207,6 +207,16 @@ func (c *Copy) Index(schemas Schemas) (some bool, err error) {
 		}
 		return t.indexPending(allowance{entryItems, entryBytes})
 	})
+}
+
+// Behind reports whether items are not indexed yet, or postings are due to be merged.
+func (c *Copy) Behind() bool {
+	for _, x := range c.m.indexes {
+		if x.Unindexed() > 0 || x.postings.Backlog() >= postings.BacklogDue {
+			return true
+		}
+	}
+	return false
 }
 
 // Sweeping reports whether the copy has keys of deleted collections. Each copy removes them at its own pace, so its CopySum cannot be

@@ -3,6 +3,8 @@ package command
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // writeHeader is the maximum size of a write before its records: flags, key, count.
@@ -49,6 +51,11 @@ func (w *Builder) KeyLast(hash [16]byte) {
 func (w *Builder) keyLast(k Key) {
 	w.b[w.last] |= recordKeyed
 	w.b = slices.Insert(w.b, w.last+1, append(k.Hash[:], k.Body[:]...)...)
+}
+
+// Last returns the last added record, before which Next must be called. It is valid until w changes. REQUIRES: there is one.
+func (w *Builder) Last() Records {
+	return Records{left: 1, d: decoder{Reader: fields.MakeReader(w.b[w.last:])}}
 }
 
 // Count returns how many records were added.

@@ -68,6 +68,8 @@ type Replica interface {
 	// Entries returns the log entries in [lo, hi), at least one, up to maxBytes.
 	Entries(lo, hi, maxBytes uint64) ([]*pb.Entry, error)
 	FirstIndex() uint64
+	// AppliedBytes returns the size of the payloads that it has applied since it was opened.
+	AppliedBytes() uint64
 	// WaitApplied returns when the state reflects index.
 	WaitApplied(ctx context.Context, index uint64) error
 }
@@ -130,6 +132,8 @@ type Manager struct {
 	// flushing is held during Flush. unflushed counts the bytes of the entries that were applied since the last one began.
 	flushing  sync.Mutex
 	unflushed atomic.Uint64
+	// stored is how many of the replica's AppliedBytes the copies have applied too.
+	stored atomic.Uint64
 
 	// sending is held while this member sends a copy: one at a time.
 	sending sync.Mutex
@@ -333,6 +337,7 @@ func (m *Manager) step() (r Replica, next uint64, more bool, err error) {
 	if r, err = m.opts.Replica(); err != nil {
 		return nil, 0, false, nil
 	}
+	applied := r.AppliedBytes()
 	view := r.View()
 	defer view.Close()
 	p, err := apply.Placement(view)
@@ -352,6 +357,7 @@ func (m *Manager) step() (r Replica, next uint64, more bool, err error) {
 	next = view.Position().Applied.Index + 1
 	m.applied.Store(next - 1)
 	if more, err = m.read(r, view); err == nil && !more {
+		m.stored.Store(applied)
 		more, err = m.index(view)
 	}
 	return r, next, more, err
@@ -506,7 +512,11 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 		}
 		return true, nil
 	}
-	entries, err := r.Entries(lo, end, readBytes)
+	most, deletions := batchLimits(m.opts.free(), m.opts.Reserve())
+	if most == 0 || m.yields() {
+		return false, errNoRoom
+	}
+	entries, err := r.Entries(lo, end, most)
 	if err != nil {
 		return false, fmt.Errorf("read the log from index %d on: %w", lo, err)
 	}
@@ -519,9 +529,17 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 		return false, err
 	}
 	p := m.Placement()
-	for _, e := range entries {
+	for i, e := range entries {
+		if deletions == 0 {
+			entries, check = entries[:i], nil
+			break
+		}
 		m.unflushed.Add(uint64(len(e.GetData())))
+		m.stored.Add(uint64(len(e.GetData())))
 		err := apply.Effects(e, voids[e.GetIndex()], m.schemas, func(slot int, x apply.Effect) {
+			if x.DeletesItem() && deletions > 0 {
+				deletions--
+			}
 			for _, h := range live {
 				if h.applied() < e.GetIndex() && (slot == apply.AllSlots || p.Of(byte(slot)) == h.number) {
 					h.effects = append(h.effects, x)
@@ -570,8 +588,10 @@ func (m *Manager) index(view *state.View) (some bool, err error) {
 	if err := m.loadSchemas(view); err != nil {
 		return false, err
 	}
+	postponed := false
 	for _, h := range m.all() {
-		if !h.alive() {
+		if !h.alive() || !h.copy.Sweeping() && m.opts.below(indexReserves) {
+			postponed = postponed || h.alive() && h.copy.Behind()
 			continue
 		}
 		more, err := h.copy.Index(m.schemas)
@@ -579,6 +599,9 @@ func (m *Manager) index(view *state.View) (some bool, err error) {
 			m.fail(h, err)
 		}
 		some = some || more
+	}
+	if postponed && !some {
+		return false, errNoRoom // so that it is tried again without a new entry
 	}
 	return some, nil
 }

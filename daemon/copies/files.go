@@ -222,5 +222,8 @@ func (o *Options) linkAll(from, to string) error {
 }
 
 func (o *Options) store(dir string) state.Options {
-	return state.Options{FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, DerivedBytes: o.DerivedBytes, Bulky: entity.BulkyTables(), Foreground: o.Foreground}
+	return state.Options{
+		FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, DerivedBytes: o.DerivedBytes, Bulky: entity.BulkyTables(),
+		SharesDisk: true, Foreground: o.Foreground,
+	}
 }

@@ -43,11 +43,11 @@ func (m *Manager) Flush() {
 // flushDue reports whether the copies have applied so much that they must flush before they go on.
 func (m *Manager) flushDue() bool {
 	limit := m.opts.Reserve() / flushShare
-	return limit > 0 && m.unflushed.Load() > limit
-}
-
-// below reports whether the disk has less than so many times Options.Reserve free.
-func (o *Options) below(reserves uint64) bool {
-	disk, err := o.FS.GetDiskUsage(o.FS.PathDir(o.Dir))
-	return err == nil && disk.TotalBytes > 0 && disk.AvailBytes < reserves*o.Reserve()
+	var inMemory uint64 // with the terms of items, which the entries do not have
+	for _, h := range m.all() {
+		if h.alive() {
+			inMemory += h.store.UnflushedBytes()
+		}
+	}
+	return limit > 0 && (m.unflushed.Load() > limit || inMemory > limit && m.opts.below(tightReserves))
 }

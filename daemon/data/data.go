@@ -32,6 +32,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/status"
 )
@@ -66,6 +67,8 @@ type Options struct {
 	Shards ShardOptions
 	// Backups has the parts of a backup besides the replicated state. nil: there are no shards.
 	Backups Backups
+	// Disk returns the disk of the member as last measured. nil: it has room.
+	Disk func() space.Disk
 	// KeepLog asks the member to keep its log from an index on, for a backup that follows it. nil: it is not asked.
 	KeepLog func(index uint64)
 	// AwaitCapabilities holds back a write, at most for limit, while the log is about to activate capabilities. nil: no write waits.
@@ -154,6 +157,9 @@ func (d *Data) Begin(ctx context.Context, w proxy.Write) (wait func() (proxy.Wri
 		}
 	}
 	if err := d.Shards.admit(w.Data); err != nil {
+		return nil, err
+	}
+	if err := d.checkDeletions(ctx, w.Data); err != nil {
 		return nil, err
 	}
 	ack := consensus.AckQuorum

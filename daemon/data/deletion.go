@@ -70,6 +70,12 @@ func (d *Data) deleteMatches(ctx context.Context, list ListRequest) (api.Deletio
 	defer d.watches.remove(w)
 	list.Read = Read{MinIndex: w.barrier.Index}
 	found, _, err := d.Items(ctx, list)
+	if err == nil {
+		list.Limit, err = d.deletable(ctx, list.Collection, found.Items)
+	}
+	if err == nil && list.Limit < len(found.Items) {
+		found, _, err = d.Items(ctx, list) // for the cursor of the shorter page
+	}
 	if err != nil {
 		return api.Deletion{}, nil, err
 	}

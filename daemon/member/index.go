@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/space"
 )
 
 const (
@@ -59,6 +60,7 @@ func (p *indexPace) step(quiet time.Duration) uint64 {
 // indexer has all members do what is left for the search indexes and of deleted collections, while this member leads.
 type indexer struct {
 	leads func() *lifecycle.Opening // nil: this member does not lead
+	disk  func() space.Disk
 	log   *slog.Logger
 
 	// writes is the number of entries of clients that the replica had answered at the last check, and wrote is when it changed.
@@ -128,7 +130,7 @@ func (x *indexer) next(items uint64) (applied func(context.Context) error, left 
 	if err != nil || !behind && sweeps == 0 {
 		return nil, 0 // an error stops the replica too, and is reported there
 	}
-	var record command.Record = command.Index{Most: items}
+	var record command.Record = command.Index{Most: min(items, x.disk().ItemsAtOnce())}
 	if x.swept = sweeps > 0 && (!behind || !x.swept); x.swept {
 		record = command.Sweep{Most: items * apply.SweepKeysPerItem}
 	}

@@ -209,7 +209,7 @@ func New(o Options) *Member {
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
 	})
 	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
-	m.indexer = &indexer{leads: m.leadership.Leads, log: m.log}
+	m.indexer = &indexer{leads: m.leadership.Leads, disk: m.space.Now, log: m.log}
 	m.copies = m.newCopies()
 	if o.Metrics != nil {
 		o.Metrics.MustRegister(newColumnMetrics(m.stores))
@@ -467,4 +467,7 @@ func (m *Member) connect() {
 }
 
 // passRoom passes the free space of the disk to the replica.
-func (m *Member) passRoom() { m.setRoom(m.space.Now().Room()) }
+func (m *Member) passRoom() { m.setRoom(m.space.Now().RoomBeside(m.copies.LagBytes())) }
+
+// Disk returns the disk of the data directory, as last measured.
+func (m *Member) Disk() space.Disk { return m.space.Now() }

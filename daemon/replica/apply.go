@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/state"
 )
 
 // applier puts committed entries into the state, hands them back to the loop, and flushes the state.
@@ -50,16 +52,18 @@ func (w *applier) applyRuns(queued []*consensus.Apply) (Stage, error) {
 		runs[i] = &run{apply: a, state: states[i]}
 	}
 	first, last := runs[0].first(), runs[len(runs)-1].last()
-	if err := w.opts.Apply.Apply(states); err != nil {
+	if err := w.opts.Apply.Apply(states); errors.Is(err, state.ErrStopped) {
+		return "", nil // the replica is being closed, and the log keeps the entries
+	} else if err != nil {
 		return StageState, fmt.Errorf("apply entries %d to %d: %w", first, last, err)
 	}
 	for _, x := range runs {
 		for _, c := range x.state.Conf {
 			x.apply.Conf = append(x.apply.Conf, consensus.ConfApplied{Change: c.Change, Want: c.State, Refused: c.Refused})
 		}
-		for _, e := range x.apply.Entries {
-			w.unflushed += int64(len(e.GetData()))
-		}
+		bytes := payloadBytes(x.apply.Entries)
+		w.unflushed += int64(bytes)
+		w.appliedBytes.Add(bytes)
 		for _, writes := range x.state.Outcomes {
 			w.appliedWrites.Add(uint64(len(writes)))
 		}

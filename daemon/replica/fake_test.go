@@ -173,6 +173,8 @@ func (d *disk) Position() state.Position {
 
 func (d *disk) NewView() *state.View { return nil }
 
+func (d *disk) StopWaiting() {}
+
 func (d *disk) FlushedIndex() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

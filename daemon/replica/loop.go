@@ -31,6 +31,7 @@ type loop struct {
 	// Invariant: inflight <= Limits.InflightBatches.
 	pending  map[consensus.Token]*batch
 	inflight int
+	backlog  backlog
 	// pacer is nil under a Driver, which has no timers.
 	pacer *pacer
 
@@ -112,6 +113,7 @@ func (l *loop) handle(e any) {
 		}
 	case applyReport:
 		for _, a := range e {
+			l.backlog.applied(a)
 			l.applying = a
 			l.step(consensus.Input{Applied: a.apply})
 			l.applying = nil
@@ -209,6 +211,7 @@ func (l *loop) step(in consensus.Input) {
 	}
 	if len(fx.Append) > 0 {
 		l.clock.follow(fx.Append)
+		l.backlog.appended(fx.Append)
 		l.unsynced.add(len(fx.Append), l.opts.Now())
 		l.appends.put(fx.Append...)
 	}
@@ -362,6 +365,12 @@ func (l *loop) end() {
 func (l *loop) takes(m *pb.Message) bool {
 	if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 {
 		return true
+	}
+	if l.backlogged() {
+		// Entries that are not committed may need those in m to become so.
+		if s := l.machine.Status(); s.Applied < s.Commit {
+			return false
+		}
 	}
 	room := l.room.Load()
 	if room == nil || !room.Exhausted {

@@ -59,6 +59,8 @@ type Store interface {
 	NewView() *state.View
 	FlushedIndex() uint64
 	Flush() (uint64, error)
+	// StopWaiting makes Apply return state.ErrStopped instead of waiting for disk space.
+	StopWaiting()
 }
 
 // Applier turns committed entries into state. *apply.Machine implements it.
@@ -248,6 +250,7 @@ func (r *Replica) Start() {
 // Close ends every goroutine of the replica and answers all waiting callers. It is idempotent.
 func (r *Replica) Close() error {
 	r.halt()
+	r.opts.State.StopWaiting()
 	r.done.Wait()
 	r.loop.end()
 	r.metrics.unregister()

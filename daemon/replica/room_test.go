@@ -1,11 +1,14 @@
 package replica_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/space"
@@ -109,6 +112,39 @@ func TestReplica_FullDisksTakeDeletions(t *testing.T) {
 			if _, err := leader.Write(deadline(t), deletion); room.Spent == nil && err != nil || room.Spent != nil && !errors.Is(err, spent) {
 				t.Errorf("a deletion with %+v: %v", room, err)
 			}
+		}
+	})
+}
+
+// With little room, the next entry waits until the one before it is applied, and can still be refused.
+func TestReplica_BacklogHoldsWritesBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(1)
+		r := single(t, d, func(*replica.Options) {})
+		r.SetRoom(space.Room{BacklogBytes: 1})
+		d.appends.shut()
+		var waits []func(context.Context) (replica.Result, error)
+		for _, item := range []string{"a", "b"} {
+			wait, err := r.Begin(signal(item), consensus.AckQuorum)
+			if err != nil {
+				t.Fatal(err)
+			}
+			waits = append(waits, wait)
+			time.Sleep(time.Second) // longer than writes gather
+		}
+		r.SetRoom(full)
+		synctest.Wait()
+		d.appends.open()
+		if _, err := waits[0](deadline(t)); err != nil {
+			t.Errorf("the write on its way: %v", err)
+		}
+		if _, err := waits[1](deadline(t)); !errors.Is(err, full.Full) {
+			t.Errorf("the write behind it: %v, want %v", err, full.Full)
+		}
+		r.SetRoom(space.Room{BacklogBytes: 1})
+		if _, err := r.Write(deadline(t), signal("c")); err != nil {
+			t.Errorf("a write after the backlog: %v", err)
 		}
 	})
 }

@@ -29,6 +29,7 @@ type shared struct {
 
 	applied       appliedIndex
 	appliedWrites atomic.Uint64 // of clients
+	appliedBytes  atomic.Uint64 // of payloads
 	received      atomic.Int64  // bytes of peer messages in inbox
 
 	role   atomic.Pointer[consensus.Role] // as last published by the loop; never nil

@@ -1,8 +1,8 @@
 // Package space measures the free space of the disk that holds the data directory, and decides which writes there is
 // room for. A part of the disk is reserved for what a member must always be able to write.
 //
-// Callers: member measures, lifecycle passes the result to the replica, and leadership, snapshot transfers and ops ask
-// for it.
+// Callers: member measures, lifecycle passes the result to the replica, and data, leadership, snapshot transfers and ops
+// ask for it.
 package space
 
 import (
@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,11 +23,16 @@ import (
 )
 
 // How often the room on the disk is measured, which costs microseconds: seldom while there is far more
-// than the reserve. The reserve has to last for what is written between two measurements.
+// than the reserve. The reserve has to last for what is written between two measurements, and that of a
+// small disk lasts only for milliseconds.
 const (
+	diskHurry = 10 * time.Millisecond
 	diskEvery = 200 * time.Millisecond
 	diskRests = time.Second
 	farMore   = 10 // times the reserve
+
+	// fastestBytes is how much a member writes in diskEvery at most.
+	fastestBytes = 128 << 20
 )
 
 // reserve is the part of a disk that client writes may not use up: it is for votes, for deletions, for the entries
@@ -91,13 +97,15 @@ type Disk struct {
 	ReserveBytes          uint64 // below this much free, clients may only delete
 	Full                  bool   // they may only delete
 	Exhausted             bool   // nothing else is taken from a leader either
+	// AwaitedBytes is the free space that the state waits for to apply the next entries; 0: it does not wait.
+	AwaitedBytes uint64
 }
 
 // NeedBytes returns the free space that writes of clients need now. A full disk needs more than the reserve, so that it does not
 // alternate between full and not full.
 func (d Disk) NeedBytes() uint64 {
 	if d.Full {
-		return reserveOf(d.TotalBytes).high
+		return max(reserveOf(d.TotalBytes).high, d.AwaitedBytes)
 	}
 	return d.ReserveBytes
 }
@@ -130,6 +138,8 @@ type Space struct {
 	opts Options
 	mu   sync.Mutex
 	disk Disk // zero where the file system does not say
+
+	awaited atomic.Uint64 // see Await
 }
 
 // New makes a Space that has measured once.
@@ -145,7 +155,7 @@ func New(o Options) *Space {
 
 // Run measures the free space until ctx ends, and calls measured each time after that.
 func (s *Space) Run(ctx context.Context, b beat.Beat, measured func()) {
-	pulse := b.Every(s.pace())
+	pulse := b.Every(s.Now().pace())
 	defer pulse.Stop()
 	for {
 		select {
@@ -155,7 +165,7 @@ func (s *Space) Run(ctx context.Context, b beat.Beat, measured func()) {
 			pulse.Took()
 			s.Measure()
 			measured()
-			pulse.Every(s.pace())
+			pulse.Every(s.Now().pace())
 		}
 	}
 }
@@ -169,10 +179,13 @@ func (s *Space) Measure() {
 	r := reserveOf(usage.TotalBytes)
 	s.mu.Lock()
 	was := s.disk.fullness()
-	is := r.next(was, usage.AvailBytes)
+	is, awaited := r.next(was, usage.AvailBytes), s.awaited.Load()
+	if usage.AvailBytes < awaited {
+		is = fullnessLast
+	}
 	d := Disk{
 		TotalBytes: usage.TotalBytes, FreeBytes: usage.AvailBytes, ReserveBytes: r.low,
-		Full: is >= fullnessFull, Exhausted: is == fullnessLast,
+		Full: is >= fullnessFull, Exhausted: is == fullnessLast, AwaitedBytes: awaited,
 	}
 	s.disk = d
 	s.mu.Unlock()
@@ -187,6 +200,10 @@ func (s *Space) Measure() {
 		slog.Uint64("free_bytes", d.FreeBytes), slog.Uint64("reserve_bytes", d.ReserveBytes), slog.Uint64("need_bytes", d.NeedBytes()))
 }
 
+// Await notes that the state applies nothing until so many bytes are free; 0: it continues. From the next measurement on, a disk with
+// less is full for all writes, whatever its reserve is.
+func (s *Space) Await(needBytes uint64) { s.awaited.Store(needBytes) }
+
 // Now returns the disk as last measured.
 func (s *Space) Now() Disk {
 	s.mu.Lock()
@@ -195,12 +212,23 @@ func (s *Space) Now() Disk {
 }
 
 // pace is how soon to measure again: the reserve has to last for what is written until then.
-func (s *Space) pace() time.Duration {
-	if d := s.Now(); d.ReserveBytes > 0 && d.FreeBytes/farMore > d.ReserveBytes {
-		return diskRests
+func (d Disk) pace() time.Duration {
+	if d.TotalBytes == 0 {
+		return diskEvery
 	}
-	return diskEvery
+	usable := d.above(reserveOf(d.TotalBytes).last)
+	switch {
+	case d.FreeBytes/farMore > d.ReserveBytes:
+		return diskRests
+	case usable >= fastestBytes || d.Room().Spent != nil: // in the second case nothing is written
+		return diskEvery
+	}
+	return max((diskEvery * time.Duration(usable) / fastestBytes).Truncate(diskHurry), diskHurry)
 }
+
+// StateRoom returns the free space that the state must leave for votes and for the log. It is below the mark at which the last
+// writes are refused, so that the state can apply those that were accepted.
+func (s *Space) StateRoom() uint64 { return reserveOf(s.Now().TotalBytes).floor / 2 }
 
 // FollowingRoom returns the free space that this member needs to accept entries from a leader.
 func (s *Space) FollowingRoom() uint64 { return reserveOf(s.Now().TotalBytes).last }
@@ -223,6 +251,8 @@ type Room struct {
 	// Full is why clients may not write; nil: they may. Deletions, votes, entries from the leader and flushes of the state
 	// continue, and use the reserve.
 	Full *FullError
+	// BacklogBytes is the size of the entries that are not applied yet above which the replica adds none to its log; 0: any.
+	BacklogBytes uint64
 	// Exhausted: half of the reserve is used up as well. The replica drops new entries of the leader, except for deletions,
 	// so it falls behind rather than fail closed. It still takes part in elections.
 	Exhausted bool
@@ -242,13 +272,20 @@ func (r Room) Refuses(deletes bool) error {
 }
 
 // Room returns which writes the disk has room for.
-func (d Disk) Room() Room {
-	room := Room{Exhausted: d.Exhausted}
-	if d.Full {
-		room.Full = &FullError{FreeBytes: d.FreeBytes, NeedBytes: d.NeedBytes()}
+func (d Disk) Room() Room { return d.RoomBeside(0) }
+
+// RoomBeside returns which writes the disk has room for beside entries of lagBytes that the copies of shards have yet to store.
+func (d Disk) RoomBeside(lagBytes uint64) Room {
+	if d.TotalBytes == 0 {
+		return Room{}
 	}
-	if floor := reserveOf(d.TotalBytes).floor; d.FreeBytes < floor {
-		room.Spent = &FullError{FreeBytes: d.FreeBytes, NeedBytes: floor, Deletion: true}
+	r, owed := reserveOf(d.TotalBytes), growth*min(lagBytes, maxLagBytes)
+	room := Room{Exhausted: d.Exhausted || d.FreeBytes < r.last+owed, BacklogBytes: max(d.above(r.last+owed)/growth, 1)}
+	if need := d.NeedBytes() + owed; d.Full || d.FreeBytes < need {
+		room.Full = &FullError{FreeBytes: d.FreeBytes, NeedBytes: need}
+	}
+	if need := max(r.floor, d.AwaitedBytes); d.FreeBytes < need {
+		room.Spent = &FullError{FreeBytes: d.FreeBytes, NeedBytes: need, Deletion: true}
 	}
 	return room
 }
@@ -258,9 +295,13 @@ type FullError struct {
 	FreeBytes uint64
 	NeedBytes uint64 // with this much free, the write is accepted
 	Deletion  bool   // the write only deletes
+	TooMany   bool   // the same deletions are accepted in smaller writes
 }
 
 func (e *FullError) Error() string {
+	if e.TooMany {
+		return fmt.Sprintf("the disk is almost full: %d bytes are free, and deleting these items at once needs %d; delete fewer in each request", e.FreeBytes, e.NeedBytes)
+	}
 	if e.Deletion {
 		return fmt.Sprintf("the disk is full: %d bytes are free, even deletions need %d", e.FreeBytes, e.NeedBytes)
 	}

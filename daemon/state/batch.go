@@ -72,7 +72,7 @@ func (b *Batch) fail(err error) {
 
 // Commit makes the writes and pos visible together, all or nothing. Commits become durable later, in
 // order: see FlushedIndex. pos must not be before the store's position. Commit waits if the disk does
-// not keep up. The batch cannot be used again, whatever Commit returns.
+// not keep up, or has no room (Options.KeepFreeBytes). The batch cannot be used again, whatever Commit returns.
 //
 // After an error of the disk every later call on the store returns that error. After any error the batch
 // may or may not be in the store.
@@ -82,6 +82,10 @@ func (b *Batch) Commit(pos Position) error {
 		return err
 	}
 	defer s.leave()
+	if err := s.awaitRoom(b.b); err != nil {
+		b.err = errSpent
+		return fmt.Errorf("commit %d bytes at %s: %w", b.Len(), pos.Applied, err)
+	}
 	s.write.Lock()
 	defer s.write.Unlock()
 	if err := s.commitLocked(b, pos); err != nil {
@@ -120,7 +124,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		s.vacated.add(b.vacated.take())
 	}
 	s.metrics.committed.Add(float64(size))
-	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= s.background.scaled(flushBytes) {
+	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushAt(s.background.scaled(flushBytes), s.room.free) {
 		return s.startFlushLocked()
 	}
 	return s.noteFlushLocked()

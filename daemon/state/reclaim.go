@@ -43,6 +43,9 @@ func (s *Store) Reclaim(ctx context.Context) error {
 	return nil
 }
 
+// Reclaiming reports whether Reclaim is at work.
+func (s *Store) Reclaiming() bool { return s.background.pieces.Load() != nil }
+
 func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
 	defer s.background.hurry()()
 	levels, err := s.db.SSTables()

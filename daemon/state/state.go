@@ -14,6 +14,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -48,6 +49,9 @@ const (
 	// defaultCacheBytes is the size of the cache for blocks and memtables.
 	defaultCacheBytes = 32 << 20
 
+	// defaultBaseBytes is Pebble's default for the size of the level below the new tables.
+	defaultBaseBytes = 64 << 20
+
 	// maxSublevels is the number of overlapping layers of new tables above which commits wait until a
 	// compaction has removed some.
 	maxSublevels = 40
@@ -71,6 +75,14 @@ type Options struct {
 	DerivedBytes int64
 	// Bulky are the tables with large values that rarely change, ascending. See background.span.
 	Bulky []byte
+	// SharesDisk says that the store is one of several that may compact at the same time. On a small disk its compactions are smaller.
+	SharesDisk bool
+	// KeepFreeBytes makes a commit wait while its flush and its compaction would leave less free space than this, see StopWaiting.
+	// 0: commits do not wait for space.
+	KeepFreeBytes uint64
+	// OnWait is called repeatedly with the free space that a commit needs once it has waited for a second, and with 0 when a
+	// wait ends. It must not block or call the store.
+	OnWait func(needBytes uint64)
 	// Foreground makes Open and Flush do what Pebble otherwise does in the background, so that file
 	// operations have a fixed order. For the simulator and for tests.
 	Foreground bool
@@ -89,6 +101,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.OnWait == nil {
+		o.OnWait = func(uint64) {}
 	}
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
@@ -118,6 +133,7 @@ type Store struct {
 	position   atomic.Pointer[Position]
 	flushed    atomic.Uint64
 	background background
+	room       room
 	derived    derived
 	reclaimed  atomic.Bool // no key was removed since Reclaim last succeeded
 	vacated    vacated
@@ -238,6 +254,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	}
 	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, fuse: newFuse(), compacted: make(chan struct{}, 1)}
 	s.background.bulky = o.Bulky
+	s.room = newRoom(o)
 	s.derived.budget = o.DerivedBytes
 	if o.Foreground {
 		s.obsolete = &obsolete{}
@@ -274,7 +291,8 @@ func open(o Options, fresh bool) (*Store, error) {
 	// times a second for permission to start more, which wakes an idle member.
 	opts.Experimental.CompactionScheduler = scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), s.fuse}
 	opts.Experimental.SpanPolicyFunc = s.background.span
-	fitToDisk(opts, usage.TotalBytes)
+	fitToDisk(opts, usage.TotalBytes, o.SharesDisk)
+	s.room.baseBytes = cmp.Or(opts.LBaseMaxBytes, defaultBaseBytes)
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = filter
 	}
@@ -296,15 +314,20 @@ func memtableScale(cacheBytes int64, diskBytes uint64) int64 {
 
 // fitToDisk makes the tables smaller on a small disk. A compaction needs room for about ten tables beside its input, and has to fit
 // into the reserve of the disk, which is an eighth of one below 2 GiB.
-func fitToDisk(opts *pebble.Options, diskBytes uint64) {
+func fitToDisk(opts *pebble.Options, diskBytes uint64, shared bool) {
 	if diskBytes == 0 || diskBytes >= 2<<30 {
 		return
 	}
 	for i := range opts.TargetFileSizes {
 		opts.TargetFileSizes[i] = max(int64(diskBytes>>10), 64<<10)
 	}
-	opts.LBaseMaxBytes = 32 * opts.TargetFileSizes[0] // as by default
-	opts.L0CompactionThreshold = 0                    // Pebble's default: a compaction of more layers needs more room
+	tables := 32 // of the level below the new tables, as by default
+	if shared {
+		tables = 8
+	}
+	opts.LBaseMaxBytes = int64(tables) * opts.TargetFileSizes[0]
+	opts.L0CompactionThreshold = 0          // Pebble's default: a compaction of more layers needs more room
+	opts.L0CompactionFileThreshold = tables // or a single layer grows to 500 tables, which one compaction may read
 }
 
 // abandon releases what a failed open has acquired, and returns the errors of doing so.
@@ -396,8 +419,8 @@ func (s *Store) flushLocked() error {
 	return s.awaitFlushLocked()
 }
 
-// startFlushLocked begins a flush once the previous one has ended and compactions keep up. This is the
-// only place where commits wait for the disk. REQUIRES: write held.
+// startFlushLocked begins a flush once the previous one has ended and compactions keep up. Beside
+// awaitRoom, this is the only place where commits wait for the disk. REQUIRES: write held.
 func (s *Store) startFlushLocked() error {
 	defer s.background.hurry()()
 	if err := s.awaitFlushLocked(); err != nil {
@@ -420,13 +443,19 @@ func (s *Store) startFlushLocked() error {
 	return nil
 }
 
-// awaitCompactionsLocked waits as long as throttle says, and returns the metrics after that. REQUIRES: write held.
+// awaitCompactionsLocked waits as long as throttle says, and while compactions run on a disk that is crowded. It returns the metrics
+// after that. REQUIRES: write held.
 func (s *Store) awaitCompactionsLocked() (*pebble.Metrics, error) {
 	for began := time.Now(); ; {
 		m := s.db.Metrics()
 		left := throttle(m.Levels[0].Sublevels) - time.Since(began)
 		if left <= 0 {
-			return m, nil
+			newest, below := compactionInput(m)
+			done := m.Compact.NumInProgress == 0 || s.Reclaiming() // which takes long, and checks the room for each step
+			if done || !crowded(s.freeBytes(), newest+below, s.background.unflushed.Load()) {
+				return m, nil
+			}
+			left = compactionPoll
 		}
 		select {
 		case <-s.compacted:

@@ -112,9 +112,10 @@ func TestSoak_FullDiskIsEmptied(t *testing.T) {
 					fmt.Fprintf(&lines, `{"kind":"delete","collection":"bulk","item":%q}`+"\n", itemID(n))
 				}
 			}
-			ingestAll(t, m, lines.String())
+			// The compactions that free space take most of the rest for a moment, and a stream that meets one is refused.
+			c.Until("the deletions", func() error { return ingest(m, lines.String()) })
 			until(c, m, "free space", func(s api.LocalStatus) bool { return s.Disk.FreeBytes >= 2*s.Disk.ReserveBytes && !s.Disk.Full })
-			for n := range items * 8 / 10 { // more than fits beside the deleted items
+			for n := range min(items*8/10, 4000) { // more than fits beside the deleted items; 4,000 are half of the disk
 				c.Until("a write", func() error { return write(items + n) })
 			}
 			if err := c.Get(m, "/items/"+itemID(1)+"?collection=bulk", &api.ItemAnswer{}); err != nil {
@@ -127,21 +128,21 @@ func TestSoak_FullDiskIsEmptied(t *testing.T) {
 // itemID spreads consecutive numbers over all keys.
 func itemID(n int) string { return fmt.Sprintf("%08x", uint32(n)*2654435761) }
 
-// ingestAll sends lines to /ingest, all of which must be accepted.
-func ingestAll(t *testing.T, m api.DevMember, lines string) {
-	t.Helper()
+// ingest sends lines to /ingest, and returns an error unless all are accepted.
+func ingest(m api.DevMember, lines string) error {
 	res, err := http.Post(m.HTTP+"/ingest", api.NDJSONType, strings.NewReader(lines))
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(res.Body)
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	all := bytes.Split(bytes.TrimSpace(body), []byte("\n"))
 	var end api.StreamEnd
 	if err := json.Unmarshal(all[len(all)-1], &end); err != nil || !end.Done || *end.Refused != 0 {
-		t.Fatalf("the stream ends with %s: %v", all[len(all)-1], err)
+		return fmt.Errorf("the stream ends with %s: %v", all[len(all)-1], err)
 	}
+	return nil
 }

@@ -155,9 +155,10 @@ func stage(t *testing.T) (scenes []*scene) {
 	return scenes
 }
 
-// View, Entries, FirstIndex and WaitApplied implement copies.Replica.
-func (s *scene) View() *state.View  { return s.state.NewView() }
-func (s *scene) FirstIndex() uint64 { return s.first }
+// View, Entries, FirstIndex, AppliedBytes and WaitApplied implement copies.Replica.
+func (s *scene) View() *state.View    { return s.state.NewView() }
+func (s *scene) FirstIndex() uint64   { return s.first }
+func (s *scene) AppliedBytes() uint64 { return 0 }
 
 func (s *scene) Entries(lo, hi, _ uint64) ([]*pb.Entry, error) {
 	if lo < s.first {

@@ -1,0 +1,105 @@
+package space
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/testenv/simfs"
+)
+
+// diskOf returns a disk that had room before it was measured.
+func diskOf(total, free uint64) Disk {
+	r := reserveOf(total)
+	is := r.next(fullnessNone, free)
+	return Disk{TotalBytes: total, FreeBytes: free, ReserveBytes: r.low, Full: is >= fullnessFull, Exhausted: is == fullnessLast}
+}
+
+func TestRoomBeside_CountsWhatEntriesWillTake(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name             string
+		total, free, lag uint64
+		need, backlog    uint64 // need: 0 if writes are accepted
+		exhausted        bool
+	}{
+		{"an unknown disk", 0, 0, gib, 0, 0, false},
+		{"no lag", 64 * mib, 20 * mib, 0, 0, 2 * mib, false},
+		{"a lag that fits", 64 * mib, 20 * mib, mib, 0, mib, false},
+		{"a lag that takes a part of the reserve", 64 * mib, 20 * mib, 2 * mib, 24 * mib, 1, false},
+		{"a lag that takes all of it", 64 * mib, 20 * mib, 3 * mib, 32 * mib, 1, true},
+		{"a long lag on a large disk", tib, 9 * gib, 10 * gib, 0, gib, false},
+	} {
+		room := diskOf(c.total, c.free).RoomBeside(c.lag)
+		var need uint64
+		if room.Full != nil {
+			need = room.Full.NeedBytes
+		}
+		if need != c.need || room.BacklogBytes != c.backlog || room.Exhausted != c.exhausted || room.Spent != nil {
+			t.Errorf("%s: writes need %d, %+v; want %d, a backlog of %d, exhausted %t", c.name, need, room, c.need, c.backlog, c.exhausted)
+		}
+	}
+}
+
+func TestPace_LastsForTheReserve(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		total, free uint64
+		want        time.Duration
+	}{
+		{0, 0, diskEvery},
+		{tib, 100 * gib, diskRests},
+		{tib, gib, diskEvery},
+		{256 * mib, 80 * mib, diskEvery / 2},
+		{64 * mib, 9 * mib, diskHurry},
+		{64 * mib, mib, diskEvery},
+	} {
+		if got := diskOf(c.total, c.free).pace(); got != c.want {
+			t.Errorf("%d of %d MiB free: measured every %s, want %s", c.free/mib, c.total/mib, got, c.want)
+		}
+	}
+}
+
+// What a stream deletes at once is never refused, and a refusal names the space that suffices.
+func TestRefusesDeleting(t *testing.T) {
+	t.Parallel()
+	for _, d := range []Disk{diskOf(64*mib, 7*mib), diskOf(4*gib, 200*mib), diskOf(tib, 900*mib)} {
+		if err := d.RefusesDeleting(d.TermBytesAtOnce() + itemTermBytes); err != nil {
+			t.Errorf("on %+v: %v", d, err)
+		}
+		more := d.FreeBytes / 2
+		refusal, ok := errors.AsType[*FullError](d.RefusesDeleting(more))
+		if !ok || !refusal.TooMany {
+			t.Fatalf("half of the free space of %+v: %v", d, refusal)
+		}
+		if err := diskOf(d.TotalBytes, refusal.NeedBytes).RefusesDeleting(more); err != nil {
+			t.Errorf("after %q, and with that much: %v", refusal, err)
+		}
+	}
+	if items := diskOf(64*mib, 0).ItemsAtOnce(); items != 1 {
+		t.Errorf("%d items at once without any space, want 1", items)
+	}
+	if err := (Disk{}).RefusesDeleting(tib); err != nil {
+		t.Errorf("on a disk of unknown size: %v", err)
+	}
+}
+
+// While the state waits for more space than is free, writes would only time out.
+func TestSpace_IsFullWhileTheStateWaits(t *testing.T) {
+	t.Parallel()
+	fs := simfs.New()
+	fs.SetQuota(64 * mib)
+	s := New(Options{FS: fs})
+	s.Await(65 * mib)
+	s.Measure()
+	for _, deletes := range []bool{false, true} {
+		if refusal, ok := errors.AsType[*FullError](s.Now().Room().Refuses(deletes)); !ok || refusal.NeedBytes != 65*mib {
+			t.Errorf("deletes %t: %v, want a refusal that names 65 MiB", deletes, refusal)
+		}
+	}
+	s.Await(0)
+	s.Measure()
+	if err := s.Now().Room().Refuses(false); err != nil {
+		t.Errorf("after the wait: %v", err)
+	}
+}
