@@ -112,10 +112,11 @@ func TestSoak_FullDiskIsEmptied(t *testing.T) {
 					fmt.Fprintf(&lines, `{"kind":"delete","collection":"bulk","item":%q}`+"\n", itemID(n))
 				}
 			}
-			// The compactions that free space take most of the rest for a moment, and a stream that meets one is refused.
-			c.Until("the deletions", func() error { return ingest(m, lines.String()) })
+			if err := ingest(m, lines.String()); err != nil {
+				t.Fatal(err)
+			}
 			until(c, m, "free space", func(s api.LocalStatus) bool { return s.Disk.FreeBytes >= 2*s.Disk.ReserveBytes && !s.Disk.Full })
-			for n := range min(items*8/10, 4000) { // more than fits beside the deleted items; 4,000 are half of the disk
+			for n := range items * 8 / 10 { // more than fits beside the deleted items
 				c.Until("a write", func() error { return write(items + n) })
 			}
 			if err := c.Get(m, "/items/"+itemID(1)+"?collection=bulk", &api.ItemAnswer{}); err != nil {
