@@ -1,4 +1,4 @@
-package verbs_test
+package verbs
 
 import (
 	"context"
@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// dialLoopback connects only to this machine. The fixtures name members such as 10.0.0.1, and commands try the addresses that they
+// DialLoopback connects only to this machine. The fixtures name members such as 10.0.0.1, and commands try the addresses that they
 // learn, which may belong to somebody in the network of whoever runs the tests.
-func dialLoopback(ctx context.Context, network, address string) (net.Conn, error) {
+func DialLoopback(ctx context.Context, network, address string) (net.Conn, error) {
 	if host, _, _ := net.SplitHostPort(address); host != "localhost" && !net.ParseIP(host).IsLoopback() {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.NewSyscallError("connect", syscall.ENETUNREACH)}
 	}

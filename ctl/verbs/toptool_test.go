@@ -54,7 +54,7 @@ func FuzzJoinLine(f *testing.F) {
 func toolAt(t *testing.T, env map[string]string, cluster ...string) *consoleTool {
 	t.Helper()
 	streams, _, _ := iostreams.Test()
-	transport := &http.Transport{}
+	transport := &http.Transport{DialContext: DialLoopback}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &consoleTool{f: &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: transport}, cluster: cluster}
 }

@@ -53,7 +53,7 @@ func runInFakeTime(t *testing.T, h http.Handler, args ...string) (exit int, out,
 }
 
 func newFactory(t *testing.T, io *iostreams.Streams, endpoints []string) *ctl.Factory {
-	transport := &http.Transport{DialContext: dialLoopback}
+	transport := &http.Transport{DialContext: verbs.DialLoopback}
 	t.Cleanup(transport.CloseIdleConnections)
 	env := map[string]string{"TIDALCTL_ENDPOINTS": strings.Join(endpoints, ","), "LANG": "C.UTF-8", "HOME": t.TempDir()}
 	return &ctl.Factory{
