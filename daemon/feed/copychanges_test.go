@@ -54,7 +54,7 @@ func (c *copier) write(records ...command.Record) {
 
 // page copies up to limit lines. It reports whether some were rows of the snapshot, and whether the log has ended.
 func (c *copier) page(t rapid.TB, limit int) (rows, done bool) {
-	reader, err := c.from.source().Open(context.Background(), feed.Query{After: c.after, Limit: limit})
+	reader, err := c.from.source().Open(context.Background(), feed.Query{After: c.after, Limit: limit, Filter: change.Filter{Interactions: true}})
 	if err != nil {
 		t.Fatalf("open after %s: %v", c.after, err)
 	}
@@ -99,6 +99,29 @@ func (c *copier) compare(t rapid.TB, exact bool) {
 	if !same(have, want) {
 		t.Fatalf("copied\n%s\nwant\n%s", asJSON(have), asJSON(want))
 	}
+	if have, want := c.to.interactions(t), c.from.interactions(t); !slices.Equal(have, want) {
+		t.Fatalf("copied the interactions %q, want %q", have, want)
+	}
+}
+
+// interactions returns which user has interacted with which item.
+func (r *replica) interactions(t rapid.TB) (all []string) {
+	reader, err := r.source().Open(context.Background(), feed.Query{After: api.AfterSnapshot, Limit: 10_000, Filter: change.Filter{Interactions: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	lines, err := reader.Next(context.Background()) // all of them: there are few
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range lines {
+		if c.Kind == api.KindInteraction {
+			all = append(all, c.Collection+"/"+c.Item+" by "+c.UserHash)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 func withLikes(name string, halfLife time.Duration, milli uint64) command.Collection {
@@ -128,6 +151,20 @@ func TestSnapshot_KeepsTheFirstSignalOfAnItemThatItHasPassed(t *testing.T) {
 	}
 }
 
+// The copy repeats the interaction of a signal that the snapshot contains, and so has to repeat the deletion of its item too.
+func TestSnapshot_ForgetsInteractionsWithDeletedItems(t *testing.T) {
+	t.Parallel()
+	c := newCopier(t)
+	defer c.close()
+	c.write(command.Item{ID: "a", Attrs: []byte("{}")}, command.Item{ID: "y", Attrs: []byte("{}")}, command.Signal{Item: "a", Type: "view", User: "u", Milli: 1000})
+	c.page(t, 1)
+	c.write(command.Signal{Item: "y", Type: "view", User: "v", Milli: 1000}, command.Delete{ID: "y"})
+	for done := false; !done; {
+		_, done = c.page(t, 100)
+	}
+	c.compare(t, true)
+}
+
 // A copy has the data of its source, although collections are made, changed and deleted while the snapshot is read.
 func TestSnapshot_CopiesChangingCollections(t *testing.T) {
 	t.Parallel()
@@ -145,6 +182,8 @@ func TestSnapshot_CopiesChangingCollections(t *testing.T) {
 			}
 		}
 		c.write(withLikes("other", 168*time.Hour, 2000))
+		// With an interaction that stays, the copy takes over the salt and has the same hashes of users.
+		c.write(withLikes("kept", 168*time.Hour, 2000), command.Signal{Collection: "kept", Item: "a", Type: "view", User: "u", Milli: 1000})
 		write(20)
 		for rows, done := false, false; !done; {
 			if rows, done = c.page(rt, rapid.IntRange(1, 3).Draw(rt, "limit")); rows {
@@ -163,7 +202,7 @@ func drawChange(t *rapid.T) command.Record {
 	case "item":
 		return command.Item{Collection: in, ID: id, Attrs: []byte(rapid.SampledFrom([]string{`{}`, `{"v":1}`}).Draw(t, "attrs"))}
 	case "view":
-		return command.Signal{Collection: in, Item: id, Type: "view", Milli: 1000}
+		return command.Signal{Collection: in, Item: id, Type: "view", User: user, Milli: 1000}
 	case "like":
 		return command.Signal{Collection: in, Item: id, Type: "like", Milli: 1000}
 	case "delete":

@@ -25,7 +25,7 @@ type copied struct {
 	passed uint64
 	// schemas has the half-life and the weights in the last row of each collection's schema.
 	schemas map[string]entity.Schema
-	// deleted has the items that were deleted after the state that their row shows. What the snapshot contains of them
+	// deleted has the items whose deletion was not left out. What the snapshot contains of them
 	// is gone from the copy, so that every later change counts.
 	deleted map[place]bool
 	salt    entity.Salt // of the interactions in the snapshot; zero: it has none
@@ -101,7 +101,8 @@ func (c *copied) skips(p place, index uint64) (bool, error) {
 	case api.KindSignal:
 		return index <= c.shown(api.KindTotals, p), nil
 	case api.KindDelete:
-		if index <= c.shown(api.KindItem, p) {
+		// With a salt, the interactions of earlier signals were repeated, and only the deletion takes them back.
+		if index <= c.shown(api.KindItem, p) && c.salt == (entity.Salt{}) {
 			return true, nil
 		}
 		if len(c.deleted) >= maxDeleted {
