@@ -19,7 +19,7 @@ type Observer struct {
 	Progress func(lines uint64)
 	// Refused gets a sentence about each line that the target has refused.
 	Refused func(string)
-	// Warn is called once if the target cannot store cursors.
+	// Warn is called once if the target cannot store cursors, and whenever it has lost those of other inputs.
 	Warn func(string)
 }
 
@@ -34,10 +34,10 @@ type Result struct {
 // Run applies the input from the stored cursor on. The Result is valid with every error. Errors: *ConflictError, those of the input
 // and of load.Run.
 func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
-	a := &applier{Plan: p, Observer: o}
+	a := &applier{Plan: p, Observer: o, owned: map[string]bool{}}
 	if p.Resumes {
 		a.at, a.result.Refused = p.stored.SourcePosition, p.stored.Refused
-	} else if err := p.forgetCursor(ctx); err != nil {
+	} else if err := a.begin(ctx); err != nil {
 		return Result{}, err
 	}
 	reading, stopReading := context.WithCancel(ctx)
@@ -54,6 +54,16 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		}
 		cursor = barrier.Cursor
 	}
+}
+
+// begin forgets what earlier runs have stored. The data that the target has by now is its own.
+func (a *applier) begin(ctx context.Context) error {
+	for _, name := range a.Filled {
+		if err := a.setOwned(ctx, name, false); err != nil {
+			return err
+		}
+	}
+	return a.forgetCursor(ctx)
 }
 
 func (p *Plan) forgetCursor(ctx context.Context) error {
@@ -75,6 +85,7 @@ type applier struct {
 	at     load.Position // as the target has stored it
 	result Result
 	warned bool
+	owned  map[string]bool // what this run has passed to setOwned
 }
 
 // sendData stores cursor, unless it is empty, and sends lines up to the next one that changes a collection as a whole. It returns
@@ -147,6 +158,13 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 	if err := json.Unmarshal(l.Text, &c); err != nil {
 		return fmt.Errorf("read the settings of %q: %w", l.Collection, err)
 	}
+	if c.Kind == api.KindDeleteCollection {
+		if owned, err := a.owns(ctx, c.Collection); err != nil {
+			return err
+		} else if !owned {
+			return a.ownDataConflict(c.Collection)
+		}
+	}
 	var err error
 	if c.Schema != nil && !c.Reweigh {
 		err = a.target.retry(ctx, func() error {
@@ -168,8 +186,13 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		return fmt.Errorf("the target did not take the settings of the collection %q: %w", c.Collection, err)
 	case c.Kind == api.KindDeleteCollection && c.Collection == cursorCollection: // and the cursor with it
 		a.at = load.Position{}
+		a.Warn(fmt.Sprintf("the collection %q was deleted as in the source, and with it the positions of other copies and imports "+
+			"in the target, if there were any; a copy or an import of an export begins anew with --merge", c.Collection))
+	case c.Kind == api.KindDeleteCollection:
+		delete(a.owned, c.Collection)
+		return nil
 	}
-	return nil
+	return a.claim(ctx, c.Collection)
 }
 
 func hasCode(err error, code api.Code) bool {

@@ -82,7 +82,7 @@ func malformed(format string, args ...any) error { return &FormatError{fmt.Sprin
 // reads file again. Its name in a target is a hash of its lines, so a copy of the file is the same input. Errors: *FormatError, those
 // of file.
 func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64, err error) {
-	in.sharded = map[string]bool{}
+	in.sharded, in.deletes = map[string]bool{}, map[string]bool{}
 	sum := sha256.New()
 	for l, err := range exportLines(ctx, file) {
 		if err != nil {
@@ -94,6 +94,9 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 			in.sharded[l.Collection] = l.Schema.Sharded
 		} else if !known {
 			return Input{}, 0, malformed("line %d is of the collection %q, whose settings are not in a line before it", lines+1, l.Collection)
+		}
+		if deletion := l.Kind == api.KindDeleteCollection; deletion || in.deletes[l.Collection] {
+			in.deletes[l.Collection] = deletion
 		}
 		if l.Salt != "" {
 			in.salt = l.Salt

@@ -73,7 +73,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	if err != nil {
 		return nil, err
 	}
-	otherSharding := ""
+	otherSharding, endangered := "", ""
 	for _, name := range in.Collections() {
 		schema, ok := there.schemas[name]
 		if !ok {
@@ -86,6 +86,9 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 			return nil, err
 		} else if filled {
 			p.Filled = append(p.Filled, name)
+			if _, deleted := in.deletes[name]; deleted {
+				endangered = name
+			}
 		}
 	}
 	salt, err := target.salt(ctx, least)
@@ -102,6 +105,8 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 		kinds := map[bool]string{true: "sharded", false: "replicated"}
 		return nil, &ConflictError{ConflictSharding, fmt.Sprintf("the collection %q is %s, but %s in the target, which cannot change; delete it there first",
 			otherSharding, kinds[in.sharded[otherSharding]], kinds[!in.sharded[otherSharding]])}
+	case endangered != "":
+		return nil, p.ownDataConflict(endangered)
 	case len(p.Filled) > 0 && !o.Merge:
 		return nil, &ConflictError{ConflictData, fmt.Sprintf("the target has data in %s; delete it there, or pass --merge, which replaces the settings, "+
 			"and the attributes, totals and embeddings of items with the same ids, and leaves other items as they are", quoted(p.Filled))}

@@ -25,6 +25,8 @@ type Input struct {
 	name    string          // under which the target stores its cursor
 	sharded map[string]bool // has every collection
 	salt    string          // of its interactions; empty: it has none
+	// deletes has the collections that a file deletes, and whether they are gone at its end. It is nil for a cluster.
+	deletes map[string]bool
 	// lines returns the lines after a cursor. needsSalt says that the target has no salt yet.
 	lines func(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error]
 }

@@ -25,7 +25,7 @@ func (p *Plan) CheckWhole(ctx context.Context) error {
 	}
 	missing := slices.DeleteFunc(slices.Clone(p.in.Collections()), func(name string) bool {
 		_, ok := there.schemas[name]
-		return ok
+		return ok || p.in.deletes[name]
 	})
 	if len(missing) == 0 {
 		return nil

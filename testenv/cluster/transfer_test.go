@@ -176,7 +176,8 @@ type killAt struct {
 
 func (k *killAt) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := k.Transport.RoundTrip(r)
-	if err != nil || r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/sources/") || k.parts.Add(-1) != 0 {
+	isPart := r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, "/sources/") && r.URL.Path != "/sources/filled-by"
+	if err != nil || !isPart || k.parts.Add(-1) != 0 {
 		return resp, err
 	}
 	_, _ = io.Copy(io.Discard, resp.Body)
