@@ -15,6 +15,11 @@ func (c *Client) Collections(ctx context.Context) (api.Collections, Source, erro
 	return get[api.Collections](ctx, c, "/collections", nil)
 }
 
+// LatestCollections is Collections with every collection that was acknowledged before the call. It needs a leader.
+func (c *Client) LatestCollections(ctx context.Context) (api.Collections, Source, error) {
+	return get[api.Collections](ctx, c, "/collections", url.Values{"consistency": {api.ConsistencyLinearizable}})
+}
+
 // Collection reads the schema of a collection.
 func (c *Client) Collection(ctx context.Context, name string) (api.CollectionAnswer, Source, error) {
 	return get[api.CollectionAnswer](ctx, c, "/collections/"+segment(name), nil)

@@ -2,6 +2,7 @@ package verbs
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -109,8 +111,38 @@ func historySummary(h api.UserHistory) string {
 // deletedUser is what users delete prints.
 type deletedUser struct {
 	User       string `json:"user"`
-	Collection string `json:"collection"` // "*": every collection
+	Collection string `json:"collection"` // "*" also with --all-collections
 	Index      uint64 `json:"index"`      // of the log entry
+}
+
+// deleteUser deletes a user in the collection or everywhere, and returns the log index of that. What "*" means to DELETE /users/{id}
+// depends on whether a collection has that name, so lines of /ingest, where it is only a name, are sent if one has.
+func (s itemScope) deleteUser(ctx context.Context, user string, everywhere bool) (uint64, error) {
+	route, names := s.settings.Name, []string{s.settings.Name}
+	if everywhere {
+		all, _, err := s.client.LatestCollections(ctx)
+		if err != nil {
+			return 0, err
+		}
+		route, names = api.AllCollections, namesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })
+	}
+	if !slices.Contains(names, api.AllCollections) {
+		written, err := client.NewCollection[struct{}](s.client, route).DeleteUser(ctx, user)
+		return written.Index, err
+	}
+	if err := api.CheckID("id", user); err != nil {
+		return 0, err
+	}
+	job := load.Job{Refused: func(r load.Refusal) error { return api.NewProblem(r.Code, r.Detail) }}
+	done, err := load.Run(ctx, s.client, job, func(yield func(load.Line, error) bool) {
+		for _, name := range names {
+			text, err := json.Marshal(map[string]string{"kind": api.KindDeleteUser, "collection": name, "user": user})
+			if !yield(load.Line{Text: text}, err) {
+				return
+			}
+		}
+	})
+	return done.Index, err
 }
 
 func newUsersDeleteCmd(f *ctl.Factory) *cobra.Command {
@@ -150,11 +182,11 @@ signals of the user remain in the log until it is compacted, and in earlier back
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
 		defer cancel()
-		written, err := client.NewCollection[struct{}](s.client, collection).DeleteUser(ctx, user)
+		index, err := s.deleteUser(ctx, user, everywhere)
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
-		return finish(f, output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, written.Index}, Names: args, View: func(bool) output.View {
+		return finish(f, output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, index}, Names: args, View: func(bool) output.View {
 			return output.View{Headline: "deleted the user " + user + " in " + where}
 		}})
 	}

@@ -292,5 +292,5 @@ const (
 	SeenInclude = "include"
 )
 
-// AllCollections, as the parameter collection of DELETE /users/{id}, stands for every collection.
+// AllCollections, as the parameter collection of DELETE /users/{id}, stands for every collection, unless one has this name.
 const AllCollections = "*"

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -217,8 +218,12 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	}
 	collections := []string{collection}
 	if collection == api.AllCollections {
-		if collections, err = s.data.Collections(r.Context()); err != nil {
+		all, err := s.data.Collections(r.Context())
+		if err != nil {
 			return err
+		}
+		if !slices.Contains(all, collection) { // a collection may have this name, and 0.1.0 deletes only there
+			collections = all
 		}
 	}
 	var d record.Decoder
