@@ -153,10 +153,30 @@ func (r *importRun) findEarlier(ctx context.Context) error {
 	r.meter.start(r.f, "phase 1 of 2, comparing")
 	defer r.meter.clear()
 	r.earlier, err = load.Earlier(ctx, r.client, job, aliases, file.Lines(r.types, func(importer.Refusal) error { return nil }))
-	return err
+	if err != nil || r.earlier.Lines == 0 || r.earlier.Lines >= r.survey.Events {
+		return err
+	}
+	return r.checkAppended(ctx)
 }
 
-// sourceDiffers explains a *load.DiffersError.
+// checkAppended refuses a file whose further events are in the place of rows that the earlier import has refused.
+func (r *importRun) checkAppended(ctx context.Context) error {
+	tail, err := importer.StoredTail(ctx, r.client, r.earlier)
+	if err != nil || tail.Refused == 0 {
+		return err
+	}
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	line, err := tail.Corrected(file, r.types)
+	if err != nil || line == 0 {
+		return err
+	}
+	return sourceDiffers(fmt.Errorf("line %d is in the place of a row that an earlier import of this file has refused", line))
+}
+
+// sourceDiffers explains an error about a file that does not continue an earlier import of it.
 func sourceDiffers(err error) error {
 	return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() + "; rows were changed, or other flags read them differently" +
 		"; import only the new or corrected rows, or all into a new --collection, or pass --source with a new name if all rows are other events, or --again to count them all once more"}
@@ -263,7 +283,11 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	}
 	start := time.Now()
 	r.meter.start(r.f, phase)
-	result, err := load.Run(ctx, r.client, job, r.file.Lines(r.types, refuse))
+	var tail importer.Tail
+	result, err := load.Run(ctx, r.client, job, tail.Lines(r.file, r.types, refuse))
+	if err == nil && result.Source != "" {
+		err = tail.Store(ctx, r.client, job.Collection, result.Source)
+	}
 	r.meter.clear()
 	if err = cmp.Or(err, refused.Close()); err != nil {
 		return r.stopped(err, result, refused)

@@ -48,6 +48,16 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 		signals(0, "line,reason,user,item\n2,empty,u,a\n", "", "imported 1 signals")
 		i.views("first", "b", 1)
 	})
+	try("last", func(i *importing, signals importText) {
+		const good, corrected = "user,item,ts\nu,a,2025-01-02\nv,b,2025-01-03\n", "w,c,2025-01-04\n"
+		signals(ctl.ExitPartial, good+"w,c,bad\n", "", "imported 2 signals")
+		signals(0, "line,reason,user,item,ts\n4,time,"+corrected, "", "imported 1 signals")
+		signals(ctl.ExitRefused, good+corrected, "", differs)
+		signals(ctl.ExitRefused, good+corrected+"x,a,2025-01-05\n", "--dry-run", differs)
+		i.views("last", "c", 1)
+		signals(ctl.ExitPartial, good+"w,c,bad\nx,a,2025-01-05\n", "", "imported 1 signals", "skipped 2")
+		signals(0, good+"x,a,2025-01-05\ny,a,2025-01-06\n", "", "imported 1 signals", "skipped 3")
+	})
 	try("many", func(_ *importing, signals importText) {
 		rest := strings.Repeat("v,b\n", 20)
 		signals(ctl.ExitPartial, "user,item\n"+strings.Repeat("u,\n", 20)+rest, "")
