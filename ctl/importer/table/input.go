@@ -141,13 +141,26 @@ func (w *window) fill() error {
 		n, err := w.in.Read(w.buf[len(w.buf):cap(w.buf)])
 		w.buf = w.buf[:len(w.buf)+n]
 		if errors.Is(err, io.EOF) {
-			w.in = nil
+			w.in, w.buf = nil, withoutEndMark(w.buf)
 			break
 		} else if err != nil {
 			return explainReadError(err)
 		}
 	}
 	return nil
+}
+
+// withoutEndMark removes the Ctrl-Z with which old Windows programs end or pad a file, also from a last line of its own.
+func withoutEndMark(b []byte) []byte {
+	const ctrlZ = "\x1a"
+	text := bytes.TrimRight(b, ctrlZ+"\r\n")
+	if !bytes.Contains(b[len(text):], []byte(ctrlZ)) {
+		return b
+	}
+	if end := len(text) + lineEnd(b[len(text):]); end < len(b) {
+		return b[:afterLineEnd(b, end)]
+	}
+	return text
 }
 
 // advance consumes n bytes. LF, CRLF and CR each end one line.

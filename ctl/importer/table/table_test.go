@@ -260,3 +260,17 @@ func TestReader_KeepsLinesAndRawText(t *testing.T) {
 		t.Errorf("got %s, want %s; notes: %q", got, want, d.Notes)
 	}
 }
+
+func TestReader_IgnoresCtrlZAtTheEnd(t *testing.T) {
+	var cases []fileCase
+	for _, file := range []string{"id,t\r\n1,a", `{"id":1,"t":"a"}` + "\r\n", `[{"id":1,"t":"a"}]`} {
+		for _, end := range []string{"\x1a", "\r\n\x1a", "\r\n\x1a\x1a\x1a", "\r\n\x1a\r\n"} {
+			cases = append(cases, fileCase{name: fmt.Sprintf("%q", file+end), file: file + end, want: rows(`id=1 t="a"`)})
+		}
+	}
+	utf16 := encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), "id,t\r\n1,a\r\n\x1a")
+	check(t, append(cases,
+		fileCase{name: "utf-16", file: utf16, want: rows(`id=1 t="a"`)},
+		fileCase{name: "within", file: "id,t\n1,a\x1a\n", want: rows(`id=1 t="a\u001a"`)},
+	))
+}
