@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
@@ -265,6 +266,36 @@ func TestRun(t *testing.T) {
 		}
 		loads.Wait()
 		x.wantViews(30_000)
+	})
+
+	t.Run("a load that another one overtakes", func(t *testing.T) {
+		x := newTarget(t, c, "overtaken", false)
+		var other load.Result
+		var parts atomic.Int64
+		var underWay sync.WaitGroup // the second and the third part, which travel together
+		underWay.Add(2)
+		overtake := sync.OnceFunc(func() { other = x.run(x.job(), 30_000) })
+		slow := x
+		slow.endpoints = x.proxy(func(w http.ResponseWriter, r *http.Request, forward func(http.ResponseWriter)) {
+			if r.Method == http.MethodPost {
+				if n := parts.Add(1); n == 2 || n == 3 {
+					second := r.URL.Query().Get("from") == fmt.Sprint(x.stored().Lines)
+					underWay.Done()
+					underWay.Wait()
+					if overtake(); !second { // a load that gives this response up has time to do so
+						select {
+						case <-r.Context().Done():
+						case <-time.After(300 * time.Millisecond):
+						}
+					}
+				}
+			}
+			forward(w)
+		})
+		r := slow.run(x.job(), 30_000)
+		if overtake(); r.Applied+other.Applied != 29_970 {
+			t.Errorf("the loads came to %+v and %+v", r, other)
+		}
 	})
 
 	t.Run("a proxy that loses responses", func(t *testing.T) {

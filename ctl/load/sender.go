@@ -156,7 +156,11 @@ func (s *sender) pipeline(ctx context.Context) (failure, err error) {
 	requests, cancel := context.WithCancel(ctx)
 	sent := 0 // the first parts of the queue are under way
 	defer func() {
-		cancel()
+		defer cancel()
+		// If another load is ahead, the cluster is responding, and only its responses tell which of the two has applied a part.
+		if !moved(failure) {
+			cancel()
+		}
 		for _, p := range s.queue[:sent] {
 			if p.response != nil {
 				p.note((<-p.response).err)
