@@ -3,6 +3,7 @@ package verbs
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -41,7 +43,7 @@ a table with the parts of each score.`,
 		Args:        cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&user, "user", "", "the user whose feed it is")
-	cmd.Flags().StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids, separated by commas")
+	cmd.Flags().StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids; may be repeated, and commas separate ids unless an item has the whole value as its id")
 	cmd.Flags().StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
 	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	cmd.Flags().StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending or new")
@@ -52,9 +54,13 @@ a table with the parts of each score.`,
 	}
 	flagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew)
 	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
-		r := recommendation{Collection: s.settings.Name, User: user, Like: listed(like), Filter: filter}
+		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter}
+		if r.Like, err = s.namedItems(ctx, like); err != nil {
+			return output.Document{}, err
+		}
+		likeName, likeValue := likeParam(r.Like)
 		query := url.Values{"collection": {r.Collection}, "limit": {strconv.Itoa(limit)}, "explain": {"true"}}
-		for name, value := range map[string]string{"user": user, "like": strings.Join(r.Like, ","), "filter": filter, "order": order, "next": next} {
+		for name, value := range map[string]string{"user": user, likeName: likeValue, "filter": filter, "order": order, "next": next} {
 			if value != "" {
 				query.Set(name, value)
 			}
@@ -80,6 +86,31 @@ a table with the parts of each score.`,
 		r.Titles = s.titles(ctx, mentioned)
 		return recommendationDocument(r), nil
 	})
+}
+
+// namedItems returns the ids in the values of a flag. A value is a list with commas, unless an item has exactly that id.
+func (s itemScope) namedItems(ctx context.Context, values []string) (ids []string, _ error) {
+	for _, value := range values {
+		named := listed([]string{value})
+		if !slices.Equal(named, []string{value}) && api.CheckID("like", value) == nil {
+			if _, _, err := s.client.LocalItem(ctx, s.settings.Name, value); err == nil {
+				named = []string{value}
+			} else if !client.IsNotFound(err) {
+				return nil, err
+			}
+		}
+		ids = append(ids, named...)
+	}
+	return ids, nil
+}
+
+// likeParam returns the parameter of GET /feed that names ids. It is like if possible, which members of every release know.
+func likeParam(ids []string) (name, value string) {
+	if !slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(id, ",") }) {
+		return "like", strings.Join(ids, ",")
+	}
+	text, _ := json.Marshal(ids) // strings can always be encoded
+	return "like_ids", string(text)
 }
 
 // whyNotPersonal returns the reason why a feed has the order by signals.

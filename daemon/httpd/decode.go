@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/data"
@@ -86,7 +88,26 @@ func (p params) ids(name string, limit int) ([]string, error) {
 	if !ok {
 		return nil, nil
 	}
-	ids := strings.Split(v, ",")
+	return checkedIDs(name, strings.Split(v, ","), limit)
+}
+
+// like returns the ids of the parameter like, or of like_ids, whose JSON can hold any id.
+func (p params) like() ([]string, error) {
+	text, ok := p["like_ids"]
+	if !ok {
+		return p.ids("like", api.MaxLike)
+	}
+	if _, both := p["like"]; both {
+		return nil, api.BadField("like_ids", "cannot be combined with like; put all ids into like_ids")
+	}
+	var ids []string
+	if !utf8.ValidString(text) || json.Unmarshal([]byte(text), &ids) != nil || len(ids) == 0 {
+		return nil, api.BadField("like_ids", `%s is not a JSON array of at least one id, like ["a,b"]`, quoted(api.Shortened(text)))
+	}
+	return checkedIDs("like_ids", ids, api.MaxLike)
+}
+
+func checkedIDs(name string, ids []string, limit int) ([]string, error) {
 	if len(ids) > limit {
 		return nil, api.BadField(name, "has %d ids, limit %d", len(ids), limit).Exceeds(float64(len(ids)), float64(limit), "")
 	}

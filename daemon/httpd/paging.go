@@ -130,7 +130,7 @@ func (p params) sort() (keys query.Sort, err error) {
 			return nil, err
 		}
 	}
-	for _, other := range []string{"vector", "like", "diversity"} {
+	for _, other := range []string{"vector", "like", "like_ids", "diversity"} {
 		if p[other] != "" {
 			return nil, api.BadField(field, "%s cannot be combined with %s, which needs the order by score; leave out one of them", what, other)
 		}

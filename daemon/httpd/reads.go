@@ -88,7 +88,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	like, err := r.params.ids("like", api.MaxLike)
+	like, err := r.params.like()
 	if err != nil {
 		return err
 	}

@@ -96,7 +96,7 @@ const aStream = -1
 var readParams = []string{"consistency", "min_index", "region"}
 
 // rankedParams say what a feed is for.
-var rankedParams = slices.Concat([]string{"user", "like", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, readParams)
+var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, readParams)
 
 // writeParams choose what a write waits for.
 var writeParams = []string{"ack"}

@@ -136,6 +136,7 @@ func parameters() map[string]object {
 		"collection":  text("the collection; default: \"default\" or, below /sharded, \"sharded\""),
 		"user":        text("for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user"),
 		"like":        text("rank items by how well they go with these: item ids, separated by commas"),
+		"like_ids":    text("instead of like, for ids that contain commas: a JSON array of item ids"),
 		"order":       choice("rank for the user, by signals alone, the newest items first, or those whose signals rise (a search takes only new and trending); default: personal, if the user has interacted with at least 3 items", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending),
 		"seen":        choice("whether to leave out the items that the user has interacted with; default: exclude", api.SeenExclude, api.SeenInclude),
 		"typos":       choice("whether typing errors are corrected", "true", "false"),
