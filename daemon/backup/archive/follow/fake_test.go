@@ -28,12 +28,15 @@ type world struct {
 	failOneIn int           // 0: no call fails
 	slow      time.Duration // the longest call
 	saveTakes time.Duration
+	saveLags  int // how many entries are written before a full backup has its index
+	logLimit  int // the most entries in a segment; 0: any number
 
 	history   string
 	logs      map[string][]entry // by history; entry N is at N-1
 	compacted uint64
 	reset     uint64
 	saves     int
+	lines     []string // what the followers have logged
 
 	files    map[string][]byte
 	modified map[string]time.Time
@@ -142,6 +145,10 @@ func (p *process) Log(ctx context.Context, after uint64, _ int64) (s api.Snapsho
 			return ErrGap
 		}
 		s, file = p.snapshot(after, p.last())
+		if last := after + uint64(p.logLimit); p.logLimit > 0 && last < p.last() {
+			s, file = p.snapshot(after, last)
+			s.Until = s.Stamp
+		}
 		return nil
 	})
 	return s, file, err
@@ -157,6 +164,7 @@ func (p *process) Save(ctx context.Context) (backup.Backup, error) {
 	var s api.Snapshot
 	var file []byte
 	var takes time.Duration
+	p.write(p.saveLags)
 	if err := p.call(ctx, func() error {
 		s, file = p.snapshot(0, p.last())
 		p.saves, takes = p.saves+1, p.saveTakes
@@ -221,8 +229,9 @@ func (w *world) follow(fullEvery time.Duration) (stop func(kill bool) error) {
 	p := &process{world: w}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
+	log := func(line string) { w.locked(func() { w.lines = append(w.lines, line) }) }
 	go func() {
-		ended <- Run(ctx, Options{Cluster: p, Store: p, FullEvery: fullEvery, Log: func(string) {}, Accept: func(string, []backup.Backup) error { return nil }})
+		ended <- Run(ctx, Options{Cluster: p, Store: p, FullEvery: fullEvery, Log: log, Accept: func(string, []backup.Backup) error { return nil }})
 	}()
 	return func(kill bool) error {
 		w.locked(func() { p.killed = kill })

@@ -1,6 +1,6 @@
 // Package follow keeps copying the log of a cluster to a backup store, and saves the full backups that the log continues.
 //
-// The store is the only state. Each round continues the longest chain of segments in it, so a follower may be killed at any
+// The store is the only state. Each round continues where the log in it ends, so a follower may be killed at any
 // time, and two of them only write some entries twice. Full backups are saved beside the rounds: the log after a backup is
 // in the store by the time that the backup is, however long that takes.
 package follow
@@ -168,7 +168,7 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 			return 0, err
 		}
 	}
-	p, _ := f.view.chain()
+	p, _ := f.view.next()
 	last := p.Range.LastIndex
 	after := mergeFrom(p, f.view.sealed)
 	s, file, err := f.Cluster.Log(ctx, after, segmentBytes)
@@ -234,6 +234,7 @@ func (f *follower) relist(ctx context.Context) error {
 	if v.base, err = usable(listing, f.Store, c.Backups, end.History); err != nil {
 		return err
 	}
+	v.backups = indexes(c.Backups, end.History)
 	p, based := v.chain()
 	if p.Range.LastIndex > end.Index {
 		return &FatalError{fmt.Errorf("the store has the log of this cluster up to index %d, but the cluster ends at %d, so its data was replaced by an older copy; use another store", p.Range.LastIndex, end.Index)}
@@ -243,8 +244,11 @@ func (f *follower) relist(ctx context.Context) error {
 			f.Log("the cluster was recovered or replaced, so its log does not continue the one in the store")
 			f.full.stop()
 		}
-		line := fmt.Sprintf("following cluster %s after index %d", end.ClusterID, p.Range.LastIndex)
-		if based {
+		next, behind := v.next()
+		line := fmt.Sprintf("following cluster %s after index %d", end.ClusterID, next.Range.LastIndex)
+		if behind {
+			line += ", where the log in the store ends"
+		} else if based {
 			line += ", which continues backup " + p.Backup.Short()
 		}
 		f.Log(line)
@@ -269,11 +273,29 @@ func usable(ctx context.Context, s backup.Store, all []backup.Backup, history st
 	return backup.Backup{}, nil
 }
 
-// skipGap goes on at the end of the log, after the members have refused what follows index last.
+// indexes returns the indexes of the backups of a history, in ascending order.
+func indexes(all []backup.Backup, history string) (sorted []uint64) {
+	for _, b := range all {
+		if b.History == history {
+			sorted = append(sorted, b.Index)
+		}
+	}
+	slices.Sort(sorted)
+	return sorted
+}
+
+// skipGap goes on at the next backup, or else at the end of the log, after the members have refused what follows index last.
 func (f *follower) skipGap(ctx context.Context, last uint64) error {
 	end, err := f.Cluster.End(ctx)
 	if err != nil {
 		return err
+	}
+	const skipped = "the members no longer have the log after index %d; going on after index %d"
+	if _, behind := f.view.next(); behind && end.History == f.view.history {
+		f.view.lost = last + 1
+		next, _ := f.view.next()
+		f.Log(fmt.Sprintf(skipped, last, next.Range.LastIndex))
+		return nil
 	}
 	f.listed = time.Time{} // Somebody else may have saved a backup since.
 	switch {
@@ -281,7 +303,7 @@ func (f *follower) skipGap(ctx context.Context, last uint64) error {
 	case end.Index <= last:
 		return fmt.Errorf("read the log after index %d: %w", last, ErrGap)
 	default:
-		f.Log(fmt.Sprintf("the members no longer have the log after index %d; going on after index %d", last, end.Index))
+		f.Log(fmt.Sprintf(skipped, last, end.Index))
 		f.view.start, f.view.lost = end.Index, last+1
 	}
 	return nil

@@ -27,6 +27,7 @@ const (
 type view struct {
 	history  string
 	base     backup.Backup     // the newest usable one; zero: there is none
+	backups  []uint64          // the indexes of all backups, in ascending order
 	segments []archive.Segment // in the order of archive.List
 
 	start       uint64 // the log is copied after this index while it continues no backup
@@ -35,7 +36,7 @@ type view struct {
 	shardsBegan uint64 // see api.Snapshot
 }
 
-// chain returns the segments that the next one is to continue. False: they continue no backup yet.
+// chain returns the segments that continue the base. False: there is none, or a gap follows it, so they continue start.
 func (v *view) chain() (p archive.Plan, based bool) {
 	if v.base.ID != "" {
 		if p, _ = archive.Continue(v.base, v.segments); p.Range.LastIndex >= v.lost {
@@ -46,6 +47,27 @@ func (v *view) chain() (p archive.Plan, based bool) {
 	start.History, start.Index, start.Until = v.history, v.start, time.UnixMilli(0)
 	p, _ = archive.Continue(start, v.segments)
 	return p, false
+}
+
+// next returns the segments that the next one is to continue. That is the chain, unless the base is ahead of the log in the
+// store: to go on after the base would then leave out the moments before it. The plan has only a last index in that case, which
+// is the end of that log, or else the first later backup whose log the members may still have.
+func (v *view) next() (p archive.Plan, behind bool) {
+	p, based := v.chain()
+	if !based || len(v.segments) == 0 {
+		return p, false
+	}
+	after := slices.MaxFunc(v.segments, func(a, b archive.Segment) int { return cmp.Compare(a.Last, b.Last) }).Last
+	if after < v.lost {
+		after = v.base.Index
+		if i, _ := slices.BinarySearch(v.backups, v.lost); i < len(v.backups) {
+			after = v.backups[i]
+		}
+	}
+	if after >= v.base.Index {
+		return p, false
+	}
+	return archive.Plan{Range: archive.Range{LastIndex: after}}, true
 }
 
 func (v *view) add(s archive.Segment) {
