@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -37,7 +38,7 @@ func newTrio(ctx context.Context) (*trio, error) {
 			return c, err
 		}
 	}
-	if err := c.put(ctx, []string{item("first", 0)}, c.nodes[:]...); err != nil {
+	if err := c.putOne(ctx, "first", 0); err != nil {
 		return c, err
 	}
 	return c, c.agree(ctx, 0)
@@ -72,9 +73,20 @@ func (c *trio) write(ctx context.Context, name string) error {
 	return nil
 }
 
+// putOne returns when a write is acknowledged. Any stall of 50 ms can cause an election, in which a write is lost or its outcome
+// unknown. Each attempt has an item of its own, so that the audit checks those results too.
+func (c *trio) putOne(ctx context.Context, name string, nth int) error {
+	for attempt := 0; ; attempt++ {
+		err := c.put(ctx, []string{item(name, nth) + strconv.Itoa(attempt)}, c.nodes[:]...)
+		if ctx.Err() != nil || !errors.Is(err, replica.ErrLost) && fateOf(err) != unknown {
+			return err
+		}
+	}
+}
+
 // agree waits until every member has applied one more write, and compares all three with what was acknowledged.
 func (c *trio) agree(ctx context.Context, nth int) error {
-	if err := c.put(ctx, []string{item("agree", nth)}, c.nodes[:]...); err != nil {
+	if err := c.putOne(ctx, "agree", nth); err != nil {
 		return err
 	}
 	for _, n := range c.nodes {
