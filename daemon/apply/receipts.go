@@ -1,7 +1,7 @@
 package apply
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -35,12 +35,12 @@ func (w *writer) recall(key command.Key) (before *entity.Receipt, denied *comman
 	case err != nil:
 		return nil, nil, err
 	case r != nil && r.Body != key.Body:
-		return nil, &command.Refusal{Code: command.CodeKeyMismatch, Detail: fmt.Sprintf("the idempotency key was first used in entry %d, for something else", r.ID.Index)}, nil
+		return nil, refuse(command.CodeKeyMismatch, "the idempotency key was first used in entry %d, for something else", r.ID.Index).refused, nil
 	case r != nil:
 		return r, nil, nil
 	}
 	if n := w.m.receipts.Now + w.m.receipts.Earlier; n >= uint64(w.m.MaxKeys) && w.origin.IsZero() {
-		return nil, &command.Refusal{Code: command.CodeTooManyKeys, Detail: fmt.Sprintf("%d idempotency keys are kept, which is the limit; they go after %s to twice that", n, entity.KeyPeriod)}, nil
+		return nil, refuse(command.CodeTooManyKeys, "%d idempotency keys are kept, which is the limit; they go after %s to twice that", n, entity.KeyPeriod).refused, nil
 	}
 	return nil, nil, nil
 }
@@ -64,6 +64,9 @@ func (t *txn) find(hash [16]byte) (*entity.Receipt, error) {
 		}
 		if ok {
 			r, err := entity.DecodeReceipt(record)
+			if err == nil {
+				err = r.Details().Restore(t.key, t.m.store.Get)
+			}
 			return &r, err
 		}
 	}
@@ -89,12 +92,15 @@ func (t *txn) commitReceipts() error {
 	}
 	if t.dropBefore > 0 {
 		t.batch.DeleteRange(entity.ReceiptBounds(0, t.dropBefore))
+		t.batch.DeleteRange(entity.NoteBounds(entity.ReceiptBounds(0, t.dropBefore)))
 	}
 	for _, p := range t.receipts.pairs {
 		if p.value.period < t.dropBefore {
 			continue
 		}
 		t.key = entity.AppendReceiptKey(t.key[:0], p.value.period, p.key)
+		p.value.Refused = slices.Clone(p.value.Refused) // the outcome keeps its details
+		t.moveToNote(t.key, p.value.Details())
 		t.value = p.value.Append(t.value[:0])
 		t.put(t.key, t.value, state.Sum{}) // no pair is replaced: find did not find the key
 	}

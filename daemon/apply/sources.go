@@ -92,6 +92,9 @@ func (t *txn) source(key string) (s entity.Source, exists bool, err error) {
 	if err == nil && exists {
 		s, err = entity.DecodeSource(record)
 	}
+	if err == nil && !changed {
+		err = s.Details().Restore([]byte(key), t.m.store.Get)
+	}
 	if err != nil {
 		return entity.Source{}, false, fmt.Errorf("read source %q: %w", entity.SourceName([]byte(key)), err)
 	}
@@ -146,14 +149,20 @@ func (t *txn) commitSources() error {
 	for _, p := range t.sources.pairs {
 		key := []byte(p.key)
 		was, err := t.stored(key)
-		switch {
-		case err != nil:
+		if err != nil {
 			return fmt.Errorf("read source %q: %w", entity.SourceName(key), err)
-		case p.value == nil:
-			t.delete(key, was)
-		default:
-			t.put(key, p.value, was)
 		}
+		t.batch.Delete(entity.NoteKey(key))
+		if p.value == nil {
+			t.delete(key, was)
+			continue
+		}
+		source, err := entity.DecodeSource(p.value)
+		if err != nil {
+			return err
+		}
+		t.moveToNote(key, source.Details())
+		t.put(key, source.Encode(), was)
 	}
 	return nil
 }

@@ -339,8 +339,11 @@ func (w *writer) item(i command.Item) (done, error) {
 	if len(i.Attrs) == 0 || i.Attrs[0] != '{' {
 		return refuse(command.CodeBadRequest, "the attributes are not a JSON object"), nil
 	}
-	if err := c.CheckAttributes(i.Attrs); err != nil {
-		return refuse(command.CodeAttributeMismatch, "collection %q: %v", c.Name, err), nil
+	if wrong, ok := errors.AsType[*entity.MismatchError](c.CheckAttributes(i.Attrs)); ok {
+		if !w.m.features.Has(ident.CapFinding) { // members of 0.1.0 may still take part, and they store this wording
+			return refuse(command.CodeAttributeMismatch, "collection %q: attribute %q is no %s", c.Name, wrong.Name, wrong.Type), nil
+		}
+		return refuse(command.CodeAttributeMismatch, "collection %q: %v", c.Name, wrong), nil
 	}
 	if c.NewItemMilli != 0 && !c.InUse { // a start depends on the half-life, like a signal
 		c.InUse = true
@@ -629,8 +632,9 @@ func (t *txn) row(c entity.CollectionID, id string) (*cachedRow, error) {
 	return r, nil
 }
 
-// refuse refuses a record. The text is stored with an idempotency key, and members compare what they store: a release that
-// changes a text raises entity.DigestVersion.
+// refuse refuses a record. Once the log uses the capability notes, only the code is part of the replicated state. Until then the
+// text is too, as the releases without that capability store it. While a rolling upgrade from those is supported, their texts
+// must therefore stay for such a log; testenv/compat/replay has them.
 func refuse(code, format string, args ...any) done {
 	return done{refused: &command.Refusal{Code: code, Detail: fmt.Sprintf(format, args...)}}
 }

@@ -19,7 +19,8 @@ func (d *Data) Source(ctx context.Context, collection, name string, read Read) (
 		if err != nil {
 			return err
 		}
-		record, ok, err := view.Get(entity.SourceKey(c.ID, name))
+		key := entity.SourceKey(c.ID, name)
+		record, ok, err := view.Get(key)
 		if err != nil {
 			return err
 		}
@@ -27,6 +28,9 @@ func (d *Data) Source(ctx context.Context, collection, name string, read Read) (
 			return &api.NotFoundError{What: "source", Name: name}
 		}
 		s, err := entity.DecodeSource(record)
+		if err == nil {
+			err = s.Details().Restore(key, view.Get)
+		}
 		out = sourceAnswer(collection, name, s)
 		out.LatestRefusals = LineRefusals(s.Latest)
 		return err

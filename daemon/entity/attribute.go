@@ -63,13 +63,20 @@ func (t AttributeType) fits(value []byte) bool {
 	return false
 }
 
-// CheckAttributes returns an error if an attribute of an item does not have its declared type. attrs is an object
+// MismatchError reports that an item has a value of another type for a declared attribute.
+type MismatchError Attribute
+
+func (e *MismatchError) Error() string {
+	return fmt.Sprintf("attribute %q is not of type %s", e.Name, e.Type)
+}
+
+// CheckAttributes returns a *MismatchError if an attribute of an item does not have its declared type. attrs is an object
 // in canonical form.
 func (s *Schema) CheckAttributes(attrs []byte) error {
 	for _, a := range s.Attributes {
 		v, ok := AttributeOf(attrs, AppendString(nil, a.Name))
 		if ok && v[0] != 'n' && !a.Type.fits(v) {
-			return fmt.Errorf("attribute %q is not of type %s", a.Name, a.Type)
+			return &MismatchError{Name: a.Name, Type: a.Type}
 		}
 	}
 	return nil

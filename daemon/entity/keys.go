@@ -20,6 +20,7 @@ const (
 	tableFeatures   = 0x0b
 	tableRank       = 0x0c
 	tableVoid       = 0x0d // not part of the digest: members keep logs of different lengths
+	tableNote       = 0x0e // not part of the digest: versions word details differently
 
 	tableIndex   = 0x10
 	tableNumber  = 0x11

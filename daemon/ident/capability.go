@@ -58,50 +58,34 @@ const CapManage Capabilities = 1 << 12
 // CapNonVoters is the role of a non-voter in the roster. The log has it from the first such member on.
 const CapNonVoters Capabilities = 1 << 13
 
+// CapNotes is that the details of refusals are stored in notes, which are not part of the digest, and no longer in receipts and
+// sources.
+const CapNotes Capabilities = 1 << 14
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters | CapNotes
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes
 
 // Has reports whether c holds every bit of want.
 func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
+
+// capabilityNames has the name of each bit, from the lowest on.
+var capabilityNames = [...]string{
+	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
+	"non_voters", "notes",
+}
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".
 func (c Capabilities) Names() []string {
 	var names []string
 	for bit := range 64 {
-		switch b := Capabilities(1) << bit; {
-		case c&b == 0:
-		case b == CapBase:
-			names = append(names, "base")
-		case b == CapSearch:
-			names = append(names, "search")
-		case b == CapEvents:
-			names = append(names, "events")
-		case b == CapShards:
-			names = append(names, "shards")
-		case b == CapInteractions:
-			names = append(names, "interactions")
-		case b == CapBulk:
-			names = append(names, "bulk")
-		case b == CapConsumers:
-			names = append(names, "consumers")
-		case b == CapErasure:
-			names = append(names, "erasure")
-		case b == CapFence:
-			names = append(names, "fence")
-		case b == CapReset:
-			names = append(names, "reset")
-		case b == CapCopies:
-			names = append(names, "copies")
-		case b == CapFinding:
-			names = append(names, "finding")
-		case b == CapManage:
-			names = append(names, "manage")
-		case b == CapNonVoters:
-			names = append(names, "non_voters")
+		switch {
+		case !c.Has(1 << bit):
+		case bit < len(capabilityNames):
+			names = append(names, capabilityNames[bit])
 		default:
 			names = append(names, "bit"+GroupID(bit).String())
 		}

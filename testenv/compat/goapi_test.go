@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,33 +14,6 @@ import (
 
 // root is the directory of the module.
 const root = "../.."
-
-// release is a released commit with the Go packages that it offers.
-type release struct {
-	commit   string
-	offered  []string
-	accepted []string // prefixes of the lines of apidiff and of the surface that may differ
-}
-
-// neverTaken matches the values of parameters that the OpenAPI documents of both releases listed, although their members refused them.
-var neverTaken = regexp.MustCompile(`^route (DELETE /(items|users)/\{id\}|POST /(items|embeddings|ingest|sharded/\w+)|PUT /collections/\{name\}) \?ack = local$`)
-
-func (r release) accepts(line string) bool {
-	return neverTaken.MatchString(line) || slices.ContainsFunc(r.accepted, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
-}
-
-var releases = []release{
-	{"92b715f", []string{"daemon/api"}, []string{
-		// An upgrade step in docs/compatibility.md.
-		"daemon/api: FeedAnswer.UnavailableShards: changed from", "schema FeedAnswer.unavailable_shards[] string",
-		// The route remains, but the OpenAPI document no longer describes routes that only members can call.
-		"route POST /cluster/reconcile/snapshot ", "schema Exchange ", "schema Exchange.",
-	}},
-	{"29bf1a5", []string{
-		"ctl/client", "ctl/forward", "runbooks", "daemon", "daemon/api", "daemon/backup", "daemon/command", "daemon/config",
-		"daemon/fields", "daemon/record", "daemon/state", "daemon/wal",
-	}, []string{"schema AFile "}}, // an empty schema of the OpenAPI document, to which nothing referred
-}
 
 func TestSoak_OfferedPackagesOnlyGrow(t *testing.T) {
 	t.Parallel()

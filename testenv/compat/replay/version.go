@@ -1,0 +1,13 @@
+package replay
+
+import (
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+func bootstrap(b *state.Batch, r membership.Roster) error { return apply.Bootstrap(b, r) }
+
+func shardSchemas(view *state.View) (apply.Schemas, error) { return apply.LoadShardSchemas(view) }
+
+func lowerNewerLimits(m *apply.Machine) { m.MaxClusters, m.MaxSources = maxClusters, maxSources }
