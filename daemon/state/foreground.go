@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -20,22 +21,21 @@ func (s *Store) settleLocked() error {
 	if err := s.fuse.error(); err != nil {
 		return err
 	}
-	s.removeObsolete()
+	s.removeObsolete(s.fuse.intact)
 	return s.fuse.error()
-}
-
-// removeObsolete removes the files that Pebble no longer needs.
-func (s *Store) removeObsolete() {
-	s.db.TestOnlyWaitForCleaning()
-	s.obsolete.remove(s.fs)
 }
 
 // obsolete records the names of obsolete files instead of removing them at once. Pebble removes files on
 // its own goroutine, concurrently with other file operations, so their order would differ from run to
 // run.
+//
+// Pebble's metrics show when that goroutine has passed all obsolete tables, but they do not count other files, such as an old
+// manifest. The goroutine works in order, so the names up to the last table are the same in every run. Later names stay
+// recorded until another table follows them.
 type obsolete struct {
 	mu    sync.Mutex
 	names []string
+	due   int // the number of names up to and including the last table
 }
 
 // note records an obsolete file.
@@ -43,14 +43,16 @@ func (o *obsolete) note(name string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.names = append(o.names, name)
+	if strings.HasSuffix(name, TableSuffix) {
+		o.due = len(o.names)
+	}
 }
 
-// remove removes the files recorded since the last call. If a removal fails, the next Open finds the
-// file.
+// remove removes the files that are due. If a removal fails, the next Open finds the file.
 func (o *obsolete) remove(fs vfs.FS) {
 	o.mu.Lock()
-	names := o.names
-	o.names = nil
+	names := o.names[:o.due]
+	o.names, o.due = o.names[o.due:], 0
 	o.mu.Unlock()
 	slices.Sort(names)
 	for _, name := range names {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/durable"
@@ -27,9 +27,11 @@ import (
 // No operation waits for the owner to close the store. Pebble's background work may hold locks that
 // readers need, even to close a view, so it must end as soon as the disk has failed.
 type fuse struct {
-	// blown is closed after err was set and onFatal has returned, so a caller that waits for blown
-	// continues only after the owner was notified.
-	blown chan struct{}
+	// intact is canceled after err was set and onFatal has returned, so a caller that waits for it
+	// continues only after the owner was notified. blown is its Done channel.
+	intact context.Context
+	cancel func()
+	blown  <-chan struct{}
 
 	// armed is set once the store has an owner, which will call Close.
 	armed atomic.Bool
@@ -46,7 +48,8 @@ type fuse struct {
 }
 
 func newFuse() *fuse {
-	f := &fuse{blown: make(chan struct{}), released: make(chan struct{})}
+	intact, cancel := context.WithCancel(context.Background())
+	f := &fuse{intact: intact, cancel: cancel, blown: intact.Done(), released: make(chan struct{})}
 	f.release = sync.OnceFunc(func() { close(f.released) })
 	return f
 }
@@ -64,7 +67,7 @@ func (f *fuse) blow(err error) {
 	if onFatal != nil {
 		onFatal(err)
 	}
-	close(f.blown)
+	f.cancel()
 }
 
 // arm sets the function that notifies the owner; nil: none. If the fuse has already blown, arm returns
@@ -124,29 +127,6 @@ func (f *fuse) change(do func() error) error {
 		return nil
 	}
 	return err
-}
-
-// scheduler starts compactions while the fuse is intact. Pebble would start a failed one again.
-type scheduler struct {
-	pebble.CompactionScheduler
-	fuse *fuse
-}
-
-func (s scheduler) Register(goroutines int, db pebble.DBForCompaction) {
-	s.CompactionScheduler.Register(goroutines, fusedDB{db, s.fuse})
-}
-
-// fusedDB is what the scheduler asks how many compactions may run.
-type fusedDB struct {
-	pebble.DBForCompaction
-	fuse *fuse
-}
-
-func (db fusedDB) GetAllowedWithoutPermission() int {
-	if db.fuse.error() != nil {
-		return 0
-	}
-	return db.DBForCompaction.GetAllowedWithoutPermission()
 }
 
 // logger is Pebble's logger.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -87,11 +86,7 @@ func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
 		if err := s.fuse.error(); err != nil {
 			return false, err
 		}
-		if s.obsolete != nil {
-			s.removeObsolete()
-		} else {
-			s.db.TestOnlyWaitForCleaning() // the next piece needs the room
-		}
+		s.removeObsolete(ctx) // The next piece needs the room.
 	}
 	return complete, nil
 }
@@ -105,14 +100,33 @@ func (s *Store) AwaitCompactions(limit time.Duration) {
 	}
 	defer s.leave()
 	defer s.background.hurry()()
-	poll := time.NewTicker(2 * time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(limit); s.db.Metrics().Compact.NumInProgress > 0; <-poll.C {
-		if s.closing() || s.fuse.error() != nil || time.Now().After(end) {
+	ctx, cancel := context.WithTimeout(s.fuse.intact, limit)
+	defer cancel()
+	s.await(ctx, func(m *pebble.Metrics) int64 { return m.Compact.NumInProgress + m.Table.ObsoleteCount })
+}
+
+// removeObsolete returns when the tables that Pebble no longer needs are removed, or early as await does. It does not wait for
+// tables that a view still reads.
+func (s *Store) removeObsolete(ctx context.Context) {
+	s.await(ctx, func(m *pebble.Metrics) int64 { return m.Table.ObsoleteCount })
+	if s.obsolete != nil {
+		s.obsolete.remove(s.fs)
+	}
+}
+
+// await returns when pending returns 0, or early if ctx ends, the store fails or is being closed. It polls, because Pebble updates
+// its metrics only after it has called the listener. The first pauses are short, because most deletions take microseconds.
+func (s *Store) await(ctx context.Context, pending func(*pebble.Metrics) int64) {
+	for pause := time.Microsecond; pending(s.db.Metrics()) > 0; pause = min(2*pause, 2*time.Millisecond) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		if s.closing() || s.fuse.error() != nil {
 			return
 		}
 	}
-	s.db.TestOnlyWaitForCleaning()
 }
 
 // piecesOf divides all keys into pieces, each of which overlaps at most one of the tables of a level, which are ascending.
@@ -182,19 +196,7 @@ func cover(level []pebble.SSTableInfo, p piece) (all piece, size uint64) {
 // compact brings p down to the lowest level. An error blows the fuse.
 func (s *Store) compact(p piece) {
 	// If the store fails meanwhile, the compactions that are left never begin.
-	ctx, cancel := context.WithCancel(context.Background())
-	stop := make(chan struct{})
-	var watch sync.WaitGroup
-	watch.Go(func() {
-		defer cancel()
-		select {
-		case <-s.fuse.blown:
-		case <-stop:
-		}
-	})
-	err := s.db.Compact(ctx, p.first, p.last, false)
-	close(stop)
-	watch.Wait()
+	err := s.db.Compact(s.fuse.intact, p.first, p.last, false)
 	if err != nil {
 		s.fuse.blow(err)
 	}

@@ -287,9 +287,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		DisableAutomaticCompactions: o.Foreground,
 		DisableTableStats:           o.Foreground,
 	}
-	// One compaction runs at a time, and its end starts the next. Pebble's other scheduler polls ten
-	// times a second for permission to start more, which wakes an idle member.
-	opts.Experimental.CompactionScheduler = scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), s.fuse}
+	opts.Experimental.CompactionScheduler = &scheduler{fuse: s.fuse}
 	opts.Experimental.SpanPolicyFunc = s.background.span
 	fitToDisk(opts, usage.TotalBytes, o.SharesDisk)
 	s.room.baseBytes = cmp.Or(opts.LBaseMaxBytes, defaultBaseBytes)
@@ -301,7 +299,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("open pebble in %s: %w", o.Dir, err), s.abandon())
 	}
 	if s.obsolete != nil {
-		s.removeObsolete()
+		s.removeObsolete(s.fuse.intact)
 	}
 	return s, nil
 }
