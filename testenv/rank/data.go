@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"compress/gzip"
 	"encoding/binary"
@@ -57,73 +57,166 @@ func reciprocal(found []string, relevant map[string]bool) float64 {
 	return 0
 }
 
-// unpacked opens a compressed file.
-func unpacked(name string, read func(io.Reader) error) error {
-	f, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	z, err := gzip.NewReader(f)
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return read(z)
+// judged is the data that the figures are measured on.
+type judged struct {
+	abstracts []document
+	claims    []question
+	films     []document
+	people    []person
 }
 
-func scifact(dir string) (documents []document, questions []question, err error) {
-	err = unpacked(filepath.Join(dir, "corpus.jsonl.gz"), func(r io.Reader) error {
-		lines := json.NewDecoder(bufio.NewReader(r))
-		for lines.More() {
-			var d document
-			if err := lines.Decode(&d); err != nil {
-				return err
-			}
-			documents = append(documents, d)
+// load reads the judged data in dir.
+func load(dir string) (data judged, err error) {
+	data.abstracts, data.claims, err = scifact(filepath.Join(dir, "scifact"))
+	if err != nil {
+		return data, err
+	}
+	data.films, err = movies(filepath.Join(dir, "ml-latest-small", "movies.csv.gz"))
+	if err != nil {
+		return data, err
+	}
+	data.people, err = ratings(filepath.Join(dir, "ml-latest-small", "ratings.csv.gz"))
+	return data, err
+}
+
+// The floors apply only to the editions of the data that have these numbers of records. A truncated file could otherwise pass.
+const (
+	abstractCount  = 5_183
+	claimCount     = 300
+	judgementCount = 339
+	filmCount      = 8_570
+	ratingCount    = 100_023
+)
+
+// checkCount returns an error unless a file has the expected number of records.
+func checkCount(name string, got, want int) error {
+	if got != want {
+		return fmt.Errorf("%s has %d records, but the floors apply to the edition with %d", name, got, want)
+	}
+	return nil
+}
+
+// unpacked returns the content of a compressed file.
+func unpacked(name string) ([]byte, error) {
+	packed, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	z, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	content, err := io.ReadAll(z)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return content, nil
+}
+
+// readCSV returns the rows of a compressed CSV file without its header. The file must have count rows of so many columns.
+func readCSV(name string, columns, count int) ([][]string, error) {
+	content, err := unpacked(name)
+	if err != nil {
+		return nil, err
+	}
+	r := csv.NewReader(bytes.NewReader(content))
+	r.FieldsPerRecord = columns
+	rows, err := r.ReadAll()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	rows = rows[min(len(rows), 1):]
+	return rows, checkCount(name, len(rows), count)
+}
+
+// readTSV returns the rows of a tab-separated file that has no header. The file must have count rows of so many columns.
+func readTSV(name string, columns, count int) (rows [][]string, err error) {
+	content, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(string(content)) {
+		row := strings.Split(strings.TrimSpace(line), "\t")
+		if len(row) != columns {
+			return nil, fmt.Errorf("%s: line %d has %d columns, want %d", name, len(rows)+1, len(row), columns)
 		}
-		return nil
-	})
+		rows = append(rows, row)
+	}
+	return rows, checkCount(name, len(rows), count)
+}
+
+// corpus returns the documents of a compressed file with one JSON object per line.
+func corpus(name string) (documents []document, err error) {
+	content, err := unpacked(name)
+	if err != nil {
+		return nil, err
+	}
+	for line := range bytes.Lines(content) {
+		var d document
+		if err := json.Unmarshal(line, &d); err != nil {
+			return nil, fmt.Errorf("%s: line %d: %w", name, len(documents)+1, err)
+		}
+		if d.ID == "" || d.Title == "" || d.Text == "" {
+			return nil, fmt.Errorf("%s: line %d lacks _id, title or text", name, len(documents)+1)
+		}
+		documents = append(documents, d)
+	}
+	return documents, checkCount(name, len(documents), abstractCount)
+}
+
+// scifact returns the abstracts of SciFact, and its claims with the abstracts that are relevant to them.
+func scifact(dir string) (documents []document, questions []question, err error) {
+	documents, err = corpus(filepath.Join(dir, "corpus.jsonl.gz"))
+	if err != nil {
+		return nil, nil, err
+	}
+	qrels := filepath.Join(dir, "qrels.tsv")
+	judgements, err := readTSV(qrels, 3, judgementCount)
 	if err != nil {
 		return nil, nil, err
 	}
 	relevant := map[string]map[string]bool{}
-	judgements, err := os.ReadFile(filepath.Join(dir, "qrels.tsv"))
+	for i, row := range judgements {
+		claim, abstract, relevance := row[0], row[1], row[2]
+		if relevance != "1" {
+			return nil, nil, fmt.Errorf("%s: line %d has the relevance %q, want 1", qrels, i+1, relevance)
+		}
+		if !slices.ContainsFunc(documents, func(d document) bool { return d.ID == abstract }) {
+			return nil, nil, fmt.Errorf("%s: line %d names the unknown document %q", qrels, i+1, abstract)
+		}
+		if relevant[claim] == nil {
+			relevant[claim] = map[string]bool{}
+		}
+		relevant[claim][abstract] = true
+	}
+	claims, err := readTSV(filepath.Join(dir, "queries.tsv"), 2, claimCount)
 	if err != nil {
 		return nil, nil, err
 	}
-	for line := range strings.Lines(string(judgements)) {
-		if f := strings.Fields(line); len(f) == 3 {
-			if relevant[f[0]] == nil {
-				relevant[f[0]] = map[string]bool{}
-			}
-			relevant[f[0]][f[1]] = true
+	for _, row := range claims {
+		id, text := row[0], row[1]
+		if relevant[id] == nil {
+			return nil, nil, fmt.Errorf("%s has no judgement for the query %q", qrels, id)
 		}
-	}
-	texts, err := os.ReadFile(filepath.Join(dir, "queries.tsv"))
-	if err != nil {
-		return nil, nil, err
-	}
-	for line := range strings.Lines(string(texts)) {
-		if id, text, ok := strings.Cut(strings.TrimSpace(line), "\t"); ok && relevant[id] != nil {
-			questions = append(questions, question{text, relevant[id]})
-		}
+		questions = append(questions, question{text, relevant[id]})
 	}
 	return documents, questions, nil
 }
 
+// movies returns the films of MovieLens, with titles that lack the year.
 func movies(name string) (films []document, err error) {
-	err = unpacked(name, func(r io.Reader) error {
-		rows, err := csv.NewReader(r).ReadAll()
-		for _, row := range rows[min(len(rows), 1):] {
-			title := row[1]
-			if i := strings.LastIndex(title, " ("); i > 0 { // the year
-				title = title[:i]
-			}
-			films = append(films, document{ID: row[0], Title: title})
+	rows, err := readCSV(name, 3, filmCount) // movieId, title, genres
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range rows {
+		title := row[1]
+		if i := strings.LastIndex(title, " ("); i > 0 {
+			title = title[:i]
 		}
-		return err
-	})
-	return films, err
+		films = append(films, document{ID: row[0], Title: title})
+	}
+	return films, nil
 }
 
 // titled returns the ids of the films with each title.
@@ -244,20 +337,20 @@ func ratings(name string) (people []person, err error) {
 	}
 	all := map[string][]rating{}
 	var names []string
-	err = unpacked(name, func(r io.Reader) error {
-		rows, err := csv.NewReader(r).ReadAll()
-		for _, row := range rows[min(len(rows), 1):] { // userId, movieId, rating, timestamp
-			at, err := strconv.ParseInt(row[3], 10, 64)
-			if err != nil {
-				return err
-			}
-			if all[row[0]] == nil {
-				names = append(names, row[0])
-			}
-			all[row[0]] = append(all[row[0]], rating{row[1], at})
+	rows, err := readCSV(name, 4, ratingCount) // userId, movieId, rating, timestamp
+	if err != nil {
+		return nil, err
+	}
+	for i, row := range rows {
+		at, err := strconv.ParseInt(row[3], 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("%s: line %d: %w", name, i+2, err)
 		}
-		return err
-	})
+		if all[row[0]] == nil {
+			names = append(names, row[0])
+		}
+		all[row[0]] = append(all[row[0]], rating{row[1], at})
+	}
 	for _, name := range names {
 		p, mine := person{name: name, later: map[string]bool{}}, all[name]
 		slices.SortStableFunc(mine, func(a, b rating) int { return cmp.Compare(a.at, b.at) })
@@ -270,7 +363,7 @@ func ratings(name string) (people []person, err error) {
 		}
 		people = append(people, p)
 	}
-	return people, err
+	return people, nil
 }
 
 // clustered returns vectors around 200 centres, as those of similar items are, encoded as 32-bit floats.

@@ -1,79 +1,84 @@
-// Command rank measures how well Tidal finds and recommends things, and what that costs, beside bleve in the same run:
+// Command rank measures how well Tidal finds and recommends things:
 //
-//	go -C testenv/rank run . DIRECTORY
+//	go -C testenv/rank run . [-compare] DIRECTORY
 //
 // DIRECTORY has judged data, which is not part of this repository: scifact/ with corpus.jsonl.gz, queries.tsv and qrels.tsv
-// of the BEIR test set, and ml-latest-small/ with movies.csv.gz and ratings.csv.gz of MovieLens. Without it the command prints
-// "skipped: no data". If the quality of a result misses its target, the exit status is 1.
+// of the BEIR test set, and ml-latest-small/ with movies.csv.gz and ratings.csv.gz of MovieLens. The exit status is 1 if a
+// figure is below its floor, or if the data is missing or malformed. The command calls the packages of the daemon in its own
+// process, and prints the same figures in every run.
+//
+// With -compare it also measures the quality of bleve, and the processor time of both engines. That takes several minutes, and
+// those figures vary between runs and have no floors.
 //
 // The command is a module of its own, so the product does not depend on bleve.
 package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
+	"math"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"syscall"
 	"time"
 )
 
+// Each floor is just below the figure in docs/performance.md. A change that improves a figure should raise its floor.
+const (
+	textFloor   = 0.695
+	typoFloor   = 0.952
+	prefixFloor = 0.883
+	feedFloor   = 0.140
+	vectorFloor = 0.995
+)
+
 func main() {
-	if len(os.Args) != 2 {
+	compare := flag.Bool("compare", false, "also measure bleve, and the processor time of both engines")
+	flag.Parse()
+	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "want one argument: the directory with the judged data")
 		os.Exit(64)
 	}
-	err := run(os.Args[1])
-	if errors.Is(err, os.ErrNotExist) {
-		fmt.Println("skipped: no data:", err)
-		return
-	}
-	if err != nil {
+	if err := run(flag.Arg(0), *compare); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(dir string) error {
-	abstracts, claims, err := scifact(filepath.Join(dir, "scifact"))
+func run(dir string, compare bool) error {
+	data, err := load(dir)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the judged data: %w", err)
 	}
-	films, err := movies(filepath.Join(dir, "ml-latest-small", "movies.csv.gz"))
-	if err != nil {
-		return err
-	}
-	people, err := ratings(filepath.Join(dir, "ml-latest-small", "ratings.csv.gz"))
-	if err != nil {
-		return err
-	}
-	var t table
-	fmt.Print("| | Tidal | compared with | target |\n|---|--:|--:|--:|\n")
-	return errors.Join(
-		t.search("text search, SciFact, nDCG@10", 0.68, abstracts, claims, false, gain),
-		t.search("film by a title with one typing error, MRR@10", 0.94, films, misspelt(films), true, reciprocal),
-		t.search("film by the first 60 % of its title, MRR@10", 0, films, begun(films), false, reciprocal),
-		t.feeds(0.14, people),
-		t.vectors(0.94),
-		t.speed(abstracts, claims),
-		t.missed,
+	t := table{compare: compare}
+	fmt.Print("| | Tidal | compared with | floor or target |\n|---|--:|--:|--:|\n")
+	err = errors.Join(
+		t.search("text search, SciFact, nDCG@10", textFloor, data.abstracts, data.claims, false, gain),
+		t.search("film by a title with one typing error, MRR@10", typoFloor, data.films, misspelt(data.films), true, reciprocal),
+		t.search("film by the first 60 % of its title, MRR@10", prefixFloor, data.films, begun(data.films), false, reciprocal),
+		t.feeds(feedFloor, data.people),
+		t.vectors(vectorFloor),
 	)
+	if compare {
+		err = errors.Join(err, t.speed(data.abstracts, data.claims))
+	}
+	return errors.Join(err, t.missed)
 }
 
 // table prints rows as they are measured.
-type table struct{ missed error }
+type table struct {
+	compare bool  // whether bleve is measured too
+	missed  error // names the figures that are below their floors
+}
 
-// quality prints how good something is. target 0: there is none.
-func (t *table) quality(what string, target, tidal float64, other string) {
-	least := ""
-	if target > 0 {
-		least = fmt.Sprintf("≥ %.2f", target)
-	}
-	fmt.Printf("| %s | %.3f | %s | %s |\n", what, tidal, other, least)
-	if tidal < target {
-		t.missed = errors.Join(t.missed, fmt.Errorf("%s: %.4f, want at least %.2f", what, tidal, target))
+// quality prints a figure, and records an error if the figure is below its floor.
+func (t *table) quality(what string, floor, tidal float64, other string) {
+	fmt.Printf("| %s | %.4f | %s | ≥ %.3f |\n", what, tidal, other, floor)
+	// A mean of no results is NaN, which is not less than any floor.
+	if math.IsNaN(tidal) || tidal < floor {
+		t.missed = errors.Join(t.missed, fmt.Errorf("%s: %.4f is below the floor of %.3f", what, tidal, floor))
 	}
 }
 
@@ -85,9 +90,14 @@ func openers() [2]func() (engine, error) {
 	}
 }
 
-// both calls do with each engine in turn.
-func both(do func(engine) error) error {
-	for _, open := range openers() {
+// each calls do with Tidal, and then with bleve if the table compares them.
+func (t *table) each(do func(engine) error) error {
+	all := openers()
+	measured := all[:1]
+	if t.compare {
+		measured = all[:]
+	}
+	for _, open := range measured {
 		e, err := open()
 		if err != nil {
 			return err
@@ -100,9 +110,9 @@ func both(do func(engine) error) error {
 }
 
 // search measures the results of questions about documents. typos says that they have typing errors.
-func (t *table) search(what string, target float64, documents []document, questions []question, typos bool, measure func([]string, map[string]bool) float64) error {
+func (t *table) search(what string, floor float64, documents []document, questions []question, typos bool, measure func([]string, map[string]bool) float64) error {
 	var results []float64
-	err := both(func(e engine) error {
+	err := t.each(func(e engine) error {
 		if err := e.add(documents); err != nil {
 			return err
 		}
@@ -117,14 +127,19 @@ func (t *table) search(what string, target float64, documents []document, questi
 		results = append(results, sum/float64(len(questions)))
 		return nil
 	})
-	if err == nil {
-		t.quality(what, target, results[0], fmt.Sprintf("bleve %.3f", results[1]))
+	if err != nil {
+		return err
 	}
-	return err
+	other := ""
+	if t.compare {
+		other = fmt.Sprintf("bleve %.3f", results[1])
+	}
+	t.quality(what, floor, results[0], other)
+	return nil
 }
 
 // feeds measures how well feeds predict the last quarter of what each person has rated.
-func (t *table) feeds(target float64, people []person) error {
+func (t *table) feeds(floor float64, people []person) error {
 	e, err := openTidal()
 	if err != nil {
 		return err
@@ -143,12 +158,12 @@ func (t *table) feeds(target float64, people []person) error {
 			means[i] += gain(found, p.later) / float64(len(people))
 		}
 	}
-	t.quality("personal feed, MovieLens, the last quarter of each user, nDCG@10", target, means[0], fmt.Sprintf("popularity %.3f", means[1]))
+	t.quality("personal feed, MovieLens, the last quarter of each user, nDCG@10", floor, means[0], fmt.Sprintf("popularity %.3f", means[1]))
 	return nil
 }
 
 // vectors measures how many of the ten most similar embeddings a search finds.
-func (t *table) vectors(target float64) error {
+func (t *table) vectors(floor float64) error {
 	const dimension, searches = 128, 200
 	e, err := openTidal()
 	if err != nil {
@@ -172,7 +187,7 @@ func (t *table) vectors(target float64) error {
 			}
 		}
 	}
-	t.quality("search by vector, 128 dimensions, recall@10", target, recall, "all vectors 1")
+	t.quality("search by vector, 128 dimensions, recall@10", floor, recall, "all vectors 1")
 	return nil
 }
 
