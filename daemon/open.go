@@ -218,7 +218,7 @@ func (d *Daemon) makeMember() error {
 			RecopyAfter: c.Shards.RecopyAfter, ShardCopies: c.Shards.Copies,
 		},
 		Scrub:        scrub(c.Replication),
-		ManualReseed: c.Replication.Reseed == "manual", ReseedWindow: c.Replication.ReseedWindow,
+		ManualReseed: c.Replication.Reseed == "manual", ReseedWindow: c.Replication.ReseedWindow, HoldUpgrade: c.HoldUpgrade,
 		Version: d.opts.Version, Now: d.opts.Now, MaxDrift: c.Clock.MaxDrift, Logger: d.log, Metrics: d.registry, Journal: d.journal,
 	})
 	return nil
@@ -333,7 +333,7 @@ func (d *Daemon) makeSurface() error {
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
 		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare, Upkeep: d.reportUpkeep,
-		ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
+		Upgrade: d.member.Upgrade, ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
 	d.data = data.New(data.Options{
@@ -372,7 +372,7 @@ func (d *Daemon) makeSurface() error {
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	d.audit = journal.NewAudit(d.journal)
-	h.Audit, h.Activate = d.audit, d.member.Changes().Activate
+	h.Audit, h.Activate, h.Finalize = d.audit, d.member.Changes().Activate, d.member.Changes().Finalize
 	if d.apiKeys != nil {
 		h.Key = d.apiKeys.Find
 	} else if !c.TLS.RequireClientCert {

@@ -171,6 +171,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"reseed":           "a --confirm=a",
 		"rolling restart":  "--exec true --yes",
 		"shards reset":     "1 --confirm=1",
+		"upgrade finalize": "--yes",
 		"verify":           "--trust a --confirm=a",
 	}
 	maps.Copy(line, map[string]string{

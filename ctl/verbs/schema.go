@@ -47,6 +47,7 @@ func documentKinds() []documentKind {
 		{"reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{}},
 		{"verify", "The digests of the members' states: verify.", verifyAnswer{}},
 		{"shards", "The shards of sharded collections, and the members that hold them: shards.", shardsAnswer{}},
+		{"upgrade", "The versions of the members, and the capabilities that wait: upgrade status, upgrade finalize.", upgradeAnswer{}},
 		{"shard-reset", "A shard that began again without its items: shards reset.", shardResetAnswer{}},
 		{"quarantine", "Quarantined replicas, and old data: quarantine show.", quarantineAnswer{}},
 		{"backup", "A backup that was saved: backup save, backup copy.", savedBackup{}},

@@ -97,6 +97,8 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl drill run":        {"drill run leader-loss --yes --timeout 10ms", "drill run nothing"},
 		"tidalctl rolling restart":  {"rolling restart --exec true --yes --timeout 10ms", "rolling restart --exec true --dry-run"},
 		"tidalctl reconcile":        {"reconcile us-west --timeout 1s", "reconcile us-west --dry-run --timeout 1s"},
+		"tidalctl upgrade status":   {"upgrade status"},
+		"tidalctl upgrade finalize": {"upgrade finalize --yes", "upgrade finalize --dry-run"},
 		"tidalctl version":          {"version"},
 		"tidalctl bench":            {"bench --clients 1 --for 20ms"},
 		"tidalctl reseed":           {"reseed ap-south --confirm=ap-south --stall-timeout 1s", "reseed ap-south --dry-run", "reseed ap-south --no-wait --confirm=ap-south"},

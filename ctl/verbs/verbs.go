@@ -25,7 +25,7 @@ import (
 func All(f *ctl.Factory) []*cobra.Command {
 	all := slices.Concat(
 		group(ctl.GroupHealth, newStatusCmd(f), newTopCmd(f), newDoctorCmd(f), newWhyCmd(f), newEventsCmd(f), newHistoryCmd(f), newWaitCmd(f)),
-		group(ctl.GroupMembers, newMembersCmd(f), newJoinCmd(f), newLeaderCmd(f), newPromoteCmd(f), newRollingCmd(f), newOpsCmd(f)),
+		group(ctl.GroupMembers, newMembersCmd(f), newJoinCmd(f), newLeaderCmd(f), newPromoteCmd(f), newRollingCmd(f), newUpgradeCmd(f), newOpsCmd(f)),
 		group(ctl.GroupData, newItemsCmd(f), newUsersCmd(f), newRecommendCmd(f), newSearchCmd(f), newImportCmd(f), newExportCmd(f), newCopyCmd(f), newCollectionsCmd(f), newFeedsCmd(f), newShardsCmd(f), newBenchCmd(f)),
 		group(ctl.GroupRepair, newBackupCmd(f), newVerifyCmd(f), newReseedCmd(f), newReconcileCmd(f), newQuarantineCmd(f), newRecoverCmd(f)),
 		group(ctl.GroupDrill, newDrillCmd(f), newPartitionCmd(f), newFaultsCmd(f), newHealCmd(f)),

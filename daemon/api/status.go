@@ -244,6 +244,8 @@ type LocalStatus struct {
 	UptimeMS     int64     `json:"uptime_ms"`
 	GRPCAddr     string    `json:"grpc_addr"`
 	HTTPAddr     string    `json:"http_addr"`
+	// Upgrade is absent while the replica is closed, and on members of 0.2.0 and earlier.
+	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Phase is what the member is doing: waiting (until the cluster is initialized), joining, serving, stopped.
 	Phase string `json:"phase"`
 	// JoinsAs is the role that the member asks for, learner or non_voter, until a roster has it. JoinsWithShards is set

@@ -53,7 +53,7 @@ func (s *Seeker) watchForConflict(ctx context.Context, genesis membership.Genesi
 func (s *Seeker) bootstrap(genesis *membership.Genesis, answers map[string]membership.Answer) membership.Bootstrap {
 	return membership.Bootstrap{
 		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation, Genesis: genesis,
-		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: answers, Capabilities: ident.Supported,
+		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: answers, Capabilities: s.opts.Capabilities,
 	}
 }
 

@@ -266,7 +266,7 @@ func (s *Seeker) ask(ctx context.Context, seed string, as api.SeedRequest) (Join
 	id := s.opts.Dir.Member()
 	in, err := s.opts.Remote.Join(ctx, seed, membership.Candidate{
 		Name: id.Name, Incarnation: id.Incarnation, GRPCAddr: s.opts.GRPCAddr, HTTPAddr: s.opts.HTTPAddr,
-		Capabilities: ident.Supported, Rejoin: as.Rejoin, NonVoter: as.NonVoter, HoldShards: as.HoldShards,
+		Capabilities: s.opts.Capabilities, Rejoin: as.Rejoin, NonVoter: as.NonVoter, HoldShards: as.HoldShards,
 	})
 	switch {
 	case err != nil:

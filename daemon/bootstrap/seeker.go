@@ -45,6 +45,8 @@ type Options struct {
 	Name     string
 	GRPCAddr string // advertised
 	HTTPAddr string // advertised
+	// Capabilities are those that this member reports.
+	Capabilities ident.Capabilities
 
 	// Declared are the members of the topology file, in its order; empty: no file declares this one.
 	Declared []membership.Declared

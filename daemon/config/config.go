@@ -38,6 +38,9 @@ const (
 // do there: it also overrides the addresses in the file of a user.
 const EnvDefaultHTTP = "TIDAL_DEFAULT_HTTP"
 
+// EnvHoldUpgrade names the variable that sets Config.HoldUpgrade.
+const EnvHoldUpgrade = "TIDAL_HOLD_UPGRADE"
+
 // maxFileBytes bounds the topology file.
 const maxFileBytes = 1 << 20
 
@@ -70,6 +73,10 @@ type Config struct {
 	Name    string
 	DataDir string
 	Restore string // DIRECTORY@ID of the backup that a new cluster begins with; empty: it begins without data
+
+	// HoldUpgrade keeps the way back to the release before open until the upgrade is finalized. It has no flag and no key in the
+	// file, because that release would refuse to start with either.
+	HoldUpgrade bool
 
 	// Members are those of the file, in its order, this one among them; of a member that the file does
 	// not declare, itself alone.
@@ -337,6 +344,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 			APIKey:      getenv("TIDAL_API_KEY"),
 		},
 	}
+	c.HoldUpgrade = option{EnvHoldUpgrade, getenv(EnvHoldUpgrade)}.isTrue(ps)
 	c.TLS, c.Events = doc.tls(ps), doc.events(ps)
 	c.HTTP = doc.http(getenv, c.Auth.KeyFile != "" || c.Auth.APIKey != "", ps)
 	c.lines = map[string]int{

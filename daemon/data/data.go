@@ -211,7 +211,7 @@ func (d *Data) checkFeatures(view *state.View, needs ident.Capabilities) error {
 	if err != nil || have.Has(needs) {
 		return err
 	}
-	return d.opts.Member.Roster().Missing(needs &^ have)
+	return d.opts.Member.Roster().Missing(needs&^have, have)
 }
 
 // CheckTime refuses a signal from the future, which Begin does too: ms is its time in Unix milliseconds.

@@ -163,6 +163,7 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/verify", leaderOrNamed, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postVerify},
 		{"POST", "/cluster/quarantine/clear", onNamed, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postClear},
 		{"POST", "/cluster/shards/reset", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postResetShard},
+		{"POST", "/cluster/upgrade/finalize", onLeader, nil, api.MaxVerbBytes, auth.Operate, "200", s.finalizeUpgrade},
 		{"POST", "/cluster/reconcile", here, nil, api.MaxVerbBytes, auth.Operate, "200", s.commands.postReconcile},
 		{"POST", ops.PathExchange, here, []string{"dry_run"}, aStream, auth.Operate, "200; for members alone", s.commands.exchange},
 		{"POST", pathExchangeJSON, here, []string{"dry_run"}, aStream, auth.Operate, "200; for members alone", s.commands.exchangeJSON},

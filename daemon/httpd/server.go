@@ -69,6 +69,8 @@ type Options struct {
 
 	// Activate lets the log use capabilities, on the leader. Required for change feeds with consumers.
 	Activate func(context.Context, ident.Capabilities) error
+	// Finalize activates the capabilities that an upgrade holds back, on the leader. Required.
+	Finalize func(context.Context) error
 
 	Access // which requests are allowed
 	// Audit gets refused requests and downloads of all data. Required; its owner closes it.

@@ -62,6 +62,10 @@ const CapNonVoters Capabilities = 1 << 13
 // sources.
 const CapNotes Capabilities = 1 << 14
 
+// CapHold is no format, and is never activated. A member reports it with its capabilities if it is set to hold upgrades back, so
+// the roster has it and every leader obeys it. See Withheld.
+const CapHold Capabilities = 1 << 15
+
 // Supported is what this binary understands.
 const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters | CapNotes
 
@@ -69,13 +73,33 @@ const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions 
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes
 
+// What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
+// activation is what finalizes an upgrade.
+const (
+	release010 = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk
+	release020 = release010 | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
+)
+
+// Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
+// release is the oldest one that supports the capabilities active, which the log uses already. A new cluster, whose log uses
+// none, counts as one of the last release.
+func Withheld(active Capabilities) Capabilities {
+	switch {
+	case active != 0 && release010.Has(active):
+		return Supported &^ release010 &^ CapFence
+	case release020.Has(active):
+		return Supported &^ release020
+	}
+	return 0
+}
+
 // Has reports whether c holds every bit of want.
 func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes",
+	"non_voters", "notes", "hold",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

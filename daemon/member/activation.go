@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica"
 )
 
 const (
@@ -37,19 +38,36 @@ type activation struct {
 	since atomic.Pointer[time.Time] // when this member first waited while it knew a leader
 }
 
+// active returns the open replica and the capabilities that its log uses; false: there is none, or it fails and reports that itself.
+func (a *activation) active() (*replica.Replica, ident.Capabilities, bool) {
+	r, err := a.local.Replica()
+	if err != nil {
+		return nil, 0, false
+	}
+	view := r.View()
+	active, err := apply.Features(view)
+	return r, active, errors.Join(err, view.Close()) == nil
+}
+
+// Upgrade returns the capabilities that the log uses, and those of this binary that wait for other members or for an operator. It
+// returns nil while the replica is closed.
+func (m *Member) Upgrade() *api.Upgrade {
+	_, active, ok := m.activation.active()
+	if !ok {
+		return nil
+	}
+	waiting := ident.Eager&^active | m.Roster().Held(active)
+	return &api.Upgrade{Active: (active | ident.CapBase).Names(), Waiting: append([]string{}, waiting.Names()...)}
+}
+
 // pending reports whether capabilities are about to be activated. It is false while the replica is closed.
 func (a *activation) pending() bool {
 	if a.done.Load() {
 		return false
 	}
-	r, err := a.local.Replica()
-	if err != nil {
+	r, active, ok := a.active()
+	if !ok {
 		return false
-	}
-	view := r.View()
-	active, err := apply.Features(view)
-	if errors.Join(err, view.Close()) != nil {
-		return false // the replica fails, too, and reports the error
 	}
 	var waited time.Duration
 	if now := a.now(); r.Status().Leader != 0 {
@@ -65,7 +83,7 @@ func (a *activation) pending() bool {
 
 // awaited returns the eager capabilities that a member waits for when the log uses active, and it has waited so long.
 func awaited(r membership.Roster, active ident.Capabilities, waited time.Duration) ident.Capabilities {
-	certain, possible := r.Common(ident.Eager &^ active)
+	certain, possible := r.Common(ident.Eager &^ active &^ r.Held(active))
 	if waited < foundersWait {
 		return possible
 	}

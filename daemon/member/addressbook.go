@@ -19,7 +19,8 @@ import (
 // Lock order: mu → the locks of Contacts and of the data directory.
 type AddressBook struct {
 	dir                *datadir.Dir
-	grpcAddr, httpAddr string // of this member, advertised
+	grpcAddr, httpAddr string             // of this member, advertised
+	capabilities       ident.Capabilities // that this member reports
 	declared           []membership.Declared
 	contacts           *reconfig.Contacts
 	now                func() time.Time
@@ -83,7 +84,7 @@ func (b *AddressBook) locateLocked() {
 func (b *AddressBook) said() membership.Said {
 	id := b.dir.Member()
 	return membership.Said{
-		Incarnation: id.Incarnation, BootEpoch: id.BootEpoch, Capabilities: ident.Supported, GRPCAddr: b.grpcAddr, HTTPAddr: b.httpAddr,
+		Incarnation: id.Incarnation, BootEpoch: id.BootEpoch, Capabilities: b.capabilities, GRPCAddr: b.grpcAddr, HTTPAddr: b.httpAddr,
 	}
 }
 

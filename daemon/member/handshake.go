@@ -39,7 +39,7 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 	reply := peer.ProbeReply{
 		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0,
 		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
-		DiskFull: s.space.Now().Full, TakesDeletions: s.space.Now().Room().Spent == nil, Capabilities: ident.Supported,
+		DiskFull: s.space.Now().Full, TakesDeletions: s.space.Now().Room().Spent == nil, Capabilities: s.book.capabilities,
 	}
 	k := s.local.maintainer()
 	if k == nil {
@@ -59,7 +59,7 @@ func (s *handshakes) SelfHello() peer.Hello {
 	id, roster := s.dir.Member(), s.book.Roster()
 	h := peer.Hello{
 		Cluster: id.Cluster, Member: id.ID, Incarnation: id.Incarnation, Name: id.Name, BootEpoch: id.BootEpoch,
-		RosterVersion: roster.Version, Capabilities: ident.Supported, Version: s.version,
+		RosterVersion: roster.Version, Capabilities: s.book.capabilities, Version: s.version,
 		GRPCAddr: s.book.grpcAddr, HTTPAddr: s.book.httpAddr,
 		Life: s.process, History: roster.History,
 	}

@@ -123,6 +123,9 @@ type Options struct {
 	// member was initialized. nil: not called.
 	OnFatal func(error)
 
+	// HoldUpgrade keeps the cluster from using capabilities that the release before lacks, until the upgrade is finalized.
+	HoldUpgrade bool
+
 	Version string
 	Now     func() time.Time      // wall time, for status
 	Clocks  Clocks                // nil: those that Now reads
@@ -194,6 +197,10 @@ func New(o Options) *Member {
 	self := func() ident.MemberID { return o.Dir.Member().ID }
 	m.AddressBook = &AddressBook{
 		dir: o.Dir, grpcAddr: o.GRPCAddr, httpAddr: o.HTTPAddr, declared: o.Declared, contacts: reconfig.NewContacts(), now: o.Now, log: m.log,
+		capabilities: ident.Supported,
+	}
+	if o.HoldUpgrade {
+		m.capabilities |= ident.CapHold
 	}
 	m.Local = &Local{joining: func() bool { return m.seeker.Joining() }}
 	m.Local.begin(PhaseWaiting)
@@ -246,7 +253,7 @@ func (m *Member) newSeeker() *bootstrap.Seeker {
 	o := m.opts
 	return bootstrap.New(bootstrap.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Name: o.Name, GRPCAddr: o.GRPCAddr, HTTPAddr: o.HTTPAddr,
-		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore,
+		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities,
 		Seeds: o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
 		Probe: m.prober.Probe, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
 		HadLeader: func() bool {

@@ -43,6 +43,8 @@ type Status struct {
 	NotReady []string
 	// AsksNonVoter and AsksShards are what it asks for when it joins. Once the roster has the member, that decides.
 	AsksNonVoter, AsksShards bool
+	// Capabilities are those that it reports to other members.
+	Capabilities ident.Capabilities
 }
 
 // Status returns what this member knows now.
@@ -53,7 +55,7 @@ func (m *Member) Status() Status {
 		Name: m.opts.Name, ID: id.ID, Cluster: id.Cluster, Incarnation: id.Incarnation, BootEpoch: id.BootEpoch,
 		Version: m.opts.Version, StartedAt: m.started, Phase: phase, WaitingFor: m.seeker.Waiting(),
 		GRPCAddr: m.opts.GRPCAddr, HTTPAddr: m.opts.HTTPAddr, Roster: m.Roster(), Ready: m.ready.Load(), Disk: m.space.Now(),
-		Removed: m.removal.gone(), Clocks: m.clocks.all(), MaxDrift: m.opts.MaxDrift,
+		Removed: m.removal.gone(), Clocks: m.clocks.all(), MaxDrift: m.opts.MaxDrift, Capabilities: m.capabilities,
 	}
 	s.AsksNonVoter, s.AsksShards = m.seeker.Asks()
 	if k != nil {

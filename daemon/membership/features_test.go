@@ -21,7 +21,7 @@ func TestRoster_MissingIsRetryableUnlessAMemberIsOlder(t *testing.T) {
 		{"an older binary in the genesis record", Member{Capabilities: ident.CapBase | ident.CapEvents}, false},
 	} {
 		tc.member.Name, tc.member.Role = "n1", RoleVoter
-		p := Roster{Members: []Member{tc.member}}.Missing(ident.CapSearch).Problem()
+		p := Roster{Members: []Member{tc.member}}.Missing(ident.CapSearch, 0).Problem()
 		if p.Retryable != tc.retryable || strings.Contains(p.Detail, "try again") != tc.retryable || (p.RetryAfterMS > 0) != tc.retryable {
 			t.Errorf("%s: %+v, want retryable %t", tc.name, p, tc.retryable)
 		}

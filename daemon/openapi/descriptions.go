@@ -91,6 +91,7 @@ func descriptions() map[string]described {
 		"POST /cluster/verify":              {"Have the members compare their states", api.VerifyRequest{}, false, map[int]any{200: api.Verified{}}, false},
 		"POST /cluster/quarantine/clear":    {"Remove the replaced data that quarantines kept", api.ClearRequest{}, false, map[int]any{200: api.Cleared{}}, false},
 		"POST /cluster/shards/reset":        {"Let a shard that has lost all its copies begin again, without its items", api.ShardResetRequest{}, false, map[int]any{200: api.ShardReset{}}, false},
+		"POST /cluster/upgrade/finalize":    {"Activate the capabilities that an upgrade holds back", api.FinalizeRequest{}, false, map[int]any{200: api.Upgrade{}}, false},
 		"POST /cluster/reconcile":           {"Exchange what waits in outboxes with another member", api.ReconcileRequest{}, false, map[int]any{200: api.Reconciled{}}, false},
 		"GET /cluster/ops":                  {"See the changes that this member began", nil, false, map[int]any{200: api.Operations{}}, false},
 		"GET /cluster/ops/{id}":             {"See what became of a change", nil, false, map[int]any{200: api.Operation{}}, false},

@@ -123,6 +123,13 @@ func (c *Coordinator) Activate(ctx context.Context, features ident.Capabilities)
 	return err
 }
 
+// Finalize activates the capabilities that an upgrade holds back. It succeeds if there are none. Error:
+// *membership.CapabilityMissingError.
+func (c *Coordinator) Finalize(ctx context.Context) error {
+	_, err := c.do(ctx, func() (*Request, error) { return c.beginFeatures(membership.View.Finalize) })
+	return err
+}
+
 func (c *Coordinator) do(ctx context.Context, begin func() (*Request, error)) (Change, error) {
 	v, err := begin()
 	if err != nil {
@@ -284,9 +291,13 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 
 // BeginActivate begins an Activate.
 func (c *Coordinator) BeginActivate(features ident.Capabilities) (*Request, error) {
+	return c.beginFeatures(func(v membership.View) (membership.Record, error) { return v.Activate(features) })
+}
+
+func (c *Coordinator) beginFeatures(decide func(membership.View) (membership.Record, error)) (*Request, error) {
 	return c.ask(&Request{patient: true, decide: func(v membership.View, _ *Change) (membership.Record, error) {
 		v.Roster = v.Roster.AsSaid(v.Seen) // right after the first start, the roster has no capabilities yet
-		return v.Activate(features)
+		return decide(v)
 	}})
 }
 

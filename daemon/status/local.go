@@ -7,7 +7,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/copies"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/member"
 	"github.com/tidaldb/tidal/daemon/outbox"
 )
@@ -17,7 +16,7 @@ func (s *Self) Local() api.LocalStatus {
 	m, now := s.opts.Member.Status(), s.opts.Now()
 	out := api.LocalStatus{
 		Name: m.Name, ID: IDText(m.ID), Incarnation: m.Incarnation.String(), BootEpoch: m.BootEpoch,
-		PID: os.Getpid(), Version: m.Version, Capabilities: ident.Supported.Names(),
+		PID: os.Getpid(), Version: m.Version, Capabilities: m.Capabilities.Names(),
 		StartedAt: m.StartedAt.UTC(), UptimeMS: millisSince(m.StartedAt, now),
 		GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr,
 		Phase: string(m.Phase), WaitingFor: []string{},
@@ -28,6 +27,9 @@ func (s *Self) Local() api.LocalStatus {
 	out.JoinsWithShards = out.JoinsAs != "" && m.AsksShards
 	if s.opts.UnnamedKeys != nil {
 		out.UnnamedKeyLines = s.opts.UnnamedKeys()
+	}
+	if s.opts.Upgrade != nil {
+		out.Upgrade = s.opts.Upgrade()
 	}
 	if s.opts.Upkeep != nil {
 		out.Upkeep = s.opts.Upkeep()

@@ -64,6 +64,8 @@ type Options struct {
 	UnnamedKeys func() []int
 	// Upkeep returns the measurements for the checks of `tidalctl doctor`, without blocking. May be nil.
 	Upkeep func() *api.Upkeep
+	// Upgrade returns which capabilities the log uses. May be nil.
+	Upgrade func() *api.Upgrade
 	// Placement returns the placement of shards in the replicated state, which Copies follows with a delay. May be nil.
 	Placement func() (shard.Placement, error)
 	// ShardCopies is the setting shards.copies.

@@ -106,6 +106,7 @@ func New(t testing.TB, g membership.Genesis, name string) *Member {
 	m.mu.status = member.Status{
 		Name: name, ID: self.ID, Cluster: g.ClusterID(), Incarnation: self.Incarnation, BootEpoch: 1, Version: "test",
 		StartedAt: Start, Phase: member.PhaseServing, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr, Ready: true,
+		Capabilities: ident.Supported,
 	}
 	m.mu.initialized = true
 	m.Lead(2, self.ID)

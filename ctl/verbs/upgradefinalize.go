@@ -1,0 +1,136 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// checkResponding is the check of a finalization that an operator may override.
+const checkResponding = "responding"
+
+func newUpgradeFinalizeCmd(f *ctl.Factory) *cobra.Command {
+	const notDone = "the upgrade was not finalized"
+	o := changing{f: f, within: promoteTimeout}
+	var override []string
+	cmd := &cobra.Command{
+		Use:   "finalize",
+		Short: "Activate the capabilities that an upgrade holds back",
+		Long: `Activate the capabilities that an upgrade holds back. This cannot be undone: afterwards,
+a member that starts with the version before serves nothing until it is upgraded again.
+
+The command is refused while a member lacks one of the capabilities, or does not respond,
+because that member may be on its way back. If it was last seen with the new version,
+--override responding continues without it. If nothing waits, the command changes nothing.`,
+		Example:     "  tidalctl upgrade finalize --dry-run\n  tidalctl upgrade finalize --yes",
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args:        cobra.NoArgs,
+		PreRunE: func(*cobra.Command, []string) error {
+			for _, check := range override {
+				if check != checkResponding {
+					return badArgument(fmt.Sprintf("--override is %q; only the check %s can be overridden", check, checkResponding))
+				}
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := f.Client(client.ReadTimeout)
+			if err == nil && !o.DryRun {
+				err = f.MayChange()
+			}
+			if err != nil {
+				return ctl.Failed(notDone, err)
+			}
+			before, source, err := readUpgrade(c, cmd.Context())
+			if err != nil {
+				return ctl.Failed(notDone, err)
+			}
+			checks := finalizeChecks(before, override)
+			switch {
+			case o.DryRun:
+				return finish(f, dryRunDocument(cmd, checks))
+			case !allPass(checks):
+				return ctl.Failed(notDone, refusedFinalization(checks))
+			case before.State == upgradeFinalized:
+				return finish(f, upgradeDocument(before, source, health(cmd.Context(), c)))
+			}
+			return perform(cmd, &o, notDone, func(c *client.Client, _ string) change[upgradeAnswer] {
+				return finalization(c, before, override)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, usageYes)
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, usageDryRun)
+	cmd.Flags().StringArrayVar(&override, "override", nil, "continue even if this `check` fails: "+checkResponding)
+	flagWords(cmd, "override", checkResponding)
+	return cmd
+}
+
+// finalization is the change that finalizes the upgrade before.
+func finalization(c *client.Client, before upgradeAnswer, override []string) change[upgradeAnswer] {
+	return change[upgradeAnswer]{
+		Doubt:    "it is unknown whether the upgrade was finalized",
+		Question: "Finalize the upgrade?",
+		Summary: func(context.Context, *api.Status) []string {
+			return []string{"The cluster begins to use " + strings.Join(before.Waiting, ", ") + ". No member can return to the version before."}
+		},
+		Do: func(ctx context.Context) (upgradeAnswer, client.Source, error) {
+			// The question may have been open for long, and a member may have begun to return meanwhile.
+			now, source, err := readUpgrade(c, ctx)
+			if err != nil {
+				return now, source, err
+			}
+			if checks := finalizeChecks(now, override); !allPass(checks) {
+				return now, source, refusedFinalization(checks)
+			}
+			now.State = upgradeFinalized
+			now.Upgrade, source, err = c.FinalizeUpgrade(ctx)
+			return now, source, err
+		},
+		Seen: func(ctx context.Context) (upgradeAnswer, client.Source, bool) {
+			now, source, err := readUpgrade(c, ctx)
+			return now, source, err == nil && now.State == upgradeFinalized
+		},
+		Unknown: func(lost *client.LostError, _ error) error {
+			return ctl.Doubtful("it is unknown whether the upgrade was finalized", lost, "tidalctl upgrade status")
+		},
+		Document: upgradeDocument,
+	}
+}
+
+// finalizeChecks returns the checks of a finalization. If they pass, the last one is its effect.
+func finalizeChecks(a upgradeAnswer, override []string) []api.Check {
+	switch a.State {
+	case upgradeFinalized:
+		return []api.Check{effect("no capability waits, so nothing would change")}
+	case upgradeUnknown:
+		return []api.Check{{Code: "upgraded", Detail: "no member that responded runs a version after 0.2.0"}}
+	}
+	upgraded := passed("upgraded", "every member has the capabilities that wait")
+	if names := a.lacking(); names != "" {
+		upgraded = api.Check{Code: upgraded.Code, Detail: "not upgraded yet: " + names}
+	}
+	responding := passed(checkResponding, "every member responds")
+	if names := a.named(func(m upgradeMember) bool { return !m.Reachable }); names != "" {
+		responding.OK = slices.Contains(override, checkResponding)
+		responding.Detail = "no response from " + names + ", which may be returning to the version before"
+	}
+	checks := []api.Check{upgraded, responding}
+	return withEffect(checks, allPass(checks), "the cluster would use %s, and no member could return to the version before", strings.Join(a.Waiting, ", "))
+}
+
+// refusedFinalization returns the error for the first of checks that has failed.
+func refusedFinalization(checks []api.Check) error {
+	failed := checks[slices.IndexFunc(checks, func(c api.Check) bool { return !c.OK })]
+	if failed.Code == checkResponding {
+		return &ctl.RefusedError{Code: failed.Code, Detail: failed.Detail, Try: []string{"tidalctl status", "tidalctl upgrade finalize --override " + checkResponding}}
+	}
+	return &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: failed.Detail, Try: []string{"tidalctl upgrade status"}}
+}
