@@ -21,7 +21,7 @@ cluster 'Resources' -run none -bench CostOfIdling -benchtime 1x
 cluster 'Membership changes under load, and joining' -v -run Soak_Gate -figures
 cluster 'Backups' -run none -bench 'CostOfBackups|CostOfRestores' -benchtime 1x -figures
 figures 'Clusters of a fleet, beside etcd' go -C testenv/duel run . -fleet 100000 -for 10s
-figures 'Search and feeds' go -C testenv/rank run . "${TIDAL_RANKING:-no data}"
+figures 'Search and feeds' go -C testenv/rank run . -compare "${TIDAL_RANKING:-no data}"
 figures 'Reads, beside Meilisearch and PostgreSQL' go run ./testenv/reads
 cluster 'Forwarding, the cost of the search, shards' -v -run none -bench 'CostOf(Forwarding|Search|Settings|Sharding)' -benchtime 1x
 uptime

@@ -17,9 +17,12 @@ import (
 )
 
 // followLog starts tidalctl backup follow, and returns what stops it with SIGTERM.
-func (c *Cluster) followLog(dir string) (stop func()) {
+func (c *Cluster) followLog(dir string) (stop func()) { return c.followLogWith(Ctl(c.t), dir) }
+
+// followLogWith is followLog with another tidalctl.
+func (c *Cluster) followLogWith(tidalctl, dir string) (stop func()) {
 	var said bytes.Buffer
-	cmd := exec.CommandContext(c.t.Context(), Ctl(c.t), "--endpoint", c.Members[0].HTTP, "backup", "follow", dir)
+	cmd := exec.CommandContext(c.t.Context(), tidalctl, "--endpoint", c.Members[0].HTTP, "backup", "follow", dir)
 	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)

@@ -83,6 +83,7 @@ type Options struct {
 	Nodes int    // at most 7; 0: 3
 	Dir   string // empty: a temporary one, which outlives the cluster until the test ends
 	Args  []string
+	Env   []string // further variables of all members, as KEY=VALUE
 }
 
 // Cluster is a running `tidald dev`.
@@ -111,7 +112,7 @@ func Start(t testing.TB, binary string, o Options) *Cluster {
 		"--dir", o.Dir, "--empty", "-o", "json"}, o.Args...)
 	c := &Cluster{Dir: o.Dir, t: t, cmd: exec.Command(binary, args...), words: &lockedBuffer{}, ended: make(chan struct{}),
 		http: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	c.cmd.Stderr = c.words
+	c.cmd.Stderr, c.cmd.Env = c.words, append(os.Environ(), o.Env...)
 	out, err := c.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatalf("pipe of tidald dev: %v", err)

@@ -19,13 +19,22 @@ import (
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
-// A cluster of the newest release, with every kind of data, is upgraded member by member while clients write. After each step,
-// every member returns the same data as before, so members of both versions read each other's shards. The release's tidalctl
-// still works, and this build restores the release's backup.
-func TestSoak_UpgradeFromTheRelease(t *testing.T) {
-	releasedCtl := compat.Program(t, compat.Latest, "tidalctl")
+// forEachRelease runs a test for each release from which a cluster can be upgraded member by member.
+func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
+	for _, release := range []string{compat.Release010, compat.Release020} {
+		t.Run(release, func(t *testing.T) { test(t, release) })
+	}
+}
+
+// A cluster of a release, with every kind of data, is upgraded member by member while clients write. After each step, every
+// member returns the same data as before, so members of both versions read each other's shards, and both versions store the
+// same for writes that they refuse. The release's tidalctl still works, and this build restores the release's backup.
+func TestSoak_UpgradeFromTheRelease(t *testing.T) { forEachRelease(t, upgradeFrom) }
+
+func upgradeFrom(t *testing.T, release string) {
+	releasedCtl := compat.Program(t, release, "tidalctl")
 	exe := filepath.Join(t.TempDir(), "tidald")
-	install(t, exe, compat.Program(t, compat.Latest, "tidald"))
+	install(t, exe, compat.Program(t, release, "tidald"))
 	c := Start(t, exe, Options{})
 	l := NewLedger(c, 4)
 	storeEveryKind(c)
@@ -37,10 +46,16 @@ func TestSoak_UpgradeFromTheRelease(t *testing.T) {
 	backups := filepath.Join(t.TempDir(), "backups")
 	runCtl(c, releasedCtl, "backup", "save", backups)
 
-	// This version weighs the parts of like= differently. Such a feed must have items throughout, and in the end be the same everywhere.
-	maps.DeleteFunc(want, func(path, _ string) bool { return strings.Contains(path, "like=") })
+	dropReweighed(want, release)
+	refused := &refusals{c: c, release: release}
+	refused.send()
 	install(t, exe, Binary(t))
-	rollingUpgrade(c, l, compat.Latest, func() { expectEveryKind(c, want) })
+	rollingUpgrade(c, l, release, func() {
+		refused.send()
+		expectEveryKind(c, want)
+	})
+	awaitUpgrade(c, "finalized")
+	refused.send()
 	signalOnce(c) // a repetition, which must not count
 	expectEveryKind(c, want)
 	c.Until("the data to be readable", func() (err error) {
@@ -57,6 +72,13 @@ func TestSoak_UpgradeFromTheRelease(t *testing.T) {
 	expectEveryKind(restored, want)
 }
 
+// dropReweighed removes the responses that this version ranks differently from a release. They must still have items throughout.
+func dropReweighed(want map[string]string, release string) {
+	if release == compat.Release010 {
+		maps.DeleteFunc(want, func(path, _ string) bool { return strings.Contains(path, "like=") })
+	}
+}
+
 // rollingUpgrade restarts each member under load, the leader last, and calls check after each restart. The caller has replaced
 // the executable of version from. The first member is killed, so that the new version also recovers from a crash of the old one.
 func rollingUpgrade(c *Cluster, l *Ledger, from string, check func()) {
@@ -68,7 +90,7 @@ func rollingUpgrade(c *Cluster, l *Ledger, from string, check func()) {
 		l.During(func() {
 			l.WaitAcked(100)
 			c.Signal(name, sig)
-			c.Until(name+" to run this version", func() error {
+			c.Until(name+" to run the other version", func() error {
 				var local api.LocalStatus
 				if err := c.Get(c.Member(name), "/cluster/status/local", &local); err != nil {
 					return err

@@ -7,9 +7,14 @@
 //
 //	go test -tags soak -run Soak ./testenv/compat
 //
-// After a release, add it to releases in goapi_test.go and record its surface:
+// Package replay has the log from which every version must compute the same state, and testdata/COMMIT.tar.gz a data directory
+// and backups that the release wrote.
+//
+// After a release, add it to release.go, to releases_test.go and to ident.Withheld, copy replay/version.go to
+// replay/testdata/version-COMMIT.go, and record its surface and its data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT
+//	go test -tags soak -run Soak_UpgradeOpensStored ./testenv/cluster -record COMMIT
 //
 // Callers: tests only.
 package compat

@@ -9,8 +9,13 @@ import (
 	"testing"
 )
 
-// Latest is the commit of the newest release.
-const Latest = "29bf1a5"
+// The commits of releases.
+const (
+	Release010 = "29bf1a5"
+	Release020 = "51ffe8d4"
+
+	Latest = Release020
+)
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's
 // build cache is keyed by the path of a package. The test fails if the clone lacks the commit.
