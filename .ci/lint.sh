@@ -53,7 +53,7 @@ lint_build() {
 }
 
 lint_new_files() {
-  local pending=$CI_TMP/lint-pending system file
+  local pending=$CI_TMP/lint-pending platform file
   export LC_ALL=C
   # golangci-lint caches a finding with its absolute path, and would report it under that path in another clone.
   GOLANGCI_LINT_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/lint-$(pwd -P | cksum | cut -d' ' -f1)
@@ -66,10 +66,10 @@ lint_new_files() {
   # Nearly every file belongs to the first build. The others run only for the files that build constraints have left out.
   lint_build soak
   lint_build ''
-  for system in linux darwin windows; do # with the flags of a release, whose compiled packages the stage "platforms" shares
-    GOOS=$system CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath" lint_build soak,grpcnotrace
+  # The stage "platforms" shares the compiled packages. The first three are those of its short form.
+  for platform in linux/amd64 darwin/arm64 windows/amd64 linux/arm64 darwin/amd64; do
+    for_platform "$platform" lint_build soak,grpcnotrace
   done
-  GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath" lint_build soak,grpcnotrace
   while read -r file; do # programs with the constraint "ignore"
     echo "$file" | tee "$CI_TMP/lint-chosen"
     golangci "$CI_TMP/lint-chosen" "$(module_of "$(dirname "$file")")" '' "$PWD/$file" < /dev/null

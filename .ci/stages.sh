@@ -1,22 +1,35 @@
 #!/usr/bin/env bash
-# The commands of the stages. .ci/run has their table, and starts this script once for each stage, with these variables:
+# The commands of the stages. .ci/run has their table, and starts this script once for each stage. .ci/helpers.sh describes
+# the variables that it sets.
 #
-#   CI_TMP    a directory that the stages of one run share
-#   CI_SEED   a number that depends only on the tree of the commit
-#   CI_TURN   the turn from 1 to 4, or empty if the stage is to run in full
+# A short form selects fewer seeds or tests than the deep form, and demands the same of them. Where a stage selects tests by
+# name, the deep form of one stage takes all that no other stage takes, so that a new test always runs.
 #
-# Each combination of GOOS, GOARCH, CGO_ENABLED, -trimpath and -race compiles every dependency again, which takes minutes.
-# Stages therefore use Go's defaults or release_build, and only the stage "race" has a configuration of its own.
+# Each combination of GOOS, GOARCH, CGO_ENABLED, -trimpath, -race and -fuzz compiles every dependency again, which takes
+# minutes. Stages therefore use Go's defaults or release_build where they can.
 set -euo pipefail
+source .ci/helpers.sh
 source .ci/install.sh
 
-# soak runs tests with the tag soak. Keep their timeout below the limit of the stage, so that a test that hangs prints its
-# goroutines. A -timeout among the arguments overrides this one.
-soak() { go test -tags soak -v -count=1 -timeout 14m "$@"; }
+# The compiler and the linters are about a tenth faster if they collect garbage less often. Tests keep Go's default.
+case $1 in binaries | lint | vet | platforms) export GOGC=400 GOMEMLIMIT=4GiB ;; esac
+
+# soak runs tests with the tag soak, and prints what they log.
+soak() { go_test -tags soak -v "$@"; }
 
 # release_build is `go build` as a release calls it. Without grpcnotrace, gRPC brings the pages of golang.org/x/net/trace,
 # 4 MB that nothing here serves.
 release_build() { CGO_ENABLED=0 go build -trimpath -tags grpcnotrace -ldflags '-s -w' "$@"; }
+
+# for_platform runs a command with the environment of a release for a platform such as darwin/arm64. Programs for another
+# system never run here, so the short form compiles them without optimization, which takes two fifths less time.
+for_platform() {
+  local platform=$1 flags
+  shift
+  flags="$(go env GOFLAGS) -trimpath"
+  if ! deep && [ "${platform%/*}" != linux ]; then flags+=" '-gcflags=all=-N -l -dwarf=false'"; fi
+  GOOS=${platform%/*} GOARCH=${platform#*/} CGO_ENABLED=0 GOFLAGS=$flags "$@"
+}
 
 # release_programs builds both programs once in a run, and makes the tests of real processes use them.
 release_programs() {
@@ -40,9 +53,9 @@ stage_format() {
 }
 
 stage_test() {
-  debian zsh fish tmux prometheus man-db mandoc e2fsprogs
+  debian zsh fish tmux prometheus man-db mandoc e2fsprogs systemd
   go mod download
-  go test ./...
+  go test ./... -json | results
 }
 
 stage_generated() {
@@ -69,123 +82,138 @@ stage_workflows() {
   actionlint -verbose .github/workflows/*.yaml deploy/github/*.yaml
 }
 
-stage_race() {
-  export CGO_ENABLED=1
-  go test -race -short -timeout 20m ./daemon/{replica,peer,data,status,ops,httpd,lifecycle,member,journal,events,proxy} ./ctl/client
-  go test -race -run Fail ./daemon/state # -race turns on the invariants of Pebble
-}
-
 stage_lint() {
   tool golangci-lint
   source .ci/lint.sh
   lint_new_files
 }
 
-stage_vet() {
-  go vet -tags soak ./...
-  go -C testenv/demo vet .
-}
+stage_vet() { go vet -tags soak ./...; }
 
-stage_sweeps() { soak -timeout 35m ./testenv/sweep; }
-
-stage_simulation() { # the fixed seeds in two processes, because the simulator has one thread
-  local failed=0
-  soak -timeout 35m -run 'Sim_(Seeds|Shards|Restores|Repeats|NonVoters)' ./testenv/sim &
-  soak -timeout 35m -run Sim_Kept ./testenv/sim || failed=1
-  wait $!
-  [ $failed = 0 ]
-  soak -timeout 35m -run Sim_Soak ./testenv/sim -fresh 120 -first "$CI_SEED" -floors=false
-  soak -timeout 35m -run Sim_Shards ./testenv/sim -sharded 20 -first "$CI_SEED"
-}
-
-stage_floors() { soak -timeout 55m -run Sim_Soak ./testenv/sim -fresh 400 -first $((CI_SEED + 120)); }
-
-stage_properties() { # the tests whose body calls rapid
-  local package files tests
-  for package in $(git grep --untracked -lF 'seeded.Properties()' -- '*_test.go' | xargs -n1 dirname); do
-    files=("$package"/*_test.go)
-    tests=$(awk '/^func / { name = $2; sub(/\(.*/, "", name) } /rapid\.(Make)?Check\(/ && name ~ /^Test/ { print name }' "${files[@]}" | sort -u | paste -sd'|')
-    RAPID_SEED=$CI_SEED RAPID_CHECKS=${RAPID_CHECKS:-1000} go test -count=1 -timeout 30m -run "^($tests)\$" "./$package"
-  done
-}
-
-stage_replays() { # in two processes, because the simulator has one thread
-  local failed=0
-  soak -timeout 35m -run 'Sim_Restores|Sim_Catalogue' ./testenv/sim -restored 40 &
-  soak -timeout 35m -run 'Sim_Repeats|Model_' ./testenv/sim -repeat 64 || failed=1
-  wait $!
+# side_by_side calls two functions at the same time, because the simulator has one thread.
+side_by_side() {
+  local first second failed=0
+  "$1" &
+  first=$!
+  "$2" &
+  second=$!
+  wait $first || failed=1
+  wait $second || failed=1
   return $failed
 }
 
-stage_mutants() { soak -timeout 35m ./testenv/mutants -some 3 -turn $((CI_SEED / 4)); }
+kept_seeds() { soak -run Sim_Kept ./testenv/sim; }
+
+# first_seeds runs every test of the simulator that has no other place.
+first_seeds() { soak -skip 'Sim_Kept|Sim_Soak|Sim_Catalogue|Model_' ./testenv/sim; }
+
+stage_simulation() {
+  side_by_side kept_seeds first_seeds
+  deep || return 0
+  soak -run 'Sim_Shards|Sim_NonVoters|Sim_Restores' ./testenv/sim -first "$CI_SEED" -sharded 40 -non-voters 40 -restored 40
+}
+
+# The short form checks the rates of faults and of allocations. Only hundreds of seeds reach every marker.
+stage_floors() { soak -run Sim_Soak ./testenv/sim -first $((CI_SEED + 1000)) -fresh "$(by_form 48 600)" -floors="$(by_form false true)"; }
+
+repeated_seeds() { soak -run 'Sim_Repeats|Model_' ./testenv/sim -first "$CI_SEED" -repeat "$(by_form 4 64)"; }
+
+catalogue_seeds() {
+  soak -run Sim_Catalogue ./testenv/sim
+  if deep; then soak -run Sim_Catalogue ./testenv/sim -first "$CI_SEED" -catalogues 36; fi
+}
+
+stage_replays() { side_by_side repeated_seeds catalogue_seeds; }
 
 stage_platforms() { # the targets of goreleaser.yaml
   local platform programs platforms=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
-  case $CI_TURN in # Other stages have compiled the packages for linux/amd64 and Windows, and turn 1 has the race detector.
-    1) platforms=(linux/amd64 windows/amd64) ;;
-    2 | 3 | 4) platforms=(linux/amd64 windows/amd64 "${platforms[CI_TURN - 1]}") ;;
-  esac
+  # Three targets have every system and every architecture. The stages "binaries" and "lint" share their compiled packages.
+  deep || platforms=(linux/amd64 darwin/arm64 windows/amd64)
   for platform in "${platforms[@]}"; do
     programs=(./cmd/tidalctl)
     [ "${platform%/*}" = windows ] || programs+=(./cmd/tidald)
-    GOOS=${platform%/*} GOARCH=${platform#*/} release_build -o "$CI_TMP/$platform/" "${programs[@]}"
+    for_platform "$platform" release_build -o "$CI_TMP/$platform/" "${programs[@]}"
     echo "$platform: ${programs[*]}"
   done
 }
 
-stage_kubernetes() { go -C deploy/kubernetes/check test -count=1 ./...; }
+stage_kubernetes() { go_test -C deploy/kubernetes/check ./...; }
 
 stage_ranking() {
-  [ -n "${TIDAL_RANKING:-}" ] || { go -C testenv/rank vet .; echo 'skipped: TIDAL_RANKING names no data'; return 0; }
-  go -C testenv/rank run . "$TIDAL_RANKING"
+  local data=${TIDAL_RANKING:-../shared/data/ranking}
+  if [ -z "${TIDAL_RANKING:-}" ] && [ ! -d "$data" ]; then
+    skip "no judged data: TIDAL_RANKING is not set, and $data does not exist"
+    return
+  fi
+  data=$(cd "$data" && pwd) # go -C would resolve a relative path in another directory.
+  go -C testenv/rank run . "$data"
 }
 
-stage_compatibility() {
+stage_modules() { # The short form leaves out the modules without tests.
+  local module
+  for module in $(git ls-files --cached --others --exclude-standard '*/go.mod' ':!*/testdata/*' | xargs -n1 dirname); do
+    if deep; then go -C "$module" vet ./...; fi
+    case $module in deploy/kubernetes/check | deploy/release | testenv/openapi | testenv/s3) continue ;; esac
+    if [ -n "$(git ls-files --cached --others --exclude-standard "$module/*_test.go")" ]; then go_test -C "$module" ./...; fi
+  done
+}
+
+stage_properties() { # the tests whose body calls rapid
+  local packages package tests
+  packages=$(packages_with 'seeded\.Properties\(\)' '*_test.go' | slice)
+  for package in $packages; do
+    tests=$(tests_with 'rapid[.](Make)?Check[(]' "$package" | exactly)
+    go_test -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks "$(by_form 30 1000)"
+  done
+}
+
+# cluster_tests runs the soak tests of testenv/cluster that the arguments select.
+cluster_tests() {
   release_programs
-  soak -timeout 25m -run Soak ./testenv/compat
+  soak "$@" ./testenv/cluster
 }
 
-stage_scenarios() { # the packages with tests that call testenv.Long
-  local packages
-  packages=$(git grep --untracked -lF 'testenv.Long(' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
-  debian postgresql
-  release_programs
-  # shellcheck disable=SC2086 # The paths of packages are single words.
-  soak -p 1 -skip Soak $packages
-}
+readonly membership_tests='Soak_Gate|Soak_Join|Soak_Remove|Soak_Change'
+readonly drill_tests='Soak_Runbooks|Soak_Drill|Soak_RestoreABackup'
 
-stage_upgrades() {
-  release_programs
-  soak -run Soak_Upgrade ./testenv/cluster
-}
-
-# The stage "processes" has every soak test of testenv/cluster that no other stage selects.
-readonly membership_tests='Soak_(Gate|Join|Remove|Change)' drill_tests='Soak_(Runbooks|Drill|RestoreABackup)'
-
-stage_processes() {
+stage_processes() { # The deep form has every soak test of testenv/cluster that no other stage selects.
   debian strace e2fsprogs iproute2
-  release_programs
-  soak -timeout 25m -run Soak -skip "$membership_tests|$drill_tests|Soak_Upgrade|OfLargeOutboxes" ./testenv/cluster
+  if deep; then
+    cluster_tests -run Soak -skip "$membership_tests|$drill_tests|Soak_Upgrade"
+  else
+    cluster_tests -run "$(any_of Soak_{AllKilledAgainAndAgain,AllCopiesOfAShardAreKilled,PartitionOfTheLeader,SplitAndReconcile} \
+      Soak_{DiskFullOnTheLeader,FailedSync,FlippedByteInASealedSegment,RestoredOldDisk,RecoverFromOneOfThree} \
+      Soak_{DocumentedRequests,SurfaceForwardedWriteLands})"
+  fi
 }
 
 stage_membership() {
   debian iproute2
-  release_programs
-  soak -run "$membership_tests" ./testenv/cluster
+  if deep; then
+    cluster_tests -run "$membership_tests"
+  else
+    cluster_tests -run "$(any_of Soak_{GateScale,GateHostNames,GateDivergentMember,JoinFiveAtOnce,RemoveWhileDown})"
+  fi
 }
 
 stage_drills() { # dist/drills keeps a JUnit file of each drill
   release_programs
-  timeout --kill-after=10s 5m "$TIDALCTL" drill run all --local --junit dist/drills
-  soak -run "$drill_tests" ./testenv/cluster
+  timeout --kill-after=10s 5m "$TIDALCTL" drill run "$(by_form leader-loss all)" --local --junit dist/drills
+  cluster_tests -run "$(by_form 'Soak_RunbooksByHand|Soak_RestoreABackup|Soak_DrillOfABackup' "$drill_tests")"
 }
 
-stage_docker() { # without an engine, the stage "containers" runs the same script on hosts in network namespaces
+stage_containers() {
+  debian iproute2 curl
+  release_programs
+  soak -run "$(by_form Soak_MembersStart Soak)" ./testenv/deploy
+}
+
+stage_docker() { # Without an engine, the stage "containers" runs the same script on hosts in network namespaces.
   local volumes
-  docker info > /dev/null 2>&1 || { echo 'skipped: no Docker engine'; return 0; }
+  docker info > /dev/null 2>&1 || { skip 'no Docker engine is running'; return; }
   export COMPOSE_FILE=deploy/container/compose.yaml
   volumes=$(docker volume ls --quiet --filter label=com.docker.compose.project=tidal)
-  [ -z "$volumes" ] || { echo 'skipped: the drill would delete the data of the compose project tidal'; return 0; }
+  [ -z "$volumes" ] || { skip 'the drill would delete the data of the compose project tidal'; return; }
   release_programs
   trap 'docker compose down --volumes' EXIT
   docker compose up --build --detach
@@ -197,28 +225,53 @@ stage_docker() { # without an engine, the stage "containers" runs the same scrip
   tidalctl drill run --yes -- deploy/container/move.sh tidal-2
 }
 
-stage_containers() {
-  debian iproute2 curl
+stage_upgrades() { cluster_tests -run Soak_Upgrade; }
+
+stage_compatibility() {
   release_programs
-  soak -run Soak ./testenv/deploy
+  soak ./testenv/compat
+}
+
+# The short form runs the tests that call testenv.Long. The deep form runs all tests of each package that the tag soak changes,
+# except those that other stages select.
+stage_scenarios() {
+  local packages package failed=0
+  debian postgresql
+  release_programs
+  if ! deep; then
+    packages=$(packages_with 'testenv\.Long\(' '*_test.go')
+    for package in $packages; do
+      soak -run "$(tests_with 'testenv[.]Long[(]' "$package" | exactly)" "$package" || failed=1
+    done
+    return $failed
+  fi
+  packages=$(packages_with 'testenv\.(Long\(|Soak)|^//go:build .*soak' '*_test.go')
+  for package in $packages; do
+    case $package in
+      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./daemon/events/mysql) ;;
+      ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
+      *) soak "$package" || failed=1 ;;
+    esac
+  done
+  return $failed
 }
 
 stage_mysql() {
-  TIDAL_TEST_MYSQLD="" soak -run Soak ./daemon/events/mysql # the tests install MariaDB
+  TIDAL_TEST_MYSQLD="" soak -skip "$(by_form FleetFigures '^$')" ./daemon/events/mysql # The tests install MariaDB.
   mysql_server
   if [ -z "${TIDAL_TEST_MYSQLD:-}" ]; then
-    echo "skipped: the tests against MySQL need micromamba, or the path of its server in TIDAL_TEST_MYSQLD"
-    return 0
+    skip 'the tests against MySQL need micromamba, or the path of its server in TIDAL_TEST_MYSQLD'
+    return
   fi
   soak -run Soak -skip 'FleetFigures|TenMinutes' ./daemon/events/mysql
 }
 
-stage_s3() { go -C testenv/s3 test -count=1 ./...; }
+stage_s3() { go_test -C testenv/s3 ./...; }
 
 stage_openapi() { # the test installs the packages of testenv/openapi/typescript
   command -v python3 > /dev/null || debian python3
   nodejs
-  go -C testenv/openapi test -count=1 -timeout 18m .
+  go_test -C testenv/openapi ./...
 }
 
 stage_release() {
@@ -226,7 +279,75 @@ stage_release() {
   tool goreleaser
   tool syft
   goreleaser check
-  go -C deploy/release test -count=1 -v -timeout 55m .
+  go_test -C deploy/release -v ./...
+}
+
+# go test ./... has run a part of the cases of every sweep. The short form runs all cases of the cheaper ones.
+stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCopies_Crash' .)" ./testenv/sweep; }
+
+# The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
+readonly slow_with_race='^\./(ctl/verbs|daemon|daemon/(apply|data|httpd|member|snapshot)|tui)$'
+
+# shellcheck disable=SC2086 # The paths of packages are single words.
+stage_race() { # -race also turns on the invariants of Pebble, which the tests of failing disks in daemon/state need.
+  local packages quick slow package omitted failed=0
+  export CGO_ENABLED=1
+  if deep; then
+    packages=$({ concurrent_packages && echo ./daemon/state; } | slice)
+    # Members that run in real time miss their deadlines if they share the processors with another package.
+    go_test -race -vet=off -p 1 $packages
+    return
+  fi
+  packages=$(concurrent_packages ':!*_test.go' ':!testenv') # the code of the product
+  quick=$(grep -vE "$slow_with_race" <<< "$packages")
+  slow=$(grep -E "$slow_with_race" <<< "$packages")
+  go_test -race -vet=off -short $quick || failed=1
+  for package in $slow; do
+    omitted=$(tests_with '^func Test' "$package" | all_but_one_in 8)
+    go_test -race -vet=off -short -skip "$(exactly <<< "$omitted")" "$package" || failed=1
+  done
+  go_test -race -vet=off -run Fail ./daemon/state || failed=1
+  return $failed
+}
+
+stage_mutants() {
+  local names=ack_before_sync,speak_early,id_reused
+  if deep; then names=$(basename -s .patch testenv/mutants/*.patch | slice | paste -sd,); fi
+  soak ./testenv/mutants -only "$names"
+}
+
+# fuzz runs the fuzzer on a target, and prints the input with which it fails.
+fuzz() {
+  local package=$1 target=$2 log=$CI_TMP/fuzz.log input
+  echo "fuzzing $package $target"
+  if go test "$package" -run '^$' -fuzz "^$target\$" -fuzztime "${CI_FUZZTIME:-1m}" -fuzzminimizetime 10s > "$log" 2>&1 &&
+    grep 'execs: ' "$log" | tail -n 1; then
+    echo 'passed 1' >> "$CI_RECORD"
+    return 0
+  fi
+  cat "$log"
+  input=$(sed -n 's/.*Failing input written to //p' "$log")
+  if [ -n "$input" ]; then
+    printf 'The failing input is %s:\n' "$package/$input"
+    cat "$package/$input"
+  fi
+  echo "failed go test $package -run '^$target\$${input:+/${input##*/}}'${input:+ (its input is $package/$input)}" >> "$CI_RECORD"
+  return 1
+}
+
+# Go's fuzzer takes no seed, so the short form only runs the inputs that each target has in its code and in testdata/fuzz.
+stage_fuzz() {
+  local targets package target failed=0
+  targets=$(fuzz_targets | slice)
+  if ! deep; then
+    # shellcheck disable=SC2046 # The paths of packages are single words.
+    go_test -run '^Fuzz' $(cut -d' ' -f1 <<< "$targets" | uniq)
+    return
+  fi
+  while read -r package target; do
+    fuzz "$package" "$target" < /dev/null || failed=1
+  done <<< "$targets"
+  return $failed
 }
 
 "stage_$1"

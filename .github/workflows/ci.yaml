@@ -1,4 +1,5 @@
-# Runs every stage of .ci/run as a job of its own. To repeat a job on your machine: .ci/run STAGE
+# Runs every stage of .ci/run as a job of its own: in its short form for a push, and in full for the nightly and the release
+# workflow. The output of a job that fails ends with the command that repeats it on your machine.
 name: CI
 
 on:
@@ -6,12 +7,17 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      deep:
+        description: Run every stage in full, with fresh seeds.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 defaults:
@@ -30,14 +36,17 @@ jobs:
           persist-credentials: false
       - id: list
         run: |
-          stages=$(.ci/run list | awk '$2 ~ /^[0-9]+$/ { print $1 }' | jq --raw-input --null-input --compact-output '[inputs]')
+          if [ "$DEEP" = true ]; then .ci/run parts | sed 's/^/deep /'; else .ci/run list | cut -d' ' -f1; fi > "$RUNNER_TEMP/stages"
+          stages=$(jq --raw-input --null-input --compact-output '[inputs]' "$RUNNER_TEMP/stages")
           echo "stages=$stages" >> "$GITHUB_OUTPUT"
+        env:
+          DEEP: ${{ inputs.deep }}
 
   stage:
     name: ${{ matrix.stage }}
     needs: list
     runs-on: ubuntu-24.04
-    timeout-minutes: 75 # Each stage has a shorter limit of its own.
+    timeout-minutes: 330 # Each stage has a shorter limit of its own.
     strategy:
       fail-fast: false
       matrix:
@@ -56,11 +65,15 @@ jobs:
           init-shell: none
           post-cleanup: none
       # As root, a stage installs its Debian packages, and the tests that need namespaces are not skipped.
-      - run: sudo env "PATH=$PATH" CI=true .ci/run "$STAGE"
+      - run: xargs sudo env "PATH=$PATH" CI=true .ci/run <<< "$STAGE" 2>&1 | tee "$RUNNER_TEMP/log"
         env:
           STAGE: ${{ matrix.stage }}
+      # A job whose stage was skipped is green, so each skip becomes a warning on the page of the run.
+      - name: Report what was skipped
+        run: |
+          sed -n '/^== summary/,$s/^ *SKIPPED: /::warning title=SKIPPED::/p' "$RUNNER_TEMP/log"
       - uses: actions/upload-artifact@v4
-        if: always() && matrix.stage == 'drills'
+        if: always() && endsWith(matrix.stage, 'drills')
         with:
           name: drills
           path: dist/drills/*.xml

@@ -1,4 +1,4 @@
-# Publishes a release for a tag such as v0.1.0, after every stage of CI has passed on it.
+# Publishes a release for a tag such as v0.1.0, after the deep run of CI has passed on it.
 name: Release
 
 on:
@@ -11,6 +11,8 @@ permissions:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yaml
+    with:
+      deep: true
 
   publish:
     needs: ci

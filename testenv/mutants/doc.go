@@ -1,5 +1,5 @@
 // Package mutants holds known bugs as patches, one file each. A test that cannot fail proves nothing, so
-// CI builds some of the bugs in rotation and fails if the test that a patch names does not find its bug.
+// `.ci/run deep` builds every bug and fails if the test that a patch names does not find it.
 //
 // Production code contains none of this: Overlay applies a patch to copies of the files, and the go command
 // builds the copies instead. README.md says how to add and refresh a patch.

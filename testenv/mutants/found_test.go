@@ -13,11 +13,7 @@ import (
 	"time"
 )
 
-var (
-	some = flag.Int("some", 0, "build this many, in rotation; 0: all")
-	turn = flag.Int("turn", 0, "position in the rotation: a number that grows with each run")
-	only = flag.String("only", "", "build these only: names separated by commas")
-)
+var only = flag.String("only", "", "build these only: names separated by commas")
 
 func TestMutants_AreFound(t *testing.T) {
 	found, chosen := 0, choose(t, mutants(t))
@@ -50,21 +46,14 @@ func TestMutants_AreFound(t *testing.T) {
 }
 
 func choose(t *testing.T, all []mutant) []mutant {
-	if *only != "" {
-		names := strings.Split(*only, ",")
-		for _, name := range names {
-			if !slices.ContainsFunc(all, func(m mutant) bool { return m.name == name }) {
-				t.Errorf("there is no %s.patch", name)
-			}
-		}
-		return slices.DeleteFunc(all, func(m mutant) bool { return !slices.Contains(names, m.name) })
-	}
-	if *some == 0 || *some >= len(all) {
+	if *only == "" {
 		return all
 	}
-	chosen := make([]mutant, *some)
-	for i := range chosen {
-		chosen[i] = all[(*turn**some+i)%len(all)]
+	names := strings.Split(*only, ",")
+	for _, name := range names {
+		if !slices.ContainsFunc(all, func(m mutant) bool { return m.name == name }) {
+			t.Errorf("there is no %s.patch", name)
+		}
 	}
-	return chosen
+	return slices.DeleteFunc(all, func(m mutant) bool { return !slices.Contains(names, m.name) })
 }

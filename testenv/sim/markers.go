@@ -1,6 +1,6 @@
 package sim
 
-// Markers returns the events that a run of CI must have reached to count as a success. cluster.sometimes counts them.
+// Markers returns the events that a deep run of CI must have reached to count as a success. cluster.sometimes counts them.
 func Markers() []string {
 	all := []string{
 		// Disks and processes.

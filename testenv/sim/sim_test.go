@@ -34,7 +34,7 @@ var (
 	repeatFlag   = flag.Uint64("repeat", seedCount(1, 3), "play this many seeds twice")
 	soakFlag     = flag.Duration("soak", 0, "likewise, for this long, seeds of the present time")
 	freshFlag    = flag.Uint64("fresh", 0, "play this many seeds from -first on, on every processor, and hold the floors")
-	floorsFlag   = flag.Bool("floors", true, "with -soak or -fresh: fail below the floors")
+	floorsFlag   = flag.Bool("floors", true, "with -soak or -fresh: fail below the floors that need hundreds of seeds; rates are always checked")
 	partFlag     = flag.Duration("part", 0, "one processor's part of a soak")
 	reportFlag   = flag.String("report", "", "write what was reached to this file")
 )
@@ -294,18 +294,21 @@ func TestSim_Soak(t *testing.T) {
 		fmt.Printf(", seldom: %s", strings.Join(rare, ", "))
 	}
 	fmt.Println()
+	hours := sum.Simulated.Hours()
+	if float64(sum.faults()) < floors.faultsPerHour*hours {
+		t.Errorf("%s, want %.0f faults a simulated hour", sum, floors.faultsPerHour)
+	}
+	if sum.cost() > maxCost {
+		t.Errorf("%.0f allocations a simulated second, limit %d", sum.cost(), maxCost)
+	}
 	if !*floorsFlag {
 		return
 	}
 	if missing = reachMissing(t, missing); len(missing) > 0 {
 		t.Errorf("never reached, by kept seeds either: %q", missing)
 	}
-	hours := sum.Simulated.Hours()
-	if sum.Seeds < floors.seeds || len(Markers()) < floors.markers || hours < floors.hours || float64(sum.faults()) < floors.faultsPerHour*hours {
+	if sum.Seeds < floors.seeds || len(Markers()) < floors.markers || hours < floors.hours {
 		t.Errorf("%s, want %+v", sum, floors)
-	}
-	if sum.cost() > maxCost {
-		t.Errorf("%.0f allocations a simulated second, limit %d", sum.cost(), maxCost)
 	}
 }
 

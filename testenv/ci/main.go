@@ -1,0 +1,227 @@
+// Command ci reads the output of `go test -json` for a stage of .ci/run. It prints what `go test` prints without -json, and
+// appends the results to the file in CI_RECORD, from which .ci/run makes its summary.
+//
+// It covers two cases in which `go test` succeeds although it has checked nothing: it records each test that skipped itself,
+// with the reason, and it fails if no test ran, or if an alternative of -run selected none.
+//
+// Its arguments are those that `go test` got:
+//
+//	go test -run Soak ./testenv/cluster -json | go run ./testenv/ci -run Soak ./testenv/cluster
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	record, err := os.OpenFile(os.Getenv("CI_RECORD"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return fmt.Errorf("open the file in CI_RECORD: %w", err)
+	}
+	return errors.Join(report(os.Args[1:], os.Stdin, os.Stdout, record), record.Close())
+}
+
+// event is a line of `go test -json`. Test is empty in the events of a package and of a build.
+type event struct{ Action, Package, Test, Output string }
+
+// test is a test or a subtest that has started.
+type test struct {
+	pkg, name string
+	output    []string
+	parent    bool // It has subtests, which are counted in its place.
+	ended     bool
+}
+
+var (
+	// logLine matches the first line of a call of t.Log or t.Skip.
+	logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (?:skipped: )?(.*)`)
+	// progress matches the lines that only -v prints.
+	progress = regexp.MustCompile(`^(=== (RUN|PAUSE|CONT|NAME)|PASS\n)`)
+	// elsewhere matches the reasons of tests that skip themselves because another stage or another test runs them.
+	elsewhere = regexp.MustCompile(`needs -tags soak|needs the tag soak|without -soak or -fresh|runs it in a process of its own`)
+)
+
+// results follows one run of `go test`.
+type results struct {
+	out, record bytes.Buffer
+	verbose     bool
+	started     []*test
+	byName      map[[2]string]*test
+	passed      int
+	skipped     int
+	failed      bool
+}
+
+// report copies the events from in to out as text, and writes the lines "passed N", "skipped TEST: REASON" and "failed TEST"
+// to record. It writes as the events arrive, so that both show how far a stage came that was killed.
+func report(args []string, in io.Reader, out, record io.Writer) error {
+	r := &results{verbose: slices.Contains(args, "-v"), byName: map[[2]string]*test{}}
+	for lines, more := bufio.NewReader(in), true; more; {
+		line, err := lines.ReadBytes('\n')
+		if more = err == nil; !more && !errors.Is(err, io.EOF) {
+			return err
+		}
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			e = event{Output: string(line)}
+		}
+		if e.Test == "" {
+			r.ofPackage(e)
+		} else {
+			r.ofTest(e)
+		}
+		if !more {
+			fmt.Fprintf(&r.record, "passed %d\n", r.passed)
+		}
+		if _, err := r.out.WriteTo(out); err != nil {
+			return err
+		}
+		if _, err := r.record.WriteTo(record); err != nil {
+			return err
+		}
+	}
+	if r.failed {
+		return errors.New("go test failed")
+	}
+	if i := slices.Index(args, "-run"); i >= 0 && i+1 < len(args) {
+		if err := r.checkSelection(args[i+1]); err != nil {
+			return err
+		}
+	}
+	if r.passed+r.skipped == 0 {
+		return errors.New("go test ran no test")
+	}
+	return nil
+}
+
+func (r *results) ofPackage(e event) {
+	if r.verbose || !progress.MatchString(e.Output) {
+		r.out.WriteString(e.Output)
+	}
+	if e.Action != "fail" {
+		return
+	}
+	r.failed = true
+	// A test that was running when its process timed out or crashed has no event for its end.
+	for _, t := range r.started {
+		if t.pkg == e.Package && !t.ended {
+			r.printOutput(t)
+		}
+	}
+}
+
+func (r *results) ofTest(e event) {
+	t := r.byName[[2]string{e.Package, e.Test}]
+	if t == nil {
+		t = &test{pkg: e.Package, name: e.Test}
+		r.byName[[2]string{e.Package, e.Test}], r.started = t, append(r.started, t)
+		for i, c := range e.Test {
+			if c != '/' {
+				continue
+			}
+			if parent := r.byName[[2]string{e.Package, e.Test[:i]}]; parent != nil {
+				parent.parent = true
+			}
+		}
+	}
+	switch e.Action {
+	case "output":
+		if r.verbose {
+			r.out.WriteString(e.Output)
+		}
+		if !progress.MatchString(e.Output) {
+			t.output = append(t.output, e.Output)
+		}
+	case "pass":
+		if !t.parent {
+			r.passed++
+		}
+		t.ended, t.output = true, nil
+	case "skip":
+		if reason := t.reason(); !elsewhere.MatchString(reason) {
+			r.skipped++
+			fmt.Fprintf(&r.record, "skipped %s: %s\n", t, reason)
+		}
+		t.ended, t.output = true, nil
+	case "fail":
+		r.printOutput(t)
+		if !strings.Contains(t.name, "/") {
+			fmt.Fprintf(&r.record, "failed %s\n", t)
+		}
+		t.ended, t.output, r.failed = true, nil, true
+	}
+}
+
+func (r *results) printOutput(t *test) {
+	if !r.verbose {
+		r.out.WriteString(strings.Join(t.output, ""))
+	}
+}
+
+// checkSelection returns an error for each alternative of the pattern that no test matches, as happens when a test is renamed.
+func (r *results) checkSelection(pattern string) (err error) {
+	for _, alternative := range split(pattern, '|') {
+		var levels []*regexp.Regexp
+		for _, level := range split(alternative, '/') {
+			re, err := regexp.Compile(level)
+			if err != nil {
+				return err
+			}
+			levels = append(levels, re)
+		}
+		if !slices.ContainsFunc(r.started, func(t *test) bool {
+			return slices.EqualFunc(levels, strings.Split(t.name, "/"), (*regexp.Regexp).MatchString)
+		}) {
+			err = errors.Join(err, fmt.Errorf("-run %s selects no test", alternative))
+		}
+	}
+	return err
+}
+
+// split divides a pattern at each separator outside of brackets, as `go test` does.
+func split(pattern string, separator byte) (parts []string) {
+	depth, from := 0, 0
+	for i := 0; i < len(pattern); i++ {
+		switch c := pattern[i]; {
+		case c == '\\':
+			i++
+		case c == '(' || c == '[':
+			depth++
+		case c == ')' || c == ']':
+			depth--
+		case c == separator && depth == 0:
+			parts, from = append(parts, pattern[from:i]), i+1
+		}
+	}
+	return append(parts, pattern[from:])
+}
+
+// reason returns the last line that the test logged, which is the argument of t.Skip.
+func (t *test) reason() string {
+	for _, line := range slices.Backward(t.output) {
+		if m := logLine.FindStringSubmatch(line); m != nil {
+			return m[1]
+		}
+	}
+	return "the test gives no reason"
+}
+
+func (t *test) String() string {
+	return strings.TrimPrefix(t.pkg, "github.com/tidaldb/tidal/") + " " + t.name
+}
