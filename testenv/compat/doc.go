@@ -11,7 +11,7 @@
 // and backups that the release wrote.
 //
 // After a release, add it to release.go, to releases_test.go and to ident.Withheld, copy replay/version.go to
-// replay/testdata/version-COMMIT.go, and record its surface and its data:
+// replay/testdata/version-COMMIT.txt, and record its surface and its data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT
 //	go test -tags soak -run Soak_UpgradeOpensStored ./testenv/cluster -record COMMIT

@@ -71,7 +71,7 @@ func playerOf(t *testing.T, commit string) string {
 	}
 	source := Source(t, commit)
 	there := filepath.Join(source, "testenv", "compat", "replay")
-	replace := map[string]string{filepath.Join(there, "version.go"): filepath.Join(here, "testdata", "version-"+commit+".go")}
+	replace := map[string]string{filepath.Join(there, "version.go"): filepath.Join(here, "testdata", "version-"+commit+".txt")}
 	for _, name := range []string{"log.go", "play.go", "shards.go", "play/main.go"} {
 		if name != "shards.go" || exists(filepath.Join(source, "daemon", "shard")) {
 			replace[filepath.Join(there, name)] = filepath.Join(here, name)
