@@ -2,33 +2,38 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Upgrade reads which capabilities the cluster uses, and which are waiting. It asks every member, because during an upgrade only
-// those of the new version know, and returns the most advanced response. The result is nil if no member that responded reports
-// it, as those of 0.2.0 and earlier do not. The error is an *UnreachableError if none responded, or the *ProblemError of a request
-// that no member takes.
-func (c *Client) Upgrade(ctx context.Context) (*api.Upgrade, error) {
+// UpgradeStatus returns the local status of the member that knows most about an upgrade: its Upgrade and its Roster say which
+// capabilities are in use, and which each member has. It asks every member, because during an upgrade only those of the new version
+// know the new capabilities. If no member that responded reports an Upgrade, as those of 0.2.0 and earlier do not, the status is
+// zero. The error is an *UnreachableError if none responded, or the *ProblemError of a request that no member takes.
+func (c *Client) UpgradeStatus(ctx context.Context) (api.LocalStatus, error) {
 	members, answers := getAll[api.LocalStatus](ctx, c, "/cluster/status/local")
-	var newest *api.Upgrade
+	var best api.LocalStatus
 	var failed []outcome[api.LocalStatus]
 	for _, a := range answers {
-		switch u := a.value.Upgrade; {
-		case a.err != nil:
+		if a.err != nil {
 			failed = append(failed, a)
-		case u == nil:
-		case newest == nil, len(u.Active) > len(newest.Active):
-			newest = u
-		case len(u.Active) == len(newest.Active) && len(u.Waiting) > len(newest.Waiting):
-			newest = u
+		} else if slices.Compare(progress(a.value), progress(best)) > 0 {
+			best = a.value
 		}
 	}
 	if len(failed) == len(answers) {
-		return nil, verdict(members, failed)
+		return best, verdict(members, failed)
 	}
-	return newest, nil
+	return best, nil
+}
+
+// progress orders members by how far they have applied the log of an upgrade, and by how new their version is.
+func progress(s api.LocalStatus) []uint64 {
+	if s.Upgrade == nil || s.Roster == nil {
+		return nil
+	}
+	return []uint64{uint64(len(s.Upgrade.Active)), uint64(len(s.Upgrade.Waiting)), s.Roster.Version}
 }
 
 // FinalizeUpgrade activates the capabilities that an upgrade holds back, after which no member can return to the version before.

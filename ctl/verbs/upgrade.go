@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 func newUpgradeCmd(f *ctl.Factory) *cobra.Command {
@@ -41,7 +43,9 @@ still return to the version before. The state is one of:
   held        all members have them, and they wait for "upgrade finalize"
   activating  all members have them, and the leader is about to activate them
   finalized   no capability waits
-  unknown     no member that responded reports it, as 0.2.0 and earlier do not`,
+  unknown     no member that responded reports it, as 0.2.0 and earlier do not
+
+Exit 0 in every state.`,
 		Example:     "  tidalctl upgrade status\n  tidalctl upgrade status -o 'template={{.state}}'",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.NoArgs,
@@ -63,18 +67,24 @@ const (
 // upgradeAnswer is what upgrade status and upgrade finalize print.
 type upgradeAnswer struct {
 	State string `json:"state"`
+	Held  bool   `json:"held"` // capabilities wait for upgrade finalize, whatever versions the members run
 	api.Upgrade
 	Members []upgradeMember `json:"members"`
 	asSeen
+
+	leader bool // the cluster has one
 }
 
-// upgradeMember describes one member. For a member that does not respond, Holds and Lacks are what it reported last.
+// upgradeMember describes one member.
 type upgradeMember struct {
-	Name      string   `json:"name"`
-	Reachable bool     `json:"reachable"`
-	Version   *string  `json:"version"` // null: it did not respond
-	Holds     bool     `json:"holds"`   // it runs with TIDAL_HOLD_UPGRADE
-	Lacks     []string `json:"lacks"`   // of the capabilities that are active or waiting
+	Name      string  `json:"name"`
+	Reachable bool    `json:"reachable"`
+	Version   *string `json:"version"` // null: it did not respond
+	Holds     *bool   `json:"holds"`   // it runs with TIDAL_HOLD_UPGRADE; null: it did not respond
+	// Lacks are the active and waiting capabilities that it does not have, or did not have when it responded last; null: unknown.
+	Lacks []string `json:"lacks"`
+	// TooOld says that its version cannot run in the cluster.
+	TooOld bool `json:"too_old"`
 }
 
 func readUpgrade(c *client.Client, ctx context.Context) (upgradeAnswer, client.Source, error) {
@@ -82,46 +92,59 @@ func readUpgrade(c *client.Client, ctx context.Context) (upgradeAnswer, client.S
 	if err != nil {
 		return upgradeAnswer{}, source, err
 	}
-	roster, _, err := c.Members(ctx)
-	if err != nil {
-		return upgradeAnswer{}, source, err
-	}
-	u, err := c.Upgrade(ctx)
-	return upgradeOf(u, s, roster.Members), source, err
+	best, err := c.UpgradeStatus(ctx)
+	return upgradeOf(s, best), source, err
 }
 
-// upgradeOf judges an upgrade. u is nil if no member reports one.
-func upgradeOf(u *api.Upgrade, s api.Status, roster []api.Member) upgradeAnswer {
-	a := upgradeAnswer{Upgrade: api.Upgrade{Active: []string{}, Waiting: []string{}}, Members: []upgradeMember{}}
-	if u != nil {
-		a.Upgrade = *u
+// upgradeOf judges an upgrade. best is the result of client.UpgradeStatus.
+func upgradeOf(s api.Status, best api.LocalStatus) upgradeAnswer {
+	a := upgradeAnswer{Upgrade: api.Upgrade{Active: []string{}, Waiting: []string{}}, Members: []upgradeMember{}, leader: s.Leader != nil}
+	known := best.Upgrade != nil
+	recorded := map[string][]string{} // capabilities, by id
+	if known {
+		a.Upgrade = *best.Upgrade
+		for _, m := range best.Roster.Members {
+			recorded[m.ID] = m.Capabilities
+		}
 	}
 	for _, row := range s.Regions {
-		has := row.Capabilities
-		if i := slices.IndexFunc(roster, func(m api.Member) bool { return m.ID == row.ID }); i >= 0 && !row.Reachable {
-			has = roster[i].Capabilities
+		has, member := recorded[row.ID]
+		if known && !member {
+			continue // The member that gave the status has missed a removal.
 		}
-		m := upgradeMember{Name: row.Name, Reachable: row.Reachable, Version: row.Version, Holds: slices.Contains(has, api.CapabilityHold), Lacks: []string{}}
-		for _, name := range slices.Concat(a.Active, a.Waiting) {
-			if !slices.Contains(has, name) {
-				m.Lacks = append(m.Lacks, name)
-			}
+		m := upgradeMember{Name: row.Name, Reachable: row.Reachable, Version: row.Version}
+		m.TooOld = row.Quarantine != nil && row.Quarantine.Cause == "upgrade_required"
+		holds := slices.Contains(slices.Concat(has, row.Capabilities), api.CapabilityHold)
+		a.Held = a.Held || holds && len(a.Waiting) > 0
+		if row.Reachable {
+			has = row.Capabilities
+			m.Holds = new(slices.Contains(has, api.CapabilityHold))
+		}
+		if known {
+			m.Lacks = lackedOf(a.Active, has)
+			m.TooOld = m.TooOld || row.Reachable && len(m.Lacks) > 0
+			m.Lacks = append(m.Lacks, lackedOf(a.Waiting, has)...)
 		}
 		a.Members = append(a.Members, m)
 	}
 	switch {
-	case u == nil:
+	case !known:
 		a.State = upgradeUnknown
-	case len(u.Waiting) == 0:
+	case len(a.Waiting) == 0:
 		a.State = upgradeFinalized
 	case a.lacking() != "":
 		a.State = upgradeRolling
-	case a.held():
+	case a.Held:
 		a.State = upgradeHeld
 	default:
 		a.State = upgradeActivating
 	}
 	return a
+}
+
+// lackedOf returns the elements of want that are not in has. The result is not nil.
+func lackedOf(want, has []string) []string {
+	return slices.DeleteFunc(append([]string{}, want...), func(name string) bool { return slices.Contains(has, name) })
 }
 
 // named lists the members for which is holds; empty: there are none.
@@ -139,28 +162,32 @@ func (a upgradeAnswer) lacking() string {
 	return a.named(func(m upgradeMember) bool { return len(m.Lacks) > 0 })
 }
 
-func (a upgradeAnswer) held() bool {
-	return slices.ContainsFunc(a.Members, func(m upgradeMember) bool { return m.Holds })
-}
-
 // notes say what is waiting, whether there is a way back, and what to do next.
-func (a upgradeAnswer) notes() []string {
-	waiting := "waiting: " + strings.Join(a.Waiting, ", ")
+func (a upgradeAnswer) notes() (notes []string) {
+	if len(a.Waiting) > 0 {
+		notes = append(notes, "waiting: "+strings.Join(a.Waiting, ", "))
+	}
+	if a.State == upgradeRolling {
+		notes = append(notes, "on the version before: "+a.lacking())
+	}
 	switch {
 	case a.State == upgradeUnknown:
-		return []string{"no member that responded reports which capabilities are in use; versions up to 0.2.0 do not"}
-	case a.State == upgradeFinalized && a.lacking() != "":
-		return []string{"finalized: no capability waits", "the version on " + a.lacking() + " can no longer run in this cluster; upgrade it"}
+		notes = append(notes, "no member that responded reports which capabilities are in use; versions up to 0.2.0 do not")
 	case a.State == upgradeFinalized:
-		return []string{"finalized: no capability waits, and members cannot return to a version that lacks an active one"}
+		notes = append(notes, "finalized: no capability waits, and members cannot return to a version that lacks an active one")
 	case a.State == upgradeActivating:
-		return []string{waiting, "every member is upgraded and none holds the upgrade back, so the leader is about to finalize it"}
-	case a.State == upgradeHeld:
-		return []string{waiting, "held: members can still return to the version before; to finish: tidalctl upgrade finalize"}
-	case a.held():
-		return []string{waiting, "not upgraded yet: " + a.lacking(), "members can return to the version before until: tidalctl upgrade finalize"}
+		notes = append(notes, "every member is upgraded and none holds the upgrade back, so the leader is about to finalize it")
+	case !a.Held:
+		notes = append(notes, "the way back closes when the last member is upgraded, unless the new version runs with TIDAL_HOLD_UPGRADE=true")
+	case a.State == upgradeHeld && a.leader:
+		notes = append(notes, "held: members can still return to the version before; to finish: tidalctl upgrade finalize")
+	default:
+		notes = append(notes, "held: members can still return to the version before")
 	}
-	return []string{waiting, "not upgraded yet: " + a.lacking(), "the way back closes when the last member is upgraded; to keep it open, start that member with TIDAL_HOLD_UPGRADE=true"}
+	if names := a.named(func(m upgradeMember) bool { return m.TooOld }); names != "" {
+		notes = append(notes, "the version on "+names+" can no longer run in this cluster; upgrade it")
+	}
+	return notes
 }
 
 func upgradeDocument(a upgradeAnswer, source client.Source, s *api.Status) output.Document {
@@ -168,16 +195,15 @@ func upgradeDocument(a upgradeAnswer, source client.Source, s *api.Status) outpu
 	return output.Document{Kind: "upgrade", Value: a, Names: a.Waiting, View: func(bool) output.View {
 		t := table("member", "version", "holds", "lacks")
 		for _, m := range a.Members {
-			holds, lacks := "no", "-"
-			if m.Holds {
+			version, holds, lacks := "no response", words.Unknown, words.Unknown
+			if m.Reachable {
+				version, holds = nameOr(m.Version), "no"
+			}
+			if m.Holds != nil && *m.Holds {
 				holds = "yes"
 			}
-			if len(m.Lacks) > 0 {
-				lacks = strings.Join(m.Lacks, ",")
-			}
-			version := nameOr(m.Version)
-			if !m.Reachable {
-				version = "no response"
+			if m.Lacks != nil {
+				lacks = cmp.Or(strings.Join(m.Lacks, ","), "-")
 			}
 			t.Rows = append(t.Rows, []string{m.Name, version, holds, lacks})
 		}

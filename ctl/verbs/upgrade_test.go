@@ -18,6 +18,7 @@ func TestUpgrade_SaysWhatWaitsAndWhetherItCanBeFinalized(t *testing.T) {
 		upgrade  *api.Upgrade
 		a, b     string // their capabilities
 		silent   bool   // b does not respond
+		noLeader bool
 		override []string
 		state    string
 		note     string
@@ -25,11 +26,12 @@ func TestUpgrade_SaysWhatWaitsAndWhetherItCanBeFinalized(t *testing.T) {
 	}{
 		{name: "before", a: old, b: old, state: "unknown", note: "up to 0.2.0", failed: "upgraded"},
 		{name: "halfway", upgrade: waits, a: newer, b: old, state: "rolling", note: "the way back closes", failed: "upgraded"},
-		{name: "halfway and held", upgrade: waits, a: holding, b: old, state: "rolling", note: "not upgraded yet: b", failed: "upgraded"},
+		{name: "halfway and held", upgrade: waits, a: holding, b: old, state: "rolling", note: "on the version before: b", failed: "upgraded"},
 		{name: "held by one", upgrade: waits, a: newer, b: holding, state: "held", note: "can still return"},
 		{name: "held by a silent member", upgrade: waits, a: newer, b: holding, silent: true, state: "held", note: "waiting: notes", failed: "responding"},
 		{name: "overridden", upgrade: waits, a: newer, b: holding, silent: true, override: []string{"responding"}, state: "held"},
 		{name: "a silent old member", upgrade: waits, a: holding, b: old, silent: true, override: []string{"responding"}, state: "rolling", failed: "upgraded"},
+		{name: "without a leader", upgrade: waits, a: holding, b: holding, silent: true, noLeader: true, override: []string{"responding"}, state: "held", failed: "leader"},
 		{name: "not held", upgrade: waits, a: newer, b: newer, state: "activating", note: "about to finalize"},
 		{name: "after", upgrade: done, a: holding, b: holding, silent: true, state: "finalized", note: "cannot return"},
 		{name: "returned too late", upgrade: done, a: holding, b: old, state: "finalized", note: "on b can no longer run"},
@@ -44,7 +46,15 @@ func TestUpgrade_SaysWhatWaitsAndWhetherItCanBeFinalized(t *testing.T) {
 			if !tc.silent {
 				s.Regions[1].Capabilities, roster[1].Capabilities = roster[1].Capabilities, nil
 			}
-			a := upgradeOf(tc.upgrade, s, roster)
+			if !tc.noLeader {
+				s.Leader = new("a")
+			}
+			var best api.LocalStatus
+			if tc.upgrade != nil {
+				best = api.LocalStatus{Upgrade: tc.upgrade, Roster: &api.Roster{Members: roster}}
+				s.Regions = append(s.Regions, api.Region{ID: "3", Name: "removed"})
+			}
+			a := upgradeOf(s, best)
 			if notes := strings.Join(a.notes(), "\n"); a.State != tc.state || !strings.Contains(notes, tc.note) {
 				t.Errorf("the state is %s, with the notes %q; want %s and %q", a.State, notes, tc.state, tc.note)
 			}

@@ -57,7 +57,7 @@ because that member may be on its way back. If it was last seen with the new ver
 			case o.DryRun:
 				return finish(f, dryRunDocument(cmd, checks))
 			case !allPass(checks):
-				return ctl.Failed(notDone, refusedFinalization(checks))
+				return ctl.Failed(notDone, refusedFinalization(source, checks))
 			case before.State == upgradeFinalized:
 				return finish(f, upgradeDocument(before, source, health(cmd.Context(), c)))
 			}
@@ -79,7 +79,7 @@ func finalization(c *client.Client, before upgradeAnswer, override []string) cha
 		Doubt:    "it is unknown whether the upgrade was finalized",
 		Question: "Finalize the upgrade?",
 		Summary: func(context.Context, *api.Status) []string {
-			return []string{"The cluster begins to use " + strings.Join(before.Waiting, ", ") + ". No member can return to the version before."}
+			return []string{"The cluster can then use " + strings.Join(before.Waiting, ", ") + ". No member can return to the version before."}
 		},
 		Do: func(ctx context.Context) (upgradeAnswer, client.Source, error) {
 			// The question may have been open for long, and a member may have begun to return meanwhile.
@@ -88,9 +88,9 @@ func finalization(c *client.Client, before upgradeAnswer, override []string) cha
 				return now, source, err
 			}
 			if checks := finalizeChecks(now, override); !allPass(checks) {
-				return now, source, refusedFinalization(checks)
+				return now, source, refusedFinalization(source, checks)
 			}
-			now.State = upgradeFinalized
+			now.State, now.Held = upgradeFinalized, false
 			now.Upgrade, source, err = c.FinalizeUpgrade(ctx)
 			return now, source, err
 		},
@@ -115,21 +115,32 @@ func finalizeChecks(a upgradeAnswer, override []string) []api.Check {
 	}
 	upgraded := passed("upgraded", "every member has the capabilities that wait")
 	if names := a.lacking(); names != "" {
-		upgraded = api.Check{Code: upgraded.Code, Detail: "not upgraded yet: " + names}
+		upgraded = api.Check{Code: upgraded.Code, Detail: "on the version before: " + names}
+	}
+	leader := passed("leader", "the cluster has a leader")
+	if !a.leader {
+		leader = api.Check{Code: leader.Code, Detail: "the cluster has no leader"}
 	}
 	responding := passed(checkResponding, "every member responds")
+	responding.Overridable = true
 	if names := a.named(func(m upgradeMember) bool { return !m.Reachable }); names != "" {
 		responding.OK = slices.Contains(override, checkResponding)
 		responding.Detail = "no response from " + names + ", which may be returning to the version before"
+		if responding.OK {
+			responding.Detail = "overridden: " + responding.Detail
+		}
 	}
-	checks := []api.Check{upgraded, responding}
-	return withEffect(checks, allPass(checks), "the cluster would use %s, and no member could return to the version before", strings.Join(a.Waiting, ", "))
+	checks := []api.Check{leader, upgraded, responding}
+	return withEffect(checks, allPass(checks), "%s would no longer be held back, and no member could return to the version before", strings.Join(a.Waiting, ", "))
 }
 
 // refusedFinalization returns the error for the first of checks that has failed.
-func refusedFinalization(checks []api.Check) error {
+func refusedFinalization(source client.Source, checks []api.Check) error {
 	failed := checks[slices.IndexFunc(checks, func(c api.Check) bool { return !c.OK })]
-	if failed.Code == checkResponding {
+	switch failed.Code {
+	case "leader":
+		return refusal(source, api.NewProblem(api.CodeNoLeader, failed.Detail))
+	case checkResponding:
 		return &ctl.RefusedError{Code: failed.Code, Detail: failed.Detail, Try: []string{"tidalctl status", "tidalctl upgrade finalize --override " + checkResponding}}
 	}
 	return &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: failed.Detail, Try: []string{"tidalctl upgrade status"}}

@@ -51,10 +51,21 @@ func (v View) noteNotices() Record {
 	return Record{Roster: next, Does: "notice"}
 }
 
-// noteSaid records what members reported in their handshakes: a new boot, new capabilities, new addresses.
+// noteSaid records what members reported in their handshakes: a new boot, new capabilities, new addresses. While an upgrade is
+// held back, it marks every member as holding it, so that the hold outlasts the removal or the restart of the member that asked for it.
 func (v View) noteSaid() Record {
 	next := v.Roster.next()
 	next.Members = v.Roster.AsSaid(v.Seen).Members
+	held := next.Held(v.Activated) != 0
+	for i := range next.Members {
+		m := &next.Members[i]
+		switch said := v.Seen[m.ID].Said; {
+		case held && m.BootEpoch != 0:
+			m.Capabilities |= ident.CapHold
+		case !held && said != nil && !said.Capabilities.Has(ident.CapHold):
+			m.Capabilities &^= ident.CapHold
+		}
+	}
 	if slices.Equal(next.Members, v.Roster.Members) {
 		return Record{}
 	}
@@ -71,7 +82,8 @@ func (r Roster) AsSaid(seen map[ident.MemberID]Seen) Roster {
 		if said == nil || said.Incarnation != m.Incarnation || said.BootEpoch < m.BootEpoch {
 			continue
 		}
-		m.BootEpoch, m.Capabilities = said.BootEpoch, said.Capabilities
+		m.BootEpoch = said.BootEpoch
+		m.Capabilities = said.Capabilities | m.Capabilities&ident.CapHold // only noteSaid ends a hold
 		if said.GRPCAddr != "" && said.HTTPAddr != "" {
 			m.GRPCAddr, m.HTTPAddr = said.GRPCAddr, said.HTTPAddr
 		}

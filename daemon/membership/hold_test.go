@@ -51,3 +51,41 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		})
 	}
 }
+
+func TestHold_EndsOnlyWhenTheUpgradeIsFinalized(t *testing.T) {
+	t.Parallel()
+	v := View{Activated: ident.Eager &^ ident.CapNotes, Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
+	for id := ident.MemberID(1); id <= 3; id++ {
+		v.Roster.Members = append(v.Roster.Members, Member{ID: id, Role: RoleVoter, BootEpoch: 1, Capabilities: ident.CapBase})
+		v.Seen[id] = Seen{Said: &Said{BootEpoch: 2, Capabilities: ident.Supported}}
+	}
+	// settle does the leader's duties, and returns how many members the roster then marks.
+	settle := func() (marked int) {
+		for record := v.Duty(); !record.Empty(); record = v.Duty() {
+			if record.Features != 0 {
+				t.Fatalf("the leader activates %s", record.Features)
+			}
+			v.Roster = record.Roster
+		}
+		for _, m := range v.Roster.Members {
+			if m.Capabilities.Has(ident.CapHold) {
+				marked++
+			}
+		}
+		return marked
+	}
+	v.Seen[2].Said.Capabilities |= ident.CapHold
+	v.Seen[3].Said.Capabilities |= ident.CapHold
+	settle()
+	v.Seen[2].Said.Capabilities = ident.Supported
+	v.Roster.Members = v.Roster.Members[:2]
+	if marked := settle(); marked != 2 {
+		t.Errorf("after one holder has restarted without the setting and the other was removed, %d of 2 members hold", marked)
+	}
+
+	v.Activated = ident.Eager
+	v.Seen[2].Said.Capabilities |= ident.CapHold
+	if marked := settle(); marked != 1 {
+		t.Errorf("after the upgrade, %d members would hold the next one back, want only the one with the setting", marked)
+	}
+}
