@@ -138,6 +138,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"reseed":             {"FOLLOWER --confirm=FOLLOWER": 0, "FOLLOWER --shard 99": 5},
 		"rolling restart":    {"--exec false": 0},
 		"shards reset":       {"1 --confirm=1": 6, "99": 5},
+		"upgrade finalize":   {"": 0, "--override responding": 0},
 		"verify":             {"": 0, "--trust LEADER --confirm=LEADER": 0, "--trust none": 5},
 	}
 	for _, kind := range []string{"items", "signals", "embeddings"} {
