@@ -85,6 +85,8 @@ func (s *session) operate() {
 	s.exits(ctl.ExitNotFound, "copy --to none", "no context") // the tests of copy have two clusters
 	s.run("bench --clients 2 --for 200ms")
 	s.run("verify --timeout 1m")
+	s.run("upgrade status", "finalized")
+	s.run("upgrade finalize --yes", "finalized")
 	for _, name := range []string{"a", "b", "c"} {
 		s.run("events "+name+" -o json", `"member":"`+name+`"`, s.clusterIDOf(name))
 		s.run("reconcile " + name)
