@@ -53,7 +53,7 @@ stage_format() {
 }
 
 stage_test() {
-  debian zsh fish tmux prometheus man-db mandoc e2fsprogs systemd
+  debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd
   go mod download
   go test ./... -json | results
 }
