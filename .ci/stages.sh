@@ -271,7 +271,7 @@ stage_s3() { go_test -C testenv/s3 ./...; }
 stage_openapi() { # the test installs the packages of testenv/openapi/typescript
   command -v python3 > /dev/null || debian python3
   nodejs
-  go_test -C testenv/openapi ./...
+  go_test -C testenv/openapi . # The package below it compiles only beside a client that the test generates.
 }
 
 stage_release() {
