@@ -158,12 +158,12 @@ stage_modules() { # The short form leaves out the modules without tests.
   done
 }
 
-stage_properties() { # the tests whose body calls rapid
+stage_properties() { # the tests whose body calls rapid, also those that call testenv.Long
   local packages package tests
   packages=$(packages_with 'seeded\.Properties\(\)' '*_test.go' | slice)
   for package in $packages; do
     tests=$(tests_with 'rapid[.](Make)?Check[(]' "$package" | exactly)
-    go_test -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks "$(by_form 30 1000)"
+    go_test -tags soak -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks "$(by_form 30 1000)"
   done
 }
 
