@@ -176,7 +176,8 @@ func editFile(path string, edit func([]byte) ([]byte, error)) error {
 	if err != nil {
 		return err
 	}
-	if text, err = edit(text); err != nil {
+	text, err = edit(text)
+	if err != nil {
 		return err
 	}
 	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")

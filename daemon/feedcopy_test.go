@@ -35,7 +35,8 @@ func (r *regions) changePage(name, query string) (changes []api.Change, text str
 func (r *regions) wholePage(name, query string) (changes []api.Change, text string, last api.Change) {
 	r.t.Helper()
 	r.until("a page with "+query, func() error {
-		if changes, text, last = r.changePage(name, query); last.Problem != nil && last.Problem.Retryable {
+		changes, text, last = r.changePage(name, query)
+		if last.Problem != nil && last.Problem.Retryable {
 			return last.Problem
 		}
 		return nil
@@ -117,10 +118,12 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 		}
 		source.feedOf(name, "consistency=linearizable&collection=whole")
 		changes, text, last := source.wholePage(name, "limit=17&include=interactions&collection=parts,whole&after="+after)
-		if feed, after = feed+text, last.ID; !inSnapshot && len(changes) == 0 {
+		feed, after = feed+text, last.ID
+		if !inSnapshot && len(changes) == 0 {
 			break
 		}
-		if inSnapshot = strings.Contains(after, "@"); inSnapshot && n < 12 {
+		inSnapshot = strings.Contains(after, "@")
+		if inSnapshot && n < 12 {
 			lines = view(n%12, n*7%30)
 			if n == 1 {
 				lines = both(`"kind":"delete_user","user":"u3"`) + view(3, 29) + both(`"kind":"delete","item":"f30"`)

@@ -45,7 +45,8 @@ func (s shelf) sendOnce(method, path, query, body, key string) (int, string) {
 	if err != nil {
 		return 0, err.Error()
 	}
-	if req.Close = true; key != "" {
+	req.Close = true
+	if key != "" {
 		req.Header.Set("Idempotency-Key", s.name+key)
 	}
 	resp, err := http.DefaultClient.Do(req)
@@ -138,7 +139,8 @@ func listsItems(s shelf) {
 	all := s.fill("l", 120)
 	pages := 0
 	got := s.walk("filter=set:l&limit=30&fields=n", func(page api.ItemList) {
-		if pages++; len(page.Items) != 30 {
+		pages++
+		if len(page.Items) != 30 {
 			s.Fatalf("page %d has %d items", pages, len(page.Items))
 		}
 		if first := page.Items[0]; string(first.Attrs) != fmt.Sprintf(`{"n":%d}`, (pages-1)*30) || first.Version == 0 {
@@ -184,7 +186,8 @@ func showsHistory(s shelf) {
 		for _, x := range h.Hidden {
 			got = append(got, x.Item+" hidden")
 		}
-		if next = "&next=" + h.Next; h.Next == "" {
+		next = "&next=" + h.Next
+		if h.Next == "" {
 			break
 		}
 	}

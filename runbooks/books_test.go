@@ -68,7 +68,8 @@ func TestBooks_KeepTheRoleOfNonVoters(t *testing.T) {
 		all := commands(t, c.book, s)
 		rest, found := all, false
 		for _, want := range c.want {
-			if _, rest, found = strings.Cut(rest, want); !found {
+			_, rest, found = strings.Cut(rest, want)
+			if !found {
 				t.Errorf("%s without %v: %q is missing, or too early:\n%s", c.book.Name, c.lost, want, all)
 				break
 			}

@@ -22,7 +22,8 @@ func (d *fakeDisks) Compacted(_ context.Context, index uint64) error {
 }
 
 func (d *fakeDisks) Replace(ctx context.Context, name string) error {
-	if d.calls = append(d.calls, name); name != d.stuck {
+	d.calls = append(d.calls, name)
+	if name != d.stuck {
 		return nil
 	}
 	<-ctx.Done()

@@ -182,7 +182,8 @@ func (m *Mistake) Audit(ctx context.Context) (Count, error) {
 	}
 	for n := range m.entries {
 		name := members.Roster.Members[n%len(members.Roster.Members)].Name
-		if m.entries[n].restored, err = m.has(ctx, name, n); err != nil {
+		m.entries[n].restored, err = m.has(ctx, name, n)
+		if err != nil {
 			return Count{}, fmt.Errorf("%s did not say what it has: %w", name, err)
 		}
 	}
@@ -222,7 +223,8 @@ func judgeLedger(entries []entry, moment time.Time) (c Count) {
 		case e.acknowledged.IsZero():
 			c.Unknown++
 		case n <= newest || e.acknowledged.Before(moment.Add(-clockDoubt)):
-			if c.Acknowledged++; !e.restored {
+			c.Acknowledged++
+			if !e.restored {
 				c.Lost++
 			}
 			if !last.IsZero() {

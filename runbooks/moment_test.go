@@ -69,7 +69,8 @@ func TestLedger_IsJudgedAgainstTheMoment(t *testing.T) {
 			entries = append(entries, e)
 		}
 		got := judgeLedger(entries, moment)
-		if got.LongestPauseMS = 0; got != want {
+		got.LongestPauseMS = 0
+		if got != want {
 			t.Errorf("%s: %+v, want %+v", restored, got, want)
 		}
 	}

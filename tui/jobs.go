@@ -167,7 +167,8 @@ func (o output) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 	scroll := map[string]int{"down": 1, "j": 1, "up": -1, "k": -1, "pgdown": page, " ": page, "pgup": -page, "G": most, "end": most, "g": -most, "home": -most}
 	switch key := msg.String(); key {
 	case "esc", "q", "enter", "o", ":":
-		if c.overlay = nil; j.reads {
+		c.overlay = nil
+		if j.reads {
 			j.stop()
 		}
 		if key == ":" {
@@ -194,7 +195,8 @@ func (o output) draw(c console, screen string) string {
 	j := c.job(o.job)
 	shown := viewmodel.Output{Job: j.shown(), Lines: j.progress.Lines, Left: o.left}
 	shown.Top, _ = o.first(c)
-	if shown.Keys = []viewmodel.Key{{Key: "arrows", Word: "scroll"}}; j.running && !j.reads {
+	shown.Keys = []viewmodel.Key{{Key: "arrows", Word: "scroll"}}
+	if j.running && !j.reads {
 		shown.Keys = append(shown.Keys, viewmodel.Key{Key: "ctrl+x", Word: "interrupt"})
 	}
 	shown.Keys = append(shown.Keys, viewmodel.Key{Key: "esc", Word: "close"})

@@ -150,7 +150,8 @@ func (m model) withReport(r viewmodel.Report, shown time.Time) model {
 		if r.Error != "" {
 			kept = &t.failed
 		}
-		if *kept = kept.add(r, shown); !m.replay.on() { // a recording goes back to its beginning
+		*kept = kept.add(r, shown)
+		if !m.replay.on() { // a recording goes back to its beginning
 			*kept = kept.trim(m.moment.at)
 		}
 	})

@@ -90,7 +90,8 @@ func (p prompt) matching() []viewmodel.Choice {
 // complete puts the next completion into the line, or the previous one.
 func (p prompt) complete(by int) prompt {
 	if p.cycle == nil {
-		if p.cycle, p.chosen = p.matching(), min(0, -by); len(p.cycle) == 0 {
+		p.cycle, p.chosen = p.matching(), min(0, -by)
+		if len(p.cycle) == 0 {
 			p.cycle = nil
 			return p
 		}

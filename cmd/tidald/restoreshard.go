@@ -35,7 +35,8 @@ another cluster or history, or it ends before the logs begin. 12: a file of the 
   sudo -u tidal tidald restore-shard 5 /backups/orders --data-dir /var/lib/tidal`,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(2)(cmd, args)) },
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if o.Shard, err = strconv.Atoi(args[0]); err != nil || o.Shard < 1 {
+			o.Shard, err = strconv.Atoi(args[0])
+			if err != nil || o.Shard < 1 {
 				return usage(fmt.Errorf("%q is not the number of a shard; see tidalctl shards", args[0]))
 			}
 			if _, err := os.Stat(args[1]); errors.Is(err, fs.ErrNotExist) && !strings.Contains(args[1], "://") {
@@ -43,7 +44,8 @@ another cluster or history, or it ends before the logs begin. 12: a file of the 
 			}
 			o.DataDir = cmp.Or(o.DataDir, os.Getenv("TIDAL_DATA_DIR"), "tidal-data")
 			o.Say = func(s string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), s) }
-			if o.From, err = backup.Open(args[1]); err == nil {
+			o.From, err = backup.Open(args[1])
+			if err == nil {
 				err = daemon.RestoreShard(cmd.Context(), o)
 			}
 			switch {

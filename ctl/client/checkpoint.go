@@ -65,7 +65,8 @@ func (p *checkpoint) rewind() {
 
 // reach notes a position, and stores it if it is time. Only an error that no repetition can solve is returned.
 func (p *checkpoint) reach(ctx context.Context, position string) error {
-	if p.at = position; !p.query.Checkpoint || p.at == p.stored && p.failure == "" || time.Since(p.last) < checkpointEvery {
+	p.at = position
+	if !p.query.Checkpoint || p.at == p.stored && p.failure == "" || time.Since(p.last) < checkpointEvery {
 		return nil
 	}
 	p.last = time.Now()
@@ -102,7 +103,8 @@ func (p *checkpoint) failing(ctx context.Context, cause error) error {
 	case isRewound(err):
 		return err
 	case err == nil:
-		if p.stored = p.at; text != p.failure {
+		p.stored = p.at
+		if text != p.failure {
 			p.failure, p.failed = text, time.Now()
 		}
 	}

@@ -19,7 +19,8 @@ func TestFollow_ContinuesAtTheCheckpointAfterARewind(t *testing.T) {
 		end := `{"id":"h-0","kind":"end","problem":{"code":"rewound","status":409}}` + "\n"
 		c := newClient(t, network{"a": feeder("a", &asked, item("1")+resolved("0", "1", 1)+end, item("1")+resolved("0", "1", 1))}, "a")
 		err := c.Follow(t.Context(), client.FeedQuery{Feed: api.DefaultFeed}, func(b client.Batch) error {
-			if got = append(got, fmt.Sprint(b.After, " ", b.Rewound)); len(got) == 2 {
+			got = append(got, fmt.Sprint(b.After, " ", b.Rewound))
+			if len(got) == 2 {
 				return errEnough
 			}
 			return nil

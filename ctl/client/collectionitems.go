@@ -87,7 +87,8 @@ func (c *Collection[T]) DeleteItems(ctx context.Context, req api.DeletionRequest
 	}
 	req.Collection = c.name
 	r := request{method: http.MethodPost, path: "/deletions", query: url.Values{}, repeatable: true}
-	if r.body, err = encode(req); err != nil {
+	r.body, err = encode(req)
+	if err != nil {
 		return done, err
 	}
 	var body []byte

@@ -108,7 +108,8 @@ func retry(ctx context.Context, round func(context.Context) error) error {
 			}
 			break
 		}
-		if last = err; !retryable(err) {
+		last = err
+		if !retryable(err) {
 			return err
 		}
 		pause := backoff/2 + rand.N(backoff/2)

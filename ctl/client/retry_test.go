@@ -48,7 +48,8 @@ func (l *ledger) member(t *testing.T, drops int) string {
 			l.applied++
 			l.indexes[key] = 100 + l.applied
 		}
-		if drops--; drops >= 0 {
+		drops--
+		if drops >= 0 {
 			panic(http.ErrAbortHandler)
 		}
 		w.Header().Set(api.HeaderMember, "m")

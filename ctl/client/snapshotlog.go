@@ -60,9 +60,11 @@ func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot,
 		start, address := time.Now(), member
 		asked[member] = true
 		var at *url.URL
-		if at, err = route(); err == nil {
+		at, err = route()
+		if err == nil {
 			r := &SnapshotReader{c: l.c, member: member, at: at}
-			if s, file, err = r.readLog(ctx, query, l.silence); err == nil {
+			s, file, err = r.readLog(ctx, query, l.silence)
+			if err == nil {
 				l.from, l.silence = r, max(logSilence, min(l.silence, 2*time.Since(start)))
 				return true
 			}
@@ -165,7 +167,8 @@ func (r *SnapshotReader) readLog(ctx context.Context, query url.Values, silence 
 		return s, nil, nil
 	}
 	idle.Reset(silence)
-	if body, err = r.get(ctx, r.at.JoinPath("cluster", "snapshot", s.ID, s.Files[0].Name), "application/octet-stream"); err != nil {
+	body, err = r.get(ctx, r.at.JoinPath("cluster", "snapshot", s.ID, s.Files[0].Name), "application/octet-stream")
+	if err != nil {
 		return s, nil, cause(ctx, err)
 	}
 	defer func() { _ = body.Close() }() // The checksum tells whether the file is whole.

@@ -105,7 +105,8 @@ func (c *Client) attemptLines(ctx context.Context, method, path string, query ur
 	}
 	defer func() { _ = resp.Body.Close() }()
 	var body []byte
-	if err = checkAnswer(resp, target); err == nil {
+	err = checkAnswer(resp, target)
+	if err == nil {
 		body, err = readAnswer(resp)
 	}
 	p, refused := errors.AsType[*ProblemError](err)

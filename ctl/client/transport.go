@@ -107,7 +107,8 @@ func (t memberTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		if req.GetBody != nil {
 			req = req.Clone(req.Context())
-			if req.Body, err = req.GetBody(); err != nil {
+			req.Body, err = req.GetBody()
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -39,7 +39,8 @@ func nonVoterReads(s Input) measured {
 		found = true
 		if why := impairment(r); why != "" {
 			*m.value++
-			if m.members = append(m.members, r.Name); !slices.Contains(details, why) {
+			m.members = append(m.members, r.Name)
+			if !slices.Contains(details, why) {
 				details = append(details, why)
 			}
 		}

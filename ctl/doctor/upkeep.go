@@ -174,7 +174,8 @@ func failingMinutes(s Input) measured {
 			*m.value++
 		}
 	}
-	if m.detail = "no request failed in 5 minutes"; total.Failed > 0 {
+	m.detail = "no request failed in 5 minutes"
+	if total.Failed > 0 {
 		m.detail = fmt.Sprintf("%s of %s requests failed, over %d%% in %d of the last 5 minutes",
 			words.Count(total.Failed), words.Count(total.Requests), failedPercent, *m.value)
 	}

@@ -73,7 +73,8 @@ func (c *command) take(changes []api.Change) int {
 	size := 0
 	for i := range changes {
 		line, _ := encodeLines(changes[i : i+1]) // send reports the error
-		if size += len(line); size > c.options.BatchBytes {
+		size += len(line)
+		if size > c.options.BatchBytes {
 			return max(i, 1)
 		}
 	}
@@ -145,7 +146,8 @@ type cleanLines struct {
 
 func (c *cleanLines) Write(p []byte) (int, error) {
 	for part := range bytes.Lines(p) {
-		if c.line = append(c.line, part...); part[len(part)-1] == '\n' || len(c.line) >= maxOutputLine {
+		c.line = append(c.line, part...)
+		if part[len(part)-1] == '\n' || len(c.line) >= maxOutputLine {
 			c.flush()
 		}
 	}

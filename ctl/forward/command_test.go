@@ -95,7 +95,8 @@ func TestForward_ReportsAFailingTarget(t *testing.T) {
 	rewound, b := errors.New("rewound"), span(1, 0, 1)
 	var shown []string
 	b.Failing = func(err error) error {
-		if shown = append(shown, err.Error()); len(shown) == 3 {
+		shown = append(shown, err.Error())
+		if len(shown) == 3 {
 			return rewound
 		}
 		return nil

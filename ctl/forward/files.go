@@ -46,7 +46,8 @@ func (f *files) take(changes []api.Change) int { return min(len(changes), 1000) 
 // open waits until the directory has no other writer, and takes it.
 func (f *files) open(ctx context.Context, feed string, from Follower, report func(string, error)) error {
 	var id string
-	if f.cluster, _ = from.(describer); f.cluster != nil {
+	f.cluster, _ = from.(describer)
+	if f.cluster != nil {
 		members, _, err := f.cluster.Members(ctx)
 		if err != nil {
 			return err
@@ -66,7 +67,8 @@ func (f *files) open(ctx context.Context, feed string, from Follower, report fun
 	if err != nil {
 		return err
 	}
-	if err = f.await(ctx, lock, feed, id, report); err == nil {
+	err = f.await(ctx, lock, feed, id, report)
+	if err == nil {
 		f.out, err = openDirectory(f.dir, feed, id, f.now())
 	}
 	if err != nil {

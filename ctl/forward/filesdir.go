@@ -106,7 +106,8 @@ func openDirectory(path, feed, cluster string, now time.Time) (*directory, error
 	d.last = s.Last
 	inherit := !known || s.Inherited
 	note := func(id string) {
-		if d.last = id; inherit {
+		d.last = id
+		if inherit {
 			d.inherited[id] = true
 		}
 	}
@@ -116,13 +117,15 @@ func openDirectory(path, feed, cluster string, now time.Time) (*directory, error
 		}
 		s.Last = d.last
 	}
-	if d.size, err = readIDs(d.file(partialFile), note); err != nil {
+	d.size, err = readIDs(d.file(partialFile), note)
+	if err != nil {
 		return nil, err
 	}
 	if err := os.Truncate(d.file(partialFile), d.size); err != nil && !errors.Is(err, os.ErrNotExist) { // a line that was cut off
 		return nil, err
 	}
-	if s.Inherited = len(d.inherited) > 0; d.size > 0 && s.Begun.IsZero() {
+	s.Inherited = len(d.inherited) > 0
+	if d.size > 0 && s.Begun.IsZero() {
 		s.Begun = now
 	}
 	if err := d.write(nil); err != nil { // A killed writer may not have synced its last lines, which now count as written.
@@ -159,7 +162,8 @@ func readIDs(path string, note func(id string)) (size int64, err error) {
 			return size, nil
 		}
 		var c struct{ ID string }
-		if err = cmp.Or(err, json.Unmarshal(line, &c)); err != nil {
+		err = cmp.Or(err, json.Unmarshal(line, &c))
+		if err != nil {
 			return 0, fmt.Errorf("read the line at byte %d of %s: %w", size, path, err)
 		}
 		note(c.ID)
@@ -207,7 +211,8 @@ func (d *directory) add(lines []byte, last string, now time.Time) error {
 		return err
 	}
 	s := d.state
-	if s.Inherited = false; d.size == 0 {
+	s.Inherited = false
+	if d.size == 0 {
 		s.Begun = now
 	}
 	if err := d.save(s); err != nil {
@@ -230,13 +235,16 @@ func (d *directory) write(lines []byte) error {
 	if err != nil {
 		return err
 	}
-	if err = file.Truncate(d.size); err == nil {
+	err = file.Truncate(d.size)
+	if err == nil {
 		_, err = file.WriteAt(lines, d.size)
 	}
-	if err = errors.Join(err, file.Sync()); err != nil {
+	err = errors.Join(err, file.Sync())
+	if err != nil {
 		_ = file.Truncate(d.size) // so that a full disk gets its space back; the next attempt truncates again
 	}
-	if err = errors.Join(err, file.Close()); err != nil || d.size > 0 {
+	err = errors.Join(err, file.Close())
+	if err != nil || d.size > 0 {
 		return err
 	}
 	return syncDir(d.path)

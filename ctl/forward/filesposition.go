@@ -21,7 +21,8 @@ func parsePosition(id string) (p position, ok bool) {
 	index, record, hasRecord := strings.Cut(rest, "-")
 	p = position{history: history, record: math.MaxUint64, row: cmp.Or(row, "z")} // the end of a snapshot follows all its rows
 	var err error
-	if p.index, err = strconv.ParseUint(index, 10, 64); err == nil && hasRecord {
+	p.index, err = strconv.ParseUint(index, 10, 64)
+	if err == nil && hasRecord {
 		p.record, err = strconv.ParseUint(record, 10, 64)
 	}
 	return p, err == nil

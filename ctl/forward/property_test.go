@@ -58,7 +58,8 @@ func (w *world) Follow(ctx context.Context, _ client.FeedQuery, handle func(clie
 		if w.mayKill(); ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if at = to; w.oneIn(2) {
+		at = to
+		if w.oneIn(2) {
 			w.checkpoint = at
 		}
 	}
@@ -175,7 +176,8 @@ func (w *world) directories() (start func() Target) {
 	}
 	ship := func() {
 		for _, name := range finished() {
-			if names = append(names, name); filepath.Base(name) != fmt.Sprintf("%09d.ndjson", len(names)) {
+			names = append(names, name)
+			if filepath.Base(name) != fmt.Sprintf("%09d.ndjson", len(names)) {
 				w.t.Fatalf("the shipped files are %v", names)
 			}
 			shipped = append(shipped, itemsIn(w.t, name)...)

@@ -155,7 +155,8 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 		if time.Now().Before(w.smallerUntil) {
 			limit = w.smaller
 		}
-		if w.next, err = pack(w.feed, rest[:min(len(rest), w.batchSize)], limit); err != nil {
+		w.next, err = pack(w.feed, rest[:min(len(rest), w.batchSize)], limit)
+		if err != nil {
 			return err
 		}
 	}
@@ -192,7 +193,8 @@ func (w *webhook) request(ctx context.Context, m message) (*http.Request, error)
 	if err != nil {
 		return nil, err
 	}
-	if req.Header, err = w.header(); err != nil {
+	req.Header, err = w.header()
+	if err != nil {
 		return nil, err
 	}
 	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)

@@ -37,7 +37,8 @@ func TestForward_ToAWebhook(t *testing.T) {
 		if want := "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil)); err != nil || r.Header.Get("webhook-signature") != want {
 			t.Errorf("signature %q, want %q (%v)", r.Header.Get("webhook-signature"), want, err)
 		}
-		if requests++; requests == 2 || requests == 3 {
+		requests++
+		if requests == 2 || requests == 3 {
 			secret = []byte("another secret of the webhook")
 			put()
 			w.WriteHeader(http.StatusInternalServerError)

@@ -61,7 +61,8 @@ type hookReceiver struct {
 func (r *hookReceiver) RoundTrip(req *http.Request) (*http.Response, error) {
 	body, err := io.ReadAll(req.Body)
 	var events []cloudEvent
-	if err = errors.Join(err, json.Unmarshal(body, &events)); err != nil {
+	err = errors.Join(err, json.Unmarshal(body, &events))
+	if err != nil {
 		return nil, err
 	}
 	p := posted{header: req.Header, body: string(body), at: time.Now()}
@@ -232,7 +233,8 @@ func TestWebhook_RowsOfASnapshotHaveIDs(t *testing.T) {
 	t.Parallel()
 	m, err := pack("f", []api.Change{{Kind: api.KindItem, Item: "a", AsOf: 3}, {Kind: api.KindItem, Item: "b", AsOf: 3}}, DefaultBatchBytes)
 	var events []cloudEvent
-	if err = errors.Join(err, json.Unmarshal(m.body, &events)); err != nil || events[0].ID == "" || events[0].ID == events[1].ID {
+	err = errors.Join(err, json.Unmarshal(m.body, &events))
+	if err != nil || events[0].ID == "" || events[0].ID == events[1].ID {
 		t.Errorf("%s: %v", m.body, err)
 	}
 }
@@ -314,7 +316,8 @@ func TestWebhook_DividesWhenTheReceiverHangsUp(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		if ids = append(ids, r.Header.Get("webhook-id")); r.ContentLength > 3000 {
+		ids = append(ids, r.Header.Get("webhook-id"))
+		if r.ContentLength > 3000 {
 			panic(http.ErrAbortHandler)
 		}
 		var events []cloudEvent

@@ -60,7 +60,8 @@ func (w *webhook) header() (http.Header, error) {
 		}
 		read := http.Header{}
 		for i, line := range strings.Split(string(text), "\n") {
-			if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			line = strings.TrimSpace(line)
+			if line == "" || line[0] == '#' {
 				continue
 			}
 			name, value, err := ParseHeader(line)

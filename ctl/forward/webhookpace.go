@@ -32,7 +32,8 @@ func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Du
 	case status == http.StatusTooManyRequests, status == http.StatusBadGateway, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
 		p.gap = min(max(2*p.gap, minGap), maxGap)
 	case status/100 == 2:
-		if p.gap = p.gap * 3 / 4; p.gap < minGap/4 {
+		p.gap = p.gap * 3 / 4
+		if p.gap < minGap/4 {
 			p.gap = 0
 		}
 	}

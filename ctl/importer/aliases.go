@@ -42,7 +42,8 @@ func (s *Survey) addAliases(n uint64, cells []string, e event, timed bool) {
 		alias("cells %d %q", n, cells),
 		alias("event %d %q %q %q %v %v %d", place, e.item, e.user, strings.ToLower(string(e.signal)), e.rating, e.weight, e.at.UnixMilli()),
 	}
-	if s.Probes = append(s.Probes, names...); len(s.Aliases) < aliasedRows*len(names) {
+	s.Probes = append(s.Probes, names...)
+	if len(s.Aliases) < aliasedRows*len(names) {
 		s.Aliases = append(s.Aliases, names...)
 	}
 }

@@ -176,7 +176,8 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		return nil, columnError("no column has a usual name for the %s, such as item_id or sku; the file has %s; name one with --%s-column", first, all, first)
 	}
 	if kind == Embeddings && !m.has(Vector) {
-		if m.Components = components(free); m.Components == nil {
+		m.Components = components(free)
+		if m.Components == nil {
 			return nil, columnError("no column has a usual name for the vector, such as embedding, and none are numbered like d0, d1; the file has %s; name one with --vector-column", all)
 		}
 	}
@@ -256,7 +257,8 @@ func components(columns []string) (largest []string) {
 	sets := map[string][]string{}
 	for _, c := range columns {
 		if stem := strings.TrimRight(c, "0123456789"); stem != c {
-			if sets[stem] = append(sets[stem], c); len(sets[stem]) > max(len(largest), 1) {
+			sets[stem] = append(sets[stem], c)
+			if len(sets[stem]) > max(len(largest), 1) {
 				largest = sets[stem]
 			}
 		}

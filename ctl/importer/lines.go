@@ -82,14 +82,16 @@ func (m *Mapping) event(row table.Row) (e event, err error) {
 		e.rating, err = m.number(row, Rating)
 	}
 	if err == nil && m.filled(row, Weight) {
-		if e.weight, err = m.number(row, Weight); err == nil && (e.weight < api.MinWeight || e.weight > api.MaxWeight) {
+		e.weight, err = m.number(row, Weight)
+		if err == nil && (e.weight < api.MinWeight || e.weight > api.MaxWeight) {
 			err = refuseRow(row, "the weight (column %s) is %v, expected %v to %d", m.Columns[Weight], e.weight, api.MinWeight, int(api.MaxWeight))
 		}
 	}
 	// A row without its time would count as of today, and outweigh the rest of an old file.
 	if err == nil && m.has(Time) {
 		var f *table.Field
-		if f, err = m.required(row, Time); err == nil {
+		f, err = m.required(row, Time)
+		if err == nil {
 			e.at = f.Time
 		}
 	}
@@ -118,7 +120,8 @@ func newEncoder(m *Mapping, types Types) *encoder {
 
 // line returns the line of a row, which is valid until the next call. The error is a *table.RowError.
 func (e *encoder) line(row table.Row) (line []byte, err error) {
-	switch line = e.buf[:e.start]; e.Kind {
+	line = e.buf[:e.start]
+	switch e.Kind {
 	case Items:
 		line, err = e.appendItem(line, row)
 	case Signals:

@@ -44,7 +44,8 @@ type RefusedFile struct {
 func (f *RefusedFile) Add(r Refusal) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.Count++; len(f.First) < firstRefusals {
+	f.Count++
+	if len(f.First) < firstRefusals {
 		f.First = append(f.First, r)
 	}
 	if f.file == nil {
@@ -83,7 +84,8 @@ func (f *RefusedFile) create() (err error) {
 	}
 	stem := strings.TrimSuffix(f.Path, ".csv")
 	for n := 2; ; n++ {
-		if f.file, err = os.OpenFile(f.Path, flags, 0o600); !errors.Is(err, os.ErrExist) {
+		f.file, err = os.OpenFile(f.Path, flags, 0o600)
+		if !errors.Is(err, os.ErrExist) {
 			break
 		}
 		f.Path = stem + "-" + strconv.Itoa(n) + ".csv"

@@ -35,7 +35,8 @@ type Tally struct {
 }
 
 func (t *Tally) add(row table.Row, column string) {
-	if t.Count++; t.Count == 1 {
+	t.Count++
+	if t.Count == 1 {
 		t.Line, t.Value = row.Line, api.Shortened(row.Field(column).Text)
 	}
 }
@@ -86,12 +87,14 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			if !ok {
 				return nil, err
 			}
-			if s.Refused++; s.FirstRefused == nil {
+			s.Refused++
+			if s.FirstRefused == nil {
 				s.FirstRefused = bad
 			}
 			continue
 		}
-		if s.Events++; s.Events <= sampledItems {
+		s.Events++
+		if s.Events <= sampledItems {
 			s.Items = append(s.Items, string(e.item))
 		} else if i := random.Uint64N(s.Events); i < sampledItems {
 			s.Items[i] = string(e.item)
@@ -160,7 +163,8 @@ func (s *Survey) addTime(at time.Time) {
 func (s *Survey) medianAge() time.Duration {
 	var younger uint64
 	for i, n := range s.ages {
-		if younger += n; 2*younger > s.timed {
+		younger += n
+		if 2*younger > s.timed {
 			seconds := min(math.Exp2(float64(i)/ageSteps)-1, 200*year.Seconds())
 			return max(time.Duration(seconds)*time.Second, s.now.Sub(s.Newest))
 		}

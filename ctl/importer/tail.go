@@ -61,7 +61,8 @@ func StoredTail(ctx context.Context, c *client.Client, s api.Source) (t Tail, er
 func (t Tail) Corrected(f *File, types Types) (line uint64, _ error) {
 	var events, refused uint64
 	for l, err := range f.Lines(types, func(Refusal) error { refused++; return nil }) {
-		switch events++; {
+		events++
+		switch {
 		case err != nil:
 			return 0, err
 		case events <= t.Events:

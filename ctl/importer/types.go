@@ -47,7 +47,8 @@ func (m *Mapping) Types(s *Survey, declared map[string]api.SignalType) Types {
 			use(value)
 		}
 	case m.has(Rating):
-		if t.dislikeUpTo = dislikeLimit(s.MinRating, s.MaxRating); m.choices.DislikeUpTo != nil {
+		t.dislikeUpTo = dislikeLimit(s.MinRating, s.MaxRating)
+		if m.choices.DislikeUpTo != nil {
 			t.dislikeUpTo = *m.choices.DislikeUpTo
 		}
 		if s.MaxRating > t.dislikeUpTo {

@@ -61,7 +61,8 @@ func (s *sender) storeAliases(ctx context.Context) error {
 		}
 		err := s.retry.do(ctx, store)
 		for moved(err) { // Another load has written the alias in between.
-			if err = s.retry.pause(ctx, err); err == nil {
+			err = s.retry.pause(ctx, err)
+			if err == nil {
 				err = s.retry.do(ctx, store)
 			}
 		}
@@ -87,11 +88,13 @@ func Earlier(ctx context.Context, c *client.Client, job Job, aliases []string, l
 		if err != nil {
 			return api.Source{}, err
 		}
-		if n++; n == 1 {
+		n++
+		if n == 1 {
 			if job.Source == ByContent {
 				job.Source = contentName(slices.Concat(sent(l.Text), lineBreak))
 			}
-			if open, err = candidates(ctx, c, job, aliases); err != nil {
+			open, err = candidates(ctx, c, job, aliases)
+			if err != nil {
 				return api.Source{}, err
 			}
 		}

@@ -39,7 +39,8 @@ func SetNote(ctx context.Context, c *client.Client, job Job, text string) error 
 	retry := retrier{patience: job.Patience}
 	err := retry.do(ctx, store)
 	for moved(err) { // Another load has written the note in between.
-		if err = retry.pause(ctx, err); err == nil {
+		err = retry.pause(ctx, err)
+		if err == nil {
 			err = retry.do(ctx, store)
 		}
 	}

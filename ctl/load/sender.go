@@ -301,7 +301,8 @@ func (s *sender) await(ctx context.Context) error {
 
 // enqueue appends the next part of the input to the queue; without ok, the input has ended.
 func (s *sender) enqueue(p *part, ok bool) {
-	if s.ended = !ok; s.ended {
+	s.ended = !ok
+	if s.ended {
 		return
 	}
 	p.from, p.before = s.read, clone(s.hash)

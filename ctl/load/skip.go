@@ -24,7 +24,8 @@ func (s *sender) skip(ctx context.Context) error {
 		}
 		p := s.queue[0]
 		n, h := len(p.lines), p.before
-		if at = p.to; at.Lines > s.stored.Lines {
+		at = p.to
+		if at.Lines > s.stored.Lines {
 			n = int(s.stored.Lines - p.from.Lines)
 			at = s.positionAfter(p, n, h) // which makes p.before that of the remaining lines
 		}
@@ -34,7 +35,8 @@ func (s *sender) skip(ctx context.Context) error {
 		if err := s.skipped(p, n); err != nil {
 			return err
 		}
-		if p.from, p.lines = at, p.lines[n:]; len(p.lines) == 0 {
+		p.from, p.lines = at, p.lines[n:]
+		if len(p.lines) == 0 {
 			s.queue = s.queue[1:]
 		}
 	}

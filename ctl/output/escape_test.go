@@ -54,7 +54,8 @@ func everywhere(name, text string) output.Document {
 func printed(t rapid.TB, p output.Printer, format string, d output.Document) string {
 	t.Helper()
 	var err error
-	if p.Format, err = output.ParseFormat(format); err != nil {
+	p.Format, err = output.ParseFormat(format)
+	if err != nil {
 		t.Fatal(err)
 	}
 	b, err := p.Render(d)

@@ -40,7 +40,8 @@ type Cluster struct {
 // failed returns nil if the request that failed with err should be repeated.
 func (c *Cluster) failed(err error) error {
 	if c.failingSince.IsZero() {
-		if c.failingSince = time.Now(); c.Lost != nil && !errors.Is(err, errBehind) {
+		c.failingSince = time.Now()
+		if c.Lost != nil && !errors.Is(err, errBehind) {
 			c.Lost(err)
 		}
 	}
@@ -184,7 +185,8 @@ func (c *Cluster) salt(ctx context.Context, least uint64, collections ...string)
 	only.Set("kind", api.KindDelete) // which no row has, so that the interactions come first
 	only.Set("include", api.IncludeInteractions)
 	err = c.rows(ctx, only, least, func(row api.Change) error {
-		if salt = row.Salt; salt != "" {
+		salt = row.Salt
+		if salt != "" {
 			return errEnough
 		}
 		return nil
@@ -198,7 +200,8 @@ func (c *Cluster) hasData(ctx context.Context, collection string, least uint64) 
 	only.Set("include", api.IncludeInteractions)
 	only.Set("data", "none")
 	err = c.rows(ctx, only, least, func(row api.Change) error {
-		if has = row.Collection == collection && row.Kind != api.KindSchema; has {
+		has = row.Collection == collection && row.Kind != api.KindSchema
+		if has {
 			return errEnough
 		}
 		return nil

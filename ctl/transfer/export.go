@@ -119,7 +119,8 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 		}
 		var n uint64
 		for l, err := range exportLines(ctx, file) {
-			if n++; n <= done && err == nil {
+			n++
+			if n <= done && err == nil {
 				continue
 			}
 			if !yield(Line{Kind: l.Kind, Collection: l.Collection, Text: l.text, Cursor: strconv.FormatUint(n, 10)}, err) {

@@ -26,7 +26,8 @@ func TestWriteFile_IsWholeOrAsItWas(t *testing.T) {
 		})
 		now, _ := os.ReadFile(path) // one that does not exist is empty
 		all, _ := os.ReadDir(dir)
-		if content = string(now); !errors.Is(err, step.err) || content != step.want || len(all) != min(len(content), 1) {
+		content = string(now)
+		if !errors.Is(err, step.err) || content != step.want || len(all) != min(len(content), 1) {
 			t.Errorf("after %+v: %v, the file has %q, and the directory %v", step, err, content, all)
 		}
 	}

@@ -74,10 +74,12 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 
 // open returns the log index of all acknowledged writes, and the collections as of then or later.
 func (s *Source) open(ctx context.Context) (least uint64, all listing, err error) {
-	if least, err = s.committed(ctx); err != nil {
+	least, err = s.committed(ctx)
+	if err != nil {
 		return 0, all, err
 	}
-	if all, err = s.list(ctx, least); err != nil {
+	all, err = s.list(ctx, least)
+	if err != nil {
 		return 0, all, err
 	}
 	for _, name := range s.Collections {

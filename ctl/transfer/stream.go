@@ -50,7 +50,8 @@ func (s *stream) run(ctx context.Context, after string) error {
 	s.at, s.schemas = cursor{log: all.begin, stage: stageComplete}, all.schemas
 	maps.DeleteFunc(s.schemas, func(name string, _ api.Schema) bool { return !s.selects(name) })
 	if after != "" {
-		if s.at, err = parseCursor(after); err != nil {
+		s.at, err = parseCursor(after)
+		if err != nil {
 			return err
 		}
 	}
@@ -132,7 +133,8 @@ func restricts(s api.Schema) bool {
 // relaxed returns the schema that a collection has while it is filled. Items that are older than the declaration of an attribute
 // need not conform to it, and a copied item is not a new one. A sharded collection cannot get its new_item_score later.
 func relaxed(s api.Schema) api.Schema {
-	if s.Attributes = nil; !s.Sharded {
+	s.Attributes = nil
+	if !s.Sharded {
 		s.NewItemScore = 0
 	}
 	return s
@@ -186,7 +188,8 @@ func (s *stream) readPage(ctx context.Context) error {
 		for _, c := range page.Changes {
 			size += len(c.Attrs) + 12*len(c.Vector)
 		}
-		if s.page = page; size < smallPageBytes {
+		s.page = page
+		if size < smallPageBytes {
 			s.pageLimit = min(2*s.pageLimit, maxPageLimit)
 		}
 		return nil

@@ -50,7 +50,8 @@ func (k *backupKeys) recipients(f *ctl.Factory, inherit bool) (*crypt.Recipients
 	keys, files, where := k.Recipients, k.RecipientsFiles, "--recipient or --recipients-file"
 	if len(keys)+len(files) == 0 && inherit {
 		var err error
-		if keys, files, err = f.BackupRecipients(); err != nil {
+		keys, files, err = f.BackupRecipients()
+		if err != nil {
 			return nil, err
 		}
 		where = "the context's backup_recipients"
@@ -98,7 +99,8 @@ func (k *backupKeys) openSource(f *ctl.Factory, place string) (backup.Store, err
 	}
 	if k.Identity != "" {
 		var err error
-		if keys.Identities, err = crypt.ReadIdentities(k.Identity); err != nil {
+		keys.Identities, err = crypt.ReadIdentities(k.Identity)
+		if err != nil {
 			return nil, badKeys("--identity: " + err.Error())
 		}
 	}
@@ -134,7 +136,8 @@ func (k *backupKeys) openCopy(ctx context.Context, f *ctl.Factory, from backup.S
 	if err != nil {
 		return nil, err
 	}
-	if r, err = recipientsOf(ctx, to); err == nil && !slices.Equal(r.Names(), source.Names()) {
+	r, err = recipientsOf(ctx, to)
+	if err == nil && !slices.Equal(r.Names(), source.Names()) {
 		err = &crypt.NoIdentityError{Recipients: source}
 	}
 	return to, err

@@ -23,7 +23,8 @@ func newBackupListCmd(f *ctl.Factory) *cobra.Command {
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if args = append(args, f.Backups())[:1]; args[0] == "" {
+			args = append(args, f.Backups())[:1]
+			if args[0] == "" {
 				return badArgument("want tidalctl backup list STORE, or a context that names its store", "tidalctl help contexts")
 			}
 			return o.run("the backups were not listed", runBackupList)(cmd, args)

@@ -49,7 +49,8 @@ type fileMeter struct {
 
 func (m *fileMeter) Read(b []byte) (int, error) {
 	n, err := m.r.Read(b)
-	if m.bytes += int64(n); err == nil && time.Since(m.shown) >= showEvery {
+	m.bytes += int64(n)
+	if err == nil && time.Since(m.shown) >= showEvery {
 		m.shown = time.Now()
 		m.note(fmt.Sprintf("%.19s: %s%s", m.name, words.Bytes(m.bytes), m.end))
 	}

@@ -39,7 +39,8 @@ copy needs stay, and so do those that are younger than a day and those of other 
 	cmd.RunE = o.run("no backup was removed", func(ctx context.Context, o *backupOptions) (output.Document, error) {
 		policy, try := archive.Policy{Keep: o.Keep}, "tidalctl backup prune "+words.Quote(o.Store)
 		byPeriod := cmd.Flags().Changed("keep-within")
-		if policy.Within = parsePeriod(within); byPeriod && policy.Within <= 0 {
+		policy.Within = parsePeriod(within)
+		if byPeriod && policy.Within <= 0 {
 			return output.Document{}, badArgument(fmt.Sprintf("--keep-within is %q; expected a period such as 7d, 36h or 1d12h, of at most 99999 days", within), try+" --keep-within 7d --dry-run")
 		}
 		if o.Keep < 1 && (!byPeriod || cmd.Flags().Changed("keep")) {
@@ -103,7 +104,8 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	}
 	if !o.DryRun {
 		var done int64
-		if p, err = archive.Prune(ctx, store, policy, now, false, o.progress(&done)); err != nil {
+		p, err = archive.Prune(ctx, store, policy, now, false, o.progress(&done))
+		if err != nil {
 			return output.Document{}, unpruned(p, err)
 		}
 	}

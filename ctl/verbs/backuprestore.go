@@ -85,20 +85,24 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	if err != nil {
 		return output.Document{}, err
 	}
-	if t, err = pinTarget(ctx, store, place, p, t); err != nil {
+	t, err = pinTarget(ctx, store, place, p, t)
+	if err != nil {
 		return output.Document{}, err
 	}
 	if !strings.HasPrefix(place, s3.Scheme) { // Members have another working directory.
-		if place, err = filepath.Abs(place); err != nil {
+		place, err = filepath.Abs(place)
+		if err != nil {
 			return output.Document{}, err
 		}
 	}
 	out := restorePlan{Store: place, Target: t.String(), Backup: p.Backup.ID, ClusterID: p.Backup.ClusterID, Segments: len(p.Segments),
 		Bytes: p.Backup.Bytes + p.LogBytes(), Read: read, Members: []string{}, Warnings: []string{}, Steps: []restoreStep{}}
-	if out.Damaged, err = o.checkRestore(ctx, store, p, t, read); err != nil {
+	out.Damaged, err = o.checkRestore(ctx, store, p, t, read)
+	if err != nil {
 		return output.Document{}, err
 	}
-	if out.OK = len(out.Damaged) == 0; !out.OK {
+	out.OK = len(out.Damaged) == 0
+	if !out.OK {
 		return restoreDocument(out), nil
 	}
 	out.Warnings = append(out.Warnings, partialNotes([]backup.Backup{p.Backup})...)

@@ -184,7 +184,8 @@ func halfLifeText(ms int64) string {
 	if d >= day {
 		text = fmt.Sprintf("%dd", d/day)
 	}
-	if d %= day; d > 0 {
+	d %= day
+	if d > 0 {
 		text += strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
 	}
 	return text

@@ -180,7 +180,8 @@ settings are not replaced by mistake: change them with "collections set".`,
 				return err
 			}
 			return changeCollection(cmd, f, "the collection "+args[0]+" was not created", func(c *client.Client, ctx context.Context) (none api.CollectionAnswer, source client.Source, err error) {
-				if err = checkCollectionIsNew(ctx, c, args[0]); err == nil {
+				err = checkCollectionIsNew(ctx, c, args[0])
+				if err == nil {
 					_, source, err = c.PutCollection(ctx, args[0], schema)
 				}
 				if err != nil {

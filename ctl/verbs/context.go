@@ -74,7 +74,8 @@ func newContextShowCmd(f *ctl.Factory) *cobra.Command {
 			name := strings.Join(args, "")
 			if name == "" {
 				var err error
-				if name, err = f.ContextInUse(); err != nil {
+				name, err = f.ContextInUse()
+				if err != nil {
 					return ctl.Failed(notShown, err)
 				}
 			}

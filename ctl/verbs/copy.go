@@ -86,7 +86,8 @@ func (o *copyFlags) plan(ctx context.Context, f *ctl.Factory) (job transferJob, 
 		return job, transferError(err)
 	}
 	job.collections = in.Collections()
-	if job.plan, err = transfer.NewPlan(ctx, target, in, o.Options); err != nil {
+	job.plan, err = transfer.NewPlan(ctx, target, in, o.Options)
+	if err != nil {
 		return job, transferError(err)
 	}
 	if o.follow {

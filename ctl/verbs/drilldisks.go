@@ -72,7 +72,8 @@ func startLocalDisks(ctx context.Context, f *ctl.Factory) (d *localDisks, member
 
 // adopt takes over the members that tidald dev has started. It refuses them if a data directory is not inside dir.
 func (d *localDisks) adopt(dir string, members []api.DevMember) (err error) {
-	if d.root, err = os.OpenRoot(dir); err != nil {
+	d.root, err = os.OpenRoot(dir)
+	if err != nil {
 		return err
 	}
 	for _, m := range members {

@@ -108,7 +108,8 @@ func (a *exportAnswer) export(ctx context.Context, f *ctl.Factory, collections [
 	if !f.IO.OutTTY {
 		return write(f.IO.Out)
 	}
-	if count = func(uint64) {}; a.Format == "csv" { // CSV has no escapes for what a terminal would obey
+	count = func(uint64) {}
+	if a.Format == "csv" { // CSV has no escapes for what a terminal would obey
 		return badArgument("CSV is not written to a terminal; name a file, or use a pipe", "tidalctl export items.csv")
 	}
 	return write(output.JSONLines(f.IO.Out))

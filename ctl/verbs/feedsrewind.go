@@ -151,7 +151,8 @@ func parseFeedPosition(text string) (p feedPosition, err error) {
 	text, _, p.inSnapshot = strings.Cut(text, "@")
 	p.history, text, _ = strings.Cut(text, "-")
 	index, record, within := strings.Cut(text, "-")
-	if p.index, err = strconv.ParseUint(index, 10, 64); err == nil && within {
+	p.index, err = strconv.ParseUint(index, 10, 64)
+	if err == nil && within {
 		p.record, err = strconv.ParseUint(record, 10, 64)
 	}
 	if err != nil {
@@ -195,7 +196,8 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 		}
 		return err
 	})
-	if all = errors.Is(err, counted); all || errors.Is(err, late) {
+	all = errors.Is(err, counted)
+	if all || errors.Is(err, late) {
 		err = nil
 	}
 	return n, all, err

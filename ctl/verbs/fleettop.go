@@ -171,7 +171,8 @@ func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error
 	}
 	for current := false; !current; {
 		var err error
-		if current, err = s.mirror.Step(ctx); err != nil {
+		current, err = s.mirror.Step(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

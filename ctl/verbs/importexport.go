@@ -69,7 +69,8 @@ func withExport(ctx context.Context, f *ctl.Factory, path string, o transfer.Opt
 		return transferError(err)
 	}
 	job.collections = in.Collections()
-	if job.plan, err = transfer.NewPlan(ctx, target, in, o); err != nil {
+	job.plan, err = transfer.NewPlan(ctx, target, in, o)
+	if err != nil {
 		return transferError(err)
 	}
 	use(job, lines)

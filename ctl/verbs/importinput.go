@@ -60,7 +60,8 @@ func (in *tableInput) first(again bool) (_ io.Reader, err error) {
 	case !again:
 		return in.stream, nil
 	}
-	if in.spool, err = os.CreateTemp("", "tidalctl-import-"); err != nil {
+	in.spool, err = os.CreateTemp("", "tidalctl-import-")
+	if err != nil {
 		return nil, fmt.Errorf("keep a copy of %s: %w", in.name, err)
 	}
 	_ = os.Remove(in.spool.Name()) // Where an open file cannot be removed, close does it.

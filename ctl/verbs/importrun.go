@@ -45,11 +45,13 @@ type importRun struct {
 // run understands the file, shows the preview, and imports the file if that is confirmed.
 func (t *tableImport) run(ctx context.Context, f *ctl.Factory, path string) (err error) {
 	r := &importRun{tableImport: t, f: f}
-	if r.client, err = f.Client(f.Timeout(0)); err != nil {
+	r.client, err = f.Client(f.Timeout(0))
+	if err != nil {
 		return err
 	}
 	r.collection = client.NewCollection[json.RawMessage](r.client, t.choices.Collection).Linearizable()
-	if r.in, err = openTableInput(f, path); err != nil {
+	r.in, err = openTableInput(f, path)
+	if err != nil {
 		return err
 	}
 	defer r.in.close()
@@ -88,7 +90,8 @@ func (r *importRun) understand(ctx context.Context) error {
 		return err
 	}
 	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
-	if r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices); err != nil {
+	r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
+	if err != nil {
 		return r.unreadable(err)
 	}
 	rows, bad, err := r.file.Sample(sampleRows)
@@ -106,7 +109,8 @@ func (r *importRun) understand(ctx context.Context) error {
 			return err
 		}
 		// The plan replaces all settings, so it must not start from those before a long survey.
-		if have, err = r.settings(ctx); err != nil {
+		have, err = r.settings(ctx)
+		if err != nil {
 			return err
 		}
 		var declared map[string]api.SignalType
@@ -115,7 +119,8 @@ func (r *importRun) understand(ctx context.Context) error {
 		}
 		r.types, bad = r.file.Types(r.survey, declared), r.survey.FirstRefused
 	}
-	if r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife); err != nil {
+	r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife)
+	if err != nil {
 		return err
 	}
 	if r.survey != nil && !r.plan.Create && !r.again {
@@ -208,7 +213,8 @@ func (r *importRun) checkItems(ctx context.Context) error {
 	for _, id := range r.survey.Items {
 		if _, known := exists[id]; !known && !r.plan.Create {
 			_, err := r.collection.Item(ctx, id)
-			if exists[id] = err == nil; err != nil && !client.IsNotFound(err) {
+			exists[id] = err == nil
+			if err != nil && !client.IsNotFound(err) {
 				return err
 			}
 		}
@@ -289,7 +295,8 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		err = tail.Store(ctx, r.client, job.Collection, result.Source)
 	}
 	r.meter.clear()
-	if err = cmp.Or(err, refused.Close()); err != nil {
+	err = cmp.Or(err, refused.Close())
+	if err != nil {
 		return r.stopped(err, result, refused)
 	}
 	r.answer.complete(result, refused, time.Since(start))

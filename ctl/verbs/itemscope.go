@@ -33,7 +33,8 @@ func scopeFlag(f *ctl.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 	name := cmd.Flags().String("collection", "", "the collection (default \"default\")")
 	completeFlag(cmd, "collection", oneOf(fromCluster(f, collectionNames)))
 	return func(ctx context.Context) (s itemScope, err error) {
-		if s.client, err = f.Client(f.Timeout(0)); err != nil {
+		s.client, err = f.Client(f.Timeout(0))
+		if err != nil {
 			return s, err
 		}
 		s.Collection = client.NewCollection[json.RawMessage](s.client, *name)

@@ -42,7 +42,8 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 		if (len(ids) > 0) == (strings.TrimSpace(filter) != "") || len(ids) > 0 && cmd.Flags().Changed("filter") {
 			return s, "", badArgument("give either the ids of items or a --filter that is not empty", "tidalctl items delete --help")
 		}
-		if s, err = open(ctx); err != nil {
+		s, err = open(ctx)
+		if err != nil {
 			return s, "", err
 		}
 		counted, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter, DryRun: true})

@@ -47,7 +47,8 @@ The item must exist. With --replace, it is created or replaced, with only the gi
 			return c, badArgument("there is nothing to change; give NAME=VALUE or --unset NAME", "tidalctl items set --help")
 		}
 		c = itemChange{id: args[0], replace: replace}
-		if c.itemScope, err = open(ctx); err == nil {
+		c.itemScope, err = open(ctx)
+		if err == nil {
 			c.attrs, err = parseAssignments(args[1:], unset, c.settings.Attributes)
 		}
 		return c, err

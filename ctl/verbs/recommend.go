@@ -55,7 +55,8 @@ a table with the parts of each score.`,
 	flagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew)
 	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
 		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter}
-		if r.Like, err = s.namedItems(ctx, like); err != nil {
+		r.Like, err = s.namedItems(ctx, like)
+		if err != nil {
 			return output.Document{}, err
 		}
 		likeName, likeValue := likeParam(r.Like)
@@ -68,7 +69,8 @@ a table with the parts of each score.`,
 		if seen {
 			query.Set("seen", api.SeenInclude)
 		}
-		if r.FeedAnswer, _, err = s.client.Ranking(ctx, query); err != nil {
+		r.FeedAnswer, _, err = s.client.Ranking(ctx, query)
+		if err != nil {
 			return output.Document{}, err
 		}
 		if len(r.Results) == 0 {
@@ -167,7 +169,8 @@ func recommendationDocument(r recommendation) output.Document {
 			v.Notes = append(v.Notes, "No similar user has shown interest in any of these items, so popularity decides.")
 			fallthrough
 		default:
-			if v.Sections = []output.Section{{Title: ranking, Lines: r.lines()}}; wide {
+			v.Sections = []output.Section{{Title: ranking, Lines: r.lines()}}
+			if wide {
 				v.Sections = []output.Section{r.table()}
 			}
 		}

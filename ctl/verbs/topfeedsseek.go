@@ -27,7 +27,8 @@ type logPlace struct{ entry, records uint64 }
 func logPlaceOf(position string) (history string, p logPlace, err error) {
 	history, rest, _ := strings.Cut(position, "-")
 	index, record, within := strings.Cut(rest, "-")
-	if p.entry, err = strconv.ParseUint(index, 10, 64); err == nil && within {
+	p.entry, err = strconv.ParseUint(index, 10, 64)
+	if err == nil && within {
 		p.records, err = strconv.ParseUint(record, 10, 64)
 		p.records++
 	} else {
@@ -69,7 +70,8 @@ func seekNewest(read func(after string) (tailRead, error), from, end string) (ta
 	if err != nil {
 		return tailRead{}, err
 	}
-	if late.entry = max(late.entry, early.entry+1); late.entry-early.entry > tailPage {
+	late.entry = max(late.entry, early.entry+1)
+	if late.entry-early.entry > tailPage {
 		early = logPlace{entry: late.entry - tailPage}
 	}
 	best := tailRead{full: true}

@@ -24,7 +24,8 @@ func logOfSizes(sizes []int, requests *atomic.Int64) func(http.ResponseWriter, *
 		limit, _ := strconv.Atoi(r.FormValue("limit"))
 		entry, record := max(0, len(sizes)-limit)+1, 0
 		if parts := strings.Split(r.FormValue("after"), "-"); len(parts) > 1 {
-			if entry, _ = strconv.Atoi(parts[1]); len(parts) == 2 {
+			entry, _ = strconv.Atoi(parts[1])
+			if len(parts) == 2 {
 				entry++
 			} else {
 				record, _ = strconv.Atoi(parts[2])
@@ -34,7 +35,8 @@ func logOfSizes(sizes []int, requests *atomic.Int64) func(http.ResponseWriter, *
 		for ; entry <= len(sizes); entry, record = entry+1, 0 {
 			for ; record < sizes[entry-1]; record++ {
 				id := fmt.Sprintf("7f3a91c2-%d-%d", entry, record)
-				if lines = append(lines, api.Change{ID: id, Kind: api.KindDelete}); len(lines) == limit {
+				lines = append(lines, api.Change{ID: id, Kind: api.KindDelete})
+				if len(lines) == limit {
 					return append(lines, api.Change{ID: id, Kind: api.KindResolved})
 				}
 			}

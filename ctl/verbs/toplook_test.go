@@ -27,7 +27,8 @@ func TestLooker_Vitals(t *testing.T) {
 				mu.Lock()
 				asked = append(asked, seconds)
 				mu.Unlock()
-				if body = (api.VitalsSeries{Cluster: []*api.Vitals{{Reads: 7}}}); !offered {
+				body = (api.VitalsSeries{Cluster: []*api.Vitals{{Reads: 7}}})
+				if !offered {
 					w.Header().Set("Content-Type", "application/problem+json")
 					w.WriteHeader(http.StatusNotFound)
 					body = api.Problem{Code: api.CodeNoRoute, Status: http.StatusNotFound}

@@ -137,7 +137,8 @@ func (t *consoleTool) parse(line string) (invocation, error) {
 	cmd, rest, err := t.tree().Find(args)
 	if err == nil {
 		cmd.InitDefaultHelpFlag()
-		if err = cmd.ParseFlags(rest); err != nil {
+		err = cmd.ParseFlags(rest)
+		if err != nil {
 			err = cmd.FlagErrorFunc()(cmd, err)
 		}
 	}

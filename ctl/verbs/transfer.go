@@ -107,7 +107,8 @@ func (j transferJob) run(ctx context.Context, f *ctl.Factory, yes bool, what str
 	}
 	shown := 0
 	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.meter.count, Warn: j.meter.note, Refused: func(why string) {
-		if shown++; shown <= maxShownRefusals {
+		shown++
+		if shown <= maxShownRefusals {
 			j.meter.note("refused: " + why)
 		}
 	}})

@@ -19,15 +19,19 @@ func ParseDuration(text string) (time.Duration, error) {
 		part, times := rest, time.Duration(1)
 		if m := longUnit.FindStringSubmatch(rest); m == nil {
 			rest = ""
-		} else if part, times, rest = m[1]+"h", 24, rest[len(m[0]):]; m[2] == "w" {
-			times *= 7
+		} else {
+			part, times, rest = m[1]+"h", 24, rest[len(m[0]):]
+			if m[2] == "w" {
+				times *= 7
+			}
 		}
 		d, err := time.ParseDuration(part)
 		signed := part != text && (part[0] == '-' || part[0] == '+')
 		if err != nil || signed || d > (math.MaxInt64-sum)/times {
 			return 0, invalid
 		}
-		if sum += d * times; rest == "" {
+		sum += d * times
+		if rest == "" {
 			return sum, nil
 		}
 	}

@@ -53,7 +53,8 @@ func TestArrivals_DoNotDependOnBatches(t *testing.T) {
 			if err := g.m.Apply([]*Run{{Entries: log[:n]}}); err != nil {
 				rt.Fatal(err)
 			}
-			if log = log[n:]; rapid.IntRange(0, 5).Draw(rt, "restart") == 0 {
+			log = log[n:]
+			if rapid.IntRange(0, 5).Draw(rt, "restart") == 0 {
 				g.close()
 				g.open()
 			}

@@ -52,7 +52,8 @@ func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (
 		return done{}, err
 	}
 	x := entity.Interaction{Meaning: i.Meaning}
-	if x.Item, err = w.identify(c, r); err != nil || x.Item == 0 {
+	x.Item, err = w.identify(c, r)
+	if err != nil || x.Item == 0 {
 		return done{void: true}, err
 	}
 	if typ, ok := c.Type(i.Type); ok {

@@ -134,7 +134,8 @@ func (p *partial) replay(t fataler, g *group, entries []*pb.Entry) state.Sum {
 	}
 	for more := true; more && err == nil; {
 		own := p.store.NewView()
-		if err = Scrub(own, nil); err == nil {
+		err = Scrub(own, nil)
+		if err == nil {
 			more, err = p.copy.Index(schemas)
 		}
 		_ = own.Close()

@@ -86,7 +86,8 @@ func (w *writer) forgetSource(f command.SourceForget) (done, error) {
 // source returns the source under key, with the changes of the batch.
 func (t *txn) source(key string) (s entity.Source, exists bool, err error) {
 	record, changed := t.sources.get(key)
-	if exists = record != nil; !changed {
+	exists = record != nil
+	if !changed {
 		record, exists, err = t.m.store.Get([]byte(key))
 	}
 	if err == nil && exists {

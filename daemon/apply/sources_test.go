@@ -89,11 +89,13 @@ func TestParts_CountEachLineOnce(t *testing.T) {
 				to := from + 1 + r.Uint64N(9)
 				w, items, refused := partOfFile(key[0], key[1], version, from, to)
 				continues := m.at == positionIn(version, from)
-				if writes, void = append(writes, w), append(void, !continues); !continues {
+				writes, void = append(writes, w), append(void, !continues)
+				if !continues {
 					continue
 				}
 				sources[key] = model{positionIn(version, to), append(m.refused, refused...)}
-				if changes = append(changes, items...); key[0] == "clips" {
+				changes = append(changes, items...)
+				if key[0] == "clips" {
 					inShards = append(inShards, items...)
 				}
 			}

@@ -83,7 +83,8 @@ func TestInteractions_DoNotDependOnArrival(t *testing.T) {
 			if err := g.m.Apply([]*Run{{Entries: log[:n]}}); err != nil {
 				rt.Fatalf("apply: %v", err)
 			}
-			if log = log[n:]; rapid.IntRange(0, 7).Draw(rt, "restart") == 0 {
+			log = log[n:]
+			if rapid.IntRange(0, 7).Draw(rt, "restart") == 0 {
 				g.close()
 				g.open()
 			}

@@ -33,7 +33,8 @@ const prompts = `replace|change|insert|paste|your|here|placeholder|todo|fixme`
 
 // placeholder says which kind of placeholder a field is, within quotes or not; empty: it may be a key.
 func placeholder(field string) string {
-	switch field = unquoted(field); {
+	field = unquoted(field)
+	switch {
 	case variable.MatchString(field):
 		return "a variable that was not expanded"
 	case filePath.MatchString(field):

@@ -55,7 +55,8 @@ func sumOfFields(text []byte) (sum string, stated any, err error) {
 	}
 	stated = fields[checksumField]
 	delete(fields, checksumField)
-	if text, err = json.Marshal(fields); err != nil {
+	text, err = json.Marshal(fields)
+	if err != nil {
 		return "", nil, err
 	}
 	all := blake3.Sum256(text)

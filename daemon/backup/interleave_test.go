@@ -168,7 +168,8 @@ func Interleave(t *testing.T, seed uint64, prefix string, open func(Store) Store
 					_, err = Prune(ctx, open(p), keep, time.Now(), false)
 				case 2:
 					from := open(process{memory: newMemory()})
-					if b, err = Save(ctx, from, s, f, time.Now(), quiet); err == nil {
+					b, err = Save(ctx, from, s, f, time.Now(), quiet)
+					if err == nil {
 						b, err = Copy(ctx, open(p), from, b, quiet)
 					}
 				default:

@@ -146,7 +146,8 @@ func (l *lock) awaitPrunes(ctx context.Context, waiting func(lock string)) error
 			if err := sleep(ctx, lockPoll); err != nil {
 				return fmt.Errorf("wait for the prune that holds %s: %w", name, err)
 			}
-			if live, _, err = listLocks(ctx, l.store, l); err != nil {
+			live, _, err = listLocks(ctx, l.store, l)
+			if err != nil {
 				return err
 			}
 		}

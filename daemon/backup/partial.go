@@ -48,7 +48,8 @@ func descriptionOf(b Backup) description {
 }
 
 func (d description) backup() Backup {
-	if d.MissingShards = MissingShards(d.Snapshot); !d.PartialAt.IsZero() {
+	d.MissingShards = MissingShards(d.Snapshot)
+	if !d.PartialAt.IsZero() {
 		d.TakenAt = d.PartialAt
 	}
 	return d.Backup

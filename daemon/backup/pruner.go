@@ -35,7 +35,8 @@ func (p *Pruner) Prune(ctx context.Context, now time.Time) (Pruned, error) {
 	var l *lock
 	if !p.Dry {
 		var err error
-		if l, err = acquire(ctx, p.Store, lockPrune, nil); err != nil {
+		l, err = acquire(ctx, p.Store, lockPrune, nil)
+		if err != nil {
 			return Pruned{}, err
 		}
 		defer l.release(ctx)
@@ -105,7 +106,8 @@ func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old 
 		return nil, nil, err
 	}
 	old, _ = expendable(c.Backups, p.Keep, has, nil)
-	if old = append(old, c.expendablePartial(p.Keep, has)...); p.Retention != nil {
+	old = append(old, c.expendablePartial(p.Keep, has)...)
+	if p.Retention != nil {
 		old, files = p.Retention.Decide(c, old, func(b Backup) bool { return complete(b, has) })
 	}
 	_, unused := expendable(Without(c.All(), old), math.MaxInt, has, append(spared, c.named...))

@@ -94,7 +94,8 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 	if !complete(out.Backup, has) {
 		return Saved{}, errors.New("files of the backup were removed from the store while it was saved; run the command again")
 	}
-	if out.Until, err = earliestUntil(ctx, v.To, s); err != nil {
+	out.Until, err = earliestUntil(ctx, v.To, s)
+	if err != nil {
 		return Saved{}, err
 	}
 	if err := describe(ctx, l, out.Backup); err != nil {

@@ -40,14 +40,16 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 	end := at
 	end.Row = string(p.Key) + afterUser
 	for i, item := range p.Items {
-		if row.Item = item; !Matches(&row, filters...) {
+		row.Item = item
+		if !Matches(&row, filters...) {
 			continue
 		}
 		if i < len(p.Details) {
 			p.Details[i].describe(&row)
 		}
 		counter++
-		if at.Row = string(binary.BigEndian.AppendUint32(slices.Clip(p.Key), counter)); i == len(p.Items)-1 {
+		at.Row = string(binary.BigEndian.AppendUint32(slices.Clip(p.Key), counter))
+		if i == len(p.Items)-1 {
 			at = end
 		}
 		rows = append(rows, MakeLine(row, at))
@@ -107,7 +109,8 @@ func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []stri
 		if !ok {
 			continue
 		}
-		if ids = append(ids, string(id)); x.At != 0 {
+		ids = append(ids, string(id))
+		if x.At != 0 {
 			details = append(details, Detail{x.At, x.Meaning})
 		}
 	}

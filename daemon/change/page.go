@@ -67,8 +67,11 @@ func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err err
 		p := Pair{Key: bytes.Clone(it.Key()), AsOf: asOf}
 		if c, _, ok := entity.ParseInteractionsKey(p.Key); !ok {
 			p.Value = bytes.Clone(it.Value())
-		} else if p.Items, p.Details, err = itemsIn(view, c, it.Value()); err != nil {
-			return Page{}, fmt.Errorf("read the interactions at key %x: %w", p.Key, err)
+		} else {
+			p.Items, p.Details, err = itemsIn(view, c, it.Value())
+			if err != nil {
+				return Page{}, fmt.Errorf("read the interactions at key %x: %w", p.Key, err)
+			}
 		}
 		page.Pairs, room = append(page.Pairs, p), room-p.Bytes()
 	}

@@ -45,7 +45,8 @@ func (r *Records) Interaction() Interaction {
 func (d *decoder) interaction(kind RecordKind) Interaction {
 	i := Interaction{Collection: d.collection(), Item: d.Alias(), Salt: d.Array16(), User: d.Array16(), At: d.Varint()}
 	if kind == RecordTimedInteraction {
-		if i.Observed, i.Meaning, i.Type = d.Varint(), entity.Meaning(d.U8()), d.Alias(); i.Observed == 0 || i.Meaning > entity.Dislike {
+		i.Observed, i.Meaning, i.Type = d.Varint(), entity.Meaning(d.U8()), d.Alias()
+		if i.Observed == 0 || i.Meaning > entity.Dislike {
 			d.Failf("an interaction at %d with meaning %d", i.Observed, i.Meaning)
 		}
 	}

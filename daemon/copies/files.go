@@ -186,7 +186,8 @@ func (o *Options) moveAside(n int, reset uint64) error {
 	// It exists after an attempt that was interrupted, or if a copy that was on its way has arrived after the reset.
 	there, err := o.exists(to)
 	if err == nil && !there {
-		if err = o.linkAll(o.dir(n), to+beginning); err == nil {
+		err = o.linkAll(o.dir(n), to+beginning)
+		if err == nil {
 			err = o.FS.Rename(to+beginning, to)
 		}
 	}

@@ -56,7 +56,8 @@ func (m *Manager) settle(view *state.View, p shard.Placement) error {
 	}
 	c.settled = true
 	c.waits.Store(nil)
-	if err = durable.MkdirAll(fs, m.opts.Dir, 0o700); err == nil {
+	err = durable.MkdirAll(fs, m.opts.Dir, 0o700)
+	if err == nil {
 		err = durable.WriteFile(fs, path, nil)
 	}
 	if err != nil { // the next start decides again

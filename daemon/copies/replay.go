@@ -110,14 +110,16 @@ func (m *Manager) whileHeld(h *held, change func() error) error {
 	m.turn.Lock()
 	defer m.turn.Unlock()
 	r, err := m.opts.Replica()
-	if err = errors.Join(err, h.open.Err()); err != nil {
+	err = errors.Join(err, h.open.Err())
+	if err != nil {
 		return err
 	}
 	view := r.View()
 	if err := errors.Join(m.loadSchemas(view), view.Close()); err != nil {
 		return err
 	}
-	if err = change(); err != nil {
+	err = change()
+	if err != nil {
 		h.failed.Store(&err)
 	}
 	return err
@@ -149,7 +151,8 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 		if err := o.createIn(dir, state.Position{Applied: begin, Conf: now.Conf}); err != nil {
 			return err
 		}
-		if store, err = state.Open(o.store(dir)); err == nil {
+		store, err = state.Open(o.store(dir))
+		if err == nil {
 			c, err = apply.NewCopy(store)
 		}
 		return err
@@ -172,7 +175,8 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 	if err == nil {
 		_, err = store.Flush()
 	}
-	if err = errors.Join(err, store.Close()); err != nil {
+	err = errors.Join(err, store.Close())
+	if err != nil {
 		return errors.Join(err, o.FS.RemoveAll(dir))
 	}
 	o.Logger.Info("copy of a shard rebuilt from the log", slog.Int("shard", n), slog.Uint64("first", begin.Index+1), slog.Uint64("index", now.Applied.Index))

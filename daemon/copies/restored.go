@@ -105,7 +105,8 @@ func (k *known) responding(p shard.Placement, n int) ident.MemberID {
 func (m *Manager) reply(ctx context.Context, r Replica, n int) error {
 	var a answer
 	var err error
-	if a.Loss, err = m.loss(ctx, r, n); err != nil {
+	a.Loss, err = m.loss(ctx, r, n)
+	if err != nil {
 		a = answer{Refusal: err.Error()}
 	}
 	text, err := json.Marshal(a)

@@ -25,7 +25,8 @@ type DeletionRequest struct {
 func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *proxy.Written, error) {
 	list := ListRequest{Collection: req.Collection, Limit: api.MaxDeleted, Read: Read{Linearizable: true}, Page: req.Page}
 	list.Page.Fields = []string{}
-	if list.IDs = slices.Compact(slices.Sorted(slices.Values(req.IDs))); len(list.IDs) == 0 {
+	list.IDs = slices.Compact(slices.Sorted(slices.Values(req.IDs)))
+	if len(list.IDs) == 0 {
 		list.Filter = req.Filter
 	}
 	switch {

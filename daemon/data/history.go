@@ -30,7 +30,8 @@ func (d *Data) History(ctx context.Context, req HistoryRequest) (api.UserHistory
 	var all query.History
 	r := query.HistoryRequest{User: req.User, After: after, Limit: req.Limit + 1}
 	ref, err := d.read(ctx, req.Read, func(view *state.View, _ int64) (err error) {
-		if c, err = query.Collection(view, req.Collection); err == nil && !c.Sharded {
+		c, err = query.Collection(view, req.Collection)
+		if err == nil && !c.Sharded {
 			all, err = query.HistoryOf(view, c, r)
 		}
 		return err
@@ -76,7 +77,8 @@ func historyPage(req HistoryRequest, all query.History, skip int, after string) 
 	for _, h := range all.Hidden[:min(len(all.Hidden), req.Limit)] {
 		out.Hidden, after = append(out.Hidden, api.HiddenItem{Item: h.Item, TS: time.UnixMilli(h.At).UTC()}), h.Item
 	}
-	if skip += len(out.Interactions); skip < len(all.Interactions) || len(all.Hidden) > req.Limit {
+	skip += len(out.Interactions)
+	if skip < len(all.Interactions) || len(all.Hidden) > req.Limit {
 		out.Next = encodeIDCursor(req.Page.List, skip, after)
 	}
 	return out

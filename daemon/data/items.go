@@ -92,7 +92,8 @@ type ListRequest struct {
 func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
 	var c entity.Collection
 	ref, err = d.read(ctx, req.Read, func(view *state.View, _ int64) (err error) {
-		if c, err = query.Collection(view, req.Collection); err != nil || c.Sharded {
+		c, err = query.Collection(view, req.Collection)
+		if err != nil || c.Sharded {
 			return err
 		}
 		out, err = listItems(c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
@@ -143,7 +144,8 @@ func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Ran
 	matches, fields, size := req.matcher(), query.NewProjection(req.Page.Fields), 0
 	for round, start := 0, time.Now(); len(req.IDs) > 0 || round == 0 || round < listRounds && time.Since(start) < listTime; round++ {
 		var keys change.Range
-		if keys.Lower, keys.Upper = entity.DataItem.Bounds(c); after != "" {
+		keys.Lower, keys.Upper = entity.DataItem.Bounds(c)
+		if after != "" {
 			keys.Lower = entity.AppendItemKey(nil, c, after+"\x00")
 		}
 		if i, _ := slices.BinarySearch(req.IDs, after+"\x00"); i < len(req.IDs) {
@@ -165,7 +167,8 @@ func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Ran
 				out.Next = encodeIDCursor(req.Page.List, 0, after)
 				return out, nil
 			}
-			if after = item.ID; !selected {
+			after = item.ID
+			if !selected {
 				continue
 			}
 			if req.Page.Fields != nil {

@@ -45,7 +45,8 @@ func TestListItems_SelectsAmongUnselectedShards(t *testing.T) {
 			for _, item := range page.Items {
 				got = append(got, item.ID)
 			}
-			if req.Page.Next = page.Next; page.Next == "" {
+			req.Page.Next = page.Next
+			if page.Next == "" {
 				break
 			}
 		}

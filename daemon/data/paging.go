@@ -54,7 +54,8 @@ func (p Page) open(limit, depth int, d division) (w window, err error) {
 		positions = make([]int, d.scatter.shards)
 	}
 	if p.Next != "" {
-		if positions, err = decodeCursor(p.Next, p.List, len(positions)); err != nil {
+		positions, err = decodeCursor(p.Next, p.List, len(positions))
+		if err != nil {
 			return w, err
 		}
 	}

@@ -50,7 +50,8 @@ func stock(x *twins, n int, random *rand.Rand) (all []product) {
 				w.Records = append(w.Records, command.Embedding{Collection: c, Item: p.id, Vector: vector})
 			}
 		}
-		if all = append(all, p); i == n-1 || random.IntN(n/4+1) == 0 {
+		all = append(all, p)
+		if i == n-1 || random.IntN(n/4+1) == 0 {
 			x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
 			w = command.Write{}
 		}
@@ -115,10 +116,12 @@ func checkPages(t *rapid.T, items int, diverse bool, read func(p Page, limit int
 			t.Fatalf("with %d of %d items left, the page is\n%v\nwant\n%v", len(want), len(whole), got, want[:min(limit, len(want))])
 		}
 		open := diverse && p.Offset == 0 && p.Next == "" && len(got) == limit
-		if want = want[len(got):]; (next == "") != (len(want) == 0 && !open) {
+		want = want[len(got):]
+		if (next == "") != (len(want) == 0 && !open) {
 			t.Fatalf("%d items are left, and the cursor is %q", len(want), next)
 		}
-		if p = (Page{Next: next}); next == "" {
+		p = (Page{Next: next})
+		if next == "" {
 			return whole
 		}
 	}
@@ -164,7 +167,8 @@ func TestPages_AreTheWholeList(t *testing.T) {
 			}
 			var err error
 			if minYear > 0 {
-				if r.Filter, err = filter.Parse(fmt.Sprintf("year:%d..", minYear)); err != nil {
+				r.Filter, err = filter.Parse(fmt.Sprintf("year:%d..", minYear))
+				if err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -182,7 +186,8 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				found := checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					r, d := r, division{}
 					search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
-					if r.Limit = limit; sharded {
+					r.Limit = limit
+					if sharded {
 						d = over()
 						search = func(r query.SearchRequest) (query.SearchResult, error) {
 							return searchShards(d.scatter, ShardQuery{}, r), nil
@@ -199,7 +204,8 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				}
 				checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					req, d := feed, division{}
-					if req.Page, req.Limit = p, limit; sharded {
+					req.Page, req.Limit = p, limit
+					if sharded {
 						d = over()
 					}
 					ranking, next, err := feedPage(req, d, func(req FeedRequest, skip int) (query.Ranking, error) {
@@ -244,7 +250,8 @@ func TestCursor_ContinuesBeyondTheLargestOffset(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, p = got+len(found.Hits), (Page{Next: next}); next == "" {
+		got, p = got+len(found.Hits), (Page{Next: next})
+		if next == "" {
 			break
 		}
 	}

@@ -65,7 +65,8 @@ func (d *Data) beginPatch(ctx context.Context, req PatchRequest) (wait func() (p
 		return nil, contended("the request ended while other patches of item %q were running", req.ID)
 	}
 	for {
-		if wait, err = d.tryPatch(ctx, item, req); !errors.Is(err, errWritten) {
+		wait, err = d.tryPatch(ctx, item, req)
+		if !errors.Is(err, errWritten) {
 			return wait, err
 		}
 		select {
@@ -126,7 +127,8 @@ func (d *Data) keyUsed(ctx context.Context, read Read, hash [16]byte) (used bool
 			return err
 		}
 		for _, period := range receipts.Periods() {
-			if _, used, err = view.Get(entity.AppendReceiptKey(nil, period, hash)); used || err != nil {
+			_, used, err = view.Get(entity.AppendReceiptKey(nil, period, hash))
+			if used || err != nil {
 				break
 			}
 		}

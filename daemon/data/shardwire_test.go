@@ -128,7 +128,8 @@ func readFixtures(t *testing.T, pattern string) map[string][]byte {
 	}
 	all := map[string][]byte{}
 	for _, file := range files {
-		if all[file], err = os.ReadFile(file); err != nil {
+		all[file], err = os.ReadFile(file)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

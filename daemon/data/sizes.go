@@ -31,11 +31,15 @@ func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected
 			var counts query.Statistics
 			if all[name].Sharded {
 				sharded[len(out.Collections)] = *all[name]
-			} else if counts, err = query.CountsOf(view, *all[name], nil); err != nil {
-				return err
+			} else {
+				counts, err = query.CountsOf(view, *all[name], nil)
+				if err != nil {
+					return err
+				}
 			}
 			size := sizeOf(*all[name], counts)
-			if size.Bytes, err = bytesOf(view, all[name].ID); err != nil {
+			size.Bytes, err = bytesOf(view, all[name].ID)
+			if err != nil {
 				return err
 			}
 			out.Collections = append(out.Collections, size)
@@ -65,7 +69,8 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 		sizes[i].Bytes = s.bytes(ctx, p, q, missing)
 		cancel()
 		shards := replicated
-		if sizes[i].UnavailableShards, err = s.end(x, p, &shards, false); err != nil {
+		sizes[i].UnavailableShards, err = s.end(x, p, &shards, false)
+		if err != nil {
 			return err
 		}
 		ref.AppliedIndex = min(ref.AppliedIndex, shards.AppliedIndex)

@@ -44,7 +44,8 @@ func faded(from, to int64, halfLife time.Duration) float64 {
 func (s *story) at(now int64) (trend, score float64) {
 	recent := 0.0
 	for _, x := range s.signals {
-		if score += x.weight * faded(x.at, now, trendHalfLife); x.recent {
+		score += x.weight * faded(x.at, now, trendHalfLife)
+		if x.recent {
 			recent += x.weight * faded(x.at, now, trendHalfLife/8)
 		}
 	}
@@ -132,7 +133,8 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 	}
 	var err error
 	if minYear > 0 {
-		if r.Filter, err = filter.Parse(fmt.Sprintf("year:%d..", minYear)); err != nil {
+		r.Filter, err = filter.Parse(fmt.Sprintf("year:%d..", minYear))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -154,7 +156,8 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 	read := func(sharded bool, p Page, limit int) ([]query.Hit, string) {
 		r, d := r, division{}
 		search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
-		if r.Limit = limit; sharded {
+		r.Limit = limit
+		if sharded {
 			d = divided(newScatter(len(parts), func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) }), x.p, c)
 			search = func(r query.SearchRequest) (query.SearchResult, error) {
 				return searchShards(d.scatter, ShardQuery{}, r), nil

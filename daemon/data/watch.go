@@ -45,7 +45,8 @@ type watch struct {
 func (w *watch) note(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.all = w.all || id == "" || len(w.written) >= maxWatchedWrites; !w.all {
+	w.all = w.all || id == "" || len(w.written) >= maxWatchedWrites
+	if !w.all {
 		w.written[strings.Clone(id)] = true
 	}
 }

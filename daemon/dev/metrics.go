@@ -22,10 +22,12 @@ func (o Options) metricsAddrs() ([]string, error) {
 			bind = plain
 		}
 		var port string
-		if host, port, err = net.SplitHostPort(bind); err == nil {
+		host, port, err = net.SplitHostPort(bind)
+		if err == nil {
 			first, err = strconv.Atoi(port)
 		}
-		if flag = "--set metrics.bind=" + bind; err != nil {
+		flag = "--set metrics.bind=" + bind
+		if err != nil {
 			return nil, &UsageError{flag + ": want HOST:PORT"}
 		}
 		if first == 0 {

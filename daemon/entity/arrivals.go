@@ -178,7 +178,8 @@ func trim(all []byte) []byte {
 	kept := all[:0]
 	for at := 0; at < len(all); at += timedBytes {
 		if isSeen(at) {
-			if keep--; keep < 0 {
+			keep--
+			if keep < 0 {
 				continue
 			}
 		}

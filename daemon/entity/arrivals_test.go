@@ -55,7 +55,8 @@ func TestArrivals_MatchModel(t *testing.T) {
 			record, want = append(record, AppendArrival(nil, x, began)...), withInteraction(want, x)
 			if rapid.IntRange(0, 5).Draw(t, "merge") == 0 {
 				var err error
-				if record, err = MergeArrivals(record); err != nil || len(record) != 1+len(want)*timedBytes {
+				record, err = MergeArrivals(record)
+				if err != nil || len(record) != 1+len(want)*timedBytes {
 					t.Fatalf("%d bytes for %d interactions, %v", len(record), len(want), err)
 				}
 			}
@@ -84,7 +85,8 @@ func TestArrivals_FullRecordLosesTheOldest(t *testing.T) {
 				if n > c.liked {
 					x.Meaning, stays = Seen, n > c.liked+c.seen-c.wantSeen
 				}
-				if record = AppendArrival(record, x, 1); n%every == 0 {
+				record = AppendArrival(record, x, 1)
+				if n%every == 0 {
 					record, _ = MergeArrivals(record) // listOf reports a failure
 				}
 				if stays {

@@ -56,7 +56,8 @@ const tombstoneVersion = 1
 // Tombstone returns the record of the tombstone of c, which is deleted at a place of the log.
 func (c *Collection) Tombstone(at Place) []byte {
 	b := binary.AppendUvarint(binary.AppendUvarint([]byte{tombstoneVersion}, at.Index), at.Record)
-	if b = appendText(b, c.Name); c.Sharded {
+	b = appendText(b, c.Name)
+	if c.Sharded {
 		b = append(b, c.Encode()...)
 	}
 	return b
@@ -67,7 +68,8 @@ func DecodeTombstone(id CollectionID, b []byte) (c Collection, err error) {
 	d := fields.MakeReader(b)
 	d.Version(tombstoneVersion, tombstoneVersion)
 	at, name, record := Place{Index: d.Uvarint(), Record: d.Uvarint()}, d.Text(), d.Rest()
-	if err = finish(&d, "tombstone"); err == nil && len(record) > 0 {
+	err = finish(&d, "tombstone")
+	if err == nil && len(record) > 0 {
 		c, err = DecodeCollection(name, record)
 	}
 	c.Name, c.ID, c.Deleted = name, id, at

@@ -24,11 +24,13 @@ var startExtra = extra{
 		return binary.AppendUvarint(nil, s.NewItemMilli)
 	},
 	decode: func(s *Schema, value []byte) error {
-		if s.NewItemMilli = 0; len(value) == 0 {
+		s.NewItemMilli = 0
+		if len(value) == 0 {
 			return nil
 		}
 		d := fields.MakeReader(value)
-		if s.NewItemMilli = d.Uvarint(); s.NewItemMilli == 0 {
+		s.NewItemMilli = d.Uvarint()
+		if s.NewItemMilli == 0 {
 			d.Failf("the score is 0")
 		}
 		return finish(&d, "score of new items")

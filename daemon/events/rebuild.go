@@ -110,11 +110,13 @@ func (w *window) rebuild(s State, revision uint64, now time.Time) (*generation, 
 				continue
 			}
 			var err error
-			if r, err = w.rowAt(s, before[r.cluster]); r == nil {
+			r, err = w.rowAt(s, before[r.cluster])
+			if r == nil {
 				return nil, err
 			}
 		}
-		if high = max(high, r.id); !r.removed {
+		high = max(high, r.id)
+		if !r.removed {
 			g.rows = append(g.rows, r)
 		}
 	}

@@ -86,7 +86,8 @@ func (s *sender) resend(ctx context.Context, want func(entity.EventRow) bool) ([
 	beats, err := s.clusters(func(r entity.EventRow) bool { return r.Revision < s.next && want(r) })
 	for rest := beats; err == nil && len(rest) > 0; {
 		var events []api.PublishedEvent
-		if events, rest, err = s.latest(rest); err == nil && len(events) > 0 {
+		events, rest, err = s.latest(rest)
+		if err == nil && len(events) > 0 {
 			err = s.deliver(ctx, events)
 		}
 		if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeTooManyClusters {

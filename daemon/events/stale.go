@@ -68,7 +68,8 @@ func (a *age) source(s api.Status, now time.Time) {
 		}
 		// A new leader counts from its election, so only a poll that has succeeded ends staleness.
 		a.asked, a.failure = now, failure
-		if a.keepsUp = failure == "" && (overdue == 0 || a.keepsUp && overdue <= staleAfter); a.keepsUp {
+		a.keepsUp = failure == "" && (overdue == 0 || a.keepsUp && overdue <= staleAfter)
+		if a.keepsUp {
 			a.read = now.Add(-overdue)
 		}
 	}

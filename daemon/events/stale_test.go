@@ -43,10 +43,12 @@ func TestStale_Member(t *testing.T) {
 	if _, err := stream.Next(t.Context()); problemOf(err).Code != api.CodeNotReady {
 		t.Errorf("the stream goes on: %v", err)
 	}
-	if contact.At, contact.Last = l.now, 9000; l.Stale() == nil {
+	contact.At, contact.Last = l.now, 9000
+	if l.Stale() == nil {
 		t.Error("a member that is far behind looks current")
 	}
-	if contact.Applied = 9000; l.Stale() != nil {
+	contact.Applied = 9000
+	if l.Stale() != nil {
 		t.Error("a member that has caught up is stale")
 	}
 }

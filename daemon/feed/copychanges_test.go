@@ -141,7 +141,8 @@ func TestSnapshot_KeepsTheFirstSignalOfAnItemThatItHasPassed(t *testing.T) {
 			c.write(command.Item{ID: "a", Attrs: []byte("{}")}, command.Item{ID: "b", Attrs: []byte("{}")},
 				command.Signal{Item: "b", Type: "view", Milli: 1000}, command.Signal{Item: "c", Type: "view", Milli: 1000})
 			for pages, done := 1, false; !done; pages++ {
-				if _, done = c.page(t, limit); pages == before && !done {
+				_, done = c.page(t, limit)
+				if pages == before && !done {
 					c.write(withLikes("default", 168*time.Hour, 2000), command.Signal{Item: "a", Type: "like", Milli: 1000})
 				}
 			}
@@ -186,7 +187,8 @@ func TestSnapshot_CopiesChangingCollections(t *testing.T) {
 		c.write(withLikes("kept", 168*time.Hour, 2000), command.Signal{Collection: "kept", Item: "a", Type: "view", User: "u", Milli: 1000})
 		write(20)
 		for rows, done := false, false; !done; {
-			if rows, done = c.page(rt, rapid.IntRange(1, 3).Draw(rt, "limit")); rows {
+			rows, done = c.page(rt, rapid.IntRange(1, 3).Draw(rt, "limit"))
+			if rows {
 				write(5)
 			}
 		}

@@ -130,7 +130,8 @@ func (s *Source) oldestChange(l log, f api.Feed, from change.Position) (at time.
 			}
 			f.Checkpoint = &api.Checkpoint{After: b.idleTo.String()}
 		}
-		if b.first, idle, err = s.firstChange(f, l.end); err != nil {
+		b.first, idle, err = s.firstChange(f, l.end)
+		if err != nil {
 			return time.Time{}, false, err
 		}
 		if idle {

@@ -118,7 +118,8 @@ func (s *Source) firstChange(f api.Feed, to change.Position) (index uint64, idle
 	r := &Reader{source: s, at: from, Query: Query{Feed: api.DefaultFeed, Filter: filterOf(f.FeedSettings)}}
 	for more := true; more && r.at.Compare(to) < 0; {
 		var changes []*change.Line
-		if changes, more, err = r.Read(1); err != nil {
+		changes, more, err = r.Read(1)
+		if err != nil {
 			return 0, false, err
 		}
 		if len(changes) > 0 {

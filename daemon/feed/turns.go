@@ -49,20 +49,23 @@ func (r *Reader) scan(ctx context.Context, limit int) (lines []*change.Line, mor
 		return lines, more, true, err
 	}
 	class := scan.Throughput
-	if t.behind = !t.near && time.Since(t.atEnd) > behindAfter; t.behind {
+	t.behind = !t.near && time.Since(t.atEnd) > behindAfter
+	if t.behind {
 		class = scan.CatchUp
 	} else if r.mode == api.ModeLowLatency {
 		class = scan.LowLatency
 	}
 	ran, again := s.Scans.Run(ctx, &t.dispatcher, r.Feed, class, read)
-	if t.idle = !again && err == nil; !ran {
+	t.idle = !again && err == nil
+	if !ran {
 		return nil, true, false, nil
 	}
 	t.near = false
 	if err != nil {
 		s.logFailedScan(r, err)
 	} else if !more && !r.stopped {
-		if t.atEnd = time.Now(); t.behind {
+		t.atEnd = time.Now()
+		if t.behind {
 			s.past.clear() // or it would stay ahead of all who catch up later
 		}
 	}

@@ -32,7 +32,8 @@ func TestSnapshot_KeepsItsLog(t *testing.T) {
 		if reader.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if after = lines[len(lines)-1].ID; first == 0 {
+		after = lines[len(lines)-1].ID
+		if first == 0 {
 			first = lines[0].AsOf + 1
 		}
 		if !slices.Equal(slices.Compact(kept), []uint64{first}) {

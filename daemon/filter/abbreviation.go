@@ -22,7 +22,8 @@ func (v *scalar) abbreviate() Abbreviation {
 	var order uint64
 	switch v.kind {
 	case kindNumber:
-		if order = math.Float64bits(math.Abs(v.number)) | 1<<63; v.number < 0 {
+		order = math.Float64bits(math.Abs(v.number)) | 1<<63
+		if v.number < 0 {
 			order = ^order
 		}
 	case kindTime:

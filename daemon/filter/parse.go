@@ -50,7 +50,8 @@ func Parse(s string) (f Filter, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if f = append(f, c); len(f) > MaxConditions {
+		f = append(f, c)
+		if len(f) > MaxConditions {
 			return nil, &Error{start, fmt.Sprintf("more than %d conditions", MaxConditions), "join the values of one attribute, as in -id:a|b|c"}
 		}
 		if !p.take(",") { // nothing but a comma or the end follows a condition

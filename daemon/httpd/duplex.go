@@ -119,7 +119,8 @@ func (h *heldResponse) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 func (h *heldResponse) WriteHeader(status int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.status = status; h.released.Load() {
+	h.status = status
+	if h.released.Load() {
 		h.ResponseWriter.WriteHeader(status)
 	}
 }
@@ -131,15 +132,18 @@ func (h *heldResponse) Write(b []byte) (n int, err error) {
 	if h.released.Load() {
 		return h.ResponseWriter.Write(b)
 	}
-	if h.size += len(b); h.size <= maxPlainHeld {
+	h.size += len(b)
+	if h.size <= maxPlainHeld {
 		return h.plain.Write(b)
 	}
 	if h.packer == nil {
-		if h.packer, err = flate.NewWriter(&h.packed, flate.BestSpeed); err != nil {
+		h.packer, err = flate.NewWriter(&h.packed, flate.BestSpeed)
+		if err != nil {
 			return 0, err
 		}
 	}
-	if n, err = h.packer.Write(b); err == nil && h.packed.Len() >= maxHeld {
+	n, err = h.packer.Write(b)
+	if err == nil && h.packed.Len() >= maxHeld {
 		err = h.send()
 	}
 	return n, err

@@ -51,7 +51,8 @@ func (s *changeFeeds) checkpoint(ctx context.Context, name string, c api.Checkpo
 	if err != nil || write == nil {
 		return res, err
 	}
-	if res, err = s.write(ctx, write); err != nil {
+	res, err = s.write(ctx, write)
+	if err != nil {
 		return res, err
 	}
 	return res, s.source.Within(fence) // A rewind whose request timed out may have taken effect first.
@@ -68,7 +69,8 @@ func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence
 		post := s.forwarded(r)
 		post.Method, post.URI = http.MethodPost, "/feeds/"+url.PathEscape(name)+"/checkpoint"
 		post.Header.Del("Accept")
-		if post.Body, err = json.Marshal(c); err == nil {
+		post.Body, err = json.Marshal(c)
+		if err == nil {
 			_, err = s.router.ToLeader(r.forwarding(), l, post, r.patience())
 		}
 		return err
@@ -91,7 +93,8 @@ func (g *guardedReader) begin(ctx context.Context) (err error) {
 	if !g.cutOff {
 		return nil
 	}
-	if g.first, err = g.reader.Next(ctx); err != nil || onlyResolved(g.first) {
+	g.first, err = g.reader.Next(ctx)
+	if err != nil || onlyResolved(g.first) {
 		return cutOff(g.feeds.self.Name())
 	}
 	return nil
@@ -100,7 +103,8 @@ func (g *guardedReader) begin(ctx context.Context) (err error) {
 // next returns the next lines, and whether more follow.
 func (g *guardedReader) next(ctx context.Context) (lines []*change.Line, more bool) {
 	var err error
-	if lines, g.first = g.first, nil; lines == nil {
+	lines, g.first = g.first, nil
+	if lines == nil {
 		lines, err = g.reader.Next(ctx)
 	}
 	done := errors.Is(err, io.EOF)

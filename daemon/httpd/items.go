@@ -53,7 +53,8 @@ func (s *reads) listItems(w http.ResponseWriter, r *request) error {
 func (s *reads) getUser(w http.ResponseWriter, r *request) error {
 	user := r.PathValue("id")
 	l, err := r.params.inIDOrder("user " + user)
-	if err = cmp.Or(api.CheckID("id", user), err); err != nil {
+	err = cmp.Or(api.CheckID("id", user), err)
+	if err != nil {
 		return err
 	}
 	history, ref, err := s.data.History(r.Context(), data.HistoryRequest{Collection: l.collection, User: user, Limit: l.limit, Read: l.read, Page: l.page})
@@ -94,7 +95,8 @@ func (s *writes) patchItem(w http.ResponseWriter, r *request) error {
 	id, collection, err := r.itemPath()
 	key, badKey := idempotencyKey(r.Request)
 	nested, badForm := r.params.nested()
-	if err = cmp.Or(err, api.CheckWritable("collection", collection), badKey, badForm); err != nil {
+	err = cmp.Or(err, api.CheckWritable("collection", collection), badKey, badForm)
+	if err != nil {
 		return err
 	}
 	d := record.Decoder{Collection: r.params["collection"], Nested: nested}
@@ -146,7 +148,8 @@ func deletionOf(r *request) (req data.DeletionRequest, err error) {
 	if err := cmp.Or(badKey, api.CheckID("collection", req.Collection), api.CheckWritable("collection", req.Collection), checkNames("ids", req.IDs, api.MaxDeleted, "ids")); err != nil {
 		return req, err
 	}
-	if req.Filter, err = filter.Parse(body.Filter); err != nil {
+	req.Filter, err = filter.Parse(body.Filter)
+	if err != nil {
 		return req, err
 	}
 	switch byIDs := len(req.IDs) > 0; {

@@ -59,7 +59,8 @@ func (m *majority) probe() {
 	confirmed := false
 	for !confirmed && ctx.Err() == nil {
 		began = time.Now()
-		if confirmed = m.catchUp(ctx) == nil; !confirmed {
+		confirmed = m.catchUp(ctx) == nil
+		if !confirmed {
 			select {
 			case <-ctx.Done():
 			case <-time.After(again):
@@ -68,7 +69,8 @@ func (m *majority) probe() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.failed, m.ended = !confirmed, time.Now(); confirmed {
+	m.failed, m.ended = !confirmed, time.Now()
+	if confirmed {
 		m.began = began
 	}
 	close(m.probing)

@@ -66,11 +66,13 @@ func TestOpenAPI_DescribesEverything(t *testing.T) {
 	_, doc := documented(t)
 	used := map[string]bool{}
 	for name, s := range doc.Components.Schemas {
-		if used[name+": "+s.Description] = true; s.Description == "" {
+		used[name+": "+s.Description] = true
+		if s.Description == "" {
 			t.Errorf("daemon/openapi/fields.txt lacks the schema %s", name)
 		}
 		for field, p := range s.Properties {
-			if used[field+": "+p.Description] = true; p.Description == "" {
+			used[field+": "+p.Description] = true
+			if p.Description == "" {
 				t.Errorf("daemon/openapi/fields.txt lacks the field %s.%s", name, field)
 			}
 		}
@@ -80,7 +82,8 @@ func TestOpenAPI_DescribesEverything(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(table)) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' && !strings.HasSuffix(line, ":") && !used[line] {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' && !strings.HasSuffix(line, ":") && !used[line] {
 			t.Errorf("daemon/openapi/fields.txt has an unused line: %s", line)
 		}
 	}
@@ -125,7 +128,8 @@ func probes(t *testing.T, s apiSchema) (all []probe) {
 	if s.MaxItems != nil {
 		list := make([]any, *s.MaxItems+1)
 		for i := range list {
-			if list[i] = fmt.Sprint("x", i); s.Items.Type == "number" {
+			list[i] = fmt.Sprint("x", i)
+			if s.Items.Type == "number" {
 				list[i] = 1
 			}
 		}

@@ -44,10 +44,12 @@ type listing struct {
 // listing reads the parameters for sorting and for pages. kind distinguishes the cursors of searches and feeds. exclude has ids to
 // leave out in addition to those of the parameter.
 func (p params) listing(kind string, exclude []string) (l listing, err error) {
-	if l.sort, err = p.sort(); err != nil {
+	l.sort, err = p.sort()
+	if err != nil {
 		return l, err
 	}
-	if l.without = exclude; p["exclude"] != "" {
+	l.without = exclude
+	if p["exclude"] != "" {
 		l.without = append(splitNames(p["exclude"]), exclude...)
 	}
 	if err := checkNames("exclude", l.without, api.MaxExclude, "ids"); err != nil {
@@ -62,7 +64,8 @@ func (p params) listing(kind string, exclude []string) (l listing, err error) {
 		return l, api.BadField("offset", "cannot be combined with next, which already says where the page begins")
 	}
 	if fields, ok := p["fields"]; ok && fields != "*" {
-		if l.page.Fields = []string{}; fields != "" {
+		l.page.Fields = []string{}
+		if fields != "" {
 			l.page.Fields = splitNames(fields)
 		}
 	}
@@ -126,7 +129,8 @@ func (p params) sort() (keys query.Sort, err error) {
 	case p["sort"] == "":
 		return nil, nil
 	default:
-		if keys, err = parseSort(p["sort"]); err != nil {
+		keys, err = parseSort(p["sort"])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -45,7 +45,8 @@ func (o *partOrder) join(collection, source string) *partTurn {
 func (t *partTurn) leave() {
 	t.order.mu.Lock()
 	defer t.order.mu.Unlock()
-	if t.requests--; t.requests == 0 {
+	t.requests--
+	if t.requests == 0 {
 		delete(t.order.active, t.key)
 	}
 }

@@ -184,15 +184,16 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 		d.Collection = p.Collection
 	}
 	for line := range bytes.Lines(bytes.TrimPrefix(r.body, []byte("\ufeff"))) {
-		if p.To.Lines++; p.To.Lines-p.From.Lines > api.MaxRecords {
+		p.To.Lines++
+		if p.To.Lines-p.From.Lines > api.MaxRecords {
 			return nil, api.BadField("", "the body has more than %d lines", api.MaxRecords)
 		}
 		before := d.Out.Count()
 		var err error
 		if len(line) > api.MaxLineBytes {
 			err = api.TooLarge("line", api.MaxLineBytes)
-		} else if line = bytes.Trim(line, " \t\r\n"); len(line) > 0 {
-			err = read(line)
+		} else if trimmed := bytes.Trim(line, " \t\r\n"); len(trimmed) > 0 {
+			err = read(trimmed)
 		}
 		if err != nil {
 			why := api.ProblemOf(err)

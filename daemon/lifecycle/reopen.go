@@ -56,13 +56,15 @@ func (r *reopener) goesFirst(o *Opening) bool {
 func (r *reopener) round(ctx context.Context) {
 	o := r.m.Current()
 	if o == nil || o.Quarantine == nil || !o.Quarantine.Reopens {
-		if r.calm++; r.calm >= calmRounds {
+		r.calm++
+		if r.calm >= calmRounds {
 			r.attempts, r.wait = 0, 0
 		}
 		r.wait = max(r.wait-1, 0)
 		return
 	}
-	if r.calm = 0; r.wait > 0 {
+	r.calm = 0
+	if r.wait > 0 {
 		r.wait--
 		return
 	}
@@ -77,7 +79,8 @@ func (r *reopener) round(ctx context.Context) {
 		err = r.reopen()
 	}
 	if text := numbers.ReplaceAllString(fmt.Sprint(err), ""); text != r.failure {
-		if r.failure = text; err != nil && ctx.Err() == nil {
+		r.failure = text
+		if err != nil && ctx.Err() == nil {
 			r.m.log.Warn("replica not opened again", slog.Any("err", err))
 		}
 	}

@@ -34,14 +34,16 @@ func (s *supplier) ReadLog(r peer.LogRequest) (reply peer.LogReply, err error) {
 		return reply, fmt.Errorf("%s has applied the log up to index %d, not up to %d", s.opts.Name, span.Upto, r.After)
 	}
 	reply.Prev.Index = max(r.After, o.Log.Base().Index, span.After)
-	if reply.Prev.Term, err = o.Log.Term(reply.Prev.Index); err != nil {
+	reply.Prev.Term, err = o.Log.Term(reply.Prev.Index)
+	if err != nil {
 		return reply, fmt.Errorf("read the term of entry %d: %w", reply.Prev.Index, err)
 	}
 	lo, hi := reply.Prev.Index+1, min(r.Upto, span.Upto)+1
 	if lo >= hi {
 		return reply, nil
 	}
-	if reply.Entries, err = o.Log.Entries(lo, hi, peer.LogReplyBytes); err != nil {
+	reply.Entries, err = o.Log.Entries(lo, hi, peer.LogReplyBytes)
+	if err != nil {
 		return reply, fmt.Errorf("read the log from index %d on: %w", lo, err)
 	}
 	voids, err := apply.Voids(view, lo, lo+uint64(len(reply.Entries)))

@@ -15,7 +15,8 @@ func (n *node) features() ident.Capabilities {
 	n.lab.t.Helper()
 	view := n.replica.View()
 	active, err := apply.Features(view)
-	if err = errors.Join(err, view.Close()); err != nil {
+	err = errors.Join(err, view.Close())
+	if err != nil {
 		n.lab.t.Fatal(err)
 	}
 	return active

@@ -112,7 +112,8 @@ func (t *trainer) due(view *state.View) (name string, plan *codes.Plan, err erro
 		return "", nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(schemas)) {
-		if plan, err = codes.Survey(view, schemas[name], codes.ListsFrom); err != nil {
+		plan, err = codes.Survey(view, schemas[name], codes.ListsFrom)
+		if err != nil {
 			return "", nil, fmt.Errorf("collection %q: %w", name, err)
 		} else if plan != nil {
 			return name, plan, nil

@@ -33,7 +33,8 @@ func (v View) joined(t *testing.T, c Candidate) (View, Member) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v = v.apply(t, r); Joint(v.Conf) {
+	v = v.apply(t, r)
+	if Joint(v.Conf) {
 		v = v.left(t)
 	}
 	m, _ = v.Roster.Member(m.ID)
@@ -138,7 +139,8 @@ func TestView_Demotion(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if v = v.apply(t, r); !v.Roster.IsNonVoter(m.ID) || len(v.Conf.GetVoters()) != tc.voters-1 || !InConf(v.Conf, m.ID) || Joint(v.Conf) {
+			v = v.apply(t, r)
+			if !v.Roster.IsNonVoter(m.ID) || len(v.Conf.GetVoters()) != tc.voters-1 || !InConf(v.Conf, m.ID) || Joint(v.Conf) {
 				t.Errorf("%+v, %v", v.Roster, v.Conf)
 			}
 		})

@@ -40,7 +40,8 @@ func (b *Box) adopt(runs []command.Outbox) error {
 		fresh, forked := novel(run.Origin, c.ops, ops, b.mu.delivered[run.Origin])
 		if forked != nil || c.forked != "" { // the log has other operations at these places: all of them are kept
 			var err error
-			if fresh, err = novel(run.Origin, c.ops, ops, entity.Delivered{}); err != nil {
+			fresh, err = novel(run.Origin, c.ops, ops, entity.Delivered{})
+			if err != nil {
 				if len(c.ops) == 0 {
 					delete(b.mu.chains, run.Origin)
 				}

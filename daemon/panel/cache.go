@@ -87,7 +87,8 @@ func cacheOf(view *state.View) (*cache, error) {
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.revision = revision; len(c.watches) == 0 {
+	c.revision = revision
+	if len(c.watches) == 0 {
 		return
 	}
 	const blockKeyBytes = 1 + 4 + 4
@@ -157,11 +158,13 @@ func (p *Panel) load() (*sample, error) {
 		return s, err
 	}
 	// The index is made once its lack has cost as much as that. A sample that changes faster than it is read thus gets none.
-	if w.rent += s.cohort.Unindexed(); w.rent > recommend.IndexCost*len(s.users) {
+	w.rent += s.cohort.Unindexed()
+	if w.rent > recommend.IndexCost*len(s.users) {
 		s = new(*s)
 		s.cohort, w.rent = s.cohort.Indexed(), 0
 	}
-	if w.revision = revision; s != w.sample {
+	w.revision = revision
+	if s != w.sample {
 		w.sample = s
 		c.keep(p.c, w)
 	}
@@ -179,7 +182,8 @@ func (c *cache) use(id entity.CollectionID, revision uint64) *watch {
 		c.watches[id] = w
 		c.charge(id, w, watchBytes)
 	}
-	if w.lastUse = c.uses; c.watches[id] != w || revision < w.since {
+	w.lastUse = c.uses
+	if c.watches[id] != w || revision < w.since {
 		return nil
 	}
 	return w
@@ -234,7 +238,8 @@ func (c *cache) keep(id entity.CollectionID, w *watch) {
 // charge records the size of a watch, and drops those that were used least recently until the rest is within the budget.
 func (c *cache) charge(id entity.CollectionID, w *watch, size int64) {
 	c.used += size - w.charged
-	if w.charged = size; size > c.budget {
+	w.charged = size
+	if size > c.budget {
 		c.drop(id) // before it displaces others in vain
 	}
 	for c.used > c.budget {

@@ -60,13 +60,15 @@ func (p *Panel) appendLatest(items []uint32, h history, meaning entity.Meaning) 
 			break
 		}
 		x := r.First()
-		if *r = r.Rest(); x.Meaning == entity.Seen || both && !p.known.add(x.Item) || x.Meaning != meaning {
+		*r = r.Rest()
+		if x.Meaning == entity.Seen || both && !p.known.add(x.Item) || x.Meaning != meaning {
 			continue
 		}
 		n := x.Item
 		if n >= entity.FirstAlias {
 			var err error
-			if n, err = p.number(n); err != nil {
+			n, err = p.number(n)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -87,7 +89,8 @@ func (p *Panel) number(item uint32) (uint32, error) {
 	block, ok := p.aliases[at]
 	if !ok {
 		var err error
-		if block, _, err = p.view.Get(entity.AliasBlockKey(p.c, at)); err != nil {
+		block, _, err = p.view.Get(entity.AliasBlockKey(p.c, at))
+		if err != nil {
 			return 0, fmt.Errorf("read the aliases of items: %w", err)
 		}
 		if p.aliases == nil {

@@ -187,7 +187,8 @@ func (p *Panel) scan(after *examined, each func(*examined) bool) (err error) {
 			if !g.ok || entity.InteractionsUser(g.it.Key()) != user {
 				continue
 			}
-			if h[i], err = entity.ReadInteractions(g.it.Value()); err != nil {
+			h[i], err = entity.ReadInteractions(g.it.Value())
+			if err != nil {
 				return fmt.Errorf("read the interactions of a user: %w", err)
 			}
 		}

@@ -85,7 +85,8 @@ func describe(t *testing.T, r source, term []byte) string {
 	out := fmt.Appendf(nil, "%d %x", h.Items, text.AppendPostings(nil, all))
 	must(t, r.Walk(term[:2], func(term []byte, head func() (text.Head, error)) (skip int, _ bool, _ error) {
 		h, err := head()
-		if out = fmt.Appendf(out, " %s:%d", term[1:], h.Items); len(term) > 2 && term[2] == 'c' {
+		out = fmt.Appendf(out, " %s:%d", term[1:], h.Items)
+		if len(term) > 2 && term[2] == 'c' {
 			skip = 3
 		}
 		return skip, true, err

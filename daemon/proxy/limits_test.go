@@ -92,7 +92,8 @@ func refusing(t *testing.T, detailBytes int) (addr string) {
 		Write: func(_ context.Context, _ string, writes []Write) ([]Result, error) {
 			results := make([]Result, len(writes))
 			for i := range results {
-				if results[i].ID.Index = 7; i > 0 {
+				results[i].ID.Index = 7
+				if i > 0 {
 					results[i].Refused = refused
 				}
 			}

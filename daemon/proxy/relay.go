@@ -79,7 +79,8 @@ func (p *responseParts) next() ([]byte, error) {
 // Read implements io.Reader.
 func (p *responseParts) Read(b []byte) (n int, err error) {
 	for len(p.rest) == 0 {
-		if p.rest, err = p.next(); err != nil {
+		p.rest, err = p.next()
+		if err != nil {
 			return 0, err
 		}
 	}

@@ -87,7 +87,8 @@ func (s *search) spell(letter string, words []unknown, scan, most int) error {
 			if dead == 0 {
 				dead = len(letters) + 1
 			}
-			if hopeless = max(hopeless, dead); !ok {
+			hopeless = max(hopeless, dead)
+			if !ok {
 				continue
 			}
 			h, err := head()

@@ -56,7 +56,10 @@ func countValues(column *columns.Attribute, items text.Set, cut bool) ([]FacetVa
 		}
 		if value, _, _ := entity.Value(column.Value(uint32(code))); len(value) > entity.MaxValueBytes {
 			counts[code] = 0
-		} else if found = append(found, count); len(found) > maxFacetTerms {
+			continue
+		}
+		found = append(found, count)
+		if len(found) > maxFacetTerms {
 			return nil, false
 		}
 	}

@@ -20,7 +20,8 @@ func (f *feed) bestResident(limit int) (top []Ranked, ok bool, err error) {
 	if len(numbers) <= limit && !all {
 		return nil, false, nil
 	}
-	if top, err = f.bestPending(limit); err != nil {
+	top, err = f.bestPending(limit)
+	if err != nil {
 		return nil, false, err
 	}
 	for _, n := range numbers {
@@ -34,7 +35,8 @@ func (f *feed) bestResident(limit int) (top []Ranked, ok bool, err error) {
 		if f.selects != nil && !f.selects(n) {
 			continue
 		}
-		if top, err = f.offer(top, limit, table, n); err != nil {
+		top, err = f.offer(top, limit, table, n)
+		if err != nil {
 			return nil, false, err
 		}
 	}

@@ -89,7 +89,8 @@ func (s *search) places(value string, m *marked) (all [][2]int) {
 		starts, folded = append(starts, start), append(folded, s.analyzer.Fold(word))
 		joined := ""
 		for i := len(folded) - 1; i >= max(0, len(folded)-text.MaxJoined); i-- {
-			if joined = folded[i] + joined; m.forms[joined] {
+			joined = folded[i] + joined
+			if m.forms[joined] {
 				all = append(all, [2]int{starts[i], end})
 			}
 		}

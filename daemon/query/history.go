@@ -40,11 +40,13 @@ type Hidden struct {
 // and includes those with items that do not exist yet.
 func HistoryOf(view *state.View, c entity.Collection, r HistoryRequest) (h History, err error) {
 	if !c.NoInteractions {
-		if h.Interactions, err = interactionsOf(view, c.ID, r.User); err != nil {
+		h.Interactions, err = interactionsOf(view, c.ID, r.User)
+		if err != nil {
 			return h, fmt.Errorf("read the interactions of a user: %w", err)
 		}
 	}
-	if h.Hidden, err = hiddenAfter(view, c.ID, r); err != nil {
+	h.Hidden, err = hiddenAfter(view, c.ID, r)
+	if err != nil {
 		return h, fmt.Errorf("read the hidden items of a user: %w", err)
 	}
 	return h, nil
@@ -59,7 +61,8 @@ func interactionsOf(view *state.View, c entity.CollectionID, user string) (all [
 	if err != nil {
 		return nil, err
 	}
-	if record, ok, err = view.Get(entity.SaltKey()); err != nil || !ok {
+	record, ok, err = view.Get(entity.SaltKey())
+	if err != nil || !ok {
 		return nil, err
 	}
 	salt, err := entity.DecodeSalt(record)

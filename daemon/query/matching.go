@@ -36,7 +36,8 @@ func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) 
 	}
 	if last {
 		var err error
-		if all, err = s.withBegun(all, plain, longer); err != nil {
+		all, err = s.withBegun(all, plain, longer)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -44,10 +45,12 @@ func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) 
 		return all, nil
 	}
 	forms, err := s.forms(plain, last, longer)
-	if all = append(all, forms...); err != nil || len(all) > 0 {
+	all = append(all, forms...)
+	if err != nil || len(all) > 0 {
 		return all, err
 	}
-	if all, err = s.divided(plain); err != nil {
+	all, err = s.divided(plain)
+	if err != nil {
 		return nil, err
 	}
 	typos := text.Typos(utf8.RuneCountInString(plain))
@@ -89,7 +92,8 @@ func (s *search) joinedWords(words []queryWord) (joined string, ok bool) {
 	digits, short, endsInDigit := false, true, false
 	for i, w := range words {
 		plain := s.analyzer.Fold(w.word)
-		if parts[i] = w.word; text.Unspaced(w.word) {
+		parts[i] = w.word
+		if text.Unspaced(w.word) {
 			return "", false
 		}
 		if endsInDigit && text.HasDigit(plain[:1]) { // "20 25" and "2.5" are two numbers

@@ -180,7 +180,8 @@ func TestMatching_EveryBeginningFindsItsTitle(t *testing.T) {
 					got = append(got, titles[i])
 				}
 			}
-			if want = slices.DeleteFunc(want, func(title string) bool { return slices.Contains(got, title) }); len(want) == 0 {
+			want = slices.DeleteFunc(want, func(title string) bool { return slices.Contains(got, title) })
+			if len(want) == 0 {
 				break
 			}
 		}

@@ -60,7 +60,8 @@ func personalGroup(b *testing.B) *group {
 		b.Fatal(err)
 	}
 	b.Cleanup(g.close)
-	if g.next = g.store.Position().Applied.Index + 1; !empty {
+	g.next = g.store.Position().Applied.Index + 1
+	if !empty {
 		return g
 	}
 	for _, feature := range []ident.Capabilities{ident.CapSearch, ident.CapInteractions, ident.CapFinding} {

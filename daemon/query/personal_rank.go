@@ -32,7 +32,8 @@ func (f *feed) bestPersonal(limit int) (top []Ranked, err error) {
 		}
 		if similar != 0 && !examined[similar] {
 			examined[similar] = true
-			if top, err = f.examineNumber(top, limit, similar); err != nil {
+			top, err = f.examineNumber(top, limit, similar)
+			if err != nil {
 				return false, err
 			}
 		}

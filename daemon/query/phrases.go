@@ -173,11 +173,13 @@ func (s *search) keepPhrases() error {
 		return err
 	}
 	for _, p := range phrases {
-		if p.items, err = s.havingAll(p.terms); err != nil {
+		p.items, err = s.havingAll(p.terms)
+		if err != nil {
 			return err
 		}
 		if p.joined != "" {
-			if p.otherwise, err = s.havingJoined(p.joined); err != nil {
+			p.otherwise, err = s.havingJoined(p.joined)
+			if err != nil {
 				return err
 			}
 		}
@@ -185,7 +187,8 @@ func (s *search) keepPhrases() error {
 			s.narrow(p.having(), p.not)
 		}
 	}
-	if phrases = slices.DeleteFunc(phrases, func(p *phrase) bool { return !p.needsItems() }); len(phrases) == 0 {
+	phrases = slices.DeleteFunc(phrases, func(p *phrase) bool { return !p.needsItems() })
+	if len(phrases) == 0 {
 		return nil
 	}
 	if err := s.checkPhrases(phrases); err != nil {
@@ -243,7 +246,8 @@ func (s *search) checkPhrases(phrases []*phrase) error {
 	var words []analysed
 	size := 0
 	return s.eachItem(read, func(number uint32, attrs []byte) error {
-		if size += len(attrs); size > maxPhraseBytes {
+		size += len(attrs)
+		if size > maxPhraseBytes {
 			return &CommonPhraseError{size, maxPhraseBytes, "bytes"}
 		}
 		for value := range s.c.Texts(attrs) {

@@ -174,7 +174,8 @@ func TestSearch_Highlights(t *testing.T) {
 	g := shelf(t, "{\"tags\":[\"sun\",\"a <b>knight\"],\"text\":\"knight\",\"title\":\"😀 Cafe\u0301 \\\"Knights\\\" 東京都\"}")
 	schema := entity.DefaultCollection().Schema
 	var err error
-	if schema.Synonyms, err = entity.MakeSynonyms(map[string][]string{"みやこ": {"都"}}); err != nil {
+	schema.Synonyms, err = entity.MakeSynonyms(map[string][]string{"みやこ": {"都"}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	g.write(command.Collection{Schema: schema})
@@ -199,7 +200,8 @@ func TestSearch_Synonyms(t *testing.T) {
 	g := shelf(t, `{"title":"NYC map"}`, `{"title":"New York map"}`, `{"title":"York map"}`, `{"title":"Sofa"}`, `{"title":"Couch"}`)
 	schema := entity.DefaultCollection().Schema
 	var err error
-	if schema.Synonyms, err = entity.MakeSynonyms(map[string][]string{"NYC": {"new york"}, "big apple": {"nyc", "new york"}, "couch": {"sofa"}}); err != nil {
+	schema.Synonyms, err = entity.MakeSynonyms(map[string][]string{"NYC": {"new york"}, "big apple": {"nyc", "new york"}, "couch": {"sofa"}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	g.write(command.Collection{Schema: schema})

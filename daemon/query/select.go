@@ -120,7 +120,8 @@ func itemTest(a *columns.Attribute, c filter.Condition) func(number uint32) bool
 
 // narrow keeps only the given items or, with not, only the others.
 func (s *search) narrow(items text.Set, not bool) {
-	switch items = items[:s.index.Next/64+1]; {
+	items = items[:s.index.Next/64+1]
+	switch {
 	case not:
 		s.exclude(items)
 	case s.only == nil:
@@ -315,7 +316,8 @@ func (s *search) selected() (f feed, out SearchResult, err error) {
 		if err != nil {
 			return f, out, err
 		}
-		if items = table.Exists()[:s.index.Next/64+1]; s.without != nil {
+		items = table.Exists()[:s.index.Next/64+1]
+		if s.without != nil {
 			items.Remove(s.without)
 		}
 	}

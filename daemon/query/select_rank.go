@@ -49,7 +49,8 @@ func (f *feed) bestMembers(limit int) ([]Ranked, error) {
 		return nil, err
 	}
 	for n := range numbersOf(f.members.set) {
-		if top, err = f.offer(top, limit, table, n); err != nil {
+		top, err = f.offer(top, limit, table, n)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -60,7 +61,8 @@ func (f *feed) bestMembers(limit int) ([]Ranked, error) {
 // bestPersonalMembers is best for a personal feed that has members.
 func (f *feed) bestPersonalMembers(limit int) (top []Ranked, err error) {
 	for n := range numbersOf(f.members.set) {
-		if top, err = f.examineNumber(top, limit, n); err != nil {
+		top, err = f.examineNumber(top, limit, n)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -89,7 +89,8 @@ func (s *search) contenders() (c contenders, ok bool, err error) {
 	if s.c.Searched().Popularity == 0 {
 		return c, true, nil
 	}
-	if s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next); err != nil {
+	s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next)
+	if err != nil {
 		return c, false, err
 	}
 	top, ok := s.residentTop()

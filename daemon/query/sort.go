@@ -116,7 +116,8 @@ func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortab
 	attributes := make([]*columns.Attribute, len(s))
 	for i, k := range s {
 		if k.Attribute != "" && k.Attribute != sortByID {
-			if attributes[i], err = c.Attribute(k.Attribute); err != nil {
+			attributes[i], err = c.Attribute(k.Attribute)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -131,7 +132,8 @@ func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortab
 	}
 	for word, set := range slices.Backward(items) { // new items have high numbers, and are more often first than old ones
 		if set != 0 && bar != nil {
-			if set, err = s[0].hopeful(c, attributes[0], word, set, bar); err != nil {
+			set, err = s[0].hopeful(c, attributes[0], word, set, bar)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -152,7 +154,8 @@ func (s Sort) best(c *columns.Columns, items text.Set, limit int) (top []*sortab
 			if bar != nil && s.compare(x, bar) > 0 {
 				continue
 			}
-			if top, unused = append(top, x), unused[:len(unused)-1]; len(top)-limit >= limit {
+			top, unused = append(top, x), unused[:len(unused)-1]
+			if len(top)-limit >= limit {
 				trim()
 			}
 		}
@@ -202,13 +205,15 @@ func (s Sort) read(x *sortable, c *columns.Columns, attributes []*columns.Attrib
 			x.values[i] = nil
 			for _, code := range a.Codes(n) {
 				if value := a.Value(code); k.compare(value, x.values[i]) < 0 {
-					if x.values[i] = value; i == 0 {
+					x.values[i] = value
+					if i == 0 {
 						x.lead = a.Abbreviation(code)
 					}
 				}
 			}
 		} else if k.Attribute == "" {
-			if x.created, err = c.Created(n); err != nil {
+			x.created, err = c.Created(n)
+			if err != nil {
 				return err
 			}
 		}
@@ -226,7 +231,8 @@ func (s *search) sorted(items text.Set) (*columns.Columns, []*sortable, error) {
 		return nil, nil, err
 	}
 	if items == nil {
-		if items = c.Exists(); s.only != nil {
+		items = c.Exists()
+		if s.only != nil {
 			items.Keep(s.only)
 		}
 		if s.without != nil {
@@ -271,14 +277,17 @@ func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
 	}
 	items := s.matches(true)
 	out.Matches = items.Len()
-	if out.Full = out.Matches > 0; !out.Full {
+	out.Full = out.Matches > 0
+	if !out.Full {
 		items, out.Matches = s.matches(false), s.sums.Len()
 	}
-	if out.Facets, err = s.facets(items); err != nil {
+	out.Facets, err = s.facets(items)
+	if err != nil {
 		return out, err
 	}
 	var top []*sortable
-	if s.resident, top, err = s.sorted(items); err != nil {
+	s.resident, top, err = s.sorted(items)
+	if err != nil {
 		return out, err
 	}
 	candidates := make([]candidate, len(top))

@@ -50,7 +50,8 @@ func Parse(input string) (ranked string, phrases []Phrase) {
 			before, rest = r, rest[n:]
 			continue
 		}
-		if before = ' '; strings.TrimSpace(p.Text) != "" {
+		before = ' '
+		if strings.TrimSpace(p.Text) != "" {
 			phrases = append(phrases, p)
 		}
 	}

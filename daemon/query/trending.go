@@ -89,10 +89,12 @@ func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
 			if x.score < bar.score || !table.Has(n) {
 				continue
 			}
-			if x.mass = table.Mass(n); bar.number != 0 && compare(x, bar) > 0 {
+			x.mass = table.Mass(n)
+			if bar.number != 0 && compare(x, bar) > 0 {
 				continue
 			}
-			if top = append(top, x); len(top)-limit >= limit {
+			top = append(top, x)
+			if len(top)-limit >= limit {
 				trim()
 			}
 		}
@@ -123,7 +125,8 @@ func (s *search) scoreTrends(hits []Hit) error {
 			return fmt.Errorf("read row of item %q: %w", h.ID, err)
 		}
 		trend := moment.Trend(row.Recent.Mass, row.Signals())
-		if h.Score, h.Mass = trend.Score(), row.Mass(); s.r.Explain {
+		h.Score, h.Mass = trend.Score(), row.Mass()
+		if s.r.Explain {
 			h.Trend = &trend
 		}
 	}

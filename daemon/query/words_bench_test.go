@@ -99,7 +99,8 @@ func openCatalogue(b *testing.B, words lexicon, items int) *group {
 	if err != nil {
 		b.Fatal(err)
 	}
-	if g.next = g.store.Position().Applied.Index + 1; missing == nil {
+	g.next = g.store.Position().Applied.Index + 1
+	if missing == nil {
 		return g
 	}
 	g.add(command.EncodeFeature(ident.CapSearch))

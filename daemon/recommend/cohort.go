@@ -137,7 +137,8 @@ func (c Cohort) First(n int) Cohort {
 // until returns the members of c whose hashes are at most last.
 func (c Cohort) until(last User) Cohort {
 	place, found := c.search(last)
-	if c.end = place; found {
+	c.end = place
+	if found {
 		c.end++
 	}
 	return c

@@ -70,7 +70,8 @@ func plainFalls(dislikes []uint32, members []*Member) (a *Aversion, left func(ui
 			users[n]++
 			disliked[n] += count
 		}
-		if a.Last, all, most = m.User, all+count*One, max(most, count*One); count > 0 {
+		a.Last, all, most = m.User, all+count*One, max(most, count*One)
+		if count > 0 {
 			a.Users = append(a.Users, Averse{User: m.User, Items: count})
 		}
 	}
@@ -112,7 +113,8 @@ func TestCohort_EqualsThePlainComputation(t *testing.T) {
 					members = slices.Insert(members, at, m)
 				}
 			}
-			if cohort = cohort.With(members); rng.IntN(3) == 0 {
+			cohort = cohort.With(members)
+			if rng.IntN(3) == 0 {
 				cohort = cohort.Indexed()
 			}
 			me, first, last := someUser(), users/2+rng.IntN(users), max(rng.IntN(2*users), users/2)

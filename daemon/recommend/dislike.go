@@ -66,7 +66,8 @@ func (a *Aversion) Falls(c Cohort) *Falls {
 	for _, u := range a.Users {
 		f.mean, f.most = f.mean+u.Items*One, max(f.most, u.Items*One)
 	}
-	if f.mean /= uint64(max(a.Sampled, 1)); f.most <= f.mean {
+	f.mean /= uint64(max(a.Sampled, 1))
+	if f.most <= f.mean {
 		return nil
 	}
 	c = c.until(a.Last)

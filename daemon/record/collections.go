@@ -35,7 +35,8 @@ func (d *Decoder) reweigh(fields []field) (err error) {
 		case "schema":
 			a.Collection.Schema, _, err = Schema(f.value)
 		case "reweigh":
-			if a.Reweigh = f.value.Kind() == 't'; !a.Reweigh && f.value.Kind() != 'f' {
+			a.Reweigh = f.value.Kind() == 't'
+			if !a.Reweigh && f.value.Kind() != 'f' {
 				err = wants(f.name, "true or false", f.value)
 			}
 		default:

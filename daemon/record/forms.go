@@ -129,7 +129,8 @@ func lineRefusal(line []byte, err error) error {
 	if cause := NoLine(line); cause != nil {
 		return cause
 	}
-	switch line = bytes.TrimSpace(TrimBOM(line)); {
+	line = bytes.TrimSpace(TrimBOM(line))
+	switch {
 	case string(line) == "{":
 		return api.BadField("", "the object continues in the next line: a stream has one record in each line; convert it with jq -c")
 	case bytes.HasSuffix(line, []byte("},")):

@@ -52,7 +52,8 @@ func (d *Decoder) item(fields []field, size int, nested bool) (err error) {
 			return wants(d.named("attrs"), "an object", object)
 		}
 		d.inner.reset(object)
-		if d.nested, err = d.inner.fields(d.nested[:0]); err != nil {
+		d.nested, err = d.inner.fields(d.nested[:0])
+		if err != nil {
 			return err
 		}
 		attrs = d.nested
@@ -79,7 +80,8 @@ func (d *Decoder) canonical(fields []field) error {
 		}
 		d.attrs = append(entity.AppendString(d.attrs, f.name), ':')
 		var err error
-		if d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true)); err != nil {
+		d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true))
+		if err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,8 @@ type Patch []byte
 // must be that of the item, and collection replaces an empty d.Collection or must equal it. With d.Nested, the patch is in attrs.
 func (d *Decoder) Patch(body []byte, id string) (_ Patch, err error) {
 	d.reset(body)
-	if d.found, err = d.fields(d.found[:0]); err == nil {
+	d.found, err = d.fields(d.found[:0])
+	if err == nil {
 		err = d.end()
 	}
 	if err != nil {
@@ -48,7 +49,8 @@ func (d *Decoder) Patch(body []byte, id string) (_ Patch, err error) {
 			return nil, wants("attrs", "an object", f.value)
 		default:
 			d.inner.reset(f.value)
-			if attrs, err = d.inner.fields(nil); err != nil {
+			attrs, err = d.inner.fields(nil)
+			if err != nil {
 				return nil, refusal(err)
 			}
 		}

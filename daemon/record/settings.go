@@ -14,7 +14,8 @@ import (
 func PatchSchema(have *api.Schema, patch []byte) (s entity.Schema, sharded bool, err error) {
 	var r reader
 	r.reset(patch)
-	if _, err = r.fields(nil); err == nil { // for the same errors as a whole schema has, such as for a name that is given twice
+	_, err = r.fields(nil)
+	if err == nil { // for the same errors as a whole schema has, such as for a name that is given twice
 		err = r.end()
 	}
 	if err != nil {

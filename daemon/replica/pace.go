@@ -50,7 +50,8 @@ func (p *pacer) noteProposal(writes int) {
 	if p == nil {
 		return
 	}
-	if p.until = time.Now().Add(min(time.Duration(writes)*gatherEach, gatherLongest)); p.armed {
+	p.until = time.Now().Add(min(time.Duration(writes)*gatherEach, gatherLongest))
+	if p.armed {
 		p.timer.Stop()
 		p.armed = false
 	}

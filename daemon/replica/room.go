@@ -22,7 +22,8 @@ func (b *backlog) appended(frames []*consensus.Append) {
 }
 
 func (b *backlog) applied(x *run) {
-	if b.bytes -= min(b.bytes, payloadBytes(x.apply.Entries)); x.last() >= b.last {
+	b.bytes -= min(b.bytes, payloadBytes(x.apply.Entries))
+	if x.last() >= b.last {
 		b.bytes = 0
 	}
 }

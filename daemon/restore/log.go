@@ -70,7 +70,8 @@ func (l *logReader) read(ctx context.Context, after, upto uint64, each func([]*p
 		if err := each(entries); err != nil {
 			return err
 		}
-		if after = last; after == upto {
+		after = last
+		if after == upto {
 			return errEnough
 		}
 		return nil

@@ -68,7 +68,8 @@ func planLoss(backups []backup.Backup, segments []archive.Segment, loss shard.Lo
 			continue
 		}
 		p, _ := archive.Continue(b, segments)
-		if reached = max(reached, p.Range.LastIndex); p.Range.LastIndex < loss.Needs() {
+		reached = max(reached, p.Range.LastIndex)
+		if p.Range.LastIndex < loss.Needs() {
 			continue
 		}
 		needed := 0
@@ -101,30 +102,38 @@ func (l *LostShard) Create(ctx context.Context, o state.Options, scratch string,
 func (l *LostShard) create(ctx context.Context, o state.Options, scratch string, progress func(uint64)) (err error) {
 	b := attempt{Backup: l.Plan.Backup, of: &Backup{from: l.from}}
 	files, beside := b.Part(backup.PartState), o
-	if beside.Dir = scratch; len(files) == 0 {
+	beside.Dir = scratch
+	if len(files) == 0 {
 		files = b.Files
 	}
 	r := lostReplay{loss: l.loss}
-	if r.replicated, err = b.open(ctx, beside, files); err != nil {
+	r.replicated, err = b.open(ctx, beside, files)
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.replicated.Close()) }()
 	if err := r.sameHistory(); err != nil {
 		return err
 	}
-	if r.machine, err = apply.New(r.replicated); err != nil {
+	r.machine, err = apply.New(r.replicated)
+	if err != nil {
 		return err
 	}
 	if s := l.loss.Shard(); b.Index > s.Begin().Index {
 		r.store, err = b.open(ctx, o, b.Part(shardPart(l.loss.Number)))
-	} else if err = state.Create(o, state.Position{Applied: s.Begin(), Conf: r.replicated.Position().Conf}, func(*state.Batch) error { return nil }); err == nil {
+	} else {
+		empty := state.Position{Applied: s.Begin(), Conf: r.replicated.Position().Conf}
+		if err := state.Create(o, empty, func(*state.Batch) error { return nil }); err != nil {
+			return err
+		}
 		r.store, err = state.Open(o)
 	}
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.store.Close()) }()
-	if r.copy, err = apply.NewCopy(r.store); err != nil {
+	r.copy, err = apply.NewCopy(r.store)
+	if err != nil {
 		return err
 	}
 	log := &logReader{from: l.from, base: b.Backup, segments: l.Plan.Segments}

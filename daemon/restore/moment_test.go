@@ -214,7 +214,8 @@ func TestMoment_ASegmentMayVanishAfterItWasVerified(t *testing.T) {
 		if name != segments[1].Name() {
 			return
 		}
-		if opened++; opened == 2 {
+		opened++
+		if opened == 2 {
 			s.follow(1)
 			s.must(s.store.Remove(t.Context(), name))
 		}

@@ -48,7 +48,8 @@ func OpenIn(ctx context.Context, store backup.Store, target archive.Target) (*Ba
 		return b, nil
 	}
 	log := &logReader{from: store, base: l.Backup, segments: l.Log}
-	if b.Upto, err = b.resolve(ctx, log, l.Range.LastIndex); err != nil {
+	b.Upto, err = b.resolve(ctx, log, l.Range.LastIndex)
+	if err != nil {
 		return nil, err
 	}
 	for _, d := range log.damaged {

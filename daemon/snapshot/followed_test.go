@@ -12,7 +12,8 @@ func TestFollowed_IsTheSlowerBackupUntilItFallsSilent(t *testing.T) {
 		wait         time.Duration
 		follow, want uint64
 	}{{0, 0, 0}, {0, 50, 50}, {time.Second, 10, 10}, {time.Second, 60, 10}, {followedFor, 70, 70}, {time.Hour, 0, 0}} {
-		if now = now.Add(step.wait); step.follow > 0 {
+		now = now.Add(step.wait)
+		if step.follow > 0 {
 			s.Follow(step.follow)
 		}
 		if got := s.Followed(); got != step.want {

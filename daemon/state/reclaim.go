@@ -60,7 +60,8 @@ func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
 			return false, err
 		}
 	}
-	if levels, err = s.db.SSTables(pebble.WithProperties()); err != nil {
+	levels, err = s.db.SSTables(pebble.WithProperties())
+	if err != nil {
 		return false, err
 	}
 	deleting := slices.DeleteFunc(slices.Concat(levels[:lowest]...), func(t pebble.SSTableInfo) bool {
@@ -74,7 +75,8 @@ func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
 		if ctx.Err() != nil || s.closing() {
 			return false, nil
 		}
-		if levels, err = s.db.SSTables(); err != nil {
+		levels, err = s.db.SSTables()
+		if err != nil {
 			return false, err
 		}
 		// A quarter of the free space stays for the log and for flushes.

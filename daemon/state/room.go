@@ -71,7 +71,8 @@ func needs(keep, input, unflushed, batch int64) int64 {
 // compactionInput returns the sizes of what a compaction of new tables may read: these tables, and the next level that has any.
 func compactionInput(m *pebble.Metrics) (newest, below int64) {
 	for _, level := range m.Levels[1:] {
-		if below = level.TablesSize; below > 0 {
+		below = level.TablesSize
+		if below > 0 {
 			break
 		}
 	}
@@ -102,7 +103,8 @@ func (s *Store) StopWaiting() { s.room.stop() }
 func (s *Store) awaitRoom(b *pebble.Batch) error {
 	r := &s.room
 	size := int64(b.Len())
-	if r.unmeasured += size; r.unmeasured < measureBytes {
+	r.unmeasured += size
+	if r.unmeasured < measureBytes {
 		return nil
 	}
 	r.free, r.unmeasured = s.freeBytes(), 0
@@ -129,7 +131,8 @@ func (s *Store) awaitRoom(b *pebble.Batch) error {
 	defer r.onWait(0)
 	for began, told := time.Now(), false; ; {
 		want := need()
-		if r.free = s.freeBytes(); r.free >= want {
+		r.free = s.freeBytes()
+		if r.free >= want {
 			return nil
 		}
 		if time.Since(began) >= roomPatience {

@@ -62,7 +62,8 @@ func (s *Store) CompactVacated(ctx context.Context) error {
 			break
 		}
 		var size uint64
-		if size, err = s.db.EstimateDiskUsage(p.first, p.last); err == nil && size >= vacatedBytes {
+		size, err = s.db.EstimateDiskUsage(p.first, p.last)
+		if err == nil && size >= vacatedBytes {
 			s.compact(p)
 			err = s.fuse.error()
 		}

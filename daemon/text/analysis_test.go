@@ -59,7 +59,8 @@ func TestVersion2_IndexesTheTermsOfAnyText(t *testing.T) {
 		}
 		has := map[string]bool{}
 		for _, term := range terms[1:] {
-			if has[string(term.Text[1:])] = true; len(term.Text) == 1 || strings.ContainsAny(string(term.Text), "\x00 ") {
+			has[string(term.Text[1:])] = true
+			if len(term.Text) == 1 || strings.ContainsAny(string(term.Text), "\x00 ") {
 				t.Fatalf("term %q", term.Text)
 			}
 		}

@@ -76,7 +76,8 @@ func (d *Document) addText2(a *Analyzer, s string, weight int) {
 	}
 	for t := range tokens(s) {
 		word, gap := s[t.start:t.end], s[before.end:t.start]
-		if count++; t.unspaced {
+		count++
+		if t.unspaced {
 			d.addUnspaced(a, word, weight)
 			if before.unspaced && gap == " " { // writers of Korean and Thai disagree about spaces
 				left := s[before.start:before.end]
@@ -173,7 +174,8 @@ func (a *Analyzer) Find(s, term string) (places [][2]int) {
 			starts, plains = append(starts, t.start), append(plains, a.Fold(word))
 			rest := string(form.Text)
 			for i, ok := len(plains)-1, true; ok && i >= 0 && i >= len(plains)-MaxJoined; i-- {
-				if rest, ok = strings.CutSuffix(rest, plains[i]); ok && rest == "" {
+				rest, ok = strings.CutSuffix(rest, plains[i])
+				if ok && rest == "" {
 					places = append(places, [2]int{starts[i], t.end})
 					break
 				}

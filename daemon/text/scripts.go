@@ -82,7 +82,8 @@ func appendPlain(b []byte, word string) []byte {
 	start := len(b)
 	for _, r := range composed(string(folded)) { // kana of half width have become two characters
 		before := len(b)
-		if b = appendVariant(b, r); len(b)-start > maxWordBytes {
+		b = appendVariant(b, r)
+		if len(b)-start > maxWordBytes {
 			return b[:before]
 		}
 	}

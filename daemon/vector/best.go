@@ -39,9 +39,11 @@ func (b *Best) Least() int64 { return b.last.Estimate }
 func (b *Best) Add(x Estimated) {
 	if len(b.heap) == cap(b.heap) {
 		b.sink(0, x)
-	} else if b.heap = append(b.heap, x); len(b.heap) < cap(b.heap) {
-		return
 	} else {
+		b.heap = append(b.heap, x)
+		if len(b.heap) < cap(b.heap) {
+			return
+		}
 		for i := len(b.heap)/2 - 1; i >= 0; i-- {
 			b.sink(i, b.heap[i])
 		}

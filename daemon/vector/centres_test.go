@@ -104,7 +104,8 @@ func TestCeiling_IsRarelyExceededAndNotFarAbove(t *testing.T) {
 			angles := NewAngles(v)
 			for i, other := range vectors {
 				gap := q.Ceiling(q.Estimate(codes[i]), dimension) - angles.Cosine(other)
-				if gaps += gap; gap < 0 {
+				gaps += gap
+				if gap < 0 {
 					above++
 				}
 			}

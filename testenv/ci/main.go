@@ -74,7 +74,8 @@ func report(args []string, in io.Reader, out, record io.Writer) error {
 	r := &results{verbose: slices.Contains(args, "-v"), byName: map[[2]string]*test{}}
 	for lines, more := bufio.NewReader(in), true; more; {
 		line, err := lines.ReadBytes('\n')
-		if more = err == nil; !more && !errors.Is(err, io.EOF) {
+		more = err == nil
+		if !more && !errors.Is(err, io.EOF) {
 			return err
 		}
 		var e event

@@ -41,7 +41,8 @@ func TestSoak_IndexedTextsFillTheDisk(t *testing.T) {
 				for n := range batch {
 					items = append(items, map[string]string{"id": itemID(first + n), "body": distinctWords(first + n)})
 				}
-				if _, errs[k] = c.Do(http.MethodPost, m, "/items", items, nil); errs[k] == nil {
+				_, errs[k] = c.Do(http.MethodPost, m, "/items", items, nil)
+				if errs[k] == nil {
 					acked[k] = append(acked[k], items[0]["id"])
 				}
 			})
@@ -79,7 +80,8 @@ func TestSoak_IndexedTextsFillTheDisk(t *testing.T) {
 func distinctWords(seed int) string {
 	random, text := rand.New(rand.NewPCG(uint64(seed), 0)), make([]byte, 30_000)
 	for i := range text {
-		if text[i] = 'a' + byte(random.IntN(26)); i%8 == 7 {
+		text[i] = 'a' + byte(random.IntN(26))
+		if i%8 == 7 {
 			text[i] = ' '
 		}
 	}

@@ -93,7 +93,8 @@ func startHidden(t *testing.T, behind ...string) *hidden {
 			first := int(turn.Add(1))
 			for i := range behind {
 				m := h.Member(behind[(first+i)%len(behind)])
-				if conn, err = new(net.Dialer).DialContext(ctx, network, strings.TrimPrefix(m.HTTP, "http://")); err == nil {
+				conn, err = new(net.Dialer).DialContext(ctx, network, strings.TrimPrefix(m.HTTP, "http://"))
+				if err == nil {
 					break
 				}
 			}

@@ -216,7 +216,8 @@ func (a *afterParts) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil && resp.StatusCode == http.StatusOK && r.ContentLength > 100_000 {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.parts++; a.parts == 2 {
+		a.parts++
+		if a.parts == 2 {
 			a.do()
 		}
 	}

@@ -91,7 +91,8 @@ func TestSoak_RecoverAMajorityWithShards(t *testing.T) {
 					if !strings.Contains(applied, command) {
 						continue
 					}
-					if resets++; resets == 1 {
+					resets++
+					if resets == 1 {
 						// The leader decides once a second which shards take writes. The reset must keep those that it accepts before.
 						c.Until("a shard without a copy to refuse writes", func() error {
 							id := probe()

@@ -194,7 +194,8 @@ func readEveryKind(c *Cluster, m api.DevMember) (map[string]string, error) {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 		text, err := json.Marshal(fields)
-		if seen[path] = string(text); err == nil && !strings.Contains(seen[path], evidence) {
+		seen[path] = string(text)
+		if err == nil && !strings.Contains(seen[path], evidence) {
 			err = fmt.Errorf("%s returns %s, without %s", path, text, evidence)
 		}
 		return err

@@ -34,7 +34,8 @@ func upgradeAndReturn(t *testing.T, release string) {
 	upgraded := 0
 	rollingUpgrade(c, l, release, func() {
 		refused.send()
-		if upgraded++; upgraded == 1 {
+		upgraded++
+		if upgraded == 1 {
 			awaitUpgrade(c, "rolling")
 			if out, exit := upgradeCtl(c, "finalize", "--yes"); exit != ctl.ExitRefused {
 				t.Fatalf("finalizing beside the release exits with %d: %s", exit, out)
@@ -55,7 +56,8 @@ func upgradeAndReturn(t *testing.T, release string) {
 	install(t, exe, released)
 	returned := 0
 	rollingUpgrade(c, l, versionOf(c, c.Members[0]), func() {
-		if returned++; returned == 1 {
+		returned++
+		if returned == 1 {
 			i := slices.IndexFunc(c.Members, func(m api.DevMember) bool { return versionOf(c, m) == release })
 			runCtl(c, Ctl(t), "reseed", c.Members[i].Name, "--confirm="+c.Members[i].Name)
 			healthy(c)

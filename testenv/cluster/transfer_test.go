@@ -382,7 +382,8 @@ func TestExport_UnderWritesIsOfOneMoment(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if after = page.Position; len(page.Changes) == 0 {
+		after = page.Position
+		if len(page.Changes) == 0 {
 			break
 		}
 		var signals []api.Signal

@@ -27,7 +27,8 @@ var namedKeys = map[string]string{"enter": "\r", "esc": "\x1b", "tab": "\t", "up
 func parseScript(text string) ([]step, error) {
 	var steps []step
 	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		var s step
@@ -35,7 +36,8 @@ func parseScript(text string) ([]step, error) {
 		switch s.verb {
 		case "skip", "show", "hold":
 			var err error
-			if s.duration, err = time.ParseDuration(s.text); err != nil || s.duration <= 0 {
+			s.duration, err = time.ParseDuration(s.text)
+			if err != nil || s.duration <= 0 {
 				return nil, fmt.Errorf("line %d: %s %q: want a duration such as 2s", i+1, s.verb, s.text)
 			}
 		case "press":

@@ -74,7 +74,8 @@ func shapeOf(char rune) shape {
 func corner(dx, dy float64) shape {
 	const radius = halfWidth
 	return func(x, y float64) bool {
-		if x, y = x*dx, y*dy; y > radius {
+		x, y = x*dx, y*dy
+		if y > radius {
 			return math.Abs(x) < 1
 		}
 		return math.Abs(math.Hypot(x-radius, y-radius)-radius) < 1

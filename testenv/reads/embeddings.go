@@ -107,7 +107,8 @@ func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err
 		if _, err := b.postgres.ids(ctx, request{body: fmt.Sprint("set hnsw.ef_search = ", candidates)}); err != nil {
 			return nil, "", err
 		}
-		if share, err = recall(ctx, theirs, truth); err != nil || share >= leastRecall {
+		share, err = recall(ctx, theirs, truth)
+		if err != nil || share >= leastRecall {
 			break
 		}
 	}

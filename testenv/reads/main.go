@@ -50,7 +50,8 @@ func main() {
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	var err error
-	if o.rows, err = selectRows(*names); err == nil {
+	o.rows, err = selectRows(*names)
+	if err == nil {
 		err = run(o)
 	}
 	if err != nil {

@@ -52,7 +52,8 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
 	}
-	if sides = []side{ours}; theirs.server != nil {
+	sides = []side{ours}
+	if theirs.server != nil {
 		sides = append(sides, theirs)
 	}
 	// An answer that is cheap because it is empty must not go unnoticed.
@@ -89,7 +90,8 @@ func (b *bench) measure(ctx context.Context, r row) (string, error) {
 		if err := settle(ctx, s.server, 250*time.Millisecond); err != nil {
 			return "", err
 		}
-		if perSignal[i], err = b.signalCost(ctx, s.server); err != nil {
+		perSignal[i], err = b.signalCost(ctx, s.server)
+		if err != nil {
 			return "", err
 		}
 	}

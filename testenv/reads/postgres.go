@@ -96,12 +96,14 @@ func (p *postgres) fill(ctx context.Context, create, table string, n int, line f
 }
 
 func (p *postgres) connect(ctx context.Context, addr string) (err error) {
-	if p.conn, err = net.Dial("tcp", addr); err != nil {
+	p.conn, err = net.Dial("tcp", addr)
+	if err != nil {
 		return err
 	}
 	p.in = bufio.NewReaderSize(p.conn, 64<<10)
 	// The first message has no type. It asks for version 3.0 of the protocol.
-	if _, err = p.conn.Write(message(0, "\x00\x03\x00\x00user\x00postgres\x00\x00")[1:]); err == nil {
+	_, err = p.conn.Write(message(0, "\x00\x03\x00\x00user\x00postgres\x00\x00")[1:])
+	if err == nil {
 		_, err = p.answer(ctx)
 	}
 	if err != nil {

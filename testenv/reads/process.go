@@ -23,7 +23,8 @@ type process struct {
 }
 
 func (p *process) makeDir() (err error) {
-	if p.dir, err = os.MkdirTemp("", "reads-"); err != nil || p.user == nil {
+	p.dir, err = os.MkdirTemp("", "reads-")
+	if err != nil || p.user == nil {
 		return err
 	}
 	return os.Chown(p.dir, int(p.user.Uid), int(p.user.Gid))

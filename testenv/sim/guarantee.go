@@ -83,7 +83,8 @@ func (s *shards) check() {
 			continue
 		}
 		d := s.diskOf(m)
-		if d.last = m.known.last.Index; m.serving() {
+		d.last = m.known.last.Index
+		if m.serving() {
 			d.first = m.replica.FirstIndex()
 		}
 		sound = append(sound, d)

@@ -247,7 +247,8 @@ func (h *holder) converge(s *scene, done func() bool) (err error) {
 		if h.round(s); h.fs.Off() {
 			return errors.New("the power is off")
 		}
-		if err = h.converged(s); err == nil && done() {
+		err = h.converged(s)
+		if err == nil && done() {
 			return nil
 		}
 	}

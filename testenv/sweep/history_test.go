@@ -99,7 +99,8 @@ func (h *history) sum(view *state.View, number int) (sum state.Sum, err error) {
 	if err == nil {
 		err = c.Replay(h.between(begin.Index, now.Applied.Index), voids, schemas, p, number)
 	}
-	if sum = apply.CopySum(store.Position().Digest); err == nil && sum == (state.Sum{}) {
+	sum = apply.CopySum(store.Position().Digest)
+	if err == nil && sum == (state.Sum{}) {
 		err = fmt.Errorf("the history has no writes to shard %d", number)
 	}
 	return sum, err

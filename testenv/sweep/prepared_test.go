@@ -39,7 +39,8 @@ func crashPrepared(t *testing.T, what string, disk *simfs.FS, s script) {
 			i, h := image{cut: cut, class: class, seed: uint64(cut)}, sha256.New()
 			do(t, dump(h, fs.Crash(class, i.seed), "/"))
 			content := [sha256.Size]byte(h.Sum(nil))
-			if taken++; !seen[content] {
+			taken++
+			if !seen[content] {
 				if err := bootTwice(fs, i, remember); err != nil {
 					t.Errorf("%s: %s: %v", what, i, err)
 					continue
@@ -98,7 +99,8 @@ func failPrepared(t *testing.T, what string, disk *simfs.FS, ways []failure, s f
 				break
 			}
 			var err error
-			if runs++; op.Kind == simfs.OpSync {
+			runs++
+			if op.Kind == simfs.OpSync {
 				err = restart(fs, remember)
 			} else {
 				err = remember()(fs.Crash(simfs.Strict, 0))

@@ -92,7 +92,8 @@ func (a *absence) boot(name string, fs *simfs.FS) (*follower, error) {
 		Declared: a.room.declared, Tick: a.room.tick, HeartbeatTicks: 1, ElectionTicks: 10, Now: time.Now,
 		SegmentBytes: segmentBytes, FirstSegmentBytes: segmentBytes, Foreground: true,
 	})
-	if f.driver, err = f.Drive(); err != nil {
+	f.driver, err = f.Drive()
+	if err != nil {
 		f.stop()
 		return nil, err
 	}

@@ -44,7 +44,8 @@ func (f *frame) drillSteps(d viewmodel.Drill, width, height int) []string {
 	for i, sentence := range d.Result {
 		style := f.Dim
 		if i == 0 {
-			if style = f.stepStyle(d.State); d.State == viewmodel.StepPassed {
+			style = f.stepStyle(d.State)
+			if d.State == viewmodel.StepPassed {
 				style = f.Lead
 			}
 		}

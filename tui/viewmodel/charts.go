@@ -61,7 +61,8 @@ func (b *builder) charts() {
 	o.Lag = Chart{Now: words.Unknown, readings: b.worst, sum: highest}
 	if n := len(b.worst); n > 0 && b.worst[n-1].value >= 0 && !o.Old {
 		lag := time.Duration(b.worst[n-1].value) * time.Millisecond
-		if o.Lag.Now = words.Age(lag); lag >= longLag {
+		o.Lag.Now = words.Age(lag)
+		if lag >= longLag {
 			o.Lag.Severity = Warn
 		}
 	}
@@ -124,7 +125,8 @@ func (b *builder) rate(readings []reading) Chart {
 	}
 	if len(recent) > 0 && !b.out.Old {
 		rate := mean(recent)
-		if c.Now = words.Count(uint64(rate + 0.5)); rate > 0 && rate < 1 { // A single error is not rounded away.
+		c.Now = words.Count(uint64(rate + 0.5))
+		if rate > 0 && rate < 1 { // A single error is not rounded away.
 			c.Now = fmt.Sprintf("%.1f", max(rate, 0.1))
 		}
 	}

@@ -23,7 +23,8 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 	}
 	f := &r.fields
 	about := func(text string) {
-		if e.Member, e.Text = f.Name, text; f.Name == "" {
+		e.Member, e.Text = f.Name, text
+		if f.Name == "" {
 			e.Member = j.nameOf(f.ID, st)
 		}
 	}
@@ -85,7 +86,8 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		if what == "promote" {
 			what = "transfer of leadership"
 		}
-		if e.Text = what + " requested"; r.KeyName != "" {
+		e.Text = what + " requested"
+		if r.KeyName != "" {
 			e.Text += " by " + r.KeyName
 		}
 	}

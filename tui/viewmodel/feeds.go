@@ -288,7 +288,8 @@ func feedChart(f api.Feed, reports []Report) Section {
 		value, index := feedLagValue(report.Feeds[i]), positionIndex(report.Feeds[i].Newest)
 		switch {
 		case before.IsZero():
-			if began = r.At; growth {
+			began = r.At
+			if growth {
 				value = -1
 			}
 		case growth:

@@ -45,7 +45,8 @@ func (t FeedTail) Add(changes []api.Change) FeedTail {
 		}
 		switch c.Kind {
 		case api.KindSignal:
-			if x.What = c.Signal; c.Weight != 1 && c.Weight != 0 {
+			x.What = c.Signal
+			if c.Weight != 1 && c.Weight != 0 {
 				x.What += ", weight " + strconv.FormatFloat(c.Weight, 'f', -1, 64)
 			}
 		case api.KindItem:

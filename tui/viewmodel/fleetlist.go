@@ -145,7 +145,8 @@ func (x *FleetIndex) count(l *FleetList, c *fleetCluster, by int) {
 	for name, value := range c.Labels {
 		label := name + "=" + value
 		counts := x.labels[label]
-		if counts[c.rank] += by; counts.total() == 0 {
+		counts[c.rank] += by
+		if counts.total() == 0 {
 			delete(x.labels, label)
 		} else {
 			x.labels[label] = counts

@@ -289,7 +289,8 @@ func shardDetail(in TabInput, r Row) []Section {
 	if r.Next.Command != "" {
 		next.Lines = append(next.Lines, textLine("", r.Next.Text), commandLine("", r.Next.Command))
 	}
-	if next.Title = "next"; len(next.Lines) > 0 {
+	next.Title = "next"
+	if len(next.Lines) > 0 {
 		sections = append(sections, next)
 	}
 	lag := historySection(in, "entries behind, slowest copy", 10, func(st *api.Status) float64 {
@@ -334,7 +335,8 @@ func holdersSection(st *api.Status, holders []string) Section {
 				if c.Member != name {
 					continue
 				}
-				if placed, bytes = placed+1, bytes+c.DiskBytes; c.State == api.CopyReady {
+				placed, bytes = placed+1, bytes+c.DiskBytes
+				if c.State == api.CopyReady {
 					ready++
 				}
 			}

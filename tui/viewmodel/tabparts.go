@@ -53,7 +53,8 @@ func historySection(in TabInput, title string, least float64, value func(*api.St
 
 // wholeSeconds prints a duration without the fractions that would make a screen restless.
 func wholeSeconds(d time.Duration) string {
-	if d = max(0, d).Round(time.Second); d < 10*time.Second {
+	d = max(0, d).Round(time.Second)
+	if d < 10*time.Second {
 		return d.String()
 	}
 	return words.Age(d)

@@ -120,7 +120,8 @@ func (c *charset) decide(b []byte) error {
 				undefined++
 			}
 		}
-		if run += size; run > 2 {
+		run += size
+		if run > 2 {
 			inRuns += size
 		}
 		i, high = i+size, high+size

@@ -221,7 +221,8 @@ func (r *Reader) settle() {
 		r.desc.Decimal = string(mark)
 	}
 	for _, c := range r.columns {
-		if c.mark = c.seen.mark(); c.mark == 0 || mark != 0 && binding {
+		c.mark = c.seen.mark()
+		if c.mark == 0 || mark != 0 && binding {
 			c.mark = mark
 		}
 		c.order = cmp.Or(r.opts.DateOrder, c.seen.order(), order)

@@ -24,9 +24,11 @@ func sniff(in io.Reader) (*bufio.Reader, []byte, error) {
 // unpack returns the content of a file, its first bytes, and whether it was compressed.
 func unpack(in io.Reader) (content io.Reader, head []byte, packed bool, err error) {
 	b, head, err := sniff(in)
-	if packed = err == nil && bytes.HasPrefix(head, []byte("\x1f\x8b")); packed {
+	packed = err == nil && bytes.HasPrefix(head, []byte("\x1f\x8b"))
+	if packed {
 		var z *gzip.Reader
-		if z, err = gzip.NewReader(b); err != nil {
+		z, err = gzip.NewReader(b)
+		if err != nil {
 			return nil, nil, true, explainReadError(err)
 		}
 		b, head, err = sniff(z)

@@ -47,7 +47,8 @@ func (o *objects) lookAhead() source {
 
 // beginsJSON reports whether b begins like JSON rather than like a header such as [id],[name].
 func beginsJSON(b []byte) bool {
-	if b = bytes.TrimLeft(b, jsonSpace); len(b) == 0 || b[0] != '{' && b[0] != '[' {
+	b = bytes.TrimLeft(b, jsonSpace)
+	if len(b) == 0 || b[0] != '{' && b[0] != '[' {
 		return false
 	}
 	rest := bytes.TrimLeft(b[1:], jsonSpace)
@@ -183,7 +184,8 @@ func (n *nesting) scan(b []byte) (end int, closed bool) {
 		case n.depth == 0 && (c == ',' || c == '}' || c == ']'):
 			return max(i, 1), true // The end of a scalar, or a stray character.
 		case c == '}' || c == ']':
-			if n.depth, n.afterBracket = n.depth-1, false; n.depth == 0 {
+			n.depth, n.afterBracket = n.depth-1, false
+			if n.depth == 0 {
 				return i + 1, true
 			}
 		default:
@@ -257,7 +259,8 @@ func (o *objects) next() (record, error) {
 func (o *objects) read(b []byte) (record, error) {
 	line, row := o.line, b[:min(len(b), MaxRow+1)]
 	if o.framing == byLine {
-		if row = row[:lineEnd(row)]; len(row) > MaxRow {
+		row = row[:lineEnd(row)]
+		if len(row) > MaxRow {
 			return record{}, o.refuseLongLine(b)
 		}
 		o.advance(len(row))

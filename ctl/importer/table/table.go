@@ -91,7 +91,8 @@ func (r *Reader) open(in io.Reader) error {
 		return err
 	}
 	r.desc.Gzip = packed
-	if in, r.charset, err = declaredCharset(in, head, r.opts.Encoding); err != nil {
+	in, r.charset, err = declaredCharset(in, head, r.opts.Encoding)
+	if err != nil {
 		return err
 	}
 	w := window{in: in, line: 1}
@@ -108,7 +109,10 @@ func (r *Reader) open(in io.Reader) error {
 	}
 	if strings.HasSuffix(r.opts.Format, "json") || r.opts.Format == "" && r.opts.Delimiter == "" && beginsJSON(b) {
 		err = r.openJSON(w)
-	} else if err = jsonBelowText(b); err == nil {
+	} else {
+		if err := jsonBelowText(b); err != nil {
+			return err
+		}
 		err = r.openDelimited(w)
 	}
 	if err != nil {
@@ -281,7 +285,8 @@ func (r *Reader) Peek() map[string]string {
 func IsMissing(text []byte) bool { return isMissing(text) }
 
 func (r *Reader) fail(err error) (Row, error) {
-	if r.err = err; !errors.Is(err, io.EOF) {
+	r.err = err
+	if !errors.Is(err, io.EOF) {
 		r.err = fmt.Errorf("%s: %w", r.name, err)
 	}
 	return Row{}, r.err

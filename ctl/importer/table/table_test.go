@@ -89,7 +89,8 @@ func checkEnds(t *testing.T, cases []fileCase) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			got := c.read(t)
-			if got = got[max(0, len(got)-len(c.want)):]; !slices.EqualFunc(got, c.want, matches) {
+			got = got[max(0, len(got)-len(c.want)):]
+			if !slices.EqualFunc(got, c.want, matches) {
 				t.Errorf("got\n\t%.2000s\nwant\n\t%s", strings.Join(got, "\n\t"), strings.Join(c.want, "\n\t"))
 			}
 		})
@@ -229,7 +230,8 @@ func TestReader_ReportsAFailedRead(t *testing.T) {
 	r, err := Open(io.MultiReader(strings.NewReader(file), iotest.ErrReader(broken)), "f", Options{})
 	for err == nil {
 		var row Row
-		if row, err = r.Next(); bytes.HasSuffix(row.Raw, []byte("cut")) {
+		row, err = r.Next()
+		if bytes.HasSuffix(row.Raw, []byte("cut")) {
 			t.Error("the incomplete last row was returned")
 		}
 	}

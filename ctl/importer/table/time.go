@@ -43,7 +43,8 @@ func parseTime(b []byte, order string, opts *Options) (time.Time, error) {
 			t, err = d.resolve(order, opts.Location)
 		}
 	}
-	if t = t.UTC(); err == nil && (t.Year() < 1 || t.Year() > 9999) {
+	t = t.UTC()
+	if err == nil && (t.Year() < 1 || t.Year() > 9999) {
 		err = errTimeRange
 	}
 	return t, err
@@ -55,7 +56,8 @@ func parseEpoch(b []byte, opts *Options) (time.Time, error) {
 	var buf [maxTimeLength]byte
 	number, kind := appendNumber(buf[:0], b, '.')
 	if kind == notNumber {
-		if number, kind = appendNumber(buf[:0], b, ','); kind == notNumber {
+		number, kind = appendNumber(buf[:0], b, ',')
+		if kind == notNumber {
 			return time.Time{}, errNotTime
 		}
 	}
@@ -103,7 +105,8 @@ func parseEpoch(b []byte, opts *Options) (time.Time, error) {
 func nanoseconds(digits []byte) int {
 	n := 0
 	for i := range 9 {
-		if n *= 10; i < len(digits) {
+		n *= 10
+		if i < len(digits) {
 			n += int(digits[i] - '0')
 		}
 	}
@@ -238,7 +241,8 @@ func (s *dateScanner) calendar(d *date) bool {
 			}
 		}
 		digits := s.digits()
-		if lengths[i] = len(digits); len(digits) > 0 {
+		lengths[i] = len(digits)
+		if len(digits) > 0 {
 			d.parts[i] = atoi(digits)
 			s.acceptWord("st", "nd", "rd", "th")
 		} else {
@@ -284,11 +288,14 @@ func (s *dateScanner) clock(d *date) bool {
 		d.hour, d.minute, d.second = atoi(digits[:2]), atoi(digits[2:4]), atoi(digits[4:])
 	case len(digits) >= 1 && len(digits) <= 2 && s.accept(":") != 0:
 		d.hour = atoi(digits)
-		if digits = s.digits(); len(digits) != 2 {
+		digits = s.digits()
+		if len(digits) != 2 {
 			return false
 		}
-		if d.minute = atoi(digits); s.accept(":") != 0 {
-			if digits = s.digits(); len(digits) != 2 {
+		d.minute = atoi(digits)
+		if s.accept(":") != 0 {
+			digits = s.digits()
+			if len(digits) != 2 {
 				return false
 			}
 			d.second = atoi(digits)
@@ -307,7 +314,8 @@ func (s *dateScanner) clock(d *date) bool {
 		if d.hour > 12 {
 			return false
 		}
-		if d.hour %= 12; pm {
+		d.hour %= 12
+		if pm {
 			d.hour += 12
 		}
 	}
@@ -326,14 +334,16 @@ func (s *dateScanner) zone(d *date) bool {
 		if len(hours) == 4 {
 			hours, minutes = hours[:2], hours[2:]
 		} else if s.accept(":") != 0 {
-			if minutes = s.digits(); len(minutes) != 2 {
+			minutes = s.digits()
+			if len(minutes) != 2 {
 				return false
 			}
 		}
 		if len(hours) == 0 || len(hours) > 2 || atoi(hours) > 23 || atoi(minutes) > 59 {
 			return false
 		}
-		if d.hasOffset, d.offset = true, 3600*atoi(hours)+60*atoi(minutes); sign == '-' {
+		d.hasOffset, d.offset = true, 3600*atoi(hours)+60*atoi(minutes)
+		if sign == '-' {
 			d.offset = -d.offset
 		}
 		if s.space(); s.accept("([") != 0 { // JavaScript and Java append the name of the zone.
@@ -379,7 +389,8 @@ func (d *date) resolve(order string, zone *time.Location) (time.Time, error) {
 	}
 	year, month, day := d.parts[strings.IndexByte(order, 'y')], d.parts[strings.IndexByte(order, 'm')], d.parts[strings.IndexByte(order, 'd')]
 	if d.shortYear {
-		if year += 1900; year < 1969 { // As in POSIX.
+		year += 1900
+		if year < 1969 { // As in POSIX.
 			year += 100
 		}
 	}

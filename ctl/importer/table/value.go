@@ -46,7 +46,8 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case t == List:
 		out, err = appendList(out, text, r.opts.ListSeparator)
 	case t == Any:
-		if out, err = r.appendQuantity(out, col, text); errors.Is(err, errNotNumber) || errors.Is(err, errCode) {
+		out, err = r.appendQuantity(out, col, text)
+		if errors.Is(err, errNotNumber) || errors.Is(err, errCode) {
 			out, err = jsontext.AppendQuote(out, c.text)
 		}
 	case isMissing(text):
@@ -124,9 +125,11 @@ func appendList(dst, text []byte, separator string) ([]byte, error) {
 	}
 	out, next := dst, byte('[')
 	for part := range bytes.SplitSeq(text, []byte(separator)) {
-		if part = bytes.TrimSpace(part); len(part) > 0 {
+		part = bytes.TrimSpace(part)
+		if len(part) > 0 {
 			var err error
-			if out, err = jsontext.AppendQuote(append(out, next), part); err != nil {
+			out, err = jsontext.AppendQuote(append(out, next), part)
+			if err != nil {
 				return dst, err
 			}
 			next = ','
@@ -147,7 +150,8 @@ func appendPythonList(dst, elements []byte) ([]byte, error) {
 			return dst, errors.New("is not a list of plain strings; write it as a JSON array")
 		}
 		var err error
-		if out, err = jsontext.AppendQuote(append(out, next), part); err != nil {
+		out, err = jsontext.AppendQuote(append(out, next), part)
+		if err != nil {
 			return dst, err
 		}
 		next, elements = ',', bytes.TrimLeft(rest, ", ")
@@ -174,10 +178,12 @@ func appendVector(dst, text []byte, mark byte) ([]byte, error) {
 		}
 		var kind numberKind
 		part := bytes.TrimSuffix(text[:end], []byte(".")) // NumPy prints 1.0 as "1.".
-		if out, kind = appendNumber(append(out, next), part, mark); kind == notNumber || mark == ',' && bytes.Contains(part, []byte(".")) {
+		out, kind = appendNumber(append(out, next), part, mark)
+		if kind == notNumber || mark == ',' && bytes.Contains(part, []byte(".")) {
 			return dst, errNotVector
 		}
-		if next, text = ',', bytes.TrimSpace(text[end:]); len(text) > 0 && (text[0] == ',' || text[0] == ';' || text[0] == '|') {
+		next, text = ',', bytes.TrimSpace(text[end:])
+		if len(text) > 0 && (text[0] == ',' || text[0] == ';' || text[0] == '|') {
 			text = bytes.TrimSpace(text[1:])
 		}
 	}

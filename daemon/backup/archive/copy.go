@@ -78,7 +78,8 @@ func CopyLog(ctx context.Context, to, from backup.Store, p Plan, t Target, waiti
 		if err := copySegment(ctx, to, from, s, meter); err != nil {
 			return err
 		}
-		if out.NewBytes += s.Bytes; damaged {
+		out.NewBytes += s.Bytes
+		if damaged {
 			out.Repaired = append(out.Repaired, s.Name())
 		}
 		return nil
@@ -105,7 +106,8 @@ func walk(ctx context.Context, from backup.Store, p Plan, t Target, progress fun
 			if m.begin(s); done[s.Name()] {
 				continue
 			}
-			if err = do(s, m); err != nil {
+			err = do(s, m)
+			if err != nil {
 				failed = s
 				break
 			}
@@ -158,7 +160,8 @@ type meter struct {
 func (m *meter) begin(s Segment) { m.Bytes, m.end = m.end, m.end+s.Bytes }
 
 func (m *meter) Write(b []byte) (int, error) {
-	if m.Bytes = min(m.Bytes+int64(len(b)), m.end); m.report != nil {
+	m.Bytes = min(m.Bytes+int64(len(b)), m.end)
+	if m.report != nil {
 		m.report(m.Progress)
 	}
 	return len(b), nil

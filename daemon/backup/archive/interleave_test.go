@@ -210,7 +210,8 @@ func interleave(t *testing.T, seed uint64) {
 			_, err = save(ctx, follower, current, i)
 		}
 		err = errors.Join(err, put(ctx, follower, current, i, i+1))
-		if reached[current] = uint64(i + 1); i%5 == 0 {
+		reached[current] = uint64(i + 1)
+		if i%5 == 0 {
 			err = errors.Join(err, merge(ctx, follower, current, i-4, i))
 		}
 		if err != nil {

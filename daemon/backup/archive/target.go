@@ -38,7 +38,8 @@ func (t Target) String() string {
 func Split(place string) (store string, t Target, err error) {
 	store, text := backup.Split(place)
 	if number, ok := strings.CutPrefix(text, "index="); ok {
-		if t.Index, err = strconv.ParseUint(strings.ReplaceAll(number, ",", ""), 10, 64); err != nil || t.Index == 0 {
+		t.Index, err = strconv.ParseUint(strings.ReplaceAll(number, ",", ""), 10, 64)
+		if err != nil || t.Index == 0 {
 			return "", Target{}, fmt.Errorf("the index is %q; expected a number from 1", number)
 		}
 		return store, t, nil

@@ -25,7 +25,8 @@ func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, pro
 	// A segment that has gone was pruned or merged, so a failure is followed by another listing, whose new segments are read too.
 	for attempt, failed := 0, true; failed; attempt++ {
 		var err error
-		if segments, err = List(ctx, from); err != nil {
+		segments, err = List(ctx, from)
+		if err != nil {
 			return 0, nil, err
 		}
 		if attempt == mergeAttempts {

@@ -91,11 +91,13 @@ func (s *Store) resolvePlain(ctx context.Context, v survey, m *mode) (err error)
 		has = v.plain[0]
 		m.settled.Store(true)
 	} else if s.keys.Recipients != nil || s.keys.Default != nil {
-		if has, err = plainFile(ctx, s.root); err != nil {
+		has, err = plainFile(ctx, s.root)
+		if err != nil {
 			return err
 		}
 	}
-	switch m.empty = has == ""; {
+	m.empty = has == ""
+	switch {
 	case m.empty && s.keys.Recipients != nil:
 		m.recipients = s.keys.Recipients
 	case m.empty:
@@ -177,7 +179,8 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) e
 		return err
 	}
 	if m.encrypts(name) {
-		if r, err = m.recipients.encrypt(name, r, size); err != nil {
+		r, err = m.recipients.encrypt(name, r, size)
+		if err != nil {
 			return err
 		}
 		size = m.recipients.storedSize(size)
@@ -206,7 +209,8 @@ func (s *Store) put(ctx context.Context, m *mode, name string, r io.Reader, size
 	v, err := look(ctx, s.root)
 	if err == nil && v.encrypted {
 		s.mode.Store(nil) // A caller that tries again finds the recipients.
-		if err = errChanged; isLock {
+		err = errChanged
+		if isLock {
 			err = errors.Join(err, m.files.Remove(ctx, name))
 		}
 	}

@@ -34,7 +34,8 @@ func (r *Recipients) storedSize(plain int64) int64 {
 // plainSize is the inverse of storedSize. It returns 0 for a size that no sound file has.
 func (r *Recipients) plainSize(stored int64) int64 {
 	n := stored - r.overhead
-	if n -= max(n-1, 0) / (chunkBytes + tagBytes) * tagBytes; n < 0 || r.storedSize(n) != stored {
+	n -= max(n-1, 0) / (chunkBytes + tagBytes) * tagBytes
+	if n < 0 || r.storedSize(n) != stored {
 		return 0
 	}
 	return n
@@ -75,7 +76,8 @@ func (r *Recipients) encrypt(name string, plain io.Reader, size int64) (io.Reade
 	var failed error
 	ciphertext, err := age.EncryptReader(readerFunc(func(b []byte) (int, error) {
 		n, err := plain.Read(b)
-		if read += int64(n); err != nil && err != io.EOF {
+		read += int64(n)
+		if err != nil && err != io.EOF {
 			failed = err
 		}
 		return n, err

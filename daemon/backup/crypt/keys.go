@@ -31,7 +31,8 @@ type Recipients struct {
 func ParseRecipients(lines []string) (*Recipients, error) {
 	r := &Recipients{}
 	for _, line := range lines {
-		switch line = strings.TrimSpace(line); {
+		line = strings.TrimSpace(line)
+		switch {
 		case line == "" || line[0] == '#':
 		case strings.Contains(strings.ToUpper(line), "AGE-SECRET-KEY-"):
 			return nil, errors.New("a recipient is a secret key; expected its public key, which age-keygen -y prints")

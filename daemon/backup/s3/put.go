@@ -69,7 +69,8 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 		if last {
 			break
 		}
-		if part, last, err = from.next(); err != nil {
+		part, last, err = from.next()
+		if err != nil {
 			return err
 		}
 	}

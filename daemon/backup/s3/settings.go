@@ -31,14 +31,16 @@ func readProfile(getenv func(string) string, home string) profile {
 	p := profile{name: cmp.Or(getenv("AWS_PROFILE"), "default")}
 	config, configErr := readFile(getenv("AWS_CONFIG_FILE"), home, "config")
 	keys, keysErr := readFile(getenv("AWS_SHARED_CREDENTIALS_FILE"), home, "credentials")
-	if p.err = errors.Join(configErr, keysErr); p.err != nil {
+	p.err = errors.Join(configErr, keysErr)
+	if p.err != nil {
 		return p
 	}
 	section := "profile " + p.name
 	if p.name == "default" && !config.HasSection(section) {
 		section = p.name
 	}
-	if p.found = config.HasSection(section) || keys.HasSection(p.name); !p.found && p.name != "default" {
+	p.found = config.HasSection(section) || keys.HasSection(p.name)
+	if !p.found && p.name != "default" {
 		p.err = fmt.Errorf("AWS_PROFILE is %q, but the files of the AWS tools have no such profile", p.name)
 		return p
 	}

@@ -41,7 +41,8 @@ func (v *Verify) config(addr string) (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("mysql.ca_file: %w", err)
 		}
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("mysql.ca_file: %s has no certificate in PEM", v.CAFile)
 		}
 	}
@@ -56,11 +57,15 @@ func open(o Options) (_ *database, err error) {
 	c.Logger = &mysql.NopLogger{} // the caller reports errors
 	if o.Verify == nil {
 		c.TLSConfig = "preferred" // which also allows a connection without TLS
-	} else if c.TLS, err = o.Verify.config(o.Addr); err != nil {
-		return nil, err
+	} else {
+		c.TLS, err = o.Verify.config(o.Addr)
+		if err != nil {
+			return nil, err
+		}
 	}
 	err = c.Apply(mysql.BeforeConnect(func(_ context.Context, c *mysql.Config) (err error) {
-		if c.Passwd, err = o.Password(); err == nil && o.Verify != nil {
+		c.Passwd, err = o.Password()
+		if err == nil && o.Verify != nil {
 			c.TLS, err = o.Verify.config(o.Addr)
 		}
 		return err

@@ -138,7 +138,8 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 		}
 		if f.State == api.FeedExpired {
 			// No consumer depends on the log of a non-voter: it relays older changes from a voter, and no member asks it.
-			if partial = true; !r.NonVoter {
+			partial = true
+			if !r.NonVoter {
 				expiredOn = append(expiredOn, r.Member)
 			}
 			continue
@@ -162,7 +163,8 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 	case out.State == api.FeedUnread && read:
 		out.State, out.HeldBy = api.FeedNormal, ""
 	}
-	if out.Partial = partial; len(expiredOn) > 0 {
+	out.Partial = partial
+	if len(expiredOn) > 0 {
 		out.Expiring = "its changes are no longer in the log of " + strings.Join(expiredOn, ", ")
 	}
 	if checkpoint != nil {
@@ -210,7 +212,8 @@ func (r *Round) Summary() *api.FeedSummary {
 	s := &api.FeedSummary{Feeds: len(r.Feeds), Index: r.Index, LagAt: r.LagAt, Unreported: r.Unreported}
 	for _, f := range r.Feeds {
 		count := func(c *api.FeedCount, cause string) {
-			if c.Count++; c.Count == 1 {
+			c.Count++
+			if c.Count == 1 {
 				c.First, c.Cause = f.Name, cause
 			}
 		}

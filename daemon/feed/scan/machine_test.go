@@ -144,7 +144,8 @@ func TestMachine_Properties(t *testing.T) {
 				if slices.Contains(running, d) {
 					t.Fatalf("a second scan of %+v", d)
 				}
-				if running = append(running, d); len(running) > m.Workers+1 || len(running) > m.Workers && d.kind.class == CatchUp {
+				running = append(running, d)
+				if len(running) > m.Workers+1 || len(running) > m.Workers && d.kind.class == CatchUp {
 					t.Fatalf("%d scans with %d workers", len(running), m.Workers)
 				}
 				delete(owed, d)

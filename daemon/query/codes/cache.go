@@ -250,8 +250,11 @@ func (s *slot) step(from source, p part, centres *vector.Centres, newest bool) f
 			}
 			return s.ordering.step(g), nil
 		}
-	} else if s.wasted += p.stale.len(); s.wasted <= len(g.places)/vector.BlockItems || from.view.Revision() <= g.revision {
-		return nil // copying the segment would cost more than the searches have spent on its stale blocks
+	} else {
+		s.wasted += p.stale.len()
+		if s.wasted <= len(g.places)/vector.BlockItems || from.view.Revision() <= g.revision {
+			return nil // copying the segment would cost more than the searches have spent on its stale blocks
+		}
 	}
 	return func() (*segment, error) {
 		// A search whose deadline is near would otherwise begin this again and again, and never finish it.
@@ -276,7 +279,8 @@ func (c *cache) advance(x *collection, s *slot, first uint32, step func() (*segm
 	}
 	x.lastSearch = c.searches // makeRoom must not drop x itself
 	c.used -= s.charged
-	if s.charged = slotBytes + g.bytes(); !c.makeRoom(s.charged) {
+	s.charged = slotBytes + g.bytes()
+	if !c.makeRoom(s.charged) {
 		delete(x.slots, first)
 		return nil
 	}

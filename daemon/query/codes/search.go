@@ -62,10 +62,12 @@ func Search(view *state.View, r Request) ([]vector.Estimated, error) {
 		return nil, err
 	}
 	s := search{Request: r, source: source{view, r.Collection, r.Dimension}}
-	if s.centres, err = c.centres(s.source); err != nil {
+	s.centres, err = c.centres(s.source)
+	if err != nil {
 		return nil, err
 	}
-	if s.parts, err = c.parts(s.source, next, s.centres); err != nil {
+	s.parts, err = c.parts(s.source, next, s.centres)
+	if err != nil {
 		return nil, err
 	}
 	items, only := max(1, int(index.Items)+int(index.Pending)), r.Only.Len()

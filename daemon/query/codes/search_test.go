@@ -84,7 +84,8 @@ func (b *bench) change(r *rand.Rand, first, count int, none float64) {
 	b.now.codes = slices.Clone(b.now.codes)
 	end := min(first+count, testNext)
 	for n := first; n < end; n++ {
-		if b.now.codes[n] = uint16(1 + r.IntN(len(pool()))); r.Float64() < none {
+		b.now.codes[n] = uint16(1 + r.IntN(len(pool())))
+		if r.Float64() < none {
 			b.now.codes[n] = 0
 		}
 	}
@@ -146,7 +147,8 @@ func (m model) plain(r Request) (best []vector.Estimated, lists bool) {
 	}
 	s := search{Request: r, centres: m.centres}
 	if probes := s.probes(testNext, testNext-1, r.Only.Len()); probes > 0 {
-		if best = among(m.centres.Nearest(r.Query, probes)); len(best) == r.Limit {
+		best = among(m.centres.Nearest(r.Query, probes))
+		if len(best) == r.Limit {
 			return best, true
 		}
 	}
@@ -226,7 +228,8 @@ func checkCache(t *testing.T, view *state.View) (ordered int) {
 	var used int64
 	for _, x := range c.collections {
 		for _, s := range x.slots {
-			if used += s.charged; s.segment != nil && s.charged < s.segment.bytes() {
+			used += s.charged
+			if s.segment != nil && s.charged < s.segment.bytes() {
 				t.Fatalf("a segment of %d bytes counts %d", s.segment.bytes(), s.charged)
 			}
 			if s.segment != nil && x.centres != nil && s.segment.centres == x.centres {

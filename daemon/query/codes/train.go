@@ -83,7 +83,8 @@ func (p *Plan) survey() (err error) {
 		found += int64(vector.BlockCodes(block))
 		kept := 0
 		for _, code := range vector.Codes(block, s.size()) {
-			if kept++; kept > surveyCodes {
+			kept++
+			if kept > surveyCodes {
 				break
 			}
 			p.sample = append(p.sample, code...)

@@ -120,7 +120,8 @@ func (d *dictionary) cell(attrs []byte, former uint32) uint32 {
 		codes = append(codes, code)
 	}
 	d.scratch = codes
-	switch codes = distinct(codes); {
+	codes = distinct(codes)
+	switch {
 	case len(codes) == 0:
 		return 0
 	case len(codes) == 1:
@@ -158,7 +159,8 @@ func distinct(codes []uint32) []uint32 {
 		if seen[code] || seen == nil && slices.Contains(kept, code) {
 			continue
 		}
-		if kept = append(kept, code); seen != nil {
+		kept = append(kept, code)
+		if seen != nil {
 			seen[code] = true
 		}
 	}

@@ -45,7 +45,8 @@ func BenchmarkCommitting(b *testing.B) {
 				b.StopTimer()
 				for i := range records {
 					id := fmt.Sprint("i", rng.IntN(benchItems))
-					if records[i] = signal(id, 1000); kind == "items" {
+					records[i] = signal(id, 1000)
+					if kind == "items" {
 						records[i] = randomItem(rng, "", id)
 					}
 				}

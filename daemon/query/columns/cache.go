@@ -268,7 +268,8 @@ func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
 		r = c.rows
 	}
 	ok = ok && len(changed.unknown) <= max(few, int(r.next/scanned))
-	if s.building, s.written = !ok, w.written; s.building {
+	s.building, s.written = !ok, w.written
+	if s.building {
 		w.cache.builds++
 	}
 	return changed, ok

@@ -25,7 +25,8 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 	if record, ok, err := view.Get(entity.IndexKey(collection)); err != nil {
 		return err
 	} else if ok {
-		if index, err = entity.DecodeIndex(record); err != nil {
+		index, err = entity.DecodeIndex(record)
+		if err != nil {
 			return err
 		}
 	}
@@ -117,7 +118,8 @@ func comparePopular(c *Columns) error {
 		want = append(want, n)
 		return err
 	})
-	if want = want[:min(len(want), MaxPopular)]; err == nil && !slices.Equal(got, want) {
+	want = want[:min(len(want), MaxPopular)]
+	if err == nil && !slices.Equal(got, want) {
 		err = fmt.Errorf("the %d popular items differ from the first %d rank keys", len(got), len(want))
 	}
 	return err

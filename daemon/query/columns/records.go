@@ -36,7 +36,8 @@ func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	if value, ok := c.records.get(key, view.Revision()); ok {
 		return value, true, nil
 	}
-	if value, ok, err = view.Get(bytes.Clone(key)); !ok { // the copy lets callers keep key on the stack
+	value, ok, err = view.Get(bytes.Clone(key))
+	if !ok { // the copy lets callers keep key on the stack
 		return nil, false, err
 	}
 	value = slices.Clip(bytes.Clone(value))

@@ -117,7 +117,8 @@ func (t *Trends) summarize(from *Trends, group uint32) {
 	var peak entity.Recent
 	for i := range uint32(TrendGroup) {
 		x := t.items.get(group*TrendGroup + i).recent
-		if peak.Latest = max(peak.Latest, x.Latest); x.Mass.Compare(peak.Mass) > 0 {
+		peak.Latest = max(peak.Latest, x.Latest)
+		if x.Mass.Compare(peak.Mass) > 0 {
 			peak.Mass = x.Mass
 		}
 	}

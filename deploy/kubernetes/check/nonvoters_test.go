@@ -92,7 +92,8 @@ func TestNonVoters_RunLikeTheVoters(t *testing.T) {
 	}
 	for own, other := range map[string]string{m.nonVoters.Name: m.members.Name, peers.Name: m.members.Spec.ServiceName} {
 		got, want := m.services[own].Spec, m.services[other].Spec
-		if want.Selector = got.Selector; !reflect.DeepEqual(got, want) {
+		want.Selector = got.Selector
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("Service %s is %+v, want %+v", own, got, want)
 		}
 	}

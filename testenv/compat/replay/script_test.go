@@ -260,7 +260,8 @@ func (s *script) languages() {
 		words := []byte("Running")
 		if language != text.NoLanguage {
 			var err error
-			if words, err = os.ReadFile(filepath.Join("../../../daemon/text/testdata/stems", language+".txt")); err != nil {
+			words, err = os.ReadFile(filepath.Join("../../../daemon/text/testdata/stems", language+".txt"))
+			if err != nil {
 				s.t.Fatal(err)
 			}
 		}

@@ -40,7 +40,8 @@ func Vitals(st *api.Status, look, seconds int) *api.VitalsSeries {
 					Writes: cluster.Writes, Reads: uint64(900 + 260*wave(31, 1) + 90*wave(4, n)),
 					CPUPercent: new(46 - 4*min(n, 5) + 18*wave(25, n/3) + 9*wave(3, n)), MemoryBytes: new(uint64(612+17*n+20*wave(40, n)) << 20),
 				}
-				if cluster.Reads += v.Reads; r.AppliedIndex != nil {
+				cluster.Reads += v.Reads
+				if r.AppliedIndex != nil {
 					v.LagEvents, cluster.LagEvents = r.LagEvents, new(max(*cluster.LagEvents, *r.LagEvents))
 				}
 			} else {

@@ -197,7 +197,8 @@ func (p *process) Sync(ctx context.Context, _ []string) error {
 func (p *process) Open(ctx context.Context, name string) (r io.ReadCloser, err error) {
 	err = p.call(ctx, func() error {
 		data, ok := p.files[name]
-		if r = io.NopCloser(bytes.NewReader(data)); !ok {
+		r = io.NopCloser(bytes.NewReader(data))
+		if !ok {
 			return fs.ErrNotExist
 		}
 		return nil

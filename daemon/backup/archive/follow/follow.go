@@ -133,7 +133,8 @@ func (f *follower) finish(ctx context.Context) error {
 	defer cancel()
 	for pause := time.Duration(0); pause == 0; {
 		var err error
-		if pause, err = f.round(ctx); err != nil {
+		pause, err = f.round(ctx)
+		if err != nil {
 			return fmt.Errorf("copy the end of the log: %w", err)
 		}
 	}
@@ -231,7 +232,8 @@ func (f *follower) relist(ctx context.Context) error {
 	}
 	v.shardsBegan = end.ShardsBegan
 	v.segments = slices.DeleteFunc(segments, func(s archive.Segment) bool { return s.History != end.History })
-	if v.base, err = usable(listing, f.Store, c.Backups, end.History); err != nil {
+	v.base, err = usable(listing, f.Store, c.Backups, end.History)
+	if err != nil {
 		return err
 	}
 	v.backups = indexes(c.Backups, end.History)

@@ -39,7 +39,8 @@ type view struct {
 // chain returns the segments that continue the base. False: there is none, or a gap follows it, so they continue start.
 func (v *view) chain() (p archive.Plan, based bool) {
 	if v.base.ID != "" {
-		if p, _ = archive.Continue(v.base, v.segments); p.Range.LastIndex >= v.lost {
+		p, _ = archive.Continue(v.base, v.segments)
+		if p.Range.LastIndex >= v.lost {
 			return p, true
 		}
 	}
@@ -147,7 +148,8 @@ func (f *follower) removeReplaced(ctx context.Context, due time.Time) {
 	}
 	err := f.Store.Sync(ctx, names)
 	for i := 0; i < len(all) && err == nil && ctx.Err() == nil; i++ {
-		if err = f.Store.Remove(ctx, all[i].old.Name()); err == nil {
+		err = f.Store.Remove(ctx, all[i].old.Name())
+		if err == nil {
 			f.view.segments = slices.DeleteFunc(f.view.segments, func(s archive.Segment) bool { return s == all[i].old })
 		}
 	}
