@@ -59,9 +59,14 @@ lint_new_files() {
   GOLANGCI_LINT_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/lint-$(pwd -P | cksum | cut -d' ' -f1)
   export GOLANGCI_LINT_CACHE
   git cat-file -e "$baseline^{commit}" || { echo "this clone lacks commit $baseline; run git fetch --unshallow" >&2; return 1; }
-  git ls-tree -r --name-only "$baseline" | sort > "$CI_TMP/lint-baseline"
+  # A file that was only moved is still an older file. Git recognizes it while half of its lines are unchanged.
+  {
+    git ls-tree -r --name-only "$baseline"
+    git -c diff.renameLimit=0 diff --find-renames --diff-filter=R --name-only "$baseline" -- '*.go'
+  } | sort > "$CI_TMP/lint-baseline"
   go_files | comm -23 - "$CI_TMP/lint-baseline" > "$pending"
   echo "$(wc -l < "$pending") Go files are newer than $baseline"
+  xargs go run ./testenv/lint/statements -- < "$pending" || touch "$CI_TMP/lint-failed"
 
   # Nearly every file belongs to the first build. The others run only for the files that build constraints have left out.
   lint_build soak
