@@ -3,7 +3,6 @@ package verbs
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/backup"
-	"github.com/tidaldb/tidal/daemon/backup/s3"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -21,7 +19,7 @@ import (
 const showEvery = 2 * time.Second
 
 type backupOptions struct {
-	f *ctl.Factory
+	f *Factory
 
 	Store  string
 	ID     string
@@ -37,7 +35,7 @@ type backupOptions struct {
 	noting sync.Mutex // Several files are transferred at the same time.
 }
 
-func newBackupCmd(f *ctl.Factory) *cobra.Command {
+func newBackupCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "Save, list, verify and prune backups",
@@ -63,14 +61,6 @@ With the log in the store, any moment between the backups can be restored too.
 	return cmd
 }
 
-// openRoot opens a directory or a bucket, with its files as they are kept.
-func openRoot(place string) (backup.Store, error) {
-	if strings.HasPrefix(place, s3.Scheme) {
-		return s3.Open(place)
-	}
-	return backup.Open(place)
-}
-
 // run returns what carries out a command with a store, and a backup or another store, and prints the document.
 func (o *backupOptions) run(notDone string, do func(context.Context, *backupOptions) (output.Document, error)) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
@@ -85,7 +75,7 @@ func (o *backupOptions) run(notDone string, do func(context.Context, *backupOpti
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
-		return finish(o.f, o.Keys.explain(ctx, d))
+		return o.f.Finish(o.explain(ctx, d))
 	}
 }
 
@@ -135,9 +125,22 @@ func (o *backupOptions) noteDamage(c backup.Catalog) {
 	}
 }
 
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
+// explain adds to the headline of a command that has compared sums that its store is encrypted, and what it could check there.
+func (o *backupOptions) explain(ctx context.Context, d output.Document) output.Document {
+	r, _ := recipientsOf(ctx, o.Keys.checked) // The command has used the store, so the answer is known.
+	if r == nil || d.View == nil || d.Kind != "backup" && d.Kind != "backup-verify" {
+		return d
 	}
-	return strconv.Itoa(n) + " " + what + "s"
+	text, view := "; encrypted for "+count(len(r.Names()), "recipient"), d.View
+	if d.Kind == "backup-verify" && o.Keys.Identity != "" {
+		text += ", checked by decrypting"
+	} else {
+		text += ", stored files checked by the sums of their ciphertext"
+	}
+	d.View = func(wide bool) output.View {
+		v := view(wide)
+		v.Headline += text
+		return v
+	}
+	return d
 }

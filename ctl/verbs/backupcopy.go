@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/tui/words"
@@ -16,9 +17,9 @@ import (
 
 const notCopied = "the backup was not copied"
 
-func newBackupCopyCmd(f *ctl.Factory) *cobra.Command {
+func newBackupCopyCmd(f *Factory) *cobra.Command {
 	o := &backupOptions{f: f}
-	return withPreview(f, o.Keys.addIdentity(o.Keys.addRecipients(&cobra.Command{
+	return f.WithPreview(o.Keys.addIdentity(o.Keys.addRecipients(&cobra.Command{
 		Use:   "copy STORE[@ID|MOMENT] STORE",
 		Short: "Copy a backup to another store",
 		Long: `Copy a backup, the newest if no id is given, from a directory or a bucket to another.
@@ -27,10 +28,11 @@ With a time and its zone, index=N or latest after the @, the command copies the 
 and the log that a restore to that target needs.
 
 Members are restored from a directory: copy a backup from a bucket to it first.`,
-		Example:     "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(2),
-		RunE:        o.run(notCopied, runBackupCopy),
+		Example:           "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: completeBackup(f),
+		RunE:              o.run(notCopied, runBackupCopy),
 	})), o.previewCopy)
 }
 
@@ -73,4 +75,27 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 		}
 	}
 	return d, nil
+}
+
+func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.Check, error) {
+	place, t, err := splitTarget(args[0])
+	if err != nil {
+		return nil, err
+	}
+	from, err := o.Keys.openSource(o.f, place)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := o.Keys.openCopy(ctx, o.f, from, args[1]); err != nil {
+		return nil, err
+	}
+	p, err := planRestore(ctx, from, place, t)
+	if err != nil {
+		return nil, err
+	}
+	what := p.Backup.Short()
+	if t.NeedsLog() {
+		what += " with " + count(len(p.Segments), "log segment")
+	}
+	return []api.Check{effect("the backup %s, of %s, would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil
 }

@@ -19,7 +19,7 @@ type backupFollowOptions struct {
 	FullEvery time.Duration
 }
 
-func newBackupFollowCmd(f *ctl.Factory) *cobra.Command {
+func newBackupFollowCmd(f *Factory) *cobra.Command {
 	o := &backupFollowOptions{backupOptions: backupOptions{f: f}}
 	cmd := &cobra.Command{
 		Use:   "follow STORE",
@@ -34,9 +34,10 @@ newest one is older than --full-every. It prunes no backups.
 
 A store is for one cluster. A restored cluster is a new one: --override=other_cluster lets
 it continue in the store of the old one.`,
-		Example:     "  tidalctl backup follow /backups/orders",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl backup follow /backups/orders",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: firstArgument(completeStore(f)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Store = args[0]
 			if err := o.check(); err != nil {
@@ -52,7 +53,7 @@ it continue in the store of the old one.`,
 	cmd.Flags().DurationVar(&o.FullEvery, "full-every", 25*time.Hour, "save a full backup when the newest one has this `age`; 0: never")
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	flagWords(cmd, "override", otherCluster)
-	return withPreview(f, o.Keys.addRecipients(cmd), o.preview)
+	return f.WithPreview(o.Keys.addRecipients(cmd), o.preview)
 }
 
 func (o *backupFollowOptions) check() error {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/ctl"
-	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/daemon/backup/s3"
 )
 
 // backupKeys has the flags for encrypted stores.
@@ -40,13 +40,8 @@ func (k *backupKeys) addIdentity(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// flagFiles lets the shell complete a flag with the names of files.
-func flagFiles(cmd *cobra.Command, flag string) {
-	completeFlag(cmd, flag, cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault))
-}
-
 // recipients returns those of the flags, or else those of the context if inherit is set; nil: none are named.
-func (k *backupKeys) recipients(f *ctl.Factory, inherit bool) (*crypt.Recipients, error) {
+func (k *backupKeys) recipients(f *Factory, inherit bool) (*crypt.Recipients, error) {
 	keys, files, where := k.Recipients, k.RecipientsFiles, "--recipient or --recipients-file"
 	if len(keys)+len(files) == 0 && inherit {
 		var err error
@@ -92,7 +87,7 @@ func (k *backupKeys) open(place string, keys crypt.Keys) (backup.Store, error) {
 }
 
 // openSource opens a store to read it, with the identity if there is one.
-func (k *backupKeys) openSource(f *ctl.Factory, place string) (backup.Store, error) {
+func (k *backupKeys) openSource(f *Factory, place string) (backup.Store, error) {
 	keys := crypt.Keys{Warn: f.Note}
 	if k.Identity == "" && k.identityGiven != nil && k.identityGiven() { // An unset variable in a script must not skip the decryption.
 		return nil, badKeys("--identity is empty; expected the name of a file")
@@ -108,7 +103,7 @@ func (k *backupKeys) openSource(f *ctl.Factory, place string) (backup.Store, err
 }
 
 // openTarget opens a store for the data of a cluster. The recipients of the context count wherever that goes.
-func (k *backupKeys) openTarget(f *ctl.Factory, place string) (backup.Store, error) {
+func (k *backupKeys) openTarget(f *Factory, place string) (backup.Store, error) {
 	r, err := k.recipients(f, true)
 	if err != nil {
 		return nil, err
@@ -118,7 +113,7 @@ func (k *backupKeys) openTarget(f *ctl.Factory, place string) (backup.Store, err
 
 // openCopy opens the store that a copy goes to. The recipients of the context count only for its own store, since a copy is
 // also how a backup is decrypted. Without an identity, an empty store gets the recipients of the source.
-func (k *backupKeys) openCopy(ctx context.Context, f *ctl.Factory, from backup.Store, place string) (backup.Store, error) {
+func (k *backupKeys) openCopy(ctx context.Context, f *Factory, from backup.Store, place string) (backup.Store, error) {
 	r, err := k.recipients(f, sameStore(place, f.Backups()))
 	if err != nil {
 		return nil, err
@@ -162,26 +157,6 @@ func recipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, e
 	return nil, nil
 }
 
-// explain adds to the headline of a command that has compared sums that its store is encrypted, and what it could check there.
-func (k *backupKeys) explain(ctx context.Context, d output.Document) output.Document {
-	r, _ := recipientsOf(ctx, k.checked) // The command has used the store, so the answer is known.
-	if r == nil || d.View == nil || d.Kind != "backup" && d.Kind != "backup-verify" {
-		return d
-	}
-	text, view := "; encrypted for "+count(len(r.Names()), "recipient"), d.View
-	if d.Kind == "backup-verify" && k.Identity != "" {
-		text += ", checked by decrypting"
-	} else {
-		text += ", stored files checked by the sums of their ciphertext"
-	}
-	d.View = func(wide bool) output.View {
-		v := view(wide)
-		v.Headline += text
-		return v
-	}
-	return d
-}
-
 // plainDir returns the directory of a store if a member can be restored from it.
 func plainDir(ctx context.Context, store backup.Store) (backup.Dir, bool) {
 	if r, err := recipientsOf(ctx, store); r != nil || err != nil {
@@ -199,4 +174,12 @@ func (k *backupKeys) mustDecrypt(ctx context.Context, store backup.Store) error 
 		return &crypt.NoIdentityError{Recipients: r}
 	}
 	return err
+}
+
+// openRoot opens a directory or a bucket, with its files as they are kept.
+func openRoot(place string) (backup.Store, error) {
+	if strings.HasPrefix(place, s3.Scheme) {
+		return s3.Open(place)
+	}
+	return backup.Open(place)
 }

@@ -13,15 +13,17 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newBackupListCmd(f *ctl.Factory) *cobra.Command {
+func newBackupListCmd(f *Factory) *cobra.Command {
+	f.Prints("backup-list", "The backups in a directory: backup list.", backupList{})
 	o := &backupOptions{f: f}
 	return &cobra.Command{
-		Use:         "list [STORE]",
-		Short:       "List the backups in a store, the newest first",
-		Long:        "List the backups in a store, the newest first, and the ranges of moments that can be\nrestored with its log. The default is the store of the context.",
-		Example:     "  tidalctl backup list /backups/orders",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.MaximumNArgs(1),
+		Use:               "list [STORE]",
+		Short:             "List the backups in a store, the newest first",
+		Long:              "List the backups in a store, the newest first, and the ranges of moments that can be\nrestored with its log. The default is the store of the context.",
+		Example:           "  tidalctl backup list /backups/orders",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: firstArgument(completeStore(f)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = append(args, f.Backups())[:1]
 			if args[0] == "" {

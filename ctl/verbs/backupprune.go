@@ -18,7 +18,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newBackupPruneCmd(f *ctl.Factory) *cobra.Command {
+func newBackupPruneCmd(f *Factory) *cobra.Command {
+	f.Prints("backup-prune", "Backups that were removed: backup prune.", prunedBackups{})
 	o := &backupOptions{f: f}
 	var within string
 	cmd := &cobra.Command{
@@ -32,9 +33,10 @@ With both flags, a backup stays if either keeps it. The newest backup always sta
 
 A backup that lacks files does not count as one of the N. Files that a running save or
 copy needs stay, and so do those that are younger than a day and those of other programs.`,
-		Example:     "  tidalctl backup prune /backups/orders --keep 14 --dry-run\n  tidalctl backup prune /backups/orders --keep-within 7d",
-		Annotations: ctl.ImpactDestroy.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl backup prune /backups/orders --keep 14 --dry-run\n  tidalctl backup prune /backups/orders --keep-within 7d",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: firstArgument(completeStore(f)),
 	}
 	cmd.RunE = o.run("no backup was removed", func(ctx context.Context, o *backupOptions) (output.Document, error) {
 		policy, try := archive.Policy{Keep: o.Keep}, "tidalctl backup prune "+words.Quote(o.Store)

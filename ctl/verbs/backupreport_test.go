@@ -52,7 +52,7 @@ func TestConsole_UsesTheStoreOfTheContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	streams, _, _ := iostreams.Test()
-	f := &ctl.Factory{IO: streams, Env: func(name string) string { return map[string]string{"TIDALCTL_CONFIG": config}[name] }}
+	f := NewFactory(&ctl.Factory{IO: streams, Env: func(name string) string { return map[string]string{"TIDALCTL_CONFIG": config}[name] }}, All)
 	var lines []string
 	for _, a := range (&consoleTool{f: f}).Actions("finding", "backup_age", nil) {
 		lines = append(lines, a.Line)

@@ -24,7 +24,8 @@ import (
 // rosterTimeout bounds the request for the members, because a cluster that is to be restored is often down.
 const rosterTimeout = 3 * time.Second
 
-func newBackupRestoreCmd(f *ctl.Factory) *cobra.Command {
+func newBackupRestoreCmd(f *Factory) *cobra.Command {
+	f.Prints("backup-restore", "The steps of a restore: backup restore.", restorePlan{})
 	o := &backupOptions{f: f}
 	var noRead bool
 	cmd := &cobra.Command{
@@ -38,9 +39,10 @@ of the log. Without it, the target is the newest full backup. The steps name the
 exactly, so that all members restore the same data while the store grows.
 
 Exit 0: it can be restored. 6: no range covers the target. 12: a file is damaged or missing.`,
-		Example:     "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders@latest",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders@latest",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: firstArgument(completeBackup(f)),
 		RunE: o.run("there are no steps for this restore", func(ctx context.Context, o *backupOptions) (output.Document, error) {
 			return runBackupRestore(ctx, o, !noRead)
 		}),

@@ -21,7 +21,8 @@ import (
 
 const notSaved = "no backup was saved"
 
-func newBackupSaveCmd(f *ctl.Factory) *cobra.Command {
+func newBackupSaveCmd(f *Factory) *cobra.Command {
+	f.Prints("backup", "A backup that was saved: backup save, backup copy.", savedBackup{})
 	o := &backupOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "save STORE",
@@ -40,16 +41,17 @@ never takes the place of a whole one, and is restored only by its id.
 A store is for one cluster. The command refuses a store whose newest backup is of another
 one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
 store of the old one.`,
-		Example:     "  tidalctl backup save /backups/orders",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
-		RunE:        o.run(notSaved, runBackupSave),
+		Example:           "  tidalctl backup save /backups/orders",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: firstArgument(completeStore(f)),
+		RunE:              o.run(notSaved, runBackupSave),
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
 	flagWords(cmd, "override", otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
-	return withPreview(f, o.Keys.addRecipients(cmd), o.previewSave)
+	return f.WithPreview(o.Keys.addRecipients(cmd), o.previewSave)
 }
 
 func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -161,6 +163,14 @@ type savedBackup struct {
 	Repaired     []string `json:"repaired,omitempty"` // files of the store
 }
 
+// Incomplete implements kit.Partial.
+func (b savedBackup) Incomplete() (reasons []string) {
+	for _, n := range b.MissingShards {
+		reasons = append(reasons, fmt.Sprintf("shard %d was unavailable, so the backup lacks its items", n))
+	}
+	return reasons
+}
+
 func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 	b := savedBackup{saved.Backup, took.Milliseconds(), saved.CheckedBytes, saved.Repaired}
 	return output.Document{Kind: "backup", Value: b, Names: []string{b.ID}, View: func(bool) output.View {
@@ -176,4 +186,47 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 		}
 		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  %s", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), age(b.TookMS), checked)}
 	}}
+}
+
+// previewSave has no snapshot made, which would read all data of a member.
+func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.Check, error) {
+	o.Store = args[0]
+	store, err := o.Keys.openTarget(o.f, o.Store)
+	if err != nil {
+		return nil, err
+	}
+	has, err := store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	c, err := o.f.Client(o.f.Timeout(0))
+	if err != nil {
+		return nil, err
+	}
+	s, leader, err := leading(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.MaySnapshot(ctx); err != nil {
+		return nil, err
+	}
+	if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
+		return nil, err
+	}
+	checks := []api.Check{leader, passed("store", "%s can be read, and has %s", o.Store, count(len(has), "file"))}
+	for _, shard := range s.Shards {
+		if !slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady }) {
+			checks = append(checks, api.Check{Code: "shards", OK: o.Partial, Detail: fmt.Sprintf("no copy of shard %d is ready; --partial saves the rest", shard.Shard)})
+		}
+	}
+	return withEffect(checks, allPass(checks), "a backup would be saved in %s; only files that it lacks would be copied", o.Store), nil
+}
+
+// unsaved is the error of a save or a copy, with the files that saver has put into the store before.
+func unsaved(what string, err error, saver *backup.Saver) error {
+	files, bytes := saver.Copied()
+	if files == 0 {
+		return ctl.Failed(what, err)
+	}
+	return halfway(what, err, fmt.Sprintf("the store has got %s of %s, which the same command does not copy again", count(files, "file"), words.Bytes(bytes)))
 }

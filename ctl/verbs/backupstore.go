@@ -18,7 +18,7 @@ var backupID = regexp.MustCompile(`^[0-9a-f]{1,32}$`)
 
 // defaultToContextStore makes the first argument of a backup command optional, if it is a store. The command and its dry run
 // still get all their arguments, so a new command needs no code for the default.
-func defaultToContextStore(f *ctl.Factory, cmd *cobra.Command) {
+func defaultToContextStore(f *Factory, cmd *cobra.Command) {
 	name, operands, _ := strings.Cut(cmd.Use, " ")
 	if rest, ok := strings.CutPrefix(operands, "STORE"); ok {
 		cmd.Use = name + " [STORE]" + rest

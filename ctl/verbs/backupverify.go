@@ -16,7 +16,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newBackupVerifyCmd(f *ctl.Factory) *cobra.Command {
+func newBackupVerifyCmd(f *Factory) *cobra.Command {
+	f.Prints("backup-verify", "Damaged files of backups: backup verify.", verifiedBackups{})
 	o := &backupOptions{f: f}
 	return o.Keys.addIdentity(&cobra.Command{
 		Use:   "verify STORE [ID]",
@@ -26,10 +27,11 @@ The log that follows them is read too. A damaged file is listed with every backu
 spoils, and a damaged or missing segment of the log with the moments.
 
 Exit 0: all are sound. 12: a file is damaged or missing.`,
-		Example:     "  tidalctl backup verify /backups/orders\n  tidalctl backup verify /backups/orders 7c1f20aa",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.RangeArgs(1, 2),
-		RunE:        o.run("the backups were not verified", runBackupVerify),
+		Example:           "  tidalctl backup verify /backups/orders\n  tidalctl backup verify /backups/orders 7c1f20aa",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.RangeArgs(1, 2),
+		ValidArgsFunction: completeStoreAndID(f),
+		RunE:              o.run("the backups were not verified", runBackupVerify),
 	})
 }
 
@@ -129,4 +131,14 @@ func damageTable(damaged []damagedFile) output.Section {
 		t.Rows = append(t.Rows, []string{d.File, spoils, d.Detail})
 	}
 	return t
+}
+
+// completeStoreAndID completes the arguments STORE ID.
+func completeStoreAndID(f *Factory) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(args) == 1 {
+			return backupNames(args[0]).Suggest(cmd, "")
+		}
+		return firstArgument(completeStore(f))(cmd, args, typed)
+	}
 }

@@ -1,9 +1,11 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -25,7 +27,8 @@ type benchOptions struct {
 	Load bench.Options
 }
 
-func newBenchCmd(f *ctl.Factory) *cobra.Command {
+func newBenchCmd(f *Factory) *cobra.Command {
+	f.Prints("bench", "The result of a measurement: bench.", bench.Report{})
 	o := &benchOptions{Target: f.Target, IO: f.IO}
 	op := string(bench.OpSignals)
 	cmd := &cobra.Command{
@@ -70,7 +73,8 @@ succeeded. 7: no endpoint responded.`,
 			panic(err) // the flag was defined above
 		}
 	}
-	return withPreview(f, cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+	f.OfferCollections().Complete(cmd, "collection")
+	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
 		o.Load.Op = bench.Op(op)
 		return o.preview(ctx, f)
 	})
@@ -148,3 +152,22 @@ func benchDocument(r bench.Report) output.Document {
 }
 
 func ms(v float64) string { return fmt.Sprintf("%.2fms", v) }
+
+func (o *benchOptions) preview(ctx context.Context, f *Factory) ([]api.Check, error) {
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	c, err := f.Client(f.Timeout(0))
+	if err != nil {
+		return nil, err
+	}
+	l := o.Load
+	collection := cmp.Or(l.Collection, "default")
+	if _, _, err := c.Search(ctx, url.Values{"collection": {collection}, "limit": {"1"}}); err != nil {
+		return nil, err
+	}
+	return []api.Check{
+		passed("collection", "the collection %s exists", collection),
+		effect("%s would send requests of the kind %s for %s; the items that they write, bench-0 and up, would remain", count(l.Clients, "client"), l.Op, l.For),
+	}, nil
+}

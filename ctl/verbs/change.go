@@ -25,13 +25,16 @@ type changer interface {
 
 // changing are the flags that commands share which change the cluster.
 type changing struct {
-	f      *ctl.Factory
+	f      *Factory
 	within time.Duration // the time limit where --timeout is not given
 
 	DryRun, NoWait bool
 	Yes            bool
 	Confirmed      string // the name of the target
 }
+
+// ChangeFlags returns the flags for a new command. within is its time limit where --timeout is not given.
+func (f *Factory) ChangeFlags(within time.Duration) *changing { return &changing{f: f, within: within} }
 
 // The usages of flags that several commands have.
 const (
@@ -147,11 +150,6 @@ func (c change[T]) confirm(ctx context.Context, o *changing, members changer) er
 		return o.f.Confirm(ctx, o.Yes, c.Question, summary)
 	}
 	return nil
-}
-
-// standing describes the health of the cluster, for the first line above a question.
-func standing(s api.Status) string {
-	return s.Health.Level + ", " + headline(s.Quorum, s.Leader, s.Term)
 }
 
 // notAnswered is shown instead if the status could not be read.
@@ -311,25 +309,9 @@ func (c change[T]) unknown(lost *client.LostError, asked error) error {
 	return &ctl.UnknownError{Operation: c.Operation, Err: lost, Asked: asked}
 }
 
-// refusedUnless returns the exit code for a change, or a dry run, whose checks failed.
-func refusedUnless(ok bool) error {
-	if ok {
-		return nil
-	}
-	return exitWith(ctl.ExitRefused)
-}
-
 // faultsRemain is the error of a change of faults whose outcome no member knows.
 func faultsRemain(operation string, longest time.Duration) func(*client.LostError, error) error {
 	return func(lost *client.LostError, asked error) error {
 		return &ctl.FaultsRemainError{Until: time.Now().Add(longest), Why: []string{lost.Error(), fmt.Sprintf("looking up operation %s failed: %v", operation, asked)}}
 	}
-}
-
-// dryRun says whether a change would be possible.
-func dryRun(what string, ok bool) string {
-	if ok {
-		return "dry run: the " + what + " is possible; nothing changed"
-	}
-	return "dry run: the " + what + " would be refused; nothing changed"
 }

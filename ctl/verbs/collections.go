@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newCollectionsCmd(f *ctl.Factory) *cobra.Command {
+func newCollectionsCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "collections",
 		Short: "List, create, change and delete collections",
@@ -32,7 +32,8 @@ the settings by which they are ranked and searched. The collection "default" alw
 	return cmd
 }
 
-func newCollectionsListCmd(f *ctl.Factory) *cobra.Command {
+func newCollectionsListCmd(f *Factory) *cobra.Command {
+	f.Prints("collections", "The collections with their sizes: collections list.", collectionsAnswer{})
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the collections with their sizes",
@@ -84,14 +85,16 @@ func noteOfCollection(c api.CollectionSize) string {
 	return strings.Join(notes, "; ")
 }
 
-func newCollectionsShowCmd(f *ctl.Factory) *cobra.Command {
+func newCollectionsShowCmd(f *Factory) *cobra.Command {
+	f.Prints("collection", "One collection with its settings: collections show, create, set, delete.", collectionAnswer{})
 	return &cobra.Command{
-		Use:         "show COLLECTION",
-		Short:       "Show the settings and the size of a collection",
-		Long:        "Show the settings of a collection, and its size as \"collections list\" has it.",
-		Example:     "  tidalctl collections show films\n  tidalctl collections show films -o json",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        oneCollection,
+		Use:               "show COLLECTION",
+		Short:             "Show the settings and the size of a collection",
+		Long:              "Show the settings of a collection, and its size as \"collections list\" has it.",
+		Example:           "  tidalctl collections show films\n  tidalctl collections show films -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              oneCollection,
+		ValidArgsFunction: f.OfferCollections().First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return read(cmd, f, "the collection "+args[0]+" was not shown", func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
 				settings, source, err := c.Collection(ctx, args[0])
@@ -191,7 +194,7 @@ func halfLifeText(ms int64) string {
 	return text
 }
 
-func newCollectionsDeleteCmd(f *ctl.Factory) *cobra.Command {
+func newCollectionsDeleteCmd(f *Factory) *cobra.Command {
 	var confirmed string
 	cmd := &cobra.Command{
 		Use:   "delete COLLECTION",
@@ -199,9 +202,10 @@ func newCollectionsDeleteCmd(f *ctl.Factory) *cobra.Command {
 		Long: `Delete a collection with its items, signals and embeddings, and what it stores about users.
 Only a backup brings them back. The name is free at once, and members free the disk space
 in the background. The collection "default" is made again, empty and with its first settings.`,
-		Example:     "  tidalctl collections delete films --dry-run\n  tidalctl collections delete films --confirm=films",
-		Annotations: ctl.ImpactDestroy.Annotation(),
-		Args:        oneCollection,
+		Example:           "  tidalctl collections delete films --dry-run\n  tidalctl collections delete films --confirm=films",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              oneCollection,
+		ValidArgsFunction: f.OfferCollections().First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			notDone := "the collection " + name + " was not deleted"
@@ -229,7 +233,8 @@ in the background. The collection "default" is made again, empty and with its fi
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the collection's `name` instead of typing it")
-	return withPreview(f, cmd, onLeader(f, func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+	f.OfferCollections().Complete(cmd, "confirm")
+	return f.WithPreview(cmd, f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
 		settings, _, err := c.CurrentCollection(ctx, args[0])
 		if err != nil {
 			return api.Check{}, err

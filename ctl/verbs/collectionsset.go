@@ -133,7 +133,7 @@ func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error
 }
 
 // changeCollection runs a command that creates or changes a collection. It asks nothing, but a protected cluster must be named.
-func changeCollection(cmd *cobra.Command, f *ctl.Factory, notDone string, do func(*client.Client, context.Context) (api.CollectionAnswer, client.Source, error)) error {
+func changeCollection(cmd *cobra.Command, f *Factory, notDone string, do func(*client.Client, context.Context) (api.CollectionAnswer, client.Source, error)) error {
 	if err := f.Confirm(cmd.Context(), true, "", nil); err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -146,8 +146,8 @@ func changeCollection(cmd *cobra.Command, f *ctl.Factory, notDone string, do fun
 	}, collectionDocument)
 }
 
-// previewCollection makes the preview of a command that creates or changes a collection. Unlike onLeader, it does not need the role operate.
-func previewCollection(f *ctl.Factory, look func(ctx context.Context, c *client.Client, name string) (api.Check, error)) preview {
+// previewCollection makes the preview of a command that creates or changes a collection. Unlike OnLeader, it does not need the role operate.
+func previewCollection(f *Factory, look func(ctx context.Context, c *client.Client, name string) (api.Check, error)) preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
 		c, err := f.Client(f.Timeout(0))
 		if err != nil {
@@ -162,7 +162,7 @@ func previewCollection(f *ctl.Factory, look func(ctx context.Context, c *client.
 	}
 }
 
-func newCollectionsCreateCmd(f *ctl.Factory) *cobra.Command {
+func newCollectionsCreateCmd(f *Factory) *cobra.Command {
 	var o collectionSettings
 	cmd := &cobra.Command{
 		Use:   "create COLLECTION",
@@ -200,7 +200,7 @@ settings are not replaced by mistake: change them with "collections set".`,
 	}
 	o.addFlags(cmd)
 	cmd.Flags().BoolVar(&o.sharded, "sharded", false, "store each item on only some members")
-	return withPreview(f, cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
+	return f.WithPreview(cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
 		schema, err := o.schema(cmd)
 		if err != nil {
 			return api.Check{}, err
@@ -227,7 +227,7 @@ func checkCollectionIsNew(ctx context.Context, c *client.Client, name string) er
 	return refusal(source, exists)
 }
 
-func newCollectionsSetCmd(f *ctl.Factory) *cobra.Command {
+func newCollectionsSetCmd(f *Factory) *cobra.Command {
 	var o collectionSettings
 	patchOf := func(cmd *cobra.Command) (json.RawMessage, error) {
 		patch, err := o.patch(cmd)
@@ -246,8 +246,9 @@ Earlier signals keep the value that they have now, and fade with the new half-li
 on. A new weight counts for later signals. A sharded collection with signals refuses both.`,
 		Example: `  tidalctl collections set films --half-life 90d --signal like=10
   tidalctl collections set films --settings '{"attributes":{"year":null}}'`,
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        oneCollection,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              oneCollection,
+		ValidArgsFunction: f.OfferCollections().First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			patch, err := patchOf(cmd)
 			if err != nil {
@@ -259,7 +260,7 @@ on. A new weight counts for later signals. A sharded collection with signals ref
 		},
 	}
 	o.addFlags(cmd)
-	return withPreview(f, cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
+	return f.WithPreview(cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
 		patch, err := patchOf(cmd)
 		if err != nil {
 			return api.Check{}, err

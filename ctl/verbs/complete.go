@@ -8,11 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // completionBudget is what a completion may take: a person waits no longer for a Tab.
@@ -35,30 +33,12 @@ func anyMember(m completionMember) (string, bool) {
 	return viewmodel.Role(m.Region) + ", " + stateOf(m.Region, new("")), true
 }
 
-// nextLeader fits where leadership is moved: a voter that does not lead and, as far as is known, could.
-func nextLeader(m completionMember) (string, bool) {
-	if m.Role != api.RoleVoter || m.IsLeader {
-		return "", false
-	}
-	if !m.asked {
-		return "voter", true
-	}
-	lag := "lag " + words.CountOf(m.LagEvents)
-	if m.AgeMS != nil {
-		lag += ", last contact with the leader " + words.AgeOf(m.AgeMS) + " ago"
-	}
-	return lag, m.Reachable && !m.Partitioned && m.Quarantine == nil
-}
+// CompleteMembers offers every member.
+func (f *Factory) CompleteMembers() cobra.CompletionFunc { return f.CompleteFitting(anyMember) }
 
-// completeMembers offers every member.
-func completeMembers(f *ctl.Factory) cobra.CompletionFunc { return completeFitting(f, anyMember) }
-
-// completeNextLeader offers the members that leadership may be moved to.
-func completeNextLeader(f *ctl.Factory) cobra.CompletionFunc { return completeFitting(f, nextLeader) }
-
-// completeFitting suggests the members that fit and are not on the command line yet, if the command takes more. It
+// CompleteFitting suggests the members that fit and are not on the command line yet, if the command takes more. It
 // suggests nothing after an error.
-func completeFitting(f *ctl.Factory, fits fit) cobra.CompletionFunc {
+func (f *Factory) CompleteFitting(fits fit) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		const directive = cobra.ShellCompDirectiveNoFileComp
 		if cmd.Args != nil && cmd.Args(cmd, append(slices.Clone(args), "")) != nil {
@@ -77,7 +57,7 @@ func completeFitting(f *ctl.Factory, fits fit) cobra.CompletionFunc {
 // completionMembers asks for the members, within the budget. A member waits longer than that for
 // others which are silent; then what was answered moments ago serves, or the roster, which is known to
 // each; else there are none.
-func completionMembers(ctx context.Context, f *ctl.Factory) []completionMember {
+func completionMembers(ctx context.Context, f *Factory) []completionMember {
 	c, err := f.Client(completionBudget)
 	if err != nil {
 		return nil

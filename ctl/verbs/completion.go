@@ -13,7 +13,7 @@ import (
 // Shells lists the shells that there are completions for.
 func Shells() []string { return []string{"bash", "zsh", "fish", "powershell"} }
 
-func newCompletionCmd(f *ctl.Factory) *cobra.Command {
+func newCompletionCmd(f *Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion " + strings.Join(Shells(), "|"),
 		Short: "Print the completion script for a shell",

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func newContextCmd(f *ctl.Factory) *cobra.Command {
+func newContextCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "context",
 		Aliases: []string{"ctx"},
@@ -26,7 +26,8 @@ default. "tidalctl help contexts" describes their file.`,
 	return cmd
 }
 
-func newContextListCmd(f *ctl.Factory) *cobra.Command {
+func newContextListCmd(f *Factory) *cobra.Command {
+	f.Prints("contexts", "The named clusters: context list.", ctl.Contexts{})
 	return &cobra.Command{
 		Use:         "list",
 		Short:       "List the contexts, and mark the one in use",
@@ -37,7 +38,7 @@ func newContextListCmd(f *ctl.Factory) *cobra.Command {
 			if err != nil {
 				return ctl.Failed("the contexts were not read", err)
 			}
-			return finish(f, contextsDocument(all))
+			return f.Finish(contextsDocument(all))
 		},
 	}
 }
@@ -55,20 +56,15 @@ func contextsDocument(all ctl.Contexts) output.Document {
 	}}
 }
 
-func yesOrDash(yes bool) string {
-	if yes {
-		return "yes"
-	}
-	return "-"
-}
-
-func newContextShowCmd(f *ctl.Factory) *cobra.Command {
+func newContextShowCmd(f *Factory) *cobra.Command {
+	f.Prints("context", "One named cluster: context show, context use.", ctl.ContextInfo{})
 	return &cobra.Command{
-		Use:         "show [NAME]",
-		Short:       "Show the settings of a context, by default of the one in use",
-		Example:     "  tidalctl context show\n  tidalctl context show prod -o json",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.MaximumNArgs(1),
+		Use:               "show [NAME]",
+		Short:             "Show the settings of a context, by default of the one in use",
+		Example:           "  tidalctl context show\n  tidalctl context show prod -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: f.OfferContexts().First,
 		RunE: func(_ *cobra.Command, args []string) error {
 			const notShown = "no context was shown"
 			name := strings.Join(args, "")
@@ -83,12 +79,12 @@ func newContextShowCmd(f *ctl.Factory) *cobra.Command {
 			if err != nil {
 				return ctl.Failed(notShown, err)
 			}
-			return finish(f, contextDocument(c))
+			return f.Finish(contextDocument(c))
 		},
 	}
 }
 
-func findContext(f *ctl.Factory, name string) (ctl.Contexts, ctl.ContextInfo, error) {
+func findContext(f *Factory, name string) (ctl.Contexts, ctl.ContextInfo, error) {
 	all, err := f.Contexts()
 	if err != nil {
 		return all, ctl.ContextInfo{}, err
@@ -106,27 +102,17 @@ func contextDocument(c ctl.ContextInfo) output.Document {
 	}}
 }
 
-// details makes a table of pairs of a name and a value, without those whose value is empty.
-func details(pairs ...string) []output.Section {
-	t := table("what", "value")
-	for i := 0; i < len(pairs); i += 2 {
-		if pairs[i+1] != "" {
-			t.Rows = append(t.Rows, pairs[i:i+2:i+2])
-		}
-	}
-	return []output.Section{t}
-}
-
-func newContextUseCmd(f *ctl.Factory) *cobra.Command {
+func newContextUseCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "use NAME",
 		Short: "Make a context the default",
 		Long: `Make a context the default, in all terminals: the command sets current_context in the file
 of contexts, and keeps your comments. For one terminal, set TIDALCTL_CONTEXT instead. A change
 of a protected cluster still needs -c NAME.`,
-		Example:     "  tidalctl context use stage",
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl context use stage",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.OfferContexts().First,
 		RunE: func(_ *cobra.Command, args []string) error {
 			all, c, err := findContext(f, args[0])
 			if err == nil {
@@ -141,10 +127,10 @@ of a protected cluster still needs -c NAME.`,
 				f.Note("but in this terminal " + variable + " is set, which takes precedence")
 			}
 			c.InUse = variable == "" || c.InUse
-			return finish(f, contextDocument(c))
+			return f.Finish(contextDocument(c))
 		},
 	}
-	return withPreview(f, cmd, func(_ context.Context, args []string) ([]api.Check, error) {
+	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
 		all, c, err := findContext(f, args[0])
 		return []api.Check{effect("current_context in %s would change from %s to %s", all.File, cmp.Or(all.Current, "none"), c.Name)}, err
 	})

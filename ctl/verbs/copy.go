@@ -18,7 +18,8 @@ type copyFlags struct {
 	follow      bool
 }
 
-func newCopyCmd(f *ctl.Factory) *cobra.Command {
+func newCopyCmd(f *Factory) *cobra.Command {
+	f.Prints("transfer", "Collections that were loaded: import export, copy.", transferAnswer{})
 	var o copyFlags
 	cmd := &cobra.Command{
 		Use:   "copy --to CONTEXT",
@@ -50,9 +51,9 @@ a cluster makes no progress for --timeout: 2m by default, and never with --follo
 	cmd.Flags().StringVar(&o.to, "to", "", "the `context` of the target")
 	cmd.Flags().StringArrayVar(&o.collections, "collection", nil, "only this `collection`; may be repeated")
 	cmd.Flags().BoolVar(&o.follow, "follow", false, "keep copying changes until Ctrl-C")
-	completeFlag(cmd, "to", oneOf(contextNames(f)))
-	completeFlag(cmd, "collection", oneOf(fromCluster(f, collectionNames)))
-	return withPreview(f, cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+	f.OfferContexts().Complete(cmd, "to")
+	f.OfferCollections().Complete(cmd, "collection")
+	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
 		job, err := o.plan(ctx, f)
 		if err != nil {
 			return nil, err
@@ -62,7 +63,7 @@ a cluster makes no progress for --timeout: 2m by default, and never with --follo
 }
 
 // plan checks both clusters, and changes neither.
-func (o *copyFlags) plan(ctx context.Context, f *ctl.Factory) (job transferJob, err error) {
+func (o *copyFlags) plan(ctx context.Context, f *Factory) (job transferJob, err error) {
 	if o.to == "" {
 		return job, badArgument("--to is missing; expected the context of the target", "tidalctl context list")
 	}

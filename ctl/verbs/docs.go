@@ -10,7 +10,7 @@ import (
 )
 
 // newDocsCmd makes what packagers need; the help does not list it.
-func newDocsCmd(f *ctl.Factory) *cobra.Command {
+func newDocsCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "docs",
 		Short:       "Write the files that packages contain",
@@ -22,7 +22,7 @@ func newDocsCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newManCmd(f *ctl.Factory) *cobra.Command {
+func newManCmd(f *Factory) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "man --dir DIR",

@@ -19,7 +19,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newDoctorCmd(f *ctl.Factory) *cobra.Command {
+func newDoctorCmd(f *Factory) *cobra.Command {
+	f.Prints("doctor", "The checks of a cluster, with limits: doctor.", doctorAnswer{})
 	return &cobra.Command{
 		Use:        "doctor",
 		SuggestFor: []string{"check", "diagnose"},
@@ -64,7 +65,7 @@ is critical or unknown.`,
 			if d.Exit = healthExit(s.Health.Level); d.Exit == ctl.ExitOK && slices.ContainsFunc(a.Checks, doctor.Finding.Fails) {
 				d.Exit = ctl.ExitDegraded
 			}
-			return finish(f, d)
+			return f.Finish(d)
 		},
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 type drillOptions struct {
-	f *ctl.Factory
+	f *Factory
 
 	Drills  []runbooks.Runbook
 	Local   bool
@@ -30,7 +30,7 @@ type drillOptions struct {
 	Yes     bool
 }
 
-func newDrillCmd(f *ctl.Factory) *cobra.Command {
+func newDrillCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "drill",
 		Short:       "Practise failures while clients write",
@@ -41,7 +41,8 @@ func newDrillCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newDrillRunCmd(f *ctl.Factory) *cobra.Command {
+func newDrillRunCmd(f *Factory) *cobra.Command {
+	f.Prints("drill", "Drills and their steps: drill run.", drillAnswer{})
 	o := &drillOptions{f: f}
 	var list strings.Builder
 	names := []cobra.Completion{cobra.CompletionWithDesc("all", "All of them, one after the other")}
@@ -105,11 +106,13 @@ was not healthy. 22: stopped. 23: faults may remain; the message says until when
 	o.Keys.addIdentity(cmd)
 	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID, @TIME, @index=N or @latest; for restore")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	completeFlag(cmd, "backup", completeBackup(f))
+	flagFiles(cmd, "junit")
 	ctl.Offer(cmd,
 		ctl.Action{On: "drill", Rank: 10, Title: "Run the drill {}", Args: "{}"},
 		ctl.Action{On: "operation", Rank: 10, Title: "Run a drill", Args: " "},
 	)
-	return withPreview(f, cmd, func(ctx context.Context, args []string) (_ []api.Check, err error) {
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) (_ []api.Check, err error) {
 		if o.Drills, err = chooseDrills(args, cmd.ArgsLenAtDash()); err != nil {
 			return nil, err
 		}
@@ -353,4 +356,62 @@ func drillDocument(a drillAnswer) output.Document {
 		}
 		return output.View{Sections: []output.Section{t}}
 	}}
+}
+
+// preview plans the drills, and has the members check those of their steps that are commands of tidalctl.
+func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	names := strings.Join(namesOf(o.Drills, func(d runbooks.Runbook) string { return d.Name }), ", ")
+	if restores := o.Drills[0].Name == runbooks.Restore().Name; restores || o.Local {
+		does := effect("a cluster would be started on this machine for %s, and removed afterwards", names)
+		if restores {
+			_, l, err := o.findBackup(ctx)
+			if err != nil {
+				return nil, err
+			}
+			data := l.Backup.Short()
+			if target := pinned(l); target.NeedsLog() {
+				data += " and the log up to " + target.String()
+			}
+			does = effect("a member would be started on this machine with the backup %s, and removed afterwards", data)
+		}
+		exe, err := findTidald()
+		return []api.Check{passed("tidald", "the program is %s", exe), does}, err
+	}
+	endpoints, _, err := o.f.Target()
+	if err != nil {
+		return nil, err
+	}
+	c, err := o.f.Client(0)
+	if err != nil {
+		return nil, err
+	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	checks := []api.Check{healthCheck(s)}
+	if !allPass(checks) {
+		return checks, nil
+	}
+	for _, d := range o.Drills {
+		steps, err := d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart)})
+		if err != nil {
+			checks = append(checks, api.Check{Code: d.Name, Detail: err.Error()})
+			continue
+		}
+		for i, step := range steps {
+			check := passed(d.Name, "%s", step.Name)
+			// Later steps depend on what the first has done. An operator's own command is quoted, so it has no such prefix.
+			if line, own := strings.CutPrefix(step.Command, "tidalctl "); own && i == 0 && d.Name != runbooks.RollingRestart().Name {
+				if err := (shell{o.f, endpoints}).own(ctx, append(strings.Fields(line), "--dry-run")); err != nil {
+					check.OK, check.Detail = false, step.Name+": "+err.Error()
+				}
+			}
+			checks = append(checks, check)
+		}
+	}
+	return withEffect(checks, allPass(checks), "%s would run while clients write to the collection drills", names), nil
 }

@@ -17,7 +17,7 @@ import (
 // localDisks implements runbooks.Disks for a local cluster. It deletes only through root, a directory that it has created
 // itself, so neither a path that tidald reports nor a symbolic link can lead it to other data.
 type localDisks struct {
-	f       *ctl.Factory
+	f       *Factory
 	root    *os.Root
 	members map[string]*localMember
 }
@@ -30,7 +30,7 @@ type localMember struct {
 }
 
 // startLocalDisks starts a local cluster whose disks can be replaced. stop ends it and removes its data.
-func startLocalDisks(ctx context.Context, f *ctl.Factory) (d *localDisks, members []api.DevMember, stop func(), err error) {
+func startLocalDisks(ctx context.Context, f *Factory) (d *localDisks, members []api.DevMember, stop func(), err error) {
 	dir, err := os.MkdirTemp(f.Env("TMPDIR"), "tidal-drill-")
 	if err == nil {
 		dir, err = filepath.Abs(dir)

@@ -10,14 +10,15 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-func newDrillListCmd(f *ctl.Factory) *cobra.Command {
+func newDrillListCmd(f *Factory) *cobra.Command {
+	f.Prints("drills", "The built-in drills: drill list.", drillsAnswer{})
 	return &cobra.Command{
 		Use:         "list",
 		Short:       "List the built-in drills",
 		Long:        "List the built-in drills, with what each shows. IN ALL marks those that \"drill run all\" runs.",
 		Example:     "  tidalctl drill list\n  tidalctl drill list -o wide",
 		Annotations: ctl.ImpactRead.Annotation(),
-		RunE:        func(*cobra.Command, []string) error { return finish(f, drillsDocument()) },
+		RunE:        func(*cobra.Command, []string) error { return f.Finish(drillsDocument()) },
 	}
 }
 

@@ -19,8 +19,8 @@ import (
 // the last is the effect, or the error that the command would return.
 type preview func(ctx context.Context, args []string) ([]api.Check, error)
 
-// withPreview gives cmd the flag --dry-run, with which p runs instead of the command.
-func withPreview(f *ctl.Factory, cmd *cobra.Command, p preview) *cobra.Command {
+// WithPreview gives cmd the flag --dry-run, with which p runs instead of the command.
+func (f *Factory) WithPreview(cmd *cobra.Command, p preview) *cobra.Command {
 	dry, run := cmd.Flags().Bool("dry-run", false, usageDryRun), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*dry {
@@ -30,16 +30,16 @@ func withPreview(f *ctl.Factory, cmd *cobra.Command, p preview) *cobra.Command {
 		if err != nil {
 			return ctl.Failed("the dry run of \""+pathOf(cmd)+"\" did not pass", err)
 		}
-		return finish(f, dryRunDocument(cmd, checks))
+		return f.Finish(dryRunDocument(cmd, checks))
 	}
 	return cmd
 }
 
-// completeContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes, so
+// CompleteContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes, so
 // that a script can pass it to each. And if a dry run ends with an error, programs get the reason as a failed check, too.
-func completeContract(f *ctl.Factory, cmd *cobra.Command) {
+func (f *Factory) CompleteContract(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
-		completeContract(f, sub)
+		f.CompleteContract(sub)
 	}
 	flags := cmd.Flags()
 	if flags.Lookup("dry-run") == nil {
@@ -115,11 +115,6 @@ func leading(ctx context.Context, c *client.Client) (api.Status, api.Check, erro
 	return s, passed("leader", "%s is the leader", *s.Leader), nil
 }
 
-// refusal is the error of a request that the member at source would refuse with p.
-func refusal(source client.Source, p *api.Problem) error {
-	return &client.ProblemError{Endpoint: source.Endpoint, Member: source.Member, Problem: p}
-}
-
 // pathOf returns the words of a command after the name of the program.
 func pathOf(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
@@ -142,4 +137,42 @@ func dryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
 		d.Exit = ctl.ExitRefused
 	}
 	return d
+}
+
+// OnLeader makes the preview of a change that needs a leader.
+func (f *Factory) OnLeader(look func(ctx context.Context, c *client.Client, s api.Status, args []string) (api.Check, error)) preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		s, leader, err := leading(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		if err := mayOperate(ctx, c, *s.Leader); err != nil {
+			return nil, err
+		}
+		does, err := look(ctx, c, s, args)
+		return []api.Check{leader, does}, err
+	}
+}
+
+// mayOperate returns an error if the key lacks the role operate. A preview only reads, so it asks for the cheapest dry run that
+// needs this role: that of making the leader the leader.
+func mayOperate(ctx context.Context, c *client.Client, leader string) error {
+	_, _, err := c.Promote(ctx, api.PromoteRequest{Region: leader, DryRun: true})
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNotAllowed {
+		refused.Problem.Detail = "the command needs a key with the role operate"
+		return err
+	}
+	return nil
+}
+
+// dryRun says whether a change would be possible.
+func dryRun(what string, ok bool) string {
+	if ok {
+		return "dry run: the " + what + " is possible; nothing changed"
+	}
+	return "dry run: the " + what + " would be refused; nothing changed"
 }

@@ -19,7 +19,7 @@ import (
 )
 
 type eventsOptions struct {
-	f   *ctl.Factory
+	f   *Factory
 	Out *output.Printer
 
 	Members []string          // empty: all, or those that After names
@@ -29,7 +29,8 @@ type eventsOptions struct {
 	Follow  bool
 }
 
-func newEventsCmd(f *ctl.Factory) *cobra.Command {
+func newEventsCmd(f *Factory) *cobra.Command {
+	f.Prints("events", "One event: events.", seenEvent{})
 	o := &eventsOptions{f: f}
 	var after []string
 	cmd := &cobra.Command{
@@ -55,7 +56,7 @@ followed. With -o json, each line is an event.`,
   tidalctl events --after us-east/3-17`,
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			o.Out, o.Members = f.Printer(), args
 			o.Out.Compact = true
@@ -73,7 +74,7 @@ followed. With -o json, each line is an event.`,
 	flags.StringArrayVar(&after, "after", nil, "start after this `event`, MEMBER/ID (repeatable)")
 	flags.IntVar(&o.Limit, "limit", api.DefaultEventsLimit, "show at most the newest `N` events; 0 is allowed with --follow")
 	flags.DurationVar(&o.Since, "since", 0, "only events of this last `period`, like 15m")
-	return cmd
+	return acceptList(cmd)
 }
 
 func (o *eventsOptions) check() error {

@@ -16,7 +16,9 @@ type explanationsAnswer struct {
 	Explanations []api.Explanation `json:"explanations"`
 }
 
-func newExplainCmd(f *ctl.Factory) *cobra.Command {
+func newExplainCmd(f *Factory) *cobra.Command {
+	f.Prints("explanation", "The explanation of a code: explain CODE.", api.Explanation{})
+	f.Prints("explanations", "The list of codes: explain.", explanationsAnswer{})
 	all := api.Explanations()
 	var codes, names []string
 	for _, x := range all {

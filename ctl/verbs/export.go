@@ -17,7 +17,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newExportCmd(f *ctl.Factory) *cobra.Command {
+func newExportCmd(f *Factory) *cobra.Command {
+	f.Prints("export", "A file that was written: export.", exportAnswer{})
 	var collections []string
 	var format string
 	cmd := &cobra.Command{
@@ -37,7 +38,7 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
   tidalctl export --collection films | jq -c 'select(.kind == "item")'`,
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: firstArgument(files),
+		ValidArgsFunction: firstArgument(Files),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path := "-"
 			if len(args) > 0 {
@@ -58,7 +59,7 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
 			if path == "-" {
 				return nil
 			}
-			return finish(f, output.Document{Kind: "export", Value: a, Names: []string{path}, View: func(bool) output.View {
+			return f.Finish(output.Document{Kind: "export", Value: a, Names: []string{path}, View: func(bool) output.View {
 				unit := map[string]string{"csv": "items", "ndjson": "lines"}[a.Format]
 				return output.View{Headline: fmt.Sprintf("exported %s %s to %s", words.Count(a.Records), unit, path)}
 			}})
@@ -66,7 +67,7 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
 	}
 	cmd.Flags().StringArrayVar(&collections, "collection", nil, "only this `collection`; may be repeated")
 	cmd.Flags().StringVar(&format, "format", "", "ndjson or csv; by default csv if the name of FILE says so")
-	completeFlag(cmd, "collection", oneOf(fromCluster(f, collectionNames)))
+	f.OfferCollections().Complete(cmd, "collection")
 	flagWords(cmd, "format", "ndjson", "csv")
 	return cmd
 }
@@ -86,7 +87,7 @@ type exportAnswer struct {
 }
 
 // export writes the file, and counts its records.
-func (a *exportAnswer) export(ctx context.Context, f *ctl.Factory, collections []string) error {
+func (a *exportAnswer) export(ctx context.Context, f *Factory, collections []string) error {
 	meter := newLineMeter(f, "exporting")
 	defer meter.end()
 	cluster, _, err := transferCluster(ctx, f, meter, "the cluster")

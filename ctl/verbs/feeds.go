@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newFeedsCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "feeds",
 		Short: "Follow the changes of the data, and manage change feeds",
@@ -36,7 +38,8 @@ consumer has confirmed. Members keep the log for it, up to feeds.retain_bytes.`,
 	return cmd
 }
 
-func newFeedsListCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsListCmd(f *Factory) *cobra.Command {
+	f.Prints("feeds", "Change feeds: feeds list, and the feed that a command has changed.", feedsAnswer{})
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the change feeds with their checkpoints",
@@ -93,7 +96,7 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 }
 
 // changeFeed runs a command that changes the feed called name. It asks nothing, but a protected cluster must be named.
-func changeFeed(cmd *cobra.Command, f *ctl.Factory, name string, do func(*client.Client, context.Context) (api.Feed, client.Source, error)) error {
+func changeFeed(cmd *cobra.Command, f *Factory, name string, do func(*client.Client, context.Context) (api.Feed, client.Source, error)) error {
 	notDone := "the feed " + name + " was not changed"
 	if err := checkFeedName(name); err != nil {
 		return err
@@ -118,7 +121,7 @@ func checkFeedName(name string) error {
 	return nil
 }
 
-func newFeedsCreateCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsCreateCmd(f *Factory) *cobra.Command {
 	var req api.FeedRequest
 	var yes bool
 	cmd := &cobra.Command{
@@ -137,8 +140,9 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 		Example: `  tidalctl feeds create search --collection films --kind item,delete --hold-on-schema
   tidalctl feeds create cache --mode low-latency --consumer cache-warmer
   tidalctl feeds create training-2 --part 2/4 --after snapshot`,
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := confirmSkip(cmd.Context(), f, args[0], req.After, yes); err != nil {
 				return err
@@ -166,13 +170,16 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
 	flags.StringVar(&req.After, "after", "", "begin after this `position`")
 	flags.BoolVar(&yes, "yes", false, usageSkip)
-	return withPreview(f, cmd, previewFeed(f, &req, true, func(now api.Feed) string {
+	completeSelection(cmd)
+	f.OfferCollections().CompleteList(cmd, ",", "collection")
+	flagWords(cmd, "after", api.AfterSnapshot)
+	return f.WithPreview(cmd, previewFeed(f, &req, true, func(now api.Feed) string {
 		return "the settings of the feed " + now.Name + " would be replaced, and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
 	}))
 }
 
 // editFeed changes a part of the settings of a feed.
-func editFeed(cmd *cobra.Command, f *ctl.Factory, name string, edit func(*api.FeedRequest)) error {
+func editFeed(cmd *cobra.Command, f *Factory, name string, edit func(*api.FeedRequest)) error {
 	return changeFeed(cmd, f, name, func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 		now, source, err := c.CurrentFeed(ctx, name)
 		if err != nil {
@@ -184,20 +191,21 @@ func editFeed(cmd *cobra.Command, f *ctl.Factory, name string, edit func(*api.Fe
 	})
 }
 
-func newFeedsPauseCmd(f *ctl.Factory, use, short string, paused bool) *cobra.Command {
+func newFeedsPauseCmd(f *Factory, use, short string, paused bool) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:         use + " FEED",
-		Short:       short,
-		Long:        short + ". Its checkpoint remains, and members keep the log\nafter it.",
-		Example:     "  tidalctl feeds " + use + " search",
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Use:               use + " FEED",
+		Short:             short,
+		Long:              short + ". Its checkpoint remains, and members keep the log\nafter it.",
+		Example:           "  tidalctl feeds " + use + " search",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.Paused = paused })
 		},
 	}
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 10, Title: strings.ToUpper(use[:1]) + use[1:] + " {}", Args: "{}"})
-	return withPreview(f, cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
 		switch {
 		case now.Paused == paused:
 			return "the feed " + now.Name + " is " + now.State + ", so nothing would change"
@@ -208,15 +216,16 @@ func newFeedsPauseCmd(f *ctl.Factory, use, short string, paused bool) *cobra.Com
 	}))
 }
 
-func newFeedsRemoveCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsRemoveCmd(f *Factory) *cobra.Command {
 	var confirmed string
 	cmd := &cobra.Command{
-		Use:         "remove FEED",
-		Short:       "Remove a change feed with its checkpoint",
-		Long:        "Remove a change feed with its checkpoint. The data is not affected.",
-		Example:     "  tidalctl feeds remove search\n  tidalctl feeds remove search --confirm=search",
-		Annotations: ctl.ImpactDestroy.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Use:               "remove FEED",
+		Short:             "Remove a change feed with its checkpoint",
+		Long:              "Remove a change feed with its checkpoint. The data is not affected.",
+		Example:           "  tidalctl feeds remove search\n  tidalctl feeds remove search --confirm=search",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The feed "+args[0]+" and the progress of its consumer are removed permanently.")); err != nil {
 				return ctl.Failed("the feed "+args[0]+" was not removed", err)
@@ -231,14 +240,15 @@ func newFeedsRemoveCmd(f *ctl.Factory) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the feed's `name` instead of typing it")
+	ownFeeds(f).Complete(cmd, "confirm")
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 90, Title: "Remove {}", Args: "{}"})
-	return withPreview(f, cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
 		wouldAsk(cmd.Context(), now.Name)
 		return "the feed " + now.Name + " and its checkpoint, " + checkpointOf(now) + ", would be removed permanently"
 	}))
 }
 
-func newFeedsFollowCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsFollowCmd(f *Factory) *cobra.Command {
 	var q client.FeedQuery
 	filter := map[string]*[]string{}
 	cmd := &cobra.Command{
@@ -256,8 +266,9 @@ complete up to its id.`,
   tidalctl feeds follow default | jq -r 'select(.kind == "item") | .attrs.title'
   tidalctl feeds follow default --kind item,delete --collection films
   tidalctl feeds follow default --after 7f3a91c2-2390`,
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f, Offer{Name: api.DefaultFeed, About: "all changes"}).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Feed, q.Only = args[0], url.Values{}
 			for name, values := range filter {
@@ -286,11 +297,13 @@ complete up to its id.`,
 	} {
 		filter[name] = flags.StringArray(name, nil, usage)
 	}
+	completeSelection(cmd)
+	f.OfferCollections().Complete(cmd, "collection")
 	return cmd
 }
 
 // followFeed prints changes until ctx ends.
-func followFeed(ctx context.Context, f *ctl.Factory, q client.FeedQuery) error {
+func followFeed(ctx context.Context, f *Factory, q client.FeedQuery) error {
 	notRead := "the feed " + q.Feed + " was not read"
 	c, err := f.Client(f.Timeout(0))
 	if err != nil {
@@ -344,4 +357,70 @@ func isWholeSnapshot(q client.FeedQuery) bool {
 		}
 	}
 	return q.Feed == api.DefaultFeed && (q.After == api.AfterSnapshot || strings.Contains(q.After, "@"))
+}
+
+// previewFeed makes the preview of a command that changes the feed in its first argument. req has the new settings. does
+// describes the change of a feed that exists. If none exists, the command creates it if creates is set, and otherwise fails.
+func previewFeed(f *Factory, req *api.FeedRequest, creates bool, does func(api.Feed) string) preview {
+	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+		name := args[0]
+		if err := checkFeedName(name); err != nil {
+			return api.Check{}, err
+		}
+		if name == api.DefaultFeed {
+			return api.Check{}, badArgument("the feed default always exists, and cannot be changed", "tidalctl feeds create --help")
+		}
+		if n := len(req.Consumers); n > api.MaxConsumers {
+			return api.Check{}, badArgument(fmt.Sprintf("--consumer has %d names, limit %d", n, api.MaxConsumers))
+		}
+		now, _, err := c.Feed(ctx, name)
+		refused, _ := errors.AsType[*client.ProblemError](err)
+		isNew := creates && refused != nil && refused.Problem.Code == api.CodeNotFound
+		if err != nil && !isNew {
+			return api.Check{}, err
+		}
+		if err := c.CheckFeed(ctx, *req); err != nil {
+			return api.Check{}, err
+		}
+		warnOfCollections(ctx, f, c, req.Collections)
+		if isNew {
+			return effect("the feed %s would be created, with its checkpoint at %s", name, cmp.Or(req.After, "the end of the log")), nil
+		}
+		skipped, err := skippedBy(ctx, c, now, req.After)
+		if err != nil {
+			return api.Check{}, err
+		}
+		if skipped != "" {
+			return effect("%s, which skips %s", does(now), skipped), nil
+		}
+		return effect("%s", does(now)), nil
+	})
+}
+
+// checkpointOf returns the position of a feed's checkpoint, for a sentence.
+func checkpointOf(feed api.Feed) string {
+	if feed.Checkpoint == nil {
+		return "none"
+	}
+	return feed.Checkpoint.After
+}
+
+func feedNames(ctx context.Context, c *client.Client) ([]Offer, error) {
+	all, _, err := c.Feeds(ctx)
+	return offersOf(all.Feeds, func(f api.Feed) (string, string) { return f.Name, f.State }), err
+}
+
+// ownFeeds returns the names of the feeds without the default one, which cannot be changed, followed by more.
+func ownFeeds(f *Factory, more ...Offer) Names {
+	return func(ctx context.Context) []Offer {
+		own := slices.DeleteFunc(f.FromCluster(feedNames)(ctx), func(o Offer) bool { return o.Name == api.DefaultFeed })
+		return append(own, more...)
+	}
+}
+
+// completeSelection completes the flags that feeds create and feeds follow share.
+func completeSelection(cmd *cobra.Command) {
+	kinds := fixed(api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg, api.KindDelete, api.KindSchema, api.KindTotals, api.KindDeleteUser, api.KindDeleteCollection)
+	kinds.CompleteList(cmd, ",", "kind")
+	flagWords(cmd, "mode", api.ModeThroughput, api.ModeLowLatency)
 }

@@ -2,6 +2,7 @@ package verbs
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"strings"
 	"time"
@@ -10,9 +11,10 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/forward"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func newFeedsForwardCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsForwardCmd(f *Factory) *cobra.Command {
 	var hook webhookFlags
 	var cmd *cobra.Command
 	target := func(args []string) (forward.Target, error) {
@@ -58,6 +60,7 @@ on its standard input. It has the batch when it has read all of it and exits wit
 			}
 			return cobra.ExactArgs(2)(cmd, args)
 		},
+		ValidArgsFunction: ownFeeds(f).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to, err := target(args)
 			if err != nil {
@@ -86,7 +89,8 @@ on its standard input. It has the batch when it has read all of it and exits wit
 		},
 	}
 	hook.addTo(cmd.Flags())
-	return withPreview(f, cmd, previewForward(f, target))
+	flagFiles(cmd, "header-file", "secret-file")
+	return f.WithPreview(cmd, previewForward(f, target))
 }
 
 // namesCommand reports whether the arguments of feeds forward are a feed and a command. A URL after -- is still a URL.
@@ -99,4 +103,30 @@ func namesCommand(cmd *cobra.Command, args []string) bool {
 	}
 	scheme, _, ok := strings.Cut(strings.ToLower(args[1]), ":")
 	return !ok || scheme != "http" && scheme != "https" && scheme != "file"
+}
+
+// previewForward contacts no target, because a webhook cannot tell a trial from a delivery.
+func previewForward(f *Factory, target func(args []string) (forward.Target, error)) preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		if _, err := target(args); err != nil {
+			return nil, badArgument(err.Error(), "tidalctl feeds forward --help")
+		}
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		feed, source, err := c.Feed(ctx, args[0])
+		switch {
+		case err != nil:
+			return nil, err
+		case feed.Checkpoint == nil:
+			return nil, badArgument("the feed "+feed.Name+" has no checkpoint; create a feed of your own", "tidalctl feeds create --help")
+		case feed.State == api.FeedExpired:
+			return nil, refusal(source, api.NewProblem(api.CodeCompacted, feed.HeldBy))
+		}
+		return []api.Check{
+			passed("feed", "the feed %s is %s, and its checkpoint is %s", feed.Name, feed.State, checkpointOf(feed)),
+			effect("its changes would be sent to the target, and its checkpoint would move; the target was not contacted"),
+		}, nil
+	}
 }

@@ -24,7 +24,7 @@ const usageSkip = "do not ask before unread changes are skipped"
 // countFor bounds the time in which skipped changes are counted.
 const countFor = 10 * time.Second
 
-func newFeedsRewindCmd(f *ctl.Factory) *cobra.Command {
+func newFeedsRewindCmd(f *Factory) *cobra.Command {
 	var to api.FeedRequest
 	var yes bool
 	cmd := &cobra.Command{
@@ -36,9 +36,10 @@ forward" and the Go client continue at the new checkpoint by themselves.
 
 If the position is after changes that the consumer has not confirmed, the command says how
 many it would skip, and asks. --after snapshot does not ask, since it sends their result.`,
-		Example:     "  tidalctl feeds rewind search --after 7f3a91c2-2390",
-		Annotations: ctl.ImpactChange.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl feeds rewind search --after 7f3a91c2-2390",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
 		PreRunE: func(*cobra.Command, []string) error {
 			if to.After == "" {
 				return badArgument("--after is missing: it is the new checkpoint", "tidalctl feeds rewind --help")
@@ -55,13 +56,13 @@ many it would skip, and asks. --after snapshot does not ask, since it sends thei
 	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint, the id of a line, or snapshot")
 	cmd.Flags().BoolVar(&yes, "yes", false, usageSkip)
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 30, Title: "Rewind {}", Args: "{} --after "})
-	return withPreview(f, cmd, previewFeed(f, &to, false, func(now api.Feed) string {
+	return f.WithPreview(cmd, previewFeed(f, &to, false, func(now api.Feed) string {
 		return "the checkpoint of the feed " + now.Name + " would move from " + checkpointOf(now) + " to " + to.After
 	}))
 }
 
 // confirmSkip asks before the checkpoint of the feed called name moves to after, if that skips unread changes.
-func confirmSkip(ctx context.Context, f *ctl.Factory, name, after string, yes bool) error {
+func confirmSkip(ctx context.Context, f *Factory, name, after string, yes bool) error {
 	if err := checkFeedName(name); err != nil || after == "" {
 		return err
 	}
@@ -91,11 +92,6 @@ func confirmSkip(ctx context.Context, f *ctl.Factory, name, after string, yes bo
 		return ctl.Failed(notDone, err)
 	}
 	return nil
-}
-
-func refusedWith(err error, code api.Code) bool {
-	refused, ok := errors.AsType[*client.ProblemError](err)
-	return ok && refused.Problem.Code == code
 }
 
 // skippedBy describes what the consumer of a feed would never get if its checkpoint moved to after; empty: nothing.
@@ -205,7 +201,7 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 
 // warnOfCollections names those of collections that do not exist, since a feed of a misspelled one is silent forever. It is no
 // error: a feed may be created before the first write.
-func warnOfCollections(ctx context.Context, f *ctl.Factory, c *client.Client, collections []string) {
+func warnOfCollections(ctx context.Context, f *Factory, c *client.Client, collections []string) {
 	for _, name := range collections {
 		if _, _, err := c.Collection(ctx, name); refusedWith(err, api.CodeUnknownCollection) || refusedWith(err, api.CodeNotFound) {
 			f.Note(fmt.Sprintf("warning: there is no collection %q; the feed has no changes of it until it is created", name))

@@ -18,7 +18,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newFleetCmd(f *ctl.Factory) *cobra.Command {
+// newFleetCmd makes "tidalctl fleet". top is its full screen, which belongs to the console.
+func newFleetCmd(f *Factory, top *cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fleet",
 		Short: "Show the health of many clusters, and manage the event hub",
@@ -30,16 +31,18 @@ Publish an event with:
 		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region\n  tidalctl fleet events pg-17",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
-	cmd.AddCommand(newFleetStatusCmd(f), newFleetTopCmd(f), newFleetEventsCmd(f), newFleetForgetCmd(f), newFleetKeyCmd(f))
+	cmd.AddCommand(newFleetStatusCmd(f), top, newFleetEventsCmd(f), newFleetForgetCmd(f), newFleetKeyCmd(f))
 	return cmd
 }
 
-func newFleetStatusCmd(f *ctl.Factory) *cobra.Command {
+func newFleetStatusCmd(f *Factory) *cobra.Command {
+	f.Prints("fleet", "The health of the clusters of an event hub: fleet status.", api.FleetStatus{})
 	var q client.FleetQuery
 	var exitCode bool
 	cmd := &cobra.Command{
-		Use:   "status",
-		Short: "Count the clusters by health, and show the worst",
+		Use:     "status",
+		Aliases: []string{"list"},
+		Short:   "Count the clusters by health, and show the worst",
 		Long: `Count the clusters by health, and show the worst: critical ones first, then those of
 unknown health, then degraded ones. SINCE is the time for which a cluster has had its
 health. A cluster is "unknown" if it has sent nothing for longer than it announced.
@@ -52,7 +55,7 @@ cannot read its MySQL, the output says since when the data is stale, and --exit-
 		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region --match 'carts-*,region=eu'\n  tidalctl fleet status --exit-code",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return show(cmd, f, fleetNotRead, func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, fleetNotRead, func(c *client.Client, ctx context.Context) (output.Document, error) {
 				s, _, err := c.FleetStatus(ctx, q)
 				d := fleetDocument(s, q.Match != "", time.Now())
 				if exitCode {
@@ -70,9 +73,23 @@ cannot read its MySQL, the output says since when the data is stale, and --exit-
 	return cmd
 }
 
+// fleetAnswer is what fleet status prints.
+type fleetAnswer api.FleetStatus
+
+// Incomplete implements kit.Partial.
+func (a fleetAnswer) Incomplete() (reasons []string) {
+	if a.More > 0 {
+		reasons = append(reasons, words.Count(uint64(a.More))+" clusters are not shown; --limit shows more")
+	}
+	if a.Full {
+		reasons = append(reasons, "the hub has the maximum number of clusters and refuses others, which are missing")
+	}
+	return reasons
+}
+
 // fleetDocument shows the fleet, or a filtered part of it, as it was at a time.
 func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Document {
-	return output.Document{Kind: "fleet", Value: s, Names: namesOf(s.Rows, func(r api.ClusterEvent) string { return r.Cluster }), View: func(wide bool) output.View {
+	return output.Document{Kind: "fleet", Value: fleetAnswer(s), Names: namesOf(s.Rows, func(r api.ClusterEvent) string { return r.Cluster }), View: func(wide bool) output.View {
 		v := output.View{Level: s.Health, Headline: fleetHeadline(s.Counts)}
 		markStale(&v, s.Stale, at)
 		if len(s.Groups) > 0 {
@@ -179,18 +196,20 @@ func labelsOf(s api.FleetStatus, wide bool) []string {
 	return all
 }
 
-func newFleetEventsCmd(f *ctl.Factory) *cobra.Command {
+func newFleetEventsCmd(f *Factory) *cobra.Command {
+	f.Prints("cluster-events", "The events of a cluster, the newest first: fleet events, fleet forget.", api.ClusterHistory{})
 	var after string
 	var limit int
 	cmd := &cobra.Command{
-		Use:         "events CLUSTER",
-		Short:       "Show what happened to a cluster, the newest first",
-		Long:        "Show what happened to a cluster, the newest first, as far as the hub still has it\n(events.retain).",
-		Example:     "  tidalctl fleet events pg-17\n  tidalctl fleet events pg-17 -o json",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Use:               "events CLUSTER",
+		Short:             "Show what happened to a cluster, the newest first",
+		Long:              "Show what happened to a cluster, the newest first, as far as the hub still has it\n(events.retain).",
+		Example:           "  tidalctl fleet events pg-17\n  tidalctl fleet events pg-17 -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(clusterNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return show(cmd, f, "the events of "+args[0]+" were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the events of "+args[0]+" were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				h, _, err := c.ClusterHistory(ctx, args[0], after, limit)
 				return clusterDocument(h), err
 			})
@@ -201,8 +220,19 @@ func newFleetEventsCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
+// clusterEvents is what fleet events and fleet forget print.
+type clusterEvents api.ClusterHistory
+
+// Incomplete implements kit.Partial.
+func (h clusterEvents) Incomplete() (reasons []string) {
+	if h.Next != "" {
+		reasons = append(reasons, "there are older events; --after "+words.Quote(h.Next)+" shows them")
+	}
+	return reasons
+}
+
 func clusterDocument(h api.ClusterHistory) output.Document {
-	return output.Document{Kind: "cluster-events", Value: h, Names: []string{h.Cluster}, View: func(bool) output.View {
+	return output.Document{Kind: "cluster-events", Value: clusterEvents(h), Names: []string{h.Cluster}, View: func(bool) output.View {
 		t := table("time", "kind", "health", "text")
 		t.Verbatim = true
 		for _, e := range h.Events {
@@ -223,32 +253,35 @@ func clusterDocument(h api.ClusterHistory) output.Document {
 	}}
 }
 
-func newFleetForgetCmd(f *ctl.Factory) *cobra.Command {
+func newFleetForgetCmd(f *Factory) *cobra.Command {
 	var confirmed string
 	cmd := &cobra.Command{
 		Use:   "forget CLUSTER",
 		Short: "Remove a cluster from the event hub",
 		Long: `Remove a cluster from the event hub, because it no longer exists. If it publishes another
 event, the hub has it again.`,
-		Example:     "  tidalctl fleet forget pg-17\n  tidalctl fleet forget pg-17 --confirm=pg-17",
-		Annotations: ctl.ImpactDestroy.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl fleet forget pg-17\n  tidalctl fleet forget pg-17 --confirm=pg-17",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(clusterNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			notDone := "the cluster " + args[0] + " was not removed from the hub"
 			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The hub no longer shows "+args[0]+", and no longer reports its silence.")); err != nil {
 				return ctl.Failed(notDone, err)
 			}
-			return show(cmd, f, notDone, func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, notDone, func(c *client.Client, ctx context.Context) (output.Document, error) {
 				e, _, err := c.ForgetCluster(ctx, args[0])
 				return clusterDocument(api.ClusterHistory{Cluster: args[0], Events: []api.ClusterEvent{e}}), err
 			})
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the cluster's `name` instead of typing it")
-	return cmd
+	f.FromCluster(clusterNames).Complete(cmd, "confirm")
+	return f.WithPreview(cmd, previewForget(f))
 }
 
-func newFleetKeyCmd(f *ctl.Factory) *cobra.Command {
+func newFleetKeyCmd(f *Factory) *cobra.Command {
+	f.Prints("fleet-key", "A key that can only publish events of some clusters: fleet key.", api.FleetKey{})
 	return &cobra.Command{
 		Use:   "key PATTERN",
 		Short: "Make a key that can only publish events of some clusters",
@@ -259,7 +292,7 @@ same auth.peer_key_file.`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return show(cmd, f, "no key was made", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "no key was made", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				k, _, err := c.FleetKey(ctx, args[0])
 				return output.Document{Kind: "fleet-key", Value: k, Names: []string{k.Key}, View: func(bool) output.View { return output.View{Headline: k.Key} }}, err
 			})
@@ -268,3 +301,16 @@ same auth.peer_key_file.`,
 }
 
 const fleetNotRead = "the status of the fleet was not read"
+
+func previewForget(f *Factory) preview {
+	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+		wouldAsk(ctx, args[0])
+		h, _, err := c.ClusterHistory(ctx, args[0], "", 1)
+		return effect("the hub would no longer show %s, and no longer report its silence", h.Cluster), err
+	})
+}
+
+func clusterNames(ctx context.Context, c *client.Client) ([]Offer, error) {
+	s, _, err := c.FleetStatus(ctx, client.FleetQuery{Limit: api.MaxFleetRowsLimit})
+	return offersOf(s.Rows, func(e api.ClusterEvent) (string, string) { return e.Cluster, e.Health }), err
+}

@@ -20,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-func newFleetTopCmd(f *ctl.Factory) *cobra.Command {
+func newFleetTopCmd(f *Factory) *cobra.Command {
 	o := &topOptions{f: f, Speed: 1}
 	var match string
 	cmd := &cobra.Command{
@@ -47,7 +47,7 @@ It also says if the data of the hub is stale, and since when.`,
 			}
 			c, err := f.Client(f.Timeout(0))
 			if err != nil {
-				return ctl.Failed(fleetNotRead, err)
+				return ctl.Failed("the status of the fleet was not read", err)
 			}
 			names, _ := f.ContextNames() // Client has refused a broken file, unless the hub is named without it
 			contexts := map[string]bool{}
@@ -73,7 +73,7 @@ It also says if the data of the hub is stale, and since when.`,
 
 // openCluster runs "tidalctl top" for a context, as a command line of its own: neither the endpoints nor the key of the hub
 // reach it. It inherits the flags that are about the screen.
-func openCluster(ctx context.Context, f *ctl.Factory, flags *pflag.FlagSet, name string) error {
+func openCluster(ctx context.Context, f *Factory, flags *pflag.FlagSet, name string) error {
 	line := []string{"top", "--context=" + name}
 	flags.Visit(func(flag *pflag.Flag) {
 		if slices.Contains([]string{"interval", "theme", "color", "ascii", "timeout", "read-only"}, flag.Name) {
@@ -83,7 +83,7 @@ func openCluster(ctx context.Context, f *ctl.Factory, flags *pflag.FlagSet, name
 	var said bytes.Buffer
 	streams := *f.IO
 	streams.Err, streams.ErrTTY = &said, false // the screen of the fleet would hide an error at once
-	switch ctl.Run(ctx, &ctl.Factory{IO: &streams, Env: f.Env, Build: f.Build, Transport: f.Transport}, All, line) {
+	switch ctl.Run(ctx, &ctl.Factory{IO: &streams, Env: f.Env, Build: f.Build, Transport: f.Transport}, f.Tree, line) {
 	case ctl.ExitOK:
 		return nil
 	case ctl.ExitInterrupted:

@@ -19,8 +19,9 @@ import (
 // configuration may have.
 const longestFault = 24 * time.Hour
 
-func newHealCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f, within: faultTimeout}
+func newHealCmd(f *Factory) *cobra.Command {
+	f.Prints("heal", "Faults that were ended: heal.", healedAnswer{})
+	o := f.ChangeFlags(faultTimeout)
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "heal (ID | --all)",
@@ -35,14 +36,14 @@ the message says when they end automatically.`,
 		Example:           "  tidalctl heal --all\n  tidalctl heal f-5f0c2a9e",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: completeFaults(f),
+		ValidArgsFunction: f.FromCluster(faultNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			const notDone = "it is unknown whether all faults have ended"
 			if all == (len(args) == 1) {
 				return badArgument("the id of a partition or --all is required", "tidalctl heal --all", "tidalctl faults list")
 			}
 			id := strings.Join(args, "") // empty: all
-			return perform(cmd, &o, notDone, func(c *client.Client, operation string) change[api.Healed] {
+			return perform(cmd, o, notDone, func(c *client.Client, operation string) change[api.Healed] {
 				return change[api.Healed]{
 					Doubt: notDone,
 					Do: func(ctx context.Context) (api.Healed, client.Source, error) {
@@ -111,7 +112,7 @@ func healedDocument(id string, h api.Healed, source client.Source, s *api.Status
 	}}
 }
 
-func newFaultsCmd(f *ctl.Factory) *cobra.Command {
+func newFaultsCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "faults",
 		Short:       "Show the faults of drills",
@@ -122,7 +123,8 @@ func newFaultsCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newFaultsListCmd(f *ctl.Factory) *cobra.Command {
+func newFaultsListCmd(f *Factory) *cobra.Command {
+	f.Prints("faults", "The active faults: faults list.", faultsAnswer{})
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the active faults",
@@ -140,6 +142,16 @@ longer. Members that did not respond are named, because they can have active fau
 type faultsAnswer struct {
 	api.Faults
 	asSeen
+}
+
+// Incomplete implements kit.Partial.
+func (a faultsAnswer) Incomplete() (reasons []string) {
+	for _, e := range a.Errors {
+		if !e.Gone {
+			reasons = append(reasons, withoutResponse(e))
+		}
+	}
+	return reasons
 }
 
 func faultsDocument(l api.Faults, source client.Source, s *api.Status) output.Document {
@@ -201,28 +213,13 @@ func faultDoes(f api.Fault) string {
 	return does + " " + way + " " + words.Or(f.Peer)
 }
 
-// completeFaults offers the ids of the faults in force.
-func completeFaults(f *ctl.Factory) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		const directive = cobra.ShellCompDirectiveNoFileComp
-		c, err := f.Client(completionBudget)
-		if err != nil || len(args) > 0 {
-			return nil, directive
+// faultNames returns the ids of the active faults, each once.
+func faultNames(ctx context.Context, c *client.Client) (all []Offer, _ error) {
+	list, _, err := c.Faults(ctx)
+	for _, x := range list.Faults {
+		if !slices.ContainsFunc(all, func(o Offer) bool { return o.Name == x.ID }) {
+			all = append(all, Offer{Name: x.ID, About: "on " + x.Member + ", " + age(x.LeftMS) + " left"})
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionBudget)
-		defer cancel()
-		list, _, err := c.Faults(ctx)
-		if err != nil {
-			return nil, directive
-		}
-		var ids []cobra.Completion
-		seen := map[string]bool{}
-		for _, x := range list.Faults {
-			if !seen[x.ID] {
-				seen[x.ID] = true
-				ids = append(ids, cobra.CompletionWithDesc(x.ID, "on "+x.Member+", "+words.Age(time.Duration(x.LeftMS)*time.Millisecond)+" left"))
-			}
-		}
-		return ids, directive
 	}
+	return all, err
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func newHistoryCmd(f *ctl.Factory) *cobra.Command {
-	return &cobra.Command{
+func newHistoryCmd(f *Factory) *cobra.Command {
+	f.Prints("history", "Changes of leadership and membership: history.", historyAnswer{})
+	return acceptList(&cobra.Command{
 		Use:   "history",
 		Short: "Show the changes of leadership and membership",
 		Long: `Show the changes of leadership and membership since the members were started, oldest
@@ -23,13 +24,21 @@ did not respond are named.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return read(cmd, f, "the history was not read", (*client.Client).History, historyDocument)
 		},
-	}
+	})
 }
 
 // historyAnswer is what history prints, with the health of the cluster.
 type historyAnswer struct {
 	api.History
 	howItIs
+}
+
+// Incomplete implements kit.Partial.
+func (a historyAnswer) Incomplete() (reasons []string) {
+	for _, member := range a.Missing {
+		reasons = append(reasons, "no response from "+member+": changes that only it has recorded are missing")
+	}
+	return reasons
 }
 
 func historyDocument(h api.History, _ client.Source, s *api.Status) output.Document {

@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 )
 
-func newImportCmd(f *ctl.Factory) *cobra.Command {
+func newImportCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",
 		Short: "Load items, signals or embeddings from a file",

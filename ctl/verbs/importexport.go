@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newImportExportCmd(f *ctl.Factory) *cobra.Command {
+func newImportExportCmd(f *Factory) *cobra.Command {
 	var o transferFlags
 	cmd := &cobra.Command{
 		Use:   "export FILE",
@@ -28,7 +28,7 @@ continues after an interruption, and changes nothing after a complete import.`,
 		Example:           "  tidalctl import export all.ndjson.gz\n  tidalctl -c old export | tidalctl -c new import export -",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: firstArgument(files),
+		ValidArgsFunction: firstArgument(Files),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.MayChange(); err != nil {
 				return ctl.Failed("the import was not begun", err)
@@ -44,7 +44,7 @@ continues after an interruption, and changes nothing after a complete import.`,
 		},
 	}
 	o.addTo(cmd)
-	return withPreview(f, cmd, func(ctx context.Context, args []string) (checks []api.Check, err error) {
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) (checks []api.Check, err error) {
 		err = withExport(ctx, f, args[0], o.Options, func(job transferJob, lines uint64) {
 			checks = []api.Check{passed("whole_file", "the export is whole, and has %s lines", words.Count(lines)), job.effect("the import")}
 		})
@@ -53,7 +53,7 @@ continues after an interruption, and changes nothing after a complete import.`,
 }
 
 // withExport checks the export at path, and the cluster, and calls use while the file is open.
-func withExport(ctx context.Context, f *ctl.Factory, path string, o transfer.Options, use func(job transferJob, lines uint64)) error {
+func withExport(ctx context.Context, f *Factory, path string, o transfer.Options, use func(job transferJob, lines uint64)) error {
 	job := transferJob{target: f, meter: newLineMeter(f, "importing")}
 	target, _, err := transferCluster(ctx, f, job.meter, "the cluster")
 	if err != nil {
@@ -78,7 +78,7 @@ func withExport(ctx context.Context, f *ctl.Factory, path string, o transfer.Opt
 }
 
 // openTwice opens a file that is read twice. Standard input and pipes are copied to a temporary file for that.
-func openTwice(ctx context.Context, f *ctl.Factory, path string) (io.ReadSeekCloser, error) {
+func openTwice(ctx context.Context, f *Factory, path string) (io.ReadSeekCloser, error) {
 	from := f.IO.In
 	if path != "-" {
 		file, err := os.Open(path)

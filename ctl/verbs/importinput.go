@@ -25,7 +25,7 @@ type tableInput struct {
 }
 
 // openTableInput opens a path, or standard input for "-".
-func openTableInput(f *ctl.Factory, path string) (*tableInput, error) {
+func openTableInput(f *Factory, path string) (*tableInput, error) {
 	in, source := &tableInput{name: "standard input", size: -1}, f.IO.In
 	if path != "-" {
 		file, err := os.Open(path)
@@ -118,6 +118,7 @@ type tableMeter struct {
 
 	mu    sync.Mutex
 	line  *progress
+	bar   bool // the line is on a terminal
 	shown time.Time
 	bytes int64
 	rows  uint64
@@ -136,10 +137,10 @@ func (m *tableMeter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (m *tableMeter) start(f *ctl.Factory, phase string) {
+func (m *tableMeter) start(f *Factory, phase string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.line, m.shown = &progress{io: f.IO, prefix: phase, start: time.Now()}, time.Now()
+	m.line, m.bar, m.shown = f.Progress(phase), f.IO.ErrTTY, time.Now()
 }
 
 // settled sets the number of rows that the cluster has acknowledged.
@@ -154,8 +155,8 @@ func (m *tableMeter) draw() {
 	if m.line == nil {
 		return
 	}
-	every, bar := 5*showEvery, m.line.io.ErrTTY
-	if bar {
+	every := 10 * time.Second
+	if m.bar {
 		every = 100 * time.Millisecond
 	}
 	if time.Since(m.shown) >= every {
@@ -164,7 +165,7 @@ func (m *tableMeter) draw() {
 		if m.total > 0 {
 			done, all = int64(min(m.rows, m.total)), int64(m.total)
 		}
-		m.line.show(tableProgress(done, all, m.rows, time.Since(m.line.start), bar))
+		m.line.show(tableProgress(done, all, m.rows, time.Since(m.line.Start), m.bar))
 	}
 }
 
@@ -172,9 +173,8 @@ func (m *tableMeter) draw() {
 func (m *tableMeter) clear() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.line != nil && m.line.drawn {
-		_, _ = fmt.Fprint(m.line.io.Notes, "\r\x1b[K") // There is no other place to report a failure.
-		m.line.drawn = false
+	if m.line != nil {
+		m.line.Clear()
 	}
 }
 

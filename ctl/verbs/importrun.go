@@ -28,7 +28,7 @@ const (
 // importRun is one import: the file as it was understood, and the collection.
 type importRun struct {
 	*tableImport
-	f          *ctl.Factory
+	f          *Factory
 	client     *client.Client
 	collection *client.Collection[json.RawMessage]
 
@@ -43,7 +43,7 @@ type importRun struct {
 }
 
 // run understands the file, shows the preview, and imports the file if that is confirmed.
-func (t *tableImport) run(ctx context.Context, f *ctl.Factory, path string) (err error) {
+func (t *tableImport) run(ctx context.Context, f *Factory, path string) (err error) {
 	r := &importRun{tableImport: t, f: f}
 	r.client, err = f.Client(f.Timeout(0))
 	if err != nil {
@@ -64,7 +64,7 @@ func (t *tableImport) run(ctx context.Context, f *ctl.Factory, path string) (err
 		return r.withRemedy(err)
 	}
 	if t.dryRun {
-		return finish(f, importDocument(r.answer))
+		return f.Finish(importDocument(r.answer))
 	}
 	preview := r.answer.preview()
 	summary := ctl.Lines(preview...)
@@ -80,7 +80,7 @@ func (t *tableImport) run(ctx context.Context, f *ctl.Factory, path string) (err
 	if err := r.send(ctx, path); err != nil {
 		return err
 	}
-	return finish(f, importDocument(r.answer))
+	return f.Finish(importDocument(r.answer))
 }
 
 // understand reads the beginning of the file, or all of a file of signals, and plans the import. It changes nothing.

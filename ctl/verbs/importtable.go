@@ -15,7 +15,7 @@ import (
 )
 
 // importCommands returns the commands that import a table.
-func importCommands(f *ctl.Factory) []*cobra.Command {
+func importCommands(f *Factory) []*cobra.Command {
 	const refused = `
 
 Rows that cannot be imported go to a file with their line and the reason, and the exit
@@ -61,9 +61,11 @@ type tableImport struct {
 	again, dryRun, yes bool
 }
 
-func newImportTableCmd(f *ctl.Factory, kind importer.Kind, cmd *cobra.Command) *cobra.Command {
+func newImportTableCmd(f *Factory, kind importer.Kind, cmd *cobra.Command) *cobra.Command {
+	f.Prints("import", "How a file was understood, and what became of its rows: import items, signals, embeddings.", importAnswer{})
 	t := &tableImport{kind: kind}
 	cmd.Use, cmd.Args, cmd.Annotations = string(kind)+" FILE", cobra.ExactArgs(1), ctl.ImpactChange.Annotation()
+	cmd.ValidArgsFunction = firstArgument(Files)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := t.readFlags(cmd)
 		if err == nil {
@@ -97,6 +99,8 @@ func newImportTableCmd(f *ctl.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags.StringSliceVar(&t.form.Header, "header", nil, "the names of the columns of a file without a header, separated by commas")
 	flags.StringVar(&t.form.Array, "array", "", "the member of a JSON object that has the rows")
 	flags.BoolVar(&t.form.Unguard, "unguard", false, "remove the apostrophe that protects a cell such as '=1+1 in a spreadsheet")
+	f.OfferCollections().Complete(cmd, "collection")
+	flagFiles(cmd, "refused")
 	flagWords(cmd, "format", "csv", "tsv", "json", "ndjson")
 	if kind != importer.Embeddings {
 		flags.StringVar(&t.form.DateOrder, "date-order", "", "dmy, mdy or ymd, for dates such as 03/04/2025")

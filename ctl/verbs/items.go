@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newItemsCmd(f *ctl.Factory) *cobra.Command {
+func newItemsCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "items",
 		Short:       "List, show, change and delete the items of a collection",
@@ -28,7 +28,8 @@ func newItemsCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newItemsListCmd(f *ctl.Factory) *cobra.Command {
+func newItemsListCmd(f *Factory) *cobra.Command {
+	f.Prints("items", "A page of the items of a collection: items list.", api.ItemList{})
 	var q client.ListQuery
 	var fields []string
 	var limit int
@@ -105,7 +106,8 @@ func itemsDocument(list api.ItemList, fields []string) output.Document {
 	}}
 }
 
-func newItemsShowCmd(f *ctl.Factory) *cobra.Command {
+func newItemsShowCmd(f *Factory) *cobra.Command {
+	f.Prints("item", "One item with the totals of its signals: items show, items set.", api.ItemAnswer{})
 	cmd := &cobra.Command{
 		Use:               "show ITEM",
 		Short:             "Show an item with the totals of its signals",

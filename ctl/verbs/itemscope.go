@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -29,9 +28,9 @@ type itemScope struct {
 
 // scopeFlag gives cmd the flag --collection, and returns the function that opens the collection. That function reads the
 // settings, so a wrong name or address fails at once, and not after the retries of a client.Collection.
-func scopeFlag(f *ctl.Factory, cmd *cobra.Command) func(context.Context) (itemScope, error) {
+func scopeFlag(f *Factory, cmd *cobra.Command) func(context.Context) (itemScope, error) {
 	name := cmd.Flags().String("collection", "", "the collection (default \"default\")")
-	completeFlag(cmd, "collection", oneOf(fromCluster(f, collectionNames)))
+	f.OfferCollections().Complete(cmd, "collection")
 	return func(ctx context.Context) (s itemScope, err error) {
 		s.client, err = f.Client(f.Timeout(0))
 		if err != nil {
@@ -51,10 +50,10 @@ func scopeFlag(f *ctl.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 }
 
 // showIn makes a command that prints a document about a collection.
-func showIn(f *ctl.Factory, cmd *cobra.Command, notDone string, ask func(context.Context, itemScope, []string) (output.Document, error)) *cobra.Command {
+func showIn(f *Factory, cmd *cobra.Command, notDone string, ask func(context.Context, itemScope, []string) (output.Document, error)) *cobra.Command {
 	open := scopeFlag(f, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return show(cmd, f, notDone, func(_ *client.Client, ctx context.Context) (output.Document, error) {
+		return f.Show(cmd, notDone, func(_ *client.Client, ctx context.Context) (output.Document, error) {
 			ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
 			defer cancel()
 			s, err := open(ctx)

@@ -15,7 +15,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func newItemsDeleteCmd(f *ctl.Factory) *cobra.Command {
+func newItemsDeleteCmd(f *Factory) *cobra.Command {
+	f.Prints("deleted-items", "The number of items that were deleted: items delete.", deletedItems{})
 	var filter, confirmed string
 	cmd := &cobra.Command{
 		Use:   "delete {ITEM... | --filter FILTER}",
@@ -35,7 +36,7 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 	cmd.Flags().StringVar(&filter, "filter", "", "delete the items that match these conditions; id:* matches all")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the collection's `name` instead of typing it")
 	completeFlag(cmd, "filter", cobra.NoFileCompletions)
-	completeFlag(cmd, "confirm", oneOf(fromCluster(f, collectionNames)))
+	f.OfferCollections().Complete(cmd, "confirm")
 	open := scopeFlag(f, cmd)
 	// plan counts the items. The sentence describes them.
 	plan := func(ctx context.Context, ids []string) (s itemScope, sentence string, err error) {
@@ -72,9 +73,9 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 		case err != nil:
 			return ctl.Failed("the items were not deleted", err)
 		}
-		return finish(f, deletedItemsDocument(done))
+		return f.Finish(deletedItemsDocument(done))
 	}
-	return withPreview(f, cmd, func(ctx context.Context, ids []string) ([]api.Check, error) {
+	return f.WithPreview(cmd, func(ctx context.Context, ids []string) ([]api.Check, error) {
 		s, sentence, err := plan(ctx, ids)
 		wouldAsk(ctx, s.settings.Name)
 		return []api.Check{effect("%s would be deleted permanently, with signals and embeddings", sentence)}, err

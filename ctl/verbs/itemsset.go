@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func newItemsSetCmd(f *ctl.Factory) *cobra.Command {
+func newItemsSetCmd(f *Factory) *cobra.Command {
 	var unset []string
 	var replace, yes bool
 	cmd := &cobra.Command{
@@ -73,9 +73,9 @@ The item must exist. With --replace, it is created or replaced, with only the gi
 			f.Note("the item " + c.id + " was changed, but could not be read afterwards: " + err.Error())
 			return nil
 		}
-		return finish(f, d)
+		return f.Finish(d)
 	}
-	return withPreview(f, cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
 		c, err := plan(ctx, args)
 		if err == nil {
 			err = c.check(ctx)

@@ -31,7 +31,7 @@ const joinPoll = 200 * time.Millisecond
 const phaseRemoved = "removed"
 
 type joinOptions struct {
-	f *ctl.Factory
+	f *Factory
 
 	Seeds  []string
 	Name   string // that the member must have; empty: any
@@ -46,7 +46,8 @@ type joinOptions struct {
 	ShardsGiven bool
 }
 
-func newJoinCmd(f *ctl.Factory) *cobra.Command {
+func newJoinCmd(f *Factory) *cobra.Command {
+	f.Prints("join", "A member that has joined or is joining: join.", joinAnswer{})
 	o := &joinOptions{f: f}
 	cmd := &cobra.Command{
 		Use:        "join --seed URL",
@@ -86,7 +87,7 @@ belongs to another cluster than the seed, or cannot join as a non-voter.`,
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
 	flags.BoolVar(&o.NoWait, "no-wait", false, "send the seeds and return")
 	flags.DurationVar(&o.Stall, "stall-timeout", stallTimeout, "stop after this `duration` without progress")
-	return withPreview(f, cmd, o.preview)
+	return f.WithPreview(cmd, o.preview)
 }
 
 // joinAnswer is a member that joined.
@@ -222,7 +223,7 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 
 // find waits a little for a member that is just being started.
 func (o *joinOptions) find(ctx context.Context, c *client.Client) (api.LocalStatus, error) {
-	p := progress{io: o.f.IO, prefix: "waiting for the member on this machine", start: time.Now()}
+	p := o.f.Progress("waiting for the member on this machine")
 	defer p.end()
 	ctx, cancel := context.WithTimeout(ctx, min(startsWithin, o.Stall))
 	defer cancel()
@@ -261,7 +262,8 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 
 // watch shows the progress of the member until it votes or, as a non-voter, serves.
 func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, start time.Time) error {
-	p := progress{io: o.f.IO, prefix: "joining " + name, start: start}
+	p := o.f.Progress("joining " + name)
+	p.Start = start
 	defer p.end()
 	last := joinAnswer{Phase: "nothing", Detail: name + " does not respond"}
 	moved := time.Now()

@@ -26,8 +26,9 @@ type memberVerb struct {
 	notDone  string // "was not removed"
 	effect   string // what is said before the question
 	fits     fit
-	override bool
-	shards   bool // it has --hold-shards
+	override bool     // it has --override
+	checks   []string // the values that the completion of --override offers
+	shards   bool     // it has --hold-shards
 	action   ctl.Action
 }
 
@@ -67,7 +68,7 @@ again, it needs an empty data directory and --rejoin.`,
   tidalctl members remove eu-west --confirm=eu-west
   tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable`,
 			impact: ctl.ImpactDestroy, notDone: "was not removed", effect: "%s leaves the cluster, and its data stays on its disk. This cannot be undone: it could only come back as a new member", fits: anyMember,
-			override: true,
+			override: true, checks: []string{"rest_reachable", "last_copy"},
 		},
 		{
 			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
@@ -79,7 +80,7 @@ its old process still responds. Start the new process before or after the comman
 			example: `  tidalctl members replace eu-west --dry-run
   tidalctl members replace eu-west --confirm=eu-west`,
 			impact: ctl.ImpactDestroy, notDone: "was not replaced", effect: "The old data directory of %s can no longer be used", fits: anyMember,
-			override: true,
+			override: true, checks: []string{"lost"},
 		},
 	}
 }
@@ -104,8 +105,9 @@ func promotable(m completionMember) (string, bool) {
 	return "learner", true
 }
 
-func newMemberChangeCmd(f *ctl.Factory, v memberVerb) *cobra.Command {
-	o := changing{f: f, within: promoteTimeout}
+func newMemberChangeCmd(f *Factory, v memberVerb) *cobra.Command {
+	f.Prints("member-change", "A change of the membership, or its checks: members promote, demote, remove, replace.", memberChangeAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
 	var override []string
 	var holdShards bool
 	cmd := &cobra.Command{
@@ -116,10 +118,10 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 		Example:           v.example,
 		Annotations:       v.impact.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeFitting(f, v.fits),
+		ValidArgsFunction: f.CompleteFitting(v.fits),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return perform(cmd, &o, name+" "+v.notDone, func(c *client.Client, operation string) change[api.MemberChanged] {
+			return perform(cmd, o, name+" "+v.notDone, func(c *client.Client, operation string) change[api.MemberChanged] {
 				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, TimeoutMS: membersTimeout(f)}
 				plan := change[api.MemberChanged]{
 					Doubt:    "it is unknown whether " + name + " " + strings.Replace(v.notDone, "was not", "was", 1),
@@ -167,6 +169,10 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 	o.flags(cmd)
 	if v.override {
 		cmd.Flags().StringArrayVar(&override, "override", nil, "continue even if this `check` fails (repeatable)")
+		flagWords(cmd, "override", v.checks...)
+	}
+	if v.impact == ctl.ImpactDestroy {
+		f.OfferMembers().Complete(cmd, "confirm")
 	}
 	if v.shards {
 		cmd.Flags().BoolVar(&holdShards, "hold-shards", false, usageHoldShards)

@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newMembersCmd(f *ctl.Factory) *cobra.Command {
+func newMembersCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "members",
 		Aliases:     []string{"m"},
@@ -33,7 +33,8 @@ func newMembersCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newMembersListCmd(f *ctl.Factory) *cobra.Command {
+func newMembersListCmd(f *Factory) *cobra.Command {
+	f.Prints("members", "The members and their addresses: members list.", membersAnswer{})
 	var removed bool
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -47,7 +48,7 @@ received the notice of its removal, and "acked" that it has confirmed it.`,
   tidalctl members list -o name`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return show(cmd, f, "the members were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the members were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				a, _, err := readCluster(ctx, c)
 				return membersDocument(a, removed), err
 			})
@@ -57,16 +58,17 @@ received the notice of its removal, and "acked" that it has confirmed it.`,
 	return cmd
 }
 
-func newMembersShowCmd(f *ctl.Factory) *cobra.Command {
+func newMembersShowCmd(f *Factory) *cobra.Command {
+	f.Prints("member", "One member with its status: members show.", memberAnswer{})
 	return &cobra.Command{
 		Use:               "show NAME",
 		Short:             "Show the details of one member",
 		Example:           "  tidalctl members show us-east\n  tidalctl members show us-east -o 'template={{.status.applied_index}}'",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return show(cmd, f, "the member was not shown", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the member was not shown", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				a, err := readMember(ctx, c, args[0])
 				return memberDocument(a), err
 			})

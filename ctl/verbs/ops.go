@@ -1,9 +1,9 @@
 package verbs
 
 import (
-	"cmp"
 	"context"
-	"time"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newOpsCmd(f *ctl.Factory) *cobra.Command {
+func newOpsCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ops",
 		Short: "Show operations, which are changes of the cluster",
@@ -31,14 +31,16 @@ The member that runs it stores it on disk, so it can also be looked up after a r
 	return cmd
 }
 
-func newOpsShowCmd(f *ctl.Factory, use, short string, get func(*client.Client, context.Context, string) (api.Operation, client.Source, error)) *cobra.Command {
+func newOpsShowCmd(f *Factory, use, short string, get func(*client.Client, context.Context, string) (api.Operation, client.Source, error)) *cobra.Command {
+	f.Prints("operation", "One operation: ops show, ops wait, --no-wait.", api.Operation{})
 	return &cobra.Command{
-		Use:         use,
-		Short:       short,
-		Long:        short + ". Exit 0 if it succeeded, otherwise the exit code of its error.",
-		Example:     "  tidalctl ops " + use[:4] + " 5f0c2a9e7b1d4c33a8e6f901",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Use:               use,
+		Short:             short,
+		Long:              short + ". Exit 0 if it succeeded, otherwise the exit code of its error.",
+		Example:           "  tidalctl ops " + use[:4] + " 5f0c2a9e7b1d4c33a8e6f901",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(operationNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			notShown := "operation " + args[0] + " was not shown"
 			c, err := f.Client(client.ReadTimeout)
@@ -63,11 +65,11 @@ func newOpsShowCmd(f *ctl.Factory, use, short string, get func(*client.Client, c
 
 // waitForOperation repeats the request until the operation has ended, also while the members that may know of it do not
 // respond.
-func waitForOperation(ctx context.Context, f *ctl.Factory, c changer, id string) (api.Operation, client.Source, error) {
+func waitForOperation(ctx context.Context, f *Factory, c changer, id string) (api.Operation, client.Source, error) {
 	within := f.Timeout(waitTimeout)
 	deadline, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	p := progress{io: f.IO, prefix: "waiting for operation " + id, start: time.Now()}
+	p := f.Progress("waiting for operation " + id)
 	defer p.end()
 	last := "no response yet"
 	op, source, err := awaitOperation(deadline, c, id, func(op api.Operation, err error) bool {
@@ -94,61 +96,8 @@ func waitForOperation(ctx context.Context, f *ctl.Factory, c changer, id string)
 	return op, source, ctl.Doubtful("operation "+id+" has not ended", err, "tidalctl ops wait "+id, "tidalctl status")
 }
 
-// awaitOperation asks until the operation has ended. Where it runs, or the question failed, look says whether to
-// ask on. When ctx ends first, the error is its cause, and the operation as it was last seen.
-func awaitOperation(ctx context.Context, c changer, id string, look func(api.Operation, error) bool) (last api.Operation, source client.Source, err error) {
-	for {
-		op, from, err := c.Operation(ctx, id)
-		switch {
-		case err == nil && op.State != api.OperationRunning:
-			return op, from, nil
-		case ctx.Err() != nil:
-			return last, source, context.Cause(ctx)
-		case err == nil:
-			last, source = op, from
-		}
-		if !look(op, err) {
-			return last, source, err
-		}
-		select {
-		case <-ctx.Done():
-			return last, source, context.Cause(ctx)
-		case <-time.After(pollInterval):
-		}
-	}
-}
-
-func operationDocument(op api.Operation) output.Document {
-	return output.Document{Kind: "operation", Value: op, Names: []string{op.Op}, View: func(wide bool) output.View {
-		return output.View{Sections: []output.Section{operationsTable([]api.Operation{op}, wide)}}
-	}}
-}
-
-// operationsTable shows operations; if wide, also the name of the API key that asked for each.
-func operationsTable(ops []api.Operation, wide bool) output.Section {
-	t := table("operation", "verb", "target", "state", "member", "started", "finished")
-	if wide {
-		t.Columns = append(t.Columns, output.Column{Title: "key"})
-	}
-	for _, op := range ops {
-		finished := "-"
-		if op.FinishedAt != nil {
-			finished = op.FinishedAt.Format(time.RFC3339)
-		}
-		state := op.State
-		if op.DryRun && state == api.OperationDone {
-			state = "dry run"
-		}
-		row := []string{op.Op, op.Verb, cmp.Or(op.Target, "-"), state, words.Or(op.Member), op.StartedAt.Format(time.RFC3339), finished}
-		if wide {
-			row = append(row, cmp.Or(op.KeyName, "-"))
-		}
-		t.Rows = append(t.Rows, row)
-	}
-	return t
-}
-
-func newOpsListCmd(f *ctl.Factory) *cobra.Command {
+func newOpsListCmd(f *Factory) *cobra.Command {
+	f.Prints("operations", "The operations: ops list.", operationsAnswer{})
 	return &cobra.Command{
 		Use:         "list",
 		Short:       "List the operations, newest first",
@@ -171,6 +120,14 @@ type operationsAnswer struct {
 	howItIs
 }
 
+// Incomplete implements kit.Partial.
+func (a operationsAnswer) Incomplete() (reasons []string) {
+	for _, silent := range a.Failed {
+		reasons = append(reasons, "no response from "+silent.String()+"; its operations are missing")
+	}
+	return reasons
+}
+
 func operationsDocument(a operationsAnswer, _ client.Source, s *api.Status) output.Document {
 	a.howItIs = healthOf(s)
 	return output.Document{Kind: "operations", Value: a, Names: namesOf(a.Operations, func(op api.Operation) string { return op.Op }), View: func(wide bool) output.View {
@@ -182,4 +139,12 @@ func operationsDocument(a operationsAnswer, _ client.Source, s *api.Status) outp
 		}
 		return v
 	}}
+}
+
+func operationNames(ctx context.Context, c *client.Client) ([]Offer, error) {
+	all, _, err := c.Operations(ctx)
+	all = slices.DeleteFunc(all, func(op api.Operation) bool { return op.DryRun })
+	return offersOf(all, func(op api.Operation) (string, string) {
+		return op.Op, strings.TrimSpace(op.Verb+" "+op.Target) + ", " + op.State
+	}), err
 }

@@ -30,8 +30,9 @@ type cut struct {
 	KeepQuorum bool
 }
 
-func newPartitionCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f, within: faultTimeout}
+func newPartitionCmd(f *Factory) *cobra.Command {
+	f.Prints("partition", "A partition, or its checks: partition.", partitionedAnswer{})
+	o := f.ChangeFlags(faultTimeout)
 	var k cut
 	cmd := &cobra.Command{
 		Use:   "partition (--isolate NAME | --split A,B/C,D) --for DURATION",
@@ -60,7 +61,7 @@ may remain.`,
 			if err := k.check(); err != nil {
 				return err
 			}
-			return perform(cmd, &o, "the members were not cut off", func(c *client.Client, id string) change[api.Partitioned] {
+			return perform(cmd, o, "the members were not cut off", func(c *client.Client, id string) change[api.Partitioned] {
 				id = "f-" + id[:8] // people read it to each other
 				return change[api.Partitioned]{
 					Doubt:     "it is unknown whether the members are cut off",
@@ -96,6 +97,8 @@ may remain.`,
 	flags.StringVar(&o.Confirmed, "confirm", "", "confirm with the isolated `name`, or the sides of the split, instead of typing it")
 	flags.BoolVar(&o.DryRun, "dry-run", false, usageDryRun)
 	flagWords(cmd, "one-way", api.DirectionOut, api.DirectionIn)
+	f.OfferMembers().CompleteList(cmd, ",", "isolate")
+	f.OfferMembers().CompleteList(cmd, ",/", "split", "confirm")
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 60, Title: "Isolate {} for 30s", Args: "--isolate {} --for 30s"})
 }
 

@@ -16,16 +16,22 @@ const stillWaiting = 30 * time.Second
 type progress struct {
 	io     *iostreams.Streams
 	prefix string
-	start  time.Time
+	Start  time.Time // of the wait, whose duration each line shows
 
 	last   string
 	lastAt time.Time
 	drawn  bool // the last line is redrawn and has no line break yet
 }
 
+// Progress returns the display of a wait that begins now. Each line begins with prefix.
+func (f *Factory) Progress(prefix string) *progress {
+	return &progress{io: f.IO, prefix: prefix, Start: time.Now()}
+}
+
+// show reports the current state.
 func (p *progress) show(seen string) {
 	now := time.Now()
-	line := words.Clean(fmt.Sprintf("%s: %s (%s)", p.prefix, seen, words.Age(now.Sub(p.start))), true)
+	line := words.Clean(fmt.Sprintf("%s: %s (%s)", p.prefix, seen, words.Age(now.Sub(p.Start))), true)
 	if p.io.ErrTTY {
 		if width := p.io.ErrWidth(); width > 0 && len(line) >= width { // a line that wraps cannot be redrawn
 			line = line[:width-1]
@@ -45,6 +51,14 @@ func (p *progress) show(seen string) {
 func (p *progress) end() {
 	if p.drawn {
 		fmt.Fprintln(p.io.Notes)
+		p.drawn = false
+	}
+}
+
+// Clear removes a redrawn line. The next call of Show draws it again.
+func (p *progress) Clear() {
+	if p.drawn {
+		_, _ = fmt.Fprint(p.io.Notes, "\r\x1b[K") // There is no other place to report a failure.
 		p.drawn = false
 	}
 }

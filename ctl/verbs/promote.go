@@ -23,7 +23,7 @@ const (
 )
 
 // newPromoteCmd makes `tidalctl promote NAME`.
-func newPromoteCmd(f *ctl.Factory) *cobra.Command {
+func newPromoteCmd(f *Factory) *cobra.Command {
 	cmd := newTransferCmd(f)
 	cmd.Use, cmd.SuggestFor = "promote NAME", []string{"failover", "switchover", "step-down", "transfer"}
 	cmd.Example = strings.ReplaceAll(cmd.Example, "leader transfer", "promote")
@@ -31,7 +31,7 @@ func newPromoteCmd(f *ctl.Factory) *cobra.Command {
 }
 
 // newLeaderCmd makes `tidalctl leader transfer NAME`, which is the same.
-func newLeaderCmd(f *ctl.Factory) *cobra.Command {
+func newLeaderCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "leader",
 		Short:       "Transfer leadership",
@@ -42,8 +42,9 @@ func newLeaderCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newTransferCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f, within: promoteTimeout}
+func newTransferCmd(f *Factory) *cobra.Command {
+	f.Prints("promote", "A transfer of leadership, or its checks: promote, leader transfer.", promotedAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
 	cmd := &cobra.Command{
 		Use:   "transfer NAME",
 		Short: "Transfer leadership to a member",
@@ -63,10 +64,10 @@ To make a learner or a non-voter a voter, use "tidalctl members promote".`,
   tidalctl leader transfer us-west --yes -o json`,
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeNextLeader(f),
+		ValidArgsFunction: f.CompleteFitting(nextLeader),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return perform(cmd, &o, name+" was not made leader", func(c *client.Client, operation string) change[api.Promoted] {
+			return perform(cmd, o, name+" was not made leader", func(c *client.Client, operation string) change[api.Promoted] {
 				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f)}
 				return change[api.Promoted]{
 					Doubt:    "it is unknown whether " + name + " leads",
@@ -102,7 +103,7 @@ To make a learner or a non-voter a voter, use "tidalctl members promote".`,
 }
 
 // membersTimeout is how long the members may take, so that the answer comes within the time limit of the command.
-func membersTimeout(f *ctl.Factory) int64 {
+func membersTimeout(f *Factory) int64 {
 	return min(max((f.Timeout(promoteTimeout)-answerReserve).Milliseconds(), api.MinPromoteTimeoutMS), api.MaxPromoteTimeoutMS)
 }
 
@@ -114,13 +115,13 @@ type promotedAnswer struct {
 
 func promotedDocument(p api.Promoted, source client.Source, s *api.Status) output.Document {
 	a := promotedAnswer{p, seenBy(source, s)}
-	return output.Document{Kind: "promote", Value: a, Names: []string{nameOr(p.Leader)}, View: func(bool) output.View {
+	return output.Document{Kind: "promote", Value: a, Names: []string{orUnknown(p.Leader)}, View: func(bool) output.View {
 		v := healthView(a.Health, a.Quorum, p.Leader, p.Term)
 		switch {
 		case p.DryRun:
 			v.Notes = append(v.Notes, dryRun("transfer", p.OK))
 		case p.Transfer == nil:
-			v.Notes = append(v.Notes, nameOr(p.Leader)+" is the leader already; nothing changed")
+			v.Notes = append(v.Notes, orUnknown(p.Leader)+" is the leader already; nothing changed")
 		default:
 			v.Notes = append(v.Notes, promotedNote(p))
 		}
@@ -133,7 +134,7 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 }
 
 func promotedNote(p api.Promoted) string {
-	note := fmt.Sprintf("%s is the leader of term %s, after %d ms", nameOr(p.Leader), words.Count(p.Term), p.Transfer.TookMS)
+	note := fmt.Sprintf("%s is the leader of term %s, after %d ms", orUnknown(p.Leader), words.Count(p.Term), p.Transfer.TookMS)
 	if pause := p.Transfer.WritePauseMS; pause != nil {
 		note += fmt.Sprintf(", writes waited for %d ms", *pause)
 	}
@@ -141,4 +142,19 @@ func promotedNote(p api.Promoted) string {
 		note += ", confirmed by " + strings.Join(p.Acked, ", ")
 	}
 	return note
+}
+
+// nextLeader fits where leadership is moved: a voter that does not lead and, as far as is known, could.
+func nextLeader(m completionMember) (string, bool) {
+	if m.Role != api.RoleVoter || m.IsLeader {
+		return "", false
+	}
+	if !m.asked {
+		return "voter", true
+	}
+	lag := "lag " + words.CountOf(m.LagEvents)
+	if m.AgeMS != nil {
+		lag += ", last contact with the leader " + words.AgeOf(m.AgeMS) + " ago"
+	}
+	return lag, m.Reachable && !m.Partitioned && m.Quarantine == nil
 }

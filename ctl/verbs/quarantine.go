@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newQuarantineCmd(f *ctl.Factory) *cobra.Command {
+func newQuarantineCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quarantine",
 		Short: "Show quarantined replicas, and remove old data",
@@ -31,17 +31,19 @@ kept-<time>-<reason>, until "quarantine clear" removes it.`,
 	return cmd
 }
 
-func newQuarantineShowCmd(f *ctl.Factory) *cobra.Command {
+func newQuarantineShowCmd(f *Factory) *cobra.Command {
+	f.Prints("quarantine", "Quarantined replicas, and old data: quarantine show.", quarantineAnswer{})
 	return &cobra.Command{
 		Use:               "show [NAME]",
+		Aliases:           []string{"list"},
 		Short:             "Show quarantined replicas, and what ends each quarantine",
 		Long:              "Show quarantined replicas, the causes, what ends each quarantine, and the old data that members\nhave kept. Exit 0 even if no replica is quarantined.",
 		Example:           "  tidalctl quarantine show\n  tidalctl quarantine show us-west -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return show(cmd, f, "the quarantines were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the quarantines were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				s, source, err := c.Status(ctx)
 				if err != nil {
 					return output.Document{}, err
@@ -58,6 +60,16 @@ type quarantineAnswer struct {
 	Health   api.Health      `json:"health"`
 	Quorum   api.Quorum      `json:"quorum"`
 	Members  []quarantineRow `json:"members"`
+}
+
+// Incomplete implements kit.Partial.
+func (a quarantineAnswer) Incomplete() (reasons []string) {
+	for _, m := range a.Members {
+		if !m.Reachable {
+			reasons = append(reasons, "no response from "+m.Name+"; its quarantine is unknown")
+		}
+	}
+	return reasons
 }
 
 type quarantineRow struct {
@@ -85,7 +97,7 @@ func quarantineDocument(s api.Status, source client.Source, name string, command
 		}
 	}
 	if len(a.Members) == 0 {
-		return output.Document{}, noSuchMember(name, namesOf(s.Regions, func(r api.Region) string { return r.Name }))
+		return output.Document{}, noSuchMember(name, regionNames(s.Regions))
 	}
 	return output.Document{Kind: "quarantine", Value: a, Names: names, View: func(bool) output.View {
 		v := headOf(&s)
@@ -136,8 +148,9 @@ func reseedWords(r *api.Reseed) string {
 	return "pending"
 }
 
-func newQuarantineClearCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f, within: promoteTimeout}
+func newQuarantineClearCmd(f *Factory) *cobra.Command {
+	f.Prints("cleared", "Old data that was removed: quarantine clear.", clearedAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
 	cmd := &cobra.Command{
 		Use:   "clear NAME",
 		Short: "Remove the old data that a member has kept",
@@ -146,10 +159,10 @@ does not affect the data in use, and does not end a quarantine.`,
 		Example:           "  tidalctl quarantine clear us-west\n  tidalctl quarantine clear us-west --confirm=us-west",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return perform(cmd, &o, "the old data of "+name+" was not removed", func(c *client.Client, operation string) change[api.Cleared] {
+			return perform(cmd, o, "the old data of "+name+" was not removed", func(c *client.Client, operation string) change[api.Cleared] {
 				return change[api.Cleared]{
 					Doubt:  "it is unknown whether old data of " + name + " was removed",
 					Target: name,
@@ -166,6 +179,7 @@ does not affect the data in use, and does not end a quarantine.`,
 	}
 	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", usageName)
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be removed, and change nothing")
+	f.OfferMembers().Complete(cmd, "confirm")
 	return cmd
 }
 

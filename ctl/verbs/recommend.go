@@ -21,7 +21,8 @@ import (
 // personalFrom is the number of items that a user must have shown interest in for members to make the feed personal.
 const personalFrom = 3
 
-func newRecommendCmd(f *ctl.Factory) *cobra.Command {
+func newRecommendCmd(f *Factory) *cobra.Command {
+	f.Prints("recommendation", "A ranked feed with its reasons: recommend.", recommendation{})
 	var user, filter, order, next string
 	var like []string
 	var limit int
@@ -151,6 +152,11 @@ type recommendation struct {
 	// Titles has those of the items in like and because, by id.
 	Titles map[string]string `json:"titles"`
 	Notes  []string          `json:"notes,omitempty"`
+}
+
+// Incomplete implements kit.Partial.
+func (r recommendation) Incomplete() []string {
+	return searchAnswer{UnavailableShards: r.UnavailableShards, Degraded: r.Degraded}.Incomplete()
 }
 
 func recommendationDocument(r recommendation) output.Document {

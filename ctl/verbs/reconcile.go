@@ -18,8 +18,9 @@ import (
 // reconcileTimeout bounds a reconcile where --timeout is not given: longer than the members try.
 const reconcileTimeout = api.ReconcileTimeoutMS*time.Millisecond + 5*time.Second
 
-func newReconcileCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f, within: reconcileTimeout}
+func newReconcileCmd(f *Factory) *cobra.Command {
+	f.Prints("reconcile", "An exchange of writes that wait for a leader: reconcile.", reconciledAnswer{})
+	o := f.ChangeFlags(reconcileTimeout)
 	cmd := &cobra.Command{
 		Use:   "reconcile NAME",
 		Short: "Exchange writes that wait for a leader between two members",
@@ -38,10 +39,10 @@ Exit 0: done, or with --dry-run, nothing differs. 12: with --dry-run, something 
   tidalctl --endpoint http://127.0.0.1:9502 reconcile us-east -o json`,
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return perform(cmd, &o, "no writes were exchanged with "+name, func(c *client.Client, operation string) change[api.Reconciled] {
+			return perform(cmd, o, "no writes were exchanged with "+name, func(c *client.Client, operation string) change[api.Reconciled] {
 				return change[api.Reconciled]{
 					Doubt: "it is unknown whether writes were exchanged with " + name,
 					Do: func(ctx context.Context) (api.Reconciled, client.Source, error) {

@@ -29,7 +29,7 @@ import (
 const recoverTimeout = time.Minute
 
 // newRecoverCmd makes `tidalctl recover plan|apply`.
-func newRecoverCmd(f *ctl.Factory) *cobra.Command {
+func newRecoverCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Recover a cluster that has permanently lost its majority",
@@ -47,7 +47,8 @@ back.`,
 	return cmd
 }
 
-func newRecoverPlanCmd(f *ctl.Factory) *cobra.Command {
+func newRecoverPlanCmd(f *Factory) *cobra.Command {
+	f.Prints("recover-plan", "A plan for a recovery: recover plan.", planAnswer{})
 	var file string
 	var inspections []string
 	cmd := &cobra.Command{
@@ -80,10 +81,12 @@ from.`,
 	}
 	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist")
 	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
+	flagFiles(cmd, "inspection", "out")
 	return cmd
 }
 
-func newRecoverApplyCmd(f *ctl.Factory) *cobra.Command {
+func newRecoverApplyCmd(f *Factory) *cobra.Command {
+	f.Prints("recovered", "The result of a recovery: recover apply.", api.RecoverAnswer{})
 	var confirmed string
 	cmd := &cobra.Command{
 		Use:   "apply FILE",
@@ -103,18 +106,20 @@ leader and accept writes until then, and these writes are lost. So keep those ma
 off, or delete their data directories and let them join.
 
 Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
-		Example:     "  tidalctl recover apply plan.json",
-		Annotations: ctl.ImpactDestroy.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl recover apply plan.json",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: firstArgument(Files),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runRecoverApply(cmd.Context(), f, args[0], confirmed)
 		},
 	}
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the `name` of the survivor instead of typing it")
-	return withPreview(f, cmd, previewRecover(f))
+	f.OfferMembers().Complete(cmd, "confirm")
+	return f.WithPreview(cmd, previewRecover(f))
 }
 
-func runRecoverPlan(ctx context.Context, f *ctl.Factory, file string, inspections []string) error {
+func runRecoverPlan(ctx context.Context, f *Factory, file string, inspections []string) error {
 	const notMade = "no plan was made"
 	views, err := readInspections(inspections)
 	if err != nil {
@@ -192,7 +197,7 @@ func readInspections(files []string) ([]api.RecoverView, error) {
 	return views, nil
 }
 
-func runRecoverApply(ctx context.Context, f *ctl.Factory, file, confirmed string) error {
+func runRecoverApply(ctx context.Context, f *Factory, file, confirmed string) error {
 	const notDone = "the cluster was not recovered"
 	p, err := readPlan(file)
 	if err != nil {
@@ -303,4 +308,62 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 			[]string{"then start new members with --seed, each with an empty data directory", "one that has the name of a member that was given up also needs --rejoin"},
 		), Sections: []output.Section{t}}
 	}}
+}
+
+func previewRecover(f *Factory) preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		p, err := readPlan(args[0])
+		if err != nil {
+			return nil, err
+		}
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		views, err := c.RecoverViews(ctx)
+		if err != nil {
+			return nil, err
+		}
+		wouldAsk(ctx, p.Survivor.Name)
+		return planChecks(p, views), nil
+	}
+}
+
+// planChecks compares a plan with what the members report now, by the rules that its survivor applies.
+func planChecks(p api.RecoverPlan, views []api.RecoverView) []api.Check {
+	i := slices.IndexFunc(views, func(v api.RecoverView) bool { return v.Name == p.Survivor.Name })
+	if i < 0 {
+		return []api.Check{{Code: "survivor", Detail: "the survivor, " + p.Survivor.Name + ", does not respond"}}
+	}
+	now, quarantine := views[i], ""
+	if now.Quarantine != nil {
+		quarantine = now.Quarantine.Cause
+	}
+	applied := now.History == p.History && now.ID == p.Survivor.ID
+	if applied && quarantine == "" {
+		return []api.Check{effect("the plan was applied before, so nothing would change")}
+	}
+	lost, leaderless, fresh := passed("given_up", "no member that is given up responds"), passed("leaderless", "no member has a leader"), passed("plan", "%s is as the plan describes it", now.Name)
+	for _, v := range views {
+		if slices.ContainsFunc(p.GivesUp, func(m api.RecoverMember) bool { return m.ID == v.ID }) {
+			lost.OK, lost.Detail = false, v.Name+" is given up by the plan, but responds"
+		}
+		if v.Leader != nil {
+			leaderless.OK, leaderless.Detail = false, v.Name+" has a leader, "+*v.Leader
+		}
+	}
+	for _, field := range []struct {
+		what      string
+		plan, now any
+	}{
+		{"cluster", p.ClusterID, now.ClusterID}, {"member", p.Survivor.ID, now.ID}, {"incarnation", p.Survivor.Incarnation, now.Incarnation},
+		{"history", p.HistoryWas, now.History}, {"roster version", p.RosterVersion, now.Roster.Version}, {"term", p.Term, now.Term},
+		{"last entry", p.Last, now.Last}, {"quarantine", cmp.Or(p.Quarantine, "none"), cmp.Or(quarantine, "none")},
+	} {
+		if fresh.OK && !applied && field.plan != field.now {
+			fresh.OK, fresh.Detail = false, fmt.Sprintf("the %s is %v in the plan, and %v now; make a new plan", field.what, field.plan, field.now)
+		}
+	}
+	checks := []api.Check{lost, leaderless, fresh}
+	return withEffect(checks, allPass(checks), "%s", strings.Join(planSummary(p), " "))
 }

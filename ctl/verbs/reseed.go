@@ -16,8 +16,9 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newReseedCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f}
+func newReseedCmd(f *Factory) *cobra.Command {
+	f.Prints("reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{})
+	o := f.ChangeFlags(0)
 	var from string
 	var number int
 	var stall time.Duration
@@ -46,7 +47,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
   tidalctl reseed us-west --dry-run`,
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			if cmd.Flags().Changed("shard") && number < 1 {
@@ -57,7 +58,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 					return ctl.Failed(name+" was not reseeded", err)
 				}
 			}
-			return perform(cmd, &o, name+" was not reseeded", func(c *client.Client, operation string) change[api.Reseeded] {
+			return perform(cmd, o, name+" was not reseeded", func(c *client.Client, operation string) change[api.Reseeded] {
 				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds()}
 				return change[api.Reseeded]{
 					Doubt:   "it is unknown whether " + name + " was reseeded",
@@ -84,6 +85,11 @@ the command ends with exit code 124, and the reseed remains pending.`,
 	cmd.Flags().IntVar(&number, "shard", 0, "replace only its copy of the shard with this `number`")
 	o.flags(cmd)
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
+	f.OfferMembers().Complete(cmd, "confirm")
+	f.FromCluster(shardNames).Complete(cmd, "shard")
+	completeFlag(cmd, "from", func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return f.OfferMembers().Suggest(cmd, "", args...)
+	})
 	return ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 70, Title: "Reseed {}", Args: "{}"},
 		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a copy of shard {}", Args: "--shard {}"},
@@ -91,7 +97,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 }
 
 // watchReseed follows the reseed of a member to its end and shows its progress, also while the member does not respond.
-func watchReseed(ctx context.Context, f *ctl.Factory, c changer, name, operation string, stall time.Duration) (done api.Reseeded, err error) {
+func watchReseed(ctx context.Context, f *Factory, c changer, name, operation string, stall time.Duration) (done api.Reseeded, err error) {
 	deadline, cancel := ctx, context.CancelFunc(func() {})
 	limit := f.Timeout(0)
 	if limit > 0 {

@@ -32,7 +32,7 @@ func fillIn(template string) func(api.Region) string {
 const tellAfter = 2 * time.Second
 
 // newRun prepares a runbook for a cluster. The result of each step is written to the notes.
-func newRun(f *ctl.Factory, endpoints []string, c *client.Client, book runbooks.Runbook, args runbooks.Args) *runbooks.Run {
+func newRun(f *Factory, endpoints []string, c *client.Client, book runbooks.Runbook, args runbooks.Args) *runbooks.Run {
 	var p *progress // of the step that runs; nil: it has seen nothing
 	return &runbooks.Run{
 		Book: book, Args: args, Limit: f.Timeout(0), Command: shell{f, endpoints}.run,
@@ -40,9 +40,9 @@ func newRun(f *ctl.Factory, endpoints []string, c *client.Client, book runbooks.
 		Write:  func(ctx context.Context) (runbooks.Writes, error) { return runbooks.StartWritesOf(ctx, c, book) },
 		See: func(s runbooks.Step, seen string) {
 			if p == nil {
-				p = &progress{io: f.IO, prefix: "      " + s.Name, start: time.Now()}
+				p = f.Progress("      " + s.Name)
 			}
-			if time.Since(p.start) > tellAfter {
+			if time.Since(p.Start) > tellAfter {
 				p.show(seen)
 			}
 		},
@@ -57,7 +57,7 @@ func newRun(f *ctl.Factory, endpoints []string, c *client.Client, book runbooks.
 }
 
 // tellResult writes the line of a step that has ended.
-func tellResult(f *ctl.Factory, r runbooks.Result) {
+func tellResult(f *Factory, r runbooks.Result) {
 	line := fmt.Sprintf("%-4s  %s", mark(r.Verdict), r.Name)
 	if r.Verdict != runbooks.Skipped {
 		line = fmt.Sprintf("%-52s %6s of %-5s %s", line, age(r.TookMS), age(r.LimitMS), r.Detail)
@@ -80,7 +80,7 @@ func mark(v runbooks.Verdict) string {
 }
 
 type rollingOptions struct {
-	f *ctl.Factory
+	f *Factory
 
 	Exec    string // the command that restarts a member
 	Version string // that it must run afterwards; empty: any
@@ -88,7 +88,7 @@ type rollingOptions struct {
 	Yes     bool
 }
 
-func newRollingCmd(f *ctl.Factory) *cobra.Command {
+func newRollingCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "rolling",
 		Short:       "Change all members, one after the other",
@@ -99,7 +99,8 @@ func newRollingCmd(f *ctl.Factory) *cobra.Command {
 	return cmd
 }
 
-func newRollingRestartCmd(f *ctl.Factory) *cobra.Command {
+func newRollingRestartCmd(f *Factory) *cobra.Command {
+	f.Prints("rolling-restart", "The steps of a rolling restart: rolling restart.", rollingAnswer{})
 	o := &rollingOptions{f: f}
 	cmd := &cobra.Command{
 		Use:        "restart --exec COMMAND",
@@ -216,4 +217,9 @@ func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
 		}
 		return output.View{Notes: []string{"dry run: nothing changed"}, Sections: []output.Section{t}}
 	}}
+}
+
+// healthCheck is what a runbook waits for before its first step.
+func healthCheck(s api.Status) api.Check {
+	return api.Check{Code: "healthy", OK: s.Health.Level == api.HealthOK, Detail: strings.ReplaceAll(standing(s), "  ", ", ")}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func newSearchCmd(f *ctl.Factory) *cobra.Command {
+func newSearchCmd(f *Factory) *cobra.Command {
+	f.Prints("search", "Items that were found: search.", api.SearchAnswer{})
 	var filter, user, collection, sort, order, next string
 	var fields, exclude, facets, highlight []string
 	var limit, offset int
@@ -60,7 +61,7 @@ contain it. Put such a search in single quotes for the shell.`,
 			if explain {
 				query.Set("explain", "true")
 			}
-			return show(cmd, f, "nothing was searched", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "nothing was searched", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				found, _, err := c.Search(ctx, query)
 				return searchDocument(found, columns), err
 			})
@@ -84,6 +85,7 @@ contain it. Put such a search in single quotes for the shell.`,
 		completeFlag(cmd, name, cobra.NoFileCompletions)
 	}
 	flagWords(cmd, "order", api.OrderNew, api.OrderTrending)
+	f.OfferCollections().Complete(cmd, "collection")
 	return cmd
 }
 

@@ -31,12 +31,36 @@ func (c searchColumns) attributes() (paths []string) {
 	return paths
 }
 
+// searchAnswer is what search prints.
+type searchAnswer api.SearchAnswer
+
+// Incomplete implements kit.Partial.
+func (a searchAnswer) Incomplete() (reasons []string) {
+	for _, s := range a.UnavailableShards {
+		reason := fmt.Sprintf("shard %d did not respond, so its items are missing", s.Shard)
+		if len(s.Members) > 0 {
+			reason += "; it is held by " + strings.Join(s.Members, ", ")
+		}
+		reasons = append(reasons, reason)
+	}
+	if a.Indexing != nil {
+		reasons = append(reasons, fmt.Sprintf("about %d items are not indexed yet", a.Indexing.Pending))
+	}
+	if a.Exhausted {
+		reasons = append(reasons, "the search stopped early, because too many items were passed over")
+	}
+	if a.Degraded && len(reasons) == 0 {
+		reasons = append(reasons, "the member reports that items may be missing")
+	}
+	return reasons
+}
+
 func searchDocument(found api.SearchAnswer, columns searchColumns) output.Document {
 	var ids []string
 	for _, r := range found.Results {
 		ids = append(ids, r.ID)
 	}
-	return output.Document{Kind: "search", Value: found, Names: ids, View: func(bool) output.View {
+	return output.Document{Kind: "search", Value: searchAnswer(found), Names: ids, View: func(bool) output.View {
 		v := output.View{Sections: []output.Section{resultsTable(found.Results, columns)}}
 		if len(found.Facets) > 0 {
 			v.Sections = append(v.Sections, facetsTable(found.Facets))

@@ -15,7 +15,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newShardsCmd(f *ctl.Factory) *cobra.Command {
+func newShardsCmd(f *Factory) *cobra.Command {
+	f.Prints("shards", "The shards of sharded collections, and the members that hold them: shards.", shardsAnswer{})
 	cmd := &cobra.Command{
 		Use:   "shards",
 		Short: "Show which members hold the shards of sharded collections",
@@ -34,7 +35,7 @@ its place is complete. LAG is how many log entries the slowest copy is behind th
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return show(cmd, f, "the shards were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the shards were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				s, source, err := c.Status(ctx)
 				return shardsDocument(s, source), err
 			})
@@ -48,8 +49,9 @@ its place is complete. LAG is how many log entries the slowest copy is behind th
 	return cmd
 }
 
-func newShardsResetCmd(f *ctl.Factory) *cobra.Command {
-	o := changing{f: f, within: promoteTimeout}
+func newShardsResetCmd(f *Factory) *cobra.Command {
+	f.Prints("shard-reset", "A shard that began again without its items: shards reset.", shardResetAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
 	cmd := &cobra.Command{
 		Use:   "reset NUMBER",
 		Short: "Let a shard without copies begin again with what the logs still have",
@@ -64,9 +66,10 @@ as unavailable, and the log grows, because nothing else contains the shard's lat
 
 The command is refused while a copy of the shard responds. Members that still have an old
 copy move it to shards/kept in their data directory, where it stays until you delete it.`,
-		Example:     "  tidalctl shards reset 5\n  tidalctl shards reset 5 --confirm=5",
-		Annotations: ctl.ImpactDestroy.Annotation(),
-		Args:        cobra.ExactArgs(1),
+		Example:           "  tidalctl shards reset 5\n  tidalctl shards reset 5 --confirm=5",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(shardNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			number, err := strconv.Atoi(args[0])
 			if err != nil {
@@ -75,7 +78,7 @@ copy move it to shards/kept in their data directory, where it stays until you de
 			if err := checkShard(cmd.Context(), f, number); err != nil {
 				return ctl.Failed("shard "+args[0]+" was not reset", err)
 			}
-			return perform(cmd, &o, "shard "+args[0]+" was not reset", func(c *client.Client, operation string) change[api.ShardReset] {
+			return perform(cmd, o, "shard "+args[0]+" was not reset", func(c *client.Client, operation string) change[api.ShardReset] {
 				return change[api.ShardReset]{
 					Doubt:  "it is unknown whether shard " + args[0] + " was reset",
 					Target: fmt.Sprint(number),
@@ -92,12 +95,13 @@ copy move it to shards/kept in their data directory, where it stays until you de
 	}
 	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", "confirm with the `number` of the shard instead of typing it")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no copy responds, and show which writes would be kept")
+	f.FromCluster(shardNames).Complete(cmd, "confirm")
 	return cmd
 }
 
 // checkShard refuses the number of a shard that the cluster does not have, before the operator is asked to type it. If the
 // status does not show the shards, the member that gets the request decides.
-func checkShard(ctx context.Context, f *ctl.Factory, number int) error {
+func checkShard(ctx context.Context, f *Factory, number int) error {
 	c, err := f.Client(client.EndpointTimeout)
 	if err != nil {
 		return err
@@ -121,8 +125,7 @@ func heldBy(s *api.Status, number int) string {
 	if s == nil || number < 1 || number > len(s.Shards) {
 		return ""
 	}
-	names := namesOf(s.Shards[number-1].Copies, func(c api.ShardCopy) string { return c.Member })
-	return ", also if " + strings.Join(names, " or ") + " comes back"
+	return ", also if " + strings.Join(holdersOf(s.Shards[number-1]), " or ") + " comes back"
 }
 
 // shardResetAnswer is what shards reset prints.
@@ -234,4 +237,16 @@ func shardsNote(all []api.Shard) string {
 		note += fmt.Sprintf(", %d copies on their way", fetching)
 	}
 	return note
+}
+
+func shardNames(ctx context.Context, c *client.Client) ([]Offer, error) {
+	s, _, err := c.Status(ctx)
+	return offersOf(s.Shards, func(x api.Shard) (string, string) {
+		return strconv.Itoa(x.Shard), "on " + strings.Join(holdersOf(x), ", ")
+	}), err
+}
+
+// holdersOf returns the members that have a copy of a shard.
+func holdersOf(s api.Shard) []string {
+	return namesOf(s.Copies, func(c api.ShardCopy) string { return c.Member })
 }

@@ -19,7 +19,7 @@ import (
 
 // shell runs the command lines of steps as an operator would, on one cluster and without questions.
 type shell struct {
-	f         *ctl.Factory
+	f         *Factory
 	endpoints []string
 }
 
@@ -50,8 +50,8 @@ func (s shell) run(ctx context.Context, line string) error {
 // own runs a command of tidalctl in this process.
 func (s shell) own(ctx context.Context, args []string) error {
 	streams, out, errs := iostreams.Test()
-	ctx = context.WithValue(ctx, askedKey{}, nil) // The confirmation of a step is not that of the drill.
-	exit := ctl.Run(ctx, s.f.On(s.endpoints, streams), All, append(args, "-o", "json"))
+	ctx = withAsked(ctx, new(string)) // The confirmation of a step is not that of the drill.
+	exit := ctl.Run(ctx, s.f.On(s.endpoints, streams), s.f.Tree, append(args, "-o", "json"))
 	if exit == ctl.ExitOK {
 		return nil
 	}

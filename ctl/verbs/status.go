@@ -25,7 +25,8 @@ import (
 // minWatch is the shortest interval of --watch: each look asks every member.
 const minWatch = 200 * time.Millisecond
 
-func newStatusCmd(f *ctl.Factory) *cobra.Command {
+func newStatusCmd(f *Factory) *cobra.Command {
+	f.Prints("status", "The status of the cluster: status, top --once.", api.Status{})
 	var exitCode bool
 	var watch time.Duration // 0: one look
 	cmd := &cobra.Command{
@@ -63,7 +64,7 @@ ok, 10 for degraded, 11 for critical or unknown.`,
 			if exitCode {
 				d.Exit = healthExit(s.Health.Level)
 			}
-			return finish(f, d)
+			return f.Finish(d)
 		},
 	}
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 10 if degraded, 11 if critical or unknown")
@@ -72,10 +73,8 @@ ok, 10 for degraded, 11 for critical or unknown.`,
 	return cmd
 }
 
-const statusNotRead = "the status of the cluster was not read"
-
 // readStatus reads the status. If the exit code is the health, that of a cluster without a response is unknown.
-func readStatus(ctx context.Context, f *ctl.Factory, exitIsHealth bool) (api.Status, client.Source, error) {
+func readStatus(ctx context.Context, f *Factory, exitIsHealth bool) (api.Status, client.Source, error) {
 	c, err := f.Client(f.Timeout(0))
 	if err != nil {
 		return api.Status{}, client.Source{}, ctl.Failed(statusNotRead, err)
@@ -112,7 +111,7 @@ func healthExit(level string) int {
 // watchStatus looks until ctx ends. A terminal is redrawn; elsewhere a document is appended when
 // something other than an age changed, and with JSON one a line. A cluster that does not answer does
 // not end it.
-func watchStatus(ctx context.Context, f *ctl.Factory, every time.Duration) error {
+func watchStatus(ctx context.Context, f *Factory, every time.Duration) error {
 	c, err := f.Client(f.Timeout(0))
 	if err != nil {
 		return ctl.Failed(statusNotRead, err)

@@ -13,7 +13,7 @@ import (
 
 func statusDocument(s api.Status) output.Document {
 	return output.Document{
-		Kind: "status", Value: s, Names: namesOf(s.Regions, func(r api.Region) string { return r.Name }),
+		Kind: "status", Value: s, Names: regionNames(s.Regions),
 		View: func(wide bool) output.View { return statusView(s, wide) },
 	}
 }
@@ -119,28 +119,4 @@ func memberRows(title string, regions []api.Region, leader *string, at time.Time
 		s.Rows = append(s.Rows, append(row, note))
 	}
 	return s
-}
-
-// stateOf is one word for what is wrong with a member, worst first. leader is that of the cluster.
-func stateOf(r api.Region, leader *string) string {
-	switch {
-	case r.Role == api.RoleRemoved:
-		return "removed"
-	case !r.Reachable:
-		return "down"
-	case r.Quarantine != nil:
-		return "quarantined"
-	case viewmodel.CutOff(&r, leader):
-		return "partitioned"
-	case r.Ready != nil && !*r.Ready:
-		return "not-ready"
-	}
-	return "up"
-}
-
-func orUnknown(s *string) string {
-	if s == nil {
-		return words.Unknown
-	}
-	return words.Or(*s)
 }

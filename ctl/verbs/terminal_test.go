@@ -3,9 +3,6 @@ package verbs
 import (
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/tidaldb/tidal/ctl/iostreams"
 )
 
 // A frame keeps its first lines if the terminal is too small, because it would scroll them away.
@@ -30,18 +27,5 @@ func TestVisible(t *testing.T) {
 	}
 	if colour := "\x1b[1;31mcritical\x1b[0m\n"; visible(colour, 8, 2) != colour {
 		t.Error("colours count as characters")
-	}
-}
-
-// A line that is redrawn must not wrap, wherever the data goes.
-func TestProgress_FitsTheTerminalOfStderr(t *testing.T) {
-	t.Parallel()
-	io, _, errs := iostreams.Test()
-	io.ErrTTY, io.ErrWidth = true, func() int { return 40 }
-	p := progress{io: io, prefix: "joining a\x1b[2J", start: time.Now()}
-	p.show(strings.Repeat("x", 100))
-	line := strings.TrimPrefix(errs.String(), "\r\x1b[K")
-	if len(line) != 39 || strings.Contains(line, "\x1b") {
-		t.Errorf("%d columns: %q", len(line), line)
 	}
 }

@@ -31,7 +31,7 @@ const (
 )
 
 type topOptions struct {
-	f *ctl.Factory
+	f *Factory
 
 	Interval time.Duration
 	Once     bool
@@ -42,7 +42,7 @@ type topOptions struct {
 	Theme    string // auto, dark, light
 }
 
-func newTopCmd(f *ctl.Factory) *cobra.Command {
+func newTopCmd(f *Factory) *cobra.Command {
 	o := &topOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "top",
@@ -260,7 +260,7 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 	}
 	good := state.Good()
 	if good.Status != nil && o.f.Printer().Format.Name != output.Table && o.f.Printer().Format.Name != output.Wide {
-		return o.f.Printer().Print(statusDocument(*good.Status))
+		return o.f.Printer().Print(output.Document{Kind: "status", Value: good.Status, Names: regionNames(good.Status.Regions)})
 	}
 	screen := viewmodel.Build(state, viewmodel.Choices{}, viewmodel.Setting{Now: now, Interval: t.Interval, Endpoints: t.Endpoints, Cluster: t.Cluster, Commands: t.Commands})
 	if _, err := io.WriteString(o.f.IO.Out, view.Plain(screen, o.f.Printer().ASCII)); err != nil {

@@ -19,16 +19,12 @@ const (
 	maxTallies = 1024
 )
 
-// doDrill runs a drill, and lets the console watch it if that has started the command.
-func doDrill(ctx context.Context, run *runbooks.Run) runbooks.Report {
-	job, ok := ctx.Value(jobKey{}).(*consoleJob)
-	if !ok {
-		return run.Do(ctx)
-	}
+// runDrill runs a drill that the job has started, and collects what the console shows of it.
+func (j *consoleJob) runDrill(ctx context.Context, run *runbooks.Run) runbooks.Report {
 	w := watchDrill(run)
-	job.mu.Lock()
-	job.drill = w
-	job.mu.Unlock()
+	j.mu.Lock()
+	j.drill = w
+	j.mu.Unlock()
 	report := run.Do(ctx)
 	w.locked(func() { w.report = &report })
 	return report

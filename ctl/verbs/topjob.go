@@ -34,18 +34,16 @@ type consoleJob struct {
 	drill *drillWatch // nil: it runs no runbook
 }
 
-type jobKey struct{}
-
 func (j *consoleJob) Run(ctx context.Context) {
 	// The command must see an interrupt, so that it says what continues without it.
-	interruptible, interrupt := context.WithCancelCause(context.WithValue(context.WithoutCancel(ctx), jobKey{}, j))
+	interruptible, interrupt := context.WithCancelCause(withDrillRunner(context.WithoutCancel(ctx), j.runDrill))
 	defer interrupt(nil)
 	defer context.AfterFunc(ctx, func() { interrupt(&ctl.InterruptedError{Signal: os.Interrupt}) })()
 
 	streams, _, _ := iostreams.Test()
 	out, errs := &lineWriter{job: j}, &lineWriter{job: j, notes: true}
 	streams.Out, streams.Err, streams.Notes = out, errs, errs
-	exit := ctl.Run(interruptible, j.tool.f.Fork(streams), All, j.args)
+	exit := ctl.Run(interruptible, j.tool.f.Fork(streams), j.tool.f.Tree, j.args)
 	out.flush()
 	errs.flush()
 

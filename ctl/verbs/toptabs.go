@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
@@ -21,7 +20,7 @@ const storeFresh = 50 * time.Second
 
 // tabPoller fetches what the tabs of top show beyond the status.
 type tabPoller struct {
-	f      *ctl.Factory
+	f      *Factory
 	client *client.Client
 
 	feeds feedsPoller
@@ -31,7 +30,7 @@ type tabPoller struct {
 	stored    viewmodel.BackupsReport // the last read; it belongs to the sender of that element
 }
 
-func newTabPoller(f *ctl.Factory, c *client.Client) *tabPoller {
+func newTabPoller(f *Factory, c *client.Client) *tabPoller {
 	return &tabPoller{f: f, client: c, storeRead: make(chan struct{}, 1)}
 }
 

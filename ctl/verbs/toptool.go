@@ -23,7 +23,7 @@ import (
 // consoleTool runs the commands of the console in this process. They have no terminal, so a command that lacks its
 // confirmation refuses to run, as it does in a script.
 type consoleTool struct {
-	f *ctl.Factory
+	f *Factory
 	// cluster are the flags that make a command reach the cluster on the screen.
 	cluster []string
 
@@ -34,7 +34,7 @@ type consoleTool struct {
 // tree returns new commands. Each command line needs its own, because flags keep their values.
 func (t *consoleTool) tree() *cobra.Command {
 	streams, _, _ := iostreams.Test()
-	return ctl.NewRoot(t.f.Fork(streams), All)
+	return ctl.NewRoot(t.f.Fork(streams), t.f.Tree)
 }
 
 func (t *consoleTool) Actions(kind, name string, args []string) []tui.Action {
@@ -189,7 +189,7 @@ func (t *consoleTool) Parse(line string) (tui.Command, error) {
 func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	streams, out, errs := iostreams.Test()
 	f, asked := t.f.Fork(streams), ""
-	exit := ctl.Run(context.WithValue(ctx, askedKey{}, &asked), f, All, in.with("--dry-run", "--output=json"))
+	exit := ctl.Run(withAsked(ctx, &asked), f, t.f.Tree, in.with("--dry-run", "--output=json"))
 
 	var plan tui.Plan
 	args := in.args
@@ -245,16 +245,6 @@ func whyRefused(in invocation, checks []api.Check) []string {
 		return append(why, "If you accept the risk, press tab and add "+strings.Join(overrides, " "))
 	}
 	return why
-}
-
-// askedKey is the key of a *string in the context of a dry run that the console has started.
-type askedKey struct{}
-
-// wouldAsk tells the console, if it runs this dry run, which name must be typed to confirm the command. Empty means none.
-func wouldAsk(ctx context.Context, name string) {
-	if asked, ok := ctx.Value(askedKey{}).(*string); ok {
-		*asked = name
-	}
 }
 
 // report prints what became of the changes that were running when the console ended.

@@ -56,7 +56,7 @@ func toolAt(t *testing.T, env map[string]string, cluster ...string) *consoleTool
 	streams, _, _ := iostreams.Test()
 	transport := &http.Transport{DialContext: DialLoopback}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &consoleTool{f: &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: transport}, cluster: cluster}
+	return &consoleTool{f: NewFactory(&ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: transport}, All), cluster: cluster}
 }
 
 func TestConsoleTool_ParseKnowsWhatChangesAndWhere(t *testing.T) {

@@ -23,7 +23,7 @@ const maxShownRefusals = 20
 
 // transferCluster returns the cluster of f and its id. Unlike later requests, this first one is not repeated, so that a wrong
 // address is reported at once. side names the cluster in notes.
-func transferCluster(ctx context.Context, f *ctl.Factory, meter *lineMeter, side string) (*transfer.Cluster, string, error) {
+func transferCluster(ctx context.Context, f *Factory, meter *lineMeter, side string) (*transfer.Cluster, string, error) {
 	c, err := f.Client(0)
 	if err != nil {
 		return nil, "", err
@@ -71,7 +71,7 @@ func (t *transferFlags) addTo(cmd *cobra.Command) {
 type transferJob struct {
 	plan        *transfer.Plan
 	collections []string
-	target      *ctl.Factory
+	target      *Factory
 	meter       *lineMeter
 }
 
@@ -96,7 +96,7 @@ type transferAnswer struct {
 }
 
 // run asks if data would be replaced, applies the input, and prints the result. what is "the copy" or "the import".
-func (j transferJob) run(ctx context.Context, f *ctl.Factory, yes bool, what string) error {
+func (j transferJob) run(ctx context.Context, f *Factory, yes bool, what string) error {
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
 	summary := ctl.Lines("The settings of " + strings.Join(j.plan.Filled, ", ") + " are replaced, and so are items with the same ids, with their totals.")
 	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
@@ -133,7 +133,7 @@ func (j transferJob) run(ctx context.Context, f *ctl.Factory, yes bool, what str
 	if a.Refused > 0 {
 		d.Exit = ctl.ExitPartial
 	}
-	return finish(f, d)
+	return f.Finish(d)
 }
 
 // transferStopped returns the error of a job that has begun to write.
@@ -151,16 +151,16 @@ func transferStopped(what string, err error) error {
 
 // lineMeter shows how many lines a transfer has moved, between its notes. It is safe for concurrent use.
 type lineMeter struct {
-	f     *ctl.Factory
+	f     *Factory
 	every time.Duration
 
 	mu       sync.Mutex
-	progress progress
+	progress *progress
 	shownAt  time.Time
 }
 
-func newLineMeter(f *ctl.Factory, doing string) *lineMeter {
-	m := &lineMeter{f: f, every: 10 * time.Second, progress: progress{io: f.IO, prefix: doing, start: time.Now()}, shownAt: time.Now()}
+func newLineMeter(f *Factory, doing string) *lineMeter {
+	m := &lineMeter{f: f, every: 10 * time.Second, progress: f.Progress(doing), shownAt: time.Now()}
 	if f.IO.ErrTTY {
 		m.every = 200 * time.Millisecond
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newUpgradeCmd(f *ctl.Factory) *cobra.Command {
+func newUpgradeCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Show how far an upgrade is, and finalize it",
@@ -32,7 +32,8 @@ TIDAL_HOLD_UPGRADE=true, the capabilities wait for "upgrade finalize" instead.
 	return cmd
 }
 
-func newUpgradeStatusCmd(f *ctl.Factory) *cobra.Command {
+func newUpgradeStatusCmd(f *Factory) *cobra.Command {
+	f.Prints("upgrade", "The versions of the members, and the capabilities that wait: upgrade status, upgrade finalize.", upgradeAnswer{})
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the version of each member, and the capabilities that wait",
@@ -197,7 +198,7 @@ func upgradeDocument(a upgradeAnswer, source client.Source, s *api.Status) outpu
 		for _, m := range a.Members {
 			version, holds, lacks := "no response", words.Unknown, words.Unknown
 			if m.Reachable {
-				version, holds = nameOr(m.Version), "no"
+				version, holds = orUnknown(m.Version), "no"
 			}
 			if m.Holds != nil && *m.Holds {
 				holds = "yes"

@@ -16,9 +16,9 @@ import (
 // checkResponding is the check of a finalization that an operator may override.
 const checkResponding = "responding"
 
-func newUpgradeFinalizeCmd(f *ctl.Factory) *cobra.Command {
+func newUpgradeFinalizeCmd(f *Factory) *cobra.Command {
 	const notDone = "the upgrade was not finalized"
-	o := changing{f: f, within: promoteTimeout}
+	o := f.ChangeFlags(promoteTimeout)
 	var override []string
 	cmd := &cobra.Command{
 		Use:   "finalize",
@@ -55,13 +55,13 @@ because that member may be on its way back. If it was last seen with the new ver
 			checks := finalizeChecks(before, override)
 			switch {
 			case o.DryRun:
-				return finish(f, dryRunDocument(cmd, checks))
+				return f.Finish(dryRunDocument(cmd, checks))
 			case !allPass(checks):
 				return ctl.Failed(notDone, refusedFinalization(source, checks))
 			case before.State == upgradeFinalized:
-				return finish(f, upgradeDocument(before, source, health(cmd.Context(), c)))
+				return f.Finish(upgradeDocument(before, source, health(cmd.Context(), c)))
 			}
-			return perform(cmd, &o, notDone, func(c *client.Client, _ string) change[upgradeAnswer] {
+			return perform(cmd, o, notDone, func(c *client.Client, _ string) change[upgradeAnswer] {
 				return finalization(c, before, override)
 			})
 		},

@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newUsersCmd(f *ctl.Factory) *cobra.Command {
+func newUsersCmd(f *Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "users",
 		Short: "Show and delete what a collection stores about a user",
@@ -30,7 +30,8 @@ because interactions are stored under hashes of their ids.`,
 	return cmd
 }
 
-func newUsersShowCmd(f *ctl.Factory) *cobra.Command {
+func newUsersShowCmd(f *Factory) *cobra.Command {
+	f.Prints("user", "The interactions and the hidden items of a user: users show.", userAnswer{})
 	var limit int
 	var next string
 	cmd := &cobra.Command{
@@ -145,7 +146,8 @@ func (s itemScope) deleteUser(ctx context.Context, user string, everywhere bool)
 	return done.Index, err
 }
 
-func newUsersDeleteCmd(f *ctl.Factory) *cobra.Command {
+func newUsersDeleteCmd(f *Factory) *cobra.Command {
+	f.Prints("deleted-user", "A user who was deleted: users delete.", deletedUser{})
 	var confirmed string
 	var everywhere bool
 	cmd := &cobra.Command{
@@ -186,11 +188,11 @@ signals of the user remain in the log until it is compacted, and in earlier back
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
-		return finish(f, output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, index}, Names: args, View: func(bool) output.View {
+		return f.Finish(output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, index}, Names: args, View: func(bool) output.View {
 			return output.View{Headline: "deleted the user " + user + " in " + where}
 		}})
 	}
-	return withPreview(f, cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
 		wouldAsk(ctx, args[0])
 		s, err := open(ctx)
 		if err != nil {

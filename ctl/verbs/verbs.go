@@ -14,7 +14,6 @@ package verbs
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,54 +21,21 @@ import (
 )
 
 // All returns every command below the root.
-func All(f *ctl.Factory) []*cobra.Command {
+func All(base *ctl.Factory) []*cobra.Command {
+	f := NewFactory(base, All)
 	all := slices.Concat(
 		group(ctl.GroupHealth, newStatusCmd(f), newTopCmd(f), newDoctorCmd(f), newWhyCmd(f), newEventsCmd(f), newHistoryCmd(f), newWaitCmd(f)),
 		group(ctl.GroupMembers, newMembersCmd(f), newJoinCmd(f), newLeaderCmd(f), newPromoteCmd(f), newRollingCmd(f), newUpgradeCmd(f), newOpsCmd(f)),
 		group(ctl.GroupData, newItemsCmd(f), newUsersCmd(f), newRecommendCmd(f), newSearchCmd(f), newImportCmd(f), newExportCmd(f), newCopyCmd(f), newCollectionsCmd(f), newFeedsCmd(f), newShardsCmd(f), newBenchCmd(f)),
 		group(ctl.GroupRepair, newBackupCmd(f), newVerifyCmd(f), newReseedCmd(f), newReconcileCmd(f), newQuarantineCmd(f), newRecoverCmd(f)),
 		group(ctl.GroupDrill, newDrillCmd(f), newPartitionCmd(f), newFaultsCmd(f), newHealCmd(f)),
-		group(ctl.GroupClusters, newContextCmd(f), newFleetCmd(f)),
+		group(ctl.GroupClusters, newContextCmd(f), newFleetCmd(f, newFleetTopCmd(f))),
 		group(ctl.GroupClient, newVersionCmd(f), newExplainCmd(f), newSchemaCmd(f), newCompletionCmd(f), newDocsCmd(f)),
 	)
-	withPreview(f, commandAt(all, "fleet forget"), previewForget(f))
-	for _, path := range []string{"fleet status", "quarantine show"} {
-		cmd := commandAt(all, path)
-		cmd.Aliases = append(cmd.Aliases, "list")
-	}
-	for _, path := range []string{"events", "history", "schema"} {
-		acceptList(commandAt(all, path))
-	}
 	for _, cmd := range all {
-		completeContract(f, cmd)
+		f.CompleteContract(cmd)
 	}
-	completeNames(f, all)
 	return all
-}
-
-// commandAt returns the command with a path such as "feeds pause", which must exist.
-func commandAt(all []*cobra.Command, path string) (cmd *cobra.Command) {
-	for name := range strings.FieldsSeq(path) {
-		cmd = all[slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == name })]
-		all = cmd.Commands()
-	}
-	return cmd
-}
-
-// acceptList lets a noun that prints a list by itself take the word "list", as the nouns with sub-commands do.
-func acceptList(cmd *cobra.Command) {
-	rest := func(args []string) []string {
-		if len(args) > 0 && args[0] == "list" {
-			return args[1:]
-		}
-		return args
-	}
-	check, run := cmd.Args, cmd.RunE
-	if check == nil {
-		check = cobra.NoArgs
-	}
-	cmd.Args = func(cmd *cobra.Command, args []string) error { return check(cmd, rest(args)) }
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, rest(args)) }
 }
 
 // group puts commands under a heading of the help.

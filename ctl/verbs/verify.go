@@ -1,8 +1,10 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +18,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newVerifyCmd(f *ctl.Factory) *cobra.Command {
+func newVerifyCmd(f *Factory) *cobra.Command {
+	f.Prints("verify", "The digests of the members' states: verify.", verifyAnswer{})
 	var trust, confirmed string
 	cmd := &cobra.Command{
 		Use:   "verify",
@@ -61,16 +64,17 @@ report its digest.`,
 			case !v.OK:
 				d.Exit = ctl.ExitPartial
 			}
-			return finish(f, d)
+			return f.Finish(d)
 		},
 	}
 	cmd.Flags().StringVar(&trust, "trust", "", "the `member` whose state is right")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the trusted member's `name` instead of typing it")
+	f.OfferMembers().Complete(cmd, "trust", "confirm")
 	ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 30, Title: "Verify all members"},
 		ctl.Action{On: "shard", Rank: 30, Title: "Verify all copies"},
 	)
-	return withPreview(f, cmd, previewVerify(f, &trust))
+	return f.WithPreview(cmd, previewVerify(f, &trust))
 }
 
 // verifyAnswer is what verify prints.
@@ -143,4 +147,15 @@ func verifyNote(v api.Verified) string {
 		}
 	}
 	return fmt.Sprintf("some members have not reported their state at index %s: %s", words.Count(v.Index), words.Or(strings.Join(silent, ", ")))
+}
+
+func previewVerify(f *Factory, trust *string) preview {
+	return f.OnLeader(func(ctx context.Context, _ *client.Client, s api.Status, _ []string) (api.Check, error) {
+		wouldAsk(ctx, *trust)
+		names := regionNames(s.Regions)
+		if *trust != "" && !slices.Contains(names, *trust) {
+			return api.Check{}, noSuchMember(*trust, names)
+		}
+		return effect("%s would compare their states; one that differs from %s would be quarantined and get new data", count(len(names), "member"), cmp.Or(*trust, "the majority")), nil
+	})
 }

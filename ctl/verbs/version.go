@@ -17,7 +17,8 @@ import (
 // versionTimeout bounds the look at the members: the client's own version is what most ask for.
 const versionTimeout = 2 * time.Second
 
-func newVersionCmd(f *ctl.Factory) *cobra.Command {
+func newVersionCmd(f *Factory) *cobra.Command {
+	f.Prints("version", "The versions of tidalctl and of the members: version.", versionAnswer{})
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version of tidalctl and of every member",

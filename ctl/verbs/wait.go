@@ -13,17 +13,14 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-const (
-	// waitTimeout bounds a wait where --timeout is not given.
-	waitTimeout = time.Minute
+// waitTimeout bounds a wait where --timeout is not given.
+const waitTimeout = time.Minute
 
-	// pollInterval is the pause between two looks at an operation.
-	pollInterval = 250 * time.Millisecond
-)
-
-func newWaitCmd(f *ctl.Factory) *cobra.Command {
+func newWaitCmd(f *Factory) *cobra.Command {
+	f.Prints("wait", "A condition that has become true: wait.", waitAnswer{})
 	var what []string
 	cmd := &cobra.Command{
 		Use:   "wait --for=CONDITION",
@@ -54,6 +51,7 @@ time.`,
 		},
 	}
 	cmd.Flags().StringArrayVar(&what, "for", nil, "`condition`: leader | healthy | member=NAME:ROLE (required; repeatable: all must hold)")
+	conditionNames(f).Complete(cmd, "for")
 	return cmd
 }
 
@@ -84,7 +82,7 @@ type waitAnswer struct {
 }
 
 // waitFor waits until the conditions hold, which text names.
-func waitFor(ctx context.Context, f *ctl.Factory, conditions []runbooks.Condition, text string) error {
+func waitFor(ctx context.Context, f *Factory, conditions []runbooks.Condition, text string) error {
 	c, err := f.Client(client.ReadTimeout)
 	if err != nil {
 		return ctl.Failed("the wait did not start", err)
@@ -92,7 +90,7 @@ func waitFor(ctx context.Context, f *ctl.Factory, conditions []runbooks.Conditio
 	start, within := time.Now(), f.Timeout(waitTimeout)
 	deadline, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	p := progress{io: f.IO, prefix: "waiting for " + text, start: start}
+	p := f.Progress("waiting for " + text)
 	defer p.end()
 	s, seen, err := runbooks.Await(deadline, statusOf(c), conditions, p.show)
 	switch {
@@ -110,18 +108,24 @@ func waitFor(ctx context.Context, f *ctl.Factory, conditions []runbooks.Conditio
 	return ctl.Failed("the wait for "+text+" ended", err)
 }
 
-// statusOf reads the status for package runbooks.
-func statusOf(c *client.Client) func(context.Context) (api.Status, error) {
-	return func(ctx context.Context) (api.Status, error) {
-		s, _, err := c.Status(ctx)
-		return s, err
-	}
-}
-
 func waitDocument(a waitAnswer, s api.Status) output.Document {
 	return output.Document{Kind: "wait", Value: a, Names: []string{a.Condition}, View: func(bool) output.View {
 		v := headOf(&s)
 		v.Notes = []string{"condition " + a.Condition + " met after " + age(a.WaitedMS) + ": " + a.Detail}
 		return v
 	}}
+}
+
+// conditionNames returns the conditions that need no value but the name of a member.
+func conditionNames(f *Factory) Names {
+	return func(ctx context.Context) []Offer {
+		all := []string{"healthy", "leader"}
+		for _, m := range f.OfferMembers()(ctx) {
+			all = append(all, "leader="+m.Name)
+			for _, role := range []string{api.RoleVoter, viewmodel.RoleName(api.RoleNonVoter), api.RoleLearner, api.RoleRemoved, "ready"} {
+				all = append(all, "member="+m.Name+":"+role)
+			}
+		}
+		return fixed(all...)(ctx)
+	}
 }

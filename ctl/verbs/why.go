@@ -17,7 +17,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func newWhyCmd(f *ctl.Factory) *cobra.Command {
+func newWhyCmd(f *Factory) *cobra.Command {
+	f.Prints("why", "The checks for what a member can do: why.", whyAnswer{})
 	return &cobra.Command{
 		Use:   "why MEMBER",
 		Short: "Show what a member can do, and why not",
@@ -28,7 +29,7 @@ limits; -o wide shows all checks. It works without a leader; values that only th
   tidalctl why eu-west -o 'template={{json .promotion_pending}}'`,
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: completeMembers(f),
+		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return read(cmd, f, "no information about "+args[0], func(c *client.Client, ctx context.Context) (api.Why, client.Source, error) {
 				return c.Why(ctx, args[0])

@@ -1,0 +1,45 @@
+package verbs
+
+import (
+	"errors"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// badArgument refuses a command line, with lines that are right.
+func badArgument(detail string, try ...string) error {
+	return &ctl.UsageError{Code: "bad_argument", Detail: detail, Try: try}
+}
+
+// exitWith sets the exit code of a command that has printed its data.
+func exitWith(code int) error {
+	if code == ctl.ExitOK {
+		return nil
+	}
+	return &ctl.ConditionError{Exit: code}
+}
+
+// refusedUnless returns the exit code for a change, or a dry run, whose checks failed.
+func refusedUnless(ok bool) error {
+	if ok {
+		return nil
+	}
+	return exitWith(ctl.ExitRefused)
+}
+
+// refusal is the error of a request that the member at source would refuse with p.
+func refusal(source client.Source, p *api.Problem) error {
+	return &client.ProblemError{Endpoint: source.Endpoint, Member: source.Member, Problem: p}
+}
+
+func refusedWith(err error, code api.Code) bool {
+	refused, ok := errors.AsType[*client.ProblemError](err)
+	return ok && refused.Problem.Code == code
+}
+
+// halfway is ctl.Failed for a command that has changed something before it failed. done says what.
+func halfway(what string, err error, done string) error {
+	return &ctl.ActionError{What: what, Err: err, Effect: api.EffectApplied, State: "changed, but not completely: " + done}
+}
