@@ -286,7 +286,7 @@ stage_release() {
 stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCopies_Crash' .)" ./testenv/sweep; }
 
 # The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
-readonly slow_with_race='^\./(ctl/verbs|daemon|daemon/(apply|data|httpd|member|snapshot)|tui)$'
+readonly slow_with_race='^\./(ctl/verbs|ctl/verbs/console|daemon|daemon/(apply|data|httpd|member|snapshot)|tui)$'
 
 # shellcheck disable=SC2086 # The paths of packages are single words.
 stage_race() { # -race also turns on the invariants of Pebble, which the tests of failing disks in daemon/state need.
@@ -298,7 +298,8 @@ stage_race() { # -race also turns on the invariants of Pebble, which the tests o
     go_test -race -vet=off -p 1 $packages
     return
   fi
-  packages=$(concurrent_packages ':!*_test.go' ':!testenv') # the code of the product
+  # The code of the product. The tests of ctl/verbs run the commands of its children.
+  packages=$({ concurrent_packages ':!*_test.go' ':!testenv' && echo ./ctl/verbs; } | sort -u)
   quick=$(grep -vE "$slow_with_race" <<< "$packages")
   slow=$(grep -E "$slow_with_race" <<< "$packages")
   go_test -race -vet=off -short $quick || failed=1

@@ -43,7 +43,7 @@ var tidalctl = sync.OnceValues(func() (string, error) {
 
 // patient writes an overlay for the go command, with which a completion may take a minute.
 func patient(dir string) (overlay string, err error) {
-	source, err := filepath.Abs("../ctl/verbs/complete.go")
+	source, err := filepath.Abs("../ctl/verbs/kit/complete.go")
 	if err != nil {
 		return "", err
 	}

@@ -8,12 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
 // Shells lists the shells that there are completions for.
 func Shells() []string { return []string{"bash", "zsh", "fish", "powershell"} }
 
-func newCompletionCmd(f *Factory) *cobra.Command {
+func newCompletionCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion " + strings.Join(Shells(), "|"),
 		Short: "Print the completion script for a shell",

@@ -7,10 +7,11 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/manual"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
 // newDocsCmd makes what packagers need; the help does not list it.
-func newDocsCmd(f *Factory) *cobra.Command {
+func newDocsCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "docs",
 		Short:       "Write the files that packages contain",
@@ -22,7 +23,7 @@ func newDocsCmd(f *Factory) *cobra.Command {
 	return cmd
 }
 
-func newManCmd(f *Factory) *cobra.Command {
+func newManCmd(f *kit.Factory) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "man --dir DIR",
@@ -33,7 +34,7 @@ exist. They contain the same text as the help.`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir == "" {
-				return badArgument("--dir is missing", "tidalctl docs man --dir man")
+				return kit.BadArgument("--dir is missing", "tidalctl docs man --dir man")
 			}
 			pages := ctl.ManPages(cmd.Root(), f.Build.Version)
 			if err := manual.Write(dir, pages); err != nil {

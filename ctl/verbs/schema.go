@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/schema"
 )
 
@@ -21,15 +22,15 @@ operation recover-plan recovered items item deleted-items user deleted-user reco
 bench contexts context version explanation explanations schemas error`
 
 // kindsOf returns the declared kinds in the order in which they are listed.
-func kindsOf(f *Factory) []string {
+func kindsOf(f *kit.Factory) []string {
 	released := strings.Fields(releasedOrder)
 	newer := slices.DeleteFunc(slices.Sorted(maps.Keys(f.Schemas)), func(kind string) bool { return slices.Contains(released, kind) })
 	return append(released, newer...)
 }
 
-func newSchemaCmd(f *Factory) *cobra.Command {
+func newSchemaCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("schemas", "The kinds of documents: schema.", schemasAnswer{})
-	return acceptList(&cobra.Command{
+	return kit.AcceptList(&cobra.Command{
 		Use:   "schema [KIND]",
 		Short: "Print the JSON Schema of a kind of document",
 		Long: `Print the JSON Schema of a kind of document, or list the kinds. Every document of -o
@@ -40,7 +41,7 @@ enumerations can be added, so a reader must accept unknown ones.`,
 		Args:        cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			describe := func(kind string) string { return cobra.CompletionWithDesc(kind, f.Schemas[kind].Means) }
-			return namesOf(kindsOf(f), describe), cobra.ShellCompDirectiveNoFileComp
+			return kit.NamesOf(kindsOf(f), describe), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			out, kinds := f.Printer(), kindsOf(f)
@@ -71,13 +72,13 @@ type schemaRow struct {
 	Means string `json:"means"`
 }
 
-func schemasDocument(f *Factory, kinds []string) output.Document {
+func schemasDocument(f *kit.Factory, kinds []string) output.Document {
 	var a schemasAnswer
 	for _, kind := range kinds {
 		a.Schemas = append(a.Schemas, schemaRow{kind, output.Schema(kind), f.Schemas[kind].Means})
 	}
 	return output.Document{Kind: "schemas", Value: a, Names: kinds, View: func(bool) output.View {
-		t := table("kind", "schema", "means")
+		t := kit.Table("kind", "schema", "means")
 		for _, row := range a.Schemas {
 			t.Rows = append(t.Rows, []string{row.Kind, row.ID, row.Means})
 		}

@@ -1,13 +1,11 @@
-// Package verbs holds the commands of tidalctl, one file a command.
+// Package verbs builds the tree of the commands of tidalctl.
 //
-// A file reads like its runbook: the text of the help, the flags, what the cluster is asked for, and what is printed of
-// the response. What commands share exists once: command.go asks, prints and sets the exit code, change.go confirms a
-// change, sends it once and finds out what came of it, progress.go shows a wait. What a document shows is made by pure
-// functions of api values. A command prints data through the printer and progress to the notes.
+// The commands are in its children, by subject, one file a command. A file reads like its runbook: the text of the help, the
+// flags and their completion, what the cluster is asked for, the dry run, and what is printed, with its schema. What commands
+// share is in package kit. A group imports the kit, and no other group.
 //
-// It is one package, although it is large, because a reader opens the file with the name of a command, and never reads
-// the package. Ideas that are no commands have their own packages: backup stores, plans for a recovery, targets of feeds,
-// loads, checks.
+// This package has only the commands that describe the whole tree: schema, completion and docs. Its tests run command lines
+// through that tree, as a user does.
 //
 // Callers: cmd/tidalctl and completions, through All.
 package verbs
@@ -18,19 +16,41 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/about"
+	"github.com/tidaldb/tidal/ctl/verbs/backup"
+	"github.com/tidaldb/tidal/ctl/verbs/cluster"
+	"github.com/tidaldb/tidal/ctl/verbs/console"
+	"github.com/tidaldb/tidal/ctl/verbs/data"
+	"github.com/tidaldb/tidal/ctl/verbs/drill"
+	"github.com/tidaldb/tidal/ctl/verbs/feeds"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/move"
 )
 
 // All returns every command below the root.
 func All(base *ctl.Factory) []*cobra.Command {
-	f := NewFactory(base, All)
+	f := kit.NewFactory(base, All)
 	all := slices.Concat(
-		group(ctl.GroupHealth, newStatusCmd(f), newTopCmd(f), newDoctorCmd(f), newWhyCmd(f), newEventsCmd(f), newHistoryCmd(f), newWaitCmd(f)),
-		group(ctl.GroupMembers, newMembersCmd(f), newJoinCmd(f), newLeaderCmd(f), newPromoteCmd(f), newRollingCmd(f), newUpgradeCmd(f), newOpsCmd(f)),
-		group(ctl.GroupData, newItemsCmd(f), newUsersCmd(f), newRecommendCmd(f), newSearchCmd(f), newImportCmd(f), newExportCmd(f), newCopyCmd(f), newCollectionsCmd(f), newFeedsCmd(f), newShardsCmd(f), newBenchCmd(f)),
-		group(ctl.GroupRepair, newBackupCmd(f), newVerifyCmd(f), newReseedCmd(f), newReconcileCmd(f), newQuarantineCmd(f), newRecoverCmd(f)),
-		group(ctl.GroupDrill, newDrillCmd(f), newPartitionCmd(f), newFaultsCmd(f), newHealCmd(f)),
-		group(ctl.GroupClusters, newContextCmd(f), newFleetCmd(f, newFleetTopCmd(f))),
-		group(ctl.GroupClient, newVersionCmd(f), newExplainCmd(f), newSchemaCmd(f), newCompletionCmd(f), newDocsCmd(f)),
+		group(ctl.GroupHealth,
+			cluster.NewStatusCmd(f), console.NewTopCmd(f), cluster.NewDoctorCmd(f), cluster.NewWhyCmd(f), cluster.NewEventsCmd(f),
+			cluster.NewHistoryCmd(f), cluster.NewWaitCmd(f),
+		),
+		group(ctl.GroupMembers,
+			cluster.NewMembersCmd(f), cluster.NewJoinCmd(f), cluster.NewLeaderCmd(f), cluster.NewPromoteCmd(f),
+			drill.NewRollingCmd(f), cluster.NewUpgradeCmd(f), cluster.NewOpsCmd(f),
+		),
+		group(ctl.GroupData,
+			data.NewItemsCmd(f), data.NewUsersCmd(f), data.NewRecommendCmd(f), data.NewSearchCmd(f), move.NewImportCmd(f),
+			move.NewExportCmd(f), move.NewCopyCmd(f), data.NewCollectionsCmd(f), feeds.NewFeedsCmd(f), cluster.NewShardsCmd(f),
+			data.NewBenchCmd(f),
+		),
+		group(ctl.GroupRepair,
+			backup.NewBackupCmd(f), cluster.NewVerifyCmd(f), cluster.NewReseedCmd(f), cluster.NewReconcileCmd(f),
+			cluster.NewQuarantineCmd(f), cluster.NewRecoverCmd(f),
+		),
+		group(ctl.GroupDrill, drill.NewDrillCmd(f), drill.NewPartitionCmd(f), drill.NewFaultsCmd(f), drill.NewHealCmd(f)),
+		group(ctl.GroupClusters, about.NewContextCmd(f), cluster.NewFleetCmd(f, console.NewFleetTopCmd(f))),
+		group(ctl.GroupClient, about.NewVersionCmd(f), about.NewExplainCmd(f), newSchemaCmd(f), newCompletionCmd(f), newDocsCmd(f)),
 	)
 	for _, cmd := range all {
 		f.CompleteContract(cmd)

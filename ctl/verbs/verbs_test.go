@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/ctl/verbs/verbstest"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
@@ -53,7 +54,7 @@ func runInFakeTime(t *testing.T, h http.Handler, args ...string) (exit int, out,
 }
 
 func newFactory(t *testing.T, io *iostreams.Streams, endpoints []string) *ctl.Factory {
-	transport := &http.Transport{DialContext: verbs.DialLoopback}
+	transport := &http.Transport{DialContext: verbstest.DialLoopback}
 	t.Cleanup(transport.CloseIdleConnections)
 	env := map[string]string{"TIDALCTL_ENDPOINTS": strings.Join(endpoints, ","), "LANG": "C.UTF-8", "HOME": t.TempDir()}
 	return &ctl.Factory{

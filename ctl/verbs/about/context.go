@@ -1,0 +1,138 @@
+package about
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func NewContextCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "context",
+		Aliases: []string{"ctx"},
+		Short:   "List the named clusters, and choose one",
+		Long: `List the contexts, which are names for clusters, and choose the one that commands use by
+default. "tidalctl help contexts" describes their file.`,
+		Example:     "  tidalctl context list\n  tidalctl context use stage",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newContextListCmd(f), newContextShowCmd(f), newContextUseCmd(f))
+	return cmd
+}
+
+func newContextListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("contexts", "The named clusters: context list.", ctl.Contexts{})
+	return &cobra.Command{
+		Use:         "list",
+		Short:       "List the contexts, and mark the one in use",
+		Example:     "  tidalctl context list\n  tidalctl context list -o name",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(*cobra.Command, []string) error {
+			all, err := f.Contexts()
+			if err != nil {
+				return ctl.Failed("the contexts were not read", err)
+			}
+			return f.Finish(contextsDocument(all))
+		},
+	}
+}
+
+func contextsDocument(all ctl.Contexts) output.Document {
+	return output.Document{Kind: "contexts", Value: all, Names: kit.NamesOf(all.Contexts, func(c ctl.ContextInfo) string { return c.Name }), View: func(bool) output.View {
+		if len(all.Contexts) == 0 {
+			return output.View{Notes: []string{"there are no contexts; to write some, see: tidalctl help contexts"}}
+		}
+		t := kit.Table("context", "in use", "protected", "endpoints")
+		for _, c := range all.Contexts {
+			t.Rows = append(t.Rows, []string{c.Name, kit.YesOrDash(c.InUse), kit.YesOrDash(c.Protected), strings.Join(c.Endpoints, ",")})
+		}
+		return output.View{Sections: []output.Section{t}}
+	}}
+}
+
+func newContextShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("context", "One named cluster: context show, context use.", ctl.ContextInfo{})
+	return &cobra.Command{
+		Use:               "show [NAME]",
+		Short:             "Show the settings of a context, by default of the one in use",
+		Example:           "  tidalctl context show\n  tidalctl context show prod -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: f.OfferContexts().First,
+		RunE: func(_ *cobra.Command, args []string) error {
+			const notShown = "no context was shown"
+			name := strings.Join(args, "")
+			if name == "" {
+				var err error
+				name, err = f.ContextInUse()
+				if err != nil {
+					return ctl.Failed(notShown, err)
+				}
+			}
+			_, c, err := findContext(f, name)
+			if err != nil {
+				return ctl.Failed(notShown, err)
+			}
+			return f.Finish(contextDocument(c))
+		},
+	}
+}
+
+func findContext(f *kit.Factory, name string) (ctl.Contexts, ctl.ContextInfo, error) {
+	all, err := f.Contexts()
+	if err != nil {
+		return all, ctl.ContextInfo{}, err
+	}
+	c, err := all.Named(name)
+	return all, c, err
+}
+
+func contextDocument(c ctl.ContextInfo) output.Document {
+	return output.Document{Kind: "context", Value: c, Names: []string{c.Name}, View: func(bool) output.View {
+		return output.View{Sections: kit.Details(
+			"context", c.Name, "in use", kit.YesOrDash(c.InUse), "protected", kit.YesOrDash(c.Protected), "endpoints", strings.Join(c.Endpoints, ","),
+			"token file", c.TokenFile, "CA file", c.CAFile, "certificate file", c.CertFile, "key file", c.KeyFile, "backup store", c.Backup,
+		)}
+	}}
+}
+
+func newContextUseCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "use NAME",
+		Short: "Make a context the default",
+		Long: `Make a context the default, in all terminals: the command sets current_context in the file
+of contexts, and keeps your comments. For one terminal, set TIDALCTL_CONTEXT instead. A change
+of a protected cluster still needs -c NAME.`,
+		Example:           "  tidalctl context use stage",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.OfferContexts().First,
+		RunE: func(_ *cobra.Command, args []string) error {
+			all, c, err := findContext(f, args[0])
+			if err == nil {
+				err = all.Use(c.Name)
+			}
+			if err != nil {
+				return ctl.Failed("the default context was not changed", err)
+			}
+			f.Note(c.Name + " is the default context")
+			variable := f.Overriding()
+			if variable != "" {
+				f.Note("but in this terminal " + variable + " is set, which takes precedence")
+			}
+			c.InUse = variable == "" || c.InUse
+			return f.Finish(contextDocument(c))
+		},
+	}
+	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
+		all, c, err := findContext(f, args[0])
+		return []api.Check{kit.Effect("current_context in %s would change from %s to %s", all.File, cmp.Or(all.Current, "none"), c.Name)}, err
+	})
+}

@@ -1,0 +1,91 @@
+package about
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// explanationsAnswer lists what codes mean.
+type explanationsAnswer struct {
+	Explanations []api.Explanation `json:"explanations"`
+}
+
+func NewExplainCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("explanation", "The explanation of a code: explain CODE.", api.Explanation{})
+	f.Prints("explanations", "The list of codes: explain.", explanationsAnswer{})
+	all := api.Explanations()
+	var codes, names []string
+	for _, x := range all {
+		codes, names = append(codes, cobra.CompletionWithDesc(x.Code, x.Title)), append(names, x.Code)
+	}
+	return &cobra.Command{
+		Use:   "explain [CODE]",
+		Short: "Explain a code, or list all codes",
+		Long: `Explain a code and list the steps that help, or list all codes: those of errors, of
+quarantines, of refused connections between members, and of a tidald that does not
+start. It works without a cluster.`,
+		Example:           "  tidalctl explain amnesia\n  tidalctl explain",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.FixedCompletions(codes, cobra.ShellCompDirectiveNoFileComp),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return f.Printer().Print(explanationsDocument(all, names))
+			}
+			i := slices.Index(names, args[0])
+			if i < 0 {
+				return ctl.Failed("the code was not found", &ctl.NotFoundError{Kind: "code", Name: args[0], Nearest: output.Nearest(args[0], names), Try: []string{"tidalctl explain"}})
+			}
+			return f.Printer().Print(explanationDocument(all[i]))
+		},
+	}
+}
+
+func explanationsDocument(all []api.Explanation, names []string) output.Document {
+	return output.Document{Kind: "explanations", Value: explanationsAnswer{all}, Names: names, View: func(bool) output.View {
+		t := kit.Table("code", "about", "means")
+		for _, x := range all {
+			t.Rows = append(t.Rows, []string{x.Code, strings.Join(x.About, ", "), x.Title})
+		}
+		return output.View{Sections: []output.Section{t}}
+	}}
+}
+
+func explanationDocument(x api.Explanation) output.Document {
+	return output.Document{Kind: "explanation", Value: x, Names: []string{x.Code}, View: func(bool) output.View {
+		v := output.View{Headline: x.Code + ": " + x.Title, Notes: wrap(x.Means, noteWidth)}
+		for _, line := range x.Try {
+			v.Notes = append(v.Notes, "  try  "+line)
+		}
+		return v
+	}}
+}
+
+// noteWidth is how long a line of running text is at most, in characters.
+const noteWidth = 96
+
+// wrap breaks text between words.
+func wrap(text string, width int) (lines []string) {
+	var line strings.Builder
+	for word := range strings.FieldsSeq(text) {
+		if line.Len() > 0 && line.Len()+1+len(word) > width {
+			lines = append(lines, line.String())
+			line.Reset()
+		}
+		if line.Len() > 0 {
+			line.WriteByte(' ')
+		}
+		line.WriteString(word)
+	}
+	if line.Len() > 0 {
+		lines = append(lines, line.String())
+	}
+	return lines
+}

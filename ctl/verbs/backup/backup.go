@@ -1,0 +1,148 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// showEvery is how often the progress of a backup is shown.
+const showEvery = 2 * time.Second
+
+type backupOptions struct {
+	f *kit.Factory
+
+	Store  string
+	ID     string
+	Keep   int
+	Yes    bool
+	DryRun bool
+
+	Keys    stores.Keys
+	Partial bool
+
+	Override []string // checks
+
+	noting sync.Mutex // Several files are transferred at the same time.
+}
+
+func NewBackupCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup",
+		Short: "Save, list, verify and prune backups",
+		Long: `Save the state of a cluster in a directory or a bucket, and list, verify, copy and prune
+what is there.
+
+A store keeps every file once, under its checksum, whatever the number of backups that
+contain it. So each backup is complete, and only new files are copied.
+
+A bucket is s3://BUCKET/PREFIX. Its credentials come from the environment or the files of
+the AWS tools. AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the endpoint_url of the profile, in
+this order, names another store that speaks the protocol of S3.
+
+With the log in the store, any moment between the backups can be restored too.
+"tidalctl backup restore STORE@MOMENT" checks that, and prints the steps.`,
+		Example:     "  tidalctl backup save /backups/orders\n  tidalctl backup list /backups/orders",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newBackupSaveCmd(f), newBackupFollowCmd(f), newBackupListCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
+	for _, sub := range cmd.Commands() {
+		defaultToContextStore(f, sub)
+	}
+	return cmd
+}
+
+// run returns what carries out a command with a store, and a backup or another store, and prints the document.
+func (o *backupOptions) run(notDone string, do func(context.Context, *backupOptions) (output.Document, error)) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		o.Store, o.ID = args[0], strings.Join(args[1:], "")
+		ctx := cmd.Context()
+		if limit := o.f.Timeout(0); limit > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, limit)
+			defer cancel()
+		}
+		d, err := do(ctx, o)
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		return o.f.Finish(o.explain(ctx, d))
+	}
+}
+
+// saver returns what saves in a store, shows its progress, and keeps that in done.
+func (o *backupOptions) saver(to backup.Store, done *int64) *backup.Saver {
+	return &backup.Saver{To: metered(to, o.note), Progress: o.progress(done), Waiting: func(lock string) {
+		o.f.Note("waiting for a prune of the store; if it was killed, " + lock + " expires within 5 minutes")
+	}}
+}
+
+// progress shows how far a transfer is, now and then, and keeps it in done.
+func (o *backupOptions) progress(done *int64) func(backup.Progress) {
+	last := time.Now()
+	return func(p backup.Progress) {
+		*done = p.Bytes
+		if time.Since(last) >= showEvery && p.Total > 0 {
+			last = time.Now()
+			o.note(fmt.Sprintf("%s of %s, %d %%", words.Bytes(p.Bytes), words.Bytes(p.Total), p.Bytes*100/p.Total))
+		}
+	}
+}
+
+// note is Factory.Note for any goroutine.
+func (o *backupOptions) note(line string) {
+	o.noting.Lock()
+	defer o.noting.Unlock()
+	o.f.Note(line)
+}
+
+// scan opens a store that has at least one description, which may be damaged, and reads them.
+func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog, error) {
+	store, err := o.Keys.OpenSource(o.f, o.Store)
+	if err != nil {
+		return nil, backup.Catalog{}, err
+	}
+	c, err := backup.Scan(ctx, store)
+	if err == nil && len(c.All())+len(c.Damaged) == 0 {
+		err = &ctl.NotFoundError{Kind: "backup store", Name: o.Store, Try: []string{"tidalctl backup save " + words.Quote(o.Store)}}
+	}
+	return store, c, err
+}
+
+// noteDamage names the backups that a command leaves out.
+func (o *backupOptions) noteDamage(c backup.Catalog) {
+	for _, d := range c.Damaged {
+		o.f.Note(d.Name + " is damaged and was left out; replace it with a copy, or remove it")
+	}
+}
+
+// explain adds to the headline of a command that has compared sums that its store is encrypted, and what it could check there.
+func (o *backupOptions) explain(ctx context.Context, d output.Document) output.Document {
+	r, _ := stores.RecipientsOf(ctx, o.Keys.Checked) // The command has used the store, so the answer is known.
+	if r == nil || d.View == nil || d.Kind != "backup" && d.Kind != "backup-verify" {
+		return d
+	}
+	text, view := "; encrypted for "+kit.Count(len(r.Names()), "recipient"), d.View
+	if d.Kind == "backup-verify" && o.Keys.Identity != "" {
+		text += ", checked by decrypting"
+	} else {
+		text += ", stored files checked by the sums of their ciphertext"
+	}
+	d.View = func(wide bool) output.View {
+		v := view(wide)
+		v.Headline += text
+		return v
+	}
+	return d
+}

@@ -1,0 +1,103 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const notCopied = "the backup was not copied"
+
+func newBackupCopyCmd(f *kit.Factory) *cobra.Command {
+	o := &backupOptions{f: f}
+	return f.WithPreview(o.Keys.AddIdentity(o.Keys.AddRecipients(&cobra.Command{
+		Use:   "copy STORE[@ID|MOMENT] STORE",
+		Short: "Copy a backup to another store",
+		Long: `Copy a backup, the newest if no id is given, from a directory or a bucket to another.
+
+With a time and its zone, index=N or latest after the @, the command copies the full backup
+and the log that a restore to that target needs.
+
+Members are restored from a directory: copy a backup from a bucket to it first.`,
+		Example:           "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: stores.CompleteBackup(f),
+		RunE:              o.run(notCopied, runBackupCopy),
+	})), o.previewCopy)
+}
+
+func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, error) {
+	place, t, err := splitTarget(o.Store)
+	if err != nil {
+		return output.Document{}, err
+	}
+	from, err := o.Keys.OpenSource(o.f, place)
+	if err != nil {
+		return output.Document{}, err
+	}
+	to, err := o.Keys.OpenCopy(ctx, o.f, from, o.ID)
+	if err != nil {
+		return output.Document{}, err
+	}
+	start := time.Now()
+	p, err := planRestore(ctx, from, place, t)
+	if err != nil {
+		return output.Document{}, err
+	}
+	var done int64
+	saver := o.saver(to, &done)
+	saved, err := saver.Save(ctx, p.Backup.Snapshot, backup.Stored(from), p.Backup.TakenAt)
+	if err != nil {
+		return output.Document{}, unsaved(notCopied, err, saver)
+	}
+	log, err := archive.CopyLog(ctx, to, from, p, t, saver.Waiting, saver.Progress)
+	if err != nil {
+		return output.Document{}, kit.Halfway("the full backup was copied, but not all of its log", err,
+			fmt.Sprintf("the store has the full backup %s, and has got %s of its log; the same command continues", saved.Short(), words.Bytes(log.NewBytes)))
+	}
+	saved.CheckedBytes, saved.Repaired = saved.CheckedBytes+log.CheckedBytes, append(saved.Repaired, log.Repaired...)
+	d := backupDocument(saved, time.Since(start))
+	if view := d.View; len(log.Segments) > 0 {
+		d.View = func(wide bool) output.View {
+			v := view(wide)
+			v.Notes = append(v.Notes, fmt.Sprintf("with %s of %s: %s", kit.Count(len(log.Segments), "log segment"), words.Bytes(log.LogBytes()), log.Range))
+			return v
+		}
+	}
+	return d, nil
+}
+
+func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.Check, error) {
+	place, t, err := splitTarget(args[0])
+	if err != nil {
+		return nil, err
+	}
+	from, err := o.Keys.OpenSource(o.f, place)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := o.Keys.OpenCopy(ctx, o.f, from, args[1]); err != nil {
+		return nil, err
+	}
+	p, err := planRestore(ctx, from, place, t)
+	if err != nil {
+		return nil, err
+	}
+	what := p.Backup.Short()
+	if t.NeedsLog() {
+		what += " with " + kit.Count(len(p.Segments), "log segment")
+	}
+	return []api.Check{kit.Effect("the backup %s, of %s, would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil
+}

@@ -1,0 +1,183 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
+)
+
+type backupFollowOptions struct {
+	backupOptions
+	FullEvery time.Duration
+}
+
+func newBackupFollowCmd(f *kit.Factory) *cobra.Command {
+	o := &backupFollowOptions{backupOptions: backupOptions{f: f}}
+	cmd := &cobra.Command{
+		Use:   "follow STORE",
+		Short: "Keep copying the log, for a restore to any moment",
+		Long: `Keep copying the log of the cluster to a directory or a bucket, at most 10 seconds behind.
+"tidald serve --restore STORE@TIME" then restores any moment that "backup list" shows.
+
+The command runs until it is stopped, and then copies the rest of the log. It outlasts
+failures of members and of the store, and after a restart it continues where the store
+ends. It saves a full backup if the store has none that the log continues, and if the
+newest one is older than --full-every. It prunes no backups.
+
+A store is for one cluster. A restored cluster is a new one: --override=other_cluster lets
+it continue in the store of the old one.`,
+		Example:           "  tidalctl backup follow /backups/orders",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Store = args[0]
+			if err := o.check(); err != nil {
+				return err
+			}
+			if err := o.follow(cmd.Context()); err != nil {
+				return ctl.Failed("the log is not being copied", err)
+			}
+			return nil
+		},
+	}
+	// A nightly backup then keeps the follower from saving its own, and without one doctor's limit is still met.
+	cmd.Flags().DurationVar(&o.FullEvery, "full-every", 25*time.Hour, "save a full backup when the newest one has this `age`; 0: never")
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
+	kit.FlagWords(cmd, "override", otherCluster)
+	return f.WithPreview(o.Keys.AddRecipients(cmd), o.preview)
+}
+
+func (o *backupFollowOptions) check() error {
+	if o.FullEvery != 0 && o.FullEvery < time.Second {
+		return kit.BadArgument("--full-every is "+o.FullEvery.String()+"; expected at least 1s, or 0 for never", "tidalctl backup follow --help")
+	}
+	return nil
+}
+
+func (o *backupFollowOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	checks, err := o.previewSave(ctx, args)
+	if err != nil || !kit.AllPass(checks) {
+		return checks, err
+	}
+	c, err := o.f.Client(o.f.Timeout(0))
+	if err != nil {
+		return nil, err
+	}
+	end, err := c.LogReader().End(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return append(checks[:len(checks)-1], kit.Passed("log", "%s offers the log, which ends at index %d", end.Member, end.Index),
+		kit.Effect("the log would be copied to %s until the command is stopped, with a full backup when one is needed", o.Store)), nil
+}
+
+func (o *backupFollowOptions) follow(ctx context.Context) error {
+	if limit := o.f.Timeout(0); limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	store, err := o.Keys.OpenTarget(o.f, o.Store)
+	if err != nil {
+		return err
+	}
+	c, err := o.f.Client(client.ReadTimeout)
+	if err != nil {
+		return err
+	}
+	if err := o.checkRecipients(ctx, store); err != nil {
+		return err
+	}
+	err = follow.Run(ctx, follow.Options{
+		Cluster: &followedCluster{o: o, c: c, log: c.LogReader(), store: store, saver: &backup.Saver{To: store}}, Store: store, FullEvery: o.FullEvery,
+		Accept: o.acceptsCluster,
+		Log:    func(line string) { o.f.Note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
+	})
+	if err != nil { // It may have run for a long time.
+		return &ctl.ActionError{What: "the log is not being copied", Err: err, State: "nothing changed in the cluster; the store keeps what was copied"}
+	}
+	return err
+}
+
+// checkRecipients returns an error if the store responds and is not for the recipients that were named. A store that does not
+// respond is for the follower to wait for.
+func (o *backupFollowOptions) checkRecipients(ctx context.Context, store backup.Store) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, first := stores.RecipientsOf(ctx, store)
+	if first == nil {
+		return nil
+	}
+	root, err := stores.OpenRoot(o.Store)
+	if err != nil {
+		return err
+	}
+	if _, err := root.List(ctx, backup.EncryptedMarker); err != nil {
+		return nil
+	}
+	if _, again := stores.RecipientsOf(ctx, store); again != nil && again.Error() == first.Error() && ctx.Err() == nil {
+		return again
+	}
+	return nil
+}
+
+// followedCluster implements follow.Cluster.
+type followedCluster struct {
+	o     *backupFollowOptions
+	c     *client.Client
+	log   *client.LogReader
+	store backup.Store
+	saver *backup.Saver
+}
+
+func (c *followedCluster) End(ctx context.Context) (api.Snapshot, error) {
+	s, err := c.log.End(ctx)
+	return s, followError(err)
+}
+
+func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
+	s, file, err := c.log.Read(ctx, after, maxBytes)
+	return s, file, followError(err)
+}
+
+// Save leaves it to the requests for the log to tell whether an error is fatal: they ask every member.
+func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
+	s, err := c.c.Snapshot(ctx)
+	if err != nil {
+		return backup.Backup{}, err
+	}
+	if s.History == "" {
+		return backup.Backup{}, errors.New(s.Member + " is too old to make a backup that the log can continue; finish the upgrade")
+	}
+	if err := c.o.sameCluster(ctx, c.store, s.ClusterID); err != nil {
+		return backup.Backup{}, err
+	}
+	saved, err := c.saver.Save(ctx, s.Snapshot, s, time.Now())
+	return saved.Backup, err
+}
+
+// followError translates an error of a client.LogReader.
+func followError(err error) error {
+	p, refused := errors.AsType[*client.ProblemError](err)
+	switch {
+	case errors.Is(err, client.ErrLogGone):
+		return follow.ErrGap
+	case errors.Is(err, client.ErrLogUnsupported), refused && (p.Problem.Code == api.CodeUnauthorized || p.Problem.Code == api.CodeNotAllowed):
+		return &follow.FatalError{Err: err}
+	}
+	return err
+}

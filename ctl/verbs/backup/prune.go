@@ -1,0 +1,146 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newBackupPruneCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("backup-prune", "Backups that were removed: backup prune.", prunedBackups{})
+	o := &backupOptions{f: f}
+	var within string
+	cmd := &cobra.Command{
+		Use:   "prune STORE --keep N",
+		Short: "Remove old backups, and the log that only they need",
+		Long: `Remove all backups but the newest N, and the files that only they contain. Each backup that
+stays keeps the log after it; the rest of the log is removed.
+
+--keep-within keeps the backups of a period, and every moment of it that can be restored.
+With both flags, a backup stays if either keeps it. The newest backup always stays.
+
+A backup that lacks files does not count as one of the N. Files that a running save or
+copy needs stay, and so do those that are younger than a day and those of other programs.`,
+		Example:           "  tidalctl backup prune /backups/orders --keep 14 --dry-run\n  tidalctl backup prune /backups/orders --keep-within 7d",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
+	}
+	cmd.RunE = o.run("no backup was removed", func(ctx context.Context, o *backupOptions) (output.Document, error) {
+		policy, try := archive.Policy{Keep: o.Keep}, "tidalctl backup prune "+words.Quote(o.Store)
+		byPeriod := cmd.Flags().Changed("keep-within")
+		policy.Within = parsePeriod(within)
+		if byPeriod && policy.Within <= 0 {
+			return output.Document{}, kit.BadArgument(fmt.Sprintf("--keep-within is %q; expected a period such as 7d, 36h or 1d12h, of at most 99999 days", within), try+" --keep-within 7d --dry-run")
+		}
+		if o.Keep < 1 && (!byPeriod || cmd.Flags().Changed("keep")) {
+			return output.Document{}, kit.BadArgument(fmt.Sprintf("--keep is %d; expected the number of backups to keep, at least 1", o.Keep), try+" --keep 14 --dry-run", try+" --keep-within 7d --dry-run")
+		}
+		return runBackupPrune(ctx, o, policy)
+	})
+	cmd.Flags().IntVar(&o.Keep, "keep", 0, "how many backups to `keep`, at least 1")
+	cmd.Flags().StringVar(&within, "keep-within", "", "keep every moment of this `period` restorable, such as 7d or 36h")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")
+	return cmd
+}
+
+// periodPattern bounds the digits, so that no sum overflows.
+var periodPattern = regexp.MustCompile(`^(?:([0-9]{1,5})d)?(?:([0-9]{1,5})h)?(?:([0-9]{1,5})m)?(?:([0-9]{1,5})s)?$`)
+
+// parsePeriod returns a period in days of 24 hours, hours, minutes and seconds; 0: the text is none.
+func parsePeriod(text string) (period time.Duration) {
+	m := periodPattern.FindStringSubmatch(text)
+	if m == nil {
+		return 0
+	}
+	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {
+		n, _ := strconv.Atoi(m[i+1]) // A unit that is left out is 0.
+		period += time.Duration(n) * unit
+	}
+	return period
+}
+
+// prunedBackups is what backup prune prints.
+type prunedBackups struct {
+	DryRun   bool            `json:"dry_run"`
+	Removed  []backup.Backup `json:"removed"`
+	Files    int             `json:"files"`
+	Bytes    int64           `json:"bytes"`
+	Segments int             `json:"segments"`         // how many of the files are of the log
+	Lost     []archive.Range `json:"lost"`             // could be restored before
+	Ranges   []archive.Range `json:"ranges"`           // can be restored afterwards
+	Checks   []api.Check     `json:"checks,omitempty"` // of a dry run
+}
+
+func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy) (output.Document, error) {
+	store, c, err := o.scan(ctx)
+	if err != nil {
+		return output.Document{}, err
+	}
+	o.noteDamage(c)
+	all := len(c.All())
+	now := time.Now() // The period that the question describes is the one that is kept.
+	p, err := archive.Prune(ctx, store, policy, now, true, nil)
+	if err != nil {
+		return output.Document{}, err
+	}
+	if len(p.Backups) > 0 && !o.DryRun {
+		question := fmt.Sprintf("Remove %s of %d?", kit.Count(len(p.Backups), "backup"), all)
+		summary := append([]string{"They cannot be restored after that."}, rangeLines("Nor can the moments from ", p.Lost, ".")...)
+		if err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines(summary...)); err != nil {
+			return output.Document{}, err
+		}
+	}
+	if !o.DryRun {
+		var done int64
+		p, err = archive.Prune(ctx, store, policy, now, false, o.progress(&done))
+		if err != nil {
+			return output.Document{}, unpruned(p, err)
+		}
+	}
+	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes,
+		Segments: p.Segments, Lost: append([]archive.Range{}, p.Lost...), Ranges: append([]archive.Range{}, p.Ranges...)}
+	out.Checks = kit.WithEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", kit.Count(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
+		strings.Join(rangeLines("; the moments from ", p.Lost, " would be lost"), ""))
+	return prunedDocument(out), nil
+}
+
+// unpruned is the error of a prune that has removed p before it failed.
+func unpruned(p archive.Pruned, err error) error {
+	if len(p.Backups)+p.Files == 0 {
+		return err
+	}
+	done := fmt.Sprintf("removed %s and %s of %s", kit.Count(len(p.Backups), "backup"), kit.Count(p.Files, "file"), words.Bytes(p.Bytes))
+	if len(p.Backups) > 0 {
+		done += "; gone: " + strings.Join(kit.NamesOf(p.Backups, backup.Backup.Short), ", ")
+	}
+	return kit.Halfway("not everything was removed; run the command again", err, done)
+}
+
+func prunedDocument(p prunedBackups) output.Document {
+	return output.Document{Kind: "backup-prune", Value: p, View: func(bool) output.View {
+		verb, lost := "removed", "lost: "
+		if p.DryRun {
+			verb, lost = "would be removed", "would be lost: "
+		}
+		return output.View{
+			Headline: fmt.Sprintf("%s and %s of %s %s", kit.Count(len(p.Removed), "backup"), kit.Count(p.Files, "file"), words.Bytes(p.Bytes), verb),
+			Notes:    append(rangeLines(lost, p.Lost, ""), rangeLines("still restorable: ", p.Ranges, "")...),
+		}
+	}}
+}

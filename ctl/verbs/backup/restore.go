@@ -1,0 +1,223 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/backup/s3"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// rosterTimeout bounds the request for the members, because a cluster that is to be restored is often down.
+const rosterTimeout = 3 * time.Second
+
+func newBackupRestoreCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("backup-restore", "The steps of a restore: backup restore.", restorePlan{})
+	o := &backupOptions{f: f}
+	var noRead bool
+	cmd := &cobra.Command{
+		Use:   "restore STORE[@ID|MOMENT]",
+		Short: "Check that a backup or a moment can be restored, and print the steps",
+		Long: `Check that a backup or a moment can be restored, and print the steps for systemd and for
+Kubernetes. The command changes nothing. It reads every file that the restore needs.
+
+After the @ comes the id of a backup, a time with its zone, index=N, or latest for the end
+of the log. Without it, the target is the newest full backup. The steps name the target
+exactly, so that all members restore the same data while the store grows.
+
+Exit 0: it can be restored. 6: no range covers the target. 12: a file is damaged or missing.`,
+		Example:           "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders@latest",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(stores.CompleteBackup(f)),
+		RunE: o.run("there are no steps for this restore", func(ctx context.Context, o *backupOptions) (output.Document, error) {
+			return runBackupRestore(ctx, o, !noRead)
+		}),
+	}
+	cmd.Flags().BoolVar(&noRead, "no-read", false, "check only that the files are there")
+	return o.Keys.AddIdentity(cmd)
+}
+
+// restorePlan is what backup restore prints.
+type restorePlan struct {
+	OK        bool   `json:"ok"`
+	Store     string `json:"store"`
+	Target    string `json:"target"` // for after the @; never "latest"
+	Backup    string `json:"backup"` // the id of the full backup
+	ClusterID string `json:"cluster_id"`
+	Segments  int    `json:"segments"`
+	Bytes     int64  `json:"bytes"` // of the backup and the segments
+	Read      bool   `json:"read"`  // the sums of the files were compared
+
+	Members  []string      `json:"members"` // of the context's cluster; none if it does not respond
+	Warnings []string      `json:"warnings"`
+	Damaged  []damagedFile `json:"damaged"`
+	Steps    []restoreStep `json:"steps"` // none unless OK
+}
+
+func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.Document, error) {
+	place, t, err := splitTarget(o.Store)
+	if err != nil {
+		return output.Document{}, err
+	}
+	o.Store = place
+	store, c, err := o.scan(ctx)
+	if err != nil {
+		return output.Document{}, err
+	}
+	p, err := planRestore(ctx, store, place, t)
+	if err != nil {
+		return output.Document{}, err
+	}
+	o.noteDamage(c)
+	later, err := laterLog(ctx, store, p, t)
+	if err != nil {
+		return output.Document{}, err
+	}
+	t, err = pinTarget(ctx, store, place, p, t)
+	if err != nil {
+		return output.Document{}, err
+	}
+	if !strings.HasPrefix(place, s3.Scheme) { // Members have another working directory.
+		place, err = filepath.Abs(place)
+		if err != nil {
+			return output.Document{}, err
+		}
+	}
+	out := restorePlan{Store: place, Target: t.String(), Backup: p.Backup.ID, ClusterID: p.Backup.ClusterID, Segments: len(p.Segments),
+		Bytes: p.Backup.Bytes + p.LogBytes(), Read: read, Members: []string{}, Warnings: []string{}, Steps: []restoreStep{}}
+	out.Damaged, err = o.checkRestore(ctx, store, p, t, read)
+	if err != nil {
+		return output.Document{}, err
+	}
+	out.OK = len(out.Damaged) == 0
+	if !out.OK {
+		return restoreDocument(out), nil
+	}
+	out.Warnings = append(out.Warnings, partialNotes([]backup.Backup{p.Backup})...)
+	if later.LastIndex > p.Backup.Index {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("this backup ends at index %d, but the store's log continues to index %d; to keep those writes, restore %s",
+			p.Backup.Index, later.LastIndex, words.Quote(place+"@latest")))
+	}
+	if m, err := o.roster(ctx); err != nil {
+		o.f.Note("the steps do not name the members, because the cluster did not list them: " + err.Error())
+	} else if m.ClusterID != out.ClusterID {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the backup is of cluster %s, but the cluster that responds is %s; the steps do not name its members", out.ClusterID, m.ClusterID))
+	} else {
+		out.Members = append(out.Members, kit.NamesOf(m.Members, func(m api.Member) string { return m.Name })...)
+		if slices.ContainsFunc(m.Members, func(m api.Member) bool { return m.Role == api.RoleNonVoter }) {
+			out.Warnings = append(out.Warnings, "non-voters do not restore the backup: stop them too, and let them join the new cluster with --non-voter and an empty directory or volume")
+		}
+	}
+	identity := ""
+	if r, _ := stores.RecipientsOf(ctx, store); r != nil { // The store was used, so the answer is known.
+		identity = cmp.Or(o.Keys.Identity, "IDENTITY-FILE")
+	}
+	out.Steps = restoreSteps(out, identity, o.f.Commands)
+	return restoreDocument(out), nil
+}
+
+// laterLog returns how far the log in the store continues the backup of p, if the target is that backup alone.
+func laterLog(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Range, error) {
+	if t.NeedsLog() {
+		return archive.Range{}, nil
+	}
+	segments, err := archive.List(ctx, store)
+	continued, _ := archive.Continue(p.Backup, segments)
+	return continued.Range, err
+}
+
+// pinTarget returns a target that means the end of p even after the store has grown.
+func pinTarget(ctx context.Context, store backup.Store, place string, p archive.Plan, t archive.Target) (archive.Target, error) {
+	switch {
+	case !t.NeedsLog(), t.Latest && len(p.Segments) == 0:
+		return archive.Target{ID: p.Backup.ID}, nil
+	case !t.Latest:
+		return t, nil
+	}
+	t = archive.Target{Index: p.Range.LastIndex}
+	same, err := planRestore(ctx, store, place, t)
+	if err == nil && same.Backup.History != p.Backup.History { // A recovery has used the index again.
+		t = archive.Target{Moment: p.Range.To}
+	}
+	return t, err
+}
+
+// checkRestore returns the files of a plan that are damaged. Unless read is set, it finds only those that are missing.
+func (o *backupOptions) checkRestore(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target, read bool) ([]damagedFile, error) {
+	found, ids := []damagedFile{}, []string{p.Backup.ID}
+	if !read {
+		complete, err := backup.Complete(ctx, store, p.Backup)
+		if !complete {
+			found = append(found, damagedFile{File: "objects/", Detail: "files of the backup are missing or have another size", Backups: ids})
+		}
+		return found, err
+	}
+	var done int64
+	damaged, err := backup.Verify(ctx, metered(store, o.note), []backup.Backup{p.Backup}, o.progress(&done))
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range damaged {
+		found = append(found, damagedFile{File: d.Name, Detail: d.Detail, Backups: ids})
+	}
+	err = archive.Check(ctx, store, p, t, o.progress(&done))
+	if d, ok := errors.AsType[*backup.DamagedError](err); ok {
+		return append(found, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{}}), nil
+	}
+	return found, err
+}
+
+func (o *backupOptions) roster(ctx context.Context) (api.Members, error) {
+	ctx, cancel := context.WithTimeout(ctx, rosterTimeout)
+	defer cancel()
+	c, err := o.f.Client(rosterTimeout)
+	if err != nil {
+		return api.Members{}, err
+	}
+	m, _, err := c.Members(ctx)
+	return m, err
+}
+
+func restoreDocument(r restorePlan) output.Document {
+	exit := ctl.ExitOK
+	if !r.OK {
+		exit = ctl.ExitDiffers
+	}
+	return output.Document{Kind: "backup-restore", Value: r, Exit: exit, View: func(bool) output.View {
+		if !r.OK {
+			return output.View{
+				Headline: fmt.Sprintf("%s cannot be restored: %s damaged or missing", r.Target, kit.Count(len(r.Damaged), "file")),
+				Notes:    []string{"to see all that is spoiled: tidalctl backup verify " + words.Quote(r.Store)},
+				Sections: []output.Section{damageTable(r.Damaged)},
+			}
+		}
+		checked := "all files verified"
+		if !r.Read {
+			checked = "files not read"
+		}
+		v := output.View{
+			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, kit.Count(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
+			Notes:    append([]string{"nothing was changed; follow the steps for systemd or those for Kubernetes"}, r.Warnings...),
+		}
+		for _, s := range r.Steps {
+			v.Sections = append(v.Sections, output.Section{Title: fmt.Sprintf("%s %d. %s", s.Platform, s.Number, s.Title), Lines: s.Commands})
+		}
+		return v
+	}}
+}

@@ -1,0 +1,234 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const notSaved = "no backup was saved"
+
+func newBackupSaveCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("backup", "A backup that was saved: backup save, backup copy.", savedBackup{})
+	o := &backupOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "save STORE",
+		Short: "Save a backup of the cluster",
+		Long: `Save a backup of the cluster in a directory or a bucket.
+
+It contains everything that was acknowledged before the command began. The data comes from
+a follower, which gives way to the writes of clients. If the command is interrupted, the
+next one continues: files that were copied are not copied again. A file that the store
+has already is read and checked, and replaced if it is damaged.
+
+Each shard comes from a member that has a copy of it. If none responds, no backup is saved,
+unless --partial is given: then the rest is saved, and the exit code is 3. A partial backup
+never takes the place of a whole one, and is restored only by its id.
+
+A store is for one cluster. The command refuses a store whose newest backup is of another
+one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
+store of the old one.`,
+		Example:           "  tidalctl backup save /backups/orders",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
+		RunE:              o.run(notSaved, runBackupSave),
+	}
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
+	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
+	kit.FlagWords(cmd, "override", otherCluster)
+	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
+	return f.WithPreview(o.Keys.AddRecipients(cmd), o.previewSave)
+}
+
+func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
+	store, err := o.Keys.OpenTarget(o.f, o.Store)
+	if err != nil {
+		return output.Document{}, err
+	}
+	if _, err := stores.RecipientsOf(ctx, store); err != nil { // before a member makes a snapshot in vain
+		return output.Document{}, err
+	}
+	c, err := o.f.Client(client.ReadTimeout)
+	if err != nil {
+		return output.Document{}, err
+	}
+	start := time.Now()
+	var b backup.Saved
+	var done int64
+	saver := o.saver(store, &done)
+	for copied := int64(-1); ; {
+		s, err := o.snapshot(ctx, c)
+		if err != nil {
+			return output.Document{}, unsaved(notSaved, err, saver)
+		}
+		if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
+			return output.Document{}, unsaved(notSaved, err, saver)
+		}
+		done = 0
+		b, err = saver.Save(ctx, s.Snapshot, s, time.Now())
+		if err == nil {
+			break
+		}
+		if _, gone := errors.AsType[*client.SnapshotError](err); !gone || ctx.Err() != nil || done <= copied {
+			return output.Document{}, unsaved(notSaved, err, saver)
+		}
+		o.f.Note("the snapshot can no longer be read; continuing with another one: " + err.Error())
+		copied = done
+	}
+	d := backupDocument(b, time.Since(start))
+	if len(b.MissingShards) > 0 {
+		d.Exit = ctl.ExitPartial
+	}
+	return d, nil
+}
+
+// snapshot has the members make the snapshot that is saved.
+func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client.SnapshotReader, error) {
+	if o.Partial {
+		return c.PartialSnapshot(ctx)
+	}
+	s, err := c.Snapshot(ctx)
+	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == api.CodeShardUnavailable {
+		p.Problem.Detail += "; --partial saves the rest"
+	}
+	return s, err
+}
+
+// lacks says which shards a partial backup lacks; empty: it is whole.
+func lacks(b backup.Backup) string {
+	if len(b.MissingShards) == 0 {
+		return ""
+	}
+	what := "PARTIAL: without shard "
+	if len(b.MissingShards) > 1 {
+		what = "PARTIAL: without the shards "
+	}
+	return what + strings.Join(kit.NamesOf(b.MissingShards, strconv.Itoa), ", ")
+}
+
+// partialNotes has a line for each partial backup among all.
+func partialNotes(all []backup.Backup) (notes []string) {
+	for _, b := range all {
+		if what := lacks(b); what != "" {
+			notes = append(notes, b.Short()+" is "+what)
+		}
+	}
+	return notes
+}
+
+// otherCluster is the check that a store has no newer backup of another cluster.
+const otherCluster = "other_cluster"
+
+// sameCluster refuses a store whose newest backup is of another cluster: it would hide those of that cluster, which a restore and
+// "backup prune" then leave out.
+func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id string) error {
+	c, err := backup.Scan(ctx, store)
+	if err != nil {
+		return nil // a store that cannot be read at all is an error of what follows
+	}
+	return o.acceptsCluster(id, c.All())
+}
+
+// acceptsCluster is sameCluster for the backups of a store, the newest first.
+func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
+	if len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
+		return nil
+	}
+	return &ctl.RefusedError{
+		Code:   otherCluster,
+		Detail: fmt.Sprintf("the newest backup in %s is of cluster %s, and this is cluster %s; after a restore, which makes a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
+		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},
+	}
+}
+
+// savedBackup is what backup save prints.
+type savedBackup struct {
+	backup.Backup
+	TookMS       int64    `json:"took_ms"`
+	CheckedBytes int64    `json:"checked_bytes"`      // of the files that the store had, and that were read again
+	Repaired     []string `json:"repaired,omitempty"` // files of the store
+}
+
+// Incomplete implements kit.Partial.
+func (b savedBackup) Incomplete() (reasons []string) {
+	for _, n := range b.MissingShards {
+		reasons = append(reasons, fmt.Sprintf("shard %d was unavailable, so the backup lacks its items", n))
+	}
+	return reasons
+}
+
+func backupDocument(saved backup.Saved, took time.Duration) output.Document {
+	b := savedBackup{saved.Backup, took.Milliseconds(), saved.CheckedBytes, saved.Repaired}
+	return output.Document{Kind: "backup", Value: b, Names: []string{b.ID}, View: func(bool) output.View {
+		checked := "all files verified"
+		if b.CheckedBytes > 0 {
+			checked += ", " + words.Bytes(b.CheckedBytes) + " by reading the store"
+		}
+		if len(b.Repaired) > 0 {
+			checked += "; " + kit.Count(len(b.Repaired), "damaged file") + " repaired"
+		}
+		if len(b.MissingShards) > 0 {
+			checked += "; " + lacks(b.Backup)
+		}
+		return output.View{Headline: fmt.Sprintf("%s  index %s  %s, %s of it new  %s  %s", b.Short(), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), kit.Age(b.TookMS), checked)}
+	}}
+}
+
+// previewSave has no snapshot made, which would read all data of a member.
+func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.Check, error) {
+	o.Store = args[0]
+	store, err := o.Keys.OpenTarget(o.f, o.Store)
+	if err != nil {
+		return nil, err
+	}
+	has, err := store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	c, err := o.f.Client(o.f.Timeout(0))
+	if err != nil {
+		return nil, err
+	}
+	s, leader, err := kit.RequireLeader(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.MaySnapshot(ctx); err != nil {
+		return nil, err
+	}
+	if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
+		return nil, err
+	}
+	checks := []api.Check{leader, kit.Passed("store", "%s can be read, and has %s", o.Store, kit.Count(len(has), "file"))}
+	for _, shard := range s.Shards {
+		if !slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady }) {
+			checks = append(checks, api.Check{Code: "shards", OK: o.Partial, Detail: fmt.Sprintf("no copy of shard %d is ready; --partial saves the rest", shard.Shard)})
+		}
+	}
+	return kit.WithEffect(checks, kit.AllPass(checks), "a backup would be saved in %s; only files that it lacks would be copied", o.Store), nil
+}
+
+// unsaved is the error of a save or a copy, with the files that saver has put into the store before.
+func unsaved(what string, err error, saver *backup.Saver) error {
+	files, bytes := saver.Copied()
+	if files == 0 {
+		return ctl.Failed(what, err)
+	}
+	return kit.Halfway(what, err, fmt.Sprintf("the store has got %s of %s, which the same command does not copy again", kit.Count(files, "file"), words.Bytes(bytes)))
+}

@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+)
+
+// backupID matches an id of a backup, or its beginning.
+var backupID = regexp.MustCompile(`^[0-9a-f]{1,32}$`)
+
+// defaultToContextStore makes the first argument of a backup command optional, if it is a store. The command and its dry run
+// still get all their arguments, so a new command needs no code for the default.
+func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
+	name, operands, _ := strings.Cut(cmd.Use, " ")
+	if rest, ok := strings.CutPrefix(operands, "STORE"); ok {
+		cmd.Use = name + " [STORE]" + rest
+	} else if !strings.HasPrefix(operands, "[STORE") {
+		return
+	}
+	if !strings.Contains(cmd.Long, "store of the context") {
+		cmd.Long += "\n\nWithout the first STORE, the command uses the store of the context."
+	}
+	check, run := cmd.Args, cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if check == nil {
+			return nil
+		}
+		return check(cmd, withStore(name, "STORE", args))
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		store := f.Backups()
+		full := withStore(name, store, args)
+		switch {
+		case slices.Equal(withStore(name, "STORE", args), args):
+			return run(cmd, args)
+		case store == "" && name == "verify" && len(args) == 1 && backupID.MatchString(args[0]):
+			return run(cmd, args) // Without a default, the argument can only be a directory.
+		case store == "":
+			_, err := f.ContextInUse()
+			if _, none := errors.AsType[*ctl.ActionError](err); err != nil && !none {
+				return err // The file of contexts is unusable, or lacks the one that was named.
+			}
+			return kit.BadArgument("want tidalctl backup "+name+" STORE, or a context that names its store", "tidalctl help contexts")
+		}
+		if name == "prune" || name == "copy" { // A forgotten argument must not go unnoticed here.
+			f.Note("using the store of the context, " + store)
+		}
+		return run(cmd, full)
+	}
+}
+
+// withStore returns the arguments of a backup command, with store where they leave it out.
+func withStore(command, store string, args []string) []string {
+	if len(args) == 0 {
+		return []string{store}
+	}
+	first, alone := args[0], len(args) == 1
+	target := strings.HasPrefix(first, "@") && !strings.Contains(first, "/") && !onDisk(first)
+	switch {
+	case command == "verify" && alone && target:
+		return []string{store, first[1:]}
+	case command == "verify" && alone && backupID.MatchString(first) && !onDisk(first):
+		return []string{store, first}
+	case command == "copy" && alone && !strings.Contains(first, "@"): // With an @, it is a source that lacks its destination.
+		return []string{store, first}
+	case target && (command == "copy" || command == "restore"):
+		return append([]string{store + first}, args[1:]...)
+	}
+	return args
+}
+
+// onDisk reports whether a file has the name. A directory that is called like an id remains a store.
+func onDisk(name string) bool {
+	_, err := os.Lstat(name)
+	return !errors.Is(err, fs.ErrNotExist)
+}

@@ -1,0 +1,146 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newBackupVerifyCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("backup-verify", "Damaged files of backups: backup verify.", verifiedBackups{})
+	o := &backupOptions{f: f}
+	return o.Keys.AddIdentity(&cobra.Command{
+		Use:   "verify STORE [ID]",
+		Short: "Read every file of the backups and compare its checksum",
+		Long: `Read every file of the backups in a store, or of one of them, and compare its checksum.
+The log that follows them is read too. A damaged file is listed with every backup that it
+spoils, and a damaged or missing segment of the log with the moments.
+
+Exit 0: all are sound. 12: a file is damaged or missing.`,
+		Example:           "  tidalctl backup verify /backups/orders\n  tidalctl backup verify /backups/orders 7c1f20aa",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.RangeArgs(1, 2),
+		ValidArgsFunction: completeStoreAndID(f),
+		RunE:              o.run("the backups were not verified", runBackupVerify),
+	})
+}
+
+// verifiedBackups is what backup verify prints.
+type verifiedBackups struct {
+	OK       bool          `json:"ok"`
+	Backups  int           `json:"backups"`
+	Damaged  []damagedFile `json:"damaged"`
+	Segments int           `json:"segments"` // of the log
+}
+
+type damagedFile struct {
+	File    string          `json:"file"`
+	Detail  string          `json:"detail"`
+	Backups []string        `json:"backups"`           // the ids of all that it spoils
+	Moments []archive.Range `json:"moments,omitempty"` // that a segment of the log spoils
+}
+
+func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, error) {
+	store, c, err := o.scan(ctx)
+	if err != nil {
+		return output.Document{}, err
+	}
+	if o.ID != "" {
+		one, err := backup.Find(ctx, store, o.ID)
+		if missing, ok := errors.AsType[*backup.NotFoundError](err); ok {
+			err = &ctl.NotFoundError{Kind: "backup", Name: o.ID, Nearest: missing.Has, Try: []string{"tidalctl backup list " + words.Quote(o.Store)}}
+		}
+		if d, ok := errors.AsType[*backup.DamagedError](err); ok {
+			c = backup.Catalog{Damaged: []backup.DamagedError{*d}}
+		} else if err != nil {
+			return output.Document{}, err
+		} else {
+			c = backup.Catalog{Backups: []backup.Backup{one}}
+		}
+	}
+	out := verifiedBackups{Backups: len(c.All()) + len(c.Damaged), Damaged: []damagedFile{}}
+	for _, d := range c.Damaged {
+		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{strings.TrimSuffix(path.Base(d.Name), ".json")}})
+	}
+	var done int64
+	whole := c.Backups
+	damaged, err := backup.Verify(ctx, metered(store, o.note), c.All(), o.progress(&done))
+	if err == nil && len(damaged) > 0 {
+		c, err = backup.Scan(ctx, store) // A file may spoil other backups too, or have been pruned with its own meanwhile.
+	}
+	if err != nil {
+		return output.Document{}, err
+	}
+	for _, d := range damaged {
+		if spoiled := d.Spoils(c.All()); len(spoiled) > 0 {
+			out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: spoiled})
+		} else if o.ID != "" {
+			return output.Document{}, fmt.Errorf("backup %s was pruned while it was read", o.ID)
+		}
+	}
+	segments, inLog, err := archive.Verify(ctx, store, whole, o.progress(&done))
+	if err != nil {
+		return output.Document{}, err
+	}
+	out.Segments = segments
+	for _, d := range inLog {
+		out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: []string{}, Moments: d.Spoils})
+	}
+	out.OK = len(out.Damaged) == 0
+	return verifiedDocument(out), nil
+}
+
+func verifiedDocument(v verifiedBackups) output.Document {
+	exit := ctl.ExitOK
+	if !v.OK {
+		exit = ctl.ExitDiffers
+	}
+	return output.Document{Kind: "backup-verify", Value: v, Exit: exit, View: func(bool) output.View {
+		read := kit.Count(v.Backups, "backup")
+		if v.Segments > 0 {
+			read += " and " + kit.Count(v.Segments, "log segment")
+		}
+		if v.OK {
+			return output.View{Headline: read + ", all files are sound"}
+		}
+		out := output.View{Headline: fmt.Sprintf("%s, %s damaged or missing", read, kit.Count(len(v.Damaged), "file")), Sections: []output.Section{damageTable(v.Damaged)}}
+		for _, d := range v.Damaged {
+			out.Notes = append(out.Notes, rangeLines("cannot be restored: ", d.Moments, "")...)
+		}
+		return out
+	}}
+}
+
+func damageTable(damaged []damagedFile) output.Section {
+	t := kit.Table("file", "spoils", "detail")
+	for _, d := range damaged {
+		spoils := strings.Join(kit.NamesOf(d.Backups, func(id string) string { return id[:8] }), " ")
+		if len(d.Backups) == 0 {
+			spoils = "the log"
+		}
+		t.Rows = append(t.Rows, []string{d.File, spoils, d.Detail})
+	}
+	return t
+}
+
+// completeStoreAndID completes the arguments STORE ID.
+func completeStoreAndID(f *kit.Factory) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(args) == 1 {
+			return stores.BackupNames(args[0]).Suggest(cmd, "")
+		}
+		return kit.FirstArgument(stores.CompleteStore(f))(cmd, args, typed)
+	}
+}

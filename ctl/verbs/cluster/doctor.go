@@ -1,0 +1,147 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewDoctorCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("doctor", "The checks of a cluster, with limits: doctor.", doctorAnswer{})
+	return &cobra.Command{
+		Use:        "doctor",
+		SuggestFor: []string{"check", "diagnose"},
+		Short:      "Check everything that has a limit, and name the command that helps",
+		Long: `Check everything that has a limit, and name the command that helps.
+
+PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the
+morning. Each alert for Prometheus has a check of the same name: no_leader is TidalNoLeader.
+WARNING: a setting works but is unsafe; it does not change the exit code.
+
+If the context names a backup store, recovery_point shows the latest moment that can be
+restored, and fails if the log that "backup follow" copies is more than a minute behind.
+
+Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
+is critical or unknown.`,
+		Example:     "  tidalctl doctor\n  tidalctl doctor -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx, cancel := context.WithCancel(cmd.Context())
+			defer cancel()
+			found := make(chan viewmodel.BackupsReport, 1)
+			go func() { // ends with ctx or, if the server of a mounted directory is gone, with the process: nothing ends such a read
+				found <- stores.Report(ctx, f.Backups())
+			}()
+			s, source, err := readStatus(cmd.Context(), f, true)
+			if err != nil {
+				return err
+			}
+			var backups doctor.Backups
+			limit := f.Timeout(client.ReadTimeout)
+			select {
+			case report := <-found:
+				backups = report.For(s.ClusterID)
+			case <-time.After(limit):
+				backups = doctor.Backups{Store: f.Backups(), Err: fmt.Errorf("%s has not responded for %s", f.Backups(), limit)}
+			}
+			a := doctorAnswer{Checks: doctor.Examine(doctor.Input{Status: s, Backups: backups}), RecoveryPoint: backups.RecoveryPoint().UTC(), Observed: kit.SeenBy(source, &s)}
+			for i := range a.Checks {
+				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
+			}
+			d := doctorDocument(a, &s)
+			if d.Exit = healthExit(s.Health.Level); d.Exit == ctl.ExitOK && slices.ContainsFunc(a.Checks, doctor.Finding.Fails) {
+				d.Exit = ctl.ExitDegraded
+			}
+			return f.Finish(d)
+		},
+	}
+}
+
+// doctorAnswer is what doctor prints.
+type doctorAnswer struct {
+	Checks []doctor.Finding `json:"checks"`
+	// RecoveryPoint is the latest moment to which the context's store can restore the cluster.
+	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
+	kit.Observed
+}
+
+func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
+	var bad []string
+	for _, f := range a.Checks {
+		if f.Bad() {
+			bad = append(bad, f.Check)
+		}
+	}
+	return output.Document{Kind: "doctor", Value: a, Names: bad, View: func(bool) output.View {
+		out := kit.Head(s)
+		t := kit.Table("check", "result", "measured>", "limit>", "detail", "try")
+		findings := slices.Clone(a.Checks)
+		slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return urgency(a) - urgency(b) })
+		for _, f := range findings {
+			result, try := "ok", ""
+			switch {
+			case f.OK == nil:
+				result = words.Unknown
+			case f.Bad():
+				result, try = strings.ToUpper(f.Severity), f.Command
+			}
+			bound := "<="
+			if f.Least {
+				bound = ">="
+			}
+			detail := f.Detail
+			if f.Bad() || len(f.Members) == 1 {
+				detail = strings.TrimSuffix(strings.Join(f.Members, ", ")+": "+detail, ": ")
+				detail = strings.TrimPrefix(detail, ": ")
+			}
+			measured := quantity(f.Measured, f.Unit)
+			if f.Measured == nil && f.OK != nil && *f.OK {
+				measured = "-" // There is nothing to measure, such as a certificate without TLS.
+			}
+			t.Rows = append(t.Rows, []string{f.Check, result, measured, bound + quantity(&f.Limit, f.Unit), detail, try})
+		}
+		out.Sections = []output.Section{t}
+		return out
+	}}
+}
+
+// urgency orders findings: what needs attention comes first.
+func urgency(f doctor.Finding) int {
+	switch {
+	case f.Bad() && f.Severity == doctor.Page:
+		return 0
+	case f.Bad():
+		return 1
+	case f.OK == nil:
+		return 2
+	}
+	return 3
+}
+
+// quantity prints a measured value, or a limit.
+func quantity(n *int64, unit string) string {
+	switch {
+	case n == nil:
+		return words.Unknown
+	case unit == doctor.Percent:
+		return strconv.FormatInt(*n, 10) + "%"
+	case unit == doctor.MS && *n > 0:
+		return words.Age(time.Duration(*n) * time.Millisecond)
+	}
+	return words.Count(uint64(*n))
+}

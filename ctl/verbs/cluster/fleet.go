@@ -1,0 +1,317 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// NewFleetCmd makes "tidalctl fleet". top is its full screen, which belongs to the console.
+func NewFleetCmd(f *kit.Factory, top *cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "fleet",
+		Short: "Show the health of many clusters, and manage the event hub",
+		Long: `Show the health of many clusters. They can be Tidal clusters or any other system: each
+publishes events to a Tidal cluster, its event hub, which keeps the latest event of each.
+
+Publish an event with:
+  curl HUB:9501/api/v1/events -d '{"cluster":"pg-17","kind":"failover","health":"degraded","text":"standby missing"}'`,
+		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region\n  tidalctl fleet events pg-17",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newFleetStatusCmd(f), top, newFleetEventsCmd(f), newFleetForgetCmd(f), newFleetKeyCmd(f))
+	return cmd
+}
+
+func newFleetStatusCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("fleet", "The health of the clusters of an event hub: fleet status.", api.FleetStatus{})
+	var q client.FleetQuery
+	var exitCode bool
+	cmd := &cobra.Command{
+		Use:     "status",
+		Aliases: []string{"list"},
+		Short:   "Count the clusters by health, and show the worst",
+		Long: `Count the clusters by health, and show the worst: critical ones first, then those of
+unknown health, then degraded ones. SINCE is the time for which a cluster has had its
+health. A cluster is "unknown" if it has sent nothing for longer than it announced.
+
+The exit code is 0 if there was a response. With --exit-code, it is the health of the worst
+cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.
+
+If the member that responds is cut off, the others are asked. If none is current, or the hub
+cannot read its MySQL, the output says since when the data is stale, and --exit-code gives 11.`,
+		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region --match 'carts-*,region=eu'\n  tidalctl fleet status --exit-code",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return f.Show(cmd, fleetNotRead, func(c *client.Client, ctx context.Context) (output.Document, error) {
+				s, _, err := c.FleetStatus(ctx, q)
+				d := fleetDocument(s, q.Match != "", time.Now())
+				if exitCode {
+					d.Exit, err = healthExit(s.Health), unknownHealth(fleetNotRead, err)
+				}
+				return d, err
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&q.By, "by", "", "count by the value of this `label`, too")
+	flags.StringVar(&q.Match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
+	flags.IntVar(&q.Limit, "limit", 0, "show up to this many clusters")
+	flags.BoolVar(&exitCode, "exit-code", false, "exit with 10 if a cluster is degraded, 11 if one is critical or unknown or the data is stale")
+	return cmd
+}
+
+// fleetAnswer is what fleet status prints.
+type fleetAnswer api.FleetStatus
+
+// Incomplete implements kit.Partial.
+func (a fleetAnswer) Incomplete() (reasons []string) {
+	if a.More > 0 {
+		reasons = append(reasons, words.Count(uint64(a.More))+" clusters are not shown; --limit shows more")
+	}
+	if a.Full {
+		reasons = append(reasons, "the hub has the maximum number of clusters and refuses others, which are missing")
+	}
+	return reasons
+}
+
+// fleetDocument shows the fleet, or a filtered part of it, as it was at a time.
+func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Document {
+	return output.Document{Kind: "fleet", Value: fleetAnswer(s), Names: kit.NamesOf(s.Rows, func(r api.ClusterEvent) string { return r.Cluster }), View: func(wide bool) output.View {
+		v := output.View{Level: s.Health, Headline: fleetHeadline(s.Counts)}
+		markStale(&v, s.Stale, at)
+		if len(s.Groups) > 0 {
+			v.Sections = append(v.Sections, groupRows(s))
+		}
+		t := kit.Table("cluster", "health", "since>")
+		t.Verbatim = true
+		if len(s.Groups) > 0 {
+			t.Title = "the worst clusters"
+		}
+		labels := labelsOf(s, wide)
+		for _, l := range labels {
+			t.Columns = append(t.Columns, output.Column{Title: l})
+		}
+		t.Columns = append(t.Columns, output.Column{Title: "why"})
+		for _, r := range s.Rows {
+			row := []string{r.Cluster, r.Health, words.Age(at.Sub(r.Since))}
+			for _, l := range labels {
+				row = append(row, cmp.Or(r.Labels[l], "-"))
+			}
+			t.Rows = append(t.Rows, append(row, cmp.Or(r.Text, r.Kind)))
+		}
+		if len(s.Rows) > 0 {
+			v.Sections = append(v.Sections, t)
+		}
+		if len(s.Rows) == 0 && s.More == 0 && !filtered {
+			v.Notes = append(v.Notes, "a cluster appears with its first event; tidalctl fleet --help shows one")
+		}
+		if s.More > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("%s more clusters are not shown; --limit shows more", words.Count(uint64(s.More))))
+		}
+		if s.Full {
+			v.Notes = append(v.Notes, "the hub is full: it refuses further clusters, which are missing here; tidalctl fleet forget removes old ones")
+		}
+		return v
+	}}
+}
+
+// markStale says in a view that its data is stale, if it is.
+func markStale(v *output.View, stale *api.FleetStale, at time.Time) {
+	if stale == nil {
+		return
+	}
+	if v.Level != api.HealthCritical {
+		v.Level = api.HealthUnknown
+	}
+	v.Headline += " (stale)"
+	v.Notes = append(v.Notes, viewmodel.StaleNotice(*stale, at))
+}
+
+// fleetHeadline is like "3 clusters: 1 critical, 1 unknown".
+func fleetHeadline(counts map[string]int) string {
+	total := 0
+	var parts []string
+	for _, health := range []string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK} {
+		total += counts[health]
+		if counts[health] > 0 {
+			parts = append(parts, words.Count(uint64(counts[health]))+" "+health)
+		}
+	}
+	switch total {
+	case 0:
+		return "no clusters"
+	case 1:
+		return "1 cluster: " + parts[0]
+	}
+	return words.Count(uint64(total)) + " clusters: " + strings.Join(parts, ", ")
+}
+
+func groupRows(s api.FleetStatus) output.Section {
+	t := output.Section{Title: "by " + s.By, Columns: []output.Column{{Title: s.By}}, Verbatim: true}
+	healths := []string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK}
+	for _, h := range healths {
+		t.Columns = append(t.Columns, output.Column{Title: h, Right: true})
+	}
+	for _, g := range s.Groups {
+		row := []string{cmp.Or(g.Value, "-")}
+		for _, h := range healths {
+			row = append(row, words.Count(uint64(g.Counts[h])))
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+// labelsOf returns the labels with a column: the one that is counted, and others by name. Three at most, if not wide.
+func labelsOf(s api.FleetStatus, wide bool) []string {
+	var all []string
+	for _, r := range s.Rows {
+		for l := range r.Labels {
+			if !slices.Contains(all, l) {
+				all = append(all, l)
+			}
+		}
+	}
+	slices.Sort(all)
+	if i := slices.Index(all, s.By); i > 0 {
+		all = append([]string{s.By}, slices.Delete(all, i, i+1)...)
+	}
+	const most = 3
+	if !wide && len(all) > most {
+		all = all[:most]
+	}
+	return all
+}
+
+func newFleetEventsCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("cluster-events", "The events of a cluster, the newest first: fleet events, fleet forget.", api.ClusterHistory{})
+	var after string
+	var limit int
+	cmd := &cobra.Command{
+		Use:               "events CLUSTER",
+		Short:             "Show what happened to a cluster, the newest first",
+		Long:              "Show what happened to a cluster, the newest first, as far as the hub still has it\n(events.retain).",
+		Example:           "  tidalctl fleet events pg-17\n  tidalctl fleet events pg-17 -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(clusterNames).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.Show(cmd, "the events of "+args[0]+" were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				h, _, err := c.ClusterHistory(ctx, args[0], after, limit)
+				return clusterDocument(h), err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&after, "after", "", "continue after this `position`, which the output before has named")
+	cmd.Flags().IntVar(&limit, "limit", 0, "show up to this many events")
+	return cmd
+}
+
+// clusterEvents is what fleet events and fleet forget print.
+type clusterEvents api.ClusterHistory
+
+// Incomplete implements kit.Partial.
+func (h clusterEvents) Incomplete() (reasons []string) {
+	if h.Next != "" {
+		reasons = append(reasons, "there are older events; --after "+words.Quote(h.Next)+" shows them")
+	}
+	return reasons
+}
+
+func clusterDocument(h api.ClusterHistory) output.Document {
+	return output.Document{Kind: "cluster-events", Value: clusterEvents(h), Names: []string{h.Cluster}, View: func(bool) output.View {
+		t := kit.Table("time", "kind", "health", "text")
+		t.Verbatim = true
+		for _, e := range h.Events {
+			if e.Removed {
+				e.Kind = "removed"
+			}
+			t.Rows = append(t.Rows, []string{e.At.Format(time.RFC3339), e.Kind, cmp.Or(e.Health, "-"), cmp.Or(e.Text, "-")})
+		}
+		v := output.View{Sections: []output.Section{t}}
+		if len(h.Events) > 0 {
+			v.Level, v.Headline = cmp.Or(h.Events[0].Health, api.HealthUnknown), h.Cluster
+		}
+		markStale(&v, h.Stale, time.Now())
+		if h.Next != "" {
+			v.Notes = append(v.Notes, "there are older events: --after "+words.Quote(h.Next))
+		}
+		return v
+	}}
+}
+
+func newFleetForgetCmd(f *kit.Factory) *cobra.Command {
+	var confirmed string
+	cmd := &cobra.Command{
+		Use:   "forget CLUSTER",
+		Short: "Remove a cluster from the event hub",
+		Long: `Remove a cluster from the event hub, because it no longer exists. If it publishes another
+event, the hub has it again.`,
+		Example:           "  tidalctl fleet forget pg-17\n  tidalctl fleet forget pg-17 --confirm=pg-17",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(clusterNames).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			notDone := "the cluster " + args[0] + " was not removed from the hub"
+			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The hub no longer shows "+args[0]+", and no longer reports its silence.")); err != nil {
+				return ctl.Failed(notDone, err)
+			}
+			return f.Show(cmd, notDone, func(c *client.Client, ctx context.Context) (output.Document, error) {
+				e, _, err := c.ForgetCluster(ctx, args[0])
+				return clusterDocument(api.ClusterHistory{Cluster: args[0], Events: []api.ClusterEvent{e}}), err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the cluster's `name` instead of typing it")
+	f.FromCluster(clusterNames).Complete(cmd, "confirm")
+	return f.WithPreview(cmd, previewForget(f))
+}
+
+func newFleetKeyCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("fleet-key", "A key that can only publish events of some clusters: fleet key.", api.FleetKey{})
+	return &cobra.Command{
+		Use:   "key PATTERN",
+		Short: "Make a key that can only publish events of some clusters",
+		Long: `Make an API key that can only publish events, and only of clusters whose names match the
+pattern. The hub does not store such keys. They are valid as long as the members have the
+same auth.peer_key_file.`,
+		Example:     "  tidalctl fleet key 'carts-*'\n  (umask 077; tidalctl fleet key pg-17 > pg-17.key)",
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.Show(cmd, "no key was made", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				k, _, err := c.FleetKey(ctx, args[0])
+				return output.Document{Kind: "fleet-key", Value: k, Names: []string{k.Key}, View: func(bool) output.View { return output.View{Headline: k.Key} }}, err
+			})
+		},
+	}
+}
+
+const fleetNotRead = "the status of the fleet was not read"
+
+func previewForget(f *kit.Factory) kit.Preview {
+	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+		kit.WouldAsk(ctx, args[0])
+		h, _, err := c.ClusterHistory(ctx, args[0], "", 1)
+		return kit.Effect("the hub would no longer show %s, and no longer report its silence", h.Cluster), err
+	})
+}
+
+func clusterNames(ctx context.Context, c *client.Client) ([]kit.Offer, error) {
+	s, _, err := c.FleetStatus(ctx, client.FleetQuery{Limit: api.MaxFleetRowsLimit})
+	return kit.Offers(s.Rows, func(e api.ClusterEvent) (string, string) { return e.Cluster, e.Health }), err
+}

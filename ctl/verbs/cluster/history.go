@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func NewHistoryCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("history", "Changes of leadership and membership: history.", historyAnswer{})
+	return kit.AcceptList(&cobra.Command{
+		Use:   "history",
+		Short: "Show the changes of leadership and membership",
+		Long: `Show the changes of leadership and membership since the members were started, oldest
+first. If several members have recorded the same change, it has one line. Members that
+did not respond are named.`,
+		Example:     "  tidalctl history\n  tidalctl history -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return kit.Read(cmd, f, "the history was not read", (*client.Client).History, historyDocument)
+		},
+	})
+}
+
+// historyAnswer is what history prints, with the health of the cluster.
+type historyAnswer struct {
+	api.History
+	kit.ClusterHealth
+}
+
+// Incomplete implements kit.Partial.
+func (a historyAnswer) Incomplete() (reasons []string) {
+	for _, member := range a.Missing {
+		reasons = append(reasons, "no response from "+member+": changes that only it has recorded are missing")
+	}
+	return reasons
+}
+
+func historyDocument(h api.History, _ client.Source, s *api.Status) output.Document {
+	a := historyAnswer{h, kit.HealthOf(s)}
+	return output.Document{Kind: "history", Value: a, Names: kit.NamesOf(h.Events, func(e api.Event) string { return e.Member + "/" + e.ID }), View: func(bool) output.View {
+		t := kit.Table("time", "seen by", "kind", "what")
+		for _, e := range h.Events {
+			t.Rows = append(t.Rows, []string{e.At.Format(time.RFC3339), e.Member, e.Kind, e.Text})
+		}
+		v := kit.Head(s)
+		v.Sections = []output.Section{t}
+		return v
+	}}
+}

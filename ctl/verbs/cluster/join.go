@@ -1,0 +1,392 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// stallTimeout is how long a join may make no progress before joining is given up watching.
+const stallTimeout = 5 * time.Minute
+
+// startsWithin is how long a member on this machine may take to answer at all.
+const startsWithin = 10 * time.Second
+
+// joinPoll is the pause between two looks at a member that joins.
+const joinPoll = 200 * time.Millisecond
+
+// phaseRemoved is the phase of a member that was removed from its cluster.
+const phaseRemoved = "removed"
+
+type joinOptions struct {
+	f *kit.Factory
+
+	Seeds  []string
+	Name   string // that the member must have; empty: any
+	Rejoin bool
+	Yes    bool
+	NoWait bool
+	Stall  time.Duration
+
+	NonVoter   bool
+	HoldShards bool // although it does not vote
+	// ShardsGiven is set if --hold-shards is on the command line, true or false. Otherwise the member keeps its setting.
+	ShardsGiven bool
+}
+
+func NewJoinCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("join", "A member that has joined or is joining: join.", joinAnswer{})
+	o := &joinOptions{f: f}
+	cmd := &cobra.Command{
+		Use:        "join --seed URL",
+		SuggestFor: []string{"add"},
+		Short:      "Make the member on this machine join a cluster",
+		Long: `Make the member on this machine join a cluster. It must have been started with "tidald
+serve --await-join" or with --seed. The command sends it the address of a seed, which
+can be any member of the cluster, and shows its progress until it is a voter: admit,
+snapshot, catch up, promote. The joining member is the first --endpoint, by default
+http://127.0.0.1:9501. An endpoint of the context, or of TIDALCTL_ENDPOINTS, is only used
+if it is on this machine.
+
+With --non-voter, the member serves reads and forwards writes, but never votes, and the
+command returns as soon as the member is ready. It is refused if this member or one of the
+cluster runs a version without non-voters. Without --hold-shards, the member holds shards
+if it was started with that flag. A --hold-shards that can no longer take effect is refused.
+
+The command can be repeated at any time. Ctrl-C only stops the display, and the member
+continues to join. There is no time limit unless --timeout is given, but without
+progress for --stall-timeout, the command ends with exit code 124. Exit 6: this member
+belongs to another cluster than the seed, or cannot join as a non-voter.`,
+		Example: `  tidalctl join --seed http://10.0.0.1:9501 --yes
+  tidalctl join --seed http://10.0.0.1:9501 --non-voter --yes
+  tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
+		Annotations: ctl.ImpactChange.Annotation(),
+		PreRun:      func(cmd *cobra.Command, _ []string) { o.ShardsGiven = o.NonVoter && cmd.Flags().Changed("hold-shards") },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return runJoin(cmd.Context(), o)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&o.Seeds, "seed", nil, "`URL` of any member of the cluster; may be repeated")
+	flags.StringVar(&o.Name, "name", "", "refuse if the member on this machine does not have this `name`")
+	flags.BoolVar(&o.Rejoin, "rejoin", false, "join even if a member of this name was removed")
+	flags.BoolVar(&o.NonVoter, "non-voter", false, "join as a member that serves reads and never votes")
+	flags.BoolVar(&o.HoldShards, "hold-shards", false, usageHoldShards)
+	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	flags.BoolVar(&o.NoWait, "no-wait", false, "send the seeds and return")
+	flags.DurationVar(&o.Stall, "stall-timeout", stallTimeout, "stop after this `duration` without progress")
+	return f.WithPreview(cmd, o.preview)
+}
+
+// joinAnswer is a member that joined.
+type joinAnswer struct {
+	Name      string `json:"name"`
+	ID        string `json:"id"`
+	ClusterID string `json:"cluster_id"`
+	Role      string `json:"role"`  // empty: not admitted yet
+	Phase     string `json:"phase"` // admit, snapshot, catch up, promote, done
+	Detail    string `json:"detail"`
+	TookMS    int64  `json:"took_ms"`
+}
+
+// inspect finds the joining member, and compares it with the flags.
+func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.LocalStatus, err error) {
+	const notDone = "no member joined"
+	if o.HoldShards && !o.NonVoter {
+		return nil, s, kit.BadArgument("--hold-shards needs --non-voter: every voter holds shards", "tidalctl join --seed URL --non-voter --hold-shards")
+	}
+	c, err = o.f.Local(client.EndpointTimeout)
+	if err != nil {
+		return nil, s, ctl.Failed(notDone, err)
+	}
+	s, err = o.find(ctx, c)
+	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
+		seed := "URL"
+		if len(o.Seeds) > 0 {
+			seed = words.Quote(o.Seeds[0])
+		}
+		return nil, s, &ctl.ActionError{What: "the member on this machine does not respond, so it did not join", Err: err,
+			Try: []string{"tidalctl --endpoint http://HOST:9501 join --seed " + seed + "  # if it listens at another address"}}
+	}
+	if err != nil {
+		return nil, s, ctl.Failed(notDone, err)
+	}
+	if o.Name != "" && s.Name != o.Name {
+		return nil, s, ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the address of the right one with --endpoint", s.Name, o.Name)})
+	}
+	if s.Phase == phaseRemoved {
+		return nil, s, ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})
+	}
+	if o.NonVoter {
+		if err := cmp.Or(canBeNonVoter(s), o.canHaveShards(s)); err != nil {
+			return nil, s, ctl.Failed(s.Name+" did not join as a non-voter", err)
+		}
+	}
+	for _, seed := range o.Seeds {
+		if err := o.compare(ctx, s, seed, joins(s)); err != nil {
+			return nil, s, ctl.Failed(s.Name+" did not join", err)
+		}
+	}
+	return c, s, nil
+}
+
+// joins reports whether a member has yet to join.
+func joins(s api.LocalStatus) bool { return s.Phase == api.PhaseWaiting || s.Phase == api.PhaseJoining }
+
+func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, error) {
+	_, s, err := o.inspect(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case !joins(s) || len(o.Seeds) == 0 && admitted(s):
+		return []api.Check{kit.Effect("%s was admitted before, so nothing would change: %s", s.Name, joinStep(s).Detail)}, nil
+	case len(o.Seeds) == 0:
+		return nil, noSeed()
+	}
+	return []api.Check{kit.Effect("%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))}, nil
+}
+
+// admission says in which role the member joins.
+func (o *joinOptions) admission(s api.LocalStatus) string {
+	switch {
+	case o.HoldShards, s.JoinsWithShards:
+		return "as a non-voter that holds copies of shards"
+	case o.asNonVoter(s):
+		return "as a non-voter"
+	}
+	return "as a learner, and become a voter automatically"
+}
+
+// admitted reports whether a member that joins needs no more seeds.
+func admitted(s api.LocalStatus) bool { return s.Phase == api.PhaseJoining && s.ID != "" }
+
+func noSeed() error {
+	return kit.BadArgument("--seed is required: the URL of any member of the cluster", "tidalctl join --seed http://10.0.0.1:9501")
+}
+
+func runJoin(ctx context.Context, o *joinOptions) error {
+	start := time.Now()
+	c, s, err := o.inspect(ctx)
+	if err != nil {
+		return err
+	}
+	if joins(s) {
+		if err := o.invite(ctx, c, s); err != nil {
+			return ctl.Failed(s.Name+" did not join", err)
+		}
+	} else if a := joinStep(s); a.Phase == joinDone {
+		a.Detail = s.Name + " is already a " + viewmodel.RoleName(a.Role) + ", as member " + s.ID + "; nothing changed"
+		return o.f.Printer().Print(joinDocument(a))
+	}
+	if o.NoWait {
+		return o.f.Printer().Print(joinDocument(o.step(s)))
+	}
+	return o.watch(ctx, c, s.Name, start)
+}
+
+// compare refuses a seed that is the local member itself, or that belongs to another cluster than that member already
+// does. If the local member is to join, a seed that does not respond is accepted, because that member will try it
+// anyway.
+func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed string, joins bool) error {
+	c, err := o.f.At(seed, client.EndpointTimeout)
+	if err != nil {
+		return err
+	}
+	there, _, err := c.LocalStatus(ctx)
+	switch {
+	case err != nil && joins:
+		return nil
+	case err != nil:
+		return ctl.Failed(fmt.Sprintf("%s already belongs to cluster %s, and it is unknown whether %s belongs to the same cluster", here.Name, here.ClusterID, seed), err)
+	case there.Name == here.Name && there.Incarnation == here.Incarnation:
+		return &ctl.UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
+			Try: []string{"tidalctl --endpoint http://NEW:9501 join --seed " + seed}}
+	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
+		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
+	case o.NonVoter && joins:
+		return admitsNonVoters(there, here.Name)
+	}
+	return nil
+}
+
+// find waits a little for a member that is just being started.
+func (o *joinOptions) find(ctx context.Context, c *client.Client) (api.LocalStatus, error) {
+	p := o.f.Progress("waiting for the member on this machine")
+	defer p.End()
+	ctx, cancel := context.WithTimeout(ctx, min(startsWithin, o.Stall))
+	defer cancel()
+	for {
+		s, _, err := c.LocalStatus(ctx)
+		if err == nil || !client.Transient(err) {
+			return s, err
+		}
+		p.Show("no response yet")
+		select {
+		case <-ctx.Done():
+			return s, err
+		case <-time.After(joinPoll):
+		}
+	}
+}
+
+// invite sends the seeds to the member. A member that was started with seeds needs none.
+func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalStatus) error {
+	if len(o.Seeds) == 0 {
+		if admitted(s) {
+			return nil
+		}
+		return noSeed()
+	}
+	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
+	if o.asNonVoter(s) {
+		summary = fmt.Sprintf("%s will join the cluster of %s %s. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))
+	}
+	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {
+		return err
+	}
+	_, _, err := c.Invite(ctx, api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards})
+	return err
+}
+
+// watch shows the progress of the member until it votes or, as a non-voter, serves.
+func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, start time.Time) error {
+	p := o.f.Progress("joining " + name)
+	p.Start = start
+	defer p.End()
+	last := joinAnswer{Phase: "nothing", Detail: name + " does not respond"}
+	moved := time.Now()
+	for {
+		s, _, err := c.LocalStatus(ctx)
+		switch {
+		case ctx.Err() != nil:
+			p.End()
+			o.f.Note(name + " continues to join; to see its progress: tidalctl join")
+			return ctl.Doubtful("it is unknown whether "+name+" has joined", context.Cause(ctx), "tidalctl join")
+		case err != nil && !client.Transient(err):
+			return ctl.Doubtful("the progress of "+name+" is unknown", err, "tidalctl join")
+		case err != nil:
+			p.Show("no response")
+		default:
+			a := o.step(s)
+			if a.Phase != last.Phase || a.Detail != last.Detail {
+				last, moved = a, time.Now()
+			}
+			if a.Phase == joinDone {
+				p.End()
+				if o.NonVoter && a.Role != api.RoleNonVoter {
+					return joinedAsVoter(name)
+				}
+				if o.shardsDiffer(s) {
+					return o.joinedWithOtherShards(s)
+				}
+				a.TookMS = time.Since(start).Milliseconds()
+				return o.f.Printer().Print(joinDocument(a))
+			}
+			p.Show(a.Phase + ": " + a.Detail)
+		}
+		stalled := time.Since(moved) > o.Stall
+		if limit := o.f.Timeout(0); stalled || limit > 0 && time.Since(start) > limit {
+			late := &ctl.TimeoutError{After: limit, Last: last.Phase + ": " + last.Detail}
+			if stalled {
+				late.After = o.Stall
+			}
+			return ctl.Doubtful(name+" has not joined yet, and continues to try", late, "tidalctl why "+name, "tidalctl join")
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(joinPoll):
+		}
+	}
+}
+
+// joinDone is the last phase.
+const joinDone = "done"
+
+// step is joinStep with the phases counted for the role: a non-voter has no promotion.
+func (o *joinOptions) step(s api.LocalStatus) joinAnswer {
+	a := joinStep(s)
+	if o.asNonVoter(s) || a.Role == api.RoleNonVoter {
+		a.Phase = strings.NewReplacer("1/4", "1/3", "2/4", "2/3", "3/4", "3/3").Replace(a.Phase)
+	}
+	return a
+}
+
+// joinStep says how far a member is on its way to be a voter, or a non-voter that serves.
+func joinStep(s api.LocalStatus) joinAnswer {
+	a := joinAnswer{Name: s.Name, ID: s.ID, ClusterID: s.ClusterID}
+	var g api.GroupStatus
+	if len(s.Groups) > 0 {
+		g = s.Groups[0]
+	}
+	a.Role = g.Role
+	switch {
+	case s.Phase != api.PhaseServing && g.Install != nil:
+		a.Phase, a.Detail = "2/4 snapshot", installText(*g.Install)
+	case s.Phase != api.PhaseServing && s.ID != "":
+		a.Phase, a.Detail = "2/4 snapshot", notReady(s)
+	case s.Phase != api.PhaseServing:
+		a.Phase, a.Detail = "1/4 admit", notReady(s)
+	case g.Quarantine != nil:
+		a.Phase, a.Detail = "3/4 catch up", "the replica is quarantined: "+g.Quarantine.Detail
+	case g.LeaderLast == nil:
+		a.Phase, a.Detail = "3/4 catch up", "no contact with a leader yet"
+	case a.Role == api.RoleVoter:
+		a.Phase, a.Detail = joinDone, fmt.Sprintf("%s is a voter, as member %s", s.Name, s.ID)
+	case a.Role == api.RoleNonVoter && s.Ready:
+		a.Phase, a.Detail = joinDone, fmt.Sprintf("%s serves as a non-voter, as member %s", s.Name, s.ID)
+		if own, _ := inRoster(s); own.HoldShards {
+			a.Detail = fmt.Sprintf("%s serves as %s, as member %s", s.Name, nonVoterWith(true), s.ID)
+		}
+	case *g.LeaderLast > g.AppliedIndex:
+		a.Phase, a.Detail = "3/4 catch up", fmt.Sprintf("%s entries behind", words.Count(*g.LeaderLast-g.AppliedIndex))
+	case a.Role == api.RoleNonVoter:
+		a.Phase, a.Detail = "3/4 catch up", notReady(s)
+	default:
+		a.Phase, a.Detail = "4/4 promote", "the leader is making it a voter"
+	}
+	return a
+}
+
+// notReady is what a member says of itself that does not serve.
+func notReady(s api.LocalStatus) string {
+	for _, c := range s.Checks[min(1, len(s.Checks)):] { // the first says that it has not joined
+		if !c.OK && c.Detail != "" {
+			return c.Detail
+		}
+	}
+	return s.Phase
+}
+
+// installText says how much of an artifact has arrived, by tenths, and how long the rest takes.
+func installText(i api.Install) string {
+	if i.Total == 0 {
+		return "requested"
+	}
+	text := fmt.Sprintf("%d%% of %.1f MiB", i.Bytes*10/i.Total*10, float64(i.Total)/(1<<20))
+	if i.Rate > 0 {
+		left := time.Duration(float64(i.Total-i.Bytes) / float64(i.Rate) * float64(time.Second))
+		text += fmt.Sprintf(", %d MiB/s, eta %s", i.Rate>>20, words.Age(left))
+	}
+	return text
+}
+
+func joinDocument(a joinAnswer) output.Document {
+	return output.Document{Kind: "join", Value: a, Names: []string{a.Name}, View: func(bool) output.View {
+		t := kit.Table("member", "id", "role", "phase", "detail", "took")
+		t.Rows = [][]string{{a.Name, words.Or(a.ID), viewmodel.RoleName(a.Role), a.Phase, a.Detail, kit.Age(a.TookMS)}}
+		return output.View{Sections: []output.Section{t}}
+	}}
+}

@@ -1,0 +1,285 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// memberVerb is one verb about one member, in words.
+type memberVerb struct {
+	name     string
+	short    string
+	long     string
+	example  string
+	impact   ctl.Impact
+	notDone  string // "was not removed"
+	effect   string // what is said before the question
+	fits     kit.Fit
+	override bool     // it has --override
+	checks   []string // the values that the completion of --override offers
+	shards   bool     // it has --hold-shards
+	action   ctl.Action
+}
+
+func memberVerbs() []memberVerb {
+	return []memberVerb{
+		{
+			name: "promote", short: "Make a learner or a non-voter a voter", action: ctl.Action{On: "member", Rank: 20, Title: "Make {} a voter", Args: "{}", NotFor: api.RoleVoter},
+			long: `Make a learner or a non-voter a voter. The leader promotes a learner automatically as soon
+as it has caught up, and a non-voter only with this command. It waits until the member
+votes, and otherwise shows the check that fails. It does not change a member that is a
+voter already. To transfer leadership, use "tidalctl promote".`,
+			example: `  tidalctl members promote eu-west --dry-run
+  tidalctl members promote eu-west --yes`,
+			impact: ctl.ImpactChange, notDone: "was not made a voter", effect: "It becomes a voter. To undo: tidalctl members demote %s", fits: promotable,
+		},
+		{
+			name: "demote", short: "Make a voter a non-voter", action: ctl.Action{On: "member", Rank: 25, Title: "Make {} a non-voter", Args: "{}", NotFor: api.RoleNonVoter},
+			long: `Make a voter a non-voter. It keeps its data, serves reads and forwards writes, but counts
+in no majority, so no write waits for it. The voters that respond now must be a majority
+before and after the change. A leader transfers leadership first. The member's copies of
+shards move to other members, unless --hold-shards is given. For a member that is a
+non-voter already, the command only sets whether it holds shards.`,
+			example: `  tidalctl members demote eu-west --dry-run
+  tidalctl members demote eu-west --yes
+  tidalctl members demote eu-west --hold-shards --yes`,
+			impact: ctl.ImpactChange, notDone: "was not made a non-voter", effect: "It serves reads, and counts in no majority. To undo: tidalctl members promote %s", fits: demotable,
+			override: true, shards: true,
+		},
+		{
+			name: "remove", short: "Remove a member permanently", action: ctl.Action{On: "member", Rank: 90, Title: "Remove {}", Args: "{}"},
+			long: `Remove a member from the cluster permanently. The voters that respond now must be a
+majority before and after the removal. A leader transfers leadership first. The command
+returns when a majority of the remaining voters has applied the removal. The removed
+member stops as soon as it receives the notice, and its id is never used again. To join
+again, it needs an empty data directory and --rejoin.`,
+			example: `  tidalctl members remove eu-west --dry-run
+  tidalctl members remove eu-west --confirm=eu-west
+  tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable`,
+			impact: ctl.ImpactDestroy, notDone: "was not removed", effect: "%s leaves the cluster, and its data stays on its disk. This cannot be undone: it could only come back as a new member", fits: kit.AnyMember,
+			override: true, checks: []string{"rest_reachable", "last_copy"},
+		},
+		{
+			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
+			long: `Allow a member with an empty data directory to replace the member of the same name. It
+gets a new id, and takes the place of the old one as soon as it has caught up, so the
+number of voters never decreases. Usually this happens automatically. The command is
+needed if membership.replace_lost is manual, if the member was replaced too often, or if
+its old process still responds. Start the new process before or after the command.`,
+			example: `  tidalctl members replace eu-west --dry-run
+  tidalctl members replace eu-west --confirm=eu-west`,
+			impact: ctl.ImpactDestroy, notDone: "was not replaced", effect: "The old data directory of %s can no longer be used", fits: kit.AnyMember,
+			override: true, checks: []string{"lost"},
+		},
+	}
+}
+
+// demotable fits where a member is made a non-voter.
+func demotable(m kit.Candidate) (string, bool) {
+	description, _ := kit.AnyMember(m)
+	return description, m.Role == api.RoleVoter
+}
+
+// promotable fits where a member is made a voter.
+func promotable(m kit.Candidate) (string, bool) {
+	if m.Role == api.RoleNonVoter {
+		return kit.AnyMember(m)
+	}
+	if m.Role != api.RoleLearner {
+		return "", false
+	}
+	if p := m.PromotionPending; p != nil {
+		return p.Reason + ", lag " + words.CountOf(m.LagEvents), true
+	}
+	return "learner", true
+}
+
+func newMemberChangeCmd(f *kit.Factory, v memberVerb) *cobra.Command {
+	f.Prints("member-change", "A change of the membership, or its checks: members promote, demote, remove, replace.", memberChangeAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
+	var override []string
+	var holdShards bool
+	cmd := &cobra.Command{
+		Use: v.name + " NAME", Short: v.short,
+		Long: v.long + `
+
+Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.`,
+		Example:           v.example,
+		Annotations:       v.impact.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.CompleteFitting(v.fits),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			return kit.Perform(cmd, o, name+" "+v.notDone, func(c *client.Client, operation string) kit.Change[api.MemberChanged] {
+				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, TimeoutMS: membersTimeout(f)}
+				plan := kit.Change[api.MemberChanged]{
+					Doubt:    "it is unknown whether " + name + " " + strings.Replace(v.notDone, "was not", "was", 1),
+					Question: "Continue?",
+					Summary: func(ctx context.Context, s *api.Status) (lines []string) {
+						if dry, _, err := c.ChangeMember(ctx, v.name, api.MemberRequest{Name: name, DryRun: true, HoldShards: holdShards, TimeoutMS: api.MinMemberTimeoutMS * 20}); err == nil {
+							for _, check := range dry.Checks {
+								if !check.OK {
+									lines = append(lines, "check "+check.Code+" fails: "+check.Detail)
+								}
+							}
+						}
+						if after := votersAfter(s, v.name, name); after != "" {
+							lines = append(lines, "The majority changes"+after+".")
+						}
+						if lost := copiesAfter(s, v.name, name, holdShards); lost != "" {
+							lines = append(lines, "Warning: "+lost+".")
+						}
+						return append(lines, fmt.Sprintf(v.effect, name))
+					},
+					Do: func(ctx context.Context) (api.MemberChanged, client.Source, error) {
+						return c.ChangeMember(ctx, v.name, req)
+					},
+					Begin: func(ctx context.Context) (api.Operation, client.Source, error) {
+						return c.BeginChangeMember(ctx, v.name, req)
+					},
+					Seen: func(ctx context.Context) (api.MemberChanged, client.Source, bool) {
+						m, source, err := c.Members(ctx)
+						role, id := v.seenIn(m, req)
+						done := api.MemberChanged{OK: true, Op: operation, Verb: v.name, Name: name, ID: id, Role: role, Term: m.Term, Checks: []api.Check{}}
+						return done, source, err == nil && role != ""
+					},
+					Document: func(done api.MemberChanged, source client.Source, s *api.Status) output.Document {
+						return memberChangeDocument(done, holdShards, source, s)
+					},
+					Exit: func(done api.MemberChanged) error { return kit.RefusedUnless(done.OK) },
+				}
+				if v.impact == ctl.ImpactDestroy {
+					plan.Target = name
+				}
+				return plan
+			})
+		},
+	}
+	o.Flags(cmd)
+	if v.override {
+		cmd.Flags().StringArrayVar(&override, "override", nil, "continue even if this `check` fails (repeatable)")
+		kit.FlagWords(cmd, "override", v.checks...)
+	}
+	if v.impact == ctl.ImpactDestroy {
+		f.OfferMembers().Complete(cmd, "confirm")
+	}
+	if v.shards {
+		cmd.Flags().BoolVar(&holdShards, "hold-shards", false, usageHoldShards)
+	}
+	return ctl.Offer(cmd, v.action)
+}
+
+// seenIn returns the role and the id of the member if the roster is as was asked for, and otherwise nothing.
+func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id string) {
+	name := req.Name
+	i := slices.IndexFunc(m.Roster.Members, func(m api.Member) bool { return m.Name == name })
+	switch {
+	case m.Leader == nil:
+	case v.name == "promote" && i >= 0 && m.Roster.Members[i].Role == api.RoleVoter:
+		return api.RoleVoter, m.Roster.Members[i].ID
+	case v.name == "demote" && i >= 0 && m.Roster.Members[i].Role == api.RoleNonVoter && m.Roster.Members[i].HoldShards == req.HoldShards:
+		return api.RoleNonVoter, m.Roster.Members[i].ID
+	case v.name == "remove" && i < 0:
+		for _, t := range m.Roster.Tombstones {
+			if t.Name == name {
+				role, id = api.RoleRemoved, t.ID
+			}
+		}
+	}
+	return role, id
+}
+
+// votersAfter ends a sentence with the number of voters after a promotion or a demotion, and how many of them can fail. No check
+// shows that a demotion from three voters to two costs all fault tolerance. It is empty if the voters stay, or s is nil.
+func votersAfter(s *api.Status, verb, name string) string {
+	has := func(role string) bool {
+		return s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Role == role })
+	}
+	var voters int
+	switch {
+	case verb == "promote" && has(api.RoleNonVoter):
+		voters = s.Quorum.Voters + 1
+	case verb == "demote" && has(api.RoleVoter):
+		voters = s.Quorum.Voters - 1
+	default:
+		return ""
+	}
+	if voters <= 2 {
+		return fmt.Sprintf(": with %s, any failure stops writes", kit.Count(voters, "voter"))
+	}
+	return fmt.Sprintf(": of %d voters, %d can fail", voters, (voters-1)/2)
+}
+
+// copiesAfter warns if a demotion leaves fewer members that hold shards than a shard has copies. It is empty otherwise, or if s is nil.
+func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
+	if s == nil || verb != "demote" || holdShards {
+		return ""
+	}
+	holders, copies := map[string]bool{}, 0
+	for _, r := range s.Regions {
+		if r.Role == api.RoleVoter {
+			holders[r.Name] = true
+		}
+	}
+	for _, shard := range s.Shards {
+		copies = max(copies, len(shard.Copies))
+		for _, c := range shard.Copies {
+			holders[c.Member] = true
+		}
+	}
+	if delete(holders, name); len(holders) >= copies {
+		return ""
+	}
+	return fmt.Sprintf("the copies of each shard fall from %d to %d, because no other member can take those of %s; --hold-shards keeps them", copies, len(holders), name)
+}
+
+// memberChangeAnswer is the output of a change of the membership: the response, and the member that sent it.
+type memberChangeAnswer struct {
+	api.MemberChanged
+	kit.Observed
+}
+
+func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.Source, s *api.Status) output.Document {
+	role := viewmodel.RoleName(c.Role)
+	if c.Verb == "demote" { // For a non-voter, the shards are all that changes.
+		role = nonVoterWith(holdShards)
+	}
+	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
+	c.Checks = kit.WithEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], votersAfter(s, c.Verb, c.Name))
+	return output.Document{Kind: "member-change", Value: memberChangeAnswer{c, kit.SeenBy(source, s)}, Names: []string{c.Name}, View: func(bool) output.View {
+		v := kit.Head(s)
+		switch {
+		case c.DryRun:
+			v.Notes = append(v.Notes, kit.DryRunNote("change", c.OK))
+		case c.Verb == "replace":
+			v.Notes = append(v.Notes,
+				fmt.Sprintf("now start tidald for %s with an empty data directory: for ten minutes, it can replace member %s", c.Name, words.Or(c.ID)),
+				"to wait until it has done so: tidalctl wait --for=healthy --timeout 10m")
+		case c.Index == 0:
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, role))
+		default:
+			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), role, words.Count(c.Index))
+			if !c.Settled {
+				note += "; a majority of the voters has not applied it yet"
+			}
+			v.Notes = append(v.Notes, note)
+		}
+		if lost := copiesAfter(s, c.Verb, c.Name, holdShards); lost != "" {
+			v.Notes = append(v.Notes, "warning: "+lost)
+		}
+		v.Sections = kit.ChecksTable(c.Checks)
+		return v
+	}}
+}

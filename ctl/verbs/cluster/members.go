@@ -1,0 +1,268 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewMembersCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:         "members",
+		Aliases:     []string{"m"},
+		Short:       "Show and change the members of the cluster",
+		Example:     "  tidalctl members list\n  tidalctl members show us-east\n  tidalctl members remove us-east --dry-run",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newMembersListCmd(f), newMembersShowCmd(f))
+	for _, v := range memberVerbs() {
+		cmd.AddCommand(newMemberChangeCmd(f, v))
+	}
+	return cmd
+}
+
+func newMembersListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("members", "The members and their addresses: members list.", membersAnswer{})
+	var removed bool
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the members and their addresses",
+		Long: `List the members with the ids, roles and addresses that are recorded in the cluster's
+log. For their health, see "tidalctl status". For a learner, the list shows why it is
+not a voter yet. --removed also lists removed members: "notified" means that a member has
+received the notice of its removal, and "acked" that it has confirmed it.`,
+		Example: `  tidalctl members list
+  tidalctl members list --removed
+  tidalctl members list -o name`,
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return f.Show(cmd, "the members were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				a, _, err := readCluster(ctx, c)
+				return membersDocument(a, removed), err
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&removed, "removed", false, "also list removed members")
+	return cmd
+}
+
+func newMembersShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("member", "One member with its status: members show.", memberAnswer{})
+	return &cobra.Command{
+		Use:               "show NAME",
+		Short:             "Show the details of one member",
+		Example:           "  tidalctl members show us-east\n  tidalctl members show us-east -o 'template={{.status.applied_index}}'",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.CompleteMembers(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.Show(cmd, "the member was not shown", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				a, err := readMember(ctx, c, args[0])
+				return memberDocument(a), err
+			})
+		},
+	}
+}
+
+// membersAnswer is the roster, with the health of the cluster that it belongs to.
+type membersAnswer struct {
+	api.Members
+	Observer string      `json:"observer"` // the member that sent this roster
+	Health   *api.Health `json:"health"`   // null: the status was not read
+	Quorum   *api.Quorum `json:"quorum"`
+	// Pending is why learners are no voters yet, by name; Settling a change that is not finished.
+	Pending  map[string]api.Pending `json:"promotion_pending"`
+	Settling *api.Settling          `json:"settling"`
+}
+
+// memberAnswer is one member: as the log has it, and how it is doing.
+type memberAnswer struct {
+	Observer string      `json:"observer"`
+	Leader   *string     `json:"leader"`
+	Term     uint64      `json:"term"`
+	Health   *api.Health `json:"health"`
+	Quorum   *api.Quorum `json:"quorum"`
+	Member   api.Member  `json:"member"`
+	Status   *api.Region `json:"status"` // null: not known
+}
+
+// readCluster reads roster and status at once. A status that cannot be read leaves its part nil: the
+// roster is what was asked for.
+func readCluster(ctx context.Context, c *client.Client) (membersAnswer, *api.Status, error) {
+	var status *api.Status
+	var answering sync.WaitGroup
+	answering.Go(func() { status = kit.ReadHealth(ctx, c) })
+	m, source, err := c.Members(ctx)
+	answering.Wait()
+	if err != nil {
+		return membersAnswer{}, nil, err
+	}
+	a := membersAnswer{Members: m, Observer: source.Member}
+	if status != nil {
+		a.Health, a.Quorum, a.Settling = &status.Health, &status.Quorum, status.Settling
+		a.Pending = map[string]api.Pending{}
+		for _, r := range status.Regions {
+			if r.PromotionPending != nil {
+				a.Pending[r.Name] = *r.PromotionPending
+			}
+		}
+	}
+	return a, status, nil
+}
+
+func readMember(ctx context.Context, c *client.Client, name string) (memberAnswer, error) {
+	roster, status, err := readCluster(ctx, c)
+	if err != nil {
+		return memberAnswer{}, err
+	}
+	i := slices.IndexFunc(roster.Roster.Members, func(m api.Member) bool { return m.Name == name })
+	if i < 0 {
+		return memberAnswer{}, noSuchMember(name, memberNames(roster))
+	}
+	a := memberAnswer{
+		Observer: roster.Observer, Leader: roster.Leader, Term: roster.Term, Health: roster.Health, Quorum: roster.Quorum,
+		Member: roster.Roster.Members[i],
+	}
+	if status != nil {
+		if i := slices.IndexFunc(status.Regions, func(r api.Region) bool { return r.Name == name }); i >= 0 {
+			a.Status = &status.Regions[i]
+		}
+	}
+	return a, nil
+}
+
+// noSuchMember refuses the name of a member, and suggests others.
+func noSuchMember(name string, names []string) error {
+	return &ctl.NotFoundError{Kind: "member", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl members list"}}
+}
+
+func memberNames(a membersAnswer) []string {
+	return kit.NamesOf(a.Roster.Members, func(m api.Member) string { return m.Name })
+}
+
+func membersDocument(a membersAnswer, removed bool) output.Document {
+	return output.Document{Kind: "members", Value: a, Names: memberNames(a), View: func(wide bool) output.View {
+		v := kit.HealthView(a.Health, a.Quorum, a.Leader, a.Term)
+		if a.Settling != nil {
+			v.Notes = append(v.Notes, settlingText(*a.Settling))
+		}
+		t := kit.Table("id>", "member", "role", "http", "grpc")
+		note := len(a.Pending) > 0 || slices.ContainsFunc(a.Roster.Members, func(m api.Member) bool { return m.HoldShards })
+		if note {
+			t.Columns = append(t.Columns, output.Column{Title: "note"})
+		}
+		if wide {
+			t.Columns = append(t.Columns, output.Column{Title: "boot", Right: true}, output.Column{Title: "capabilities"}, output.Column{Title: "incarnation"})
+		}
+		for _, m := range a.Roster.Members {
+			row := []string{words.Or(m.ID), words.Or(m.Name), viewmodel.RoleName(m.Role), words.Or(m.HTTPAddr), words.Or(m.GRPCAddr)}
+			if a.Leader != nil && m.Name == *a.Leader {
+				row[2] = "leader"
+			}
+			if p, ok := a.Pending[m.Name]; ok && m.Role == api.RoleLearner {
+				row = append(row, pendingText(p))
+			} else if m.HoldShards {
+				row = append(row, "holds shards")
+			} else if note {
+				row = append(row, "")
+			}
+			if wide {
+				row = append(row, words.Count(m.BootEpoch), words.Or(strings.Join(m.Capabilities, ",")), words.Or(m.Incarnation))
+			}
+			t.Rows = append(t.Rows, row)
+		}
+		v.Sections = []output.Section{t}
+		if removed {
+			v.Sections = append(v.Sections, tombstonesTable(a.Roster.Tombstones))
+		}
+		return v
+	}}
+}
+
+// settlingText says what a change of the voters waits for.
+func settlingText(s api.Settling) string {
+	text := fmt.Sprintf("settling  a change of the voters at index %s: %d of %d voters have applied it, %d needed", words.Count(s.Index), s.Have, s.Voters, s.Needed)
+	if len(s.Missing) > 0 {
+		text += "; not yet: " + strings.Join(s.Missing, ", ")
+	}
+	return text
+}
+
+func yes(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+func tombstonesTable(tombstones []api.Tombstone) output.Section {
+	t := output.Section{Title: "removed", Columns: []output.Column{{Title: "id", Right: true}, {Title: "member"}, {Title: "removed"}, {Title: "notified"}, {Title: "acked"}, {Title: "note"}}}
+	for _, x := range tombstones {
+		note := ""
+		if x.Expired {
+			note = "expired: it never connected"
+		}
+		t.Rows = append(t.Rows, []string{x.ID, words.Or(x.Name), x.RemovedAt.Format(time.RFC3339), yes(x.Notified), yes(x.Acked), note})
+	}
+	return t
+}
+
+func memberDocument(a memberAnswer) output.Document {
+	return output.Document{Kind: "member", Value: a, Names: []string{a.Member.Name}, View: func(bool) output.View {
+		v := kit.HealthView(a.Health, a.Quorum, a.Leader, a.Term)
+		t := kit.Table("what", "value")
+		add := func(what, value string) { t.Rows = append(t.Rows, []string{what, value}) }
+		m := a.Member
+		add("member", m.Name)
+		add("id", words.Or(m.ID))
+		r := api.Region{Role: m.Role}
+		state, applied, lag, contact, note := words.Unknown, words.Unknown, words.Unknown, words.Unknown, "the status was not read"
+		if a.Status != nil {
+			r = *a.Status
+			state, applied, lag, contact, note = kit.StateOf(r, a.Leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r), viewmodel.Note(r)
+		}
+		add("role", viewmodel.Role(r))
+		if m.Role == api.RoleNonVoter {
+			add("holds shards", yes(m.HoldShards))
+		}
+		add("state", state)
+		if note != "" {
+			add("note", note)
+		}
+		if r.PromotionPending != nil {
+			add("promotion_pending", pendingText(*r.PromotionPending))
+		}
+		add("applied", applied)
+		add("lag", lag)
+		add("last contact with the leader", contact)
+		add("term", words.CountOf(r.Term))
+		add("last index", words.CountOf(r.LastIndex))
+		add("durable index", words.CountOf(r.DurableIndex))
+		add("commit index", words.CountOf(r.CommitIndex))
+		if r.Disk != nil {
+			add("disk", viewmodel.Disk(*r.Disk))
+		}
+		add("version", kit.OrUnknown(r.Version))
+		add("uptime", words.AgeOf(r.UptimeMS))
+		add("http", words.Or(m.HTTPAddr))
+		add("grpc", words.Or(m.GRPCAddr))
+		add("boot", words.Count(m.BootEpoch))
+		add("incarnation", words.Or(m.Incarnation))
+		add("capabilities", words.Or(strings.Join(m.Capabilities, ",")))
+		v.Sections = []output.Section{t}
+		return v
+	}}
+}

@@ -1,0 +1,161 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const (
+	// promoteTimeout bounds a promote where --timeout is not given; answerReserve of it is left for the
+	// members to confirm and for the answer to travel.
+	promoteTimeout = time.Minute
+	answerReserve  = 3 * time.Second
+)
+
+// NewPromoteCmd makes `tidalctl promote NAME`.
+func NewPromoteCmd(f *kit.Factory) *cobra.Command {
+	cmd := newTransferCmd(f)
+	cmd.Use, cmd.SuggestFor = "promote NAME", []string{"failover", "switchover", "step-down", "transfer"}
+	cmd.Example = strings.ReplaceAll(cmd.Example, "leader transfer", "promote")
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 10, Title: "Make {} the leader", Args: "{}", NotFor: api.RoleNonVoter})
+}
+
+// NewLeaderCmd makes `tidalctl leader transfer NAME`, which is the same.
+func NewLeaderCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:         "leader",
+		Short:       "Transfer leadership",
+		Example:     "  tidalctl leader transfer us-west",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newTransferCmd(f))
+	return cmd
+}
+
+func newTransferCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("promote", "A transfer of leadership, or its checks: promote, leader transfer.", promotedAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
+	cmd := &cobra.Command{
+		Use:   "transfer NAME",
+		Short: "Transfer leadership to a member",
+		Long: `Transfer leadership to a member.
+
+The leader checks that the member is a voter, responds, is not quarantined and is not
+far behind. Writes wait during the transfer, for one election timeout at most. The
+command returns when the member is the leader. If there is no leader, the member
+campaigns. If it already is the leader, nothing changes.
+
+Exit 0: the member is the leader. 6: a check failed, and nothing changed. 1: it did not
+become the leader; the message names the current one. 9: the outcome is unknown.
+
+To make a learner or a non-voter a voter, use "tidalctl members promote".`,
+		Example: `  tidalctl leader transfer us-west
+  tidalctl leader transfer us-west --dry-run
+  tidalctl leader transfer us-west --yes -o json`,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.CompleteFitting(nextLeader),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			return kit.Perform(cmd, o, name+" was not made leader", func(c *client.Client, operation string) kit.Change[api.Promoted] {
+				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f)}
+				return kit.Change[api.Promoted]{
+					Doubt:    "it is unknown whether " + name + " leads",
+					Question: "Make " + name + " the leader?",
+					Summary: func(_ context.Context, s *api.Status) []string {
+						if s == nil || s.Leader == nil || *s.Leader == name {
+							return nil
+						}
+						return []string{fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name)}
+					},
+					Do:    func(ctx context.Context) (api.Promoted, client.Source, error) { return c.Promote(ctx, req) },
+					Begin: func(ctx context.Context) (api.Operation, client.Source, error) { return c.BeginPromote(ctx, req) },
+					Seen: func(ctx context.Context) (api.Promoted, client.Source, bool) {
+						s, source, err := c.Status(ctx)
+						done := api.Promoted{OK: true, Leader: s.Leader, Term: s.Term, Op: operation, Checks: []api.Check{}, Acked: []string{}, Failed: []string{}}
+						return done, source, err == nil && s.Consistent && s.Leader != nil && *s.Leader == name
+					},
+					Document: func(p api.Promoted, source client.Source, s *api.Status) output.Document {
+						does := name + " would become the leader; writes would wait for less than an election timeout"
+						if s != nil && s.Leader != nil && *s.Leader == name {
+							does = name + " is the leader already, so nothing would change"
+						}
+						p.Checks = kit.WithEffect(p.Checks, p.DryRun && p.OK, "%s", does)
+						return promotedDocument(p, source, s)
+					},
+					Exit: func(done api.Promoted) error { return kit.RefusedUnless(done.OK) },
+				}
+			})
+		},
+	}
+	o.Flags(cmd)
+	return cmd
+}
+
+// membersTimeout is how long the members may take, so that the answer comes within the time limit of the command.
+func membersTimeout(f *kit.Factory) int64 {
+	return min(max((f.Timeout(promoteTimeout)-answerReserve).Milliseconds(), api.MinPromoteTimeoutMS), api.MaxPromoteTimeoutMS)
+}
+
+// promotedAnswer is the output of a promote: the response, and the member that sent it.
+type promotedAnswer struct {
+	api.Promoted
+	kit.Observed
+}
+
+func promotedDocument(p api.Promoted, source client.Source, s *api.Status) output.Document {
+	a := promotedAnswer{p, kit.SeenBy(source, s)}
+	return output.Document{Kind: "promote", Value: a, Names: []string{kit.OrUnknown(p.Leader)}, View: func(bool) output.View {
+		v := kit.HealthView(a.Health, a.Quorum, p.Leader, p.Term)
+		switch {
+		case p.DryRun:
+			v.Notes = append(v.Notes, kit.DryRunNote("transfer", p.OK))
+		case p.Transfer == nil:
+			v.Notes = append(v.Notes, kit.OrUnknown(p.Leader)+" is the leader already; nothing changed")
+		default:
+			v.Notes = append(v.Notes, promotedNote(p))
+		}
+		if len(p.Failed) > 0 {
+			v.Notes = append(v.Notes, "not confirmed by "+strings.Join(p.Failed, ", "))
+		}
+		v.Sections = kit.ChecksTable(p.Checks)
+		return v
+	}}
+}
+
+func promotedNote(p api.Promoted) string {
+	note := fmt.Sprintf("%s is the leader of term %s, after %d ms", kit.OrUnknown(p.Leader), words.Count(p.Term), p.Transfer.TookMS)
+	if pause := p.Transfer.WritePauseMS; pause != nil {
+		note += fmt.Sprintf(", writes waited for %d ms", *pause)
+	}
+	if len(p.Acked) > 0 {
+		note += ", confirmed by " + strings.Join(p.Acked, ", ")
+	}
+	return note
+}
+
+// nextLeader fits where leadership is moved: a voter that does not lead and, as far as is known, could.
+func nextLeader(m kit.Candidate) (string, bool) {
+	if m.Role != api.RoleVoter || m.IsLeader {
+		return "", false
+	}
+	if !m.Asked {
+		return "voter", true
+	}
+	lag := "lag " + words.CountOf(m.LagEvents)
+	if m.AgeMS != nil {
+		lag += ", last contact with the leader " + words.AgeOf(m.AgeMS) + " ago"
+	}
+	return lag, m.Reachable && !m.Partitioned && m.Quarantine == nil
+}

@@ -1,0 +1,212 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewQuarantineCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "quarantine",
+		Short: "Show quarantined replicas, and remove old data",
+		Long: `Show quarantined replicas, and remove the old data that members have kept.
+
+A replica whose data cannot be trusted is quarantined: it serves nothing, and usually
+gets new data from another member automatically. Its old data stays on its disk, as
+kept-<time>-<reason>, until "quarantine clear" removes it.`,
+		Example:     "  tidalctl quarantine show\n  tidalctl quarantine clear us-west",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newQuarantineShowCmd(f), newQuarantineClearCmd(f))
+	return cmd
+}
+
+func newQuarantineShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("quarantine", "Quarantined replicas, and old data: quarantine show.", quarantineAnswer{})
+	return &cobra.Command{
+		Use:               "show [NAME]",
+		Aliases:           []string{"list"},
+		Short:             "Show quarantined replicas, and what ends each quarantine",
+		Long:              "Show quarantined replicas, the causes, what ends each quarantine, and the old data that members\nhave kept. Exit 0 even if no replica is quarantined.",
+		Example:           "  tidalctl quarantine show\n  tidalctl quarantine show us-west -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: f.CompleteMembers(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.Show(cmd, "the quarantines were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				s, source, err := c.Status(ctx)
+				if err != nil {
+					return output.Document{}, err
+				}
+				return quarantineDocument(s, source, strings.Join(args, ""), f.Commands)
+			})
+		},
+	}
+}
+
+// quarantineAnswer is what quarantine show prints.
+type quarantineAnswer struct {
+	Observer string          `json:"observer"`
+	Health   api.Health      `json:"health"`
+	Quorum   api.Quorum      `json:"quorum"`
+	Members  []quarantineRow `json:"members"`
+}
+
+// Incomplete implements kit.Partial.
+func (a quarantineAnswer) Incomplete() (reasons []string) {
+	for _, m := range a.Members {
+		if !m.Reachable {
+			reasons = append(reasons, "no response from "+m.Name+"; its quarantine is unknown")
+		}
+	}
+	return reasons
+}
+
+type quarantineRow struct {
+	Name       string          `json:"name"`
+	Reachable  bool            `json:"reachable"`
+	Quarantine *api.Quarantine `json:"quarantine"` // null: it is in none, or did not answer
+	Reseed     *api.Reseed     `json:"reseed"`
+	Kept       []api.Kept      `json:"kept"` // null: it did not answer
+	Try        []string        `json:"try"`  // what ends the quarantine, one step each
+}
+
+// quarantineDocument shows the quarantine of a member; empty: of all. commands makes the commands in a text ready to be pasted.
+func quarantineDocument(s api.Status, source client.Source, name string, commands func(string) string) (output.Document, error) {
+	a := quarantineAnswer{Observer: source.Member, Health: s.Health, Quorum: s.Quorum, Members: []quarantineRow{}}
+	var names []string
+	for _, r := range s.Regions {
+		if name == "" || name == r.Name {
+			row := quarantineRow{Name: r.Name, Reachable: r.Reachable, Quarantine: r.Quarantine, Reseed: r.Reseed, Kept: r.Kept, Try: []string{}}
+			if r.Quarantine != nil {
+				for _, step := range api.Remedies(r.Quarantine.Cause, r.Name) {
+					row.Try = append(row.Try, commands(step))
+				}
+			}
+			a.Members, names = append(a.Members, row), append(names, r.Name)
+		}
+	}
+	if len(a.Members) == 0 {
+		return output.Document{}, noSuchMember(name, kit.RegionNames(s.Regions))
+	}
+	return output.Document{Kind: "quarantine", Value: a, Names: names, View: func(bool) output.View {
+		v := kit.Head(&s)
+		now := kit.Table("member", "cause", "votes", "since", "reseed", "detail")
+		try := output.Section{Title: "to end a quarantine", Columns: []output.Column{{Title: "member"}, {Title: "try"}}}
+		kept := output.Section{Title: "kept data", Columns: []output.Column{{Title: "member"}, {Title: "directory"}, {Title: "reason"}, {Title: "size", Right: true}}}
+		for _, r := range a.Members {
+			switch {
+			case !r.Reachable:
+				now.Rows = append(now.Rows, []string{r.Name, words.Unknown, words.Unknown, words.Unknown, words.Unknown, "no response"})
+			case r.Quarantine == nil:
+				now.Rows = append(now.Rows, []string{r.Name, "-", "-", "-", reseedWords(r.Reseed), "not quarantined"})
+			default:
+				votes := "no"
+				if r.Quarantine.Votes {
+					votes = "yes"
+				}
+				now.Rows = append(now.Rows, []string{r.Name, r.Quarantine.Cause, votes, r.Quarantine.Since.Format(time.RFC3339), reseedWords(r.Reseed), r.Quarantine.Detail})
+			}
+			for _, step := range r.Try {
+				try.Rows = append(try.Rows, []string{r.Name, step})
+			}
+			for _, k := range r.Kept {
+				kept.Rows = append(kept.Rows, []string{r.Name, k.Name, k.Reason, words.Bytes(k.Bytes)})
+			}
+		}
+		v.Sections = []output.Section{now}
+		if len(try.Rows) > 0 {
+			v.Sections = append(v.Sections, try)
+		}
+		if len(kept.Rows) > 0 {
+			v.Sections = append(v.Sections, kept)
+		}
+		return v
+	}}, nil
+}
+
+// reseedWords says how far a reseed is, in a cell.
+func reseedWords(r *api.Reseed) string {
+	switch {
+	case r == nil:
+		return "-"
+	case r.Refused != nil:
+		return "waiting: " + *r.Refused
+	case r.Phase != "":
+		return r.Phase
+	}
+	return "pending"
+}
+
+func newQuarantineClearCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("cleared", "Old data that was removed: quarantine clear.", clearedAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
+	cmd := &cobra.Command{
+		Use:   "clear NAME",
+		Short: "Remove the old data that a member has kept",
+		Long: `Remove the old data that a member has kept: its kept-<time>-<reason> directories. This
+does not affect the data in use, and does not end a quarantine.`,
+		Example:           "  tidalctl quarantine clear us-west\n  tidalctl quarantine clear us-west --confirm=us-west",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.CompleteMembers(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			return kit.Perform(cmd, o, "the old data of "+name+" was not removed", func(c *client.Client, operation string) kit.Change[api.Cleared] {
+				return kit.Change[api.Cleared]{
+					Doubt:  "it is unknown whether old data of " + name + " was removed",
+					Target: name,
+					Summary: func(context.Context, *api.Status) []string {
+						return []string{"The old data that " + name + " has kept is removed permanently."}
+					},
+					Do: func(ctx context.Context) (api.Cleared, client.Source, error) {
+						return c.ClearKept(ctx, api.ClearRequest{Region: name, DryRun: o.DryRun, OperationID: operation})
+					},
+					Document: clearedDocument,
+				}
+			})
+		},
+	}
+	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", kit.UsageName)
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be removed, and change nothing")
+	f.OfferMembers().Complete(cmd, "confirm")
+	return cmd
+}
+
+// clearedAnswer is what quarantine clear prints.
+type clearedAnswer struct {
+	api.Cleared
+	kit.Observed
+}
+
+func clearedDocument(r api.Cleared, source client.Source, s *api.Status) output.Document {
+	r.Checks = kit.WithEffect(r.Checks, r.DryRun, "%s of old data on %s would be removed permanently", words.Bytes(r.Bytes), r.Region)
+	a := clearedAnswer{r, kit.SeenBy(source, s)}
+	return output.Document{Kind: "cleared", Value: a, Names: []string{r.Region}, View: func(bool) output.View {
+		v := kit.Head(s)
+		verb := "removed"
+		if r.DryRun {
+			verb = "dry run: would remove"
+		}
+		v.Notes = append(v.Notes, fmt.Sprintf("%s %d kept directories of %s, %s", verb, len(r.Kept), r.Region, words.Bytes(r.Bytes)))
+		t := kit.Table("directory", "reason", "size>")
+		for _, k := range r.Kept {
+			t.Rows = append(t.Rows, []string{k.Name, k.Reason, words.Bytes(k.Bytes)})
+		}
+		if len(t.Rows) > 0 {
+			v.Sections = []output.Section{t}
+		}
+		return v
+	}}
+}

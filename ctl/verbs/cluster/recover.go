@@ -1,0 +1,370 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/recovery"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// recoverTimeout bounds an apply: the survivor asks the lost members once more, and then opens its replica again.
+const recoverTimeout = time.Minute
+
+// NewRecoverCmd makes `tidalctl recover plan|apply`.
+func NewRecoverCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "recover",
+		Short: "Recover a cluster that has permanently lost its majority",
+		Long: `Recover a cluster that has permanently lost the majority of its voters.
+
+As long as a majority of the voters can be started again, start them: then nothing is
+lost. If their disks are lost, "plan" finds the member with the newest log, and writes a
+plan for the recovery to a file. Read it. Then "apply" continues the cluster from that
+member. All lost members are removed from the cluster, and are refused if they come
+back.`,
+		Example:     "  tidalctl recover plan --out plan.json\n  tidalctl recover apply plan.json",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newRecoverPlanCmd(f), newRecoverApplyCmd(f))
+	return cmd
+}
+
+func newRecoverPlanCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("recover-plan", "A plan for a recovery: recover plan.", planAnswer{})
+	var file string
+	var inspections []string
+	cmd := &cobra.Command{
+		Use:   "plan --out FILE",
+		Short: "Write a plan for the recovery, and show what can be lost",
+		Long: `Write a plan for the recovery, which shows what can be lost. This changes nothing.
+
+The command asks every member that responds for the end of its log. For a member that
+cannot be started, run "tidald inspect -o json DIR" and pass the output with
+--inspection. The plan contains the survivor, which has the newest log, the members that
+are kept, and those that are given up because there is neither a response nor an
+inspection. The survivor can be a quarantined member. Then the plan says which entries
+may be missing, and the recovery ends the quarantine.
+
+The plan also names the shards of which no member that stays has a copy. Such a shard is
+rebuilt automatically if a log still reaches back to its beginning. Otherwise it refuses
+writes until "tidalctl shards reset", and keeps only the writes that the logs still have.
+
+Exit 0: the plan was written. 6: there is nothing to recover, or nothing to recover
+from.`,
+		Example: `  tidalctl recover plan --out plan.json
+  tidalctl recover plan --out plan.json --inspection us-west.json`,
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if file == "" {
+				return kit.BadArgument("--out is required: the file for the plan", "tidalctl recover plan --out plan.json")
+			}
+			return runRecoverPlan(cmd.Context(), f, file, inspections)
+		},
+	}
+	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist")
+	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
+	kit.FlagFiles(cmd, "inspection", "out")
+	return cmd
+}
+
+func newRecoverApplyCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("recovered", "The result of a recovery: recover apply.", api.RecoverAnswer{})
+	var confirmed string
+	cmd := &cobra.Command{
+		Use:   "apply FILE",
+		Short: "Apply a plan on its survivor",
+		Long: `Apply a plan on its survivor, which must be running. All entries of the survivor's log
+become committed, and the members that are given up are removed. This cannot be undone.
+
+The command refuses and changes nothing if a member that the plan gives up responds, if
+any member has a leader, or if the cluster has changed since the plan was made. Applying
+the same plan again changes nothing. Afterwards, run "tidalctl shards reset" for each
+shard that the command names, and add members with "tidalctl join". A replacement under
+the name of a member that was given up needs an empty data directory and --rejoin.
+
+A member that was given up stops as soon as it has contact with the recovered cluster.
+If a majority of the old cluster is started without such a contact, it can elect a
+leader and accept writes until then, and these writes are lost. So keep those machines
+off, or delete their data directories and let them join.
+
+Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
+		Example:           "  tidalctl recover apply plan.json",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runRecoverApply(cmd.Context(), f, args[0], confirmed)
+		},
+	}
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the `name` of the survivor instead of typing it")
+	f.OfferMembers().Complete(cmd, "confirm")
+	return f.WithPreview(cmd, previewRecover(f))
+}
+
+func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections []string) error {
+	const notMade = "no plan was made"
+	views, err := readInspections(inspections)
+	if err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	c, err := f.Client(f.Timeout(client.ReadTimeout))
+	if err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	found, err := c.RecoverViews(ctx)
+	if err != nil && (len(views) == 0 || len(found) > 0) { // inspections replace members that are down, not those that run
+		return ctl.Failed(notMade, err)
+	}
+	p, err := recovery.Plan(append(views, found...), nonce(), time.Now())
+	if err != nil {
+		return ctl.Failed(notMade, &ctl.RefusedError{Code: "no_plan", Detail: err.Error()})
+	}
+	if err := writePlan(file, p); err != nil {
+		return ctl.Failed(notMade, err)
+	}
+	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
+	return f.Printer().Print(planDocument(p))
+}
+
+// nonce makes the history that a plan begins unique.
+func nonce() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return binary.LittleEndian.Uint64(b[:])
+}
+
+// writePlan writes the plan to a new file, which no other user may read.
+func writePlan(path string, p api.RecoverPlan) error {
+	b, err := json.MarshalIndent(p, "", "  ")
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(append(b, '\n'))
+	if closed := f.Close(); err == nil {
+		err = closed
+	}
+	return err
+}
+
+// readInspections reads what tidald inspect printed of members that cannot be started. Of a directory that
+// is in use its process has to be asked; one that is broken, or fenced, is not counted on: its member is
+// given up, unless it answers.
+func readInspections(files []string) ([]api.RecoverView, error) {
+	var views []api.RecoverView
+	for _, path := range files {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		var v struct {
+			State   string `json:"state"`
+			Pending string `json:"latched"`
+			api.RecoverView
+		}
+		if err := json.Unmarshal(b, &v); err != nil || v.State == "" {
+			return nil, kit.BadArgument(path+" is not the output of tidald inspect -o json", "tidald inspect -o json DIR > "+path)
+		}
+		switch {
+		case v.State == "in_use":
+			return nil, &ctl.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", path, v.Name)}
+		case v.State != "sound", v.Pending == "amnesia", v.Pending == "former_history":
+			return nil, &ctl.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); without this file, the plan gives up its member", path, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
+		}
+		views = append(views, v.RecoverView)
+	}
+	return views, nil
+}
+
+func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string) error {
+	const notDone = "the cluster was not recovered"
+	p, err := readPlan(file)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	c, err := f.Client(f.Timeout(recoverTimeout))
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	if err := f.ConfirmName(ctx, confirmed, p.Survivor.Name, ctl.Lines(planSummary(p)...)); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout(recoverTimeout))
+	defer cancel()
+	answer, err := c.Recover(ctx, p)
+	_, lost := errors.AsType[*client.LostError](err)
+	if lost && ctx.Err() == nil {
+		f.Note("the response was lost; sending the plan again, which is safe")
+		answer, err = c.Recover(ctx, p)
+	}
+	if lost && err != nil { // That the second request has failed says nothing about the first.
+		return &ctl.ActionError{
+			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: ctl.ExitUnknown,
+			Try: []string{"tidalctl recover apply " + words.Quote(file)},
+		}
+	}
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	return f.Printer().Print(recoveredDocument(answer, p))
+}
+
+// readPlan reads a plan as strictly as the survivor does, which has the last word.
+func readPlan(path string) (api.RecoverPlan, error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return api.RecoverPlan{}, err
+	}
+	var p api.RecoverPlan
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&p); err != nil || p.Schema != api.RecoverPlanSchema || p.Survivor.HTTPAddr == "" {
+		detail := path + " is not a plan"
+		if err != nil {
+			detail += ": " + err.Error()
+		}
+		return api.RecoverPlan{}, kit.BadArgument(detail, "tidalctl recover plan --out "+words.Quote(path))
+	}
+	return p, nil
+}
+
+// mayBeLost is the line above what a recovery can lose.
+const mayBeLost = "What may be lost:"
+
+// planSummary describes what the plan does.
+func planSummary(p api.RecoverPlan) []string {
+	lines := []string{fmt.Sprintf("The cluster continues from %s, whose log ends at index %d in term %d.", p.Survivor.Name, p.Last.Index, p.Last.Term)}
+	if names := planNames(p.Keeps); names != "" {
+		lines = append(lines, "Also kept: "+names+".")
+	}
+	lines = append(lines, "Given up permanently: "+planNames(p.GivesUp)+".")
+	lines = append(append(lines, mayBeLost), p.MayLose...)
+	return append(lines, "This cannot be undone.")
+}
+
+func planNames(members []api.RecoverMember) string {
+	return strings.Join(kit.NamesOf(members, func(m api.RecoverMember) string { return m.Name }), ", ")
+}
+
+func planDocument(p api.RecoverPlan) output.Document {
+	return output.Document{Kind: "recover-plan", Value: planAnswer{p}, Names: []string{p.Survivor.Name}, View: func(bool) output.View {
+		t := kit.Table("member", "becomes", "why")
+		row := func(m api.RecoverMember, becomes string) {
+			t.Rows = append(t.Rows, []string{m.Name, becomes, m.Why})
+		}
+		row(p.Survivor, "survivor")
+		for _, m := range p.Keeps {
+			row(m, "kept")
+		}
+		for _, m := range p.GivesUp {
+			row(m, "given up")
+		}
+		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
+			"If enough of the members that are given up can be started again, start them instead: then nothing is lost.", mayBeLost}, p.MayLose, recovery.ShardNotes(p))}
+	}}
+}
+
+// planAnswer is the plan that was written; its own schema is that of the file.
+type planAnswer struct {
+	Plan api.RecoverPlan `json:"plan"`
+}
+
+func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
+	return output.Document{Kind: "recovered", Value: a, Names: []string{a.Member}, View: func(bool) output.View {
+		t := kit.Table("what", "value")
+		t.Rows = [][]string{
+			{"survivor", a.Member},
+			{"history", a.History},
+			{"last index before the recovery", strconv.FormatUint(a.Last.Index, 10)},
+			{"last index after the recovery", strconv.FormatUint(a.Index, 10)},
+		}
+		if a.Already {
+			t.Rows = append(t.Rows, []string{"note", "the plan had been applied before"})
+		}
+		return output.View{Notes: slices.Concat(
+			[]string{"next: wait until it leads:", "tidalctl wait --for=leader=" + a.Member},
+			recovery.ShardNotes(p),
+			[]string{"then start new members with --seed, each with an empty data directory", "one that has the name of a member that was given up also needs --rejoin"},
+		), Sections: []output.Section{t}}
+	}}
+}
+
+func previewRecover(f *kit.Factory) kit.Preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		p, err := readPlan(args[0])
+		if err != nil {
+			return nil, err
+		}
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		views, err := c.RecoverViews(ctx)
+		if err != nil {
+			return nil, err
+		}
+		kit.WouldAsk(ctx, p.Survivor.Name)
+		return planChecks(p, views), nil
+	}
+}
+
+// planChecks compares a plan with what the members report now, by the rules that its survivor applies.
+func planChecks(p api.RecoverPlan, views []api.RecoverView) []api.Check {
+	i := slices.IndexFunc(views, func(v api.RecoverView) bool { return v.Name == p.Survivor.Name })
+	if i < 0 {
+		return []api.Check{{Code: "survivor", Detail: "the survivor, " + p.Survivor.Name + ", does not respond"}}
+	}
+	now, quarantine := views[i], ""
+	if now.Quarantine != nil {
+		quarantine = now.Quarantine.Cause
+	}
+	applied := now.History == p.History && now.ID == p.Survivor.ID
+	if applied && quarantine == "" {
+		return []api.Check{kit.Effect("the plan was applied before, so nothing would change")}
+	}
+	lost, leaderless, fresh := kit.Passed("given_up", "no member that is given up responds"), kit.Passed("leaderless", "no member has a leader"), kit.Passed("plan", "%s is as the plan describes it", now.Name)
+	for _, v := range views {
+		if slices.ContainsFunc(p.GivesUp, func(m api.RecoverMember) bool { return m.ID == v.ID }) {
+			lost.OK, lost.Detail = false, v.Name+" is given up by the plan, but responds"
+		}
+		if v.Leader != nil {
+			leaderless.OK, leaderless.Detail = false, v.Name+" has a leader, "+*v.Leader
+		}
+	}
+	for _, field := range []struct {
+		what      string
+		plan, now any
+	}{
+		{"cluster", p.ClusterID, now.ClusterID}, {"member", p.Survivor.ID, now.ID}, {"incarnation", p.Survivor.Incarnation, now.Incarnation},
+		{"history", p.HistoryWas, now.History}, {"roster version", p.RosterVersion, now.Roster.Version}, {"term", p.Term, now.Term},
+		{"last entry", p.Last, now.Last}, {"quarantine", cmp.Or(p.Quarantine, "none"), cmp.Or(quarantine, "none")},
+	} {
+		if fresh.OK && !applied && field.plan != field.now {
+			fresh.OK, fresh.Detail = false, fmt.Sprintf("the %s is %v in the plan, and %v now; make a new plan", field.what, field.plan, field.now)
+		}
+	}
+	checks := []api.Check{lost, leaderless, fresh}
+	return kit.WithEffect(checks, kit.AllPass(checks), "%s", strings.Join(planSummary(p), " "))
+}

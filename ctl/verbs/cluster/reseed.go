@@ -1,0 +1,199 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewReseedCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{})
+	o := f.ChangeFlags(0)
+	var from string
+	var number int
+	var stall time.Duration
+	cmd := &cobra.Command{
+		Use:   "reseed NAME",
+		Short: "Replace a member's data with a copy from another member",
+		Long: `Replace a member's data with a copy from another member.
+
+The member keeps its identity and its votes and, unless it is damaged, its log. It
+continues to serve while it receives the copy, and is closed only for the moment in
+which its state is replaced. A leader transfers leadership first. No acknowledged write
+is lost. The reseed is stored on the member's disk, so it continues after a restart or
+an interrupted transfer.
+
+Its copies of shards stay. --shard replaces one of them instead; a restart of the member
+ends that attempt.
+
+If the whole data directory is lost, a reseed does not help; see "tidalctl members
+replace".
+
+There is no time limit unless --timeout is given. Without progress for --stall-timeout,
+the command ends with exit code 124, and the reseed remains pending.`,
+		Example: `  tidalctl reseed us-west
+  tidalctl reseed us-west --from ap-south --confirm=us-west
+  tidalctl reseed us-west --shard 5
+  tidalctl reseed us-west --dry-run`,
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.CompleteMembers(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			if cmd.Flags().Changed("shard") && number < 1 {
+				return kit.BadArgument(fmt.Sprintf("--shard %d: shards are numbered from 1", number), "tidalctl shards")
+			}
+			if number != 0 {
+				if err := checkShard(cmd.Context(), f, number); err != nil {
+					return ctl.Failed(name+" was not reseeded", err)
+				}
+			}
+			return kit.Perform(cmd, o, name+" was not reseeded", func(c *client.Client, operation string) kit.Change[api.Reseeded] {
+				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds()}
+				return kit.Change[api.Reseeded]{
+					Doubt:   "it is unknown whether " + name + " was reseeded",
+					Timeout: promoteTimeout, // of the request; the transfer has no limit but stall and --timeout
+					Target:  name,
+					Summary: func(context.Context, *api.Status) []string {
+						if number != 0 {
+							return []string{fmt.Sprintf("The copy of shard %d on %s will be replaced with that of another member.", number, name)}
+						}
+						return []string{fmt.Sprintf("The data of %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader"))}
+					},
+					Do:    func(ctx context.Context) (api.Reseeded, client.Source, error) { return c.Reseed(ctx, req) },
+					Begin: func(ctx context.Context) (api.Operation, client.Source, error) { return c.BeginReseed(ctx, req) },
+					Watch: func(ctx context.Context, op api.Operation) (api.Reseeded, error) {
+						return watchReseed(ctx, f, c, name, op.Op, stall)
+					},
+					Document: reseedDocument,
+					Exit:     func(done api.Reseeded) error { return kit.RefusedUnless(done.OK) },
+				}
+			})
+		},
+	}
+	cmd.Flags().StringVar(&from, "from", "", "the `member` to copy from (default: the leader)")
+	cmd.Flags().IntVar(&number, "shard", 0, "replace only its copy of the shard with this `number`")
+	o.Flags(cmd)
+	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
+	f.OfferMembers().Complete(cmd, "confirm")
+	f.FromCluster(shardNames).Complete(cmd, "shard")
+	kit.CompleteFlag(cmd, "from", func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return f.OfferMembers().Suggest(cmd, "", args...)
+	})
+	return ctl.Offer(cmd,
+		ctl.Action{On: "member", Rank: 70, Title: "Reseed {}", Args: "{}"},
+		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a copy of shard {}", Args: "--shard {}"},
+	)
+}
+
+// watchReseed follows the reseed of a member to its end and shows its progress, also while the member does not respond.
+func watchReseed(ctx context.Context, f *kit.Factory, c kit.Cluster, name, operation string, stall time.Duration) (done api.Reseeded, err error) {
+	deadline, cancel := ctx, context.CancelFunc(func() {})
+	limit := f.Timeout(0)
+	if limit > 0 {
+		deadline, cancel = context.WithTimeout(ctx, limit)
+	}
+	defer cancel()
+	shown, contact := "", time.Now()
+	show := func(line string) {
+		if line != shown {
+			shown = line
+			f.Note(line)
+		}
+	}
+	op, source, err := kit.AwaitOperation(deadline, c, operation, func(op api.Operation, err error) bool {
+		if err == nil {
+			contact = time.Now()
+			show(progressLine(op.Progress))
+			return true
+		}
+		show("no response from the member that runs it; the reseed remains pending on " + name)
+		return time.Since(contact) < stall
+	})
+	switch {
+	case ctx.Err() != nil:
+		f.Note("the reseed continues; to see its progress: tidalctl ops wait " + operation)
+		return done, context.Cause(ctx)
+	case deadline.Err() != nil:
+		return done, &ctl.TimeoutError{After: limit, Last: shown}
+	case err != nil:
+		return done, &ctl.TimeoutError{After: stall, Last: "no response from the member that runs it: " + err.Error()}
+	case op.Problem != nil:
+		return done, &client.ProblemError{Endpoint: source.Endpoint, Member: op.Member, Problem: op.Problem}
+	}
+	if err := json.Unmarshal(op.Result, &done); err != nil {
+		return done, fmt.Errorf("%s reports the state %q for operation %s: %w", op.Member, op.State, op.Op, err)
+	}
+	return done, nil
+}
+
+// progressLine says how far a reseed is.
+func progressLine(p *api.Progress) string {
+	if p == nil {
+		return "requested"
+	}
+	line := fmt.Sprintf("phase %d of %d: %s", p.Step, p.Of, phaseWords(p.Phase))
+	if p.Phase == "fetch" && p.Total > 0 {
+		line += fmt.Sprintf(", %s of %s", words.Bytes(p.Bytes), words.Bytes(p.Total))
+		if p.Rate > 0 {
+			line += fmt.Sprintf(", %s/s", words.Bytes(p.Rate))
+		}
+		if p.ETAMS != nil {
+			line += fmt.Sprintf(", %s left", (time.Duration(*p.ETAMS) * time.Millisecond).Round(time.Second))
+		}
+	}
+	if p.Detail != "" {
+		line += " (" + p.Detail + ")"
+	}
+	return line
+}
+
+func phaseWords(phase string) string {
+	switch phase {
+	case "find_source":
+		return "find a source"
+	case "permit":
+		return "wait for the permission of the leader"
+	}
+	return phase
+}
+
+// reseedAnswer is what a reseed prints.
+type reseedAnswer struct {
+	api.Reseeded
+	kit.Observed
+}
+
+func reseedDocument(r api.Reseeded, source client.Source, s *api.Status) output.Document {
+	replaced := "the data"
+	if r.Shard != 0 {
+		replaced = fmt.Sprintf("the copy of shard %d", r.Shard)
+	}
+	r.Checks = kit.WithEffect(r.Checks, r.DryRun && r.OK, "%s on %s would be replaced with that of another member", replaced, r.Region)
+	return output.Document{Kind: "reseed", Value: reseedAnswer{r, kit.SeenBy(source, s)}, Names: []string{r.Region}, View: func(bool) output.View {
+		v := kit.Head(s)
+		if r.DryRun {
+			v.Notes = append(v.Notes, kit.DryRunNote("reseed", r.OK))
+		} else {
+			what := "new data"
+			if r.Shard != 0 {
+				what = fmt.Sprintf("a new copy of shard %d", r.Shard)
+			}
+			v.Notes = append(v.Notes, fmt.Sprintf("%s has %s up to index %s: %s in %s", r.Region, what, words.Count(r.Index), words.Bytes(r.Bytes),
+				(time.Duration(r.TookMS)*time.Millisecond).Round(100*time.Millisecond)))
+		}
+		v.Sections = kit.ChecksTable(r.Checks)
+		return v
+	}}
+}

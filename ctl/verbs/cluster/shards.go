@@ -1,0 +1,253 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewShardsCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("shards", "The shards of sharded collections, and the members that hold them: shards.", shardsAnswer{})
+	cmd := &cobra.Command{
+		Use:   "shards",
+		Short: "Show which members hold the shards of sharded collections",
+		Long: `Show the shards of all sharded collections, and the members that hold copies of them.
+
+Copies move automatically: when a member joins, before it is removed, and when it lost its
+disk or did not respond for ten minutes. A copy is given up only when the one that takes
+its place is complete. LAG is how many log entries the slowest copy is behind the leader.`,
+		Example: `  tidalctl shards
+  tidalctl shards -o json`,
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return kit.BadArgument(fmt.Sprintf("%q is not a command of tidalctl shards", args[0]), "tidalctl shards", "tidalctl shards reset NUMBER")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return f.Show(cmd, "the shards were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				s, source, err := c.Status(ctx)
+				return shardsDocument(s, source), err
+			})
+		},
+	}
+	list := &cobra.Command{
+		Use: "list", Short: "List the shards and their copies", Long: cmd.Long,
+		Example: "  tidalctl shards list", Annotations: ctl.ImpactRead.Annotation(), RunE: cmd.RunE,
+	}
+	cmd.AddCommand(list, newShardsResetCmd(f))
+	return cmd
+}
+
+func newShardsResetCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("shard-reset", "A shard that began again without its items: shards reset.", shardResetAnswer{})
+	o := f.ChangeFlags(promoteTimeout)
+	cmd := &cobra.Command{
+		Use:   "reset NUMBER",
+		Short: "Let a shard without copies begin again with what the logs still have",
+		Long: `Let a shard that has lost all its copies begin again. It keeps the writes that the
+longest log in the cluster still has, and gives up the earlier ones.
+
+This is the last resort. If a member that has a copy may come back, start it instead: all
+items are there again. If a log has all writes of the shard, the cluster rebuilds the shard
+automatically. With a backup store that has the log, "tidald restore-shard" brings all its
+writes back; after a reset it no longer can. Until then, feeds and searches name the shard
+as unavailable, and the log grows, because nothing else contains the shard's latest writes.
+
+The command is refused while a copy of the shard responds. Members that still have an old
+copy move it to shards/kept in their data directory, where it stays until you delete it.`,
+		Example:           "  tidalctl shards reset 5\n  tidalctl shards reset 5 --confirm=5",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(shardNames).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			number, err := strconv.Atoi(args[0])
+			if err != nil {
+				return kit.BadArgument(fmt.Sprintf("%q is not the number of a shard", args[0]), "tidalctl shards")
+			}
+			if err := checkShard(cmd.Context(), f, number); err != nil {
+				return ctl.Failed("shard "+args[0]+" was not reset", err)
+			}
+			return kit.Perform(cmd, o, "shard "+args[0]+" was not reset", func(c *client.Client, operation string) kit.Change[api.ShardReset] {
+				return kit.Change[api.ShardReset]{
+					Doubt:  "it is unknown whether shard " + args[0] + " was reset",
+					Target: fmt.Sprint(number),
+					Summary: func(_ context.Context, s *api.Status) []string {
+						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + ".", restoreInstead(number)}
+					},
+					Do: func(ctx context.Context) (api.ShardReset, client.Source, error) {
+						return c.ResetShard(ctx, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation})
+					},
+					Document: shardResetDocument,
+				}
+			})
+		},
+	}
+	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", "confirm with the `number` of the shard instead of typing it")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no copy responds, and show which writes would be kept")
+	f.FromCluster(shardNames).Complete(cmd, "confirm")
+	return cmd
+}
+
+// checkShard refuses the number of a shard that the cluster does not have, before the operator is asked to type it. If the
+// status does not show the shards, the member that gets the request decides.
+func checkShard(ctx context.Context, f *kit.Factory, number int) error {
+	c, err := f.Client(client.EndpointTimeout)
+	if err != nil {
+		return err
+	}
+	s, source, err := c.Status(ctx)
+	if err != nil || len(s.Shards) == 0 || number >= 1 && number <= len(s.Shards) {
+		return nil
+	}
+	p := api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no shard %d; the shards are numbered from 1 to %d", number, len(s.Shards)))
+	p.Try = "tidalctl shards"
+	return kit.Refusal(source, p)
+}
+
+// restoreInstead points to the way that gives up no writes.
+func restoreInstead(number int) string {
+	return fmt.Sprintf("To keep all writes, if a backup store has them, run instead on the machine of a voter: tidald restore-shard %d STORE", number)
+}
+
+// heldBy names the members that have copies of a shard, if s says it.
+func heldBy(s *api.Status, number int) string {
+	if s == nil || number < 1 || number > len(s.Shards) {
+		return ""
+	}
+	return ", also if " + strings.Join(holdersOf(s.Shards[number-1]), " or ") + " comes back"
+}
+
+// shardResetAnswer is what shards reset prints.
+type shardResetAnswer struct {
+	api.ShardReset
+	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+	kit.Observed
+}
+
+func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) output.Document {
+	keeps := "all its writes"
+	if r.KeptAfter > 0 {
+		keeps = fmt.Sprintf("only its writes after index %d", r.KeptAfter)
+	}
+	checks := kit.WithEffect(nil, r.DryRun, "no copy of shard %d responds; it would begin again with %s", r.Shard, keeps)
+	return output.Document{Kind: "shard-reset", Value: shardResetAnswer{r, checks, kit.SeenBy(source, s)}, Names: []string{fmt.Sprint(r.Shard)}, View: func(bool) output.View {
+		v := kit.Head(s)
+		if r.DryRun {
+			v.Notes = append(v.Notes, fmt.Sprintf("dry run: no copy of shard %d responds, so it can be reset", r.Shard))
+		} else {
+			v.Notes = append(v.Notes, fmt.Sprintf("shard %d stores writes again, from index %d on", r.Shard, r.Index))
+		}
+		if r.KeptAfter > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
+		}
+		if r.KeptAfter > 0 && r.DryRun {
+			v.Notes = append(v.Notes, restoreInstead(r.Shard))
+		}
+		return v
+	}}
+}
+
+// shardsAnswer is what shards prints.
+type shardsAnswer struct {
+	Shards []api.Shard `json:"shards"`
+	kit.Observed
+}
+
+func shardsDocument(s api.Status, source client.Source) output.Document {
+	a := shardsAnswer{Shards: s.Shards, Observed: kit.SeenBy(source, &s)}
+	if a.Shards == nil {
+		a.Shards = []api.Shard{}
+	}
+	return output.Document{Kind: "shards", Value: a, Names: kit.NamesOf(a.Shards, func(x api.Shard) string { return fmt.Sprint(x.Shard) }), View: func(bool) output.View {
+		v := kit.Head(&s)
+		if len(a.Shards) == 0 {
+			v.Notes = append(v.Notes, "there are no sharded collections; to create one, put {\"sharded\":true} to /collections/NAME")
+			return v
+		}
+		v.Notes = append(v.Notes, shardsNote(a.Shards))
+		t := kit.Table("shard>", "slots", "ready>", "lag>", "size>", "copies")
+		for _, x := range a.Shards {
+			ready, lag, size := 0, uint64(0), int64(0)
+			copies := make([]string, len(x.Copies))
+			for i, c := range x.Copies {
+				if copies[i] = copyText(c); c.State == api.CopyReady {
+					ready++
+				}
+				size = max(size, c.DiskBytes)
+				if c.LagEvents != nil {
+					lag = max(lag, *c.LagEvents)
+				}
+			}
+			behind, bytes := words.Count(lag), words.Bytes(size)
+			if ready == 0 {
+				behind, bytes = words.Unknown, words.Unknown
+			}
+			t.Rows = append(t.Rows, []string{
+				fmt.Sprint(x.Shard), fmt.Sprintf("%d-%d", x.Slots[0], x.Slots[1]), fmt.Sprintf("%d of %d", ready, len(x.Copies)), behind, bytes, strings.Join(copies, ", "),
+			})
+		}
+		v.Sections = []output.Section{t}
+		return v
+	}}
+}
+
+// copyText is the name of a member, and what is wrong with its copy.
+func copyText(c api.ShardCopy) string {
+	switch {
+	case c.State == api.CopyReady && c.Differs:
+		return c.Member + " (differs)"
+	case c.State == api.CopyReady:
+		return c.Member
+	case c.Total > 0:
+		return fmt.Sprintf("%s (%s, %d %%)", c.Member, c.State, 100*c.Bytes/c.Total)
+	case c.Error != "":
+		return fmt.Sprintf("%s (%s: %s)", c.Member, c.State, c.Error)
+	}
+	return fmt.Sprintf("%s (%s)", c.Member, c.State)
+}
+
+// shardsNote says in a line how the shards are.
+func shardsNote(all []api.Shard) string {
+	served, fetching := 0, 0
+	for _, s := range all {
+		ready := false
+		for _, c := range s.Copies {
+			ready = ready || c.State == api.CopyReady
+			if c.State == api.CopyFetching {
+				fetching++
+			}
+		}
+		if ready {
+			served++
+		}
+	}
+	note := fmt.Sprintf("shards %d of %d", served, len(all))
+	if fetching > 0 {
+		note += fmt.Sprintf(", %d copies on their way", fetching)
+	}
+	return note
+}
+
+func shardNames(ctx context.Context, c *client.Client) ([]kit.Offer, error) {
+	s, _, err := c.Status(ctx)
+	return kit.Offers(s.Shards, func(x api.Shard) (string, string) {
+		return strconv.Itoa(x.Shard), "on " + strings.Join(holdersOf(x), ", ")
+	}), err
+}
+
+// holdersOf returns the members that have a copy of a shard.
+func holdersOf(s api.Shard) []string {
+	return kit.NamesOf(s.Copies, func(c api.ShardCopy) string { return c.Member })
+}

@@ -1,0 +1,123 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func statusDocument(s api.Status) output.Document {
+	return output.Document{
+		Kind: "status", Value: s, Names: kit.RegionNames(s.Regions),
+		View: func(wide bool) output.View { return statusView(s, wide) },
+	}
+}
+
+// statusView is the status for people. Members that disagree about the leader are shown as sides, a
+// table each, and never averaged.
+func statusView(s api.Status, wide bool) output.View {
+	v := output.View{
+		Level:    words.Or(s.Health.Level),
+		Headline: kit.Headline(s.Quorum, s.Leader, s.Term),
+		Notes:    viewmodel.Reasons(s.Health.Reasons),
+	}
+	if s.RelayLogAgeMS != nil {
+		v.Notes = append(v.Notes, fmt.Sprintf("the last known index of the leader is %s, from %s ago", words.CountOf(s.RelayLogLen), words.AgeOf(s.RelayLogAgeMS)))
+	}
+	if s.Settling != nil {
+		v.Notes = append(v.Notes, settlingText(*s.Settling))
+	}
+	if serving, all := viewmodel.NonVoters(&s); all > 0 {
+		v.Notes = append(v.Notes, fmt.Sprintf("non-voters  %d of %d serve current reads; they count in no majority", serving, all))
+	}
+	if len(s.Shards) > 0 {
+		v.Notes = append(v.Notes, shardsNote(s.Shards))
+	}
+	if copies, limits := s.LimitingCopies(); limits {
+		v.Notes = append(v.Notes, fmt.Sprintf("can lose %d: the log can lose %d, but %s", s.Quorum.Spare, s.Quorum.Up-s.Quorum.Needed, words.ShardCopies(copies)))
+	}
+	for _, t := range s.Tombstones {
+		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t)))
+	}
+	if next := viewmodel.Next(s); next.Command != "" {
+		v.Notes = append(v.Notes, "next: "+next.Text+" "+next.Command)
+	}
+	v.Notes = append(v.Notes, "seen from "+words.Or(s.Observer)+", cluster "+words.Or(s.ClusterID)+", last index "+words.CountOf(s.RelayLogLen))
+	if len(s.Views) == 0 {
+		v.Sections = []output.Section{memberRows("", s.Regions, s.Leader, s.At, wide)}
+		return v
+	}
+	if !s.Consistent {
+		v.Headline = viewmodel.Voters(s.Quorum) + "  members disagree about the leader"
+	}
+	rest := slices.Clone(s.Regions)
+	for _, side := range s.Views {
+		var rows []api.Region
+		rest = slices.DeleteFunc(rest, func(r api.Region) bool {
+			if !slices.Contains(side.Members, r.Name) {
+				return false
+			}
+			rows = append(rows, r)
+			return true
+		})
+		title := fmt.Sprintf("side of %s, term %d: %d of %d members", leaderName(side.Leader), side.Term, len(rows), len(s.Regions))
+		v.Sections = append(v.Sections, memberRows(title, rows, s.Leader, s.At, wide))
+	}
+	if len(rest) > 0 {
+		v.Sections = append(v.Sections, memberRows("on neither side", rest, s.Leader, s.At, wide))
+	}
+	return v
+}
+
+// tombstoneText describes how far the notification of a removed member got.
+func tombstoneText(t api.Tombstone) string {
+	switch {
+	case t.Expired:
+		return "expired, because it never connected"
+	case t.Notified:
+		return "it has received the notice, and not confirmed it yet"
+	}
+	return "it has not received the notice, because it does not respond; there is nothing to do"
+}
+
+func leaderName(leader *string) string {
+	if leader == nil {
+		return "no leader"
+	}
+	return *leader
+}
+
+// memberRows makes the table of members of a cluster with a leader at a given time, in the given order. NOTE is the last column, because a
+// narrow terminal cuts that one.
+func memberRows(title string, regions []api.Region, leader *string, at time.Time, wide bool) output.Section {
+	s := output.Section{Title: title, Columns: []output.Column{
+		{Title: "member"}, {Title: "role"}, {Title: "state"}, {Title: "applied", Right: true}, {Title: "lag", Right: true}, {Title: "contact", Right: true},
+	}}
+	if wide {
+		s.Columns = append(s.Columns,
+			output.Column{Title: "id", Right: true}, output.Column{Title: "term", Right: true}, output.Column{Title: "last", Right: true},
+			output.Column{Title: "durable", Right: true}, output.Column{Title: "commit", Right: true}, output.Column{Title: "took", Right: true},
+			output.Column{Title: "uptime", Right: true}, output.Column{Title: "boot", Right: true}, output.Column{Title: "version"},
+			output.Column{Title: "http"}, output.Column{Title: "grpc"})
+	}
+	s.Columns = append(s.Columns, output.Column{Title: "note"})
+	for _, r := range regions {
+		row := []string{words.Or(r.Name), viewmodel.Role(r), kit.StateOf(r, leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r)}
+		if wide {
+			row = append(row, words.Or(r.ID), words.CountOf(r.Term), words.CountOf(r.LastIndex), words.CountOf(r.DurableIndex), words.CountOf(r.CommitIndex),
+				words.AgeOf(r.TookMS), words.AgeOf(r.UptimeMS), words.CountOf(r.BootEpoch), kit.OrUnknown(r.Version), words.Or(r.HTTPAddr), words.Or(r.GRPCAddr))
+		}
+		note := viewmodel.Note(r)
+		if seen := viewmodel.Seen(r, at); seen != "" {
+			note = seen + "; " + note
+		}
+		s.Rows = append(s.Rows, append(row, note))
+	}
+	return s
+}

@@ -1,0 +1,216 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewUpgradeCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "upgrade",
+		Short: "Show how far an upgrade is, and finalize it",
+		Long: `Show how far an upgrade is, and finalize it.
+
+A new version begins to use its new capabilities as soon as every member runs it, and no
+member can return to the old version afterwards. If members run with
+TIDAL_HOLD_UPGRADE=true, the capabilities wait for "upgrade finalize" instead.
+"rolling restart" restarts the members.`,
+		Example:     "  tidalctl upgrade status\n  tidalctl upgrade finalize",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newUpgradeStatusCmd(f), newUpgradeFinalizeCmd(f))
+	return cmd
+}
+
+func newUpgradeStatusCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("upgrade", "The versions of the members, and the capabilities that wait: upgrade status, upgrade finalize.", upgradeAnswer{})
+	return &cobra.Command{
+		Use:   "status",
+		Short: "Show the version of each member, and the capabilities that wait",
+		Long: `Show the version of each member, the capabilities that wait, and whether members can
+still return to the version before. The state is one of:
+
+  rolling     some members lack capabilities that others have
+  held        all members have them, and they wait for "upgrade finalize"
+  activating  all members have them, and the leader is about to activate them
+  finalized   no capability waits
+  unknown     no member that responded reports it, as 0.2.0 and earlier do not
+
+Exit 0 in every state.`,
+		Example:     "  tidalctl upgrade status\n  tidalctl upgrade status -o 'template={{.state}}'",
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return kit.Read(cmd, f, "the state of the upgrade was not read", readUpgrade, upgradeDocument)
+		},
+	}
+}
+
+// The states of an upgrade.
+const (
+	upgradeRolling    = "rolling"
+	upgradeHeld       = "held"
+	upgradeActivating = "activating"
+	upgradeFinalized  = "finalized"
+	upgradeUnknown    = "unknown"
+)
+
+// upgradeAnswer is what upgrade status and upgrade finalize print.
+type upgradeAnswer struct {
+	State string `json:"state"`
+	Held  bool   `json:"held"` // capabilities wait for upgrade finalize, whatever versions the members run
+	api.Upgrade
+	Members []upgradeMember `json:"members"`
+	kit.Observed
+
+	leader bool // the cluster has one
+}
+
+// upgradeMember describes one member.
+type upgradeMember struct {
+	Name      string  `json:"name"`
+	Reachable bool    `json:"reachable"`
+	Version   *string `json:"version"` // null: it did not respond
+	Holds     *bool   `json:"holds"`   // it runs with TIDAL_HOLD_UPGRADE; null: it did not respond
+	// Lacks are the active and waiting capabilities that it does not have, or did not have when it responded last; null: unknown.
+	Lacks []string `json:"lacks"`
+	// TooOld says that its version cannot run in the cluster.
+	TooOld bool `json:"too_old"`
+}
+
+func readUpgrade(c *client.Client, ctx context.Context) (upgradeAnswer, client.Source, error) {
+	s, source, err := c.Status(ctx)
+	if err != nil {
+		return upgradeAnswer{}, source, err
+	}
+	best, err := c.UpgradeStatus(ctx)
+	return upgradeOf(s, best), source, err
+}
+
+// upgradeOf judges an upgrade. best is the result of client.UpgradeStatus.
+func upgradeOf(s api.Status, best api.LocalStatus) upgradeAnswer {
+	a := upgradeAnswer{Upgrade: api.Upgrade{Active: []string{}, Waiting: []string{}}, Members: []upgradeMember{}, leader: s.Leader != nil}
+	known := best.Upgrade != nil
+	recorded := map[string][]string{} // capabilities, by id
+	if known {
+		a.Upgrade = *best.Upgrade
+		for _, m := range best.Roster.Members {
+			recorded[m.ID] = m.Capabilities
+		}
+	}
+	for _, row := range s.Regions {
+		has, member := recorded[row.ID]
+		if known && !member {
+			continue // The member that gave the status has missed a removal.
+		}
+		m := upgradeMember{Name: row.Name, Reachable: row.Reachable, Version: row.Version}
+		m.TooOld = row.Quarantine != nil && row.Quarantine.Cause == "upgrade_required"
+		holds := slices.Contains(slices.Concat(has, row.Capabilities), api.CapabilityHold)
+		a.Held = a.Held || holds && len(a.Waiting) > 0
+		if row.Reachable {
+			has = row.Capabilities
+			m.Holds = new(slices.Contains(has, api.CapabilityHold))
+		}
+		if known {
+			m.Lacks = lackedOf(a.Active, has)
+			m.TooOld = m.TooOld || row.Reachable && len(m.Lacks) > 0
+			m.Lacks = append(m.Lacks, lackedOf(a.Waiting, has)...)
+		}
+		a.Members = append(a.Members, m)
+	}
+	switch {
+	case !known:
+		a.State = upgradeUnknown
+	case len(a.Waiting) == 0:
+		a.State = upgradeFinalized
+	case a.lacking() != "":
+		a.State = upgradeRolling
+	case a.Held:
+		a.State = upgradeHeld
+	default:
+		a.State = upgradeActivating
+	}
+	return a
+}
+
+// lackedOf returns the elements of want that are not in has. The result is not nil.
+func lackedOf(want, has []string) []string {
+	return slices.DeleteFunc(append([]string{}, want...), func(name string) bool { return slices.Contains(has, name) })
+}
+
+// named lists the members for which is holds; empty: there are none.
+func (a upgradeAnswer) named(is func(upgradeMember) bool) string {
+	var names []string
+	for _, m := range a.Members {
+		if is(m) {
+			names = append(names, m.Name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+func (a upgradeAnswer) lacking() string {
+	return a.named(func(m upgradeMember) bool { return len(m.Lacks) > 0 })
+}
+
+// notes say what is waiting, whether there is a way back, and what to do next.
+func (a upgradeAnswer) notes() (notes []string) {
+	if len(a.Waiting) > 0 {
+		notes = append(notes, "waiting: "+strings.Join(a.Waiting, ", "))
+	}
+	if a.State == upgradeRolling {
+		notes = append(notes, "on the version before: "+a.lacking())
+	}
+	switch {
+	case a.State == upgradeUnknown:
+		notes = append(notes, "no member that responded reports which capabilities are in use; versions up to 0.2.0 do not")
+	case a.State == upgradeFinalized:
+		notes = append(notes, "finalized: no capability waits, and members cannot return to a version that lacks an active one")
+	case a.State == upgradeActivating:
+		notes = append(notes, "every member is upgraded and none holds the upgrade back, so the leader is about to finalize it")
+	case !a.Held:
+		notes = append(notes, "the way back closes when the last member is upgraded, unless the new version runs with TIDAL_HOLD_UPGRADE=true")
+	case a.State == upgradeHeld && a.leader:
+		notes = append(notes, "held: members can still return to the version before; to finish: tidalctl upgrade finalize")
+	default:
+		notes = append(notes, "held: members can still return to the version before")
+	}
+	if names := a.named(func(m upgradeMember) bool { return m.TooOld }); names != "" {
+		notes = append(notes, "the version on "+names+" can no longer run in this cluster; upgrade it")
+	}
+	return notes
+}
+
+func upgradeDocument(a upgradeAnswer, source client.Source, s *api.Status) output.Document {
+	a.Observed = kit.SeenBy(source, s)
+	return output.Document{Kind: "upgrade", Value: a, Names: a.Waiting, View: func(bool) output.View {
+		t := kit.Table("member", "version", "holds", "lacks")
+		for _, m := range a.Members {
+			version, holds, lacks := "no response", words.Unknown, words.Unknown
+			if m.Reachable {
+				version, holds = kit.OrUnknown(m.Version), "no"
+			}
+			if m.Holds != nil && *m.Holds {
+				holds = "yes"
+			}
+			if m.Lacks != nil {
+				lacks = cmp.Or(strings.Join(m.Lacks, ","), "-")
+			}
+			t.Rows = append(t.Rows, []string{m.Name, version, holds, lacks})
+		}
+		v := kit.Head(s)
+		v.Notes, v.Sections = append(v.Notes, a.notes()...), []output.Section{t}
+		return v
+	}}
+}

@@ -1,0 +1,149 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+const (
+	listedItems  = "50" // enough for a high screen
+	similarItems = "30"
+	fewItems     = 30 // A shorter list leaves room for another one.
+
+	// The titles of the items that explain a user's feed: how many one poll reads, how many at once, and how many are cached.
+	titlesPerPoll = 48
+	titleReaders  = 4
+	cachedTitles  = 1024
+)
+
+// dataPoller answers the queries of the tab Data.
+type dataPoller struct {
+	mu     sync.Mutex
+	feed   [2]string         // the collection and the user that titles belongs to
+	titles map[string]string // by item
+}
+
+func (p *dataPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.DataQuery) (viewmodel.DataReport, error) {
+	if q.Mode == "" {
+		return fetchCollections(ctx, c, q.Collection)
+	}
+	var report viewmodel.DataReport
+	query := url.Values{"collection": {q.Collection}, "limit": {listedItems}, "explain": {"true"}}
+	if q.Mode == viewmodel.DataSearch && strings.TrimSpace(q.Text) != "" {
+		query.Set("q", q.Text)
+		found, _, err := c.Search(ctx, query)
+		if err != nil {
+			return report, err
+		}
+		report.List = viewmodel.ItemsFound(found)
+		if len(found.Results) < fewItems {
+			// The matches are shown whether or not this succeeds.
+			if top, _, err := c.Ranking(ctx, url.Values{"collection": {q.Collection}, "limit": {listedItems}}); err == nil {
+				report.Top = new(viewmodel.ItemsRanked(top, nil))
+			}
+		}
+	} else {
+		if q.Mode == viewmodel.DataUser && q.Text != "" {
+			query.Set("user", q.Text)
+		}
+		ranked, _, err := c.Ranking(ctx, query)
+		if err != nil {
+			return report, err
+		}
+		report.List = viewmodel.ItemsRanked(ranked, p.titlesOfReasons(ctx, c, q, ranked))
+	}
+	if items := report.List.Items; len(items) > 0 {
+		selected := max(0, slices.IndexFunc(items, func(x viewmodel.Item) bool { return x.ID == q.Item }))
+		if err := fetchItem(ctx, c, q.Collection, items[selected].ID, &report); err != nil {
+			report.DetailError = err.Error()
+		}
+	}
+	return report, nil
+}
+
+// fetchItem adds an item and those that are like it to a report.
+func fetchItem(ctx context.Context, c *client.Client, collection, id string, report *viewmodel.DataReport) error {
+	item, _, err := c.LocalItem(ctx, collection, id)
+	if err != nil {
+		return err
+	}
+	report.Item = &item
+	if strings.Contains(id, ",") {
+		return errors.New("the parameter like cannot name an item whose id contains a comma")
+	}
+	similar, _, err := c.Ranking(ctx, url.Values{"collection": {collection}, "like": {id}, "limit": {similarItems}})
+	if err == nil {
+		report.Similar = new(viewmodel.ItemsRanked(similar, nil))
+	}
+	return err
+}
+
+// fetchCollections lists the collections, with the schema and the top items of the selected one.
+func fetchCollections(ctx context.Context, c *client.Client, selected string) (viewmodel.DataReport, error) {
+	all, _, err := c.Collections(ctx)
+	report := viewmodel.DataReport{Collections: all.Collections}
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNoRoute {
+		report.Collections, report.Uncounted = []api.CollectionSize{{Name: api.DefaultCollection}}, true
+	} else if err != nil || len(all.Collections) == 0 {
+		return report, err
+	}
+	name := report.Collections[max(0, slices.IndexFunc(report.Collections, func(x api.CollectionSize) bool { return x.Name == selected }))].Name
+	schema, _, err := c.Collection(ctx, name)
+	var top api.FeedAnswer
+	if err == nil {
+		top, _, err = c.Ranking(ctx, url.Values{"collection": {name}, "limit": {listedItems}})
+	}
+	if err != nil {
+		report.DetailError = err.Error()
+	} else {
+		report.Schema, report.List = &schema, viewmodel.ItemsRanked(top, nil)
+	}
+	return report, nil
+}
+
+// titlesOfReasons returns the titles of the items that explain a feed. An item that cannot be read is shown by its id.
+func (p *dataPoller) titlesOfReasons(ctx context.Context, c *client.Client, q viewmodel.DataQuery, feed api.FeedAnswer) map[string]string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if key := [2]string{q.Collection, q.Text}; p.feed != key || p.titles == nil || len(p.titles) > cachedTitles {
+		p.feed, p.titles = key, map[string]string{}
+	}
+	var unknown []string
+	for _, r := range feed.Results {
+		if r.Explanation == nil {
+			continue
+		}
+		for _, id := range r.Explanation.Because {
+			if _, known := p.titles[id]; !known && len(unknown) < titlesPerPoll && !slices.Contains(unknown, id) {
+				unknown = append(unknown, id)
+			}
+		}
+	}
+	items, failed := make([]api.ItemAnswer, len(unknown)), make([]error, len(unknown))
+	var readers errgroup.Group
+	readers.SetLimit(titleReaders)
+	for i, id := range unknown {
+		readers.Go(func() error {
+			items[i], _, failed[i] = c.LocalItem(ctx, q.Collection, id)
+			return nil
+		})
+	}
+	_ = readers.Wait()
+	for i, id := range unknown {
+		if failed[i] == nil {
+			p.titles[id] = viewmodel.TitleOf(items[i].Attrs)
+		}
+	}
+	return maps.Clone(p.titles)
+}

@@ -1,0 +1,92 @@
+package console
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// One poll reads at most tailPages consecutive pages of tailPage changes, and then skips to the newest ones with seekNewest.
+// The first poll begins tailPage entries before the end of the log.
+const (
+	tailPage  = 500
+	tailPages = 3
+)
+
+// feedsPoller answers the queries of the tab Feeds. It keeps the newest changes of the selected feed, so that each poll
+// reads only what is new.
+type feedsPoller struct {
+	mu       sync.Mutex
+	tail     viewmodel.FeedTail
+	selects  string // the settings with which tail was read
+	position string // after which the next poll continues; empty: near the end of the log
+}
+
+func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Query) (viewmodel.FeedsReport, error) {
+	all, _, err := c.Feeds(ctx)
+	report := viewmodel.FeedsReport{Feeds: all.Feeds}
+	if err != nil {
+		return report, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.IndexFunc(all.Feeds, func(f api.Feed) bool { return f.Name == q.Name }); i >= 0 {
+		report.Tail = p.advance(ctx, c, all.Feeds[i])
+	} else {
+		p.tail = viewmodel.FeedTail{} // The position would be far behind when the tab is shown again.
+	}
+	return report, nil
+}
+
+// advance reads the changes that f has had since the last poll. It reads them from the default feed, with the selection
+// of f, because f itself sends nothing while it is paused or blocked.
+func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed) viewmodel.FeedTail {
+	query := url.Values{"limit": {strconv.Itoa(tailPage)}}
+	for name, value := range map[string]string{"kind": strings.Join(f.Kinds, ","), "item": f.Item, "prefix": f.Prefix, "user": f.User, "part": f.Part} {
+		if value != "" {
+			query.Set(name, value)
+		}
+	}
+	if len(f.Collections) == 1 { // The parameter takes only one.
+		query.Set("collection", f.Collections[0])
+	}
+	if selects := query.Encode() + url.PathEscape(strings.Join(f.Collections, "/")); p.tail.Feed != f.Name || p.selects != selects {
+		p.tail, p.selects, p.position = viewmodel.FeedTail{Feed: f.Name}, selects, ""
+	}
+	p.tail.Error, p.tail.Behind = "", false
+	read := func(after string) (tailRead, error) {
+		if after != "" {
+			query.Set("after", after)
+		}
+		page, _, err := c.Changes(ctx, api.DefaultFeed, query)
+		full := len(page.Changes) == tailPage
+		return tailRead{position: page.Position, full: full, changes: slices.DeleteFunc(page.Changes, func(x api.Change) bool {
+			return len(f.Collections) > 1 && x.Collection != api.AllCollections && !slices.Contains(f.Collections, x.Collection)
+		})}, err
+	}
+	for n := 1; ; n++ {
+		page, err := read(p.position)
+		skips := err == nil && page.full && n == tailPages
+		if skips {
+			page, err = seekNewest(read, p.position, f.Newest)
+		}
+		if err != nil {
+			// The position may be what was refused, after a compaction or a recovery.
+			p.tail.Error, p.position = err.Error(), f.Newest
+			return p.tail
+		}
+		p.tail, p.position = p.tail.Add(page.changes), page.position
+		// A gap is only visible if changes from before it remain in the tail.
+		p.tail.Behind = skips && (page.full || len(p.tail.Changes) > len(page.changes))
+		if skips || !page.full {
+			return p.tail
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package console
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	seekPages  = 24 // the most pages that seekNewest reads
+	seekEnough = 64 // changes that fill a viewmodel.FeedTail
+)
+
+// tailRead is one page of a feed.
+type tailRead struct {
+	changes  []api.Change
+	position string // after the page
+	full     bool   // more changes may follow
+}
+
+// logPlace is a place in the log: within an entry, after so many of its records.
+type logPlace struct{ entry, records uint64 }
+
+// logPlaceOf parses a position of a feed, which is "history-index" or "history-index-record".
+func logPlaceOf(position string) (history string, p logPlace, err error) {
+	history, rest, _ := strings.Cut(position, "-")
+	index, record, within := strings.Cut(rest, "-")
+	p.entry, err = strconv.ParseUint(index, 10, 64)
+	if err == nil && within {
+		p.records, err = strconv.ParseUint(record, 10, 64)
+		p.records++
+	} else {
+		p.entry++
+	}
+	if err != nil {
+		return "", p, fmt.Errorf("%q is not a position of a feed", position)
+	}
+	return history, p, nil
+}
+
+func (p logPlace) position(history string) string {
+	if p.records == 0 {
+		return fmt.Sprintf("%s-%d", history, p.entry-1)
+	}
+	return fmt.Sprintf("%s-%d-%d", history, p.entry, p.records-1)
+}
+
+// placeBetween returns a place after early and before late, or early if there is none.
+func placeBetween(early, late logPlace) logPlace {
+	switch {
+	case early.entry == late.entry:
+		return logPlace{early.entry, (early.records + late.records) / 2}
+	case early.entry+1 == late.entry: // The size of the entry is not known.
+		return logPlace{early.entry, 2*early.records + tailPage/2}
+	}
+	return logPlace{entry: (early.entry + late.entry) / 2}
+}
+
+// seekNewest returns a page with the newest changes, all of them after from. end is a recent end of the log. A feed can only
+// be read forwards, and an entry has any number of changes, so it bisects for a place from which one page reaches the end
+// and still fills the screen. The page is full only if changes arrive too fast for any page to reach the end.
+func seekNewest(read func(after string) (tailRead, error), from, end string) (tailRead, error) {
+	history, early, err := logPlaceOf(from)
+	if err != nil {
+		return tailRead{}, err
+	}
+	_, late, err := logPlaceOf(end)
+	if err != nil {
+		return tailRead{}, err
+	}
+	late.entry = max(late.entry, early.entry+1)
+	if late.entry-early.entry > tailPage {
+		early = logPlace{entry: late.entry - tailPage}
+	}
+	best := tailRead{full: true}
+	for range seekPages {
+		at := placeBetween(early, late)
+		if at == early {
+			break
+		}
+		page, err := read(at.position(history))
+		if err != nil {
+			return tailRead{}, err
+		}
+		if !page.full || best.full {
+			best = page
+		}
+		switch {
+		case page.full:
+			early = at
+		case len(page.changes) >= seekEnough:
+			return page, nil
+		default:
+			late = at
+		}
+	}
+	return best, nil
+}

@@ -1,0 +1,205 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+func NewFleetTopCmd(f *kit.Factory) *cobra.Command {
+	o := &topOptions{f: f, Speed: 1}
+	var match string
+	cmd := &cobra.Command{
+		Use:   "top",
+		Short: "Show the clusters of a fleet on the full screen",
+		Long: `Show the clusters of a fleet on the full screen, the worst first. The keys are those of
+"tidalctl top", and "?" explains them. If a context has the name of the selected cluster,
+enter opens "tidalctl top" for it; leaving that screen returns to the fleet.
+
+If the hub does not respond, the screen shows the last known values, with their age.
+It also says if the data of the hub is stale, and since when.`,
+		Example:     "  tidalctl fleet top\n  tidalctl fleet top --match region=eu",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !o.screen() {
+				return &ctl.UsageError{Code: "no_terminal", Detail: "fleet top needs a terminal", Try: []string{"tidalctl fleet status"}}
+			}
+			if err := o.check(false); err != nil {
+				return err
+			}
+			matches, err := clusterMatcher(match)
+			if err != nil {
+				return err
+			}
+			c, err := f.Client(f.Timeout(0))
+			if err != nil {
+				return ctl.Failed("the status of the fleet was not read", err)
+			}
+			names, _ := f.ContextNames() // Client has refused a broken file, unless the hub is named without it
+			contexts := map[string]bool{}
+			for _, name := range names {
+				contexts[name] = true
+			}
+			return fullScreen(cmd.Context(), func(ctx context.Context) error {
+				return tui.RunFleet(ctx, tui.FleetOptions{
+					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: contexts,
+					Theme: o.theme(), AskBackground: o.Theme == "auto" && f.Printer().Color, Commands: f.Commands, Now: time.Now,
+					Open: func(ctx context.Context, name string) error { return openCluster(ctx, f, cmd.Flags(), name) },
+				})
+			})
+		},
+	}
+	cmd.Flags().DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
+	cmd.Flags().StringVar(&match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
+	cmd.Flags().StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
+	cmd.Flags().BoolVar(&o.ReadOnly, "read-only", false, "in a cluster that is opened, do not run commands that change something")
+	kit.FlagWords(cmd, "theme", themes...)
+	return cmd
+}
+
+// openCluster runs "tidalctl top" for a context, as a command line of its own: neither the endpoints nor the key of the hub
+// reach it. It inherits the flags that are about the screen.
+func openCluster(ctx context.Context, f *kit.Factory, flags *pflag.FlagSet, name string) error {
+	line := []string{"top", "--context=" + name}
+	flags.Visit(func(flag *pflag.Flag) {
+		if slices.Contains([]string{"interval", "theme", "color", "ascii", "timeout", "read-only"}, flag.Name) {
+			line = append(line, "--"+flag.Name+"="+flag.Value.String())
+		}
+	})
+	var said bytes.Buffer
+	streams := *f.IO
+	streams.Err, streams.ErrTTY = &said, false // the screen of the fleet would hide an error at once
+	switch ctl.Run(ctx, &ctl.Factory{IO: &streams, Env: f.Env, Build: f.Build, Transport: f.Transport}, f.Tree, line) {
+	case ctl.ExitOK:
+		return nil
+	case ctl.ExitInterrupted:
+		return tui.ErrInterrupted
+	}
+	return errors.New(strings.Join(strings.Fields(said.String()), " "))
+}
+
+// clusterMatcher reads --match as the hub does for "fleet status". The feed of changes has no such parameter.
+func clusterMatcher(match string) (func(api.ClusterEvent) bool, error) {
+	var terms []string
+	if match != "" {
+		terms = strings.Split(match, ",")
+	}
+	for _, term := range terms {
+		if _, err := path.Match(term, ""); !strings.Contains(term, "=") && (err != nil || term == "") {
+			return nil, kit.BadArgument(fmt.Sprintf("--match: %q is neither label=value nor a pattern of names like carts-*", term), "tidalctl fleet top --help")
+		}
+	}
+	return func(e api.ClusterEvent) bool {
+		return !slices.ContainsFunc(terms, func(term string) bool {
+			if label, value, ok := strings.Cut(term, "="); ok {
+				return e.Labels[label] != value
+			}
+			matches, _ := path.Match(term, e.Cluster) // the pattern was checked above
+			return !matches
+		})
+	}, nil
+}
+
+// fleetSource reads the whole fleet once, and then only its changes. It is the event source of its own mirror, so that it
+// sees which clusters have changed.
+type fleetSource struct {
+	*client.Client
+	match   string
+	matches func(api.ClusterEvent) bool
+	begun   bool // the worst clusters were read
+	mirror  *client.EventMirror
+	index   viewmodel.FleetIndex
+	list    *viewmodel.FleetList
+
+	// These describe the pages that were read since list was made.
+	changed  map[string]bool
+	reloaded bool // the mirror began again with all clusters, so removals may be missing from changed
+	advanced bool // the mirror shows the state that these pages lead to
+	full     bool
+}
+
+func newFleetSource(c *client.Client, match string, matches func(api.ClusterEvent) bool) *fleetSource {
+	s := &fleetSource{Client: c, match: match, matches: matches, changed: map[string]bool{}}
+	s.mirror = client.NewEventMirror(s, client.MirrorOptions{Changed: func() { s.advanced = true }})
+	return s
+}
+
+// EventsPage implements client.EventSource.
+func (s *fleetSource) EventsPage(ctx context.Context, q client.EventsQuery) (api.EventsPage, error) {
+	page, err := s.Client.EventsPage(ctx, q)
+	if err == nil {
+		s.reloaded, s.full = true, page.Full
+	}
+	return page, err
+}
+
+// EventChanges implements client.EventSource.
+func (s *fleetSource) EventChanges(ctx context.Context, after string, limit int) (api.EventsPage, error) {
+	page, err := s.Client.EventChanges(ctx, after, limit)
+	if err == nil {
+		s.full = page.Full
+		for _, e := range page.Events {
+			s.changed[e.Cluster] = true
+		}
+	}
+	return page, err
+}
+
+// Clusters implements tui.FleetSource. A large fleet takes seconds to read, so the first list has only the worst clusters.
+func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error) {
+	if !s.begun {
+		status, _, err := s.FleetStatus(ctx, client.FleetQuery{Match: s.match, Limit: api.MaxFleetRowsLimit})
+		if err != nil {
+			return nil, err
+		}
+		s.begun = true
+		return viewmodel.WorstOfFleet(status).Stale(status.Stale), nil
+	}
+	for current := false; !current; {
+		var err error
+		current, err = s.mirror.Step(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if !s.advanced && s.list != nil {
+		return s.list.Stale(s.mirror.Stale()), nil
+	}
+	var changes []api.ClusterEvent
+	if s.reloaded {
+		s.index, changes = viewmodel.FleetIndex{}, slices.DeleteFunc(s.mirror.All(), func(e api.ClusterEvent) bool { return !s.matches(e) })
+	} else {
+		for name := range s.changed {
+			e, ok := s.mirror.Get(name)
+			if !ok || !s.matches(e) {
+				e = api.ClusterEvent{Cluster: name, Removed: true}
+			}
+			changes = append(changes, e)
+		}
+	}
+	clear(s.changed)
+	s.list, s.reloaded, s.advanced = s.index.Apply(changes, s.full), false, false
+	return s.list.Stale(s.mirror.Stale()), nil
+}
+
+// History implements tui.FleetSource.
+func (s *fleetSource) History(ctx context.Context, cluster string) (api.ClusterHistory, error) {
+	const lines = 50 // more than a screen shows
+	history, _, err := s.ClusterHistory(ctx, cluster, "", lines)
+	return history, err
+}

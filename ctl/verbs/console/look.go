@@ -1,0 +1,182 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// looker is where top gets its samples: the status of the cluster, and what members report between two looks.
+type looker struct {
+	client *client.Client
+
+	// ctx ends the following; nil: no events are followed, and no vitals are read.
+	ctx       context.Context
+	following sync.WaitGroup
+
+	mu struct {
+		sync.Mutex
+		followed []string // names of members
+		events   []api.Event
+
+		vitalsAt    time.Time // when the last vitals that arrived were requested; zero: never
+		vitalsRetry time.Time // vitals are not requested before
+	}
+}
+
+const (
+	// mostFollowed bounds the members whose events are followed. Voters come first in a roster, and have events about
+	// the other members.
+	mostFollowed = 16
+
+	// recentEvents is how many events of before the start each member is asked for.
+	recentEvents = 40
+
+	// extrasGrace is how long a status is held back for the vitals and the checks.
+	extrasGrace = time.Second
+
+	// vitalsOverlap is how many seconds are requested again, because a member may not have reported them in time.
+	vitalsOverlap = 3
+
+	// vitalsPause is the pause after a member has refused the request for vitals, as earlier versions do.
+	vitalsPause = 10 * time.Second
+)
+
+// Look asks once. The vitals and the checks are requested beside the status, and their failure does not fail the look.
+func (l *looker) Look(ctx context.Context) (viewmodel.Sample, error) {
+	var sample viewmodel.Sample
+	var extras sync.WaitGroup
+	extraCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if l.ctx != nil {
+		extras.Go(func() { sample.Vitals = l.vitals(extraCtx) })
+	}
+	if member := tui.OpenedMember(ctx); member != "" {
+		extras.Go(func() { sample.Why, sample.WhyError = l.why(extraCtx, member) })
+	}
+	status, source, err := l.client.Status(ctx)
+	if err != nil {
+		cancel()
+	}
+	defer time.AfterFunc(extrasGrace, cancel).Stop()
+	sample.At, sample.Err = time.Now(), err
+	extras.Wait()
+	if err == nil {
+		sample.Status, sample.Endpoint = &status, source.Endpoint
+		l.follow(status.Regions)
+	} else {
+		sample.Failures = failures(err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	sample.Events, l.mu.events = l.mu.events, nil
+	return sample, nil
+}
+
+// vitals returns the seconds since the last vitals that were received, or all that the members keep; nil if that fails.
+func (l *looker) vitals(ctx context.Context) *api.VitalsSeries {
+	l.mu.Lock()
+	since, notBefore := time.Since(l.mu.vitalsAt), l.mu.vitalsRetry
+	l.mu.Unlock()
+	asked := time.Now()
+	if asked.Before(notBefore) {
+		return nil
+	}
+	series, _, err := l.client.Vitals(ctx, int(min(since/time.Second+vitalsOverlap, api.VitalsSeconds)))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err != nil {
+		if _, refused := errors.AsType[*client.ProblemError](err); refused {
+			l.mu.vitalsRetry = asked.Add(vitalsPause)
+		}
+		return nil
+	}
+	l.mu.vitalsAt = asked
+	for i := mostFollowed; i < len(series.Members); i++ { // The past of hundreds of members would not fit into a line of a recording.
+		m := &series.Members[i]
+		m.Series = slices.Clone(m.Series[max(0, len(m.Series)-2*vitalsOverlap):])
+	}
+	return &series
+}
+
+// why returns the checks of a member, or the reason why they are missing.
+func (l *looker) why(ctx context.Context, member string) (_ *api.Why, failure string) {
+	why, _, err := l.client.Why(ctx, member)
+	switch {
+	case err == nil:
+		return &why, ""
+	case ctx.Err() != nil:
+		return nil, "no response in time"
+	}
+	return nil, err.Error()
+}
+
+// failures says why each endpoint was of no use.
+func failures(err error) []viewmodel.Failure {
+	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
+		var out []viewmodel.Failure
+		for _, a := range e.Tried {
+			out = append(out, viewmodel.Failure(a))
+		}
+		return out
+	}
+	if e, ok := errors.AsType[*client.ProblemError](err); ok {
+		return []viewmodel.Failure{{Endpoint: e.Endpoint, Code: string(e.Problem.Code), Detail: e.Problem.Detail}}
+	}
+	return []viewmodel.Failure{{Code: "error", Detail: err.Error()}}
+}
+
+// follow begins to follow the events of members that are not followed yet.
+func (l *looker) follow(members []api.Region) {
+	if l.ctx == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var names []string
+	for i := range members {
+		if name := members[i].Name; len(l.mu.followed) < mostFollowed && !slices.Contains(l.mu.followed, name) {
+			l.mu.followed, names = append(l.mu.followed, name), append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	l.following.Go(func() {
+		places, err := l.client.Places(l.ctx)
+		if err != nil { // the next look says why
+			l.forget(names)
+			return
+		}
+		for _, p := range places {
+			if slices.Contains(names, p.Member) {
+				l.following.Go(func() { l.listen(p) })
+			}
+		}
+	})
+}
+
+// listen keeps the events of one member until it refuses or ctx ends. FollowEvents tries again while the member
+// does not answer; the status says that it does not.
+func (l *looker) listen(p client.Place) {
+	_ = l.client.FollowEvents(l.ctx, p, client.EventQuery{Limit: recentEvents}, func(e api.Event) error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.mu.events = append(l.mu.events, e)
+		return nil
+	}, func(error) {})
+}
+
+// forget has members followed at the next look.
+func (l *looker) forget(names []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.followed = slices.DeleteFunc(l.mu.followed, func(name string) bool { return slices.Contains(names, name) })
+}

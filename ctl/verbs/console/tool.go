@@ -1,0 +1,258 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// consoleTool runs the commands of the console in this process. They have no terminal, so a command that lacks its
+// confirmation refuses to run, as it does in a script.
+type consoleTool struct {
+	f *kit.Factory
+	// cluster are the flags that make a command reach the cluster on the screen.
+	cluster []string
+
+	mu          sync.Mutex
+	interrupted []string // what the changes said that the end of the console interrupted
+}
+
+// tree returns new commands. Each command line needs its own, because flags keep their values.
+func (t *consoleTool) tree() *cobra.Command {
+	streams, _, _ := iostreams.Test()
+	return ctl.NewRoot(t.f.Fork(streams), t.f.Tree)
+}
+
+func (t *consoleTool) Actions(kind, name string, args []string) []tui.Action {
+	var actions []tui.Action
+	for _, a := range ctl.ActionsOn(t.tree(), kind) {
+		if name == "" && strings.Contains(a.Args, "{}") {
+			continue
+		}
+		line := a.Command.CommandPath()
+		if store := t.f.Backups(); line == "tidalctl backup save" && store != "" {
+			line += " " + joinLine([]string{store})
+		} else if a.Args != "" {
+			line += " " + strings.ReplaceAll(strings.TrimLeft(a.Args, " "), "{}", joinLine(args))
+		}
+		actions = append(actions, tui.Action{Title: strings.ReplaceAll(a.Title, "{}", name), About: strings.TrimPrefix(line, "tidalctl "), Line: line, NotFor: a.NotFor})
+	}
+	return actions
+}
+
+func (t *consoleTool) Drills() []tui.Action {
+	var actions []tui.Action
+	for _, d := range runbooks.Drills() {
+		a := tui.Action{Title: d.Name, About: strings.TrimPrefix(d.Goal, "Show that "), Line: d.Runs}
+		if d.Name == "rolling-restart" { // Only the user knows how a member is restarted.
+			a.Line += " --exec "
+		}
+		actions = append(actions, a)
+	}
+	if t.f.Backups() != "" {
+		d := runbooks.Restore()
+		actions = append(actions, tui.Action{Title: d.Name, About: strings.TrimPrefix(d.Goal, "Show that "), Line: d.Runs})
+	}
+	return actions
+}
+
+func (t *consoleTool) Contexts() ([]tui.Context, error) {
+	names, err := t.f.ContextNames()
+	contexts := make([]tui.Context, len(names))
+	for i, name := range names {
+		contexts[i].Name = name
+		contexts[i].Endpoints, _, contexts[i].Err = t.f.InContext(name).Target()
+	}
+	return contexts, err
+}
+
+// completeWithin bounds a completion, which may ask the cluster.
+const completeWithin = 3 * time.Second
+
+func (t *consoleTool) Complete(ctx context.Context, line string) []viewmodel.Choice {
+	args, err := splitLine(line)
+	if err != nil {
+		return nil
+	}
+	if !strings.HasSuffix(line, "-") {
+		args = append(args, "")
+	}
+	if args[0] == "tidalctl" {
+		args = args[1:]
+	}
+	ctx, cancel := context.WithTimeout(ctx, completeWithin)
+	defer cancel()
+	var out strings.Builder
+	root := t.tree()
+	root.SetOut(&out)
+	root.SetErr(io.Discard)
+	root.SetArgs(slices.Concat([]string{cobra.ShellCompRequestCmd}, t.cluster, args))
+	if root.ExecuteContext(ctx) != nil {
+		return nil
+	}
+	var choices []viewmodel.Choice
+	for line := range strings.Lines(out.String()) {
+		name, about, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+		if shorthand := len(name) == 2 && name[0] == '-'; name != "" && name[0] != ':' && !shorthand && !strings.HasPrefix(name, "_activeHelp_") {
+			choices = append(choices, viewmodel.Choice{Name: name, About: about})
+		}
+	}
+	return choices
+}
+
+// invocation is a command line whose flags were parsed.
+type invocation struct {
+	cmd  *cobra.Command
+	args []string // without the name of the program
+	end  int      // of the flags in args
+}
+
+// with returns the arguments with more flags, which take precedence over those that are there.
+func (in invocation) with(flags ...string) []string {
+	return slices.Insert(slices.Clone(in.args), in.end, flags...)
+}
+
+func (t *consoleTool) parse(line string) (invocation, error) {
+	args, err := splitLine(line)
+	if err != nil {
+		return invocation{}, err
+	}
+	if len(args) > 0 && args[0] == "tidalctl" {
+		args = args[1:]
+	}
+	cmd, rest, err := t.tree().Find(args)
+	if err == nil {
+		cmd.InitDefaultHelpFlag()
+		err = cmd.ParseFlags(rest)
+		if err != nil {
+			err = cmd.FlagErrorFunc()(cmd, err)
+		}
+	}
+	if err == nil && !isSet(cmd, "help") {
+		err = cmd.ValidateArgs(cmd.Flags().Args())
+	}
+	if usage, ok := errors.AsType[*ctl.UsageError](err); ok {
+		return invocation{}, errors.New(usage.Detail)
+	} else if err != nil {
+		return invocation{}, err
+	}
+	in := invocation{cmd, args, len(args)}
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		in.end -= cmd.Flags().NArg() - dash + 1
+	}
+	if !cmd.Flags().Changed("context") && !cmd.Flags().Changed("endpoint") {
+		in.args = in.with(t.cluster...) // At the end, so that a dialog begins with what the command does.
+		in.end += len(t.cluster)
+	}
+	return in, nil
+}
+
+// isSet reports whether cmd has a boolean flag of that name, and it is true.
+func isSet(cmd *cobra.Command, flag string) bool {
+	set, err := cmd.Flags().GetBool(flag)
+	return err == nil && set
+}
+
+func (t *consoleTool) Parse(line string) (tui.Command, error) {
+	in, err := t.parse(line)
+	if err != nil {
+		return tui.Command{}, err
+	}
+	c := tui.Command{
+		Title: strings.TrimSpace(strings.TrimPrefix(in.cmd.CommandPath(), "tidalctl") + " " + joinLine(in.cmd.Flags().Args())),
+		Line:  "tidalctl " + joinLine(in.args),
+	}
+	impact, _ := ctl.ImpactOf(in.cmd)
+	if impact == ctl.ImpactRead && in.cmd.Flags().Lookup("dry-run") == nil || isSet(in.cmd, "dry-run") || isSet(in.cmd, "help") {
+		c.Job = &consoleJob{tool: t, args: in.args}
+	} else {
+		c.Rehearse = func(ctx context.Context) tui.Plan { return t.rehearse(ctx, in) }
+	}
+	return c, nil
+}
+
+// rehearse does the dry run of a command, and returns the command with the confirmation that it asked for.
+func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
+	streams, out, errs := iostreams.Test()
+	f, asked := t.f.Fork(streams), ""
+	exit := ctl.Run(kit.WithAsked(ctx, &asked), f, t.f.Tree, in.with("--dry-run", "--output=json"))
+
+	var plan tui.Plan
+	args := in.args
+	switch confirm := in.cmd.Flags().Lookup("confirm"); {
+	case asked != "" && (confirm == nil || confirm.Value.String() != asked):
+		args = in.with("--confirm=" + asked)
+	case asked == "" && in.cmd.Flags().Lookup("yes") != nil && !isSet(in.cmd, "yes"):
+		args = in.with("--yes")
+	}
+	plan.Line = "tidalctl " + joinLine(args)
+	if f.Protected() {
+		plan.Names = append(plan.Names, f.Context())
+	} else if f.Context() == "" && t.f.Protected() { // An endpoint that is named in the line may well belong to the cluster on the screen.
+		plan.Names = append(plan.Names, t.f.Context())
+	}
+	if asked != "" {
+		plan.Names = append(plan.Names, asked)
+	}
+
+	var dry struct {
+		Checks []api.Check `json:"checks"`
+	}
+	var fault ctl.ErrorDocument
+	failed := json.NewDecoder(errs).Decode(&fault) == nil && fault.Exit != ctl.ExitOK
+	_ = json.NewDecoder(out).Decode(&dry) // A command line that was not understood prints nothing.
+	plan.Checks = dry.Checks
+	switch {
+	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && kit.AllPass(dry.Checks): // What differs is the reason to reconcile.
+		plan.Job = &consoleJob{tool: t, args: args, changes: true}
+	case fault.Exit == ctl.ExitAuth:
+		plan.Refusal = []string{"The key of this console does not allow it."}
+	case failed && kit.AllPass(dry.Checks):
+		plan.Refusal, plan.Try = []string{fault.Message + ": " + fault.Why}, fault.Try
+	default:
+		plan.Refusal, plan.Try = whyRefused(in, dry.Checks), fault.Try
+	}
+	return plan
+}
+
+// whyRefused says what would help a command whose checks failed.
+func whyRefused(in invocation, checks []api.Check) []string {
+	var failed, overrides []string
+	for _, check := range checks {
+		if !check.OK {
+			failed = append(failed, check.Code)
+		}
+		if !check.OK && check.Overridable {
+			overrides = append(overrides, "--override="+check.Code)
+		}
+	}
+	why := []string{"The command would be refused."}
+	if len(overrides) > 0 && len(overrides) == len(failed) && in.cmd.Flags().Lookup("override") != nil {
+		return append(why, "If you accept the risk, press tab and add "+strings.Join(overrides, " "))
+	}
+	return why
+}
+
+// report prints what became of the changes that were running when the console ended.
+func (t *consoleTool) report() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, line := range t.interrupted {
+		t.f.Note(line)
+	}
+}

@@ -1,0 +1,259 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewCollectionsCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "collections",
+		Short: "List, create, change and delete collections",
+		Long: `List, create, change and delete collections. A collection has items, their signals, and
+the settings by which they are ranked and searched. The collection "default" always exists.`,
+		Example:     "  tidalctl collections list\n  tidalctl collections create films --half-life 30d\n  tidalctl collections set films --signal like=5",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newCollectionsListCmd(f), newCollectionsShowCmd(f), newCollectionsCreateCmd(f), newCollectionsSetCmd(f), newCollectionsDeleteCmd(f))
+	return cmd
+}
+
+func newCollectionsListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("collections", "The collections with their sizes: collections list.", collectionsAnswer{})
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List the collections with their sizes",
+		Long: `List the collections. ITEMS counts those in the search index. DISK estimates one copy of
+the data with its indexes, without the log; the latest writes may be missing in it.`,
+		Example:     "  tidalctl collections list\n  tidalctl collections list -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return kit.Read(cmd, f, "the collections were not read", (*client.Client).Collections, collectionsDocument)
+		},
+	}
+}
+
+// collectionsAnswer is what collections list prints.
+type collectionsAnswer struct {
+	api.Collections
+	kit.ClusterHealth
+}
+
+func collectionsDocument(all api.Collections, _ client.Source, s *api.Status) output.Document {
+	names := kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })
+	return output.Document{Kind: "collections", Value: collectionsAnswer{all, kit.HealthOf(s)}, Names: names, View: func(bool) output.View {
+		t := kit.Table("collection", "items>", "disk>", "sharded", "note")
+		for _, c := range all.Collections {
+			t.Rows = append(t.Rows, []string{c.Name, words.Count(c.Items), diskOfCollection(c), kit.YesOrDash(c.Sharded), cmp.Or(noteOfCollection(c), "-")})
+		}
+		v := kit.Head(s)
+		v.Sections = []output.Section{t}
+		return v
+	}}
+}
+
+func diskOfCollection(c api.CollectionSize) string {
+	if c.Bytes == nil {
+		return words.Unknown
+	}
+	return words.Bytes(int64(*c.Bytes))
+}
+
+// noteOfCollection says why the size of a collection is incomplete; empty: it is not.
+func noteOfCollection(c api.CollectionSize) string {
+	var notes []string
+	if c.Indexing != nil {
+		notes = append(notes, "items to be indexed: "+words.Count(c.Indexing.Pending))
+	}
+	if n := len(c.UnavailableShards); n > 0 {
+		notes = append(notes, fmt.Sprintf("unavailable shards: %d", n))
+	}
+	return strings.Join(notes, "; ")
+}
+
+func newCollectionsShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("collection", "One collection with its settings: collections show, create, set, delete.", collectionAnswer{})
+	return &cobra.Command{
+		Use:               "show COLLECTION",
+		Short:             "Show the settings and the size of a collection",
+		Long:              "Show the settings of a collection, and its size as \"collections list\" has it.",
+		Example:           "  tidalctl collections show films\n  tidalctl collections show films -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              oneCollection,
+		ValidArgsFunction: f.OfferCollections().First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return kit.Read(cmd, f, "the collection "+args[0]+" was not shown", func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
+				settings, source, err := c.Collection(ctx, args[0])
+				if err != nil {
+					return sizedCollection{}, source, err
+				}
+				return withSize(ctx, c.Collections, settings), source, nil
+			}, collectionDocument)
+		},
+	}
+}
+
+// oneCollection accepts one argument, which would reach a member as the name of a collection.
+func oneCollection(cmd *cobra.Command, args []string) error {
+	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
+		return err
+	}
+	if err := cmp.Or(api.CheckID("name", args[0]), api.CheckWritable("name", args[0])); err != nil {
+		return kit.BadArgument(err.Error())
+	}
+	return nil
+}
+
+// sizedCollection is a collection with its size.
+type sizedCollection struct {
+	api.CollectionAnswer
+	Size *api.CollectionSize `json:"size"` // null: it was not read
+}
+
+// withSize adds the size that list returns. The settings are of use without it, so an error leaves it out.
+func withSize(ctx context.Context, list func(context.Context) (api.Collections, client.Source, error), settings api.CollectionAnswer) sizedCollection {
+	c := sizedCollection{CollectionAnswer: settings}
+	if all, _, err := list(ctx); err == nil {
+		if i := slices.IndexFunc(all.Collections, func(s api.CollectionSize) bool { return s.Name == c.Name }); i >= 0 {
+			c.Size = &all.Collections[i]
+		}
+	}
+	return c
+}
+
+// collectionAnswer is what collections show prints, and the other commands for the collection that they changed.
+type collectionAnswer struct {
+	sizedCollection
+	kit.ClusterHealth
+}
+
+func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) output.Document {
+	return output.Document{Kind: "collection", Value: collectionAnswer{c, kit.HealthOf(s)}, Names: []string{c.Name}, View: func(bool) output.View {
+		var items, disk, note, dimension, start, synonyms string
+		if c.Size != nil {
+			items, disk, note = words.Count(c.Size.Items), diskOfCollection(*c.Size), noteOfCollection(*c.Size)
+		}
+		if c.Dimension != nil {
+			dimension = strconv.Itoa(*c.Dimension)
+		}
+		if c.NewItemScore != 0 {
+			start = fmt.Sprint(c.NewItemScore)
+		}
+		if n := len(c.Search.Synonyms); n > 0 {
+			synonyms = strconv.Itoa(n)
+		}
+		signals := settingPairs(c.Signals, func(t api.SignalType) string {
+			return strings.TrimSuffix(strconv.FormatFloat(t.Weight, 'f', -1, 64)+" ("+t.Means+")", " ()")
+		})
+		v := kit.Head(s)
+		v.Sections = kit.Details(
+			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
+			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
+			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
+			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "sharded", kit.YesOrDash(c.Sharded),
+		)
+		return v
+	}}
+}
+
+// settingPairs lists the entries of a map as NAME=VALUE, by name.
+func settingPairs[V any](all map[string]V, text func(V) string) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		pairs = append(pairs, name+"="+text(all[name]))
+	}
+	return strings.Join(pairs, ", ")
+}
+
+// halfLifeText returns a half-life exactly, in a form that --half-life takes.
+func halfLifeText(ms int64) string {
+	const day = 24 * time.Hour
+	d := time.Duration(ms) * time.Millisecond
+	var text string
+	if d >= day {
+		text = fmt.Sprintf("%dd", d/day)
+	}
+	d %= day
+	if d > 0 {
+		text += strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
+	}
+	return text
+}
+
+func newCollectionsDeleteCmd(f *kit.Factory) *cobra.Command {
+	var confirmed string
+	cmd := &cobra.Command{
+		Use:   "delete COLLECTION",
+		Short: "Delete a collection with all its data",
+		Long: `Delete a collection with its items, signals and embeddings, and what it stores about users.
+Only a backup brings them back. The name is free at once, and members free the disk space
+in the background. The collection "default" is made again, empty and with its first settings.`,
+		Example:           "  tidalctl collections delete films --dry-run\n  tidalctl collections delete films --confirm=films",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              oneCollection,
+		ValidArgsFunction: f.OfferCollections().First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := args[0]
+			notDone := "the collection " + name + " was not deleted"
+			summary := func(ctx context.Context) []string {
+				c, err := f.Client(f.Timeout(0))
+				was := sizedCollection{CollectionAnswer: api.CollectionAnswer{Name: name}}
+				if err == nil {
+					was = withSize(ctx, c.Collections, was.CollectionAnswer)
+				}
+				return []string{"This deletes " + was.loss() + " permanently."}
+			}
+			if err := f.ConfirmName(cmd.Context(), confirmed, name, summary); err != nil {
+				return ctl.Failed(notDone, err)
+			}
+			err := kit.Read(cmd, f, notDone, func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
+				was := withSize(ctx, c.Collections, api.CollectionAnswer{Name: name})
+				settings, source, err := c.DeleteCollection(ctx, name)
+				was.CollectionAnswer = settings
+				return was, source, err
+			}, collectionDocument)
+			if err == nil {
+				f.Note("the collection " + name + " was deleted; this is how it was")
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the collection's `name` instead of typing it")
+	f.OfferCollections().Complete(cmd, "confirm")
+	return f.WithPreview(cmd, f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+		settings, _, err := c.CurrentCollection(ctx, args[0])
+		if err != nil {
+			return api.Check{}, err
+		}
+		kit.WouldAsk(ctx, args[0])
+		text := "the command would delete " + withSize(ctx, c.CurrentCollections, settings).loss() + " permanently"
+		if args[0] == api.DefaultCollection {
+			text += ", and make it again, empty"
+		}
+		return kit.Effect("%s", text), nil
+	}))
+}
+
+// loss describes what the deletion of c removes.
+func (c sizedCollection) loss() string {
+	size := ""
+	if c.Size != nil {
+		size = strings.Replace(fmt.Sprintf(" (items: %s; disk: %s; %s)", words.Count(c.Size.Items), diskOfCollection(*c.Size), noteOfCollection(*c.Size)), "; )", ")", 1)
+	}
+	return "the collection " + c.Name + size + " with its signals, embeddings and the histories of its users"
+}

@@ -1,0 +1,299 @@
+package data
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// What members accept and assume, for a dry run to show. Package entity has the same values, but would bring the storage engine.
+const (
+	leastHalfLife   = time.Second
+	mostHalfLife    = 100 * 365 * 24 * time.Hour
+	initialHalfLife = 7 * 24 * time.Hour
+)
+
+var attributeTypes = []string{"string", "number", "bool", "strings"}
+
+// collectionSettings are the flags that collections create and collections set share.
+type collectionSettings struct {
+	halfLife, language, raw string
+	signals, attributes     []string
+	dimension               int
+	newItemScore            float64
+	personalFeeds, sharded  bool
+}
+
+func (o *collectionSettings) addFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&o.halfLife, "half-life", "", "the `duration` after which a signal counts half, like 30d, 1w or 12h")
+	flags.StringArrayVar(&o.signals, "signal", nil, "a signal type as `NAME=WEIGHT`, NAME=seen or NAME=dislike; may be repeated")
+	flags.StringArrayVar(&o.attributes, "attribute", nil, "an attribute as `NAME=TYPE`: string, number, bool or strings; may be repeated")
+	flags.IntVar(&o.dimension, "dimension", 0, "the `number` of floats in an embedding")
+	flags.Float64Var(&o.newItemScore, "new-item-score", 0, "the `score` with which a new item begins")
+	flags.BoolVar(&o.personalFeeds, "personal-feeds", true, "store what users interact with; =false deletes what is stored")
+	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
+	flags.StringVar(&o.raw, "settings", "", "further settings as a `JSON` object; the other flags take precedence")
+}
+
+// patch returns the flags that were given as a JSON Merge Patch.
+func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) {
+	patch := map[string]any{}
+	if o.raw != "" && (json.Unmarshal([]byte(o.raw), &patch) != nil || patch == nil) {
+		return nil, kit.BadArgument(fmt.Sprintf("--settings %q is not a JSON object", api.Shortened(o.raw)))
+	}
+	within := func(name string) map[string]any {
+		inner, ok := patch[name].(map[string]any)
+		if !ok {
+			inner = map[string]any{}
+			patch[name] = inner
+		}
+		return inner
+	}
+	given := cmd.Flags().Changed
+	if given("half-life") {
+		if d, err := api.ParseDuration(o.halfLife); err != nil {
+			return nil, kit.BadArgument("--half-life: " + err.Error())
+		} else if d < leastHalfLife || d > mostHalfLife {
+			return nil, kit.BadArgument(fmt.Sprintf("--half-life is %s; expected %s to %s", o.halfLife, leastHalfLife, halfLifeText(mostHalfLife.Milliseconds())))
+		}
+		patch["half_life"] = o.halfLife
+	}
+	for _, text := range o.signals {
+		name, value := cutSetting(text)
+		weight, err := strconv.ParseFloat(value, 64)
+		switch {
+		case name != "" && (value == "seen" || value == "dislike"):
+			within("signals")[name] = map[string]any{"means": value}
+		case name != "" && err == nil && weight >= 0 && weight <= api.MaxWeight:
+			within("signals")[name] = map[string]any{"weight": weight}
+		default:
+			return nil, kit.BadArgument(fmt.Sprintf("--signal %q: expected NAME=WEIGHT with a weight from 0 to %.0f, NAME=seen or NAME=dislike", text, float64(api.MaxWeight)))
+		}
+	}
+	for _, text := range o.attributes {
+		name, value := cutSetting(text)
+		if name == "" || !slices.Contains(attributeTypes, value) {
+			return nil, kit.BadArgument(fmt.Sprintf("--attribute %q: expected NAME=string, NAME=number, NAME=bool or NAME=strings", text))
+		}
+		within("attributes")[name] = value
+	}
+	if given("language") {
+		within("search")["language"] = o.language
+	}
+	for flag, value := range map[string]any{"dimension": o.dimension, "new-item-score": o.newItemScore, "personal-feeds": o.personalFeeds, "sharded": o.sharded} {
+		if given(flag) {
+			patch[strings.ReplaceAll(flag, "-", "_")] = value
+		}
+	}
+	text, err := json.Marshal(patch)
+	if err != nil {
+		return nil, kit.BadArgument("the settings are not valid: " + err.Error())
+	}
+	return text, nil
+}
+
+// cutSetting divides NAME=VALUE at the last equals sign, because only a name can contain one. The name is empty if there is none.
+func cutSetting(text string) (name, value string) {
+	i := strings.LastIndexByte(text, '=')
+	return text[:max(i, 0)], text[i+1:]
+}
+
+// schema returns the flags as the settings of a new collection.
+func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error) {
+	patch, err := o.patch(cmd)
+	if err != nil {
+		return s, err
+	}
+	s.HalfLife = initialHalfLife.String()
+	d := json.NewDecoder(bytes.NewReader(patch))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&s); err != nil {
+		return s, kit.BadArgument("--settings: " + err.Error())
+	}
+	if s.Signals == nil {
+		s.Signals = map[string]api.SignalType{"view": {Weight: 1}}
+	}
+	if d, err := api.ParseDuration(s.HalfLife); err == nil {
+		s.HalfLife = d.String() // older members do not read days
+	}
+	return s, nil
+}
+
+// changeCollection runs a command that creates or changes a collection. It asks nothing, but a protected cluster must be named.
+func changeCollection(cmd *cobra.Command, f *kit.Factory, notDone string, do func(*client.Client, context.Context) (api.CollectionAnswer, client.Source, error)) error {
+	if err := f.Confirm(cmd.Context(), true, "", nil); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	return kit.Read(cmd, f, notDone, func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
+		settings, source, err := do(c, ctx)
+		if err != nil {
+			return sizedCollection{}, source, err
+		}
+		return withSize(ctx, c.CurrentCollections, settings), source, nil
+	}, collectionDocument)
+}
+
+// previewCollection makes the preview of a command that creates or changes a collection. Unlike OnLeader, it does not need the role operate.
+func previewCollection(f *kit.Factory, look func(ctx context.Context, c *client.Client, name string) (api.Check, error)) kit.Preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		_, leader, err := kit.RequireLeader(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		does, err := look(ctx, c, args[0])
+		return []api.Check{leader, does}, err
+	}
+}
+
+func newCollectionsCreateCmd(f *kit.Factory) *cobra.Command {
+	var o collectionSettings
+	cmd := &cobra.Command{
+		Use:   "create COLLECTION",
+		Short: "Create a collection",
+		Long: `Create a collection. Without --signal it has the signal type "view" of weight 1, and without
+--half-life a half-life of 7d. A collection that exists is refused with exit 6, so that its
+settings are not replaced by mistake: change them with "collections set".`,
+		Example: `  tidalctl collections create films --half-life 30d --signal view=1 --signal like=5
+  tidalctl collections create archive --sharded --attribute year=number`,
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args:        oneCollection,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			schema, err := o.schema(cmd)
+			if err != nil {
+				return err
+			}
+			return changeCollection(cmd, f, "the collection "+args[0]+" was not created", func(c *client.Client, ctx context.Context) (none api.CollectionAnswer, source client.Source, err error) {
+				err = checkCollectionIsNew(ctx, c, args[0])
+				if err == nil {
+					_, source, err = c.PutCollection(ctx, args[0], schema)
+				}
+				if err != nil {
+					return none, source, err
+				}
+				created, source, err := c.CurrentCollection(ctx, args[0])
+				if err != nil {
+					err = &ctl.ActionError{
+						What: "the collection " + args[0] + " was created, but could not be read afterwards", Err: err,
+						Effect: api.EffectApplied, State: "changed: the collection exists", Try: []string{"tidalctl collections show " + words.Quote(args[0])},
+					}
+				}
+				return created, source, err
+			})
+		},
+	}
+	o.addFlags(cmd)
+	cmd.Flags().BoolVar(&o.sharded, "sharded", false, "store each item on only some members")
+	return f.WithPreview(cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
+		schema, err := o.schema(cmd)
+		if err != nil {
+			return api.Check{}, err
+		}
+		text, err := json.Marshal(schema)
+		if err != nil {
+			return api.Check{}, err
+		}
+		return kit.Effect("the collection %s would be created with %s", name, text), checkCollectionIsNew(ctx, c, name)
+	}))
+}
+
+// checkCollectionIsNew returns an error unless the cluster has no collection with this name.
+func checkCollectionIsNew(ctx context.Context, c *client.Client, name string) error {
+	_, source, err := c.CurrentCollection(ctx, name)
+	switch {
+	case kit.RefusedWith(err, api.CodeUnknownCollection):
+		return nil
+	case err != nil:
+		return err
+	}
+	exists := api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("the collection %q exists", name))
+	exists.Try = "tidalctl collections set --help"
+	return kit.Refusal(source, exists)
+}
+
+func newCollectionsSetCmd(f *kit.Factory) *cobra.Command {
+	var o collectionSettings
+	patchOf := func(cmd *cobra.Command) (json.RawMessage, error) {
+		patch, err := o.patch(cmd)
+		if err == nil && string(patch) == "{}" {
+			err = kit.BadArgument("no setting is given", "tidalctl collections set --help")
+		}
+		return patch, err
+	}
+	cmd := &cobra.Command{
+		Use:   "set COLLECTION",
+		Short: "Change single settings of a collection",
+		Long: `Change the settings that the flags name; the others stay. --settings is a JSON Merge Patch,
+in which null removes a setting.
+
+Earlier signals keep the value that they have now, and fade with the new half-life from now
+on. A new weight counts for later signals. A sharded collection with signals refuses both.`,
+		Example: `  tidalctl collections set films --half-life 90d --signal like=10
+  tidalctl collections set films --settings '{"attributes":{"year":null}}'`,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              oneCollection,
+		ValidArgsFunction: f.OfferCollections().First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			patch, err := patchOf(cmd)
+			if err != nil {
+				return err
+			}
+			return changeCollection(cmd, f, "the collection "+args[0]+" was not changed", func(c *client.Client, ctx context.Context) (api.CollectionAnswer, client.Source, error) {
+				return c.PatchCollection(ctx, args[0], patch)
+			})
+		},
+	}
+	o.addFlags(cmd)
+	return f.WithPreview(cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
+		patch, err := patchOf(cmd)
+		if err != nil {
+			return api.Check{}, err
+		}
+		now, source, err := c.CurrentCollection(ctx, name)
+		if err != nil {
+			return api.Check{}, err
+		}
+		does := fmt.Sprintf("the settings of the collection %s would be merged with %s", name, patch)
+		switch {
+		case !now.InUse || !patchReweighs(now, patch):
+		case now.Sharded:
+			return api.Check{}, kit.Refusal(source, api.NewProblem(api.CodeSchemaInUse, "the half-life and the weights of a sharded collection are fixed once it has signals"))
+		default:
+			does += "; earlier signals would keep their present value"
+		}
+		return kit.Effect("%s", does), nil
+	}))
+}
+
+// patchReweighs reports whether a patch gives a collection another half-life, or another weight for a signal type that it has.
+func patchReweighs(now api.CollectionAnswer, patch json.RawMessage) bool {
+	var want struct {
+		HalfLife string                               `json:"half_life"`
+		Signals  map[string]struct{ Weight *float64 } `json:"signals"`
+	}
+	_ = json.Unmarshal(patch, &want) // the member refuses values of other types
+	for name, t := range want.Signals {
+		if have, ok := now.Signals[name]; ok && t.Weight != nil && *t.Weight != have.Weight {
+			return true
+		}
+	}
+	d, err := api.ParseDuration(want.HalfLife)
+	return err == nil && d.Milliseconds() != now.HalfLifeMS
+}

@@ -1,0 +1,149 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// itemScope is the collection that a command about items or users works in.
+type itemScope struct {
+	*client.Collection[json.RawMessage]
+	client   *client.Client
+	settings api.CollectionAnswer
+	source   client.Source // of the settings
+}
+
+// scopeFlag gives cmd the flag --collection, and returns the function that opens the collection. That function reads the
+// settings, so a wrong name or address fails at once, and not after the retries of a client.Collection.
+func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemScope, error) {
+	name := cmd.Flags().String("collection", "", "the collection (default \"default\")")
+	f.OfferCollections().Complete(cmd, "collection")
+	return func(ctx context.Context) (s itemScope, err error) {
+		s.client, err = f.Client(f.Timeout(0))
+		if err != nil {
+			return s, err
+		}
+		s.Collection = client.NewCollection[json.RawMessage](s.client, *name)
+		s.settings, s.source, err = s.client.Collection(ctx, cmp.Or(*name, api.DefaultCollection))
+		if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeUnknownCollection {
+			if all, _, unread := s.client.Collections(ctx); unread == nil {
+				if near := output.Nearest(*name, kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })); len(near) > 0 {
+					refused.Problem.Detail += "; did you mean: " + near[0]
+				}
+			}
+		}
+		return s, err
+	}
+}
+
+// showIn makes a command that prints a document about a collection.
+func showIn(f *kit.Factory, cmd *cobra.Command, notDone string, ask func(context.Context, itemScope, []string) (output.Document, error)) *cobra.Command {
+	open := scopeFlag(f, cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return f.Show(cmd, notDone, func(_ *client.Client, ctx context.Context) (output.Document, error) {
+			ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
+			defer cancel()
+			s, err := open(ctx)
+			if err != nil {
+				return output.Document{}, err
+			}
+			return ask(ctx, s, args)
+		})
+	}
+	return cmd
+}
+
+// titles returns the titles or names of the items with these ids. Items that have neither, or do not exist, are left out.
+func (s itemScope) titles(ctx context.Context, ids []string) map[string]string {
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	found := make([]string, len(ids))
+	var reads errgroup.Group
+	reads.SetLimit(8)
+	for i, id := range ids {
+		reads.Go(func() error {
+			if item, _, err := s.client.LocalItem(ctx, s.settings.Name, id); err == nil { // otherwise the id stands for it
+				found[i] = givenTitle(item.Attrs)
+			}
+			return nil
+		})
+	}
+	_ = reads.Wait() // no read returns an error
+	titles := map[string]string{}
+	for i, title := range found {
+		if title != "" {
+			titles[ids[i]] = title
+		}
+	}
+	return titles
+}
+
+// givenTitle returns the attribute title or name, in any letter case; empty: there is neither.
+func givenTitle(attrs json.RawMessage) string {
+	var named struct{ Title, Name json.RawMessage }
+	if json.Unmarshal(attrs, &named) != nil {
+		return ""
+	}
+	for _, value := range []json.RawMessage{named.Title, named.Name} {
+		if len(value) == 0 {
+			continue
+		}
+		if text := attributeCell(value, "", nil); text != "" && text != "null" {
+			return text
+		}
+	}
+	return ""
+}
+
+// elsewhere returns a note if the collection has no items. The usual cause is a forgotten --collection.
+func (s itemScope) elsewhere(ctx context.Context) []string {
+	all, _, err := s.client.Collections(ctx)
+	var largest api.CollectionSize
+	for _, c := range all.Collections {
+		if c.Name == s.settings.Name && (c.Items > 0 || c.Indexing != nil || len(c.UnavailableShards) > 0) {
+			return nil
+		}
+		if c.Items > largest.Items {
+			largest = c
+		}
+	}
+	switch {
+	case err != nil:
+		return nil
+	case largest.Items == 0:
+		return []string{"The collection " + s.settings.Name + " has no items."}
+	}
+	return []string{fmt.Sprintf("The collection %s has no items, but %s has %s: add --collection %s", s.settings.Name, largest.Name, words.Count(largest.Items), words.Quote(largest.Name))}
+}
+
+// itemCount returns "1 item" or "1,200 items".
+func itemCount(n int) string {
+	if n == 1 {
+		return "1 item"
+	}
+	return words.Count(uint64(n)) + " items"
+}
+
+// scoreText prints a score with enough digits to compare it, also when its signals have almost faded.
+func scoreText(score float64) string {
+	switch {
+	case score >= 1 || score == 0:
+		return strconv.FormatFloat(score, 'f', 2, 64)
+	case score >= 0.01:
+		return strconv.FormatFloat(score, 'f', 3, 64)
+	}
+	return strconv.FormatFloat(score, 'g', 2, 64)
+}

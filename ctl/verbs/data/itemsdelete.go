@@ -1,0 +1,119 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func newItemsDeleteCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("deleted-items", "The number of items that were deleted: items delete.", deletedItems{})
+	var filter, confirmed string
+	cmd := &cobra.Command{
+		Use:   "delete {ITEM... | --filter FILTER}",
+		Short: "Delete items by their ids or by a filter",
+		Long: `Delete items with the totals of their signals and their embeddings. The command shows how
+many there are, and asks for the name of the collection.
+
+A filter deletes 1,000 items at a time, each only if it matches at that moment. If the command
+is interrupted, or says that items were written meanwhile, run it again.`,
+		Example: `  tidalctl items delete m0369 m0841
+  tidalctl items delete --filter 'year<1950' --dry-run
+  tidalctl items delete --filter genres:Horror --collection movies --confirm=movies`,
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	cmd.Flags().StringVar(&filter, "filter", "", "delete the items that match these conditions; id:* matches all")
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the collection's `name` instead of typing it")
+	kit.CompleteFlag(cmd, "filter", cobra.NoFileCompletions)
+	f.OfferCollections().Complete(cmd, "confirm")
+	open := scopeFlag(f, cmd)
+	// plan counts the items. The sentence describes them.
+	plan := func(ctx context.Context, ids []string) (s itemScope, sentence string, err error) {
+		if (len(ids) > 0) == (strings.TrimSpace(filter) != "") || len(ids) > 0 && cmd.Flags().Changed("filter") {
+			return s, "", kit.BadArgument("give either the ids of items or a --filter that is not empty", "tidalctl items delete --help")
+		}
+		s, err = open(ctx)
+		if err != nil {
+			return s, "", err
+		}
+		counted, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter, DryRun: true})
+		if len(ids) > 0 {
+			return s, fmt.Sprintf("%s of the %d named in %s", itemCount(counted.Matched), len(ids), s.settings.Name), err
+		}
+		return s, fmt.Sprintf("%s with %s in %s", itemCount(counted.Matched), filter, s.settings.Name), err
+	}
+	cmd.RunE = func(cmd *cobra.Command, ids []string) error {
+		ctx := cmd.Context()
+		if err := f.MayChange(); err != nil {
+			return ctl.Failed("no item was deleted", err)
+		}
+		s, sentence, err := plan(ctx, ids)
+		if err == nil {
+			f.Note(sentence + " will be deleted permanently, with signals and embeddings")
+			err = f.ConfirmName(ctx, confirmed, s.settings.Name, ctl.Lines())
+		}
+		if err != nil {
+			return ctl.Failed("no item was deleted", err)
+		}
+		done, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter})
+		switch {
+		case err != nil && done.Deleted > 0:
+			return ctl.Doubtful("the deletion stopped after "+itemCount(done.Deleted)+"; run the command again for the others", err)
+		case err != nil:
+			return ctl.Failed("the items were not deleted", err)
+		}
+		return f.Finish(deletedItemsDocument(done))
+	}
+	return f.WithPreview(cmd, func(ctx context.Context, ids []string) ([]api.Check, error) {
+		s, sentence, err := plan(ctx, ids)
+		kit.WouldAsk(ctx, s.settings.Name)
+		return []api.Check{kit.Effect("%s would be deleted permanently, with signals and embeddings", sentence)}, err
+	})
+}
+
+// deletedItems is what items delete prints.
+type deletedItems struct {
+	Collection string `json:"collection"`
+	Matched    int    `json:"matched"`
+	Deleted    int    `json:"deleted"` // less than Matched if items were written meanwhile
+}
+
+// deleteAll divides req into requests, each of which may take timeout. After an error, the result counts those before it.
+func (s itemScope) deleteAll(ctx context.Context, timeout time.Duration, req api.DeletionRequest) (deletedItems, error) {
+	sum := deletedItems{Collection: s.settings.Name}
+	ids := slices.Compact(slices.Sorted(slices.Values(req.IDs)))
+	for more := true; more; more = req.Next != "" || len(ids) > 0 {
+		n := min(len(ids), api.MaxDeleted)
+		req.IDs, ids = ids[:n], ids[n:]
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		done, err := s.DeleteItems(ctx, req)
+		cancel()
+		if err != nil {
+			return sum, err
+		}
+		sum.Matched, sum.Deleted, req.Next = sum.Matched+done.Matched, sum.Deleted+done.Deleted, done.Next
+	}
+	return sum, nil
+}
+
+func deletedItemsDocument(d deletedItems) output.Document {
+	return output.Document{Kind: "deleted-items", Value: d, Names: []string{d.Collection}, View: func(bool) output.View {
+		v := output.View{Headline: "deleted " + itemCount(d.Deleted) + " in " + d.Collection}
+		if left := d.Matched - d.Deleted; left > 0 {
+			v.Notes = []string{"kept " + itemCount(left) + " that other clients wrote meanwhile; run the command again to examine them"}
+		}
+		return v
+	}}
+}

@@ -1,0 +1,294 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// personalFrom is the number of items that a user must have shown interest in for members to make the feed personal.
+const personalFrom = 3
+
+func NewRecommendCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("recommendation", "A ranked feed with its reasons: recommend.", recommendation{})
+	var user, filter, order, next string
+	var like []string
+	var limit int
+	var seen bool
+	cmd := &cobra.Command{
+		Use:   "recommend",
+		Short: "Show the ranked feed of a user, with its reasons",
+		Long: `Show the ranked feed of a user, and why each item is in it. The feed leaves out the items
+that the user has seen or hidden. It is personal once the user has shown interest in three
+items or disliked one; otherwise it has the most popular items, and the command says why.
+
+With --like, the feed has the items that are most similar to the given ones. -o wide prints
+a table with the parts of each score.`,
+		Example: `  tidalctl recommend --user u7
+  tidalctl recommend --user 1 --collection movies --filter genres:Comedy --limit 5
+  tidalctl recommend --like m0369,m0841
+  tidalctl recommend --order trending -o json`,
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.NoArgs,
+	}
+	cmd.Flags().StringVar(&user, "user", "", "the user whose feed it is")
+	cmd.Flags().StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids; may be repeated, and commas separate ids unless an item has the whole value as its id")
+	cmd.Flags().StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
+	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
+	cmd.Flags().StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending or new")
+	cmd.Flags().BoolVar(&seen, "seen", false, "keep the items that the user has seen")
+	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which -o json prints for the previous page")
+	for _, name := range []string{"user", "like", "filter", "limit", "next"} {
+		kit.CompleteFlag(cmd, name, cobra.NoFileCompletions)
+	}
+	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew)
+	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
+		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter}
+		r.Like, err = s.namedItems(ctx, like)
+		if err != nil {
+			return output.Document{}, err
+		}
+		likeName, likeValue := likeParam(r.Like)
+		query := url.Values{"collection": {r.Collection}, "limit": {strconv.Itoa(limit)}, "explain": {"true"}}
+		for name, value := range map[string]string{"user": user, likeName: likeValue, "filter": filter, "order": order, "next": next} {
+			if value != "" {
+				query.Set(name, value)
+			}
+		}
+		if seen {
+			query.Set("seen", api.SeenInclude)
+		}
+		r.FeedAnswer, _, err = s.client.Ranking(ctx, query)
+		if err != nil {
+			return output.Document{}, err
+		}
+		if len(r.Results) == 0 {
+			r.Notes = s.elsewhere(ctx)
+		}
+		if r.Order == api.OrderScore && order != api.OrderScore && len(r.Notes) == 0 {
+			r.NotPersonal = s.whyNotPersonal(ctx, r)
+		}
+		mentioned := slices.Clone(r.Like)
+		for _, item := range r.Results {
+			if item.Explanation != nil {
+				mentioned = append(mentioned, item.Explanation.Because...)
+			}
+		}
+		r.Titles = s.titles(ctx, mentioned)
+		return recommendationDocument(r), nil
+	})
+}
+
+// namedItems returns the ids in the values of a flag. A value is a list with commas, unless an item has exactly that id.
+func (s itemScope) namedItems(ctx context.Context, values []string) (ids []string, _ error) {
+	for _, value := range values {
+		named := listed([]string{value})
+		if !slices.Equal(named, []string{value}) && api.CheckID("like", value) == nil {
+			if _, _, err := s.client.LocalItem(ctx, s.settings.Name, value); err == nil {
+				named = []string{value}
+			} else if !client.IsNotFound(err) {
+				return nil, err
+			}
+		}
+		ids = append(ids, named...)
+	}
+	return ids, nil
+}
+
+// likeParam returns the parameter of GET /feed that names ids. It is like if possible, which members of every release know.
+func likeParam(ids []string) (name, value string) {
+	if !slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(id, ",") }) {
+		return "like", strings.Join(ids, ",")
+	}
+	text, _ := json.Marshal(ids) // strings can always be encoded
+	return "like_ids", string(text)
+}
+
+// whyNotPersonal returns the reason why a feed has the order by signals.
+func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string {
+	switch {
+	case r.User == "":
+		return "no --user was given"
+	case !s.settings.PersonalFeeds:
+		return "the collection has personal_feeds switched off"
+	case len(r.UnavailableShards) > 0:
+		return "the shards that responded have too few interactions of this user"
+	}
+	h, err := s.After(r.AppliedIndex).User(ctx, r.User, 1, "")
+	switch {
+	case err != nil: // for example, the member is too old for the route
+		return fmt.Sprintf("that takes interest in %d items, or one dislike", personalFrom)
+	case h.Interests+h.Seen+h.Dislikes == 0:
+		return "the user is unknown, because this collection stores no signal with that id"
+	case h.Interests >= personalFrom || h.Dislikes > 0:
+		return "the signals of this user are for items that the collection does not have; import the items, or compare their ids"
+	case h.Interests == 0:
+		return fmt.Sprintf("the user has only seen %s; it takes interest in %d, or one dislike", itemCount(h.Seen), personalFrom)
+	}
+	return fmt.Sprintf("the user has shown interest in only %s; it takes %d, or one dislike", itemCount(h.Interests), personalFrom)
+}
+
+// recommendation is what recommend prints.
+type recommendation struct {
+	Collection string   `json:"collection"`
+	User       string   `json:"user,omitempty"`
+	Like       []string `json:"like,omitempty"`
+	Filter     string   `json:"filter,omitempty"`
+	api.FeedAnswer
+	// NotPersonal says why the feed has the order score, unless that was asked for.
+	NotPersonal string `json:"not_personal,omitempty"`
+	// Titles has those of the items in like and because, by id.
+	Titles map[string]string `json:"titles"`
+	Notes  []string          `json:"notes,omitempty"`
+}
+
+// Incomplete implements kit.Partial.
+func (r recommendation) Incomplete() []string {
+	return searchAnswer{UnavailableShards: r.UnavailableShards, Degraded: r.Degraded}.Incomplete()
+}
+
+func recommendationDocument(r recommendation) output.Document {
+	return output.Document{Kind: "recommendation", Value: r, Names: kit.NamesOf(r.Results, func(i api.FeedItem) string { return i.ID }), View: func(wide bool) output.View {
+		headline, ranking := r.describe()
+		v := output.View{Headline: headline, Notes: slices.Clone(r.Notes)}
+		if r.NotPersonal != "" {
+			v.Notes = append(v.Notes, "This feed is not personal: "+r.NotPersonal+".")
+		}
+		shared := func(i api.FeedItem) bool { return i.Explanation != nil && i.Explanation.Neighbours > 0 }
+		switch {
+		case len(r.Results) == 0 && len(r.Notes) == 0:
+			v.Notes = append(v.Notes, r.whyEmpty())
+		case len(r.Results) == 0:
+		case r.Order == api.OrderPersonal && !slices.ContainsFunc(r.Results, shared):
+			v.Notes = append(v.Notes, "No similar user has shown interest in any of these items, so popularity decides.")
+			fallthrough
+		default:
+			v.Sections = []output.Section{{Title: ranking, Lines: r.lines()}}
+			if wide {
+				v.Sections = []output.Section{r.table()}
+			}
+		}
+		return v
+	}}
+}
+
+// describe says whose feed r is, and how it is ranked.
+func (r recommendation) describe() (headline, ranking string) {
+	where := " in " + r.Collection
+	if r.User != "" {
+		where = " for user " + r.User + where
+	}
+	if r.Filter != "" {
+		where += ", with the filter " + r.Filter
+	}
+	switch {
+	case r.Order == api.OrderPersonal:
+		return "Personal feed" + where, "Ranked by the interests of similar users, and by popularity:"
+	case len(r.Like) > 0:
+		return "Items like " + r.named(r.Like) + where, "Ranked by shared users, embeddings and words:"
+	case r.Order == api.OrderTrending:
+		return "Trending items" + where, "Ranked by how much their signals are rising:"
+	case r.Order == api.OrderNew:
+		return "New items" + where, "The newest first:"
+	}
+	return "Popular items" + where, "Ranked by the signals of all users, of which recent ones count most:"
+}
+
+func (r recommendation) whyEmpty() string {
+	var conditions []string
+	if len(r.Like) > 0 {
+		conditions = append(conditions, "is similar")
+	}
+	if r.Filter != "" {
+		conditions = append(conditions, "matches the filter")
+	}
+	if r.User != "" {
+		conditions = append(conditions, "is new to this user")
+	}
+	return "No item " + cmp.Or(strings.Join(conditions, " and "), "is left") + "."
+}
+
+// lines returns the numbered items, each with its reasons on a line of their own, because a table would cut them off.
+func (r recommendation) lines() (lines []string) {
+	digits := len(strconv.Itoa(len(r.Results)))
+	for i, item := range r.Results {
+		about := fmt.Sprintf("item %s  [score %s]", item.ID, scoreText(item.Score))
+		if title := givenTitle(item.Attrs); title != "" {
+			about = fmt.Sprintf("%s  [item %s, score %s]", title, item.ID, scoreText(item.Score))
+		}
+		lines = append(lines, fmt.Sprintf("%*d. %s", digits, i+1, about))
+		if why := r.why(item.Explanation); why != "" {
+			lines = append(lines, strings.Repeat(" ", digits+2)+why)
+		}
+	}
+	return lines
+}
+
+func (r recommendation) table() output.Section {
+	t := kit.Table("item", "score>", "personal>", "popularity>", "neighbours>", "title", "why")
+	t.Verbatim = true
+	for _, item := range r.Results {
+		parts := []string{"-", "-", "-"}
+		if e := item.Explanation; e != nil && e.Trend == nil {
+			parts = []string{scoreText(e.Personal), scoreText(e.Popularity), strconv.Itoa(e.Neighbours)}
+		}
+		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, scoreText(item.Score)}, parts, []string{givenTitle(item.Attrs), r.why(item.Explanation)}))
+	}
+	return t
+}
+
+// why puts an explanation into words.
+func (r recommendation) why(e *api.FeedExplanation) string {
+	var reasons []string
+	switch {
+	case e == nil:
+	case e.Trend != nil:
+		reasons = append(reasons, fmt.Sprintf("recent signals count %s, where %s would be expected", scoreText(e.Trend.Recent), scoreText(e.Trend.Expected)))
+	case e.Rank != nil:
+		if e.Rank.Users > 0 {
+			reasons = append(reasons, "liked by "+kit.Count(e.Neighbours, "user")+" who also liked "+cmp.Or(r.named(e.Because), "the given items"))
+		}
+		if e.Rank.Vector > 0 {
+			reasons = append(reasons, "a similar embedding")
+		}
+		if e.Rank.Text > 0 {
+			reasons = append(reasons, "similar words")
+		}
+	case e.Neighbours > 0 && len(e.Because) > 0:
+		reasons = append(reasons, "liked by "+kit.Count(e.Neighbours, "similar user"), "because of "+r.named(e.Because))
+	case e.Neighbours > 0:
+		reasons = append(reasons, "liked by "+kit.Count(e.Neighbours, "similar user"))
+	case e.Popularity > 0:
+		reasons = append(reasons, "popular among all users")
+	default:
+		reasons = append(reasons, "it fills the feed; no recent signal favours it")
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// named lists items by their titles, which are in quotes because many contain commas.
+func (r recommendation) named(ids []string) string {
+	names := kit.NamesOf(ids, func(id string) string {
+		if title, ok := r.Titles[id]; ok {
+			return `"` + title + `"`
+		}
+		return "item " + id
+	})
+	if last := len(names) - 1; last > 0 {
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
+}

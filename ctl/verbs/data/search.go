@@ -1,0 +1,101 @@
+package data
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func NewSearchCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("search", "Items that were found: search.", api.SearchAnswer{})
+	var filter, user, collection, sort, order, next string
+	var fields, exclude, facets, highlight []string
+	var limit, offset int
+	var explain, typos bool
+	cmd := &cobra.Command{
+		Use:   "search [WORDS]",
+		Short: "Find items by their text and attributes",
+		Long: `Find items that contain words, the best ones first. Typing errors are corrected, and the
+last word may be incomplete. Without words, items are ordered by their signals.
+
+Words in double quotes are a phrase, and a hyphen before a word leaves out the items that
+contain it. Put such a search in single quotes for the shell.`,
+		Example: `  tidalctl search godfahter
+  tidalctl search dark ni --filter 'genre:Drama|Crime,rating:7..'
+  tidalctl search 'star -wars' --highlight title --typos=false
+  tidalctl search --filter rating:7..8 --facets genre --sort rating:desc --fields title,rating
+  tidalctl search --order trending --explain
+  tidalctl search night --explain -o json`,
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			query := url.Values{"limit": {strconv.Itoa(limit)}}
+			for name, value := range map[string]string{
+				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
+				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","),
+			} {
+				if value != "" {
+					query.Set(name, value)
+				}
+			}
+			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
+			if columns.chosen = cmd.Flags().Changed("fields"); columns.chosen {
+				// A highlight is of no use without its text.
+				query.Set("fields", strings.Join(columns.attributes(), ","))
+			}
+			if offset != 0 {
+				query.Set("offset", strconv.Itoa(offset))
+			}
+			if !typos {
+				query.Set("typos", "false")
+			}
+			if explain {
+				query.Set("explain", "true")
+			}
+			return f.Show(cmd, "nothing was searched", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				found, _, err := c.Search(ctx, query)
+				return searchDocument(found, columns), err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..,-year:1994")
+	cmd.Flags().StringVar(&user, "user", "", "leave out the items that this user hides")
+	cmd.Flags().StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
+	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
+	cmd.Flags().StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
+	cmd.Flags().StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising")
+	cmd.Flags().IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
+	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page of the same search prints")
+	cmd.Flags().StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
+	cmd.Flags().StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
+	cmd.Flags().StringArrayVar(&facets, "facets", nil, "count the values of these attributes among all matches, separated by commas")
+	cmd.Flags().StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
+	cmd.Flags().BoolVar(&typos, "typos", true, "correct typing errors; --typos=false switches that off")
+	cmd.Flags().BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
+	for _, name := range []string{"filter", "user", "limit", "sort", "offset", "next", "fields", "exclude", "facets", "highlight"} {
+		kit.CompleteFlag(cmd, name, cobra.NoFileCompletions)
+	}
+	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending)
+	f.OfferCollections().Complete(cmd, "collection")
+	return cmd
+}
+
+// listed returns the names in the values of a flag that may be repeated, and whose values are lists with commas.
+func listed(values []string) (names []string) {
+	for name := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,211 @@
+package data
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// searchColumns says which attributes the table of a search shows.
+type searchColumns struct {
+	chosen    bool // fields replaces the title, also if it is empty
+	fields    []string
+	highlight []string
+}
+
+// attributes returns the paths that get a column, each once.
+func (c searchColumns) attributes() (paths []string) {
+	for _, path := range slices.Concat(c.fields, c.highlight) {
+		if !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// searchAnswer is what search prints.
+type searchAnswer api.SearchAnswer
+
+// Incomplete implements kit.Partial.
+func (a searchAnswer) Incomplete() (reasons []string) {
+	for _, s := range a.UnavailableShards {
+		reason := fmt.Sprintf("shard %d did not respond, so its items are missing", s.Shard)
+		if len(s.Members) > 0 {
+			reason += "; it is held by " + strings.Join(s.Members, ", ")
+		}
+		reasons = append(reasons, reason)
+	}
+	if a.Indexing != nil {
+		reasons = append(reasons, fmt.Sprintf("about %d items are not indexed yet", a.Indexing.Pending))
+	}
+	if a.Exhausted {
+		reasons = append(reasons, "the search stopped early, because too many items were passed over")
+	}
+	if a.Degraded && len(reasons) == 0 {
+		reasons = append(reasons, "the member reports that items may be missing")
+	}
+	return reasons
+}
+
+func searchDocument(found api.SearchAnswer, columns searchColumns) output.Document {
+	var ids []string
+	for _, r := range found.Results {
+		ids = append(ids, r.ID)
+	}
+	return output.Document{Kind: "search", Value: searchAnswer(found), Names: ids, View: func(bool) output.View {
+		v := output.View{Sections: []output.Section{resultsTable(found.Results, columns)}}
+		if len(found.Facets) > 0 {
+			v.Sections = append(v.Sections, facetsTable(found.Facets))
+		}
+		for _, word := range slices.Sorted(maps.Keys(found.Corrections)) {
+			v.Notes = append(v.Notes, fmt.Sprintf("no item contains %q; these contain %s", word, strings.Join(found.Corrections[word], ", ")))
+		}
+		if found.Matches != nil {
+			v.Notes = append(v.Notes, fmt.Sprintf("%d matches", *found.Matches))
+		}
+		if found.Next != "" && len(found.Results) > 0 {
+			v.Notes = append(v.Notes, "next page: --next "+found.Next)
+		}
+		return v
+	}}
+}
+
+func resultsTable(results []api.SearchItem, columns searchColumns) output.Section {
+	paths := columns.attributes()
+	titled := !columns.chosen && !slices.Contains(paths, "title") && !slices.Contains(paths, "name")
+	explained := slices.ContainsFunc(results, func(r api.SearchItem) bool { return r.Explanation != nil })
+	t := kit.Table("item", "score>")
+	t.Verbatim = true
+	if titled {
+		t.Columns = append(t.Columns, output.Column{Title: "title"})
+	}
+	for _, path := range paths {
+		t.Columns = append(t.Columns, output.Column{Title: path})
+	}
+	if explained {
+		t.Columns = append(t.Columns, output.Column{Title: "because of"})
+	}
+	for _, r := range results {
+		row := []string{r.ID, strconv.FormatFloat(r.Score, 'f', 1, 64)}
+		if titled {
+			row = append(row, titleOf(r.Attrs))
+		}
+		for _, path := range paths {
+			row = append(row, attributeCell(r.Attrs, path, r.Highlights[path]))
+		}
+		if explained {
+			row = append(row, becauseOf(r.Explanation))
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+// facetsTable lists the values of each attribute, the most frequent ones first.
+func facetsTable(facets map[string]map[string]int) output.Section {
+	t := kit.Table("facet", "value", "matches>")
+	t.Verbatim = true
+	for _, attribute := range slices.Sorted(maps.Keys(facets)) {
+		counts := facets[attribute]
+		byCount := func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), strings.Compare(a, b)) }
+		for _, value := range slices.SortedFunc(maps.Keys(counts), byCount) {
+			t.Rows = append(t.Rows, []string{attribute, value, strconv.Itoa(counts[value])})
+		}
+	}
+	return t
+}
+
+// attributeCell returns the values at a path, with brackets around the places of matches.
+func attributeCell(attrs json.RawMessage, path string, places []api.Highlight) string {
+	var texts []string
+	element := 0
+	for _, value := range valuesAt(attrs, path) {
+		text := string(value)
+		if value[0] == '{' || value[0] == 'n' { // highlights count neither objects nor null
+			texts = append(texts, text)
+			continue
+		}
+		if value[0] == '"' && json.Unmarshal(value, &text) == nil {
+			text = bracketed(text, element, places)
+		}
+		texts, element = append(texts, text), element+1
+	}
+	return strings.Join(texts, ", ")
+}
+
+// valuesAt returns the values at a path as a filter finds them: a key with a dot wins over an object, and arrays are flattened.
+func valuesAt(value json.RawMessage, path string) (all []json.RawMessage) {
+	var elements []json.RawMessage
+	var object map[string]json.RawMessage
+	switch {
+	case bytes.HasPrefix(value, []byte("[")) && json.Unmarshal(value, &elements) == nil:
+		for _, e := range elements {
+			all = append(all, valuesAt(e, path)...)
+		}
+		return all
+	case path == "":
+		return []json.RawMessage{value}
+	case json.Unmarshal(value, &object) != nil:
+		return nil
+	}
+	if member, ok := object[path]; ok {
+		return valuesAt(member, "")
+	}
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		if rest, ok := strings.CutPrefix(path, key+"."); ok && rest != "" {
+			all = append(all, valuesAt(object[key], rest)...)
+		}
+	}
+	return all
+}
+
+// bracketed puts brackets around the places in one element of an attribute. It skips places that do not fit the text.
+func bracketed(text string, element int, places []api.Highlight) string {
+	var b strings.Builder
+	done := 0
+	for _, p := range places {
+		if p.Element == element && done <= p.ByteStart && p.ByteStart < p.ByteEnd && p.ByteEnd <= len(text) {
+			b.WriteString(text[done:p.ByteStart] + "[" + text[p.ByteStart:p.ByteEnd] + "]")
+			done = p.ByteEnd
+		}
+	}
+	return b.String() + text[done:]
+}
+
+// titleOf returns the title or name of an item, or the beginning of its attributes.
+func titleOf(attrs json.RawMessage) string {
+	var named struct {
+		Title string `json:"title"`
+		Name  string `json:"name"`
+	}
+	if json.Unmarshal(attrs, &named) == nil && named.Title+named.Name != "" {
+		return cmp.Or(named.Title, named.Name)
+	}
+	return api.Shortened(string(attrs))
+}
+
+func becauseOf(e *api.SearchExplanation) string {
+	if e == nil {
+		return ""
+	}
+	var parts []string
+	for _, w := range e.Words {
+		parts = append(parts, fmt.Sprintf("%s %.1f", w.Term, w.Score))
+	}
+	if e.Popularity > 0 {
+		parts = append(parts, fmt.Sprintf("popularity %.1f", e.Popularity))
+	}
+	if e.Trend != nil { // the other parts do not count then
+		parts = []string{fmt.Sprintf("recent %.1f, expected %.1f", e.Trend.Recent, e.Trend.Expected)}
+	}
+	return strings.Join(parts, ", ")
+}

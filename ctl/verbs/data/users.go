@@ -1,0 +1,213 @@
+package data
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewUsersCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "users",
+		Short: "Show and delete what a collection stores about a user",
+		Long: `Show and delete what a collection stores about a user. There is no list of all users,
+because interactions are stored under hashes of their ids.`,
+		Example:     "  tidalctl users show u7\n  tidalctl users delete u7",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newUsersShowCmd(f), newUsersDeleteCmd(f))
+	return cmd
+}
+
+func newUsersShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("user", "The interactions and the hidden items of a user: users show.", userAnswer{})
+	var limit int
+	var next string
+	cmd := &cobra.Command{
+		Use:     "show USER",
+		Aliases: []string{"list", "history"},
+		Short:   "List the interactions and the hidden items of a user",
+		Long: `List the interactions of a user, the latest first, and the items that the user hides. Each
+item appears once, with the signal that holds for it: interest, seen or dislike.`,
+		Example:           "  tidalctl users show u7\n  tidalctl users show 1 --collection movies --limit 100",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return kit.BadArgument("name a user; users cannot be listed, because interactions are stored under hashes of their ids", "tidalctl users show --help")
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
+	}
+	cmd.Flags().IntVar(&limit, "limit", 20, "print at most this many interactions and hidden items, up to 1000")
+	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page prints")
+	kit.CompleteFlag(cmd, "limit", cobra.NoFileCompletions)
+	kit.CompleteFlag(cmd, "next", cobra.NoFileCompletions)
+	return showIn(f, cmd, "the history was not read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
+		h, err := s.User(ctx, args[0], limit, next)
+		if err != nil {
+			return output.Document{}, err
+		}
+		ids := slices.Concat(
+			kit.NamesOf(h.Interactions, func(x api.UserInteraction) string { return x.Item }),
+			kit.NamesOf(h.Hidden, func(x api.HiddenItem) string { return x.Item }),
+		)
+		return userDocument(userAnswer{h, s.settings.PersonalFeeds, s.titles(ctx, ids)}, ids), nil
+	})
+}
+
+// userAnswer is what users show prints.
+type userAnswer struct {
+	api.UserHistory
+	PersonalFeeds bool              `json:"personal_feeds"` // the collection stores interactions
+	Titles        map[string]string `json:"titles"`         // of the items, by id
+}
+
+func userDocument(u userAnswer, ids []string) output.Document {
+	return output.Document{Kind: "user", Value: u, Names: ids, View: func(bool) output.View {
+		v := output.View{Headline: fmt.Sprintf("user %s in %s: %s", u.User, u.Collection, historySummary(u.UserHistory))}
+		if !u.PersonalFeeds {
+			v.Notes = append(v.Notes, "the collection has personal_feeds switched off, so it stores no interactions")
+		}
+		if u.Next != "" {
+			v.Notes = append(v.Notes, "next page: --next "+u.Next)
+		}
+		t := kit.Table("time (utc)", "means", "item", "title")
+		t.Verbatim = true
+		for _, x := range u.Interactions {
+			at := words.Unknown
+			if x.TS != nil {
+				at = x.TS.UTC().Format(time.DateTime)
+			}
+			t.Rows = append(t.Rows, []string{at, x.Means, x.Item, u.Titles[x.Item]})
+		}
+		for _, x := range u.Hidden {
+			t.Rows = append(t.Rows, []string{x.TS.UTC().Format(time.DateTime), "hidden", x.Item, u.Titles[x.Item]})
+		}
+		if len(t.Rows) > 0 {
+			v.Sections = []output.Section{t}
+		}
+		return v
+	}}
+}
+
+func historySummary(h api.UserHistory) string {
+	if h.Interests+h.Seen+h.Dislikes == 0 {
+		return "no interactions"
+	}
+	return fmt.Sprintf("interest in %s, %d seen, %d disliked", itemCount(h.Interests), h.Seen, h.Dislikes)
+}
+
+// deletedUser is what users delete prints.
+type deletedUser struct {
+	User       string `json:"user"`
+	Collection string `json:"collection"` // "*" also with --all-collections
+	Index      uint64 `json:"index"`      // of the log entry
+}
+
+// deleteUser deletes a user in the collection or everywhere, and returns the log index of that. What "*" means to DELETE /users/{id}
+// depends on whether a collection has that name, so lines of /ingest, where it is only a name, are sent if one has.
+func (s itemScope) deleteUser(ctx context.Context, user string, everywhere bool) (uint64, error) {
+	route, names := s.settings.Name, []string{s.settings.Name}
+	if everywhere {
+		all, _, err := s.client.LatestCollections(ctx)
+		if err != nil {
+			return 0, err
+		}
+		route, names = api.AllCollections, kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })
+	}
+	if !slices.Contains(names, api.AllCollections) {
+		written, err := client.NewCollection[struct{}](s.client, route).DeleteUser(ctx, user)
+		return written.Index, err
+	}
+	if err := api.CheckID("id", user); err != nil {
+		return 0, err
+	}
+	job := load.Job{Refused: func(r load.Refusal) error { return api.NewProblem(r.Code, r.Detail) }}
+	done, err := load.Run(ctx, s.client, job, func(yield func(load.Line, error) bool) {
+		for _, name := range names {
+			text, err := json.Marshal(map[string]string{"kind": api.KindDeleteUser, "collection": name, "user": user})
+			if !yield(load.Line{Text: text}, err) {
+				return
+			}
+		}
+	})
+	return done.Index, err
+}
+
+func newUsersDeleteCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("deleted-user", "A user who was deleted: users delete.", deletedUser{})
+	var confirmed string
+	var everywhere bool
+	cmd := &cobra.Command{
+		Use:   "delete USER",
+		Short: "Delete the interactions and the hidden items of a user",
+		Long: `Delete the interactions and the hidden items of a user. The totals of items stay. Earlier
+signals of the user remain in the log until it is compacted, and in earlier backups.`,
+		Example:           "  tidalctl users delete u7\n  tidalctl users delete u7 --all-collections --confirm=u7",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	cmd.Flags().BoolVar(&everywhere, "all-collections", false, "delete the user in every collection")
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the user's `id` instead of typing it")
+	kit.CompleteFlag(cmd, "confirm", cobra.NoFileCompletions)
+	open := scopeFlag(f, cmd)
+	cmd.MarkFlagsMutuallyExclusive("collection", "all-collections")
+	target := func(s itemScope) (collection, described string) {
+		if everywhere {
+			return api.AllCollections, "every collection"
+		}
+		return s.settings.Name, s.settings.Name
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, user := cmd.Context(), args[0]
+		notDone := "the user " + user + " was not deleted"
+		s, err := open(ctx)
+		collection, where := target(s)
+		if err == nil {
+			err = f.ConfirmName(ctx, confirmed, user, ctl.Lines("The interactions and hidden items of "+user+" in "+where+" are deleted permanently."))
+		}
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
+		defer cancel()
+		index, err := s.deleteUser(ctx, user, everywhere)
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		return f.Finish(output.Document{Kind: "deleted-user", Value: deletedUser{user, collection, index}, Names: args, View: func(bool) output.View {
+			return output.View{Headline: "deleted the user " + user + " in " + where}
+		}})
+	}
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		kit.WouldAsk(ctx, args[0])
+		s, err := open(ctx)
+		if err != nil {
+			return nil, err
+		}
+		// This dry run needs what the deletion needs: the role write, and a leader.
+		if _, err := s.DeleteItems(ctx, api.DeletionRequest{IDs: args, DryRun: true}); err != nil {
+			return nil, err
+		}
+		_, where := target(s)
+		h, err := s.User(ctx, args[0], 1, "")
+		return []api.Check{
+			kit.Passed("history", "in %s: %s", s.settings.Name, historySummary(h)),
+			kit.Effect("the interactions and hidden items of %s in %s would be deleted permanently", args[0], where),
+		}, err
+	})
+}

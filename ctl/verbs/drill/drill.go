@@ -1,0 +1,419 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+type drillOptions struct {
+	f *kit.Factory
+
+	Drills  []runbooks.Runbook
+	Local   bool
+	JUnit   string // a directory; empty: none
+	Restart string // the command that restarts a member
+	Backup  string // STORE or STORE@TARGET, for restore; empty: the store of the context
+	Keys    stores.Keys
+	Yes     bool
+}
+
+func NewDrillCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:         "drill",
+		Short:       "Practise failures while clients write",
+		Example:     "  tidalctl drill list\n  tidalctl drill run all --local",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newDrillListCmd(f), newDrillRunCmd(f))
+	return cmd
+}
+
+func newDrillRunCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("drill", "Drills and their steps: drill run.", drillAnswer{})
+	o := &drillOptions{f: f}
+	var list strings.Builder
+	names := []cobra.Completion{cobra.CompletionWithDesc("all", "All of them, one after the other")}
+	for _, d := range append(runbooks.Drills(), runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore(), runbooks.RestoreToMoment()) {
+		fmt.Fprintf(&list, "  %-19s %s\n", d.Name, strings.TrimPrefix(d.Goal, "Show that "))
+		names = append(names, cobra.CompletionWithDesc(d.Name, d.Goal))
+	}
+	cmd := &cobra.Command{
+		Use:   "run (NAME... | all | -- COMMAND [ARGUMENT...])",
+		Short: "Run drills, or a command of your own, while clients write",
+		Long: `Run drills, or a command of your own, while clients write. Each drill shows that:
+
+` + list.String() + `
+A drill starts when the cluster is healthy. Clients then write to the collection "drills"
+and, if there are shards, to "drills-sharded". Both are deleted after the audit.
+In the end, all faults are ended, and every member must have each acknowledged write.
+
+scale-3-5-3 is not one of all: it needs --local, and starts two more members.
+
+replace-disks is not one of all: it needs --local. It kills each member in turn, empties
+its data directory, starts it again, and waits for its /readyz alone, as Kubernetes does.
+It deletes nothing but the directories of the cluster that it has started, in $TMPDIR.
+
+restore is not one of all: it starts a member on this machine, in $TMPDIR, with the newest
+backup of --backup or of the context. The member compares every file and the digest of its
+data with the backup before it serves. STORE@TIME, @index=N and @latest apply the log too.
+
+restore-to-a-moment is not one of all: it needs --local. It follows the log into a store
+in $TMPDIR, deletes items, and restores a second cluster to the second before that.
+
+Your own command is a drill that passes if it exits with 0. It finds the cluster in
+TIDALCTL_ENDPOINTS, and can use tidalctl.
+
+The members end the faults of the built-in drills after 20s, also if tidalctl is killed,
+and refuse faults that would cost the majority. They need drills.enabled: true.
+
+--timeout replaces the time limit of each step.
+
+Exit 0: passed. 20: failed. 21: it could not be judged, for example because the cluster
+was not healthy. 22: stopped. 23: faults may remain; the message says until when.`,
+		Example: `  tidalctl drill run all --local --junit out/
+  tidalctl drill run leader-loss
+  tidalctl drill run replace-disks --local
+  tidalctl drill run restore --backup /backups/orders
+  tidalctl drill run restore-to-a-moment --local
+  tidalctl drill run --local -- ./pull-the-plug.sh`,
+		Annotations:       ctl.ImpactFault.Annotation(),
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.Drills, err = chooseDrills(args, cmd.ArgsLenAtDash()); err != nil {
+				return err
+			}
+			return runDrills(cmd.Context(), o)
+		},
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&o.Local, "local", false, "start a cluster on this machine for the drills")
+	flags.StringVar(&o.JUnit, "junit", "", "write a JUnit file for each drill into this `directory`")
+	flags.StringVar(&o.Restart, "exec", "", "`command` that restarts a member, for rolling-restart; see \"tidalctl rolling restart --help\"")
+	o.Keys.AddIdentity(cmd)
+	flags.StringVar(&o.Backup, "backup", "", "`store` of the backup to restore, or STORE@ID, @TIME, @index=N or @latest; for restore")
+	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	kit.CompleteFlag(cmd, "backup", stores.CompleteBackup(f))
+	kit.FlagFiles(cmd, "junit")
+	ctl.Offer(cmd,
+		ctl.Action{On: "drill", Rank: 10, Title: "Run the drill {}", Args: "{}"},
+		ctl.Action{On: "operation", Rank: 10, Title: "Run a drill", Args: " "},
+	)
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) (_ []api.Check, err error) {
+		if o.Drills, err = chooseDrills(args, cmd.ArgsLenAtDash()); err != nil {
+			return nil, err
+		}
+		return o.preview(ctx)
+	})
+}
+
+// chooseDrills returns the drills that the arguments name. dash is the number of arguments before "--"; -1: there is
+// no "--".
+func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
+	drills, restore, scale, disks := runbooks.Drills(), runbooks.Restore(), runbooks.Scale(), runbooks.ReplaceDisks()
+	moment := runbooks.RestoreToMoment()
+	names := []string{"all", restore.Name, moment.Name, scale.Name, disks.Name}
+	for _, d := range drills {
+		names = append(names, d.Name)
+	}
+	switch {
+	case dash == 0 && len(args) > 0:
+		return []runbooks.Runbook{runbooks.Script(filepath.Base(args[0]), quote(args))}, nil
+	case dash > 0 || len(args) == 0:
+		return nil, kit.BadArgument("expected names of drills, or all, or -- and a command; the drills are "+strings.Join(names[1:], ", "), "tidalctl drill run leader-loss", "tidalctl drill run --help")
+	case slices.Equal(args, []string{"all"}):
+		return drills, nil
+	case slices.Equal(args, []string{restore.Name}):
+		return []runbooks.Runbook{restore}, nil
+	case slices.Equal(args, []string{scale.Name}):
+		return []runbooks.Runbook{scale}, nil
+	case slices.Equal(args, []string{disks.Name}):
+		return []runbooks.Runbook{disks}, nil
+	case slices.Equal(args, []string{moment.Name}):
+		return []runbooks.Runbook{moment}, nil
+	case slices.Contains(args, moment.Name):
+		return nil, kit.BadArgument(moment.Name+" starts a second cluster: run it alone", moment.Runs)
+	case slices.Contains(args, disks.Name):
+		return nil, kit.BadArgument(disks.Name+" replaces the members: run it alone", disks.Runs)
+	case slices.Contains(args, scale.Name):
+		return nil, kit.BadArgument(scale.Name+" changes the members: run it alone", scale.Runs)
+	case slices.Contains(args, restore.Name):
+		return nil, kit.BadArgument("restore starts a cluster of its own: run it alone", "tidalctl drill run restore")
+	}
+	var chosen []runbooks.Runbook
+	for _, name := range args {
+		i := slices.IndexFunc(drills, func(d runbooks.Runbook) bool { return d.Name == name })
+		if slices.ContainsFunc(chosen, func(d runbooks.Runbook) bool { return d.Name == name }) {
+			return nil, &ctl.UsageError{Code: "bad_argument", Detail: "the drill " + name + " is named twice"}
+		}
+		if i < 0 {
+			return nil, ctl.Failed("no drill was run", &ctl.NotFoundError{Kind: "drill", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl drill run --help"}})
+		}
+		chosen = append(chosen, drills[i])
+	}
+	return chosen, nil
+}
+
+// quote makes a command line of arguments for a shell.
+func quote(args []string) string {
+	quoted := make([]string, len(args))
+	for i, a := range args {
+		quoted[i] = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
+	}
+	return strings.Join(quoted, " ")
+}
+
+// check refuses drills that lack a flag.
+func (o *drillOptions) check() error {
+	switch d := o.Drills[0]; {
+	case o.Local:
+	case d.Runs == runbooks.Scale().Runs:
+		return kit.BadArgument("scale-3-5-3 starts and removes members, so it needs --local", d.Runs)
+	case d.Runs == runbooks.RestoreToMoment().Runs:
+		return kit.BadArgument(d.Name+" deletes items and starts a second cluster, so it needs --local", d.Runs, "tidalctl drill run restore --backup /backups/orders@latest")
+	case d.DeletesData:
+		return kit.BadArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs)
+	case o.Restart == "" && slices.ContainsFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Name == "rolling-restart" }):
+		return kit.BadArgument("rolling-restart needs --exec, the command that restarts a member; or --local", "tidalctl drill run rolling-restart --exec 'ssh {host} systemctl restart tidald'")
+	}
+	return nil
+}
+
+func runDrills(ctx context.Context, o *drillOptions) error {
+	const notDone = "no drill was run"
+	if err := o.check(); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	if o.JUnit != "" {
+		if err := os.MkdirAll(o.JUnit, 0o755); err != nil {
+			return ctl.Failed(notDone, &ctl.UsageError{Code: "bad_argument", Detail: "--junit: " + err.Error()})
+		}
+	}
+	if o.Drills[0].Name == runbooks.Restore().Name {
+		report, err := o.restore(ctx, o.Drills[0])
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		return o.finish(drillAnswer{[]runbooks.Report{report}}, o.keep(report))
+	}
+	endpoints, _, err := o.f.Target()
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	args := runbooks.Args{Restart: fillIn(o.Restart)}
+	scales := o.Drills[0].Runs == runbooks.Scale().Runs
+	if o.Local {
+		var members []api.DevMember
+		var stop func()
+		if o.Drills[0].DeletesData {
+			args.Disks, members, stop, err = startLocalDisks(ctx, o.f)
+		} else {
+			members, stop, err = startLocal(ctx, o.f.Env, localNodes, localStart)
+		}
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		defer stop()
+		endpoints = nil
+		for _, m := range members {
+			endpoints = append(endpoints, m.HTTP)
+		}
+		if scales {
+			args.New = []string{"eu-west", "eu-north"}
+			urls := map[string]string{}
+			for _, name := range args.New {
+				url, stop, err := startSpare(ctx, filepath.Dir(members[0].Dir), name)
+				if err != nil {
+					return ctl.Failed(notDone, err)
+				}
+				defer stop()
+				urls[name] = url
+			}
+			args.Start = func(name, flags string) string { return "tidalctl --endpoint " + urls[name] + " join --yes " + flags }
+		}
+		if o.Restart == "" { // tidald dev starts a member that has ended again
+			args.Restart = func(m api.Region) string {
+				i := slices.IndexFunc(members, func(d api.DevMember) bool { return d.Name == m.Name })
+				return fmt.Sprintf("kill %d", members[i].PID)
+			}
+		}
+	}
+	c, err := o.f.On(endpoints, o.f.IO).Client(0)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	if !o.Local {
+		if err := o.f.Confirm(ctx, o.Yes, "Run this?", o.summary(c)); err != nil {
+			return ctl.Failed(notDone, err)
+		}
+	}
+	if o.Drills[0].Runs == runbooks.RestoreToMoment().Runs {
+		report, err := o.restoreToMoment(ctx, endpoints, c)
+		if err != nil {
+			return ctl.Failed(notDone, err)
+		}
+		return o.finish(drillAnswer{[]runbooks.Report{report}}, o.keep(report))
+	}
+	var a drillAnswer
+	for _, d := range o.Drills {
+		o.begin(d)
+		report := kit.DoDrill(ctx, newRun(o.f, endpoints, c, d, args))
+		a.Drills = append(a.Drills, report)
+		if err := o.keep(report); err != nil {
+			return err
+		}
+		if report.Verdict == runbooks.Aborted || report.Verdict == runbooks.FaultsRemain {
+			break
+		}
+	}
+	return o.finish(a, nil)
+}
+
+// begin writes the line above the steps of a drill.
+func (o *drillOptions) begin(d runbooks.Runbook) { o.f.Note(d.Name + ": " + d.Goal) }
+
+// finish prints what came of the drills. kept is what came of their files.
+func (o *drillOptions) finish(a drillAnswer, kept error) error {
+	if kept != nil {
+		return kept
+	}
+	if err := o.f.Printer().Print(drillDocument(a)); err != nil {
+		return err
+	}
+	return a.exit()
+}
+
+func (o *drillOptions) summary(c *client.Client) ctl.Summary {
+	return func(ctx context.Context) []string {
+		lines := []string{"The cluster did not respond"}
+		if s, _, err := c.Status(ctx); err == nil {
+			lines[0] = kit.HealthLine(s)
+		}
+		for _, d := range o.Drills {
+			lines = append(lines, d.Name+": "+d.Goal)
+		}
+		return lines
+	}
+}
+
+// keep writes the JUnit file of a drill.
+func (o *drillOptions) keep(r runbooks.Report) error {
+	if o.JUnit == "" {
+		return nil
+	}
+	raw, err := r.JUnit()
+	if err == nil {
+		err = os.WriteFile(filepath.Join(o.JUnit, r.Name+".xml"), raw, 0o644)
+	}
+	if err != nil {
+		return kit.Halfway("the JUnit file of "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
+	}
+	return nil
+}
+
+// drillAnswer is what drill run prints.
+type drillAnswer struct {
+	Drills []runbooks.Report `json:"drills"`
+}
+
+// exit is that of the worst drill.
+func (a drillAnswer) exit() error {
+	worst := slices.MaxFunc(a.Drills, func(a, b runbooks.Report) int { return a.Verdict.Compare(b.Verdict) })
+	switch worst.Verdict {
+	case runbooks.Pass:
+		return nil
+	case runbooks.FaultsRemain:
+		return ctl.Failed("faults of "+worst.Name+" may remain", &ctl.FaultsRemainError{Until: *worst.FaultsUntil, Why: []string{worst.Steps[worst.Decisive()].Detail}})
+	}
+	return kit.ExitWith(worst.Verdict.Exit())
+}
+
+func drillDocument(a drillAnswer) output.Document {
+	return output.Document{Kind: "drill", Value: a, Names: kit.NamesOf(a.Drills, func(d runbooks.Report) string { return d.Name }), View: func(bool) output.View {
+		t := kit.Table("drill", "verdict", "took>", "writes>", "lost>", "unknown>", "pause>", "decided by")
+		for _, d := range a.Drills {
+			row := []string{d.Name, string(d.Verdict), kit.Age(d.TookMS), "-", "-", "-", "-", ""}
+			if w := d.Writes; w != nil {
+				copy(row[3:], []string{words.Count(w.Acknowledged), words.Count(w.Lost), words.Count(w.Unknown), kit.Age(w.LongestPauseMS)})
+			}
+			if d.Verdict != runbooks.Pass {
+				row[7] = d.Steps[d.Decisive()].Name
+			}
+			t.Rows = append(t.Rows, row)
+		}
+		return output.View{Sections: []output.Section{t}}
+	}}
+}
+
+// preview plans the drills, and has the members check those of their steps that are commands of tidalctl.
+func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	names := strings.Join(kit.NamesOf(o.Drills, func(d runbooks.Runbook) string { return d.Name }), ", ")
+	if restores := o.Drills[0].Name == runbooks.Restore().Name; restores || o.Local {
+		does := kit.Effect("a cluster would be started on this machine for %s, and removed afterwards", names)
+		if restores {
+			_, l, err := o.findBackup(ctx)
+			if err != nil {
+				return nil, err
+			}
+			data := l.Backup.Short()
+			if target := pinned(l); target.NeedsLog() {
+				data += " and the log up to " + target.String()
+			}
+			does = kit.Effect("a member would be started on this machine with the backup %s, and removed afterwards", data)
+		}
+		exe, err := findTidald()
+		return []api.Check{kit.Passed("tidald", "the program is %s", exe), does}, err
+	}
+	endpoints, _, err := o.f.Target()
+	if err != nil {
+		return nil, err
+	}
+	c, err := o.f.Client(0)
+	if err != nil {
+		return nil, err
+	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	checks := []api.Check{healthCheck(s)}
+	if !kit.AllPass(checks) {
+		return checks, nil
+	}
+	for _, d := range o.Drills {
+		steps, err := d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart)})
+		if err != nil {
+			checks = append(checks, api.Check{Code: d.Name, Detail: err.Error()})
+			continue
+		}
+		for i, step := range steps {
+			check := kit.Passed(d.Name, "%s", step.Name)
+			// Later steps depend on what the first has done. An operator's own command is quoted, so it has no such prefix.
+			if line, own := strings.CutPrefix(step.Command, "tidalctl "); own && i == 0 && d.Name != runbooks.RollingRestart().Name {
+				if err := (shell{o.f, endpoints}).own(ctx, append(strings.Fields(line), "--dry-run")); err != nil {
+					check.OK, check.Detail = false, step.Name+": "+err.Error()
+				}
+			}
+			checks = append(checks, check)
+		}
+	}
+	return kit.WithEffect(checks, kit.AllPass(checks), "%s would run while clients write to the collection drills", names), nil
+}

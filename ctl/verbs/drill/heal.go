@@ -1,0 +1,226 @@
+package drill
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// longestFault is how long a fault can last where no member says: the greatest drills.max_duration that a
+// configuration may have.
+const longestFault = 24 * time.Hour
+
+func NewHealCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("heal", "Faults that were ended: heal.", healedAnswer{})
+	o := f.ChangeFlags(faultTimeout)
+	var all bool
+	cmd := &cobra.Command{
+		Use:   "heal (ID | --all)",
+		Short: "End faults before their set time",
+		Long: `End faults before their set time: those of one partition, by its id, or all of them.
+
+The command contacts every member directly, so it works without a leader and during a
+partition. It never asks for a confirmation.
+
+Exit 0: no such fault is left. 23: a member did not respond, and may keep its faults;
+the message says when they end automatically.`,
+		Example:           "  tidalctl heal --all\n  tidalctl heal f-5f0c2a9e",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: f.FromCluster(faultNames).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			const notDone = "it is unknown whether all faults have ended"
+			if all == (len(args) == 1) {
+				return kit.BadArgument("the id of a partition or --all is required", "tidalctl heal --all", "tidalctl faults list")
+			}
+			id := strings.Join(args, "") // empty: all
+			return kit.Perform(cmd, o, notDone, func(c *client.Client, operation string) kit.Change[api.Healed] {
+				return kit.Change[api.Healed]{
+					Doubt: notDone,
+					Do: func(ctx context.Context) (api.Healed, client.Source, error) {
+						return c.Heal(ctx, api.HealRequest{ID: id, DryRun: o.DryRun, OperationID: operation})
+					},
+					Unknown: kit.FaultsRemain(operation, longestFault),
+					Document: func(done api.Healed, source client.Source, s *api.Status) output.Document {
+						return healedDocument(id, done, source, s)
+					},
+					Exit: func(done api.Healed) error {
+						if done.FaultsUntil == nil {
+							return nil
+						}
+						return ctl.Failed(notDone, &ctl.FaultsRemainError{Until: *done.FaultsUntil, Why: notTaken(done.Errors)})
+					},
+				}
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "end every fault on every member")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show which faults would end, and change nothing")
+	return ctl.Offer(cmd,
+		ctl.Action{On: "fault", Rank: 10, Title: "Heal {}", Args: "{}"},
+		ctl.Action{On: "fault", Rank: 50, Title: "Heal all faults", Args: "--all"},
+		ctl.Action{On: "member", Rank: 50, Title: "Heal all faults", Args: "--all"},
+		ctl.Action{On: "operation", Rank: 50, Title: "Heal all faults", Args: "--all"},
+	)
+}
+
+// healedAnswer is what a heal prints.
+type healedAnswer struct {
+	api.Healed
+	kit.Observed
+}
+
+func healedDocument(id string, h api.Healed, source client.Source, s *api.Status) output.Document {
+	does := kit.Count(len(h.Healed), "fault") + " would end"
+	for _, e := range h.Errors {
+		does += "; " + withoutResponse(e)
+	}
+	h.Checks = kit.WithEffect(h.Checks, h.DryRun, "%s", does)
+	a := healedAnswer{h, kit.SeenBy(source, s)}
+	return output.Document{Kind: "heal", Value: a, Names: faultIDs(h.Healed), View: func(bool) output.View {
+		v := kit.Head(s)
+		what := "no fault"
+		if id != "" {
+			what = "fault " + id
+		}
+		switch {
+		case h.DryRun && len(h.Healed) > 0:
+			v.Notes = append(v.Notes, "dry run: these faults would end; nothing changed")
+		case len(h.Healed) == 0 && id == "":
+			v.Notes = append(v.Notes, what+" is active on "+words.Or(strings.Join(h.Acked, ", ")))
+		case len(h.Healed) == 0:
+			v.Notes = append(v.Notes, what+" is not active on "+words.Or(strings.Join(h.Acked, ", ")))
+		default:
+			v.Notes = append(v.Notes, "ended on "+strings.Join(h.Acked, ", "))
+		}
+		for _, e := range h.Errors {
+			v.Notes = append(v.Notes, withoutResponse(e))
+		}
+		if len(h.Healed) > 0 {
+			v.Sections = []output.Section{faultsTable(h.Healed)}
+		}
+		return v
+	}}
+}
+
+func NewFaultsCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:         "faults",
+		Short:       "Show the faults of drills",
+		Example:     "  tidalctl faults list",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newFaultsListCmd(f))
+	return cmd
+}
+
+func newFaultsListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("faults", "The active faults: faults list.", faultsAnswer{})
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List the active faults",
+		Long: `List the active faults: which member applies them, against which members, and how much
+longer. Members that did not respond are named, because they can have active faults too.`,
+		Example:     "  tidalctl faults list\n  tidalctl faults list -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return kit.Read(cmd, f, "the faults were not read", (*client.Client).Faults, faultsDocument)
+		},
+	}
+}
+
+// faultsAnswer is what faults list prints.
+type faultsAnswer struct {
+	api.Faults
+	kit.Observed
+}
+
+// Incomplete implements kit.Partial.
+func (a faultsAnswer) Incomplete() (reasons []string) {
+	for _, e := range a.Errors {
+		if !e.Gone {
+			reasons = append(reasons, withoutResponse(e))
+		}
+	}
+	return reasons
+}
+
+func faultsDocument(l api.Faults, source client.Source, s *api.Status) output.Document {
+	a := faultsAnswer{l, kit.SeenBy(source, s)}
+	return output.Document{Kind: "faults", Value: a, Names: faultIDs(l.Faults), View: func(bool) output.View {
+		v := kit.Head(s)
+		if len(l.Faults) == 0 {
+			v.Notes = append(v.Notes, "no active faults on "+words.Or(strings.Join(l.Acked, ", ")))
+		} else {
+			v.Notes = append(v.Notes, "to end them: tidalctl heal --all")
+			v.Sections = []output.Section{faultsTable(l.Faults)}
+		}
+		for _, e := range l.Errors {
+			if e.Gone { // the others make the result incomplete
+				v.Notes = append(v.Notes, withoutResponse(e))
+			}
+		}
+		return v
+	}}
+}
+
+// withoutResponse says whether a member that did not respond can have active faults.
+func withoutResponse(e api.MemberError) string {
+	if e.Gone {
+		return e.Member + " has no active faults, because it is not running: " + e.Detail
+	}
+	return e.Member + " did not respond, and can have active faults: " + e.Detail
+}
+
+// faultIDs names each partition that faults belong to once: heal takes it.
+func faultIDs(faults []api.Fault) []string {
+	var ids []string
+	for _, f := range faults {
+		if !slices.Contains(ids, f.ID) {
+			ids = append(ids, f.ID)
+		}
+	}
+	return ids
+}
+
+func faultsTable(faults []api.Fault) output.Section {
+	t := kit.Table("fault", "member", "does", "left>", "until")
+	for _, f := range faults {
+		t.Rows = append(t.Rows, []string{f.ID, words.Or(f.Member), faultDoes(f), words.Age(time.Duration(f.LeftMS) * time.Millisecond), f.ExpiresAt.UTC().Format("15:04:05Z")})
+	}
+	return t
+}
+
+// faultDoes says what a fault does: "drops both ways us-west", "drops to us-west".
+func faultDoes(f api.Fault) string {
+	does := "drops"
+	if f.Effect == api.FaultDelay {
+		does = "delays by " + (time.Duration(f.DelayMS) * time.Millisecond).String()
+	}
+	way := map[string]string{api.DirectionIn: "from", api.DirectionOut: "to"}[f.Direction]
+	if way == "" {
+		way = "to and from"
+	}
+	return does + " " + way + " " + words.Or(f.Peer)
+}
+
+// faultNames returns the ids of the active faults, each once.
+func faultNames(ctx context.Context, c *client.Client) (all []kit.Offer, _ error) {
+	list, _, err := c.Faults(ctx)
+	for _, x := range list.Faults {
+		if !slices.ContainsFunc(all, func(o kit.Offer) bool { return o.Name == x.ID }) {
+			all = append(all, kit.Offer{Name: x.ID, About: "on " + x.Member + ", " + kit.Age(x.LeftMS) + " left"})
+		}
+	}
+	return all, err
+}

@@ -1,0 +1,54 @@
+package drill
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+func newDrillListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("drills", "The built-in drills: drill list.", drillsAnswer{})
+	return &cobra.Command{
+		Use:         "list",
+		Short:       "List the built-in drills",
+		Long:        "List the built-in drills, with what each shows. IN ALL marks those that \"drill run all\" runs.",
+		Example:     "  tidalctl drill list\n  tidalctl drill list -o wide",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE:        func(*cobra.Command, []string) error { return f.Finish(drillsDocument()) },
+	}
+}
+
+// drillsAnswer is what drill list prints.
+type drillsAnswer struct {
+	Drills []drillRow `json:"drills"`
+}
+
+type drillRow struct {
+	Name    string `json:"name"`
+	Goal    string `json:"goal"`
+	InAll   bool   `json:"in_all"`  // drill run all runs it
+	Command string `json:"command"` // that runs it
+}
+
+func drillsDocument() output.Document {
+	var a drillsAnswer
+	all := runbooks.Drills()
+	for i, d := range append(all, runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore(), runbooks.RestoreToMoment()) {
+		a.Drills = append(a.Drills, drillRow{d.Name, d.Goal, i < len(all), d.Runs})
+	}
+	return output.Document{Kind: "drills", Value: a, Names: kit.NamesOf(a.Drills, func(d drillRow) string { return d.Name }), View: func(wide bool) output.View {
+		t := kit.Table("drill", "in all", "shows that")
+		if wide {
+			t.Columns = append(t.Columns, output.Column{Title: "command"})
+		}
+		for _, d := range a.Drills {
+			t.Rows = append(t.Rows, []string{d.Name, kit.YesOrDash(d.InAll), strings.TrimPrefix(d.Goal, "Show that "), d.Command}[:len(t.Columns)])
+		}
+		return output.View{Sections: []output.Section{t}}
+	}}
+}

@@ -1,0 +1,107 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+// localArchive implements runbooks.Archive for a local cluster, with a store in a temporary directory.
+type localArchive struct {
+	shell
+	store backup.Dir
+
+	stopFollower, stopRestored func()
+	followed                   chan struct{} // closed when the follower has ended
+	followErr                  error         // may be read after that
+}
+
+// restoreToMoment runs the drill restore-to-a-moment on the local cluster at endpoints.
+func (o *drillOptions) restoreToMoment(ctx context.Context, endpoints []string, c *client.Client) (runbooks.Report, error) {
+	dir, err := os.MkdirTemp(o.f.Env("TMPDIR"), "tidal-store-")
+	if err != nil {
+		return runbooks.Report{}, fmt.Errorf("make a directory for the backups: %w", err)
+	}
+	a := &localArchive{shell: shell{o.f, endpoints}, store: backup.Dir{Path: dir}, stopFollower: func() {}, stopRestored: func() {}}
+	defer func() {
+		a.stopFollower()
+		a.stopRestored()
+		_ = os.RemoveAll(dir) // what stays is in the directory for temporary files
+	}()
+	m := &runbooks.Mistake{Client: c, Archive: a}
+	run := newRun(o.f, endpoints, c, o.Drills[0], runbooks.Args{Mistake: m})
+	run.Write = m.Start
+	o.begin(o.Drills[0])
+	return kit.DoDrill(ctx, run), nil
+}
+
+// Save implements runbooks.Archive.
+func (a *localArchive) Save(ctx context.Context) error {
+	return a.own(ctx, []string{"backup", "save", a.store.Path})
+}
+
+// Follow implements runbooks.Archive.
+func (a *localArchive) Follow(ctx context.Context) error {
+	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	a.followed = make(chan struct{})
+	go func() { // ends with stopFollower
+		defer close(a.followed)
+		a.followErr = a.own(life, []string{"backup", "follow", a.store.Path})
+	}()
+	a.stopFollower = func() { cancel(); <-a.followed }
+	return a.await(ctx, archive.Target{Moment: time.Now()})
+}
+
+// Reached implements runbooks.Archive.
+func (a *localArchive) Reached(ctx context.Context, index uint64) error {
+	return a.await(ctx, archive.Target{Index: index})
+}
+
+// await waits until the store covers a target, or the follower has ended.
+func (a *localArchive) await(ctx context.Context, t archive.Target) error {
+	var uncovered error
+	ended := false
+	err := pollLocal(ctx, func() bool {
+		select {
+		case <-a.followed:
+			ended = true
+		default:
+			_, uncovered = archive.Locate(ctx, a.store, t)
+		}
+		return ended || uncovered == nil
+	})
+	switch {
+	case ended && a.followErr != nil:
+		return a.followErr
+	case ended:
+		return errors.New("tidalctl backup follow has ended")
+	case err != nil:
+		return fmt.Errorf("%w: %w", uncovered, err)
+	}
+	return nil
+}
+
+// Restore implements runbooks.Archive.
+func (a *localArchive) Restore(ctx context.Context, moment time.Time) (*client.Client, error) {
+	a.stopFollower()
+	place := a.store.Path + "@" + archive.Target{Moment: moment}.String()
+	members, stop, err := startLocal(ctx, a.f.Env, localNodes, restoreWithin, "--restart", "off", "--restore", place)
+	if err != nil {
+		return nil, &runbooks.CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
+	}
+	a.stopRestored = stop
+	var endpoints []string
+	for _, m := range members {
+		endpoints = append(endpoints, m.HTTP)
+	}
+	return a.f.On(endpoints, a.f.IO).Client(0)
+}

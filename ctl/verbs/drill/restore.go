@@ -1,0 +1,127 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// restoreWithin bounds the start of a member with a backup.
+const restoreWithin = 2 * time.Hour
+
+// findBackup returns the data to restore, and its store.
+func (o *drillOptions) findBackup(ctx context.Context) (backup.Store, archive.Location, error) {
+	place, target, err := archive.Split(o.Backup)
+	if err != nil {
+		return nil, archive.Location{}, kit.BadArgument("--backup: "+err.Error(), "tidalctl backup list")
+	}
+	if place == "" {
+		place = o.f.Backups()
+	}
+	if place == "" {
+		return nil, archive.Location{}, kit.BadArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
+	}
+	store, err := o.Keys.OpenSource(o.f, place)
+	if err == nil {
+		err = o.Keys.MustDecrypt(ctx, store)
+	}
+	if err != nil {
+		return nil, archive.Location{}, err
+	}
+	l, err := archive.Locate(ctx, store, target)
+	if err != nil {
+		return nil, archive.Location{}, fmt.Errorf("%s: %w", place, err)
+	}
+	return store, l, nil
+}
+
+// pinned returns a target that stays the data at l while the store grows.
+func pinned(l archive.Location) archive.Target {
+	switch {
+	case len(l.Segments) == 0:
+		return archive.Target{ID: l.Backup.ID}
+	case l.Target.Latest:
+		return archive.Target{Index: l.Range.LastIndex}
+	}
+	return l.Target
+}
+
+// restore starts a member with a backup and runs the drill on it. An error says why there is nothing to restore.
+func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runbooks.Report, error) {
+	store, l, err := o.findBackup(ctx)
+	if err != nil {
+		return runbooks.Report{}, err
+	}
+	b, target := l.Backup, pinned(l)
+	o.begin(book)
+
+	within := o.f.Timeout(restoreWithin)
+	report := runbooks.Report{Name: book.Name, Verdict: runbooks.Pass, StartedAt: time.Now().UTC()}
+	started := runbooks.Result{
+		Name: "start a member with the backup", Verdict: runbooks.Pass, LimitMS: within.Milliseconds(),
+		Detail: fmt.Sprintf("%s, index %s, taken %s", b.Short(), words.Count(b.Index), b.TakenAt.UTC().Format(time.RFC3339)),
+	}
+	if target.NeedsLog() {
+		started.Detail += ", and the log up to " + target.String()
+	}
+	endpoint, stop, err := o.startRestored(ctx, store, l, within)
+	defer stop()
+	if refused, ok := errors.AsType[*ctl.RefusedError](err); ok { // tidald is not installed
+		return report, refused
+	}
+	if err != nil {
+		started.Verdict, started.Detail = runbooks.Fail, started.Detail+": "+err.Error()
+	}
+	if ctx.Err() != nil {
+		started.Verdict = runbooks.Aborted
+	}
+	started.TookMS = time.Since(report.StartedAt).Milliseconds()
+	tellResult(o.f, started)
+	report.Verdict, report.Steps = started.Verdict, []runbooks.Result{started}
+	if started.Verdict == runbooks.Pass {
+		c, err := o.f.At(endpoint, 0)
+		if err != nil {
+			return report, err
+		}
+		rest := newRun(o.f, []string{endpoint}, c, book, runbooks.Args{Index: max(b.Index, target.Index)}).Do(ctx)
+		report.Verdict, report.Steps, report.Writes = rest.Verdict, append(report.Steps, rest.Steps...), rest.Writes
+	}
+	report.TookMS = time.Since(report.StartedAt).Milliseconds()
+	return report, nil
+}
+
+// startRestored starts a member on this machine with a backup. stop ends it and removes its data, also after an error.
+func (o *drillOptions) startRestored(ctx context.Context, store backup.Store, l archive.Location, within time.Duration) (endpoint string, stop func(), err error) {
+	stop = func() {}
+	dir, ok := stores.PlainDir(ctx, store)
+	if !ok { // members are restored from plain directories
+		copied, err := os.MkdirTemp(o.f.Env("TMPDIR"), "tidal-restore-")
+		if err != nil {
+			return "", stop, err
+		}
+		stop = func() { _ = os.RemoveAll(copied) } // what stays is in the directory for temporary files
+		dir = backup.Dir{Path: copied}
+		if _, err := backup.Copy(ctx, dir, store, l.Backup, func(backup.Progress) {}); err != nil {
+			return "", stop, err
+		}
+		if _, err := archive.CopyLog(ctx, dir, store, l.Plan, pinned(l), func(string) {}, nil); err != nil {
+			return "", stop, err
+		}
+	}
+	members, end, err := startLocal(ctx, o.f.Env, 1, within, "--restart", "off", "--restore", dir.Path+"@"+pinned(l).String())
+	if err != nil {
+		return "", stop, err
+	}
+	remove := stop
+	return members[0].HTTP, func() { end(); remove() }, nil
+}

@@ -1,0 +1,226 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+// fillIn returns the command that an operator's template makes for a member.
+func fillIn(template string) func(api.Region) string {
+	return func(m api.Region) string {
+		host, _, err := net.SplitHostPort(m.HTTPAddr)
+		if err != nil {
+			host = m.HTTPAddr
+		}
+		return strings.NewReplacer("{name}", m.Name, "{host}", host).Replace(template)
+	}
+}
+
+// tellAfter is how long a step may wait before what it sees is shown.
+const tellAfter = 2 * time.Second
+
+// newRun prepares a runbook for a cluster. The result of each step is written to the notes.
+func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Runbook, args runbooks.Args) *runbooks.Run {
+	var p *kit.Progress // of the step that runs; nil: it has seen nothing
+	return &runbooks.Run{
+		Book: book, Args: args, Limit: f.Timeout(0), Command: shell{f, endpoints}.run,
+		Status: kit.StatusOf(c),
+		Write:  func(ctx context.Context) (runbooks.Writes, error) { return runbooks.StartWritesOf(ctx, c, book) },
+		See: func(s runbooks.Step, seen string) {
+			if p == nil {
+				p = f.Progress("      " + s.Name)
+			}
+			if time.Since(p.Start) > tellAfter {
+				p.Show(seen)
+			}
+		},
+		End: func(r runbooks.Result) {
+			if p != nil {
+				p.End()
+				p = nil
+			}
+			tellResult(f, r)
+		},
+	}
+}
+
+// tellResult writes the line of a step that has ended.
+func tellResult(f *kit.Factory, r runbooks.Result) {
+	line := fmt.Sprintf("%-4s  %s", mark(r.Verdict), r.Name)
+	if r.Verdict != runbooks.Skipped {
+		line = fmt.Sprintf("%-52s %6s of %-5s %s", line, kit.Age(r.TookMS), kit.Age(r.LimitMS), r.Detail)
+	}
+	f.Note(strings.TrimRight(line, " "))
+}
+
+func mark(v runbooks.Verdict) string {
+	switch v {
+	case runbooks.Pass:
+		return "ok"
+	case runbooks.Skipped:
+		return "-"
+	case runbooks.Inconclusive:
+		return "?"
+	case runbooks.Aborted:
+		return "stop"
+	}
+	return "FAIL"
+}
+
+type rollingOptions struct {
+	f *kit.Factory
+
+	Exec    string // the command that restarts a member
+	Version string // that it must run afterwards; empty: any
+	DryRun  bool
+	Yes     bool
+}
+
+func NewRollingCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:         "rolling",
+		Short:       "Change all members, one after the other",
+		Example:     "  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newRollingRestartCmd(f))
+	return cmd
+}
+
+func newRollingRestartCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("rolling-restart", "The steps of a rolling restart: rolling restart.", rollingAnswer{})
+	o := &rollingOptions{f: f}
+	cmd := &cobra.Command{
+		Use:        "restart --exec COMMAND",
+		SuggestFor: []string{"upgrade"},
+		Short:      "Restart all members, one after the other",
+		Long: `Restart all members, one after the other: the non-voters first, then the followers, then
+the former leader, after another voter has taken over.
+
+The command runs on this machine, in a shell, once for each member. In it, {name} is the
+name of the member, and {host} the host of its HTTP address. The next member follows when
+this one responds from a new start, runs the expected version, and the cluster is healthy.
+The first failure ends the restart, and the other members are not touched.
+
+Exit 0: all members were restarted. 1: one was not, or did not come back in time (2m, or
+--timeout); the message names it. 6: the cluster is not healthy, and nothing changed.`,
+		Example: `  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'
+  tidalctl rolling restart --exec './upgrade.sh {name}' --expect-version 1.4.3 --dry-run`,
+		Annotations: ctl.ImpactChange.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if strings.TrimSpace(o.Exec) == "" {
+				return &ctl.UsageError{Code: "bad_argument", Detail: "--exec is required: the command that restarts a member", Try: []string{"tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'"}}
+			}
+			return runRolling(cmd.Context(), o)
+		},
+	}
+	cmd.Flags().StringVar(&o.Exec, "exec", "", "`command` that restarts a member; {name} and {host} are replaced (required)")
+	cmd.Flags().StringVar(&o.Version, "expect-version", "", "`version` that each member must run after its restart")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the steps and change nothing")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	return cmd
+}
+
+func runRolling(ctx context.Context, o *rollingOptions) error {
+	const notDone = "no member was restarted"
+	endpoints, _, err := o.f.Target()
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	c, err := o.f.Client(0)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version})
+	steps, err := run.Book.Plan(s, run.Args)
+	if err != nil {
+		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: err.Error(), Try: []string{"tidalctl status"}, Retryable: true})
+	}
+	if o.DryRun {
+		healthy := healthCheck(s)
+		if !healthy.OK {
+			return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: "the cluster is " + healthy.Detail, Try: []string{"tidalctl status"}, Retryable: true})
+		}
+		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, kit.Effect("%s would be restarted, one after the other", kit.Count(len(s.Regions), "member"))))
+	}
+	summary := []string{kit.HealthLine(s)}
+	for _, step := range steps {
+		summary = append(summary, step.Name+": "+step.Command)
+	}
+	if err := o.f.Confirm(ctx, o.Yes, "Restart all members?", ctl.Lines(summary...)); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	report := run.Do(ctx)
+	last := report.Steps[report.Decisive()]
+	switch {
+	case report.Verdict == runbooks.Pass:
+		return o.f.Printer().Print(rollingDocument(report))
+	case len(report.Steps) == 1 && ctx.Err() == nil:
+		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: last.Name + ": " + last.Detail, Try: []string{"tidalctl status"}, Retryable: true})
+	}
+	if err := o.f.Printer().Print(rollingDocument(report)); err != nil {
+		return err
+	}
+	return stopped(ctx, report)
+}
+
+// stopped is the error of a restart that began and did not reach the last member.
+func stopped(ctx context.Context, r runbooks.Report) error {
+	failed := r.Steps[r.Decisive()]
+	e := &ctl.ActionError{
+		What: "not all members were restarted", Err: errors.New(failed.Name + ": " + failed.Detail),
+		Effect: api.EffectUnknown, Try: []string{"tidalctl status", "tidalctl events"},
+	}
+	if ctx.Err() != nil {
+		e.Err = context.Cause(ctx)
+	}
+	if len(r.Steps) > 1 && r.Steps[1].Verdict == runbooks.Pass {
+		e.Effect = api.EffectApplied
+	}
+	return e
+}
+
+// rollingAnswer is what rolling restart prints.
+type rollingAnswer struct {
+	runbooks.Report
+	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+}
+
+func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
+	return output.Document{Kind: "rolling-restart", Value: rollingAnswer{r, checks}, Names: []string{r.Name}, View: func(bool) output.View {
+		switch r.Verdict {
+		case runbooks.Pass:
+			return output.View{Headline: "all members were restarted in " + kit.Age(r.TookMS)}
+		case runbooks.Skipped:
+		default:
+			return output.View{Headline: "the restart ended after " + kit.Age(r.TookMS) + " with the step: " + r.Steps[r.Decisive()].Name}
+		}
+		t := kit.Table("step", "command")
+		for _, s := range r.Steps {
+			t.Rows = append(t.Rows, []string{s.Name, s.Command})
+		}
+		return output.View{Notes: []string{"dry run: nothing changed"}, Sections: []output.Section{t}}
+	}}
+}
+
+// healthCheck is what a runbook waits for before its first step.
+func healthCheck(s api.Status) api.Check {
+	return api.Check{Code: "healthy", OK: s.Health.Level == api.HealthOK, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
+}

@@ -1,0 +1,427 @@
+package feeds
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewFeedsCmd(f *kit.Factory) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "feeds",
+		Short: "Follow the changes of the data, and manage change feeds",
+		Long: `Follow the changes of the data. A change feed contains the changes that took effect, in
+the order in which they took effect. The feed "default" contains all of them.
+
+A feed of your own contains a selection, and has a checkpoint: the progress that its
+consumer has confirmed. Members keep the log for it, up to feeds.retain_bytes.`,
+		Example:     "  tidalctl feeds follow default\n  tidalctl feeds create search --kind item,delete\n  tidalctl feeds list",
+		Annotations: ctl.ImpactRead.Annotation(),
+	}
+	cmd.AddCommand(newFeedsListCmd(f), newFeedsShowCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
+		newFeedsPauseCmd(f, "pause", "Stop sending the changes of a feed", true), newFeedsPauseCmd(f, "resume", "Send the changes of a paused feed again", false),
+		newFeedsRewindCmd(f), newFeedsRemoveCmd(f), newFeedsForwardCmd(f))
+	return cmd
+}
+
+func newFeedsListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("feeds", "Change feeds: feeds list, and the feed that a command has changed.", feedsAnswer{})
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List the change feeds with their checkpoints",
+		Long: `List the change feeds. LAG is the number of log entries after the checkpoint, or 0 if they
+contain no change of the feed. BEHIND is the age of the oldest change that the consumer has
+not confirmed, and TROUBLE is its last error. With -o wide, the last column says why a feed
+is not "normal". A feed is "expired" if the log no longer has the changes after its
+checkpoint: its consumer has to read the data again.`,
+		Example:     "  tidalctl feeds list\n  tidalctl feeds list -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return kit.Read(cmd, f, "the feeds were not read", (*client.Client).Feeds, feedsDocument)
+		},
+	}
+}
+
+// feedsAnswer is what feeds list prints, and the other commands for the feed that they changed.
+type feedsAnswer struct {
+	api.Feeds
+	kit.ClusterHealth
+}
+
+func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Document {
+	return output.Document{Kind: "feeds", Value: feedsAnswer{all, kit.HealthOf(s)}, Names: kit.NamesOf(all.Feeds, func(f api.Feed) string { return f.Name }), View: func(wide bool) output.View {
+		t := kit.Table("feed", "state", "lag>", "checkpoint", "note", "behind>", "trouble")
+		if wide {
+			t.Columns = append(t.Columns, output.Column{Title: "consumers"}, output.Column{Title: "held by"})
+		}
+		for _, f := range all.Feeds {
+			lag, after, note := words.Unknown, "-", "-"
+			switch {
+			case f.Checkpoint == nil:
+				lag = "-"
+			case f.Lag != nil:
+				lag = strconv.FormatUint(*f.Lag, 10)
+			}
+			if f.Checkpoint != nil {
+				after, note = f.Checkpoint.After, cmp.Or(f.Checkpoint.Note, note)
+			}
+			behind := "-"
+			if f.Checkpoint != nil {
+				behind = checkpointLag(f)
+			}
+			row := []string{f.Name, f.State, lag, after, note, behind, cmp.Or(feedTrouble(f), "-")}
+			if wide {
+				row = append(row, cmp.Or(strings.Join(f.Consumers, ","), "-"), cmp.Or(f.HeldBy, "-"))
+			}
+			t.Rows = append(t.Rows, row)
+		}
+		v := kit.Head(s)
+		v.Sections = []output.Section{t}
+		return v
+	}}
+}
+
+// changeFeed runs a command that changes the feed called name. It asks nothing, but a protected cluster must be named.
+func changeFeed(cmd *cobra.Command, f *kit.Factory, name string, do func(*client.Client, context.Context) (api.Feed, client.Source, error)) error {
+	notDone := "the feed " + name + " was not changed"
+	if err := checkFeedName(name); err != nil {
+		return err
+	}
+	if err := f.Confirm(cmd.Context(), true, "", nil); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	return kit.Read(cmd, f, notDone, func(c *client.Client, ctx context.Context) (api.Feeds, client.Source, error) {
+		feed, source, err := do(c, ctx)
+		return api.Feeds{Feeds: []api.Feed{feed}}, source, err
+	}, feedsDocument)
+}
+
+// checkFeedName refuses a name that would not reach a member as the name of a feed.
+func checkFeedName(name string) error {
+	if name == "." || name == ".." {
+		return kit.BadArgument(fmt.Sprintf("a feed cannot be called %q, because its name is part of a path", name))
+	}
+	if err := api.CheckID("name", name); err != nil {
+		return kit.BadArgument(err.Error())
+	}
+	return nil
+}
+
+func newFeedsCreateCmd(f *kit.Factory) *cobra.Command {
+	var req api.FeedRequest
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "create FEED",
+		Short: "Create a change feed, or replace its settings",
+		Long: `Create a change feed with a checkpoint of its own. It begins at the end of the log, or
+after the position of --after; --after snapshot sends all data first. If the feed exists,
+its settings are replaced; a pause remains, and so does the checkpoint without --after.
+
+With --hold-on-schema, nothing is sent after a schema change until the checkpoint has passed
+it, so that the consumer can prepare for data of the new form. To divide the work among four
+consumers, create four feeds, with --part 1/4 to --part 4/4.
+
+Every key with the role read may move the checkpoint, unless --consumer names some. An
+existing feed keeps its consumers without the flag; --consumer= removes them.`,
+		Example: `  tidalctl feeds create search --collection films --kind item,delete --hold-on-schema
+  tidalctl feeds create cache --mode low-latency --consumer cache-warmer
+  tidalctl feeds create training-2 --part 2/4 --after snapshot`,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := confirmSkip(cmd.Context(), f, args[0], req.After, yes); err != nil {
+				return err
+			}
+			return changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+				warnOfCollections(ctx, f, c, req.Collections)
+				now, source, err := c.CurrentFeed(ctx, args[0])
+				if err != nil && !kit.RefusedWith(err, api.CodeNotFound) {
+					return now, source, err
+				}
+				req.Paused = now.Paused // Only "feeds resume" ends a pause.
+				return c.PutFeed(ctx, args[0], req)
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringSliceVar(&req.Collections, "collection", nil, "only changes in these `collections`")
+	flags.StringSliceVar(&req.Kinds, "kind", nil, "only changes of these `kinds`")
+	flags.StringVar(&req.Item, "item", "", "only changes of the item with this `id`")
+	flags.StringVar(&req.Prefix, "prefix", "", "only changes of items whose ids begin with this")
+	flags.StringVar(&req.User, "user", "", "only changes by this user")
+	flags.StringVar(&req.Part, "part", "", "only one `part` of the ids of items, like 2/4")
+	flags.StringVar(&req.Mode, "mode", "", "throughput, or low-latency to send each change at once")
+	flags.BoolVar(&req.HoldOnSchema, "hold-on-schema", false, "wait for the checkpoint after each schema change")
+	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
+	flags.StringVar(&req.After, "after", "", "begin after this `position`")
+	flags.BoolVar(&yes, "yes", false, usageSkip)
+	completeSelection(cmd)
+	f.OfferCollections().CompleteList(cmd, ",", "collection")
+	kit.FlagWords(cmd, "after", api.AfterSnapshot)
+	return f.WithPreview(cmd, previewFeed(f, &req, true, func(now api.Feed) string {
+		return "the settings of the feed " + now.Name + " would be replaced, and its checkpoint would be " + cmp.Or(req.After, checkpointOf(now))
+	}))
+}
+
+// editFeed changes a part of the settings of a feed.
+func editFeed(cmd *cobra.Command, f *kit.Factory, name string, edit func(*api.FeedRequest)) error {
+	return changeFeed(cmd, f, name, func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+		now, source, err := c.CurrentFeed(ctx, name)
+		if err != nil {
+			return now, source, err
+		}
+		req := api.FeedRequest{FeedSettings: now.FeedSettings}
+		edit(&req)
+		return c.PutFeed(ctx, name, req)
+	})
+}
+
+func newFeedsPauseCmd(f *kit.Factory, use, short string, paused bool) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:               use + " FEED",
+		Short:             short,
+		Long:              short + ". Its checkpoint remains, and members keep the log\nafter it.",
+		Example:           "  tidalctl feeds " + use + " search",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.Paused = paused })
+		},
+	}
+	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 10, Title: strings.ToUpper(use[:1]) + use[1:] + " {}", Args: "{}"})
+	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+		switch {
+		case now.Paused == paused:
+			return "the feed " + now.Name + " is " + now.State + ", so nothing would change"
+		case paused:
+			return "the feed " + now.Name + " would send no more changes; members would keep the log after " + checkpointOf(now)
+		}
+		return "the feed " + now.Name + " would send its changes again; its checkpoint is " + checkpointOf(now)
+	}))
+}
+
+func newFeedsRemoveCmd(f *kit.Factory) *cobra.Command {
+	var confirmed string
+	cmd := &cobra.Command{
+		Use:               "remove FEED",
+		Short:             "Remove a change feed with its checkpoint",
+		Long:              "Remove a change feed with its checkpoint. The data is not affected.",
+		Example:           "  tidalctl feeds remove search\n  tidalctl feeds remove search --confirm=search",
+		Annotations:       ctl.ImpactDestroy.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The feed "+args[0]+" and the progress of its consumer are removed permanently.")); err != nil {
+				return ctl.Failed("the feed "+args[0]+" was not removed", err)
+			}
+			err := changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+				return c.RemoveFeed(ctx, args[0])
+			})
+			if err == nil {
+				f.Note("the feed " + args[0] + " was removed; this is how it was")
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the feed's `name` instead of typing it")
+	ownFeeds(f).Complete(cmd, "confirm")
+	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 90, Title: "Remove {}", Args: "{}"})
+	return f.WithPreview(cmd, previewFeed(f, &api.FeedRequest{}, false, func(now api.Feed) string {
+		kit.WouldAsk(cmd.Context(), now.Name)
+		return "the feed " + now.Name + " and its checkpoint, " + checkpointOf(now) + ", would be removed permanently"
+	}))
+}
+
+func newFeedsFollowCmd(f *kit.Factory) *cobra.Command {
+	var q client.FeedQuery
+	filter := map[string]*[]string{}
+	cmd := &cobra.Command{
+		Use:   "follow FEED",
+		Short: "Print changes as they take effect, one JSON object a line",
+		Long: `Print changes as they take effect, one JSON object a line, until Ctrl-C.
+
+The id of each line is its position in the feed, which is the same on every member.
+--after continues after such a position; without it, the output begins at the checkpoint of
+the feed or, if it has none, with changes near the end of the log. The checkpoint does not
+move. If a member fails or is cut off, the output continues from another member, without
+a gap and without a repetition. A line of the kind "resolved" means that the output is
+complete up to its id.`,
+		Example: `  tidalctl feeds follow default
+  tidalctl feeds follow default | jq -r 'select(.kind == "item") | .attrs.title'
+  tidalctl feeds follow default --kind item,delete --collection films
+  tidalctl feeds follow default --after 7f3a91c2-2390`,
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f, kit.Offer{Name: api.DefaultFeed, About: "all changes"}).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q.Feed, q.Only = args[0], url.Values{}
+			for name, values := range filter {
+				if len(*values) > 1 && name != "collection" && name != "kind" {
+					return kit.BadArgument(fmt.Sprintf("--%s is given %d times; expected it once", name, len(*values)), "tidalctl feeds follow --help")
+				}
+				if value := strings.Join(*values, ","); value != "" {
+					q.Only.Set(name, value)
+				}
+			}
+			return followFeed(cmd.Context(), f, q)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&q.After, "after", "", "start after this `position`, the id of a line")
+	for name, usage := range map[string]string{
+		"collection": "only changes in these `collections`, separated by commas",
+		"kind":       "only changes of these `kinds`, separated by commas",
+		"item":       "only changes of the item with this `id`",
+		"include":    "`interactions`, the default for a snapshot of whole collections: also what personal feeds are made from; or none",
+		"prefix":     "only changes of items whose ids begin with this `text`",
+		"user":       "only changes by this `user`",
+		"mode":       "the `mode`: throughput, or low-latency to receive each change at once",
+		"part":       "only one `part` of the ids of items, like 2/4",
+		"data":       "`none`: only what changed, without the data",
+	} {
+		filter[name] = flags.StringArray(name, nil, usage)
+	}
+	completeSelection(cmd)
+	f.OfferCollections().Complete(cmd, "collection")
+	return cmd
+}
+
+// followFeed prints changes until ctx ends.
+func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
+	notRead := "the feed " + q.Feed + " was not read"
+	c, err := f.Client(f.Timeout(0))
+	if err != nil {
+		return ctl.Failed(notRead, err)
+	}
+	out := json.NewEncoder(output.JSONLines(f.IO.Out))
+	out.SetEscapeHTML(false)
+	lost := false // once a member is lost, until another one responds
+	q.Stranded = func(err error) {
+		f.Report(ctl.Failed("no member can send the newest changes; still trying", err), ctl.ImpactRead)
+	}
+	q.Lost = func(err error) {
+		if !lost {
+			f.Report(ctl.Failed("a connection was lost; continuing on another member", err), ctl.ImpactRead)
+		}
+		lost = true
+	}
+	implied := isWholeSnapshot(q)
+	if implied {
+		q.Only.Set("include", api.IncludeInteractions)
+	} else if q.Only.Get("include") == "none" {
+		q.Only.Del("include")
+	}
+	printBatch := func(b client.Batch) error {
+		if lost = false; b.Rewound {
+			f.Note("the feed " + q.Feed + " was rewound; continuing after " + b.After)
+		}
+		resolved := api.Change{ID: b.Position, Kind: api.KindResolved, After: b.After, Events: new(uint64(len(b.Changes)))}
+		for _, change := range append(b.Changes, resolved) {
+			if err := out.Encode(change); err != nil {
+				return err
+			}
+		}
+		q.After, notRead = b.Position, "the feed "+q.Feed+" was read up to "+b.Position+", and no further"
+		return nil
+	}
+	err = c.Follow(ctx, q, printBatch)
+	if implied && kit.RefusedWith(err, api.CodeBadRequest) { // 0.1.0 does not know the parameter
+		q.Only.Del("include")
+		err = c.Follow(ctx, q, printBatch)
+	}
+	return ctl.Failed(notRead, err)
+}
+
+// isWholeSnapshot reports whether q begins or resumes a snapshot with all data of its collections, and says nothing of interactions.
+// Such output is written to other clusters, which would lose their personal feeds without them.
+func isWholeSnapshot(q client.FeedQuery) bool {
+	for name := range q.Only {
+		if name != "collection" && name != "mode" {
+			return false
+		}
+	}
+	return q.Feed == api.DefaultFeed && (q.After == api.AfterSnapshot || strings.Contains(q.After, "@"))
+}
+
+// previewFeed makes the preview of a command that changes the feed in its first argument. req has the new settings. does
+// describes the change of a feed that exists. If none exists, the command creates it if creates is set, and otherwise fails.
+func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(api.Feed) string) kit.Preview {
+	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
+		name := args[0]
+		if err := checkFeedName(name); err != nil {
+			return api.Check{}, err
+		}
+		if name == api.DefaultFeed {
+			return api.Check{}, kit.BadArgument("the feed default always exists, and cannot be changed", "tidalctl feeds create --help")
+		}
+		if n := len(req.Consumers); n > api.MaxConsumers {
+			return api.Check{}, kit.BadArgument(fmt.Sprintf("--consumer has %d names, limit %d", n, api.MaxConsumers))
+		}
+		now, _, err := c.Feed(ctx, name)
+		refused, _ := errors.AsType[*client.ProblemError](err)
+		isNew := creates && refused != nil && refused.Problem.Code == api.CodeNotFound
+		if err != nil && !isNew {
+			return api.Check{}, err
+		}
+		if err := c.CheckFeed(ctx, *req); err != nil {
+			return api.Check{}, err
+		}
+		warnOfCollections(ctx, f, c, req.Collections)
+		if isNew {
+			return kit.Effect("the feed %s would be created, with its checkpoint at %s", name, cmp.Or(req.After, "the end of the log")), nil
+		}
+		skipped, err := skippedBy(ctx, c, now, req.After)
+		if err != nil {
+			return api.Check{}, err
+		}
+		if skipped != "" {
+			return kit.Effect("%s, which skips %s", does(now), skipped), nil
+		}
+		return kit.Effect("%s", does(now)), nil
+	})
+}
+
+// checkpointOf returns the position of a feed's checkpoint, for a sentence.
+func checkpointOf(feed api.Feed) string {
+	if feed.Checkpoint == nil {
+		return "none"
+	}
+	return feed.Checkpoint.After
+}
+
+func feedNames(ctx context.Context, c *client.Client) ([]kit.Offer, error) {
+	all, _, err := c.Feeds(ctx)
+	return kit.Offers(all.Feeds, func(f api.Feed) (string, string) { return f.Name, f.State }), err
+}
+
+// ownFeeds returns the names of the feeds without the default one, which cannot be changed, followed by more.
+func ownFeeds(f *kit.Factory, more ...kit.Offer) kit.Names {
+	return func(ctx context.Context) []kit.Offer {
+		own := slices.DeleteFunc(f.FromCluster(feedNames)(ctx), func(o kit.Offer) bool { return o.Name == api.DefaultFeed })
+		return append(own, more...)
+	}
+}
+
+// completeSelection completes the flags that feeds create and feeds follow share.
+func completeSelection(cmd *cobra.Command) {
+	kinds := kit.Fixed(api.KindItem, api.KindEmbedding, api.KindSignal, api.KindHardNeg, api.KindDelete, api.KindSchema, api.KindTotals, api.KindDeleteUser, api.KindDeleteCollection)
+	kinds.CompleteList(cmd, ",", "kind")
+	kit.FlagWords(cmd, "mode", api.ModeThroughput, api.ModeLowLatency)
+}

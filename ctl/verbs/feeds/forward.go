@@ -1,0 +1,133 @@
+package feeds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/forward"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func newFeedsForwardCmd(f *kit.Factory) *cobra.Command {
+	var hook webhookFlags
+	var cmd *cobra.Command
+	target := func(args []string) (forward.Target, error) {
+		if namesCommand(cmd, args) {
+			if err := cmp.Or(hook.refuse("request-timeout", "batch-size", "batch-bytes"), hook.checkLimits()); err != nil {
+				return nil, err
+			}
+			o := hook.options
+			return forward.Command(args[0], args[1:], forward.CommandOptions{Timeout: o.Timeout, BatchSize: o.BatchSize, BatchBytes: o.BatchBytes, Output: f.IO.Err})
+		}
+		if scheme, _, _ := strings.Cut(strings.ToLower(args[1]), ":"); scheme == "http" || scheme == "https" {
+			return hook.target(args[0], args[1], f.Env)
+		}
+		to, err := forward.To(args[0], args[1], "")
+		return to, cmp.Or(err, hook.refuse())
+	}
+	cmd = &cobra.Command{
+		Use:   "forward FEED {URL | -- COMMAND...}",
+		Short: "Send the changes of a feed to a webhook, to files or to a command",
+		Long: `Send the changes of a feed to another system, until Ctrl-C. The checkpoint of the feed
+moves when the target has the changes. If the target fails, they are sent again until it
+accepts them, so it can get a change twice, but never misses one.
+
+A URL of http or https gets POST requests with CloudEvents 1.0 batches, signed as in
+Standard Webhooks with each secret in --secret-file. Only a 2xx response is delivery, and
+redirects are not followed. A request that is too large is divided. 410 Gone ends the
+command with exit code 6.
+
+With a URL like file:///var/lib/changes, changes are written to numbered files with one
+JSON object a line. The newest ones are in the file "partial". When it has 64 MiB or is 10
+minutes old, it gets its number. A numbered file never changes, and can be moved away. A
+directory belongs to one feed; a second forwarder of that feed waits for the first.
+
+A command after -- is run for each batch, without a shell, and gets one JSON object a line
+on its standard input. It has the batch when it has read all of it and exits with 0.`,
+		Example: `  tidalctl feeds forward search https://search.example/changes --secret-file /etc/tidal/webhook.key
+  tidalctl feeds forward training file:///var/lib/changes
+  tidalctl feeds forward events -- kcat -P -b kafka:9092 -t changes`,
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if namesCommand(cmd, args) {
+				return nil
+			}
+			return cobra.ExactArgs(2)(cmd, args)
+		},
+		ValidArgsFunction: ownFeeds(f).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			to, err := target(args)
+			if err != nil {
+				return kit.BadArgument(err.Error(), "tidalctl feeds forward --help")
+			}
+			if err := f.Confirm(cmd.Context(), true, "", nil); err != nil { // it moves the checkpoint
+				return ctl.Failed("the feed "+args[0]+" was not forwarded", err)
+			}
+			notDone := "the feed " + args[0] + " is no longer forwarded"
+			c, err := f.Client(f.Timeout(0))
+			if err != nil {
+				return ctl.Failed(notDone, err)
+			}
+			from := &forwardProgress{Client: c}
+			report := func(what string, err error) { f.Report(from.failed(what, err), ctl.ImpactRead) }
+			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), from); err != nil {
+				if errors.Is(err, forward.ErrNoCheckpoint) {
+					return ctl.Failed("the feed "+args[0]+" was not forwarded", kit.BadArgument(err.Error(), "tidalctl feeds create --help"))
+				}
+				if errors.Is(err, forward.ErrGone) {
+					err = &ctl.RefusedError{Code: "webhook_gone", Detail: err.Error() + "; the feed and its checkpoint remain", Try: []string{"tidalctl feeds list"}}
+				}
+				return from.failed(notDone, err)
+			}
+			return nil
+		},
+	}
+	hook.addTo(cmd.Flags())
+	kit.FlagFiles(cmd, "header-file", "secret-file")
+	return f.WithPreview(cmd, previewForward(f, target))
+}
+
+// namesCommand reports whether the arguments of feeds forward are a feed and a command. A URL after -- is still a URL.
+func namesCommand(cmd *cobra.Command, args []string) bool {
+	if cmd.ArgsLenAtDash() != 1 {
+		return false
+	}
+	if len(args) != 2 {
+		return true
+	}
+	scheme, _, ok := strings.Cut(strings.ToLower(args[1]), ":")
+	return !ok || scheme != "http" && scheme != "https" && scheme != "file"
+}
+
+// previewForward contacts no target, because a webhook cannot tell a trial from a delivery.
+func previewForward(f *kit.Factory, target func(args []string) (forward.Target, error)) kit.Preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		if _, err := target(args); err != nil {
+			return nil, kit.BadArgument(err.Error(), "tidalctl feeds forward --help")
+		}
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		feed, source, err := c.Feed(ctx, args[0])
+		switch {
+		case err != nil:
+			return nil, err
+		case feed.Checkpoint == nil:
+			return nil, kit.BadArgument("the feed "+feed.Name+" has no checkpoint; create a feed of your own", "tidalctl feeds create --help")
+		case feed.State == api.FeedExpired:
+			return nil, kit.Refusal(source, api.NewProblem(api.CodeCompacted, feed.HeldBy))
+		}
+		return []api.Check{
+			kit.Passed("feed", "the feed %s is %s, and its checkpoint is %s", feed.Name, feed.State, checkpointOf(feed)),
+			kit.Effect("its changes would be sent to the target, and its checkpoint would move; the target was not contacted"),
+		}, nil
+	}
+}

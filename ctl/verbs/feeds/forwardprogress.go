@@ -1,0 +1,53 @@
+package feeds
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// forwardProgress is the client of a forwarder. It notes what became of the batches, so that an error can say what is left.
+type forwardProgress struct {
+	*client.Client
+
+	offered  atomic.Bool  // the target was given changes
+	moved    atomic.Bool  // a batch was accepted that moves the checkpoint
+	accepted atomic.Int64 // changes, in whole batches
+}
+
+// Follow implements forward.Follower.
+func (p *forwardProgress) Follow(ctx context.Context, q client.FeedQuery, handle func(client.Batch) error) error {
+	return p.Client.Follow(ctx, q, func(b client.Batch) error {
+		if len(b.Changes) > 0 {
+			p.offered.Store(true)
+		}
+		if err := handle(b); err != nil {
+			return err
+		}
+		p.accepted.Add(int64(len(b.Changes)))
+		if b.Position != b.After {
+			p.moved.Store(true)
+		}
+		return nil
+	})
+}
+
+// failed is ctl.Failed with the state of the target and the checkpoint.
+func (p *forwardProgress) failed(what string, err error) error {
+	e := &ctl.ActionError{What: what, Err: err}
+	_, refused := errors.AsType[*ctl.RefusedError](err) // The target has said that it takes nothing.
+	switch n := p.accepted.Load(); {
+	case n > 0:
+		e.Effect, e.State = api.EffectApplied, "changed, but nothing is lost: the target has accepted at least "+kit.Count(int(n), "change")+"; forwarding resumes at the checkpoint"
+	case p.offered.Load() && !refused:
+		e.Effect, e.State = api.EffectUnknown, "unknown: the target may have received changes; forwarding resumes at the checkpoint"
+	case p.moved.Load():
+		e.Effect, e.State = api.EffectApplied, "changed, but only the checkpoint: it has passed entries without a change of this feed"
+	}
+	return e
+}

@@ -1,0 +1,211 @@
+package feeds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const usageSkip = "do not ask before unread changes are skipped"
+
+// countFor bounds the time in which skipped changes are counted.
+const countFor = 10 * time.Second
+
+func newFeedsRewindCmd(f *kit.Factory) *cobra.Command {
+	var to api.FeedRequest
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "rewind FEED --after POSITION",
+		Short: "Move the checkpoint of a feed",
+		Long: `Move the checkpoint of a feed to a position, so that its consumer gets the changes after it
+again. Its open streams end, and checkpoints from before the rewind are refused. "feeds
+forward" and the Go client continue at the new checkpoint by themselves.
+
+If the position is after changes that the consumer has not confirmed, the command says how
+many it would skip, and asks. --after snapshot does not ask, since it sends their result.`,
+		Example:           "  tidalctl feeds rewind search --after 7f3a91c2-2390",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f).First,
+		PreRunE: func(*cobra.Command, []string) error {
+			if to.After == "" {
+				return kit.BadArgument("--after is missing: it is the new checkpoint", "tidalctl feeds rewind --help")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := confirmSkip(cmd.Context(), f, args[0], to.After, yes); err != nil {
+				return err
+			}
+			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.After = to.After })
+		},
+	}
+	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint, the id of a line, or snapshot")
+	cmd.Flags().BoolVar(&yes, "yes", false, usageSkip)
+	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 30, Title: "Rewind {}", Args: "{} --after "})
+	return f.WithPreview(cmd, previewFeed(f, &to, false, func(now api.Feed) string {
+		return "the checkpoint of the feed " + now.Name + " would move from " + checkpointOf(now) + " to " + to.After
+	}))
+}
+
+// confirmSkip asks before the checkpoint of the feed called name moves to after, if that skips unread changes.
+func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bool) error {
+	if err := checkFeedName(name); err != nil || after == "" {
+		return err
+	}
+	notDone := "the feed " + name + " was not changed"
+	c, err := f.Client(f.Timeout(0))
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	now, _, err := c.Feed(ctx, name)
+	if kit.RefusedWith(err, api.CodeNotFound) {
+		return nil // It has nothing to skip.
+	}
+	if err == nil {
+		err = c.CheckFeed(ctx, api.FeedRequest{After: after})
+	}
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	skipped, err := skippedBy(ctx, c, now, after)
+	if err == nil && skipped != "" && after == api.AfterSnapshot {
+		f.Note("the snapshot replaces " + skipped + ": it has their result, but no single signals or deletions")
+	} else if err == nil && skipped != "" {
+		f.Note("moving the checkpoint of the feed " + name + " to " + after + " skips " + skipped)
+		err = f.Confirm(ctx, yes, "Skip them?", ctl.Lines("The consumer will not get what is skipped."))
+	}
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	return nil
+}
+
+// skippedBy describes what the consumer of a feed would never get if its checkpoint moved to after; empty: nothing.
+func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after string) (string, error) {
+	if after == "" || feed.Checkpoint == nil {
+		return "", nil
+	}
+	if after == api.AfterSnapshot {
+		// A snapshot has the result of the unread changes, but not each signal or deletion. An expired feed has lost them already.
+		if feed.State == api.FeedExpired || strings.Contains(feed.Checkpoint.After, "@") {
+			return "", nil
+		}
+		after = feed.Newest
+	}
+	to, err := parseFeedPosition(after)
+	if err != nil {
+		return "", err
+	}
+	from, err := parseFeedPosition(feed.Checkpoint.After)
+	switch {
+	case err != nil || from.history != to.history:
+		return "an unknown number of unread changes, because its checkpoint belongs to another history", nil
+	case from.inSnapshot && to != from:
+		return "the unread part of a snapshot", nil
+	case to.compare(from) <= 0:
+		return "", nil
+	}
+	n, all, err := countChanges(ctx, c, feed.FeedSettings, from, to)
+	unread := fmt.Sprintf("%d unread changes", n)
+	if n == 1 {
+		unread = "1 unread change"
+	}
+	switch {
+	case kit.RefusedWith(err, api.CodeCompacted):
+		return "an unknown number of unread changes, of which the oldest are no longer stored", nil
+	case err != nil || all && n == 0:
+		return "", err
+	case !all:
+		return "at least " + unread, nil
+	}
+	return unread, nil
+}
+
+// feedPosition is the id of a line of a feed: "history-index", with "-record" within an entry or "@row" within a snapshot.
+type feedPosition struct {
+	text, history string
+	index, record uint64
+	inSnapshot    bool
+}
+
+func parseFeedPosition(text string) (p feedPosition, err error) {
+	p = feedPosition{text: text, record: math.MaxUint64}
+	text, _, p.inSnapshot = strings.Cut(text, "@")
+	p.history, text, _ = strings.Cut(text, "-")
+	index, record, within := strings.Cut(text, "-")
+	p.index, err = strconv.ParseUint(index, 10, 64)
+	if err == nil && within {
+		p.record, err = strconv.ParseUint(record, 10, 64)
+	}
+	if err != nil {
+		return p, fmt.Errorf("%q is not a position", p.text)
+	}
+	return p, nil
+}
+
+// compare orders two positions of one history by their place in the log.
+func (p feedPosition) compare(o feedPosition) int {
+	return cmp.Or(cmp.Compare(p.index, o.index), cmp.Compare(p.record, o.record))
+}
+
+// countChanges counts the changes that settings select after from, up to to. all is false if time ran out. It reads the
+// default feed, since the feed itself may be paused or wait at a schema change.
+func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettings, from, to feedPosition) (n int, all bool, err error) {
+	only := url.Values{"data": {"none"}}
+	for name, value := range map[string]string{
+		"kind": strings.Join(settings.Kinds, ","), "item": settings.Item, "prefix": settings.Prefix, "user": settings.User, "part": settings.Part,
+	} {
+		if value != "" {
+			only.Set(name, value)
+		}
+	}
+	counted, late := errors.New("all changes are counted"), errors.New("the count takes too long")
+	ctx, cancel := context.WithTimeoutCause(ctx, countFor, late)
+	defer cancel()
+	err = c.Follow(ctx, client.FeedQuery{Feed: api.DefaultFeed, After: from.text, Only: only}, func(b client.Batch) error {
+		for _, line := range b.Changes {
+			p, err := parseFeedPosition(line.ID)
+			if err != nil {
+				return err
+			}
+			if p.compare(to) <= 0 && (len(settings.Collections) == 0 || slices.Contains(settings.Collections, line.Collection)) {
+				n++
+			}
+		}
+		p, err := parseFeedPosition(b.Position)
+		if err == nil && p.compare(to) >= 0 {
+			return counted
+		}
+		return err
+	})
+	all = errors.Is(err, counted)
+	if all || errors.Is(err, late) {
+		err = nil
+	}
+	return n, all, err
+}
+
+// warnOfCollections names those of collections that do not exist, since a feed of a misspelled one is silent forever. It is no
+// error: a feed may be created before the first write.
+func warnOfCollections(ctx context.Context, f *kit.Factory, c *client.Client, collections []string) {
+	for _, name := range collections {
+		if _, _, err := c.Collection(ctx, name); kit.RefusedWith(err, api.CodeUnknownCollection) || kit.RefusedWith(err, api.CodeNotFound) {
+			f.Note(fmt.Sprintf("warning: there is no collection %q; the feed has no changes of it until it is created", name))
+		}
+	}
+}

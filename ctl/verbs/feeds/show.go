@@ -1,0 +1,86 @@
+package feeds
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newFeedsShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("feed", "One change feed with its settings: feeds show.", feedAnswer{})
+	return &cobra.Command{
+		Use:   "show FEED",
+		Short: "Show the settings and the checkpoint of a change feed",
+		Long: `Show the settings and the checkpoint of a change feed, with its state, its consumer's last
+error and its lag. The member that responds has the changes from the oldest position to the
+newest: "feeds rewind" accepts these.`,
+		Example:           "  tidalctl feeds show search\n  tidalctl feeds show search -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.FromCluster(feedNames).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return kit.Read(cmd, f, "the feed "+args[0]+" was not shown", func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+				return c.Feed(ctx, args[0])
+			}, feedDocument)
+		},
+	}
+}
+
+// checkpointLag returns the lag on which the members agree or, until there is one, that of the member that has responded.
+func checkpointLag(f api.Feed) string {
+	if f.CheckpointLagSeconds != nil {
+		return words.Seconds(f.CheckpointLagSeconds)
+	}
+	return words.AgeOf(f.LagMS)
+}
+
+// feedTrouble returns the consumer's last error and the warning of an expiry; empty: there is neither.
+func feedTrouble(f api.Feed) string {
+	if f.Expiring == "" {
+		return f.LastError
+	}
+	return strings.TrimSuffix("about to expire; "+f.LastError, "; ")
+}
+
+// feedAnswer is what feeds show prints.
+type feedAnswer struct {
+	api.Feed
+	kit.Observed
+}
+
+func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Document {
+	return output.Document{Kind: "feed", Value: feedAnswer{f, kit.SeenBy(source, s)}, Names: []string{f.Name}, View: func(bool) output.View {
+		var lag, behind, resolved, lagAt, stored, note string
+		if p := f.Checkpoint; p != nil {
+			lag, note = words.CountOf(f.Lag), p.Note
+			behind, resolved = checkpointLag(f), words.Seconds(f.ResolvedLagSeconds)
+			if f.LagAt != nil {
+				lagAt = f.LagAt.UTC().Format(time.RFC3339)
+			}
+			if p.At != nil {
+				stored = p.At.UTC().Format(time.RFC3339)
+			}
+		}
+		all := func(names []string) string { return cmp.Or(strings.Join(names, ","), "all") }
+		v := kit.Head(s)
+		v.Sections = kit.Details(
+			"feed", f.Name, "state", f.State, "held by", f.HeldBy, "last error", f.LastError, "expiring", f.Expiring,
+			"lag in entries", lag, "lag in time", behind, "resolved lag", resolved, "lag as of", lagAt,
+			"checkpoint", checkpointOf(f), "stored", stored, "note", note,
+			"oldest position", f.Oldest, "newest position", f.Newest, "collections", all(f.Collections), "kinds", all(f.Kinds),
+			"item", f.Item, "prefix", f.Prefix, "user", f.User, "part", f.Part, "mode", cmp.Or(f.Mode, api.ModeThroughput),
+			"hold on schema", kit.YesOrDash(f.HoldOnSchema), "consumers", strings.Join(f.Consumers, ","),
+		)
+		return v
+	}}
+}

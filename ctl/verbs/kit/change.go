@@ -1,0 +1,319 @@
+package kit
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Cluster is what the outcome of a change is found with. *client.Client implements it.
+type Cluster interface {
+	Status(context.Context) (api.Status, client.Source, error)
+	Operation(ctx context.Context, id string) (api.Operation, client.Source, error)
+}
+
+// ChangeFlags are the flags that commands share which change the cluster.
+type ChangeFlags struct {
+	f      *Factory
+	within time.Duration // the time limit where --timeout is not given
+
+	DryRun, NoWait bool
+	Yes            bool
+	Confirmed      string // the name of the target
+}
+
+// ChangeFlags returns the flags for a new command. within is its time limit where --timeout is not given.
+func (f *Factory) ChangeFlags(within time.Duration) *ChangeFlags {
+	return &ChangeFlags{f: f, within: within}
+}
+
+// The usages of flags that several commands have.
+const (
+	UsageYes    = "do not ask for a confirmation"
+	UsageDryRun = "show the checks and change nothing"
+	usageNoWait = "print the operation id and return"
+	UsageName   = "confirm with the member's `name` instead of typing it"
+)
+
+// Flags adds --dry-run, --no-wait, and the confirmation that the impact of cmd demands.
+func (o *ChangeFlags) Flags(cmd *cobra.Command) {
+	if impact, _ := ctl.ImpactOf(cmd); impact == ctl.ImpactDestroy {
+		cmd.Flags().StringVar(&o.Confirmed, "confirm", "", UsageName)
+	} else {
+		cmd.Flags().BoolVar(&o.Yes, "yes", false, UsageYes)
+	}
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, UsageDryRun)
+	cmd.Flags().BoolVar(&o.NoWait, "no-wait", false, usageNoWait)
+}
+
+// Change is one command that changes the cluster, as an operation with an id: it is sent once; a lost answer
+// is looked up by the id on every member before the command reports an unknown outcome. T is what the
+// members answer.
+type Change[T any] struct {
+	// NotDone says what did not happen, Doubt what is not known where the command cannot say, or stops watching.
+	NotDone, Doubt string
+	Operation      string
+	Timeout        time.Duration // of asking, and of the answer; what Watch follows has its own end
+	Dry, NoWait    bool
+	Note           func(string) // progress
+
+	// Question is to be answered with yes, or Target to be typed. Both empty: the command does not ask.
+	Question, Target string
+	// Summary says above the question what happens, and how to undo it. The status is nil if no member responded.
+	Summary func(context.Context, *api.Status) []string
+
+	// Do asks for it and returns its outcome. Its answer may be lost, to be looked up.
+	Do func(context.Context) (T, client.Source, error)
+	// Begin asks for it and does not wait. nil: there is no --no-wait.
+	Begin func(context.Context) (api.Operation, client.Source, error)
+	// Watch follows what Begin began to its end, in the place of Do. nil: Do waits.
+	Watch func(context.Context, api.Operation) (T, error)
+	// Seen checks whether the change took effect, if no member knows the operation. nil: that cannot be seen.
+	Seen func(context.Context) (T, client.Source, bool)
+	// Unknown returns the error if no member knows the outcome. nil: a *ctl.UnknownError.
+	Unknown func(lost *client.LostError, asked error) error
+
+	Document func(T, client.Source, *api.Status) output.Document
+	// Exit judges an answer that was printed; nil: all is well.
+	Exit func(T) error
+}
+
+// Perform asks for the confirmation and carries out the change that plan returns. operation is the id for the request.
+func Perform[T any](cmd *cobra.Command, o *ChangeFlags, notDone string, plan func(c *client.Client, operation string) Change[T]) error {
+	ctx := cmd.Context()
+	members, err := o.f.Client(client.ReadTimeout)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	// Each attempt is an operation of its own: a member remembers the refusal of the earlier one, and a look-up could find that.
+	attempt := func() Change[T] {
+		operation := client.NewOperationID()
+		c := plan(members, operation)
+		c.NotDone, c.Operation, c.Timeout = notDone, cmp.Or(c.Operation, operation), cmp.Or(c.Timeout, o.f.Timeout(o.within))
+		c.Dry, c.NoWait, c.Note = o.DryRun, o.NoWait, o.f.Note
+		return c
+	}
+	c := attempt()
+	if c.Dry {
+		WouldAsk(ctx, c.Target)
+	} else if err := c.confirm(ctx, o, members); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	start, limit, noted := time.Now(), c.Timeout, ""
+	for {
+		err := c.run(ctx, members, o.f.Printer())
+		busy, ok := errors.AsType[*client.ProblemError](err)
+		// The second half of the time is left for the change itself.
+		if !ok || busy.Problem.Code != api.CodeChangeInProgress || time.Since(start)+busyPause > limit/2 {
+			return withNearest(cmd, members, err)
+		}
+		if busy.Problem.Detail != noted {
+			noted = busy.Problem.Detail
+			c.Note("waiting: " + noted)
+		}
+		select {
+		case <-ctx.Done():
+			return ctl.Failed(notDone, context.Cause(ctx))
+		case <-time.After(busyPause):
+		}
+		c = attempt()
+		c.Timeout = limit - time.Since(start)
+	}
+}
+
+// busyPause is the pause before a change is requested again that was refused because another one is in progress.
+const busyPause = 200 * time.Millisecond
+
+func (c Change[T]) confirm(ctx context.Context, o *ChangeFlags, members Cluster) error {
+	summary := func(ctx context.Context) []string {
+		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+		defer cancel()
+		s, _, err := members.Status(ctx)
+		if err != nil {
+			return append([]string{notAnswered(err)}, c.Summary(ctx, nil)...)
+		}
+		return append([]string{HealthLine(s)}, c.Summary(ctx, &s)...)
+	}
+	switch {
+	case c.Target != "":
+		return o.f.ConfirmName(ctx, o.Confirmed, c.Target, summary)
+	case c.Question != "":
+		return o.f.Confirm(ctx, o.Yes, c.Question, summary)
+	}
+	return nil
+}
+
+// notAnswered is shown instead if the status could not be read.
+func notAnswered(err error) string { return "The cluster did not respond: " + err.Error() }
+
+// run carries the change out, confirmed by now, and prints what came of it.
+func (c Change[T]) run(ctx context.Context, members Cluster, out *output.Printer) error {
+	deadline, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	var done T
+	var source client.Source
+	var err error
+	if c.Begin != nil && !c.Dry && (c.NoWait || c.Watch != nil) {
+		var op api.Operation
+		if op, source, err = c.begin(ctx, deadline, members); err != nil {
+			return c.failed(err)
+		}
+		if c.NoWait {
+			return out.Print(OperationDocument(op))
+		}
+		if done, err = c.Watch(ctx, op); err != nil {
+			if _, ended := errors.AsType[*client.ProblemError](err); ended {
+				return c.failed(err)
+			}
+			return c.doubtful(err)
+		}
+	} else if done, source, err = c.ask(ctx, deadline, members); err != nil {
+		return c.failed(err)
+	}
+	if err := out.Print(c.Document(done, source, ReadHealth(ctx, members))); err != nil {
+		return err
+	}
+	if c.Exit == nil {
+		return nil
+	}
+	return c.Exit(done)
+}
+
+// failed says what did not happen, or what is not known where it was sent.
+func (c Change[T]) failed(err error) error {
+	_, unknown := errors.AsType[*ctl.UnknownError](err)
+	_, lost := errors.AsType[*client.LostError](err)
+	_, late := errors.AsType[*ctl.TimeoutError](err)
+	_, remain := errors.AsType[*ctl.FaultsRemainError](err)
+	switch {
+	case c.Dry: // whatever happened to the request
+		return &ctl.ActionError{What: c.NotDone, Err: err, Effect: api.EffectNone}
+	case remain: // it says itself what is left, and what to do
+		return ctl.Failed(c.Doubt, err)
+	case unknown, lost, late:
+		return c.doubtful(err)
+	}
+	return ctl.Failed(c.NotDone, err)
+}
+
+// doubtful returns an error that says that the change may be done or still continue, and how to find out.
+func (c Change[T]) doubtful(err error) error {
+	return ctl.Doubtful(c.Doubt, err, "tidalctl ops show "+c.Operation, "tidalctl status")
+}
+
+// begin asks for it without waiting, or finds what was begun.
+func (c Change[T]) begin(ctx, deadline context.Context, members Cluster) (api.Operation, client.Source, error) {
+	op, source, err := c.Begin(deadline)
+	lost, ok := errors.AsType[*client.LostError](err)
+	if !ok {
+		return op, source, err
+	}
+	if op, source, err = members.Operation(ctx, c.Operation); err != nil {
+		return op, source, c.unknown(lost, err)
+	}
+	return op, source, nil
+}
+
+// ask sends the request and waits for the response. Meanwhile it notes that it is waiting.
+func (c Change[T]) ask(ctx, deadline context.Context, members Cluster) (T, client.Source, error) {
+	quiet := c.noteSilence(ctx, members)
+	done, source, err := c.Do(deadline)
+	quiet()
+	lost, ok := errors.AsType[*client.LostError](err)
+	switch {
+	case !ok:
+		return done, source, err
+	case c.Dry:
+		return done, source, fmt.Errorf("the response was lost, and a dry run changes nothing: %w", lost.Err)
+	case ctx.Err() != nil && c.Unknown == nil: // the operation continues
+		c.Note("operation " + c.Operation + " continues; to see it: tidalctl ops show " + c.Operation)
+		return done, source, c.doubtful(context.Cause(ctx))
+	}
+	return c.lookUp(ctx, deadline, members, lost)
+}
+
+// silentFor is how long a response may take before the notes say that it is missing, and between two such notes.
+const silentFor = 5 * time.Second
+
+// noteSilence writes a note at intervals while a response is missing, until quiet is called. The health can be the reason.
+func (c Change[T]) noteSilence(ctx context.Context, members Cluster) (quiet func()) {
+	start := time.Now()
+	ctx, stop := context.WithCancel(ctx)
+	var noting sync.WaitGroup
+	noting.Go(func() {
+		again := time.NewTicker(silentFor)
+		defer again.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-again.C:
+				note := fmt.Sprintf("no response after %s of at most %s; operation %s", time.Since(start).Round(time.Second), c.Timeout, c.Operation)
+				if s := ReadHealth(ctx, members); s != nil {
+					note += "; " + HealthLine(*s)
+				}
+				if ctx.Err() == nil {
+					c.Note(note)
+				}
+			}
+		}
+	})
+	return func() {
+		stop()
+		noting.Wait()
+	}
+}
+
+// lookUp determines the outcome of a change whose response was lost: from the operation or, if the member that ran it
+// has lost that, from the effect of the change. It uses the rest of the time, and at least enough for one request.
+func (c Change[T]) lookUp(ctx, deadline context.Context, members Cluster, lost *client.LostError) (done T, source client.Source, err error) {
+	if ctx.Err() != nil {
+		return done, source, c.unknown(lost, context.Cause(ctx))
+	}
+	c.Note("the response was lost; looking up operation " + c.Operation)
+	until, _ := deadline.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(until), client.ReadTimeout))
+	defer cancel()
+	op, source, err := AwaitOperation(ctx, members, c.Operation, func(_ api.Operation, err error) bool { return err == nil })
+	switch {
+	case err != nil && op.State == api.OperationRunning:
+		return done, source, &ctl.TimeoutError{After: c.Timeout, Last: op.Member + " is still running it"}
+	case err != nil && c.Seen != nil:
+		if done, source, seen := c.Seen(ctx); seen {
+			return done, source, nil
+		}
+	case err != nil:
+	case op.Problem != nil:
+		return done, source, &client.ProblemError{Endpoint: source.Endpoint, Member: op.Member, Problem: op.Problem}
+	case json.Unmarshal(op.Result, &done) == nil:
+		return done, source, nil
+	default:
+		err = fmt.Errorf("%s reports the state %q", op.Member, op.State)
+	}
+	return done, source, c.unknown(lost, err)
+}
+
+func (c Change[T]) unknown(lost *client.LostError, asked error) error {
+	if c.Unknown != nil {
+		return c.Unknown(lost, asked)
+	}
+	return &ctl.UnknownError{Operation: c.Operation, Err: lost, Asked: asked}
+}
+
+// FaultsRemain is the error of a change of faults whose outcome no member knows.
+func FaultsRemain(operation string, longest time.Duration) func(*client.LostError, error) error {
+	return func(lost *client.LostError, asked error) error {
+		return &ctl.FaultsRemainError{Until: time.Now().Add(longest), Why: []string{lost.Error(), fmt.Sprintf("looking up operation %s failed: %v", operation, asked)}}
+	}
+}

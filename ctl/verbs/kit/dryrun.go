@@ -1,0 +1,178 @@
+package kit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A preview is the dry run of a command whose request has none on the members. It only reads. It returns the checks, of which
+// the last is the effect, or the error that the command would return.
+type Preview func(ctx context.Context, args []string) ([]api.Check, error)
+
+// WithPreview gives cmd the flag --dry-run, with which p runs instead of the command.
+func (f *Factory) WithPreview(cmd *cobra.Command, p Preview) *cobra.Command {
+	dry, run := cmd.Flags().Bool("dry-run", false, UsageDryRun), cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*dry {
+			return run(cmd, args)
+		}
+		checks, err := p(cmd.Context(), args)
+		if err != nil {
+			return ctl.Failed("the dry run of \""+pathOf(cmd)+"\" did not pass", err)
+		}
+		return f.Finish(DryRunDocument(cmd, checks))
+	}
+	return cmd
+}
+
+// CompleteContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes, so
+// that a script can pass it to each. And if a dry run ends with an error, programs get the reason as a failed check, too.
+func (f *Factory) CompleteContract(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		f.CompleteContract(sub)
+	}
+	flags := cmd.Flags()
+	if flags.Lookup("dry-run") == nil {
+		return
+	}
+	switch {
+	case flags.Lookup("yes") != nil:
+	case flags.Lookup("confirm") != nil:
+		flags.Bool("yes", false, "accepted, but does not replace --confirm")
+	default:
+		flags.Bool("yes", false, "accepted; the command asks no question")
+	}
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		_, printed := errors.AsType[*ctl.ConditionError](err)
+		dry, _ := flags.GetBool("dry-run") // the flag exists
+		out := f.Printer()
+		if err == nil || printed || !dry || out.Format.Name != output.JSON && out.Format.Name != output.YAML {
+			return err
+		}
+		if unwritten := out.Print(DryRunDocument(cmd, checksOf(err))); unwritten != nil {
+			return unwritten
+		}
+		return err
+	}
+}
+
+// checksOf returns the checks of a refusal. At least one of them has failed.
+func checksOf(err error) (checks []api.Check) {
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
+		checks = refused.Problem.Checks
+	}
+	if !AllPass(checks) {
+		return checks
+	}
+	fault := ctl.Explain(err, ctl.ImpactRead)
+	if len(fault.Why) == 0 {
+		fault.Why = []string{fault.What}
+	}
+	return append(slices.Clip(checks), api.Check{Code: fault.Code, Detail: strings.Join(fault.Why, "; ")})
+}
+
+func AllPass(checks []api.Check) bool {
+	return !slices.ContainsFunc(checks, func(c api.Check) bool { return !c.OK })
+}
+
+// Passed returns a check that has passed.
+func Passed(code, format string, args ...any) api.Check {
+	return api.Check{Code: code, OK: true, Detail: fmt.Sprintf(format, args...)}
+}
+
+// Effect returns the last check of a dry run that passes, which says what the command would do.
+func Effect(format string, args ...any) api.Check { return Passed("effect", format, args...) }
+
+// WithEffect adds the effect to the checks of a member if the change is possible.
+func WithEffect(checks []api.Check, possible bool, format string, args ...any) []api.Check {
+	if !possible {
+		return checks
+	}
+	return append(slices.Clip(checks), Effect(format, args...))
+}
+
+// RequireLeader reads the status for a change that needs a leader. Without one, the error is that which the members would return.
+func RequireLeader(ctx context.Context, c *client.Client) (api.Status, api.Check, error) {
+	s, source, err := c.Status(ctx)
+	switch {
+	case err != nil:
+		return s, api.Check{}, err
+	case s.Leader == nil:
+		return s, api.Check{}, Refusal(source, api.NewProblem(api.CodeNoLeader, "the cluster has no leader"))
+	}
+	return s, Passed("leader", "%s is the leader", *s.Leader), nil
+}
+
+// pathOf returns the words of a command after the name of the program.
+func pathOf(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// dryRunAnswer is what a dry run prints if its command has no document for it, or if it ends with an error.
+type dryRunAnswer struct {
+	OK      bool        `json:"ok"` // the command is possible
+	DryRun  bool        `json:"dry_run"`
+	Command string      `json:"command"` // "feeds pause"
+	Checks  []api.Check `json:"checks"`
+}
+
+func DryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
+	a := dryRunAnswer{OK: AllPass(checks), DryRun: true, Command: pathOf(cmd), Checks: checks}
+	d := output.Document{Kind: "dry-run", Value: a, Names: NamesOf(checks, func(c api.Check) string { return c.Code }), View: func(bool) output.View {
+		return output.View{Headline: DryRunNote("command", a.OK), Sections: ChecksTable(checks)}
+	}}
+	if !a.OK {
+		d.Exit = ctl.ExitRefused
+	}
+	return d
+}
+
+// OnLeader makes the preview of a change that needs a leader.
+func (f *Factory) OnLeader(look func(ctx context.Context, c *client.Client, s api.Status, args []string) (api.Check, error)) Preview {
+	return func(ctx context.Context, args []string) ([]api.Check, error) {
+		c, err := f.Client(f.Timeout(0))
+		if err != nil {
+			return nil, err
+		}
+		s, leader, err := RequireLeader(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		if err := mayOperate(ctx, c, *s.Leader); err != nil {
+			return nil, err
+		}
+		does, err := look(ctx, c, s, args)
+		return []api.Check{leader, does}, err
+	}
+}
+
+// mayOperate returns an error if the key lacks the role operate. A preview only reads, so it asks for the cheapest dry run that
+// needs this role: that of making the leader the leader.
+func mayOperate(ctx context.Context, c *client.Client, leader string) error {
+	_, _, err := c.Promote(ctx, api.PromoteRequest{Region: leader, DryRun: true})
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNotAllowed {
+		refused.Problem.Detail = "the command needs a key with the role operate"
+		return err
+	}
+	return nil
+}
+
+// DryRunNote says whether a change would be possible.
+func DryRunNote(what string, ok bool) string {
+	if ok {
+		return "dry run: the " + what + " is possible; nothing changed"
+	}
+	return "dry run: the " + what + " would be refused; nothing changed"
+}

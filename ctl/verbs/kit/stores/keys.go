@@ -1,0 +1,186 @@
+package stores
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/daemon/backup/s3"
+)
+
+// Keys has the flags for encrypted stores.
+type Keys struct {
+	Recipients      []string
+	RecipientsFiles []string
+	Identity        string // a file
+
+	identityGiven func() bool  // nil: the command has no such flag
+	Checked       backup.Store // the store that was opened last, which is the one whose files the command checks
+}
+
+// AddRecipients gives a command that writes to a store the flags that name its recipients.
+func (k *Keys) AddRecipients(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringArrayVar(&k.Recipients, "recipient", nil, "encrypt an empty store for this public `key` of age; any other store must have exactly these")
+	cmd.Flags().StringArrayVar(&k.RecipientsFiles, "recipients-file", nil, "like --recipient, with a `file` of one key a line")
+	kit.FlagWords(cmd, "recipient")
+	kit.FlagFiles(cmd, "recipients-file")
+	return cmd
+}
+
+// AddIdentity gives a command that reads a store the flag with which it decrypts.
+func (k *Keys) AddIdentity(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringVar(&k.Identity, "identity", "", "decrypt the store with the secret key in this `file` of age-keygen")
+	kit.FlagFiles(cmd, "identity")
+	k.identityGiven = func() bool { return cmd.Flags().Changed("identity") }
+	return cmd
+}
+
+// recipients returns those of the flags, or else those of the context if inherit is set; nil: none are named.
+func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, error) {
+	keys, files, where := k.Recipients, k.RecipientsFiles, "--recipient or --recipients-file"
+	if len(keys)+len(files) == 0 && inherit {
+		var err error
+		keys, files, err = f.BackupRecipients()
+		if err != nil {
+			return nil, err
+		}
+		where = "the context's backup_recipients"
+	}
+	// An unset variable in a script must not lead to a plain store, or to one that lacks a recipient.
+	for _, key := range keys {
+		if r, err := crypt.ParseRecipients([]string{key}); r == nil && err == nil {
+			return nil, badKeys(where + ": a recipient is empty; expected a public key of age-keygen")
+		}
+	}
+	keys = slices.Clone(keys)
+	for _, file := range files {
+		lines, err := crypt.ReadRecipients(file)
+		if err != nil {
+			return nil, badKeys(where + ": " + err.Error())
+		}
+		keys = append(keys, lines...)
+	}
+	r, err := crypt.ParseRecipients(keys)
+	if err != nil {
+		return nil, badKeys(where + ": " + err.Error())
+	}
+	return r, nil
+}
+
+func badKeys(detail string) error { return kit.BadArgument(detail, "tidalctl backup --help") }
+
+// Open opens a directory or a bucket, for a command that needs no keys.
+func Open(place string) (backup.Store, error) { return new(Keys).open(place, crypt.Keys{}) }
+
+func (k *Keys) open(place string, keys crypt.Keys) (backup.Store, error) {
+	root, err := OpenRoot(place)
+	if err != nil {
+		return nil, err
+	}
+	k.Checked = crypt.New(root, keys)
+	return k.Checked, nil
+}
+
+// OpenSource opens a store to read it, with the identity if there is one.
+func (k *Keys) OpenSource(f *kit.Factory, place string) (backup.Store, error) {
+	keys := crypt.Keys{Warn: f.Note}
+	if k.Identity == "" && k.identityGiven != nil && k.identityGiven() { // An unset variable in a script must not skip the decryption.
+		return nil, badKeys("--identity is empty; expected the name of a file")
+	}
+	if k.Identity != "" {
+		var err error
+		keys.Identities, err = crypt.ReadIdentities(k.Identity)
+		if err != nil {
+			return nil, badKeys("--identity: " + err.Error())
+		}
+	}
+	return k.open(place, keys)
+}
+
+// OpenTarget opens a store for the data of a cluster. The recipients of the context count wherever that goes.
+func (k *Keys) OpenTarget(f *kit.Factory, place string) (backup.Store, error) {
+	r, err := k.recipients(f, true)
+	if err != nil {
+		return nil, err
+	}
+	return k.open(place, crypt.Keys{Recipients: r, Warn: f.Note})
+}
+
+// OpenCopy opens the store that a copy goes to. The recipients of the context count only for its own store, since a copy is
+// also how a backup is decrypted. Without an identity, an empty store gets the recipients of the source.
+func (k *Keys) OpenCopy(ctx context.Context, f *kit.Factory, from backup.Store, place string) (backup.Store, error) {
+	r, err := k.recipients(f, sameStore(place, f.Backups()))
+	if err != nil {
+		return nil, err
+	}
+	keys := crypt.Keys{Recipients: r, Warn: f.Note}
+	source, err := RecipientsOf(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	if source == nil || k.Identity != "" {
+		return k.open(place, keys)
+	}
+	keys.Default = source
+	to, err := k.open(place, keys)
+	if err != nil {
+		return nil, err
+	}
+	r, err = RecipientsOf(ctx, to)
+	if err == nil && !slices.Equal(r.Names(), source.Names()) {
+		err = &crypt.NoIdentityError{Recipients: source}
+	}
+	return to, err
+}
+
+// sameStore reports whether two places are one, however a directory or the end of a prefix is written.
+func sameStore(a, b string) bool {
+	clean := func(place string) string {
+		if dir, err := backup.Open(place); err == nil {
+			return dir.(backup.Dir).Path
+		}
+		return path.Clean(place)
+	}
+	return clean(a) == clean(b)
+}
+
+// RecipientsOf returns those for which a store is encrypted; nil: it is plain.
+func RecipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, error) {
+	if s, ok := store.(*crypt.Store); ok {
+		return s.Recipients(ctx)
+	}
+	return nil, nil
+}
+
+// PlainDir returns the directory of a store if a member can be restored from it.
+func PlainDir(ctx context.Context, store backup.Store) (backup.Dir, bool) {
+	if r, err := RecipientsOf(ctx, store); r != nil || err != nil {
+		return backup.Dir{}, false
+	}
+	kept, _ := backup.Beneath(ctx, store) // It fails only where RecipientsOf does.
+	dir, ok := kept.(backup.Dir)
+	return dir, ok
+}
+
+// MustDecrypt returns an error that names the recipients if a store is encrypted and there is no identity.
+func (k *Keys) MustDecrypt(ctx context.Context, store backup.Store) error {
+	r, err := RecipientsOf(ctx, store)
+	if r != nil && k.Identity == "" {
+		return &crypt.NoIdentityError{Recipients: r}
+	}
+	return err
+}
+
+// OpenRoot opens a directory or a bucket, with its files as they are kept.
+func OpenRoot(place string) (backup.Store, error) {
+	if strings.HasPrefix(place, s3.Scheme) {
+		return s3.Open(place)
+	}
+	return backup.Open(place)
+}

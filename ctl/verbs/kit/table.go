@@ -1,0 +1,89 @@
+package kit
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// Table begins a section with these columns. A title that ends with ">" is that of numbers, which are right-aligned.
+func Table(titles ...string) output.Section {
+	var t output.Section
+	for _, title := range titles {
+		name, right := strings.CutSuffix(title, ">")
+		t.Columns = append(t.Columns, output.Column{Title: name, Right: right})
+	}
+	return t
+}
+
+// ChecksTable shows checks; without any, there is no table.
+func ChecksTable(checks []api.Check) []output.Section {
+	if len(checks) == 0 {
+		return nil
+	}
+	t := Table("check", "ok", "measured>", "limit>", "detail")
+	number := func(v *float64, unit string) string {
+		switch {
+		case v == nil:
+			return "-"
+		case unit == "ms" || unit == "bytes":
+			return words.Quantity(*v, unit)
+		}
+		return words.Count(uint64(max(*v, 0)))
+	}
+	for _, c := range checks {
+		ok := "yes"
+		if !c.OK {
+			ok = "NO"
+		}
+		t.Rows = append(t.Rows, []string{c.Code, ok, number(c.Measured, c.Unit), number(c.Threshold, c.Unit), c.Detail})
+	}
+	return []output.Section{t}
+}
+
+// Details makes a table of pairs of a name and a value, without those whose value is empty.
+func Details(pairs ...string) []output.Section {
+	t := Table("what", "value")
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			t.Rows = append(t.Rows, pairs[i:i+2:i+2])
+		}
+	}
+	return []output.Section{t}
+}
+
+func YesOrDash(yes bool) string {
+	if yes {
+		return "yes"
+	}
+	return "-"
+}
+
+// NamesOf returns what -o name prints of a list.
+func NamesOf[T any](list []T, name func(T) string) []string {
+	names := make([]string, len(list))
+	for i, one := range list {
+		names[i] = name(one)
+	}
+	return names
+}
+
+func OrUnknown(name *string) string {
+	if name == nil {
+		return words.Unknown
+	}
+	return words.Or(*name)
+}
+
+// Age prints milliseconds.
+func Age(ms int64) string { return words.AgeOf(&ms) }
+
+func Count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return strconv.Itoa(n) + " " + what + "s"
+}

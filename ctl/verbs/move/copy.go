@@ -1,0 +1,99 @@
+package move
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// copyFlags are the flags of copy.
+type copyFlags struct {
+	transferFlags
+	to          string
+	collections []string
+	follow      bool
+}
+
+func NewCopyCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("transfer", "Collections that were loaded: import export, copy.", transferAnswer{})
+	var o copyFlags
+	cmd := &cobra.Command{
+		Use:   "copy --to CONTEXT",
+		Short: "Copy collections to another cluster, and follow their changes",
+		Long: `Copy all collections, or those of --collection, to the cluster of another context, with
+their settings, sharding, items, totals, embeddings, hidden items and personal feeds. The
+source can take writes meanwhile.
+
+The target stores how far the copy has come together with the data. After any interruption,
+the same command continues there: no signal is lost, and none counts twice. After a complete
+copy, it brings what has changed since. With --follow it does that until Ctrl-C, also for
+changed settings and deleted collections.
+
+A collection that has data in the target is refused without --merge. The command gives up if
+a cluster makes no progress for --timeout: 2m by default, and never with --follow.`,
+		Example: `  tidalctl copy --to staging --collection films
+  tidalctl -c old copy --to new --follow`,
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args:        cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			job, err := o.plan(cmd.Context(), f)
+			if err != nil {
+				return ctl.Failed("the copy was not begun", err)
+			}
+			return job.run(cmd.Context(), f, o.yes, "the copy")
+		},
+	}
+	o.addTo(cmd)
+	cmd.Flags().StringVar(&o.to, "to", "", "the `context` of the target")
+	cmd.Flags().StringArrayVar(&o.collections, "collection", nil, "only this `collection`; may be repeated")
+	cmd.Flags().BoolVar(&o.follow, "follow", false, "keep copying changes until Ctrl-C")
+	f.OfferContexts().Complete(cmd, "to")
+	f.OfferCollections().Complete(cmd, "collection")
+	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+		job, err := o.plan(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		return []api.Check{kit.Passed("other_cluster", "%s is another cluster than the source", o.to), job.effect("the copy")}, nil
+	})
+}
+
+// plan checks both clusters, and changes neither.
+func (o *copyFlags) plan(ctx context.Context, f *kit.Factory) (job transferJob, err error) {
+	if o.to == "" {
+		return job, kit.BadArgument("--to is missing; expected the context of the target", "tidalctl context list")
+	}
+	job = transferJob{target: f.InContext(o.to), meter: newLineMeter(f, "copying")}
+	target, targetID, err := transferCluster(ctx, job.target, job.meter, "the target")
+	if err != nil {
+		return job, ctl.Failed("the target "+o.to+" was not read", err)
+	}
+	from, sourceID, err := transferCluster(ctx, f, job.meter, "the source")
+	if err != nil {
+		return job, ctl.Failed("the source was not read", err)
+	}
+	if sourceID == targetID {
+		return job, &ctl.RefusedError{Code: "same_cluster", Detail: "the source and " + o.to + " are the same cluster, " + sourceID + "; -c names the context of the source", Try: []string{"tidalctl context list"}}
+	}
+	source := &transfer.Source{Cluster: from, Collections: o.collections, Follow: o.follow, CaughtUp: func() {
+		job.meter.note("all data was read; following the changes until Ctrl-C")
+	}}
+	in, err := source.Input(ctx, sourceID)
+	if err != nil {
+		return job, transferError(err)
+	}
+	job.collections = in.Collections()
+	job.plan, err = transfer.NewPlan(ctx, target, in, o.Options)
+	if err != nil {
+		return job, transferError(err)
+	}
+	if o.follow {
+		from.Patience, target.Patience = f.Timeout(-1), f.Timeout(-1)
+	}
+	return job, nil
+}

@@ -1,0 +1,118 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func NewExportCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("export", "A file that was written: export.", exportAnswer{})
+	var collections []string
+	var format string
+	cmd := &cobra.Command{
+		Use:   "export [FILE]",
+		Short: "Write the data of collections to a file",
+		Long: `Write the data of all collections, or of those of --collection, to FILE or to standard output.
+
+NDJSON has everything as of one moment: settings, items, the totals of their signals,
+embeddings, hidden items, and what personal feeds are made from. "tidalctl import export"
+reads it back. CSV has the items of one collection, for a spreadsheet: text that would be a
+formula there gets an apostrophe before it.
+
+FILE appears, or is replaced, only once it is complete. If its name ends with .gz, it is
+compressed. The command gives up if the cluster makes no progress for --timeout, 2m by default.`,
+		Example: `  tidalctl export all.ndjson.gz
+  tidalctl export films.csv --collection films
+  tidalctl export --collection films | jq -c 'select(.kind == "item")'`,
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			path := "-"
+			if len(args) > 0 {
+				path = args[0]
+			}
+			a := exportAnswer{File: path, Format: cmp.Or(format, formatOfExport(path))}
+			switch {
+			case a.Format != "ndjson" && a.Format != "csv":
+				return kit.BadArgument(fmt.Sprintf("--format is %q; expected ndjson or csv", format))
+			case a.Format == "csv" && len(collections) > 1:
+				return kit.BadArgument(fmt.Sprintf("--collection is given %d times; CSV has the items of one collection", len(collections)))
+			case a.Format == "csv" && len(collections) == 0:
+				collections = []string{api.DefaultCollection}
+			}
+			if err := a.export(cmd.Context(), f, collections); err != nil {
+				return ctl.Failed("the export was not completed", transferError(err))
+			}
+			if path == "-" {
+				return nil
+			}
+			return f.Finish(output.Document{Kind: "export", Value: a, Names: []string{path}, View: func(bool) output.View {
+				unit := map[string]string{"csv": "items", "ndjson": "lines"}[a.Format]
+				return output.View{Headline: fmt.Sprintf("exported %s %s to %s", words.Count(a.Records), unit, path)}
+			}})
+		},
+	}
+	cmd.Flags().StringArrayVar(&collections, "collection", nil, "only this `collection`; may be repeated")
+	cmd.Flags().StringVar(&format, "format", "", "ndjson or csv; by default csv if the name of FILE says so")
+	f.OfferCollections().Complete(cmd, "collection")
+	kit.FlagWords(cmd, "format", "ndjson", "csv")
+	return cmd
+}
+
+func formatOfExport(path string) string {
+	if filepath.Ext(strings.TrimSuffix(strings.ToLower(path), ".gz")) == ".csv" {
+		return "csv"
+	}
+	return "ndjson"
+}
+
+// exportAnswer is what export prints once it has written a file.
+type exportAnswer struct {
+	File    string `json:"file"`
+	Format  string `json:"format"`  // ndjson or csv
+	Records uint64 `json:"records"` // lines of data, or items
+}
+
+// export writes the file, and counts its records.
+func (a *exportAnswer) export(ctx context.Context, f *kit.Factory, collections []string) error {
+	meter := newLineMeter(f, "exporting")
+	defer meter.end()
+	cluster, _, err := transferCluster(ctx, f, meter, "the cluster")
+	if err != nil {
+		return err
+	}
+	source := &transfer.Source{Cluster: cluster, Collections: collections}
+	export, count := source.Export, meter.count
+	if a.Format == "csv" {
+		export = source.ExportCSV
+	}
+	write := func(w io.Writer) (err error) {
+		a.Records, err = export(ctx, w, count)
+		return err
+	}
+	if a.File != "-" {
+		return transfer.WriteFile(a.File, write)
+	}
+	if !f.IO.OutTTY {
+		return write(f.IO.Out)
+	}
+	count = func(uint64) {}
+	if a.Format == "csv" { // CSV has no escapes for what a terminal would obey
+		return kit.BadArgument("CSV is not written to a terminal; name a file, or use a pipe", "tidalctl export items.csv")
+	}
+	return write(output.JSONLines(f.IO.Out))
+}

@@ -1,0 +1,114 @@
+package move
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+func newImportExportCmd(f *kit.Factory) *cobra.Command {
+	var o transferFlags
+	cmd := &cobra.Command{
+		Use:   "export FILE",
+		Short: "Load a file of \"tidalctl export\"",
+		Long: `Load a file of "tidalctl export", also with gzip, or "-" for standard input. The whole file
+is checked first, so one that is cut changes nothing. Its collections are created with their
+settings; one that has data already is refused without --merge.
+
+The cluster stores how far the file is loaded together with the data. The same command
+continues after an interruption, and changes nothing after a complete import.`,
+		Example:           "  tidalctl import export all.ndjson.gz\n  tidalctl -c old export | tidalctl -c new import export -",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.MayChange(); err != nil {
+				return ctl.Failed("the import was not begun", err)
+			}
+			var outcome error
+			err := withExport(cmd.Context(), f, args[0], o.Options, func(job transferJob, _ uint64) {
+				outcome = job.run(cmd.Context(), f, o.yes, "the import")
+			})
+			if err != nil {
+				return ctl.Failed("the import was not begun", err)
+			}
+			return outcome
+		},
+	}
+	o.addTo(cmd)
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) (checks []api.Check, err error) {
+		err = withExport(ctx, f, args[0], o.Options, func(job transferJob, lines uint64) {
+			checks = []api.Check{kit.Passed("whole_file", "the export is whole, and has %s lines", words.Count(lines)), job.effect("the import")}
+		})
+		return checks, err
+	})
+}
+
+// withExport checks the export at path, and the cluster, and calls use while the file is open.
+func withExport(ctx context.Context, f *kit.Factory, path string, o transfer.Options, use func(job transferJob, lines uint64)) error {
+	job := transferJob{target: f, meter: newLineMeter(f, "importing")}
+	target, _, err := transferCluster(ctx, f, job.meter, "the cluster")
+	if err != nil {
+		return err
+	}
+	file, err := openTwice(ctx, f, path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	in, lines, err := transfer.ReadExport(ctx, file)
+	if err != nil {
+		return transferError(err)
+	}
+	job.collections = in.Collections()
+	job.plan, err = transfer.NewPlan(ctx, target, in, o)
+	if err != nil {
+		return transferError(err)
+	}
+	use(job, lines)
+	return nil
+}
+
+// openTwice opens a file that is read twice. Standard input and pipes are copied to a temporary file for that.
+func openTwice(ctx context.Context, f *kit.Factory, path string) (io.ReadSeekCloser, error) {
+	from := f.IO.In
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return file, nil
+		}
+		defer func() { _ = file.Close() }()
+		from = file
+	}
+	spool, err := transfer.NewSpool()
+	if err != nil {
+		return nil, err
+	}
+	copied := make(chan error, 1)
+	go func() { // ends with its input, or with the process
+		_, err := io.Copy(spool, from)
+		copied <- err
+	}()
+	select {
+	case err = <-copied:
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		_ = spool.Close()
+		return nil, fmt.Errorf("copy the input to a temporary file: %w", err)
+	}
+	return spool, nil
+}

@@ -1,0 +1,199 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// tableInput is the file of an import. A file of signals is read more than once.
+type tableInput struct {
+	name string
+	size int64 // -1 while it is unknown
+
+	file   *os.File       // nil for standard input
+	stream *io.PipeReader // nil for a regular file
+	spool  *os.File       // the copy of a stream that is read twice
+}
+
+// openTableInput opens a path, or standard input for "-".
+func openTableInput(f *kit.Factory, path string) (*tableInput, error) {
+	in, source := &tableInput{name: "standard input", size: -1}, f.IO.In
+	if path != "-" {
+		file, err := os.Open(path)
+		if errors.Is(err, os.ErrNotExist) {
+			return nil, &ctl.NotFoundError{Kind: "file", Name: path}
+		} else if err != nil {
+			return nil, err
+		}
+		in.name, in.file, source = path, file, file
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			in.size = info.Size() // Both passes end here, even if the file grows.
+			return in, nil
+		}
+	} else if f.IO.InTTY {
+		f.Note("reading from the terminal; end with Ctrl-D")
+	}
+	// A read of standard input cannot be interrupted, but a read of a pipe can.
+	r, w := io.Pipe()
+	in.stream = r
+	go func() { // It ends with its input, at its first write after close, or with the process.
+		_, err := io.Copy(w, source)
+		w.CloseWithError(err)
+	}()
+	return in, nil
+}
+
+// first returns the bytes for the first pass. If again is set, a stream is copied to a temporary file as it is read.
+func (in *tableInput) first(again bool) (_ io.Reader, err error) {
+	switch {
+	case in.stream == nil:
+		return io.NewSectionReader(in.file, 0, in.size), nil
+	case !again:
+		return in.stream, nil
+	}
+	in.spool, err = os.CreateTemp("", "tidalctl-import-")
+	if err != nil {
+		return nil, fmt.Errorf("keep a copy of %s: %w", in.name, err)
+	}
+	_ = os.Remove(in.spool.Name()) // Where an open file cannot be removed, close does it.
+	return io.TeeReader(in.stream, in.spool), nil
+}
+
+// second returns the bytes again, after the first pass has read them all.
+func (in *tableInput) second() (_ io.Reader, err error) {
+	if in.spool == nil {
+		return io.NewSectionReader(in.file, 0, in.size), nil
+	}
+	in.size, err = in.spool.Seek(0, io.SeekCurrent)
+	return io.NewSectionReader(in.spool, 0, in.size), err
+}
+
+// is reports whether path names the input.
+func (in *tableInput) is(path string) bool {
+	other, err := os.Stat(path)
+	if err != nil || in.file == nil {
+		return false
+	}
+	info, err := in.file.Stat()
+	return err == nil && os.SameFile(info, other)
+}
+
+// interrupt ends a read that waits for a stream.
+func (in *tableInput) interrupt() {
+	if in.stream != nil {
+		_ = in.stream.Close() // It never fails.
+	}
+}
+
+// close releases the files. Nothing that was written to them is needed any longer, so errors do not matter.
+func (in *tableInput) close() {
+	in.interrupt()
+	if in.file != nil {
+		_ = in.file.Close()
+	}
+	if in.spool != nil {
+		_ = in.spool.Close()
+		_ = os.Remove(in.spool.Name())
+	}
+}
+
+// tableMeter shows how much of a file has been read, once it is started. Its reads fail when ctx has ended.
+type tableMeter struct {
+	ctx  context.Context
+	r    io.Reader
+	size int64 // -1: unknown
+	// total is the number of rows, or 0 if it is unknown. It is the better measure, because the reader is ahead of the cluster.
+	total uint64
+	// failed is set after a read has failed, for a reason other than the content.
+	failed bool
+
+	mu    sync.Mutex
+	line  *kit.Progress
+	bar   bool // the line is on a terminal
+	shown time.Time
+	bytes int64
+	rows  uint64
+}
+
+func (m *tableMeter) Read(b []byte) (int, error) {
+	n, err := m.r.Read(b)
+	if m.ctx.Err() != nil {
+		n, err = 0, context.Cause(m.ctx)
+	}
+	m.failed = m.failed || err != nil && !errors.Is(err, io.EOF)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.bytes += int64(n)
+	m.draw()
+	return n, err
+}
+
+func (m *tableMeter) start(f *kit.Factory, phase string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.line, m.bar, m.shown = f.Progress(phase), f.IO.ErrTTY, time.Now()
+}
+
+// settled sets the number of rows that the cluster has acknowledged.
+func (m *tableMeter) settled(rows uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.rows = rows
+	m.draw()
+}
+
+func (m *tableMeter) draw() {
+	if m.line == nil {
+		return
+	}
+	every := 10 * time.Second
+	if m.bar {
+		every = 100 * time.Millisecond
+	}
+	if time.Since(m.shown) >= every {
+		m.shown = time.Now()
+		done, all := m.bytes, m.size
+		if m.total > 0 {
+			done, all = int64(min(m.rows, m.total)), int64(m.total)
+		}
+		m.line.Show(tableProgress(done, all, m.rows, time.Since(m.line.Start), m.bar))
+	}
+}
+
+// clear removes a redrawn line. The next update draws it again.
+func (m *tableMeter) clear() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.line != nil {
+		m.line.Clear()
+	}
+}
+
+// tableProgress describes a pass that has read a part of size. If size is -1, it is unknown, and read is in bytes.
+func tableProgress(read, size int64, rows uint64, took time.Duration, bar bool) string {
+	const width = 16
+	s := words.Bytes(read)
+	if size > 0 {
+		s = fmt.Sprintf("%d%%", 100*read/size)
+		if full := int(width * read / size); bar {
+			s = "[" + strings.Repeat("#", full) + strings.Repeat("-", width-full) + "] " + s
+		}
+	}
+	if rows > 0 {
+		s += fmt.Sprintf(", %s rows, %s/s", words.Count(rows), words.Compact(uint64(float64(rows)/took.Seconds())))
+	}
+	if read > 0 && read < size && took >= time.Second {
+		s += ", " + words.Age(time.Duration(float64(took)*float64(size-read)/float64(read))) + " left"
+	}
+	return s
+}

@@ -1,0 +1,229 @@
+package move
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/importer"
+	tabular "github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// importAnswer is how a file was understood, and what became of its rows.
+type importAnswer struct {
+	OK         bool        `json:"ok"` // no row was refused, or the dry run has passed
+	DryRun     bool        `json:"dry_run"`
+	Checks     []api.Check `json:"checks"`
+	Kind       string      `json:"kind"` // items, signals or embeddings
+	File       string      `json:"file"`
+	Collection string      `json:"collection"`
+	Created    bool        `json:"created"` // the collection did not exist
+	HalfLifeMS int64       `json:"half_life_ms"`
+
+	Form    tabular.Description `json:"form"`
+	Columns map[string]string   `json:"columns"` // the column of each role, such as "user"
+	Unused  []string            `json:"unused"`  // columns that are not imported
+	Sample  []string            `json:"sample"`  // the first rows as they are sent, each a JSON object
+	// Notes say how the rows are read, and Changes what changes in the settings of the collection.
+	Notes    []string `json:"notes"`
+	Changes  []string `json:"changes"`
+	Warnings []string `json:"warnings"`
+
+	Result *importResult `json:"result"` // null in a dry run
+}
+
+// importResult counts the rows of an import.
+type importResult struct {
+	Imported uint64 `json:"imported"`
+	Skipped  uint64 `json:"skipped"` // an earlier import has sent them
+	Refused  uint64 `json:"refused"`
+	// RefusedEarlier counts the skipped rows that the cluster refused then. They are not in RefusedFile.
+	RefusedEarlier uint64             `json:"refused_earlier"`
+	RefusedFile    *string            `json:"refused_file"` // null: there is none
+	FirstRefused   []importer.Refusal `json:"first_refused"`
+	Index          uint64             `json:"index"` // a read with this min_index includes the import
+	TookMS         int64              `json:"took_ms"`
+}
+
+// describe returns the answer of a dry run. bad is the first row that is known to be refused, or nil.
+func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAnswer {
+	m, s := r.file.Mapping, r.survey
+	a := importAnswer{
+		OK: true, DryRun: r.dryRun, Kind: string(r.kind), File: r.in.name, Collection: r.choices.Collection, Created: r.plan.Create,
+		HalfLifeMS: r.plan.HalfLife.Milliseconds(), Form: r.file.Form(), Columns: map[string]string{}, Unused: append([]string{}, m.Unused...),
+		Sample: append([]string{}, r.file.Preview(rows, r.types, previewRows)...), Notes: []string{},
+		Changes: append([]string{}, r.plan.Changes...), Warnings: append([]string{}, r.plan.Warnings...),
+	}
+	for role, column := range m.Columns {
+		a.Columns[string(role)] = column
+	}
+	note := func(format string, args ...any) { a.Notes = append(a.Notes, fmt.Sprintf(format, args...)) }
+	warn := func(format string, args ...any) { a.Warnings = append(a.Warnings, fmt.Sprintf(format, args...)) }
+	if n := len(m.Components); n > 0 {
+		note("the vector is the %d columns from %s to %s", n, m.Components[0], m.Components[n-1])
+	}
+	for _, column := range r.file.LikelyLists(rows) {
+		note("%s stays one text; --list %s would make it a list", column, words.Quote(column))
+	}
+	a.Warnings = append(a.Warnings, m.Warnings...)
+	if len(rows) == 0 && bad == nil {
+		warn("the file has no rows")
+	}
+	switch {
+	case bad != nil && s != nil:
+		warn("%s of %s rows will be refused; the first is %v", words.Count(s.Refused), words.Count(s.Refused+s.Events), bad)
+	case bad != nil:
+		warn("rows will be refused; the first is %v", bad)
+	}
+	if s != nil {
+		if s.Newest.IsZero() {
+			note("%s events", words.Count(s.Events))
+		} else {
+			note("%s events from %s to %s", words.Count(s.Events), s.Oldest.UTC().Format(time.DateOnly), s.Newest.UTC().Format(time.DateOnly))
+		}
+		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); n {
+		case 0:
+		case s.Events:
+			note("all %s events were imported by %s, and will be skipped (--again)", words.Count(n), at)
+		default:
+			note("the first %s of %s events were imported by %s, and will be skipped (--again)", words.Count(n), words.Count(s.Events), at)
+		}
+		if t := s.Future; t.Count > 0 {
+			warn("%s of %s events are in the future, and the cluster will refuse them; the first is line %d with %q (--time-zone, --time-unit, --date-order)",
+				words.Count(t.Count), words.Count(s.Events), t.Line, t.Value)
+		}
+		if t := s.Nobody; t.Count > 0 {
+			warn("%s events have a user such as %q (line %d), which is imported as a real user; leave the cell empty for an event without a user",
+				words.Count(t.Count), t.Value, t.Line)
+		}
+		if meaning := r.types.Explain(m); meaning != "" {
+			note("%s", meaning)
+		}
+		if _, chosen := r.choices.Columns[importer.User]; !chosen && m.Columns[importer.User] == "" {
+			warn("no column has a usual name for the user, so the signals make no feed personal (--user-column)")
+		}
+		if _, chosen := r.choices.Columns[importer.Time]; !chosen && m.Columns[importer.Time] == "" {
+			warn("no column has a usual name for the time, so the events count as of now (--time-column)")
+		}
+	}
+	a.Checks = []api.Check{kit.Passed("columns", "%s", a.columns())}
+	if r.dryRun {
+		a.Checks = append(a.Checks, kit.Effect("the %s of %s would be imported into the collection %q", r.kind, a.File, a.Collection))
+	}
+	return a
+}
+
+// complete adds the result of the import.
+func (a *importAnswer) complete(sent load.Result, refused *importer.RefusedFile, took time.Duration) {
+	a.Result = &importResult{
+		Imported: sent.Applied, Skipped: sent.Skipped, Refused: refused.Count + sent.Unlisted, RefusedEarlier: sent.RefusedEarlier,
+		FirstRefused: append([]importer.Refusal{}, refused.First...), Index: sent.Index, TookMS: took.Milliseconds(),
+	}
+	if refused.Count > 0 {
+		a.Result.RefusedFile = &refused.Path
+	}
+	a.OK = a.Result.Refused+a.Result.RefusedEarlier == 0
+}
+
+// columns says which column has which role, and the types of attributes.
+func (a *importAnswer) columns() string {
+	var parts, attributes []string
+	kind := importer.Kind(a.Kind)
+	for _, role := range kind.Roles() {
+		if column, ok := a.Columns[string(role)]; ok {
+			parts = append(parts, fmt.Sprintf("%s = %s", role, column))
+		}
+	}
+	s := strings.Join(parts, ", ")
+	for _, c := range a.Form.Columns {
+		switch {
+		case kind != importer.Items || c.Name == a.Columns[string(importer.ID)]:
+		case c.Type == tabular.Any:
+			attributes = append(attributes, c.Name)
+		default:
+			attributes = append(attributes, fmt.Sprintf("%s (%s)", c.Name, c.Type))
+		}
+	}
+	if attributes != nil {
+		s += "; attributes: " + strings.Join(attributes, ", ")
+	}
+	if len(a.Unused) > 0 {
+		s += "; not imported: " + strings.Join(a.Unused, ", ")
+	}
+	return s
+}
+
+// preview returns the lines that say what was understood.
+func (a *importAnswer) preview() (lines []string) {
+	part := func(label string, texts ...string) {
+		for _, text := range texts {
+			lines, label = append(lines, fmt.Sprintf("%-10s  %s", label, text)), ""
+		}
+	}
+	form := a.File + ": " + a.Form.Format + ", " + a.Form.Encoding
+	if a.Form.Gzip {
+		form += ", gzip"
+	}
+	if a.Form.Delimiter != "" && a.Form.Delimiter != "," {
+		form += fmt.Sprintf(", delimiter %q", a.Form.Delimiter)
+	}
+	if a.Form.Decimal == "," {
+		form += ", decimal comma"
+	}
+	part("file", append([]string{form}, a.Form.Notes...)...)
+	part("columns", append([]string{a.columns()}, a.Notes...)...)
+	part("first rows", kit.NamesOf(a.Sample, func(row string) string { return ansi.Truncate(row, 140, "...") })...)
+	collection := a.Collection
+	if a.Created {
+		collection += " (new)"
+	}
+	collection += ", half-life " + importer.Duration(time.Duration(a.HalfLifeMS)*time.Millisecond)
+	part("collection", append([]string{collection}, a.Changes...)...)
+	for _, warning := range a.Warnings {
+		part("warning", warning)
+	}
+	return lines
+}
+
+func importDocument(a importAnswer) output.Document {
+	d := output.Document{Kind: "import", Value: a, Names: []string{a.Collection}, View: func(bool) output.View {
+		r := a.Result
+		if r == nil {
+			return output.View{Headline: kit.DryRunNote("import", true), Sections: []output.Section{{Lines: a.preview()}}}
+		}
+		v := output.View{Headline: fmt.Sprintf("imported %s %s into %q in %s", words.Count(r.Imported), a.Kind, a.Collection, kit.Age(r.TookMS))}
+		if r.Skipped > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that were imported before (--again counts them once more)", words.Count(r.Skipped)))
+		}
+		if r.RefusedEarlier > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("the cluster refused %s of those then", words.Count(r.RefusedEarlier)))
+		}
+		if r.Refused == 0 {
+			return v
+		}
+		refused := output.Section{Title: "refused rows: " + words.Count(r.Refused)}
+		if r.RefusedFile != nil {
+			refused.Title += ", see " + *r.RefusedFile
+		}
+		for _, row := range r.FirstRefused {
+			refused.Lines = append(refused.Lines, fmt.Sprintf("line %d: %s", row.Line, row.Reason))
+		}
+		if a.Kind == string(importer.Signals) && r.RefusedFile != nil {
+			v.Notes = append(v.Notes, "correct refused rows in their own file, and import only that")
+		}
+		v.Sections = []output.Section{refused}
+		return v
+	}}
+	if !a.OK {
+		d.Exit = ctl.ExitPartial
+	}
+	return d
+}

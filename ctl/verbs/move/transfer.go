@@ -1,0 +1,191 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// maxShownRefusals bounds the notes about refused lines.
+const maxShownRefusals = 20
+
+// transferCluster returns the cluster of f and its id. Unlike later requests, this first one is not repeated, so that a wrong
+// address is reported at once. side names the cluster in notes.
+func transferCluster(ctx context.Context, f *kit.Factory, meter *lineMeter, side string) (*transfer.Cluster, string, error) {
+	c, err := f.Client(0)
+	if err != nil {
+		return nil, "", err
+	}
+	members, _, err := c.Members(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	lost := func(err error) { meter.note(fmt.Sprintf("%s did not serve a request, trying again: %v", side, err)) }
+	return &transfer.Cluster{Client: c, Patience: f.Timeout(0), Lost: lost}, members.ClusterID, nil
+}
+
+// transferError gives an error of package transfer its exit code.
+func transferError(err error) error {
+	if e, ok := errors.AsType[*transfer.UnknownCollectionError](err); ok {
+		return &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: output.Nearest(e.Name, e.Known)}
+	}
+	if e, ok := errors.AsType[*transfer.ConflictError](err); ok {
+		return &ctl.RefusedError{Code: e.Reason, Detail: e.Detail}
+	}
+	if e, ok := errors.AsType[*transfer.FormatError](err); ok {
+		return &ctl.RefusedError{Code: "bad_export", Detail: e.Detail}
+	}
+	if _, ok := errors.AsType[*load.MovedError](err); ok {
+		return fmt.Errorf("the same command is running elsewhere, or the target's collection %q was deleted: %w", api.DefaultCollection, err)
+	}
+	return err
+}
+
+// transferFlags are the flags of the commands that write a transfer to a cluster.
+type transferFlags struct {
+	transfer.Options
+	yes bool
+}
+
+func (t *transferFlags) addTo(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.BoolVar(&t.Merge, "merge", false, "also write into collections that have data; items with the same ids are replaced")
+	flags.BoolVar(&t.Again, "again", false, "begin anew instead of continuing an earlier run")
+	flags.BoolVar(&t.NoInteractions, "no-personal-feeds", false, "leave out what users have interacted with")
+	flags.BoolVar(&t.yes, "yes", false, "do not ask before --merge replaces data")
+}
+
+// transferJob is an input that was checked against its target.
+type transferJob struct {
+	plan        *transfer.Plan
+	collections []string
+	target      *kit.Factory
+	meter       *lineMeter
+}
+
+// effect says what the job would do with what.
+func (j transferJob) effect(what string) api.Check {
+	names := strings.Join(j.collections, ", ")
+	switch {
+	case j.plan.Resumes:
+		return kit.Effect("%s would continue where an earlier run has stopped, for the collections %s", what, names)
+	case len(j.plan.Filled) > 0:
+		return kit.Effect("%s would write the collections %s, and be merged with the data in %s", what, names, strings.Join(j.plan.Filled, ", "))
+	}
+	return kit.Effect("%s would write the collections %s, which have no data in the target", what, names)
+}
+
+// transferAnswer is what import export and copy print.
+type transferAnswer struct {
+	Collections []string `json:"collections"`
+	Resumed     bool     `json:"resumed"` // an earlier run had stored a part, or all
+	Lines       uint64   `json:"lines"`   // of this run
+	Refused     uint64   `json:"refused"` // lines, also of the earlier runs
+}
+
+// run asks if data would be replaced, applies the input, and prints the result. what is "the copy" or "the import".
+func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what string) error {
+	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
+	summary := ctl.Lines("The settings of " + strings.Join(j.plan.Filled, ", ") + " are replaced, and so are items with the same ids, with their totals.")
+	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
+		return ctl.Failed(what+" was not begun", err)
+	}
+	if j.plan.Resumes {
+		j.meter.note("continuing where an earlier run has stopped")
+	}
+	shown := 0
+	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.meter.count, Warn: j.meter.note, Refused: func(why string) {
+		shown++
+		if shown <= maxShownRefusals {
+			j.meter.note("refused: " + why)
+		}
+	}})
+	j.meter.end()
+	if err == nil && ctx.Err() == nil {
+		err = j.plan.CheckWhole(ctx)
+	}
+	if err != nil {
+		return transferStopped(what, err)
+	}
+	a := transferAnswer{Collections: j.collections, Resumed: j.plan.Resumes, Lines: result.Lines, Refused: result.Refused}
+	d := output.Document{Kind: "transfer", Value: a, Names: a.Collections, View: func(bool) output.View {
+		headline := fmt.Sprintf("%s is complete: %s lines of %s", what, words.Count(a.Lines), strings.Join(a.Collections, ", "))
+		switch {
+		case a.Refused > 0:
+			headline = fmt.Sprintf("%s has ended, but the target has refused %s lines", what, words.Count(a.Refused))
+		case a.Resumed && a.Lines == 0:
+			headline = what + " was complete already; --again begins anew"
+		}
+		return output.View{Headline: headline}
+	}}
+	if a.Refused > 0 {
+		d.Exit = ctl.ExitPartial
+	}
+	return f.Finish(d)
+}
+
+// transferStopped returns the error of a job that has begun to write.
+func transferStopped(what string, err error) error {
+	stopped := &ctl.ActionError{What: what + " has stopped; the same command continues it", Err: transferError(err), Effect: api.EffectUnknown}
+	if kit.RefusedWith(err, api.CodeCompacted) || kit.RefusedWith(err, api.CodeHistoryChanged) {
+		stopped.What = what + " cannot continue, because the source no longer has the changes that it needs; delete the collections in the target, and copy them again"
+		stopped.Try = []string{}
+	}
+	if _, conflict := errors.AsType[*transfer.ConflictError](err); conflict {
+		stopped.What, stopped.Exit = what+" has stopped", ctl.ExitFailed // ExitRefused would say that nothing has changed
+	}
+	return stopped
+}
+
+// lineMeter shows how many lines a transfer has moved, between its notes. It is safe for concurrent use.
+type lineMeter struct {
+	f     *kit.Factory
+	every time.Duration
+
+	mu       sync.Mutex
+	progress *kit.Progress
+	shownAt  time.Time
+}
+
+func newLineMeter(f *kit.Factory, doing string) *lineMeter {
+	m := &lineMeter{f: f, every: 10 * time.Second, progress: f.Progress(doing), shownAt: time.Now()}
+	if f.IO.ErrTTY {
+		m.every = 200 * time.Millisecond
+	}
+	return m
+}
+
+func (m *lineMeter) count(lines uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Since(m.shownAt) >= m.every {
+		m.shownAt = time.Now()
+		m.progress.Show(words.Count(lines) + " lines")
+	}
+}
+
+func (m *lineMeter) note(text string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.progress.End()
+	m.f.Note(text)
+}
+
+func (m *lineMeter) end() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.progress.End()
+}
