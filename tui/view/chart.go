@@ -120,11 +120,9 @@ func round(v float64) float64 {
 	return 10 * power
 }
 
-// rateLine draws rates as one line, as high as the highest of them.
-func (f *frame) rateLine(values []float64) string { return f.sparkline(values, ceiling(values, 10)) }
-
-// sparkline draws values as one line, in which top fills a cell.
-func (f *frame) sparkline(values []float64, top float64) string {
+// sparkline draws values as one line, whose top is a round number, least or more.
+func (f *frame) sparkline(values []float64, least float64) string {
+	top := ceiling(values, least)
 	var b strings.Builder
 	for _, v := range values {
 		b.WriteString(f.Bars[eighths(v, top, 1, 0)])
@@ -147,12 +145,6 @@ func (f *frame) lagLine(values []float64) string {
 		b.WriteString(f.Bars[level])
 	}
 	return b.String()
-}
-
-// progress draws how much of something is done.
-func (f *frame) progress(done float64, width int) string {
-	n := int(math.Round(done * float64(width)))
-	return f.OK.Render(strings.Repeat(f.Done, n)) + f.Rule.Render(strings.Repeat(f.To, width-n))
 }
 
 func perSecond(v float64) string {

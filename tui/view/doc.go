@@ -9,5 +9,8 @@
 // command. large.go gives each a panel, small.go a few lines. Plain is the same
 // screen for a file or a ticket.
 //
+// Lists are viewmodel.Table values, and table.go draws them all: the members, the rows of a tab, the clusters of a fleet,
+// and menus. Texts that wrap, such as events and checks, are paragraphs after a head (hang).
+//
 // Callers: tui, ctl/verbs.
 package view

@@ -2,7 +2,6 @@ package view
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
@@ -31,11 +30,7 @@ func (c Canvas) Drill(d viewmodel.Drill, keys []viewmodel.Key) []string {
 	if n := len(d.Acknowledged); n > 0 && c.Width-left > 48 && len(d.Result) == 0 { // The result has the final count.
 		writes.remark = words.Count(d.Acknowledged[n-1].Count) + f.Dim.Render(" acknowledged")
 	}
-	lines := strings.Split(f.panel(steps, left, height), "\n")
-	for i, line := range strings.Split(f.panel(writes, c.Width-left, height), "\n") {
-		lines[i] = fill(lines[i]+line, c.Width)
-	}
-	return lines
+	return filled(beside(f.box(steps, left, height), f.box(writes, c.Width-left, height)), c.Width)
 }
 
 // drillSteps lists the steps around the one that runs, or that decided the drill, and below them the result.
@@ -44,7 +39,7 @@ func (f *frame) drillSteps(d viewmodel.Drill, width, height int) []string {
 	for i, sentence := range d.Result {
 		style := f.Dim
 		if i == 0 {
-			style = f.stepStyle(d.State)
+			style = f.tone(stepTone(d.State))
 			if d.State == viewmodel.StepPassed {
 				style = f.Lead
 			}
@@ -57,15 +52,15 @@ func (f *frame) drillSteps(d viewmodel.Drill, width, height int) []string {
 	if focus < 0 {
 		focus = len(d.Steps)
 	}
-	first := max(0, min(focus-room/2, len(d.Steps)-room))
-	var lines []string
-	for _, s := range d.Steps[first:min(len(d.Steps), first+room)] {
+	t := viewmodel.Table{Fixed: true, Columns: []viewmodel.Column{{Width: 1}, {Width: 1, Tight: 1, Flex: true}, {Width: 6, Tight: 2, Right: true}}}
+	for _, s := range d.Steps[firstRow(len(d.Steps), focus, room):] {
 		took := ""
 		if s.State != viewmodel.StepWaits {
 			took = seconds(s.Took)
 		}
-		lines = append(lines, f.stepMark(s.State, s.Took)+" "+f.stepStyle(s.State).Render(f.cell(s.Name, width-8))+f.Dim.Render(f.right(took, 6)))
+		t.AddRow([]viewmodel.Cell{f.stepCell(s.State, s.Took), {Text: s.Name, Tone: stepTone(s.State)}, {Text: took, Tone: viewmodel.ToneDim}})
 	}
+	lines := f.table(t, noCursor, width, room)
 	if len(result) == 0 && focus < len(d.Steps) {
 		result = []string{f.Dim.Render(f.cut(d.Steps[focus].Detail, width))}
 	}

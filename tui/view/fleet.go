@@ -1,9 +1,9 @@
 package view
 
 import (
+	"slices"
 	"strings"
 
-	"github.com/charmbracelet/lipgloss"
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/tui/theme"
@@ -61,51 +61,46 @@ func Fleet(s viewmodel.Fleet, width, height int, t theme.Theme) string {
 		lines = f.underRules(layout)
 	}
 	lines = append(lines[:min(len(lines), height-1)], f.footer())
-	for i := range lines {
-		lines[i] = fill(lines[i], width)
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(filled(lines, width), "\n")
 }
 
 func (f *fleetFrame) inPanels(l FleetLayout) []string {
 	w := f.width
-	parts := []string{f.panel(pane{title: "fleet", remark: f.clock(), lines: []string{f.summary(), f.barOrNotice(w - 4)}}, w, 4)}
+	top := f.box(pane{title: "fleet", remark: f.clock(), lines: []string{f.summary(), f.barOrNotice(w - 4)}}, w, 4)
 	switch {
 	case len(f.Help) > 0:
-		parts = append(parts, f.panel(f.keyHelp(), w, f.height-5))
+		return append(top, f.box(f.keyHelp(), w, f.height-5)...)
 	case f.fleet.Known == 0:
-		parts = append(parts, f.panel(f.clusters(w-4), w, f.height-5))
+		return append(top, f.box(f.clusters(w-4), w, f.height-5)...)
 	case l.Side:
 		side := w * 3 / 8
-		parts = append(parts, lipgloss.JoinHorizontal(lipgloss.Top, f.panel(f.clusters(w-side-4), w-side, l.Lower), f.sidePanels(side, l.Lower)))
-	default:
-		left, right := w*3/8, 0
-		if len(f.fleet.Groups) > 0 {
-			right = max(w*2/7, 42)
-		}
-		middle := w - left - right
-		lower := []string{f.panel(f.selection(left-4), left, l.Lower), f.panel(f.history(middle-4), middle, l.Lower)}
-		if right > 0 {
-			lower = append(lower, f.panel(f.groups(right-4, l.Lower-2), right, l.Lower))
-		}
-		parts = append(parts, f.panel(f.clusters(w-4), w, l.Rows+3), lipgloss.JoinHorizontal(lipgloss.Top, lower...))
+		return append(top, beside(f.box(f.clusters(w-side-4), w-side, l.Lower), f.sidePanels(side, l.Lower))...)
 	}
-	return strings.Split(strings.Join(parts, "\n"), "\n")
+	left, right := w*3/8, 0
+	if len(f.fleet.Groups) > 0 {
+		right = max(w*2/7, 42)
+	}
+	middle := w - left - right
+	lower := beside(f.box(f.selection(left-4), left, l.Lower), f.box(f.history(middle-4), middle, l.Lower))
+	if right > 0 {
+		lower = beside(lower, f.box(f.groups(right-4, l.Lower-2), right, l.Lower))
+	}
+	return slices.Concat(top, f.box(f.clusters(w-4), w, l.Rows+3), lower)
 }
 
 // sidePanels stacks the panels. The height of the last one does not depend on the selection, so it stays in place.
-func (f *fleetFrame) sidePanels(width, height int) string {
+func (f *fleetFrame) sidePanels(width, height int) []string {
 	groups := 0
 	if len(f.fleet.Groups) > 0 {
 		groups = min(len(f.fleet.Groups)+2, height/2)
 	}
 	detail := f.selection(width - 4)
 	upper := min(max(len(detail.lines), 8)+2, height-groups-4)
-	panels := []string{f.panel(detail, width, upper), f.panel(f.history(width-4), width, height-groups-upper)}
+	lines := append(f.box(detail, width, upper), f.box(f.history(width-4), width, height-groups-upper)...)
 	if groups > 0 {
-		panels = append(panels, f.panel(f.groups(width-4, groups-2), width, groups))
+		lines = append(lines, f.box(f.groups(width-4, groups-2), width, groups)...)
 	}
-	return strings.Join(panels, "\n")
+	return lines
 }
 
 func (f *fleetFrame) underRules(l FleetLayout) []string {
@@ -131,7 +126,7 @@ func (f *fleetFrame) underRules(l FleetLayout) []string {
 func (f *fleetFrame) summary() string {
 	var counts []string
 	for _, h := range f.fleet.Healths {
-		counts = append(counts, f.dated(f.severity(h.Severity)).Render(words.Count(uint64(h.Count))+" "+h.Name))
+		counts = append(counts, f.dated(h.Severity).Render(words.Count(uint64(h.Count))+" "+h.Name))
 	}
 	return f.badge() + " " + f.Strong.Render(f.fleet.Total) + "  " + strings.Join(counts, f.Dim.Render(f.Dot))
 }
@@ -161,7 +156,7 @@ func (f *fleetFrame) proportions(all []viewmodel.FleetHealth, width int) string 
 		if h.Severity == viewmodel.Info { // so that the bar can be read without colours
 			part = f.To
 		}
-		b.WriteString(f.dated(f.severity(h.Severity)).Render(repeat(part, n)))
+		b.WriteString(f.dated(h.Severity).Render(repeat(part, n)))
 	}
 	return b.String()
 }
@@ -179,68 +174,39 @@ func (f *fleetFrame) clusters(width int) pane {
 		p.lines = []string{f.Dim.Render(f.cut("  "+s.Empty, width))}
 		return p
 	}
-	name, labels := min(max(7, s.NameWidth), width/3), 0
-	if s.LabelsWidth > 0 && width >= narrow {
+	labels := 0
+	if s.LabelsWidth > 0 {
 		labels = min(max(6, s.LabelsWidth), width/5)
 	}
-	labelCell := func(text string) string {
-		if labels == 0 {
-			return ""
-		}
-		return f.cell(text, labels) + "  "
-	}
-	p.lines = []string{f.Dim.Render("  " + f.cell("CLUSTER", name) + "   HEALTH       SINCE  " + labelCell("LABELS") + "WHY")}
-	for _, r := range s.Rows {
-		pointer, context, nameStyle, whyStyle := " ", " ", theme.Style{}, f.Dim
-		if r.Selected {
-			pointer, nameStyle = f.Lead.Render(f.Pointer), f.Strong
-		}
-		if r.HasContext {
-			context = f.Lead.Render(f.Star)
-		}
-		color := f.dated(f.severity(r.Severity))
-		if r.Severity != viewmodel.Info {
-			whyStyle = color
-		}
-		line := pointer + " " + f.dated(nameStyle).Render(f.name(r.Cluster, name)) + " " + context + " " +
-			color.Render(f.mark(r.Mark)+" "+f.cell(r.Health, 8)) + " " + f.dated(theme.Style{}).Render(f.right(r.Since, 7)+"  "+labelCell(r.Labels))
-		p.lines = append(p.lines, line+whyStyle.Render(f.cut(r.Why, width-ansi.StringWidth(line))))
-	}
+	p.lines = f.table(viewmodel.Table{Rows: s.Rows, Fixed: true, Columns: []viewmodel.Column{
+		{Title: "CLUSTER", Width: min(max(7, s.NameWidth), width/3), Names: true},
+		{Width: 1, Tight: 1},
+		{Title: "HEALTH", Width: 10, Tight: 1},
+		{Title: "SINCE", Width: 7, Tight: 1, Right: true},
+		{Title: "LABELS", Width: labels, From: narrow},
+		{Title: "WHY", Width: 1, Flex: true},
+	}}, s.At, width, 1+len(s.Rows))
 	return p
 }
 
 func (f *fleetFrame) selection(width int) pane {
-	const label = 9
 	if f.fleet.Selected == "" {
 		return pane{title: "no cluster"}
 	}
-	p := pane{title: f.cut(f.fleet.Selected, width-4)}
-	for _, field := range f.fleet.Detail {
-		name := field.Label
-		value, _ := f.clean(strings.TrimSpace(field.Value))
-		// A value such as the state may have no spaces, so long words are broken instead of cut.
-		for part := range strings.SplitSeq(ansi.Wrap(value, max(1, width-label), ""), "\n") {
-			if field.Severity != viewmodel.Info {
-				part = f.dated(f.severity(field.Severity)).Render(part)
-			}
-			p.lines = append(p.lines, f.Dim.Render(f.cell(name, label))+part)
-			name = ""
-		}
+	// A value such as the state may have no spaces, so long words are broken instead of cut.
+	wrap := func(text string, width int) []string {
+		text, _ = f.clean(strings.TrimSpace(text))
+		return strings.Split(ansi.Wrap(text, max(1, width), ""), "\n")
 	}
-	return p
+	return pane{title: f.cut(f.fleet.Selected, width-4), lines: f.fields(f.fleet.Detail, width, wrap)}
 }
 
 func (f *fleetFrame) history(width int) pane {
-	p := pane{title: "its events", remark: f.Dim.Render("newest first")}
-	for _, e := range f.fleet.History {
-		p.lines = append(p.lines, f.Dim.Render(f.right(e.Age, 6)+" ago")+" "+f.dated(f.severity(e.Severity)).Render(f.mark(e.Mark))+" "+f.cut(e.Text, width-13))
+	lines := f.table(f.fleet.History, noCursor, width, f.height)
+	if len(lines) == 0 {
+		lines = paint(f.Dim, f.wrap(f.fleet.HistoryNote, width))
 	}
-	if len(p.lines) == 0 {
-		for _, line := range f.wrap(f.fleet.HistoryNote, width) {
-			p.lines = append(p.lines, f.Dim.Render(line))
-		}
-	}
-	return p
+	return pane{"its events", f.Dim.Render("newest first"), lines}
 }
 
 // groups shows which values of labels the trouble is concentrated in.
@@ -249,7 +215,7 @@ func (f *fleetFrame) groups(width, height int) pane {
 	for _, g := range f.fleet.Groups[:min(len(f.fleet.Groups), height)] {
 		counts := ""
 		for _, h := range g.Healths {
-			counts += "  " + f.dated(f.severity(h.Severity)).Render(f.mark(h.Mark)+" "+words.Compact(uint64(h.Count)))
+			counts += "  " + f.dated(h.Severity).Render(f.mark(h.Mark)+" "+words.Compact(uint64(h.Count)))
 		}
 		p.lines = append(p.lines, f.cell(g.Label, width-ansi.StringWidth(counts))+counts)
 	}
@@ -257,10 +223,5 @@ func (f *fleetFrame) groups(width, height int) pane {
 }
 
 func (f *fleetFrame) keyHelp() pane {
-	p := pane{title: "help", remark: f.Dim.Render("esc: back")}
-	for _, line := range f.Help {
-		p.lines = append(p.lines, f.cut(line, f.width-2))
-	}
-	p.lines = append(p.lines, f.Up+" ok   "+f.Slow+" degraded   "+f.Unknown+" unknown   "+f.Down+" critical   "+f.Star+" has a context")
-	return p
+	return f.helpWith(f.Up + " ok   " + f.Slow + " degraded   " + f.Unknown + " unknown   " + f.Down + " critical   " + f.Star + " has a context")
 }

@@ -59,10 +59,7 @@ func (f *frame) tiny() []string {
 		m := &f.Members[i]
 		lines = append(lines, f.severity(m.Severity).Render(f.mark(m.Mark))+" "+f.cut(m.Name+" "+m.Now, f.width-2))
 	}
-	for i := range lines {
-		lines[i] = fill(lines[i], f.width)
-	}
-	return lines
+	return filled(lines, f.width)
 }
 
 // severity is the style of what deserves to be looked at.
@@ -89,7 +86,7 @@ func (f *frame) badge() string {
 
 // mark is the shape of a state.
 func (f *frame) mark(m viewmodel.Mark) string {
-	return [...]string{"-", f.Up, f.Slow, f.Busy, f.Down, f.Cut, f.Unknown}[m]
+	return [...]string{"-", f.Up, f.Slow, f.Busy, f.Down, f.Cut, f.Unknown, f.Star}[m]
 }
 
 // headline returns the sentences in one line of at most width columns. Where they do not fit, what it means for

@@ -97,12 +97,8 @@ func (f *frame) bottom(height int, links bool) []string {
 	return beside(lines, f.box(f.detail(right-4), right, height))
 }
 
-// panel draws a pane in a border, width columns wide and height lines high.
-func (f *frame) panel(p pane, width, height int) string {
-	return strings.Join(f.box(p, width, height), "\n")
-}
-
-// box is panel as lines. A remark that does not fit beside the title is left out.
+// box draws a pane in a border, width columns wide and height lines high. A remark that does not fit beside the title is
+// left out.
 func (f *frame) box(p pane, width, height int) []string {
 	b, inner := f.Border, width-4
 	title := f.Rule.Render(b.TopLeft+b.Top) + " " + f.Title.Render(p.title) + " "

@@ -11,23 +11,28 @@ func (f *frame) opened() bool { return f.Pane == viewmodel.PaneDetail && len(f.D
 
 // detail has the facts about the member at the cursor.
 func (f *frame) detail(width int) pane {
-	const label = 9
 	if len(f.Detail) == 0 {
 		return pane{title: "no member"}
 	}
 	m := &f.Members[f.Cursor]
-	p := pane{title: f.cut(m.Name, width/2), remark: f.role(m).Render(f.cut(m.Role, 10))}
-	for _, field := range f.Detail {
-		name := field.Label
-		for _, part := range f.wrap(field.Value, width-label) {
-			if field.Severity != viewmodel.Info {
-				part = f.severity(field.Severity).Render(part)
-			}
-			p.lines = append(p.lines, f.Dim.Render(f.cell(name, label))+part)
-			name = ""
-		}
+	p := pane{f.cut(m.Name, width/2), f.cut(m.Role, 10), f.fields(f.Detail, width, f.wrap)}
+	if m.Leads {
+		p.remark = f.Lead.Render(p.remark)
 	}
 	return p
+}
+
+// fields draws each value after its label, in the lines that wrap breaks it into.
+func (f *frame) fields(all []viewmodel.Field, width int, wrap func(text string, width int) []string) (lines []string) {
+	const label = 9
+	for _, field := range all {
+		value := wrap(field.Value, width-label)
+		if field.Severity != viewmodel.Info {
+			value = paint(f.dated(field.Severity), value)
+		}
+		lines = hang(lines, f.Dim.Render(f.cell(field.Label, label)), value)
+	}
+	return lines
 }
 
 // whyPane has the checks of the member at the cursor. If they do not fit into height lines, those that hold are left out.
@@ -46,9 +51,7 @@ func (f *frame) whyPane(width, height int) pane {
 		if c.Mark != viewmodel.MarkUp {
 			parts = f.wrap(c.Detail, width-name-3)
 		}
-		for _, part := range parts {
-			p.lines, head = append(p.lines, head+part), blank(name+3)
-		}
+		p.lines = hang(p.lines, head, parts)
 	}
 	for _, all := range []bool{true, false} {
 		p.lines = nil

@@ -36,9 +36,7 @@ func (c Canvas) Menu(screen string, m viewmodel.Menu) string {
 	f, w := c.frame(), c.inner()
 	lines := f.choices(m.Choices, m.Cursor, w, c.Height-6)
 	if len(lines) == 0 {
-		for _, line := range f.wrap(m.Empty, w) {
-			lines = append(lines, f.Dim.Render(line))
-		}
+		lines = paint(f.Dim, f.wrap(m.Empty, w))
 	}
 	filter := f.Dim.Render("type to filter")
 	if m.Filter != "" {
@@ -53,10 +51,7 @@ func (c Canvas) Prompt(screen string, p viewmodel.Prompt) string {
 	f, w := c.frame(), max(8, c.Width-4)
 	lines := f.choices(p.Choices, p.Cursor, w, min(10, c.Height-6))
 	if p.Problem != "" {
-		lines = nil
-		for _, line := range f.wrap(p.Problem, w) {
-			lines = append(lines, f.Warn.Render(line))
-		}
+		lines = paint(f.Warn, f.wrap(p.Problem, w))
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "")
@@ -151,9 +146,7 @@ func (f *frame) dialogChecks(checks []api.Check, width int) []string {
 			to, state, style = &failed, viewmodel.StepFailed, f.Crit
 		}
 		lead := f.stepMark(state, 0) + " " + style.Render(f.cell(check.Code, code)) + "  "
-		for _, line := range f.wrap(check.Detail, width-code-4) {
-			*to, lead = append(*to, lead+line), blank(code+4)
-		}
+		*to = hang(*to, lead, f.wrap(check.Detail, width-code-4))
 	}
 	return append(failed, passed...)
 }
@@ -187,14 +180,14 @@ func (c Canvas) Job(j viewmodel.Job) string {
 	keys := f.keyLine(j.Keys) + " "
 	left := " " + f.stepMark(j.State, j.Took) + " " + f.Strong.Render(f.cut(j.Title, c.Width/3)) + " " + f.Dim.Render(seconds(j.Took)) + "  "
 	said := f.cut(j.Said, c.Width-ansi.StringWidth(left)-ansi.StringWidth(keys)-1)
-	return spread(left+f.stepStyle(j.State).Render(said), keys, c.Width)
+	return spread(left+f.tone(stepTone(j.State)).Render(said), keys, c.Width)
 }
 
 // above lays a pane with width columns of text over the screen, which loses its colours: the keys now belong to the pane.
 func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
 	f := c.frame()
 	f.Rule = f.OK
-	box := strings.Split(f.panel(p, width+4, len(p.lines)+2), "\n")
+	box := f.box(p, width+4, len(p.lines)+2)
 	box = box[max(0, len(box)-c.Height):]
 	left, top := max(0, (c.Width-width-4)/2), (c.Height-len(box))*2/5
 	if bottom {
@@ -217,34 +210,20 @@ func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
 	return strings.Join(lines, "\n")
 }
 
-// choices returns at most height rows, among them that of the cursor.
+// choices returns at most height rows, among them that of the cursor. The names can take two thirds of the width.
 func (f *frame) choices(list []viewmodel.Choice, cursor, width, height int) []string {
-	name := 0
+	t := viewmodel.Table{Columns: []viewmodel.Column{{}, {Flex: true, Want: width/3 - 4}}}
 	for _, choice := range list {
-		_, w := f.clean(choice.Name)
-		name = min(max(name, w), width*2/3)
+		t.AddRow([]viewmodel.Cell{{Text: choice.Name}, {Text: choice.About, Tone: viewmodel.ToneDim}})
 	}
-	height = max(1, height)
-	first := max(0, cursor-height+1)
-	var lines []string
-	for i := first; i < min(len(list), first+height); i++ {
-		pointer, style := " ", theme.Style{}
-		if i == cursor {
-			pointer, style = f.Pointer, f.Lead
-		}
-		lines = append(lines, style.Render(pointer+" "+f.cell(list[i].Name, name))+"  "+f.Dim.Render(f.cut(list[i].About, width-name-4)))
-	}
-	return lines
+	return f.table(t, cursor, width, max(1, height))
 }
 
 // styled wraps a text in one style, after a label.
 func (f *frame) styled(style theme.Style, label, text string, width int) []string {
 	text, _ = f.clean(text)
 	lines := strings.Split(ansi.Hardwrap(wrapAtSpaces(text, width-len(label)), max(1, width-len(label)), true), "\n")
-	for i, line := range lines {
-		lines[i], label = f.Dim.Render(label)+style.Render(line), blank(len(label))
-	}
-	return lines
+	return hang(nil, f.Dim.Render(label), paint(style, lines))
 }
 
 // wrapAtSpaces breaks lines between words and cuts nothing. The wrapping of package ansi also breaks at hyphens, which would
@@ -285,34 +264,32 @@ func (f *frame) caret(under string) string {
 	return "_" + strings.TrimSpace(under)
 }
 
-func (f *frame) stepMark(s viewmodel.StepState, took time.Duration) string {
-	passed, failed := "✓", f.Down
-	if f.ASCII {
-		passed = "+"
-	}
+// stepCell is the state of a step as a shape.
+func (f *frame) stepCell(s viewmodel.StepState, took time.Duration) viewmodel.Cell {
 	switch s {
 	case viewmodel.StepRuns:
-		return f.OK.Render(f.spinner(took))
+		return viewmodel.Cell{Text: f.spinner(took), Tone: viewmodel.ToneOK}
 	case viewmodel.StepPassed:
-		return f.OK.Render(passed)
-	case viewmodel.StepDoubtful:
-		return f.Warn.Render("?")
-	case viewmodel.StepFailed:
-		return f.Crit.Render(failed)
+		return viewmodel.Cell{Text: f.Pass, Tone: viewmodel.ToneOK}
 	}
-	return " "
+	shapes := map[viewmodel.StepState]string{viewmodel.StepDoubtful: f.Unknown, viewmodel.StepFailed: f.Down}
+	return viewmodel.Cell{Text: shapes[s], Tone: stepTone(s)}
 }
 
-func (f *frame) stepStyle(s viewmodel.StepState) theme.Style {
+func (f *frame) stepMark(s viewmodel.StepState, took time.Duration) string {
+	return f.drawCell(f.stepCell(s, took), 1, f.cell)
+}
+
+func stepTone(s viewmodel.StepState) viewmodel.Tone {
 	switch s {
 	case viewmodel.StepWaits:
-		return f.Dim
+		return viewmodel.ToneDim
 	case viewmodel.StepDoubtful:
-		return f.Warn
+		return viewmodel.ToneWarn
 	case viewmodel.StepFailed:
-		return f.Crit
+		return viewmodel.ToneCrit
 	}
-	return theme.Style{}
+	return viewmodel.TonePlain
 }
 
 func (f *frame) spinner(since time.Duration) string {

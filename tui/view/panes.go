@@ -49,24 +49,18 @@ func (f *frame) eventLines(events []viewmodel.Event, width, height int) []string
 			parts = []string{f.cut(e.Text, width-indent)}
 		}
 		spare -= len(parts) - 1
-		for _, part := range parts {
-			lines, head = append(lines, head+part), blank(indent)
-		}
+		lines = hang(lines, head, parts)
 	}
 	return lines
 }
 
 func (f *frame) endpoints(width int) pane {
-	p := pane{title: "endpoints", remark: f.Dim.Render("tidalctl keeps trying")}
-	url := 0
+	t := viewmodel.Table{Columns: []viewmodel.Column{{}, {Flex: true, Want: width/2 - gutter}}}
 	for _, e := range f.Endpoints {
-		_, w := f.clean(e.URL)
-		url = max(url, min(w, width/2))
+		t.AddRow([]viewmodel.Cell{{Text: e.URL}, {Text: e.Text, Tone: viewmodel.ToneOf(e.Severity)}})
 	}
-	for _, e := range f.Endpoints {
-		p.lines = append(p.lines, f.cell(e.URL, url)+"  "+f.severity(e.Severity).Render(f.cut(e.Text, width-url-2)))
-	}
-	return p
+	current := Canvas{Theme: f.Theme}.frame() // The errors are new, however old the other values are.
+	return pane{"endpoints", f.Dim.Render("tidalctl keeps trying"), current.table(t, noCursor, width, len(t.Rows))}
 }
 
 // names is how much room the names of the members take, at most most: it depends on nothing that changes often.

@@ -168,11 +168,16 @@ func (f *frame) advice(width int) []string {
 }
 
 func (f *frame) help() pane {
+	return f.helpWith(f.Star + " leader   " + f.Up + " up   " + f.Slow + " slow   " + f.Busy + " is being reseeded   " + f.Down + " down   " + f.Cut + " cut off")
+}
+
+// helpWith has the help of the screen, and below it a line that explains the shapes.
+func (f *frame) helpWith(shapes string) pane {
 	p := pane{title: "help", remark: f.Dim.Render("esc: back")}
 	for _, line := range f.Help {
 		p.lines = append(p.lines, f.cut(line, f.width-2))
 	}
-	p.lines = append(p.lines, f.Star+" leader   "+f.Up+" up   "+f.Slow+" slow   "+f.Busy+" is being reseeded   "+f.Down+" down   "+f.Glyphs.Cut+" cut off")
+	p.lines = append(p.lines, shapes)
 	return p
 }
 

@@ -3,7 +3,6 @@ package view
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -45,6 +44,7 @@ func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme
 	if width <= 0 || height <= 0 {
 		return "", Extent{}
 	}
+	s.Old = tab.Old // The values on this screen are those of the tab.
 	f := tabFrame{frame: frame{Screen: &s, Theme: t, width: width, height: height}, tab: &tab}
 	f.boxed = width >= besideWidth && height >= besideHeight
 	lines := []string{f.sentence()}
@@ -53,10 +53,7 @@ func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme
 	}
 	lines = append(lines, f.body(max(0, height-len(lines)-1))...)
 	lines = append(lines, f.footer())
-	for i := range lines {
-		lines[i] = fill(lines[i], width)
-	}
-	return strings.Join(lines[:min(len(lines), height)], "\n"), f.extent
+	return strings.Join(filled(lines[:min(len(lines), height)], width), "\n"), f.extent
 }
 
 // sentence is the line that every tab shares. It says so when the screen is not live.
@@ -90,11 +87,7 @@ func (f *tabFrame) body(height int) []string {
 		return f.opened(height)
 	case f.boxed && len(t.Sections) > 0:
 		left := w * 58 / 100
-		lines, detail := f.listed(slices.Concat(t.Urgent, t.Below), left, height), f.stack(t.Sections, w-left, height)
-		for i := range lines {
-			lines[i] += detail[i]
-		}
-		return lines
+		return beside(f.listed(slices.Concat(t.Urgent, t.Below), left, height), f.stack(t.Sections, w-left, height))
 	}
 	return f.listed(slices.Concat(t.Urgent, essential(t.Sections), t.Below), w, height)
 }
@@ -118,7 +111,7 @@ func (f *tabFrame) box(p pane, width, height int) []string {
 		p.remark = ""
 	}
 	if f.boxed && height >= 2 {
-		return strings.Split(f.panel(p, width, height), "\n")
+		return f.frame.box(p, width, height)
 	}
 	narrowed := f.frame
 	narrowed.width = width
@@ -166,10 +159,11 @@ func (f *tabFrame) list(width, height int) pane {
 		if t.Intro {
 			p.lines = append(append(p.lines, intro...), "")
 		}
-		rows, first := f.table(t.Table, t.At, width, height-len(p.lines))
+		rows := f.table(t.Table, t.At, width, height-len(p.lines))
 		p.lines = append(p.lines, rows...)
 		f.extent.Page = max(1, len(rows)-1)
 		if shown := len(rows) - 1; shown < len(t.Rows) {
+			first := firstRow(len(t.Rows), t.At, shown)
 			p.remark = strings.TrimPrefix(fmt.Sprintf("%s%srows %d-%d of %d", p.remark, f.Dot, first+1, first+shown, len(t.Rows)), f.Dot)
 		}
 	case t.Known > 0:
@@ -277,7 +271,7 @@ func (f *tabFrame) section(s viewmodel.Section, width int) pane {
 			head, indent = f.Dim.Render(f.cell(l.Label, label-1))+" ", label
 		}
 		if l.Bar || l.Spark != nil {
-			p.lines = append(p.lines, head+f.drawCell(l.Cell, width-indent, false))
+			p.lines = append(p.lines, head+f.drawCell(l.Cell, width-indent, f.cell))
 			continue
 		}
 		if l.Mark != viewmodel.MarkNone {
@@ -286,13 +280,10 @@ func (f *tabFrame) section(s viewmodel.Section, width int) pane {
 		if l.Tone == viewmodel.ToneCommand {
 			l.Text = f.tab.Commands(l.Text)
 		}
-		for _, part := range f.wrap(l.Text, max(1, width-indent)) {
-			p.lines, head = append(p.lines, head+f.tone(l.Tone).Render(part)), blank(indent)
-		}
+		p.lines = hang(p.lines, head, paint(f.tone(l.Tone), f.wrap(l.Text, max(1, width-indent))))
 	}
 	if len(s.Rows) > 0 {
-		rows, _ := f.table(s.Table, -1, width, math.MaxInt32)
-		p.lines = append(p.lines, rows...)
+		p.lines = append(p.lines, f.table(s.Table, noCursor, width, 1+len(s.Rows))...)
 	}
 	return p
 }
@@ -314,14 +305,14 @@ func (f *tabFrame) plot(p *viewmodel.Plot, width, height int) []string {
 	if p.Milliseconds {
 		label, colors = milliseconds, f.Lags
 	}
-	if f.tab.Old {
+	if f.Old {
 		colors = []theme.Style{f.Dim}
 	}
-	var margin []string
+	var above []string
 	if height > leastPlot && height%2 == 1 { // the middle of an even axis is a round number
-		margin, height = []string{""}, height-1
+		above, height = []string{""}, height-1
 	}
-	return append(margin, f.area(columns, height, max(1, p.Least), label, colors)...)
+	return append(above, f.area(columns, height, max(1, p.Least), label, colors)...)
 }
 
 func total(numbers []int) (sum int) {

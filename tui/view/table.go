@@ -14,27 +14,38 @@ const (
 	leastFlex = 16 // a flexible column is not cut below this while another column can be dropped
 )
 
+// noCursor is the cursor of a table in which no row can be selected. Any other table has a margin for the pointer.
+const noCursor = -2
+
+// margin returns the blanks before the first column of a table.
+func margin(cursor int) string {
+	if cursor == noCursor {
+		return ""
+	}
+	return "  "
+}
+
 // widths returns the width of each column of a table; 0 for a column that is left out.
-func (f *tabFrame) widths(t viewmodel.Table, room int) []int {
+func (f *frame) widths(t viewmodel.Table, cursor, width int) []int {
 	widths, wanted := make([]int, len(t.Columns)), make([]int, len(t.Columns))
 	for i, c := range t.Columns {
-		_, w := f.clean(c.Title)
-		for _, r := range t.Rows {
-			if i < len(r.Cells) {
-				w = max(w, f.cellWidth(r.Cells[i]))
-			}
+		if width < c.From {
+			continue
 		}
-		wanted[i] = max(w, c.Width, c.Want, 1)
+		wanted[i] = c.Width
+		if !t.Fixed {
+			wanted[i] = max(f.contentWidth(t, i), c.Width, c.Want, 1)
+		}
 		widths[i] = wanted[i]
 		if c.Flex {
 			widths[i] = min(wanted[i], max(cmp.Or(c.Want, leastFlex), c.Width))
 		}
 	}
 	spare := func() int {
-		n := room + gutter
-		for _, w := range widths {
+		n := width - len(margin(cursor)) + gutter
+		for i, w := range widths {
 			if w > 0 {
-				n -= w + gutter
+				n -= w + gutter - t.Columns[i].Tight
 			}
 		}
 		return n
@@ -75,98 +86,120 @@ func (f *tabFrame) widths(t viewmodel.Table, room int) []int {
 	return widths
 }
 
-func (f *tabFrame) cellWidth(c viewmodel.Cell) int {
-	_, w := f.clean(c.Text)
-	if c.Mark != viewmodel.MarkNone {
-		w += 1 + min(w, 1)
+// contentWidth returns the width of a column's title or of its widest cell.
+func (f *frame) contentWidth(t viewmodel.Table, column int) int {
+	_, most := f.clean(t.Columns[column].Title)
+	for _, r := range t.Rows {
+		if column < len(r.Cells) {
+			_, w := f.clean(f.marked(r.Cells[column]))
+			most = max(most, w)
+		}
 	}
-	return w
+	return most
 }
 
-// table draws the titles and as many rows as fit into height lines, around the cursor. A negative cursor draws a
-// table without one. first is the index of the first row that is drawn.
-func (f *tabFrame) table(t viewmodel.Table, cursor, width, height int) (lines []string, first int) {
-	margin := ""
-	if cursor >= 0 {
-		margin = "  "
+// marked returns the text of a cell after its shape.
+func (f *frame) marked(c viewmodel.Cell) string {
+	if c.Mark == viewmodel.MarkNone {
+		return c.Text
 	}
-	widths := f.widths(t, width-len(margin))
-	join := func(cell func(i int) string) string {
-		var parts []string
-		for i, w := range widths {
-			if w > 0 {
-				parts = append(parts, cell(i))
+	return strings.TrimSuffix(f.mark(c.Mark)+" "+c.Text, " ")
+}
+
+// firstRow returns the first of n rows that is shown in room lines, so that the cursor is as near to their middle as it can be.
+func firstRow(n, cursor, room int) int { return max(0, min(cursor-room/2, n-room)) }
+
+// table draws the titles and as many rows as fit into height lines, around the cursor. The cursor is the index of the
+// selected row, -1 while none is selected, or noCursor. The selected row has a pointer and a background, and the first of
+// its cells that has a text and no tone is bold.
+func (f *frame) table(t viewmodel.Table, cursor, width, height int) (lines []string) {
+	widths := f.widths(t, cursor, width)
+	join := func(cell func(i int, c viewmodel.Column) string) (line string) {
+		for i, c := range t.Columns {
+			if widths[i] == 0 {
+				continue
 			}
+			if line != "" {
+				line += blank(gutter - c.Tight)
+			}
+			line += cell(i, c)
 		}
-		return strings.Join(parts, blank(gutter))
+		return line
 	}
+	last := len(t.Columns) - 1
 	if slices.ContainsFunc(t.Columns, func(c viewmodel.Column) bool { return c.Title != "" }) {
-		lines = append(lines, margin+f.Dim.Render(join(func(i int) string {
-			if t.Columns[i].Right {
-				return f.right(t.Columns[i].Title, widths[i])
-			}
-			return f.name(t.Columns[i].Title, widths[i])
+		lines = append(lines, f.Dim.Render(margin(cursor)+join(func(i int, c viewmodel.Column) string {
+			c.Names = true // The titles of a grid are the names of members.
+			return f.aligner(c, i == last)(c.Title, widths[i])
 		})))
 	}
 	room := max(0, height-len(lines))
-	first = max(0, min(cursor-room/2, len(t.Rows)-room))
+	first := firstRow(len(t.Rows), cursor, room)
 	for n := first; n < min(len(t.Rows), first+room); n++ {
-		cells, pointer := t.Rows[n].Cells, margin
-		if n == cursor {
-			pointer = f.Lead.Render(f.Pointer) + " "
-		}
-		lines = append(lines, pointer+join(func(i int) string {
-			if i >= len(cells) {
+		row, bold := t.Rows[n], n == cursor
+		line := join(func(i int, column viewmodel.Column) string {
+			if i >= len(row.Cells) {
 				return blank(widths[i])
 			}
-			c := cells[i]
-			if n == cursor && c.Tone == viewmodel.TonePlain {
-				c.Tone = viewmodel.ToneStrong
-			}
-			if n == cursor && i > 0 && i == t.Rows[n].Focus {
+			c := row.Cells[i]
+			if n == cursor && i > 0 && i == row.Focus {
 				return f.focused(c, widths[i])
 			}
-			return f.drawCell(c, widths[i], t.Columns[i].Right)
-		}))
-	}
-	return lines, first
-}
-
-// drawCell returns a cell in exactly width columns.
-func (f *tabFrame) drawCell(c viewmodel.Cell, width int, right bool) string {
-	style, text := f.tone(c.Tone), c.Text
-	if c.Mark != viewmodel.MarkNone {
-		text = strings.TrimSuffix(f.mark(c.Mark)+" "+text, " ")
-	}
-	if c.Bar || c.Spark != nil {
-		_, w := f.clean(text)
-		if room := width - w - min(w, 1); room >= 4 {
-			var picture string
-			if c.Bar {
-				picture = f.bar(c, room)
-			} else {
-				values := c.Spark[max(0, len(c.Spark)-room):]
-				picture = blank(room-len(values)) + style.Render(f.rateLine(values))
+			if bold && c.Text != "" && c.Tone == viewmodel.TonePlain {
+				c.Tone, bold = viewmodel.ToneStrong, false
 			}
-			return fill(picture+" "+style.Render(f.cut(text, w)), width)
+			return f.drawCell(c, widths[i], f.aligner(column, i == last))
+		})
+		if n == cursor {
+			lines = append(lines, f.Selected.Behind(fill(f.Lead.Render(f.Pointer)+" "+line, width)))
+		} else {
+			lines = append(lines, margin(cursor)+line)
 		}
 	}
-	if right {
-		return style.Render(f.right(text, width))
+	return lines
+}
+
+// aligner returns the function that fits a text into a column. The last column needs no padding after its text.
+func (f *frame) aligner(c viewmodel.Column, last bool) func(text string, width int) string {
+	switch {
+	case c.Right:
+		return f.right
+	case last:
+		return f.cut
+	case c.Names:
+		return f.name
 	}
-	return style.Render(f.cell(text, width))
+	return f.cell
+}
+
+// drawCell draws a cell in width columns. A bar or a sparkline takes the columns that the text leaves, if they are enough.
+func (f *frame) drawCell(c viewmodel.Cell, width int, align func(string, int) string) string {
+	style, text := f.tone(c.Tone), f.marked(c)
+	if c.Bar || c.Spark != nil {
+		text, w := f.clean(text)
+		gap := min(w, 1)
+		if room := width - w - gap; room >= 4 {
+			return f.picture(c, room) + blank(gap) + style.Render(text)
+		}
+	}
+	return style.Render(align(text, width))
 }
 
 // focused draws the chosen cell of the selected row.
-func (f *tabFrame) focused(c viewmodel.Cell, width int) string {
-	text := f.mark(c.Mark) + " " + c.Text
+func (f *frame) focused(c viewmodel.Cell, width int) string {
+	text := f.marked(c)
 	if f.Voter == (theme.Style{}) { // there are no colours
 		return fill(f.cut(text, width-1)+"<", width)
 	}
 	return f.Voter.Render(f.cell(text, width))
 }
 
-func (f *tabFrame) bar(c viewmodel.Cell, width int) string {
+// picture draws the bar or the sparkline of a cell in exactly width columns.
+func (f *frame) picture(c viewmodel.Cell, width int) string {
+	if !c.Bar {
+		values := c.Spark[max(0, len(c.Spark)-width):]
+		return blank(width-len(values)) + f.tone(c.Tone).Render(f.sparkline(values, 10))
+	}
 	n := min(max(0, int(c.Done*float64(width)+0.5)), width)
 	if c.Tone == viewmodel.TonePlain || c.Tone == viewmodel.ToneStrong {
 		c.Tone = viewmodel.ToneOK
@@ -175,9 +208,12 @@ func (f *tabFrame) bar(c viewmodel.Cell, width int) string {
 }
 
 // tone is the style of a role. Old values are all grey.
-func (f *tabFrame) tone(t viewmodel.Tone) theme.Style {
-	if f.tab.Old {
+func (f *frame) tone(t viewmodel.Tone) theme.Style {
+	if f.Old {
 		return f.Dim
 	}
-	return [...]theme.Style{{}, f.Dim, f.OK, f.Warn, f.Crit, f.Strong, f.Command}[t]
+	return [...]theme.Style{{}, f.Dim, f.OK, f.Warn, f.Crit, f.Strong, f.Command, f.Lead, f.Theme.Reads[len(f.Theme.Reads)*2/3]}[t]
 }
+
+// dated is the style of a value with a severity, which is grey too while the values are old.
+func (f *frame) dated(s viewmodel.Severity) theme.Style { return f.tone(viewmodel.ToneOf(s)) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -45,7 +46,7 @@ func (f *frame) clean(s string) (string, int) {
 	for i := range len(s) {
 		if s[i] < ' ' || s[i] > '~' {
 			s = words.Clean(s, f.ASCII)
-			return s, ansi.StringWidth(s)
+			return s, textWidth(s)
 		}
 	}
 	return s, len(s)
@@ -117,6 +118,30 @@ func (f *frame) wrap(text string, width int) []string {
 		}
 		lines[len(lines)-1] += word
 		used += w
+	}
+	return lines
+}
+
+// hang appends the lines of a paragraph after a finished head. Its further lines are indented as far as the head is wide.
+func hang(lines []string, head string, paragraph []string) []string {
+	for _, line := range paragraph {
+		lines, head = append(lines, head+line), blank(textWidth(head))
+	}
+	return lines
+}
+
+// paint returns lines in a style. It changes the slice that it is given.
+func paint(style theme.Style, lines []string) []string {
+	for i := range lines {
+		lines[i] = style.Render(lines[i])
+	}
+	return lines
+}
+
+// filled returns finished lines in exactly width columns each. It changes the slice that it is given.
+func filled(lines []string, width int) []string {
+	for i := range lines {
+		lines[i] = fill(lines[i], width)
 	}
 	return lines
 }

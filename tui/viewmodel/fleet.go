@@ -59,10 +59,11 @@ type Fleet struct {
 	Healths []FleetHealth // the worst first
 	Notice  string        // why the values are old or incomplete; empty: they are neither
 
-	Known                  int        // clusters, whether they match the filter or not
-	Rows                   []FleetRow // those on the screen
-	NameWidth, LabelsWidth int        // enough for every cluster
-	Place                  string     // of the cursor, like "3 of 100 match eu"
+	Known                  int    // clusters, whether they match the filter or not
+	Rows                   []Row  // those on the screen, with cells for the name, the context, the health, its age, the labels and the reason
+	At                     int    // index in Rows of the selected row
+	NameWidth, LabelsWidth int    // enough for every cluster
+	Place                  string // of the cursor, like "3 of 100 match eu"
 	Order                  string
 	Hidden                 string // the critical clusters that the filter hides; empty: none
 	Empty                  string // why there are no rows
@@ -70,8 +71,8 @@ type Fleet struct {
 	ShowDetail  bool
 	Selected    string // the name of the cluster; empty: none
 	Detail      []Field
-	History     []FleetEvent // the newest first
-	HistoryNote string       // why there is no history
+	History     Table  // the newest event first
+	HistoryNote string // why there is no history
 	Groups      []FleetGroup
 }
 
@@ -81,21 +82,6 @@ type FleetHealth struct {
 	Severity Severity
 	Mark     Mark
 	Count    int
-}
-
-// FleetRow is one cluster.
-type FleetRow struct {
-	Cluster, Health, Since, Labels, Why string
-	Severity                            Severity
-	Mark                                Mark
-	Selected, HasContext                bool
-}
-
-// FleetEvent is one line of a cluster's history.
-type FleetEvent struct {
-	Age, Text string
-	Severity  Severity
-	Mark      Mark
 }
 
 // FleetGroup is the clusters that have one value of a label.
@@ -172,11 +158,18 @@ func (c fleetCounts) healths() []FleetHealth {
 func (f *Fleet) addRows(s FleetState, now time.Time, height int) {
 	for row := s.Top; row < min(s.Rows.Len(), s.Top+height); row++ {
 		c := s.Rows.rows[row]
-		f.Rows = append(f.Rows, FleetRow{
-			Cluster: c.Cluster, Health: c.Health, Since: words.Age(now.Sub(c.Since)), Labels: c.values, Why: cmp.Or(c.Text, c.Kind),
-			Severity: severityOf(c.Health), Mark: healthMark(c.Health), Selected: row == s.Cursor, HasContext: s.Contexts[c.Cluster],
-		})
+		health, context := healthCell(c.Health), Cell{}
+		health.Text = c.Health
+		if s.Contexts[c.Cluster] {
+			context = Cell{Mark: MarkStar, Tone: ToneLead}
+		}
+		why := Cell{Text: cmp.Or(c.Text, c.Kind), Tone: health.Tone}
+		if c.Health == api.HealthOK {
+			why.Tone = ToneDim
+		}
+		f.Rows = append(f.Rows, Row{Name: c.Cluster, Cells: []Cell{{Text: c.Cluster}, context, health, {Text: words.Age(now.Sub(c.Since))}, {Text: c.values}, why}})
 	}
+	f.At = s.Cursor - s.Top
 	f.Place = words.Count(uint64(min(s.Cursor+1, s.Rows.Len()))) + " of " + words.Count(uint64(s.Rows.Len()))
 	if f.Order = "sorted by severity"; s.Rows.ByName {
 		f.Order = "sorted by name"
@@ -226,14 +219,20 @@ func (f *Fleet) addSelection(s FleetState, now time.Time) {
 		f.HistoryNote = "cannot read the events: " + s.HistoryFailed.Error()
 	default:
 		f.HistoryNote = "the hub no longer stores its events"
+		f.History.Columns = []Column{{Width: 10, Right: true}, {Tight: 1}, {Tight: 1, Flex: true}}
 		for _, past := range s.History.Events {
 			text := cmp.Or(past.Text, past.Kind)
 			if past.Removed {
 				text = "removed"
 			}
-			f.History = append(f.History, FleetEvent{words.Age(now.Sub(past.At)), text, severityOf(past.Health), healthMark(past.Health)})
+			f.History.AddRow([]Cell{{Text: words.Age(now.Sub(past.At)) + " ago", Tone: ToneDim}, healthCell(past.Health), {Text: text}})
 		}
 	}
+}
+
+// healthCell is a health as a shape.
+func healthCell(health string) Cell {
+	return Cell{Mark: healthMark(health), Tone: ToneOf(severityOf(health))}
 }
 
 func severityOf(health string) Severity {

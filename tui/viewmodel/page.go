@@ -33,11 +33,18 @@ type Page struct {
 	Legend []string
 }
 
-// Table is rows under column titles.
+// Table is rows under column titles. Every list on the screen is drawn from one.
 type Table struct {
 	Columns []Column
 	Rows    []Row
+
+	// Fixed gives each column exactly its Width, and leaves out those of width 0, so that nothing moves while the list
+	// scrolls or changes. A Flex column also takes the remaining width.
+	Fixed bool
 }
+
+// AddRow appends a row that has only cells.
+func (t *Table) AddRow(cells []Cell) { t.Rows = append(t.Rows, Row{Cells: cells}) }
 
 // Column is one column of a table. It is as wide as its widest cell.
 type Column struct {
@@ -45,7 +52,10 @@ type Column struct {
 	Width int  // the least width; give one to cells that change often, and to bars and sparklines
 	Want  int  // the width that it gets while there is room
 	Right bool // for numbers
+	Names bool // a long cell is cut in its middle, because names often differ only at the end
 	Flex  bool // takes the remaining width, and is cut first
+	Tight int  // how many of the two blanks before the column are left out
+	From  int  // the width of the table from which the column is shown
 	// Drop orders the columns that are left out of a narrow table, highest first. 0: the column always stays.
 	Drop int
 }
@@ -87,6 +97,8 @@ const (
 	ToneCrit
 	ToneStrong
 	ToneCommand // to paste into a shell; Setting.Commands is applied to it
+	ToneLead    // the leader, and other things that stand out without being a problem
+	ToneChart   // a picture that has no severity
 )
 
 // ToneOf returns the tone of a severity.

@@ -103,6 +103,7 @@ const (
 	MarkDown
 	MarkCut
 	MarkUnknown
+	MarkStar // of a cluster that has a context
 )
 
 // Quorum is the arithmetic of the voters.

@@ -66,7 +66,7 @@ func TestFleetSource_FollowsTheHub(t *testing.T) {
 			screen := viewmodel.BuildFleet(viewmodel.FleetState{Rows: viewmodel.FleetQuery{List: list}.Rows()}, time.Time{}, 10)
 			got = screen.Total + ":"
 			for _, row := range screen.Rows {
-				got += " " + row.Cluster
+				got += " " + row.Name
 			}
 		}
 		if got != step.want {
