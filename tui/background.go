@@ -27,6 +27,14 @@ type keyboard struct {
 	held  []byte    // the beginning of an answer, whose end comes with the next read
 }
 
+// filteredInput returns a keyboard for a terminal that is to be asked for its background, and otherwise in.
+func filteredInput(in io.Reader, ask bool) io.Reader {
+	if file, ok := in.(term.File); ok && ask {
+		return &keyboard{File: file, light: make(chan bool, 1)}
+	}
+	return in
+}
+
 // Name makes the keyboard a file for bubbletea, which can interrupt only the reads of a file. Otherwise a screen that has ended
 // would take the first key of the next one.
 func (k *keyboard) Name() string {
@@ -77,13 +85,13 @@ func isLight(red, green, blue []byte) bool {
 }
 
 // background asks the terminal for its background and waits for the answer, which may never come.
-func (m model) background() tea.Cmd {
-	k, ok := m.opts.In.(*keyboard)
+func (do commander) background(in io.Reader, out io.Writer) tea.Cmd {
+	k, ok := in.(*keyboard)
 	if !ok {
 		return nil
 	}
-	return m.do(func(ctx context.Context) tea.Msg {
-		if _, err := io.WriteString(m.opts.Out, askBackground); err != nil {
+	return do(func(ctx context.Context) tea.Msg {
+		if _, err := io.WriteString(out, askBackground); err != nil {
 			return nil // the next frame fails in the same way
 		}
 		select {

@@ -1,7 +1,6 @@
 package tui
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ type spinMsg struct{}
 // spinEvery is the pause between two spinMsgs.
 const spinEvery = 100 * time.Millisecond
 
-func newConsole(o Options, do func(func(context.Context) tea.Msg) tea.Cmd) console {
+func newConsole(o Options, do commander) console {
 	return console{tabs: newModel(o, do)}
 }
 
@@ -156,16 +155,7 @@ func (c console) spin() (console, tea.Cmd) {
 		return c, nil
 	}
 	c.ticking = true
-	return c, c.after(spinEvery, spinMsg{})
-}
-
-func (c console) after(d time.Duration, msg tea.Msg) tea.Cmd {
-	return c.tabs.do(func(ctx context.Context) tea.Msg {
-		if !wait(ctx, d) {
-			return nil
-		}
-		return msg
-	})
+	return c, c.tabs.do.after(spinEvery, spinMsg{})
 }
 
 func (c console) canvas() view.Canvas {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aymanbagabas/go-osc52/v2"
 	tea "github.com/charmbracelet/bubbletea"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -90,10 +89,7 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 		return c.ask(d.line)
 	case key == "ctrl+y", key == d.copyKey() && !d.waiting:
 		c.overlay = nil
-		return c, c.tabs.do(func(context.Context) tea.Msg {
-			_, err := osc52.New(d.plan.Line).WriteTo(c.tabs.opts.Out)
-			return copiedMsg{d.plan.Line, err}
-		})
+		return c, c.tabs.do.copy(c.tabs.opts.Out, d.plan.Line)
 	case d.plan.Job == nil, !fits: // Keys confirm nothing before the command and its checks can be seen.
 	case msg.Paste:
 		d.hint = "Pasted text does not confirm."

@@ -35,7 +35,10 @@ func (m model) export() tea.Cmd {
 	dir := m.opts.ExportDir
 	return m.do(func(context.Context) tea.Msg {
 		path, err := writeExport(dir, doc)
-		return exportedMsg{path, err}
+		if err != nil {
+			return noteMsg("not exported: " + err.Error())
+		}
+		return noteMsg("wrote " + path)
 	})
 }
 

@@ -6,9 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/aymanbagabas/go-osc52/v2"
 	tea "github.com/charmbracelet/bubbletea"
-	"github.com/charmbracelet/x/term"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
@@ -47,9 +45,7 @@ type FleetOptions struct {
 
 // RunFleet shows a fleet until the user leaves or ctx ends. Errors as of Run.
 func RunFleet(ctx context.Context, o FleetOptions) error {
-	if in, ok := o.In.(term.File); ok && o.AskBackground {
-		o.In = &keyboard{File: in, light: make(chan bool, 1)}
-	}
+	o.In = filteredInput(o.In, o.AskBackground)
 	m := newFleet(o)
 	for {
 		// The screen of a cluster needs the terminal for itself, so this program ends, and starts again with the same model.
@@ -78,7 +74,7 @@ func RunFleet(ctx context.Context, o FleetOptions) error {
 // not wait for them.
 type fleet struct {
 	opts  FleetOptions
-	do    func(func(context.Context) tea.Msg) tea.Cmd
+	do    commander
 	theme theme.Theme
 
 	viewmodel.FleetState
@@ -107,7 +103,6 @@ type (
 		history api.ClusterHistory
 		err     error
 	}
-	fleetNoteMsg string
 )
 
 func newFleet(o FleetOptions) *fleet {
@@ -115,12 +110,12 @@ func newFleet(o FleetOptions) *fleet {
 }
 
 // restart prepares m for a new program. The commands of the program before have ended, and their results may be lost.
-func (m *fleet) restart(do func(func(context.Context) tea.Msg) tea.Cmd) {
+func (m *fleet) restart(do commander) {
 	m.do, m.opening, m.History = do, "", api.ClusterHistory{}
 	m.running.look, m.running.filter, m.running.history = false, false, false
 }
 
-func (m *fleet) Init() tea.Cmd { return tea.Batch(m.look(), m.background()) }
+func (m *fleet) Init() tea.Cmd { return tea.Batch(m.look(), m.do.background(m.opts.In, m.opts.Out)) }
 
 func (m *fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	var cmd tea.Cmd
@@ -138,7 +133,7 @@ func (m *fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		}
 	case fleetHistoryMsg:
 		m.running.history, m.History, m.HistoryFailed = false, msg.history, msg.err
-	case fleetNoteMsg:
+	case noteMsg:
 		m.Message = string(msg)
 	case tea.KeyMsg:
 		cmd = m.onKeys(msg)
@@ -237,25 +232,6 @@ func (m *fleet) readHistory() tea.Cmd {
 		history, err := source.History(ctx, latest.Cluster)
 		history.Cluster = latest.Cluster // also after an error
 		return fleetHistoryMsg{history, err}
-	})
-}
-
-// background asks the terminal for its background, as the screen of a cluster does.
-func (m *fleet) background() tea.Cmd {
-	return model{opts: Options{In: m.opts.In, Out: m.opts.Out}, do: m.do}.background()
-}
-
-// copy has the terminal put the command for the selected cluster into the clipboard.
-func (m *fleet) copy() tea.Cmd {
-	command, out := m.Command(), m.opts.Out
-	if command == "" {
-		return nil
-	}
-	return m.do(func(context.Context) tea.Msg {
-		if _, err := osc52.New(command).WriteTo(out); err != nil {
-			return fleetNoteMsg("not copied: " + err.Error())
-		}
-		return fleetNoteMsg("sent to the clipboard: " + command)
 	})
 }
 

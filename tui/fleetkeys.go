@@ -6,17 +6,11 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// onKeys handles a key, or several that were read at once. Pasted text only goes into the filter.
+// onKeys takes a message of keys.
 func (m *fleet) onKeys(msg tea.KeyMsg) tea.Cmd {
-	if msg.Type != tea.KeyRunes || msg.Alt {
-		return m.onKey(msg.String())
-	}
 	var cmds []tea.Cmd
-	for _, r := range msg.Runes {
-		if msg.Paste && !m.Typing {
-			break
-		}
-		cmds = append(cmds, m.onKey(string(r)))
+	for _, key := range keysOf(msg, m.Typing) {
+		cmds = append(cmds, m.onKey(key))
 	}
 	return tea.Batch(cmds...)
 }
@@ -28,21 +22,14 @@ func (m *fleet) onKey(key string) tea.Cmd {
 		m.Filter, m.Typing = edit(m.Filter, key)
 		return nil
 	}
-	switch page := m.layout().Rows; key {
-	case "up", "k":
-		m.move(-1)
-	case "down", "j":
-		m.move(1)
-	case "pgup":
-		m.Top -= page
-		m.move(-page)
-	case "pgdown":
-		m.Top += page
-		m.move(page)
-	case "g", "home":
-		m.move(-m.Rows.Len())
-	case "G", "end":
-		m.move(m.Rows.Len())
+	if by := movement(key, m.layout().Rows); by != 0 {
+		if key == "pgup" || key == "pgdown" { // The cursor stays on its line of the screen.
+			m.Top += by
+		}
+		m.move(by)
+		return nil
+	}
+	switch key {
 	case "/":
 		m.Typing, m.showHelp = true, false
 	case "s":
@@ -61,7 +48,7 @@ func (m *fleet) onKey(key string) tea.Cmd {
 	case "r":
 		return m.look()
 	case "y":
-		return m.copy()
+		return m.do.copy(m.opts.Out, m.Command())
 	case "ctrl+l":
 		return tea.ClearScreen
 	case "ctrl+z":

@@ -46,19 +46,17 @@ func (c console) start(title string, run Job, reads bool) (console, tea.Cmd) {
 		return c.say(fmt.Sprintf("not started: %d commands are running already", running))
 	}
 	c.serial++
-	stopped, stop := context.WithCancel(context.Background())
-	j := job{Job: run, id: c.serial, title: title, reads: reads, stop: stop, began: c.tabs.opts.Now(), running: true, progress: run.Progress(), dismissed: reads}
+	id := c.serial
+	cmd, stop := c.tabs.do.cancellable(func(ctx context.Context) tea.Msg {
+		run.Run(ctx)
+		return endedMsg(id)
+	})
+	j := job{Job: run, id: id, title: title, reads: reads, stop: stop, began: c.tabs.opts.Now(), running: true, progress: run.Progress(), dismissed: reads}
 	c.jobs, c.overlay = append(jobs, j), nil
 	if reads {
 		c.overlay = output{job: j.id}
 	}
-	return c, c.tabs.do(func(ctx context.Context) tea.Msg {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		defer context.AfterFunc(stopped, cancel)()
-		run.Run(ctx)
-		return endedMsg(j.id)
-	})
+	return c, cmd
 }
 
 // changeJobs returns c with edited copies of its jobs.
@@ -88,7 +86,7 @@ func (c console) dismiss(id int) console {
 
 func (c console) dismissLater(id int) tea.Cmd {
 	if j := c.job(id); j.progress.State == viewmodel.StepPassed && j.progress.Drill == nil && !j.reads {
-		return c.after(showSuccess, dismissMsg(id))
+		return c.tabs.do.after(showSuccess, dismissMsg(id))
 	}
 	return nil
 }
@@ -163,9 +161,11 @@ func (o output) first(c console) (first, most int) {
 func (o output) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 	j := c.job(o.job)
 	first, most := o.first(c)
-	page := c.canvas().OutputRows()
-	scroll := map[string]int{"down": 1, "j": 1, "up": -1, "k": -1, "pgdown": page, " ": page, "pgup": -page, "G": most, "end": most, "g": -most, "home": -most}
-	switch key := msg.String(); key {
+	key := msg.String()
+	if key == " " { // as in a pager
+		key = "pgdown"
+	}
+	switch key {
 	case "esc", "q", "enter", "o", ":":
 		c.overlay = nil
 		if j.reads {
@@ -182,7 +182,7 @@ func (o output) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 	case "left", "h":
 		o.left = max(0, o.left-20)
 	default:
-		if by, ok := scroll[key]; ok {
+		if by := movement(key, c.canvas().OutputRows()); by != 0 {
 			o.top = max(0, min(first+by, most))
 			o.follows, o.scrolled = o.top == most && j.running, true
 		}

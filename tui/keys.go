@@ -3,7 +3,10 @@ package tui
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
+
+	tea "github.com/charmbracelet/bubbletea"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
@@ -77,12 +80,10 @@ func bindings(replay bool) []binding {
 		{keys: []string{"q"}, word: "quit", does: "leave", do: ask(quit)},
 		{keys: []string{"y"}, does: "copy the suggested command", do: ask(copied)},
 		{keys: []string{"r"}, does: "ask the cluster now", do: ask(look)},
-		{keys: []string{"up", "k"}, shown: "up k", does: "the member above", do: func(p *press) { p.move(-1) }},
-		{keys: []string{"down", "j"}, shown: "down j", does: "the member below", do: func(p *press) { p.move(1) }},
-		{keys: []string{"pgup"}, does: "a page up; pgdown: down", do: func(p *press) { p.move(-10) }},
-		{keys: []string{"pgdown"}, do: func(p *press) { p.move(10) }},
-		{keys: []string{"g", "home"}, shown: "g G", does: "the first, the last member", do: func(p *press) { p.move(-len(p.rows)) }},
-		{keys: []string{"G", "end"}, do: func(p *press) { p.move(len(p.rows)) }},
+		{keys: []string{"up", "k"}, shown: "up k", does: "the member above"},
+		{keys: []string{"down", "j"}, shown: "down j", does: "the member below"},
+		{keys: []string{"pgup", "pgdown"}, does: "a page up; pgdown: down"},
+		{keys: []string{"g", "home", "G", "end"}, shown: "g G", does: "the first, the last member"},
 		{keys: []string{"esc"}, does: "back; never quits", do: func(p *press) { p.back() }},
 		{keys: []string{"]"}, do: ask(forth)},
 		{keys: []string{"ctrl+l"}, do: ask(repaint)},
@@ -107,6 +108,9 @@ func onKey(table []binding, c viewmodel.Choices, key string, rows []string) (vie
 		p.Filter, p.Filtering = edit(p.Filter, key)
 		return p.Choices, none
 	}
+	if by := movement(key, membersPage); by != 0 {
+		p.move(by)
+	}
 	for _, b := range table {
 		if b.do != nil && slices.Contains(b.keys, key) {
 			b.do(&p)
@@ -114,6 +118,30 @@ func onKey(table []binding, c viewmodel.Choices, key string, rows []string) (vie
 		}
 	}
 	return p.Choices, p.out
+}
+
+// membersPage is how many members a page key moves the cursor by.
+const membersPage = 10
+
+// movement returns by how many rows a key moves down in any list, of which a page has the given number. It is 0 for other
+// keys. The keys for the first and the last row move further than a list is long.
+func movement(key string, page int) int {
+	const far = 1 << 30
+	return map[string]int{
+		"up": -1, "k": -1, "down": 1, "j": 1, "pgup": -page, "pgdown": page, "g": -far, "home": -far, "G": far, "end": far,
+	}[key]
+}
+
+// keysOf returns the keys of a message. A slow line brings several letters in one message, which are as many keys. Pasted
+// text counts only while the user is typing.
+func keysOf(msg tea.KeyMsg, typing bool) []string {
+	switch {
+	case msg.Type != tea.KeyRunes || msg.Alt:
+		return []string{msg.String()}
+	case msg.Paste && !typing:
+		return nil
+	}
+	return strings.Split(string(msg.Runes), "")
 }
 
 // maxFilter is how long a filter may be.
@@ -159,13 +187,13 @@ func (p *press) move(by int) {
 	p.Cursor = p.rows[min(max(0, at+by), len(p.rows)-1)]
 }
 
-// footer lists the keys that the last line offers now. A pane that hasPlace is shown anyway.
-func footer(table []binding, c viewmodel.Choices, paused bool, hasPlace func(viewmodel.Pane) bool) []viewmodel.Key {
+// footer lists the keys that the last line offers now. hasLinks says that the screen shows the links anyway.
+func footer(table []binding, c viewmodel.Choices, paused bool, hasLinks bool) []viewmodel.Key {
 	var keys []viewmodel.Key
 	for _, b := range table {
 		word := b.word
 		switch {
-		case word == "", b.keys[0] == "m" && hasPlace(viewmodel.PaneLinks), b.keys[0] == "enter" && hasPlace(viewmodel.PaneDetail):
+		case word == "", b.keys[0] == "m" && hasLinks:
 			continue
 		case b.keys[0] == "?" && c.Help, b.keys[0] == "enter" && c.Pane == viewmodel.PaneDetail, b.keys[0] == "m" && c.Pane == viewmodel.PaneLinks:
 			word = "close"

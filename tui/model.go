@@ -22,8 +22,7 @@ const minRetry = 500 * time.Millisecond
 type model struct {
 	opts  Options
 	table []binding
-	// do makes a command of a function; Run gave it. What it returns ends with the program.
-	do func(func(context.Context) tea.Msg) tea.Cmd
+	do    commander
 
 	state  viewmodel.State    // what has been learned
 	kept   []viewmodel.Sample // that the screen can go back to, oldest first
@@ -68,19 +67,11 @@ type (
 		sample viewmodel.Sample
 		err    error // of what the source does beside asking: a recording that cannot be written
 	}
-	exportedMsg struct {
-		path string
-		err  error
-	}
-	copiedMsg struct {
-		command string
-		err     error
-	}
 	lightMsg bool // the terminal has a light background
 	playMsg  int  // it is time for the sample after this one
 )
 
-func newModel(o Options, do func(func(context.Context) tea.Msg) tea.Cmd) model {
+func newModel(o Options, do commander) model {
 	m := model{opts: o, do: do, now: o.Now(), theme: theme.New(o.Theme), replay: replay{samples: o.Replay, speed: o.Speed}}
 	m.table, m.tabs = bindings(m.replay.on()), newTabs(o)
 	return m
@@ -90,10 +81,11 @@ func (m model) wasInterrupted() bool { return m.interrupted }
 
 // Init begins to look, or to play.
 func (m model) Init() tea.Cmd {
+	background := m.do.background(m.opts.In, m.opts.Out)
 	if m.replay.on() {
-		return tea.Batch(m.background(), m.playAfter(0))
+		return tea.Batch(background, m.playAfter(0))
 	}
-	return tea.Batch(m.background(), m.clock(), m.lookAfter(0))
+	return tea.Batch(background, m.clock(), m.lookAfter(0))
 }
 
 // Update is the one place where the model changes.
@@ -123,16 +115,8 @@ func (m model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		return m.onKeys(msg)
 	case tea.WindowSizeMsg:
 		m.width, m.height = msg.Width, msg.Height
-	case exportedMsg:
-		m.message = "wrote " + msg.path
-		if msg.err != nil {
-			m.message = "not exported: " + msg.err.Error()
-		}
-	case copiedMsg:
-		m.message = "sent to the clipboard: " + msg.command
-		if msg.err != nil {
-			m.message = "not copied: " + msg.err.Error()
-		}
+	case noteMsg:
+		m.message = string(msg)
 	case lightMsg:
 		look := m.opts.Theme
 		look.Light = bool(msg)
@@ -145,18 +129,11 @@ func (m model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return m.draw(), nil
 }
 
-// onKeys takes a message of keys. A slow line brings several letters in one, which are as many keys;
-// what was pasted is text for a filter and no keys.
+// onKeys takes a message of keys.
 func (m model) onKeys(msg tea.KeyMsg) (tea.Model, tea.Cmd) {
-	if msg.Type != tea.KeyRunes || msg.Alt || !msg.Paste && len(msg.Runes) == 1 {
-		return m.onKey(msg.String())
-	}
 	var cmds []tea.Cmd
-	for _, r := range msg.Runes {
-		if msg.Paste && !m.typing() {
-			break
-		}
-		next, cmd := m.onKey(string(r))
+	for _, key := range keysOf(msg, m.typing()) {
+		next, cmd := m.onKey(key)
 		m = next.(model)
 		cmds = append(cmds, cmd)
 	}
@@ -201,7 +178,7 @@ func (m model) obey(c command) (model, tea.Cmd) {
 	case suspend:
 		return m, tea.Suspend
 	case copied:
-		return m, m.copy()
+		return m, m.do.copy(m.opts.Out, m.suggested())
 	case pause:
 		return m.pause().play()
 	case back, forth:
@@ -259,15 +236,7 @@ func (m model) clock() tea.Cmd {
 }
 
 // lookAfter asks for the next look.
-func (m model) lookAfter(d time.Duration) tea.Cmd {
-	number := m.looks
-	return m.do(func(ctx context.Context) tea.Msg {
-		if !wait(ctx, d) {
-			return nil
-		}
-		return lookMsg(number)
-	})
-}
+func (m model) lookAfter(d time.Duration) tea.Cmd { return m.do.after(d, lookMsg(m.looks)) }
 
 func (m model) look() tea.Cmd {
 	return m.do(func(ctx context.Context) tea.Msg {
@@ -277,21 +246,6 @@ func (m model) look() tea.Cmd {
 		}
 		return sampleMsg{sample, err}
 	})
-}
-
-// wait returns after d, or at once and false when ctx ends.
-func wait(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }
 
 // draw makes the frame of what the model has become.
@@ -333,14 +287,13 @@ func (m model) render(labels []viewmodel.TabLabel, t theme.Theme) (frame string,
 // hints returns the footer of the current place and, if it was asked for, the help.
 func (m model) hints() (keys []viewmodel.Key, lines []string) {
 	table, choices, legend := m.table, m.choices, membersLegend
-	hasPlace := func(p viewmodel.Pane) bool { return m.current == 0 && view.HasPlace(p, m.width, m.bodyHeight()) }
 	if m.current > 0 {
 		table, choices, legend = m.tabBindings(), viewmodel.Choices{Help: choices.Help}, m.page.Legend
 	}
 	if m.page.Typing {
 		return []viewmodel.Key{{Key: "enter", Word: "done"}, {Key: "up down", Word: "choose"}, {Key: "esc", Word: "clear"}}, nil
 	}
-	keys = footer(table, choices, m.moment.still(), hasPlace)
+	keys = footer(table, choices, m.moment.still(), m.current == 0 && view.IsLarge(m.width, m.bodyHeight()))
 	if m.suggested() == "" {
 		keys = slices.DeleteFunc(keys, func(k viewmodel.Key) bool { return k.Key == "x" })
 	}

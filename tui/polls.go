@@ -105,19 +105,16 @@ func (m model) poll(now bool) (model, tea.Cmd) {
 		if t.cancel != nil {
 			t.cancel()
 		}
-		current, cancel := context.WithCancel(context.Background())
-		m = m.changeTab(i, func(t *tab) { t.query, t.began, t.number, t.cancel = q, m.now, t.number+1, cancel })
 		poller, number := m.opts.Poller, t.number+1
-		cmds = append(cmds, m.do(func(ctx context.Context) tea.Msg {
-			ctx, stop := context.WithCancel(ctx)
-			defer stop()
-			defer context.AfterFunc(current, stop)()
+		cmd, cancel := m.do.cancellable(func(ctx context.Context) tea.Msg {
 			report := poller.Poll(ctx, q)
 			if ctx.Err() != nil {
 				return nil
 			}
 			return reportMsg{i, number, report}
-		}))
+		})
+		cmds = append(cmds, cmd)
+		m = m.changeTab(i, func(t *tab) { t.query, t.began, t.number, t.cancel = q, m.now, number, cancel })
 	}
 	return m, tea.Batch(cmds...)
 }

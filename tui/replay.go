@@ -1,7 +1,6 @@
 package tui
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -44,15 +43,7 @@ func (m model) play() (model, tea.Cmd) {
 }
 
 // playAfter asks for the next sample after d.
-func (m model) playAfter(d time.Duration) tea.Cmd {
-	turn := m.replay.turn
-	return m.do(func(ctx context.Context) tea.Msg {
-		if !wait(ctx, d) {
-			return nil
-		}
-		return playMsg(turn)
-	})
-}
+func (m model) playAfter(d time.Duration) tea.Cmd { return m.do.after(d, playMsg(m.replay.turn)) }
 
 // onPlay shows the next sample, at the time it was taken.
 func (m model) onPlay(turn int) (tea.Model, tea.Cmd) {

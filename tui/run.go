@@ -10,7 +10,6 @@ import (
 	"time"
 
 	tea "github.com/charmbracelet/bubbletea"
-	"github.com/charmbracelet/x/term"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/silence"
@@ -86,9 +85,7 @@ func (e *PanicError) Stack() []byte { return e.stack }
 // Run shows the screen until the user leaves, ctx ends, or something panics; the error then is
 // ErrInterrupted, a *SwitchError, the cause of ctx, a *PanicError, or of the terminal.
 func Run(ctx context.Context, o Options) error {
-	if in, ok := o.In.(term.File); ok && o.AskBackground {
-		o.In = &keyboard{File: in, light: make(chan bool, 1)}
-	}
+	o.In = filteredInput(o.In, o.AskBackground)
 	return runModel(ctx, o.In, o.Out, func(g *guard) tea.Model { return newConsole(o, g.do) })
 }
 

@@ -60,11 +60,7 @@ func (m model) onTabKey(key string) (model, command) {
 
 // navigate handles the keys of a list and its detail, and reports whether key is one.
 func (m model) navigate(c *viewmodel.TabChoices, key string) bool {
-	const far = 1 << 30
-	by := map[string]int{
-		"up": -1, "k": -1, "down": 1, "j": 1, "pgup": -m.extent.Page, "pgdown": m.extent.Page, "g": -far, "home": -far, "G": far, "end": far,
-	}[key]
-	rows := m.page.Rows
+	by, rows := movement(key, m.extent.Page), m.page.Rows
 	switch {
 	case by != 0 && c.Open:
 		c.Scroll = max(0, min(min(c.Scroll, m.extent.Scroll)+by, m.extent.Scroll))

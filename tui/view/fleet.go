@@ -29,7 +29,7 @@ func LayOutFleet(width, height, clusters int, detail bool) FleetLayout {
 	switch {
 	case width >= fleetSideWidth && height >= largeHeight && clusters > height/2:
 		return FleetLayout{Large: true, Side: true, Rows: height - 8, Lower: height - 5}
-	case width >= largeWidth && height >= largeHeight:
+	case IsLarge(width, height):
 		l.Large, room, lower = true, height-8, 13
 	case detail:
 		lower = room * 2 / 3

@@ -33,21 +33,16 @@ func Frame(s viewmodel.Screen, width, height int, t theme.Theme) string {
 	switch {
 	case width < tinyWidth || height < tinyHeight:
 		lines = f.tiny()
-	case width < largeWidth || height < largeHeight:
-		lines = f.small()
-	default:
+	case IsLarge(width, height):
 		lines = f.large()
+	default:
+		lines = f.small()
 	}
 	return strings.Join(lines[:min(len(lines), height)], "\n")
 }
 
-// HasPlace reports whether a screen of that size always shows a pane beside the others.
-func HasPlace(p viewmodel.Pane, width, height int) bool {
-	if width < largeWidth || height < largeHeight {
-		return false
-	}
-	return p == viewmodel.PaneLinks
-}
+// IsLarge reports whether a screen of that size has a panel for each part. It then always shows the links.
+func IsLarge(width, height int) bool { return width >= largeWidth && height >= largeHeight }
 
 // tiny is for what is hardly a screen: the line that says the most, then the members.
 func (f *frame) tiny() []string {

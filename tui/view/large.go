@@ -18,7 +18,7 @@ const (
 // large draws each part in a panel. The charts take the lines that the other parts do not need.
 func (f *frame) large() []string {
 	w := f.width
-	if HasPlace(f.Pane, w, f.height) {
+	if f.Pane == viewmodel.PaneLinks { // The links have a panel of their own.
 		f.Pane = viewmodel.PaneEvents
 	}
 	lines, next := f.answer(), f.nextPanel()

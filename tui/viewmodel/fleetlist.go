@@ -216,13 +216,12 @@ func (q FleetQuery) Rows() FleetRows {
 	if q.ByName {
 		all = q.List.byName
 	}
-	filter, not := strings.CutPrefix(strings.ToLower(q.Filter), "!")
-	if filter == "" {
+	if strings.TrimPrefix(q.Filter, "!") == "" {
 		return FleetRows{q, all, q.List.counts}
 	}
-	r := FleetRows{FleetQuery: q}
+	r, matches := FleetRows{FleetQuery: q}, Matcher(q.Filter)
 	for _, c := range all {
-		if strings.Contains(c.text, filter) != not {
+		if matches(c.text) {
 			r.rows = append(r.rows, c)
 			r.counts[c.rank]++
 		}

@@ -13,14 +13,14 @@ import (
 
 func (b *builder) members() {
 	st := b.good.Status
-	conditionOf := judge(st)
+	conditionOf, matches := judge(st), Matcher(b.Filter)
 	b.history = history{b.past, b.vitals, b.tried.At, b.out.Span}
 	b.out.Known = len(st.Regions)
 	_, b.out.NonVoters = NonVoters(st)
 	b.out.Members = make([]Member, 0, len(st.Regions))
 	for _, i := range b.ordered(b.Order) {
 		m := b.member(i, conditionOf(&st.Regions[i]))
-		if !matches(m, b.Filter) {
+		if !matches(strings.ToLower(m.Name + " " + m.Role + " " + m.Link + " " + m.Now)) {
 			if b.out.Hidden == "" && m.Severity == Crit {
 				b.out.Hidden = m.Name
 			}
@@ -34,16 +34,6 @@ func (b *builder) members() {
 	if b.out.Cursor < 0 && len(b.out.Members) > 0 {
 		b.out.Cursor = 0
 	}
-}
-
-// matches reports whether a row passes the filter.
-func matches(m Member, filter string) bool {
-	filter, not := strings.CutPrefix(strings.ToLower(filter), "!")
-	if filter == "" {
-		return true
-	}
-	text := strings.ToLower(strings.Join([]string{m.Name, m.Role, m.Link, m.Now}, " "))
-	return strings.Contains(text, filter) != not
 }
 
 func (b *builder) member(row int, c condition) Member {

@@ -136,7 +136,8 @@ func BuildTab(t Tab, in TabInput, cluster *Screen, e Setting) TabScreen {
 	s.Page = t.Page(in)
 	s.Known = len(s.Rows)
 	if in.Filter != "" {
-		s.Rows = slices.DeleteFunc(slices.Clone(s.Rows), func(r Row) bool { return !r.matches(in.Filter) })
+		matches := Matcher(in.Filter)
+		s.Rows = slices.DeleteFunc(slices.Clone(s.Rows), func(r Row) bool { return !matches(r.text()) })
 	}
 	if len(s.Rows) > 0 {
 		s.At = slices.IndexFunc(s.Rows, func(r Row) bool { return r.Key() == in.Cursor })
@@ -173,9 +174,11 @@ func (s *TabScreen) date(in TabInput, statusOld bool, period, interval time.Dura
 	}
 }
 
-// matches reports whether the row passes a filter.
-func (r Row) matches(filter string) bool {
-	text, negated := strings.CutPrefix(strings.ToLower(filter), "!")
-	has := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
-	return text == "" || negated != (has(r.Name) || has(r.Words) || slices.ContainsFunc(r.Cells, func(c Cell) bool { return has(c.Text) }))
+// text returns what a filter searches, in lower case. Line breaks keep a filter from matching across two cells.
+func (r Row) text() string {
+	text := r.Name + "\n" + r.Words
+	for _, c := range r.Cells {
+		text += "\n" + c.Text
+	}
+	return strings.ToLower(text)
 }
