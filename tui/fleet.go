@@ -11,13 +11,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
 
 // FleetSource reads an event hub. Each method returns in bounded time, and is called by one goroutine at a time.
 type FleetSource interface {
 	// Clusters returns the current state of the fleet.
-	Clusters(context.Context) (*viewmodel.FleetList, error)
+	Clusters(context.Context) (*fleet.List, error)
 	// History returns the newest events of a cluster.
 	History(ctx context.Context, cluster string) (api.ClusterHistory, error)
 }
@@ -68,17 +68,17 @@ func RunFleet(ctx context.Context, o FleetOptions) error {
 	}
 }
 
-// fleet is the state of the screen. While a program runs, only Update changes it; commands get copies of what they need.
+// fleetModel is the state of the screen. While a program runs, only Update changes it; commands get copies of what they need.
 //
 // Update and View never walk the list of clusters. Commands read, sort and filter it, one of each kind at a time, so keys do
 // not wait for them.
-type fleet struct {
+type fleetModel struct {
 	opts  FleetOptions
 	do    commander
 	theme theme.Theme
 
-	viewmodel.FleetState
-	list     *viewmodel.FleetList // the newest one that is to be shown; Rows follows it
+	fleet.State
+	list     *fleet.List // the newest one that is to be shown; Rows follows it
 	byName   bool
 	selected string // the cluster that the cursor follows; empty: it stays on the first row
 	showHelp bool
@@ -95,29 +95,31 @@ type fleet struct {
 type (
 	fleetDueMsg  int // the value of looks when the timer was set
 	fleetListMsg struct {
-		list *viewmodel.FleetList
+		list *fleet.List
 		err  error
 	}
-	fleetRowsMsg    viewmodel.FleetRows
+	fleetRowsMsg    fleet.Rows
 	fleetHistoryMsg struct {
 		history api.ClusterHistory
 		err     error
 	}
 )
 
-func newFleet(o FleetOptions) *fleet {
-	return &fleet{opts: o, theme: theme.New(o.Theme), FleetState: viewmodel.FleetState{Contexts: o.Contexts, Commands: o.Commands}}
+func newFleet(o FleetOptions) *fleetModel {
+	return &fleetModel{opts: o, theme: theme.New(o.Theme), State: fleet.State{Contexts: o.Contexts, Commands: o.Commands}}
 }
 
 // restart prepares m for a new program. The commands of the program before have ended, and their results may be lost.
-func (m *fleet) restart(do commander) {
+func (m *fleetModel) restart(do commander) {
 	m.do, m.opening, m.History = do, "", api.ClusterHistory{}
 	m.running.look, m.running.filter, m.running.history = false, false, false
 }
 
-func (m *fleet) Init() tea.Cmd { return tea.Batch(m.look(), m.do.background(m.opts.In, m.opts.Out)) }
+func (m *fleetModel) Init() tea.Cmd {
+	return tea.Batch(m.look(), m.do.background(m.opts.In, m.opts.Out))
+}
 
-func (m *fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+func (m *fleetModel) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	var cmd tea.Cmd
 	switch msg := msg.(type) {
 	case fleetDueMsg:
@@ -129,7 +131,7 @@ func (m *fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	case fleetRowsMsg:
 		m.running.filter = false
 		if m.Filter != "" { // otherwise the filter was cleared meanwhile, and the rows are newer than these
-			m.show(viewmodel.FleetRows(msg))
+			m.show(fleet.Rows(msg))
 		}
 	case fleetHistoryMsg:
 		m.running.history, m.History, m.HistoryFailed = false, msg.history, msg.err
@@ -150,7 +152,7 @@ func (m *fleet) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return m, tea.Batch(cmd, filter, m.readHistory())
 }
 
-func (m *fleet) look() tea.Cmd {
+func (m *fleetModel) look() tea.Cmd {
 	if m.running.look {
 		return nil
 	}
@@ -163,7 +165,7 @@ func (m *fleet) look() tea.Cmd {
 	})
 }
 
-func (m *fleet) onList(msg fleetListMsg) tea.Cmd {
+func (m *fleetModel) onList(msg fleetListMsg) tea.Cmd {
 	m.running.look = false
 	if !m.Paused {
 		if m.Failed = msg.err; msg.err == nil {
@@ -178,10 +180,10 @@ func (m *fleet) onList(msg fleetListMsg) tea.Cmd {
 }
 
 // updateRows brings the rows up to date with the list, the filter and the order. A filter runs in the command that it returns.
-func (m *fleet) updateRows() tea.Cmd {
-	q := viewmodel.FleetQuery{List: m.list, Filter: m.Filter, ByName: m.byName}
+func (m *fleetModel) updateRows() tea.Cmd {
+	q := fleet.Query{List: m.list, Filter: m.Filter, ByName: m.byName}
 	switch {
-	case q == m.Rows.FleetQuery:
+	case q == m.Rows.Query:
 	case q.Filter == "":
 		m.show(q.Rows())
 	case !m.running.filter:
@@ -192,7 +194,7 @@ func (m *fleet) updateRows() tea.Cmd {
 }
 
 // show replaces the rows. The cursor stays with its cluster, and on its line of the screen if it can.
-func (m *fleet) show(rows viewmodel.FleetRows) {
+func (m *fleetModel) show(rows fleet.Rows) {
 	row, found := rows.Index(m.selected)
 	if !found && rows.Filter == m.Rows.Filter && m.selected != "" { // the cluster has gone, and its neighbour takes over
 		row = max(0, min(m.Cursor, rows.Len()-1))
@@ -204,23 +206,23 @@ func (m *fleet) show(rows viewmodel.FleetRows) {
 }
 
 // move moves the cursor by a number of rows, and makes it follow the cluster that it is then on.
-func (m *fleet) move(by int) {
+func (m *fleetModel) move(by int) {
 	m.Cursor = max(0, min(m.Cursor+by, m.Rows.Len()-1))
 	m.selected = m.Rows.At(m.Cursor).Cluster
 }
 
 // scroll keeps the cursor on the screen, and the screen full.
-func (m *fleet) scroll() {
+func (m *fleetModel) scroll() {
 	page := m.layout().Rows
 	m.Top = max(0, m.Cursor-page+1, min(m.Top, m.Cursor, m.Rows.Len()-page))
 }
 
-func (m *fleet) layout() view.FleetLayout {
+func (m *fleetModel) layout() view.FleetLayout {
 	return view.LayOutFleet(m.width, m.height, m.Rows.List.Len(), m.ShowDetail)
 }
 
 // readHistory requests the events of the selected cluster if they are on the screen and not known.
-func (m *fleet) readHistory() tea.Cmd {
+func (m *fleetModel) readHistory() tea.Cmd {
 	latest := m.Rows.At(m.Cursor)
 	known := m.History.Cluster == latest.Cluster && m.historyOf == latest.ID
 	if known || latest.Cluster == "" || m.running.history || m.layout().Lower == 0 {
@@ -235,15 +237,15 @@ func (m *fleet) readHistory() tea.Cmd {
 	})
 }
 
-func (m *fleet) View() string {
-	s, now := m.FleetState, m.opts.Now()
+func (m *fleetModel) View() string {
+	s, now := m.State, m.opts.Now()
 	if s.Keys = m.footer(); m.showHelp {
 		s.Help = fleetHelp()
 	}
 	if s.Paused && s.Failed == nil && !s.ReadAt.IsZero() {
 		now = s.ReadAt
 	}
-	return view.Fleet(viewmodel.BuildFleet(s, now, m.layout().Rows), m.width, m.height, m.theme)
+	return view.Fleet(fleet.Build(s, now, m.layout().Rows), m.width, m.height, m.theme)
 }
 
-func (m *fleet) wasInterrupted() bool { return m.interrupted }
+func (m *fleetModel) wasInterrupted() bool { return m.interrupted }

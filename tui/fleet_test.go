@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/theme"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
 
 var updateFleet = flag.Bool("update-fleet", false, "write the golden frames of the fleet")
@@ -50,12 +50,12 @@ func fleetOf(n int) []api.ClusterEvent {
 
 // fleetRig drives a screen. Its commands run only in finish, so a test decides what is still under way.
 type fleetRig struct {
-	*fleet
-	index   viewmodel.FleetIndex
+	*fleetModel
+	index   fleet.Index
 	pending []func(context.Context) tea.Msg
 }
 
-func (r *fleetRig) Clusters(context.Context) (*viewmodel.FleetList, error) {
+func (r *fleetRig) Clusters(context.Context) (*fleet.List, error) {
 	return r.index.Apply(nil, false), nil
 }
 
@@ -68,7 +68,7 @@ func (r *fleetRig) History(_ context.Context, cluster string) (h api.ClusterHist
 
 func newFleetRig(width, height int, clusters []api.ClusterEvent) *fleetRig {
 	r := &fleetRig{}
-	r.fleet = newFleet(FleetOptions{Source: r, Interval: time.Hour, Now: func() time.Time { return fleetNow }, Contexts: map[string]bool{"carts-0": true, "carts-6": true}})
+	r.fleetModel = newFleet(FleetOptions{Source: r, Interval: time.Hour, Now: func() time.Time { return fleetNow }, Contexts: map[string]bool{"carts-0": true, "carts-6": true}})
 	r.restart(func(f func(context.Context) tea.Msg) tea.Cmd {
 		r.pending = append(r.pending, f)
 		return nil
@@ -210,8 +210,8 @@ func TestFleet_KeysDoNotWaitForCommands(t *testing.T) {
 	if r.pointed() != "pg-2" || len(r.pending) != 3 {
 		t.Errorf("the cursor is on %q with %d commands under way, want pg-2 and one look, one filter and one history", r.pointed(), len(r.pending))
 	}
-	if r.finish(); r.Rows.Len() != 33 || r.FleetState.History.Cluster != "films-1" {
-		t.Errorf("in the end there are %d rows and the events of %q", r.Rows.Len(), r.FleetState.History.Cluster)
+	if r.finish(); r.Rows.Len() != 33 || r.State.History.Cluster != "films-1" {
+		t.Errorf("in the end there are %d rows and the events of %q", r.Rows.Len(), r.State.History.Cluster)
 	}
 }
 
@@ -224,6 +224,17 @@ func TestFleet_PauseKeepsTheList(t *testing.T) {
 	}
 	if r.press("space"); r.finish().Rows.Len() != 20 {
 		t.Errorf("continued: %d rows", r.Rows.Len())
+	}
+}
+
+func TestBuildFleet_SaysThatTheDataIsStale(t *testing.T) {
+	t.Parallel()
+	since := time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
+	list := fleet.Worst(api.FleetStatus{Rows: []api.ClusterEvent{{Cluster: "a", Health: api.HealthOK}}})
+	list = list.Stale(&api.FleetStale{Cause: api.StaleSource, Since: &since, Detail: "no MySQL"})
+	f := fleet.Build(fleet.State{Rows: fleet.Query{List: list}.Rows()}, since.Add(time.Minute), 10)
+	if f.Shared.Level != "UNKNOWN" || !f.Shared.Old || !strings.Contains(f.Notice, "stale since 2020-01-02T03:04:05Z") {
+		t.Errorf("level %s, old %t, notice %q", f.Shared.Level, f.Shared.Old, f.Notice)
 	}
 }
 
@@ -265,10 +276,10 @@ func TestFleet_AnyKeysAndChanges(t *testing.T) {
 		for _, e := range latest {
 			all = append(all, e)
 		}
-		q := r.finish().Rows.FleetQuery
-		q.List, q.Filter = new(viewmodel.FleetIndex).Apply(all, false), r.Filter
-		describe := func(rows viewmodel.FleetRows) string {
-			f := viewmodel.BuildFleet(viewmodel.FleetState{Rows: rows}, fleetNow, 100)
+		q := r.finish().Rows.Query
+		q.List, q.Filter = new(fleet.Index).Apply(all, false), r.Filter
+		describe := func(rows fleet.Rows) string {
+			f := fleet.Build(fleet.State{Rows: rows}, fleetNow, 100)
 			return fmt.Sprint(f.Rows, f.Healths, f.Groups)
 		}
 		if got, want := describe(r.Rows), describe(q.Rows()); got != want {
@@ -288,7 +299,7 @@ func BenchmarkFleet(b *testing.B) {
 		for i := range changes {
 			changes[i] = all[i*n/100]
 		}
-		lists := []*viewmodel.FleetList{r.index.Apply(changes, false), r.index.Apply(changes, false)}
+		lists := []*fleet.List{r.index.Apply(changes, false), r.index.Apply(changes, false)}
 		run := func(name string, step func(i int)) {
 			b.Run(fmt.Sprintf("%s/clusters=%d", name, n), func(b *testing.B) {
 				b.ReportAllocs()
@@ -306,6 +317,6 @@ func BenchmarkFleet(b *testing.B) {
 			r.View()
 		})
 		run("background-100-changes", func(int) { r.index.Apply(changes, false) })
-		run("background-filter", func(int) { viewmodel.FleetQuery{List: lists[0], Filter: "region=eu"}.Rows() })
+		run("background-filter", func(int) { fleet.Query{List: lists[0], Filter: "region=eu"}.Rows() })
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // onKeys takes a message of keys.
-func (m *fleet) onKeys(msg tea.KeyMsg) tea.Cmd {
+func (m *fleetModel) onKeys(msg tea.KeyMsg) tea.Cmd {
 	var cmds []tea.Cmd
 	for _, key := range keysOf(msg, m.Typing) {
 		cmds = append(cmds, m.onKey(key))
@@ -16,7 +16,7 @@ func (m *fleet) onKeys(msg tea.KeyMsg) tea.Cmd {
 }
 
 // onKey gives each key the meaning that it has on the screen of a cluster. The wheel arrives as up and down.
-func (m *fleet) onKey(key string) tea.Cmd {
+func (m *fleetModel) onKey(key string) tea.Cmd {
 	m.Message = ""
 	if m.Typing && key != "ctrl+c" && key != "up" && key != "down" {
 		m.Filter, m.Typing = edit(m.Filter, key)
@@ -61,7 +61,7 @@ func (m *fleet) onKey(key string) tea.Cmd {
 }
 
 // enter opens the selected cluster if it has a context, and otherwise its detail.
-func (m *fleet) enter() tea.Cmd {
+func (m *fleetModel) enter() tea.Cmd {
 	m.move(0)
 	switch {
 	case m.selected == "":
@@ -76,13 +76,13 @@ func (m *fleet) enter() tea.Cmd {
 	return nil
 }
 
-func (m *fleet) toggleDetail() {
+func (m *fleetModel) toggleDetail() {
 	m.move(0) // the detail must not change to another cluster while it is read
 	m.ShowDetail, m.showHelp = !m.ShowDetail && !m.layout().Large, false
 }
 
 // back undoes the newest thing that hides another. It never quits.
-func (m *fleet) back() {
+func (m *fleetModel) back() {
 	switch {
 	case m.showHelp:
 		m.showHelp = false
@@ -94,7 +94,7 @@ func (m *fleet) back() {
 }
 
 // footer lists the keys of the current place, the most useful first.
-func (m *fleet) footer() []viewmodel.Key {
+func (m *fleetModel) footer() []viewmodel.Key {
 	var keys []viewmodel.Key
 	add := func(key, word string) { keys = append(keys, viewmodel.Key{Key: key, Word: word}) }
 	toggle := func(key string, on bool, ifOff, ifOn string) {

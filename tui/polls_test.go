@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/operations"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -30,7 +31,7 @@ func (c *polledCluster) Poll(_ context.Context, q viewmodel.Query) viewmodel.Rep
 	r := viewmodel.Report{Query: q, At: c.now.Add(time.Millisecond), Error: c.failure}
 	if q.Tab == "operations" {
 		c.asked = append(c.asked, q)
-		r.Data = viewmodel.OperationsReport{Operations: []api.Operation{operation("a", "heal", "at-"+c.now.Sub(scenes.Start()).String(), api.OperationDone, 0)}}
+		r.Data = operations.Report{Operations: []api.Operation{operation("a", "heal", "at-"+c.now.Sub(scenes.Start()).String(), api.OperationDone, 0)}}
 	}
 	return r
 }

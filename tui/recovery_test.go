@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 )
 
 func TestOverview_ShowsTheRecoveryPoint(t *testing.T) {
@@ -13,16 +14,16 @@ func TestOverview_ShowsTheRecoveryPoint(t *testing.T) {
 	const cluster = "7f3a9c12d4e8b06f"
 	for _, size := range [][2]int{{80, 24}, {160, 48}} {
 		calm := watching(false, size[0], size[1], theme.Options{})
-		with := func(r viewmodel.BackupsReport) model {
+		with := func(r checks.BackupsReport) model {
 			return pressed(calm.withReport(viewmodel.Report{Query: viewmodel.Query{Tab: "checks"}, At: calm.now, Data: r}, calm.now).draw(), "1")
 		}
 		now := calm.input(1, false).Status.At
-		r := viewmodel.BackupsReport{Store: "/b"}
-		shows(t, with(viewmodel.BackupsReport{}), "!recovery point")
+		r := checks.BackupsReport{Store: "/b"}
+		shows(t, with(checks.BackupsReport{}), "!recovery point")
 		shows(t, with(r), "recovery point none")
-		r.Backups = []viewmodel.BackupSummary{{ID: "01", ClusterID: cluster, TakenAt: now.Add(-3 * time.Hour)}}
+		r.Backups = []checks.BackupSummary{{ID: "01", ClusterID: cluster, TakenAt: now.Add(-3 * time.Hour)}}
 		shows(t, with(r), "recovery point 3h0m ago", "All is well")
-		r.Logs = []viewmodel.LogSummary{{ClusterID: cluster, To: now.Add(-94 * time.Second)}}
+		r.Logs = []checks.LogSummary{{ClusterID: cluster, To: now.Add(-94 * time.Second)}}
 		shows(t, with(r), "recovery point 1m34s behind", "The check recovery_point fails.")
 		r.ReadAt = calm.now.Add(-90 * time.Second) // The follower is not behind because the console has not looked.
 		shows(t, with(r), "recovery point 4s behind", "All is well")

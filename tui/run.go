@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/silence"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/operations"
 )
 
 // Here bubbletea is initialised, for this package imports it: the silence has done its work.
@@ -44,11 +45,11 @@ type Options struct {
 	Out io.Writer // a terminal
 
 	Source   Source
-	Poller   Poller                                 // for the tabs; nil: they show what the status has
-	Drills   func(api.Status) []viewmodel.DrillPlan // for the tab Operations; nil: none
-	Tool     Tool                                   // runs commands; nil: the screen only looks
-	ReadOnly bool                                   // commands that change something can only be copied
-	Interval time.Duration                          // between two looks
+	Poller   Poller                                  // for the tabs; nil: they show what the status has
+	Drills   func(api.Status) []operations.DrillPlan // for the tab Operations; nil: none
+	Tool     Tool                                    // runs commands; nil: the screen only looks
+	ReadOnly bool                                    // commands that change something can only be copied
+	Interval time.Duration                           // between two looks
 	Replay   []viewmodel.Sample
 	Speed    float64 // of a replay; 1 is as it was
 

@@ -7,17 +7,22 @@ import (
 
 	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
+	"github.com/tidaldb/tidal/tui/viewmodel/data"
+	"github.com/tidaldb/tidal/tui/viewmodel/feeds"
+	"github.com/tidaldb/tidal/tui/viewmodel/operations"
+	"github.com/tidaldb/tidal/tui/viewmodel/shards"
 )
 
 // newTabs returns the tabs in the order of their keys. The first is the cluster's, which view.Frame draws.
 func newTabs(o Options) []tab {
 	return []tab{
 		{},
-		{Tab: viewmodel.ShardsTab{}},
-		{Tab: viewmodel.FeedsTab{}},
-		{Tab: viewmodel.OperationsTab{Drills: o.Drills}},
-		{Tab: viewmodel.ChecksTab{}},
-		{Tab: viewmodel.DataTab{}},
+		{Tab: shards.Tab{}},
+		{Tab: feeds.Tab{}},
+		{Tab: operations.Tab{Drills: o.Drills}},
+		{Tab: checks.Tab{}},
+		{Tab: data.Tab{}},
 	}
 }
 
@@ -74,9 +79,9 @@ func (m model) labels() []viewmodel.TabLabel {
 // recoveryPoint returns the recovery point for the first tab, from the polls of the tab Checks.
 func (m model) recoveryPoint() viewmodel.Cell {
 	for i, t := range m.tabs {
-		if checks, ok := t.Tab.(viewmodel.ChecksTab); ok && m.current == 0 && !m.screen.Old {
+		if tab, ok := t.Tab.(checks.Tab); ok && m.current == 0 && !m.screen.Old {
 			if in := m.input(i, false); in.Status != nil {
-				return checks.RecoveryPoint(in)
+				return tab.RecoveryPoint(in)
 			}
 		}
 	}

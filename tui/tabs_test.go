@@ -15,6 +15,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
+	"github.com/tidaldb/tidal/tui/viewmodel/operations"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -98,7 +100,7 @@ func TestTabs_KeysAndSelection(t *testing.T) {
 func TestTabs_TheCursorStaysWithItsRow(t *testing.T) {
 	m := pressed(watching(false, 80, 24, theme.Options{}), "4", "j", "enter")
 	report := func(ops ...api.Operation) {
-		m = m.withReport(viewmodel.Report{Query: viewmodel.Query{Tab: "operations"}, At: m.now, Data: viewmodel.OperationsReport{Operations: ops}}, m.now).draw()
+		m = m.withReport(viewmodel.Report{Query: viewmodel.Query{Tab: "operations"}, At: m.now, Data: operations.Report{Operations: ops}}, m.now).draw()
 	}
 	first, second := operation("a", "heal", "", api.OperationDone, 290), operation("b", "promote", "eu-west", api.OperationDone, 280)
 	report(first, second, operation("91c2", "reconcile", "eu-north", api.OperationDone, 0))
@@ -114,15 +116,15 @@ func TestTabs_ADotEndsAllIsWell(t *testing.T) {
 		return calm.withReport(viewmodel.Report{Query: viewmodel.Query{Tab: tab}, At: calm.now, Data: data}, calm.now).draw()
 	}
 	for _, key := range []string{"1", "2", "3", "4", "6"} {
-		shows(t, pressed(with("checks", viewmodel.BackupsReport{Store: "/backups"}), key), "Checks ●", "The check backup_age fails.", "!All is well")
+		shows(t, pressed(with("checks", checks.BackupsReport{Store: "/backups"}), key), "Checks ●", "The check backup_age fails.", "!All is well")
 	}
-	shows(t, with("checks", viewmodel.BackupsReport{Store: "/backups", Error: "denied"}), "Checks ●", "!All is well")
+	shows(t, with("checks", checks.BackupsReport{Store: "/backups", Error: "denied"}), "Checks ●", "!All is well")
 
 	failed := operation("a", "reseed", "eu-west", api.OperationFailed, 280)
 	refused, old := failed, operation("a", "reseed", "eu-west", api.OperationFailed, -60)
 	refused.Problem = &api.Problem{Status: 409, Effect: api.EffectNone}
 	ops := func(all ...api.Operation) model {
-		return with("operations", viewmodel.OperationsReport{Operations: all})
+		return with("operations", operations.Report{Operations: all})
 	}
 	shows(t, ops(failed), "Operations ●", "The operation reseed eu-west failed.")
 	for _, m := range []model{ops(refused), ops(old), ops(operation("b", "reseed", "eu-west", api.OperationDone, 290), failed)} {
@@ -133,7 +135,7 @@ func TestTabs_ADotEndsAllIsWell(t *testing.T) {
 func TestTabs_WithoutContent(t *testing.T) {
 	m := watching(false, 80, 24, theme.Options{})
 	m.state = m.state.Add(viewmodel.Sample{At: m.now, Status: new(scenes.Status(scenes.Members(5), 59))})
-	m = m.withReport(viewmodel.Report{Query: viewmodel.Query{Tab: "operations"}, At: m.now, Data: viewmodel.OperationsReport{}}, m.now)
+	m = m.withReport(viewmodel.Report{Query: viewmodel.Query{Tab: "operations"}, At: m.now, Data: operations.Report{}}, m.now)
 	shows(t, pressed(m, "2"), "This cluster has none.", `curl -X PUT -d '{"sharded":true}' 10.0.0.2:9501/collections/NAME`)
 	shows(t, pressed(m, "4"), "There are none yet.", "tidalctl drill run leader-loss")
 	shows(t, pressed(sized(t, options(nil)), "2"), "Waiting for the cluster.", "!has none")
@@ -161,8 +163,8 @@ func TestTabs_TextStaysText(t *testing.T) {
 	op.KeyName, op.Result, op.Problem = hostile, []byte(`{"\u001b[2J":"\u001b[2J"}`), &api.Problem{Detail: hostile, Try: hostile, Checks: []api.Check{{Code: hostile, Detail: hostile}}}
 	m := watching(false, 160, 48, theme.Options{})
 	for _, r := range []viewmodel.Report{
-		{Query: viewmodel.Query{Tab: "operations"}, At: m.now, Data: viewmodel.OperationsReport{Operations: []api.Operation{op}, Silent: []string{hostile}}},
-		{Query: viewmodel.Query{Tab: "checks"}, At: m.now, Data: viewmodel.BackupsReport{Store: hostile, Error: hostile}},
+		{Query: viewmodel.Query{Tab: "operations"}, At: m.now, Data: operations.Report{Operations: []api.Operation{op}, Silent: []string{hostile}}},
+		{Query: viewmodel.Query{Tab: "checks"}, At: m.now, Data: checks.BackupsReport{Store: hostile, Error: hostile}},
 	} {
 		m = m.withReport(r, m.now)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
+	"github.com/tidaldb/tidal/tui/viewmodel/operations"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -72,8 +74,8 @@ func sceneReports(trouble bool, at time.Time) []viewmodel.Report {
 	promote := operation("5f0c2a9e7b1d4c33a8e6f901", "promote", "us-east", api.OperationDone, 0)
 	promote.Result = json.RawMessage(`{"ok":true,"leader":"us-east","term":42,"transfer":{"took_ms":31,"write_pause_ms":12},"acked":["us-west","ap-south"],"failed":[],
 		"checks":[{"code":"voter","ok":true,"detail":"us-east votes"},{"code":"lag","ok":true,"detail":"it is 2 entries behind"}]}`)
-	ops := viewmodel.OperationsReport{Operations: []api.Operation{promote, operation("91c2", "reconcile", "eu-north", api.OperationDone, -7200)}}
-	backups, age := viewmodel.BackupsReport{Store: "s3://backups/prod"}, 3*time.Hour
+	ops := operations.Report{Operations: []api.Operation{promote, operation("91c2", "reconcile", "eu-north", api.OperationDone, -7200)}}
+	backups, age := checks.BackupsReport{Store: "s3://backups/prod"}, 3*time.Hour
 	if trouble {
 		reseed, remove := operation("77d1", "reseed", "eu-north", api.OperationRunning, 245), operation("c4e0", "members remove", "us-west", api.OperationFailed, 200)
 		reseed.Progress = &api.Progress{Phase: "fetch", Step: 2, Of: 4, Bytes: 260 << 20, Total: 417 << 20, Rate: 5 << 20, ETAMS: new(int64(31_000))}
@@ -82,12 +84,12 @@ func sceneReports(trouble bool, at time.Time) []viewmodel.Report {
 		ops.Silent, age = []string{"eu-west"}, 31*time.Hour
 	}
 	for i, id := range []string{"7c1f20aa55", "e03b9d4177", "2a6f01c899"} {
-		backups.Backups = append(backups.Backups, viewmodel.BackupSummary{
+		backups.Backups = append(backups.Backups, checks.BackupSummary{
 			ID: id, ClusterID: "7f3a9c12d4e8b06f", TakenAt: at.Add(-age - time.Duration(i)*24*time.Hour), Index: uint64(47-6*i) * 1_000_003, Bytes: 3700 << 20, NewBytes: 212 << 20,
 		})
 	}
 	if !trouble {
-		backups.Logs = []viewmodel.LogSummary{{ClusterID: "7f3a9c12d4e8b06f", From: backups.Backups[2].TakenAt, To: at.Add(-4 * time.Second), LastIndex: 48_251_000}}
+		backups.Logs = []checks.LogSummary{{ClusterID: "7f3a9c12d4e8b06f", From: backups.Backups[2].TakenAt, To: at.Add(-4 * time.Second), LastIndex: 48_251_000}}
 	}
 	return []viewmodel.Report{{Query: viewmodel.Query{Tab: "operations"}, At: at, Data: ops}, {Query: viewmodel.Query{Tab: "checks"}, At: at, Data: backups}}
 }
@@ -96,10 +98,10 @@ func sceneReports(trouble bool, at time.Time) []viewmodel.Report {
 func watching(trouble bool, width, height int, look theme.Options) model {
 	o := options(nil)
 	o.Cluster, o.Theme = "prod", look
-	o.Drills = func(api.Status) []viewmodel.DrillPlan {
-		return []viewmodel.DrillPlan{{
+	o.Drills = func(api.Status) []operations.DrillPlan {
+		return []operations.DrillPlan{{
 			Name: "leader-loss", Goal: "Show that another member leads after the leader is cut off",
-			Steps: []viewmodel.PlannedStep{{Name: "cut the leader off", Command: "tidalctl partition --isolate us-east --for 20s"}},
+			Steps: []operations.PlannedStep{{Name: "cut the leader off", Command: "tidalctl partition --isolate us-east --for 20s"}},
 		}}
 	}
 	m := newModel(o, directly)

@@ -13,6 +13,8 @@ import (
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/data"
+	"github.com/tidaldb/tidal/tui/viewmodel/feeds"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -42,7 +44,7 @@ func polledFeeds(trouble bool) (reports []viewmodel.Report) {
 		}
 		all := feed(api.DefaultFeed, api.FeedNormal, "", 0)
 		all.Checkpoint, all.Lag, all.LagMS = nil, nil, nil
-		report := viewmodel.FeedsReport{Feeds: []api.Feed{
+		report := feeds.Report{Feeds: []api.Feed{
 			all, feed("analytics", api.FeedNormal, "batch 5120", int64(i%7)*400), feed("東京", api.FeedNormal, "Amélie", 0),
 		}}
 		selected := "analytics"
@@ -51,7 +53,7 @@ func polledFeeds(trouble bool) (reports []viewmodel.Report) {
 			expired.HeldBy, expired.Kinds, expired.Lag, expired.LagMS = "the log no longer has the changes after 7f3a91c2-950", []string{"item", "signal"}, nil, nil
 			report.Feeds, selected = append(report.Feeds, expired, unread, feed("warehouse", api.FeedPaused, "", int64(i)*1000)), "search"
 		}
-		report.Tail = viewmodel.FeedTail{Feed: selected}.Add(tail)
+		report.Tail = feeds.Tail{Feed: selected}.Add(tail)
 		reports = append(reports, viewmodel.Report{At: at, Data: report})
 	}
 	return reports
@@ -84,35 +86,35 @@ func polledData(c viewmodel.TabChoices, trouble bool) []viewmodel.Report {
 		missing := []api.UnavailableShard{{Shard: 2}, {Shard: 5}}
 		found.UnavailableShards, ranked.UnavailableShards, sizes[0].UnavailableShards, sizes[1].Indexing = missing, missing, missing, &api.Indexing{Pending: 40}
 	}
-	report := viewmodel.DataReport{
-		List: viewmodel.ItemsRanked(ranked, map[string]string{"a": "東京物語"}), Similar: new(viewmodel.ItemsRanked(ranked, nil)),
+	report := data.Report{
+		List: data.ItemsRanked(ranked, map[string]string{"a": "東京物語"}), Similar: new(data.ItemsRanked(ranked, nil)),
 		Item: &api.ItemAnswer{ID: "m0000", Attrs: filmAttrs(0), Signals: map[string]api.SignalTotals{"view": {Count: 1200, Weight: 1200, Score: 310}}},
 	}
 	switch c.Mode {
 	case "":
 		report.Collections = sizes
 		report.Schema = &api.CollectionAnswer{Name: "films", HalfLifeMS: 168 * 3600_000, PersonalFeeds: true, Signals: map[string]api.SignalType{"view": {Weight: 1}}}
-	case viewmodel.DataSearch:
-		report.List = viewmodel.ItemsFound(found)
+	case data.ModeSearch:
+		report.List = data.ItemsFound(found)
 	}
-	q, _ := viewmodel.DataTab{}.Query(viewmodel.TabInput{TabChoices: c, Visible: true})
+	q, _ := data.Tab{}.Query(viewmodel.TabInput{TabChoices: c, Visible: true})
 	return []viewmodel.Report{{Query: q, At: scenes.Start(), Data: report}}
 }
 
 func TestFeedsAndData_Golden(t *testing.T) {
-	search := viewmodel.TabChoices{Mode: viewmodel.DataSearch, Subject: "films", Input: "tokio"}
+	search := viewmodel.TabChoices{Mode: data.ModeSearch, Subject: "films", Input: "tokio"}
 	calm, item := screen(scenes.Named("calm"), viewmodel.Choices{}), search
 	item.Open, item.Cursor = true, "item/m0000"
 	for mood, trouble := range map[string]bool{"calm": false, "trouble": true} {
 		selected := map[bool]string{false: "feed/analytics", true: "feed/search"}[trouble]
 		for name, c := range map[string]viewmodel.TabChoices{
 			"feeds/list": {}, "feeds/changes": {Open: true, Cursor: selected},
-			"data/collections": {}, "data/search": search, "data/item": item, "data/user": {Mode: viewmodel.DataUser, Subject: "films", Input: "ada"},
+			"data/collections": {}, "data/search": search, "data/item": item, "data/user": {Mode: data.ModeUser, Subject: "films", Input: "ada"},
 		} {
-			var tab viewmodel.Tab = viewmodel.DataTab{}
+			var tab viewmodel.Tab = data.Tab{}
 			reports := polledData(c, trouble)
 			if strings.HasPrefix(name, "feeds") {
-				tab, reports = viewmodel.FeedsTab{}, polledFeeds(trouble)
+				tab, reports = feeds.Tab{}, polledFeeds(trouble)
 			}
 			draw := func(reports []viewmodel.Report, width, height int) string {
 				in := viewmodel.TabInput{TabChoices: c, Visible: true, Now: reports[len(reports)-1].At, Status: &api.Status{}, Reports: reports}

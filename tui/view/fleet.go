@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -44,11 +45,11 @@ func LayOutFleet(width, height, clusters int, detail bool) FleetLayout {
 // fleetFrame is the frame of a fleet in the making.
 type fleetFrame struct {
 	frame
-	fleet *viewmodel.Fleet
+	fleet *fleet.Screen
 }
 
 // Fleet draws the screen of a fleet: height lines, none wider than width.
-func Fleet(s viewmodel.Fleet, width, height int, t theme.Theme) string {
+func Fleet(s fleet.Screen, width, height int, t theme.Theme) string {
 	if width <= 0 || height <= 0 {
 		return ""
 	}
@@ -139,7 +140,7 @@ func (f *fleetFrame) barOrNotice(width int) string {
 }
 
 // proportions draws how many clusters have each health. Each health takes at least one column.
-func (f *fleetFrame) proportions(all []viewmodel.FleetHealth, width int) string {
+func (f *fleetFrame) proportions(all []fleet.Health, width int) string {
 	total := 0
 	for _, h := range all {
 		total += h.Count

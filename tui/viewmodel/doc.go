@@ -8,5 +8,8 @@
 // comes first, and a row keeps its place while nothing changes. The package reads no clock, starts no goroutine, and
 // its output does not depend on the order of a map.
 //
-// Callers: tui, tui/view, ctl/verbs. Of the daemon, it only uses daemon/api.
+// This package has the state of the cluster, the first tab, and what the other tabs are made of: Tab, Page, Table and Section.
+// Each of those tabs is a child package, and so is the screen of a fleet. The children do not import each other.
+//
+// Callers: its children, tui, tui/view, ctl/verbs. Of the daemon, it only uses daemon/api.
 package viewmodel

@@ -85,6 +85,9 @@ type Cell struct {
 	Spark []float64 // oldest first; the newest that fit are drawn; negative: not known
 }
 
+// Dim returns a cell with a text of little importance.
+func Dim(text string) Cell { return Cell{Text: text, Tone: ToneDim} }
+
 // Tone is the role of a text, which the theme turns into a colour.
 type Tone int
 
@@ -123,11 +126,34 @@ type Section struct {
 	Extra bool
 }
 
+// AddCell appends a line with a label, which can be empty.
+func (s *Section) AddCell(label string, c Cell) { s.Lines = append(s.Lines, Line{label, c}) }
+
+// Add appends a line of plain text with a label, unless the text is empty.
+func (s *Section) Add(label, text string) {
+	if text != "" {
+		s.AddCell(label, Cell{Text: text})
+	}
+}
+
+// AddCommand appends a command that can be pasted, unless it is empty.
+func (s *Section) AddCommand(label, command string) {
+	if command != "" {
+		s.AddCell(label, Cell{Text: command, Tone: ToneCommand})
+	}
+}
+
+// Say appends a line without a label.
+func (s *Section) Say(tone Tone, text string) { s.AddCell("", Cell{Text: text, Tone: tone}) }
+
 // Line is a paragraph that is wrapped, after an optional label. The zero value is an empty line.
 type Line struct {
 	Label string
 	Cell
 }
+
+// Unknown is the value of a Plot or of a sparkline that is not known.
+const Unknown = unknown
 
 // Plot is a chart that takes the height which the other sections leave.
 type Plot struct {

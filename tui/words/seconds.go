@@ -15,3 +15,12 @@ func Seconds(s *float64) string {
 	}
 	return Age(time.Duration(*s * float64(time.Second)))
 }
+
+// WholeSeconds prints a duration without the fractions that would make a screen restless. A negative one is 0s.
+func WholeSeconds(d time.Duration) string {
+	d = max(0, d).Round(time.Second)
+	if d < 10*time.Second {
+		return d.String()
+	}
+	return Age(d)
+}

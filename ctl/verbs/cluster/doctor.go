@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -43,7 +43,7 @@ is critical or unknown.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
-			found := make(chan viewmodel.BackupsReport, 1)
+			found := make(chan checks.BackupsReport, 1)
 			go func() { // ends with ctx or, if the server of a mounted directory is gone, with the process: nothing ends such a read
 				found <- stores.Report(ctx, f.Backups())
 			}()

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -138,7 +138,7 @@ func markStale(v *output.View, stale *api.FleetStale, at time.Time) {
 		v.Level = api.HealthUnknown
 	}
 	v.Headline += " (stale)"
-	v.Notes = append(v.Notes, viewmodel.StaleNotice(*stale, at))
+	v.Notes = append(v.Notes, fleet.StaleNotice(*stale, at))
 }
 
 // fleetHeadline is like "3 clusters: 1 critical, 1 unknown".

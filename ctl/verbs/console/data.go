@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/data"
 )
 
 const (
@@ -34,37 +35,37 @@ type dataPoller struct {
 	titles map[string]string // by item
 }
 
-func (p *dataPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.DataQuery) (viewmodel.DataReport, error) {
+func (p *dataPoller) fetch(ctx context.Context, c *client.Client, q data.Query) (data.Report, error) {
 	if q.Mode == "" {
 		return fetchCollections(ctx, c, q.Collection)
 	}
-	var report viewmodel.DataReport
+	var report data.Report
 	query := url.Values{"collection": {q.Collection}, "limit": {listedItems}, "explain": {"true"}}
-	if q.Mode == viewmodel.DataSearch && strings.TrimSpace(q.Text) != "" {
+	if q.Mode == data.ModeSearch && strings.TrimSpace(q.Text) != "" {
 		query.Set("q", q.Text)
 		found, _, err := c.Search(ctx, query)
 		if err != nil {
 			return report, err
 		}
-		report.List = viewmodel.ItemsFound(found)
+		report.List = data.ItemsFound(found)
 		if len(found.Results) < fewItems {
 			// The matches are shown whether or not this succeeds.
 			if top, _, err := c.Ranking(ctx, url.Values{"collection": {q.Collection}, "limit": {listedItems}}); err == nil {
-				report.Top = new(viewmodel.ItemsRanked(top, nil))
+				report.Top = new(data.ItemsRanked(top, nil))
 			}
 		}
 	} else {
-		if q.Mode == viewmodel.DataUser && q.Text != "" {
+		if q.Mode == data.ModeUser && q.Text != "" {
 			query.Set("user", q.Text)
 		}
 		ranked, _, err := c.Ranking(ctx, query)
 		if err != nil {
 			return report, err
 		}
-		report.List = viewmodel.ItemsRanked(ranked, p.titlesOfReasons(ctx, c, q, ranked))
+		report.List = data.ItemsRanked(ranked, p.titlesOfReasons(ctx, c, q, ranked))
 	}
 	if items := report.List.Items; len(items) > 0 {
-		selected := max(0, slices.IndexFunc(items, func(x viewmodel.Item) bool { return x.ID == q.Item }))
+		selected := max(0, slices.IndexFunc(items, func(x data.Item) bool { return x.ID == q.Item }))
 		if err := fetchItem(ctx, c, q.Collection, items[selected].ID, &report); err != nil {
 			report.DetailError = err.Error()
 		}
@@ -73,7 +74,7 @@ func (p *dataPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Da
 }
 
 // fetchItem adds an item and those that are like it to a report.
-func fetchItem(ctx context.Context, c *client.Client, collection, id string, report *viewmodel.DataReport) error {
+func fetchItem(ctx context.Context, c *client.Client, collection, id string, report *data.Report) error {
 	item, _, err := c.LocalItem(ctx, collection, id)
 	if err != nil {
 		return err
@@ -84,15 +85,15 @@ func fetchItem(ctx context.Context, c *client.Client, collection, id string, rep
 	}
 	similar, _, err := c.Ranking(ctx, url.Values{"collection": {collection}, "like": {id}, "limit": {similarItems}})
 	if err == nil {
-		report.Similar = new(viewmodel.ItemsRanked(similar, nil))
+		report.Similar = new(data.ItemsRanked(similar, nil))
 	}
 	return err
 }
 
 // fetchCollections lists the collections, with the schema and the top items of the selected one.
-func fetchCollections(ctx context.Context, c *client.Client, selected string) (viewmodel.DataReport, error) {
+func fetchCollections(ctx context.Context, c *client.Client, selected string) (data.Report, error) {
 	all, _, err := c.Collections(ctx)
-	report := viewmodel.DataReport{Collections: all.Collections}
+	report := data.Report{Collections: all.Collections}
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNoRoute {
 		report.Collections, report.Uncounted = []api.CollectionSize{{Name: api.DefaultCollection}}, true
 	} else if err != nil || len(all.Collections) == 0 {
@@ -107,13 +108,13 @@ func fetchCollections(ctx context.Context, c *client.Client, selected string) (v
 	if err != nil {
 		report.DetailError = err.Error()
 	} else {
-		report.Schema, report.List = &schema, viewmodel.ItemsRanked(top, nil)
+		report.Schema, report.List = &schema, data.ItemsRanked(top, nil)
 	}
 	return report, nil
 }
 
 // titlesOfReasons returns the titles of the items that explain a feed. An item that cannot be read is shown by its id.
-func (p *dataPoller) titlesOfReasons(ctx context.Context, c *client.Client, q viewmodel.DataQuery, feed api.FeedAnswer) map[string]string {
+func (p *dataPoller) titlesOfReasons(ctx context.Context, c *client.Client, q data.Query, feed api.FeedAnswer) map[string]string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if key := [2]string{q.Collection, q.Text}; p.feed != key || p.titles == nil || len(p.titles) > cachedTitles {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/data"
 )
 
 func TestDataPoller(t *testing.T) {
@@ -27,11 +27,11 @@ func TestDataPoller(t *testing.T) {
 		return []any{api.NewProblem(api.CodeNoRoute, "there is no such route")}
 	})
 	var p dataPoller
-	report, err := p.fetch(t.Context(), c, viewmodel.DataQuery{Mode: viewmodel.DataUser, Collection: "default", Text: "ada"})
+	report, err := p.fetch(t.Context(), c, data.Query{Mode: data.ModeUser, Collection: "default", Text: "ada"})
 	if err != nil || len(report.List.Items) != 1 || report.List.Items[0].Reason != "Amélie, gone" || report.Item == nil || report.Item.ID != ".." {
 		t.Errorf("the feed is %+v, error %v; want the item \"..\" because of a title and an id", report, err)
 	}
-	report, err = p.fetch(t.Context(), c, viewmodel.DataQuery{})
+	report, err = p.fetch(t.Context(), c, data.Query{})
 	if err != nil || !report.Uncounted || report.Schema == nil {
 		t.Errorf("a member without GET /collections gives %+v, error %v; want the default collection without a size", report, err)
 	}

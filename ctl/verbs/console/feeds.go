@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/feeds"
 )
 
 // One poll reads at most tailPages consecutive pages of tailPage changes, and then skips to the newest ones with seekNewest.
@@ -24,14 +25,14 @@ const (
 // reads only what is new.
 type feedsPoller struct {
 	mu       sync.Mutex
-	tail     viewmodel.FeedTail
+	tail     feeds.Tail
 	selects  string // the settings with which tail was read
 	position string // after which the next poll continues; empty: near the end of the log
 }
 
-func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Query) (viewmodel.FeedsReport, error) {
+func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Query) (feeds.Report, error) {
 	all, _, err := c.Feeds(ctx)
-	report := viewmodel.FeedsReport{Feeds: all.Feeds}
+	report := feeds.Report{Feeds: all.Feeds}
 	if err != nil {
 		return report, err
 	}
@@ -40,14 +41,14 @@ func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Q
 	if i := slices.IndexFunc(all.Feeds, func(f api.Feed) bool { return f.Name == q.Name }); i >= 0 {
 		report.Tail = p.advance(ctx, c, all.Feeds[i])
 	} else {
-		p.tail = viewmodel.FeedTail{} // The position would be far behind when the tab is shown again.
+		p.tail = feeds.Tail{} // The position would be far behind when the tab is shown again.
 	}
 	return report, nil
 }
 
 // advance reads the changes that f has had since the last poll. It reads them from the default feed, with the selection
 // of f, because f itself sends nothing while it is paused or blocked.
-func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed) viewmodel.FeedTail {
+func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed) feeds.Tail {
 	query := url.Values{"limit": {strconv.Itoa(tailPage)}}
 	for name, value := range map[string]string{"kind": strings.Join(f.Kinds, ","), "item": f.Item, "prefix": f.Prefix, "user": f.User, "part": f.Part} {
 		if value != "" {
@@ -58,7 +59,7 @@ func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed)
 		query.Set("collection", f.Collections[0])
 	}
 	if selects := query.Encode() + url.PathEscape(strings.Join(f.Collections, "/")); p.tail.Feed != f.Name || p.selects != selects {
-		p.tail, p.selects, p.position = viewmodel.FeedTail{Feed: f.Name}, selects, ""
+		p.tail, p.selects, p.position = feeds.Tail{Feed: f.Name}, selects, ""
 	}
 	p.tail.Error, p.tail.Behind = "", false
 	read := func(after string) (tailRead, error) {

@@ -10,7 +10,7 @@ import (
 
 const (
 	seekPages  = 24 // the most pages that seekNewest reads
-	seekEnough = 64 // changes that fill a viewmodel.FeedTail
+	seekEnough = 64 // changes that fill a feeds.Tail
 )
 
 // tailRead is one page of a feed.

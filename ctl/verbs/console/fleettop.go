@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
 
 func NewFleetTopCmd(f *kit.Factory) *cobra.Command {
@@ -123,8 +123,8 @@ type fleetSource struct {
 	matches func(api.ClusterEvent) bool
 	begun   bool // the worst clusters were read
 	mirror  *client.EventMirror
-	index   viewmodel.FleetIndex
-	list    *viewmodel.FleetList
+	index   fleet.Index
+	list    *fleet.List
 
 	// These describe the pages that were read since list was made.
 	changed  map[string]bool
@@ -161,14 +161,14 @@ func (s *fleetSource) EventChanges(ctx context.Context, after string, limit int)
 }
 
 // Clusters implements tui.FleetSource. A large fleet takes seconds to read, so the first list has only the worst clusters.
-func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error) {
+func (s *fleetSource) Clusters(ctx context.Context) (*fleet.List, error) {
 	if !s.begun {
 		status, _, err := s.FleetStatus(ctx, client.FleetQuery{Match: s.match, Limit: api.MaxFleetRowsLimit})
 		if err != nil {
 			return nil, err
 		}
 		s.begun = true
-		return viewmodel.WorstOfFleet(status).Stale(status.Stale), nil
+		return fleet.Worst(status).Stale(status.Stale), nil
 	}
 	for current := false; !current; {
 		var err error
@@ -182,7 +182,7 @@ func (s *fleetSource) Clusters(ctx context.Context) (*viewmodel.FleetList, error
 	}
 	var changes []api.ClusterEvent
 	if s.reloaded {
-		s.index, changes = viewmodel.FleetIndex{}, slices.DeleteFunc(s.mirror.All(), func(e api.ClusterEvent) bool { return !s.matches(e) })
+		s.index, changes = fleet.Index{}, slices.DeleteFunc(s.mirror.All(), func(e api.ClusterEvent) bool { return !s.matches(e) })
 	} else {
 		for name := range s.changed {
 			e, ok := s.mirror.Get(name)

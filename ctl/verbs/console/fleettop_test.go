@@ -10,7 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
 
 func TestFleetSource_FollowsTheHub(t *testing.T) {
@@ -63,7 +63,7 @@ func TestFleetSource_FollowsTheHub(t *testing.T) {
 		}
 		got := "error"
 		if list, err := source.Clusters(t.Context()); err == nil {
-			screen := viewmodel.BuildFleet(viewmodel.FleetState{Rows: viewmodel.FleetQuery{List: list}.Rows()}, time.Time{}, 10)
+			screen := fleet.Build(fleet.State{Rows: fleet.Query{List: list}.Rows()}, time.Time{}, 10)
 			got = screen.Total + ":"
 			for _, row := range screen.Rows {
 				got += " " + row.Name

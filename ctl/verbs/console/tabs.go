@@ -12,6 +12,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
+	"github.com/tidaldb/tidal/tui/viewmodel/data"
+	"github.com/tidaldb/tidal/tui/viewmodel/operations"
 )
 
 // pollTimeout bounds one poll of a tab.
@@ -29,7 +32,7 @@ type tabPoller struct {
 	data  dataPoller
 	// storeRead has an element while the store of the backups is being read, so that reads that hang do not pile up.
 	storeRead chan struct{}
-	stored    viewmodel.BackupsReport // the last read; it belongs to the sender of that element
+	stored    checks.BackupsReport // the last read; it belongs to the sender of that element
 }
 
 func newTabPoller(f *kit.Factory, c *client.Client) *tabPoller {
@@ -52,7 +55,7 @@ func (p *tabPoller) fetch(ctx context.Context, q viewmodel.Query) (any, error) {
 	case "feeds":
 		return p.feeds.fetch(ctx, p.client, q)
 	case "data":
-		return p.data.fetch(ctx, p.client, viewmodel.DataQueryOf(q))
+		return p.data.fetch(ctx, p.client, data.QueryOf(q))
 	case "operations":
 		return p.operations(ctx)
 	case "checks":
@@ -64,29 +67,29 @@ func (p *tabPoller) fetch(ctx context.Context, q viewmodel.Query) (any, error) {
 // shownOperations bounds the operations of a report, of which the screen keeps five minutes.
 const shownOperations = 50
 
-func (p *tabPoller) operations(ctx context.Context) (viewmodel.OperationsReport, error) {
+func (p *tabPoller) operations(ctx context.Context) (operations.Report, error) {
 	all, silent, err := p.client.Operations(ctx)
 	all = slices.DeleteFunc(all, func(op api.Operation) bool { return op.DryRun })
 	n := min(len(all), shownOperations)
-	return viewmodel.OperationsReport{
+	return operations.Report{
 		Operations: slices.Clone(all[:n]), Older: len(all) - n,
 		Silent: kit.NamesOf(silent, func(a client.Attempt) string { return a.Endpoint }),
 	}, err
 }
 
 // backups lists the store of the context. An error is part of the report, because the findings are valid without it.
-func (p *tabPoller) backups(ctx context.Context) viewmodel.BackupsReport {
+func (p *tabPoller) backups(ctx context.Context) checks.BackupsReport {
 	place := p.f.Backups()
 	if place == "" {
-		return viewmodel.BackupsReport{}
+		return checks.BackupsReport{}
 	}
-	late := viewmodel.BackupsReport{Store: place, Error: fmt.Sprintf("%s has not responded for %s", place, pollTimeout)}
+	late := checks.BackupsReport{Store: place, Error: fmt.Sprintf("%s has not responded for %s", place, pollTimeout)}
 	select {
 	case p.storeRead <- struct{}{}:
 	case <-ctx.Done():
 		return late
 	}
-	read := make(chan viewmodel.BackupsReport, 1)
+	read := make(chan checks.BackupsReport, 1)
 	go func() { // It ends after pollTimeout or, if the server of a mounted directory is gone, with the process.
 		defer func() { <-p.storeRead }()
 		if p.stored.Store != place || time.Since(p.stored.ReadAt) >= storeFresh {
@@ -106,17 +109,17 @@ func (p *tabPoller) backups(ctx context.Context) viewmodel.BackupsReport {
 }
 
 // drillPlans returns the built-in drills with the steps that they would take on a cluster.
-func drillPlans(s api.Status) []viewmodel.DrillPlan {
+func drillPlans(s api.Status) []operations.DrillPlan {
 	args := runbooks.Args{Restart: func(api.Region) string { return "the command of --exec" }}
-	var plans []viewmodel.DrillPlan
+	var plans []operations.DrillPlan
 	for _, d := range runbooks.Drills() {
-		plan := viewmodel.DrillPlan{Name: d.Name, Goal: d.Goal}
+		plan := operations.DrillPlan{Name: d.Name, Goal: d.Goal}
 		steps, err := d.Plan(s, args)
 		if err != nil {
 			plan.Refusal, steps = err.Error(), nil
 		}
 		for _, step := range steps {
-			plan.Steps = append(plan.Steps, viewmodel.PlannedStep{Name: step.Name, Command: step.Command})
+			plan.Steps = append(plan.Steps, operations.PlannedStep{Name: step.Name, Command: step.Command})
 		}
 		plans = append(plans, plan)
 	}

@@ -1,4 +1,4 @@
-package viewmodel
+package fleet
 
 import (
 	"cmp"
@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// FleetState is what the screen of a fleet is made from.
-type FleetState struct {
-	Rows   FleetRows
+// State is what the screen of a fleet is made from.
+type State struct {
+	Rows   Rows
 	ReadAt time.Time // when the hub last responded
 	Failed error     // of the newest attempt to read the fleet
 
@@ -30,12 +31,12 @@ type FleetState struct {
 	Typing             bool
 	ShowDetail, Paused bool
 	Message            string
-	Keys               []Key
+	Keys               []viewmodel.Key
 	Help               []string // empty: it is closed
 }
 
 // Command returns the command that shows the events of the selected cluster; empty: there is none.
-func (s FleetState) Command() string {
+func (s State) Command() string {
 	name := s.Rows.At(s.Cursor).Cluster
 	if name == "" {
 		return ""
@@ -50,51 +51,51 @@ func (s FleetState) Command() string {
 	return command + words.Quote(name)
 }
 
-// Fleet is what the screen of a fleet shows.
-type Fleet struct {
+// Screen is what the screen of a fleet shows.
+type Screen struct {
 	// Shared has the parts that this screen has in common with that of a cluster: badge, clock, footer and help.
-	Shared Screen
+	Shared viewmodel.Screen
 
-	Total   string        // like "3 clusters"
-	Healths []FleetHealth // the worst first
-	Notice  string        // why the values are old or incomplete; empty: they are neither
+	Total   string   // like "3 clusters"
+	Healths []Health // the worst first
+	Notice  string   // why the values are old or incomplete; empty: they are neither
 
-	Known                  int    // clusters, whether they match the filter or not
-	Rows                   []Row  // those on the screen, with cells for the name, the context, the health, its age, the labels and the reason
-	At                     int    // index in Rows of the selected row
-	NameWidth, LabelsWidth int    // enough for every cluster
-	Place                  string // of the cursor, like "3 of 100 match eu"
+	Known                  int             // clusters, whether they match the filter or not
+	Rows                   []viewmodel.Row // those on the screen: name, context, health, since, labels, why
+	At                     int             // index in Rows of the selected row
+	NameWidth, LabelsWidth int             // enough for every cluster
+	Place                  string          // of the cursor, like "3 of 100 match eu"
 	Order                  string
 	Hidden                 string // the critical clusters that the filter hides; empty: none
 	Empty                  string // why there are no rows
 
 	ShowDetail  bool
 	Selected    string // the name of the cluster; empty: none
-	Detail      []Field
-	History     Table  // the newest event first
-	HistoryNote string // why there is no history
-	Groups      []FleetGroup
+	Detail      []viewmodel.Field
+	History     viewmodel.Table // the newest event first
+	HistoryNote string          // why there is no history
+	Groups      []Group
 }
 
-// FleetHealth is how many clusters have a health.
-type FleetHealth struct {
+// Health is how many clusters have a health.
+type Health struct {
 	Name     string
-	Severity Severity
-	Mark     Mark
+	Severity viewmodel.Severity
+	Mark     viewmodel.Mark
 	Count    int
 }
 
-// FleetGroup is the clusters that have one value of a label.
-type FleetGroup struct {
+// Group is the clusters that have one value of a label.
+type Group struct {
 	Label   string // name=value
-	Healths []FleetHealth
+	Healths []Health
 }
 
-// BuildFleet makes the screen at a time, with up to height rows. Its cost does not depend on the number of clusters.
-func BuildFleet(s FleetState, now time.Time, height int) Fleet {
-	f := Fleet{
-		Shared: Screen{
-			Level: "UNKNOWN", Severity: Crit, Clock: now.UTC().Format("15:04:05Z"), Old: s.Failed != nil,
+// Build makes the screen at a time, with up to height rows. Its cost does not depend on the number of clusters.
+func Build(s State, now time.Time, height int) Screen {
+	f := Screen{
+		Shared: viewmodel.Screen{
+			Level: "UNKNOWN", Severity: viewmodel.Crit, Clock: now.UTC().Format("15:04:05Z"), Old: s.Failed != nil,
 			Filter: s.Filter, Typing: s.Typing, Message: s.Message, Keys: s.Keys, Help: s.Help,
 		},
 		Total: words.Unknown + " clusters", Empty: "reading the clusters from the hub", ShowDetail: s.ShowDetail,
@@ -120,14 +121,12 @@ func BuildFleet(s FleetState, now time.Time, height int) Fleet {
 		f.Notice = "the hub is full and refuses further clusters; tidalctl fleet forget removes old ones"
 	}
 	f.Known, f.Healths, f.NameWidth, f.LabelsWidth = list.Len(), list.counts.healths(), list.nameBytes, list.valuesBytes
-	if f.Total = words.Count(uint64(list.counts.total())) + " clusters"; list.counts.total() == 1 {
-		f.Total = "1 cluster"
-	}
+	f.Total = words.Plural(list.counts.total(), "cluster")
 	if len(f.Healths) > 0 && (list.stale == nil || f.Healths[0].Name == api.HealthCritical) {
 		f.Shared.Level, f.Shared.Severity = strings.ToUpper(f.Healths[0].Name), f.Healths[0].Severity
 	}
 	for _, g := range list.groups {
-		f.Groups = append(f.Groups, FleetGroup{g.label, g.counts.healths()})
+		f.Groups = append(f.Groups, Group{g.label, g.counts.healths()})
 	}
 	f.addRows(s, now, height)
 	if s.Rows.Len() > 0 {
@@ -145,36 +144,38 @@ func StaleNotice(s api.FleetStale, now time.Time) string {
 }
 
 // healths returns the healths that any cluster has, the worst first.
-func (c fleetCounts) healths() []FleetHealth {
-	var all []FleetHealth
-	for rank, name := range fleetHealths {
+func (c healthCounts) healths() []Health {
+	var all []Health
+	for rank, name := range healthOrder {
 		if c[rank] > 0 {
-			all = append(all, FleetHealth{name, severityOf(name), healthMark(name), c[rank]})
+			all = append(all, Health{name, severityOf(name), healthMark(name), c[rank]})
 		}
 	}
 	return all
 }
 
-func (f *Fleet) addRows(s FleetState, now time.Time, height int) {
+func (f *Screen) addRows(s State, now time.Time, height int) {
 	for row := s.Top; row < min(s.Rows.Len(), s.Top+height); row++ {
 		c := s.Rows.rows[row]
-		health, context := healthCell(c.Health), Cell{}
+		health, context := healthCell(c.Health), viewmodel.Cell{}
 		health.Text = c.Health
 		if s.Contexts[c.Cluster] {
-			context = Cell{Mark: MarkStar, Tone: ToneLead}
+			context = viewmodel.Cell{Mark: viewmodel.MarkStar, Tone: viewmodel.ToneLead}
 		}
-		why := Cell{Text: cmp.Or(c.Text, c.Kind), Tone: health.Tone}
+		why := viewmodel.Cell{Text: cmp.Or(c.Text, c.Kind), Tone: health.Tone}
 		if c.Health == api.HealthOK {
-			why.Tone = ToneDim
+			why.Tone = viewmodel.ToneDim
 		}
-		f.Rows = append(f.Rows, Row{Name: c.Cluster, Cells: []Cell{{Text: c.Cluster}, context, health, {Text: words.Age(now.Sub(c.Since))}, {Text: c.values}, why}})
+		f.Rows = append(f.Rows, viewmodel.Row{Name: c.Cluster, Cells: []viewmodel.Cell{{Text: c.Cluster}, context, health, {Text: words.Age(now.Sub(c.Since))}, {Text: c.values}, why}})
 	}
 	f.At = s.Cursor - s.Top
 	f.Place = words.Count(uint64(min(s.Cursor+1, s.Rows.Len()))) + " of " + words.Count(uint64(s.Rows.Len()))
-	if f.Order = "sorted by severity"; s.Rows.ByName {
+	f.Order = "sorted by severity"
+	if s.Rows.ByName {
 		f.Order = "sorted by name"
 	}
-	if f.Empty = "a cluster appears with its first event; tidalctl fleet --help shows one"; f.Known > 0 {
+	f.Empty = "a cluster appears with its first event; tidalctl fleet --help shows one"
+	if f.Known > 0 {
 		f.Empty = "no cluster matches the filter; esc clears it"
 	}
 	if s.Rows.Filter != "" {
@@ -185,15 +186,15 @@ func (f *Fleet) addRows(s FleetState, now time.Time, height int) {
 	}
 }
 
-func (f *Fleet) addSelection(s FleetState, now time.Time) {
+func (f *Screen) addSelection(s State, now time.Time) {
 	e := s.Rows.At(s.Cursor)
 	f.Selected = e.Cluster
 	field := func(label, value string) {
 		if value != "" {
-			f.Detail = append(f.Detail, Field{Label: label, Value: value})
+			f.Detail = append(f.Detail, viewmodel.Field{Label: label, Value: value})
 		}
 	}
-	f.Detail = []Field{{Label: "health", Value: e.Health + " for " + words.Age(now.Sub(e.Since)), Severity: severityOf(e.Health)}}
+	f.Detail = []viewmodel.Field{{Label: "health", Value: e.Health + " for " + words.Age(now.Sub(e.Since)), Severity: severityOf(e.Health)}}
 	field("why", e.Text)
 	field("event", cmp.Or(e.Kind, "event")+" at "+e.At.UTC().Format(time.RFC3339))
 	if e.Expect != "" {
@@ -219,40 +220,40 @@ func (f *Fleet) addSelection(s FleetState, now time.Time) {
 		f.HistoryNote = "cannot read the events: " + s.HistoryFailed.Error()
 	default:
 		f.HistoryNote = "the hub no longer stores its events"
-		f.History.Columns = []Column{{Width: 10, Right: true}, {Tight: 1}, {Tight: 1, Flex: true}}
+		f.History.Columns = []viewmodel.Column{{Width: 10, Right: true}, {Tight: 1}, {Tight: 1, Flex: true}}
 		for _, past := range s.History.Events {
 			text := cmp.Or(past.Text, past.Kind)
 			if past.Removed {
 				text = "removed"
 			}
-			f.History.AddRow([]Cell{{Text: words.Age(now.Sub(past.At)) + " ago", Tone: ToneDim}, healthCell(past.Health), {Text: text}})
+			f.History.AddRow([]viewmodel.Cell{viewmodel.Dim(words.Age(now.Sub(past.At)) + " ago"), healthCell(past.Health), {Text: text}})
 		}
 	}
 }
 
 // healthCell is a health as a shape.
-func healthCell(health string) Cell {
-	return Cell{Mark: healthMark(health), Tone: ToneOf(severityOf(health))}
+func healthCell(health string) viewmodel.Cell {
+	return viewmodel.Cell{Mark: healthMark(health), Tone: viewmodel.ToneOf(severityOf(health))}
 }
 
-func severityOf(health string) Severity {
+func severityOf(health string) viewmodel.Severity {
 	switch health {
 	case api.HealthOK:
-		return Info
+		return viewmodel.Info
 	case api.HealthDegraded:
-		return Warn
+		return viewmodel.Warn
 	}
-	return Crit
+	return viewmodel.Crit
 }
 
-func healthMark(health string) Mark {
+func healthMark(health string) viewmodel.Mark {
 	switch health {
 	case api.HealthOK:
-		return MarkUp
+		return viewmodel.MarkUp
 	case api.HealthDegraded:
-		return MarkSlow
+		return viewmodel.MarkSlow
 	case api.HealthCritical:
-		return MarkDown
+		return viewmodel.MarkDown
 	}
-	return MarkUnknown
+	return viewmodel.MarkUnknown
 }

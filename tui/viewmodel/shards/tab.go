@@ -1,4 +1,4 @@
-package viewmodel
+package shards
 
 import (
 	"cmp"
@@ -8,38 +8,39 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// ShardsTab is the grid of shards by members. The status has all that it shows. TabChoices.Subject is the member
+// Tab is the grid of shards by members. The status has all that it shows. TabChoices.Subject is the member
 // whose copy is chosen.
-type ShardsTab struct{}
+type Tab struct{}
 
 // gridMembers is the most members that get a column each. With more, each copy gets a column and names its member.
 const gridMembers = 9
 
-// Title implements Tab.
-func (ShardsTab) Title() string { return "Shards" }
+// Title implements viewmodel.Tab.
+func (Tab) Title() string { return "Shards" }
 
-// Query implements Tab.
-func (ShardsTab) Query(TabInput) (Query, time.Duration) { return Query{}, 0 }
+// Query implements viewmodel.Tab.
+func (Tab) Query(viewmodel.TabInput) (viewmodel.Query, time.Duration) { return viewmodel.Query{}, 0 }
 
-// Problem implements Tab. It repeats the verdict of the status, for which a planned move is no problem.
-func (ShardsTab) Problem(in TabInput) Problem {
-	var p Problem
+// Problem implements viewmodel.Tab. It repeats the verdict of the status, for which a planned move is no problem.
+func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
+	var p viewmodel.Problem
 	for _, r := range in.Status.Health.Reasons {
 		switch r.Code {
 		case "shard_unavailable":
-			return Problem{Crit, "A shard has no copy."}
+			return viewmodel.Problem{Severity: viewmodel.Crit, Sentence: "A shard has no copy."}
 		case "shard_differs":
-			p = Problem{Warn, "Copies of a shard differ."}
+			p = viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "Copies of a shard differ."}
 		case "shard_short":
-			p = cmp.Or(p, Problem{Warn, "A shard lacks a copy."})
+			p = cmp.Or(p, viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "A shard lacks a copy."})
 		}
 	}
 	for _, s := range in.Status.Shards {
 		if i := slices.IndexFunc(s.Copies, copyIsBroken); i >= 0 {
-			p = cmp.Or(p, Problem{Warn, fmt.Sprintf("Shard %d lacks its copy on %s.", s.Shard, s.Copies[i].Member)})
+			p = cmp.Or(p, viewmodel.Problem{Severity: viewmodel.Warn, Sentence: fmt.Sprintf("Shard %d lacks its copy on %s.", s.Shard, s.Copies[i].Member)})
 		}
 	}
 	return p
@@ -49,8 +50,8 @@ func copyIsBroken(c api.ShardCopy) bool {
 	return c.Differs || c.State == api.CopyFailed || c.State == api.CopyUnreachable
 }
 
-// Key implements KeyTaker: left and right choose a copy of the selected shard.
-func (ShardsTab) Key(in TabInput, key string) (TabChoices, bool) {
+// Key implements viewmodel.KeyTaker: left and right choose a copy of the selected shard.
+func (Tab) Key(in viewmodel.TabInput, key string) (viewmodel.TabChoices, bool) {
 	by := map[string]int{"left": -1, "h": -1, "right": 1, "l": 1}[key]
 	s, ok := shardNamed(in.Status, in.Selected.Name)
 	if by == 0 || !ok || len(s.Copies) == 0 {
@@ -84,10 +85,10 @@ func chosenCopy(copies []api.ShardCopy, member string) int {
 	return max(0, slices.IndexFunc(copies, copyIsBroken))
 }
 
-// Page implements Tab.
-func (ShardsTab) Page(in TabInput) Page {
+// Page implements viewmodel.Tab.
+func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	st := in.Status
-	p := Page{
+	p := viewmodel.Page{
 		Title:   "shards",
 		Purpose: "Shards spread large collections over the members. This cluster has none.",
 		Create:  `curl -X PUT -d '{"sharded":true}' ` + observerURL(st) + "/collections/NAME",
@@ -100,14 +101,14 @@ func (ShardsTab) Page(in TabInput) Page {
 		return p
 	}
 	holders, ready := shardHolders(st), api.ReadyCopies(st.Shards)
-	p.Keys = []Key{{"h l", "member"}}
-	p.Remark = fmt.Sprintf("%s, %d of %d copies ready", counted(len(st.Shards), "shard", "shards"), int(readyCopies(st)), allCopies(st))
+	p.Keys = []viewmodel.Key{{Key: "h l", Word: "member"}}
+	p.Remark = fmt.Sprintf("%s, %d of %d copies ready", words.Plural(len(st.Shards), "shard"), int(readyCopies(st)), allCopies(st))
 	p.Table = shardGrid(st, holders, ready, in.Subject)
-	p.Detail = func(r Row) []Section { return shardDetail(in, r) }
+	p.Detail = func(r viewmodel.Row) []viewmodel.Section { return shardDetail(in, r) }
 	if moves := movesSection(st); len(moves.Rows) > 0 {
-		p.Urgent = []Section{moves}
+		p.Urgent = []viewmodel.Section{moves}
 	}
-	p.Below = []Section{holdersSection(st, holders), historySection(in, "ready copies", float64(allCopies(st)), readyCopies), historySection(in, "members that can fail", 2, spareMembers)}
+	p.Below = []viewmodel.Section{holdersSection(st, holders), in.HistorySection("ready copies", float64(allCopies(st)), readyCopies), in.SpareSection()}
 	return p
 }
 
@@ -125,8 +126,6 @@ func readyCopies(st *api.Status) (n float64) {
 	}
 	return n
 }
-
-func spareMembers(st *api.Status) float64 { return float64(st.Quorum.Spare) }
 
 func allCopies(st *api.Status) (n int) {
 	for _, s := range st.Shards {
@@ -154,7 +153,7 @@ func shardHolders(st *api.Status) []string {
 	return append(names, slices.DeleteFunc(holders, func(name string) bool { return slices.Contains(names, name) })...)
 }
 
-func shardGrid(st *api.Status, holders []string, ready []int, chosen string) Table {
+func shardGrid(st *api.Status, holders []string, ready []int, chosen string) viewmodel.Table {
 	byMember, titles := len(holders) <= gridMembers, holders
 	if !byMember {
 		titles = nil
@@ -162,14 +161,14 @@ func shardGrid(st *api.Status, holders []string, ready []int, chosen string) Tab
 			titles = append(titles, "COPY "+strconv.Itoa(i+1))
 		}
 	}
-	t := Table{Columns: []Column{{Title: "SHARD", Width: 5, Right: true}}}
+	t := viewmodel.Table{Columns: []viewmodel.Column{{Title: "SHARD", Width: 5, Right: true}}}
 	for _, title := range titles {
-		t.Columns = append(t.Columns, Column{Title: title, Want: 9})
+		t.Columns = append(t.Columns, viewmodel.Column{Title: title, Want: 9})
 	}
-	t.Columns = append(t.Columns, Column{Title: "CAN LOSE", Width: 8}, Column{Title: "SIZE", Width: 7, Right: true, Drop: 1}, Column{Title: "LAG", Width: 5, Right: true, Drop: 2})
+	t.Columns = append(t.Columns, viewmodel.Column{Title: "CAN LOSE", Width: 8}, viewmodel.Column{Title: "SIZE", Width: 7, Right: true, Drop: 1}, viewmodel.Column{Title: "LAG", Width: 5, Right: true, Drop: 2})
 	for i, s := range st.Shards {
 		name, copies := strconv.Itoa(s.Shard), copiesInOrder(st, s)
-		row := Row{Kind: "shard", Name: name, Next: shardAdvice(s), Cells: slices.Repeat([]Cell{{}}, 1+len(titles))}
+		row := viewmodel.Row{Kind: "shard", Name: name, Next: shardAdvice(s), Cells: slices.Repeat([]viewmodel.Cell{{}}, 1+len(titles))}
 		row.Cells[0].Text = name
 		for n, c := range copies {
 			cell, column := copyCell(c), 1+n
@@ -183,12 +182,12 @@ func shardGrid(st *api.Status, holders []string, ready []int, chosen string) Tab
 				row.Focus, row.Args = column, []string{name, c.Member} // as they follow "reseed --shard"
 			}
 		}
-		size, lag := Cell{Text: words.Unknown, Tone: ToneDim}, Cell{Text: words.Unknown, Tone: ToneDim}
+		size, lag := viewmodel.Dim(words.Unknown), viewmodel.Dim(words.Unknown)
 		if ready[i] > 0 {
-			size = Cell{Text: words.Bytes(slices.MaxFunc(copies, func(a, b api.ShardCopy) int { return cmp.Compare(a.DiskBytes, b.DiskBytes) }).DiskBytes)}
+			size = viewmodel.Cell{Text: words.Bytes(slices.MaxFunc(copies, func(a, b api.ShardCopy) int { return cmp.Compare(a.DiskBytes, b.DiskBytes) }).DiskBytes)}
 		}
 		if n := shardLag(s); n >= 0 {
-			lag = Cell{Text: words.Compact(uint64(n))}
+			lag = viewmodel.Cell{Text: words.Compact(uint64(n))}
 		}
 		row.Cells = append(row.Cells, canLoseCell(ready[i], len(copies)), size, lag)
 		t.Rows = append(t.Rows, row)
@@ -197,39 +196,39 @@ func shardGrid(st *api.Status, holders []string, ready []int, chosen string) Tab
 }
 
 // copyCell is the state of a copy as a shape and a word.
-func copyCell(c api.ShardCopy) Cell {
+func copyCell(c api.ShardCopy) viewmodel.Cell {
 	switch {
 	case c.State == api.CopyReady && c.Differs:
-		return Cell{Mark: MarkSlow, Text: "differs", Tone: ToneWarn}
+		return viewmodel.Cell{Mark: viewmodel.MarkSlow, Text: "differs", Tone: viewmodel.ToneWarn}
 	case c.State == api.CopyReady:
-		return Cell{Mark: MarkUp, Text: "ready", Tone: ToneOK}
+		return viewmodel.Cell{Mark: viewmodel.MarkUp, Text: "ready", Tone: viewmodel.ToneOK}
 	case c.State == api.CopyFetching && c.Total > 0:
-		return Cell{Mark: MarkBusy, Text: fmt.Sprintf("%d%%", 100*c.Bytes/c.Total), Tone: ToneStrong}
+		return viewmodel.Cell{Mark: viewmodel.MarkBusy, Text: fmt.Sprintf("%d%%", 100*c.Bytes/c.Total), Tone: viewmodel.ToneStrong}
 	case c.State == api.CopyFetching:
-		return Cell{Mark: MarkBusy, Text: "moving", Tone: ToneStrong}
+		return viewmodel.Cell{Mark: viewmodel.MarkBusy, Text: "moving", Tone: viewmodel.ToneStrong}
 	case c.State == api.CopyUnreachable:
-		return Cell{Mark: MarkDown, Text: "down", Tone: ToneCrit}
+		return viewmodel.Cell{Mark: viewmodel.MarkDown, Text: "down", Tone: viewmodel.ToneCrit}
 	case c.State == api.CopyFailed:
-		return Cell{Mark: MarkDown, Text: "failed", Tone: ToneCrit}
+		return viewmodel.Cell{Mark: viewmodel.MarkDown, Text: "failed", Tone: viewmodel.ToneCrit}
 	}
-	return Cell{Mark: MarkUnknown, Text: c.State, Tone: ToneWarn}
+	return viewmodel.Cell{Mark: viewmodel.MarkUnknown, Text: c.State, Tone: viewmodel.ToneWarn}
 }
 
 // canLoseCell says how many disks a shard can lose. The log does not limit that: the voters have their own count.
-func canLoseCell(ready, placed int) Cell {
+func canLoseCell(ready, placed int) viewmodel.Cell {
 	switch n := api.CanLose(placed, []int{ready}); {
 	case ready == 0:
-		return Cell{Text: "no copy", Tone: ToneCrit}
+		return viewmodel.Cell{Text: "no copy", Tone: viewmodel.ToneCrit}
 	case n == 0:
-		return Cell{Text: "none", Tone: ToneWarn}
+		return viewmodel.Cell{Text: "none", Tone: viewmodel.ToneWarn}
 	default:
-		return Cell{Text: counted(n, "disk", "disks")}
+		return viewmodel.Cell{Text: words.Plural(n, "disk")}
 	}
 }
 
 // shardLag returns the lag of the slowest ready copy in entries, or unknown.
 func shardLag(s api.Shard) float64 {
-	lag := float64(unknown)
+	lag := float64(viewmodel.Unknown)
 	for _, c := range s.Copies {
 		if c.State == api.CopyReady && c.LagEvents != nil {
 			lag = max(lag, float64(*c.LagEvents))
@@ -239,93 +238,91 @@ func shardLag(s api.Shard) float64 {
 }
 
 // shardAdvice never suggests `shards reset`: it gives up writes, and a member with a copy may come back.
-func shardAdvice(s api.Shard) Advice {
+func shardAdvice(s api.Shard) viewmodel.Advice {
 	for _, c := range s.Copies {
 		member := words.Quote(c.Member)
 		switch {
 		case c.Differs:
-			return Advice{"The copies differ. A comparison finds the wrong one.", "tidalctl verify"}
+			return viewmodel.Advice{Text: "The copies differ. A comparison finds the wrong one.", Command: "tidalctl verify"}
 		case c.State == api.CopyFailed && api.ReadyCopies([]api.Shard{s})[0] > 0:
-			return Advice{"The copy on " + c.Member + " cannot be read. A reseed fetches it again.", fmt.Sprintf("tidalctl reseed %s --shard %d", member, s.Shard)}
+			return viewmodel.Advice{Text: "The copy on " + c.Member + " cannot be read. A reseed fetches it again.", Command: fmt.Sprintf("tidalctl reseed %s --shard %d", member, s.Shard)}
 		}
 	}
 	if i := slices.IndexFunc(s.Copies, copyIsBroken); i >= 0 {
-		return Advice{"The copy on " + s.Copies[i].Member + " is not available.", "tidalctl why " + words.Quote(s.Copies[i].Member)}
+		return viewmodel.Advice{Text: "The copy on " + s.Copies[i].Member + " is not available.", Command: "tidalctl why " + words.Quote(s.Copies[i].Member)}
 	}
-	return Advice{}
+	return viewmodel.Advice{}
 }
 
-func shardDetail(in TabInput, r Row) []Section {
+func shardDetail(in viewmodel.TabInput, r viewmodel.Row) []viewmodel.Section {
 	s, _ := shardNamed(in.Status, r.Name)
 	ready := api.ReadyCopies([]api.Shard{s})[0]
-	about := Section{
+	about := viewmodel.Section{
 		Title: "shard " + r.Name, Remark: fmt.Sprintf("slots %d-%d, %d of %d copies ready", s.Slots[0], s.Slots[1], ready, len(s.Copies)),
-		Table: Table{Columns: []Column{
+		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "COPY", Flex: true, Want: 8}, {Title: "STATE", Want: 9}, {Title: "APPLIED", Right: true}, {Title: "ON DISK", Right: true, Drop: 1},
 			{Title: "LAG", Width: 5, Right: true}, {Title: "SIZE", Width: 7, Right: true, Drop: 2},
 		}},
 	}
-	index := func(n uint64) Cell {
+	index := func(n uint64) viewmodel.Cell {
 		if n == 0 {
-			return Cell{Text: words.Unknown, Tone: ToneDim}
+			return viewmodel.Dim(words.Unknown)
 		}
-		return Cell{Text: words.Count(n)}
+		return viewmodel.Cell{Text: words.Count(n)}
 	}
-	var next Section
+	next := viewmodel.Section{Title: "next"}
 	for _, c := range copiesInOrder(in.Status, s) {
-		member, size := Cell{Text: c.Member}, Cell{Text: words.Unknown, Tone: ToneDim}
+		member, size := viewmodel.Cell{Text: c.Member}, viewmodel.Dim(words.Unknown)
 		if len(r.Args) > 1 && r.Args[1] == c.Member {
-			member.Tone = ToneStrong
+			member.Tone = viewmodel.ToneStrong
 		}
 		if c.State == api.CopyReady {
-			size = Cell{Text: words.Bytes(c.DiskBytes)}
+			size = viewmodel.Cell{Text: words.Bytes(c.DiskBytes)}
 		}
-		about.Rows = append(about.Rows, Row{Cells: []Cell{member, copyCell(c), index(c.AppliedIndex), index(c.DurableIndex), {Text: words.CountOf(c.LagEvents)}, size}})
+		about.AddRow([]viewmodel.Cell{member, copyCell(c), index(c.AppliedIndex), index(c.DurableIndex), {Text: words.CountOf(c.LagEvents)}, size})
 		if c.Error != "" {
-			next.Lines = append(next.Lines, Line{Cell: Cell{Text: c.Member + ": " + c.Error, Tone: ToneCrit}})
+			next.Say(viewmodel.ToneCrit, c.Member+": "+c.Error)
 		}
 	}
-	sections := []Section{about}
-	if r.Next.Command != "" {
-		next.Lines = append(next.Lines, textLine("", r.Next.Text), commandLine("", r.Next.Command))
-	}
-	next.Title = "next"
+	sections := []viewmodel.Section{about}
+	next.Add("", r.Next.Text)
+	next.AddCommand("", r.Next.Command)
 	if len(next.Lines) > 0 {
 		sections = append(sections, next)
 	}
-	lag := historySection(in, "entries behind, slowest copy", 10, func(st *api.Status) float64 {
+	lag := in.HistorySection("entries behind, slowest copy", 10, func(st *api.Status) float64 {
 		i := slices.IndexFunc(st.Shards, func(then api.Shard) bool { return then.Shard == s.Shard })
 		if i < 0 {
-			return unknown
+			return viewmodel.Unknown
 		}
 		return shardLag(st.Shards[i])
 	})
-	return append(sections, lag, chartSection("writes per second", in.Cluster.Writes, Plot{Least: 10}), eventsSection(in))
+	return append(sections, lag, in.WritesSection(), in.EventsSection())
 }
 
 // movesSection lists the copies that are on their way.
-func movesSection(st *api.Status) Section {
-	s := Section{Title: "moves", Table: Table{Columns: []Column{{}, {}, {Flex: true}, {Right: true}}}}
+func movesSection(st *api.Status) viewmodel.Section {
+	s := viewmodel.Section{Title: "moves", Table: viewmodel.Table{Columns: []viewmodel.Column{{}, {}, {Flex: true}, {Right: true}}}}
 	for _, shard := range st.Shards {
 		for _, c := range shard.Copies {
 			if c.State != api.CopyFetching {
 				continue
 			}
-			bar, size := Cell{Text: "waiting", Tone: ToneDim}, Cell{}
+			bar, size := viewmodel.Dim("waiting"), viewmodel.Cell{}
 			if c.Total > 0 {
-				bar = Cell{Bar: true, Done: float64(c.Bytes) / float64(c.Total), Text: fmt.Sprintf("%3d%%", 100*c.Bytes/c.Total)}
-				size = Cell{Text: words.Bytes(c.Bytes) + " of " + words.Bytes(c.Total), Tone: ToneDim}
+				bar = viewmodel.Cell{Bar: true, Done: float64(c.Bytes) / float64(c.Total), Text: fmt.Sprintf("%3d%%", 100*c.Bytes/c.Total)}
+				size = viewmodel.Dim(words.Bytes(c.Bytes) + " of " + words.Bytes(c.Total))
 			}
-			s.Rows = append(s.Rows, Row{Cells: []Cell{{Text: "shard " + strconv.Itoa(shard.Shard)}, {Text: "to " + c.Member}, bar, size}})
+			s.AddRow([]viewmodel.Cell{{Text: "shard " + strconv.Itoa(shard.Shard)}, {Text: "to " + c.Member}, bar, size})
 		}
 	}
-	s.Remark = counted(len(s.Rows), "copy", "copies")
+	s.Remark = words.Plural(len(s.Rows), "copy")
 	return s
 }
 
 // holdersSection shows how evenly the copies are spread, and how full the disks are.
-func holdersSection(st *api.Status, holders []string) Section {
-	s := Section{Title: "copies by member", Table: Table{Columns: []Column{
+func holdersSection(st *api.Status, holders []string) viewmodel.Section {
+	s := viewmodel.Section{Title: "copies by member", Table: viewmodel.Table{Columns: []viewmodel.Column{
 		{Title: "MEMBER"}, {Title: "READY", Right: true}, {Title: "SIZE", Width: 7, Right: true}, {Title: "DISK USED", Flex: true}, {Title: "FREE", Width: 7, Right: true, Drop: 1},
 	}}}
 	for _, name := range holders {
@@ -341,27 +338,27 @@ func holdersSection(st *api.Status, holders []string) Section {
 				}
 			}
 		}
-		missing := Cell{Text: words.Unknown, Tone: ToneDim}
-		cells := []Cell{{Text: name}, {Text: fmt.Sprintf("%d of %d", ready, placed)}, missing, missing, missing}
+		missing := viewmodel.Dim(words.Unknown)
+		cells := []viewmodel.Cell{{Text: name}, {Text: fmt.Sprintf("%d of %d", ready, placed)}, missing, missing, missing}
 		if ready < placed {
-			cells[1].Tone = ToneWarn
+			cells[1].Tone = viewmodel.ToneWarn
 		}
 		if i := slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.Name == name }); i >= 0 && st.Regions[i].Reachable {
-			cells[2] = Cell{Text: words.Bytes(bytes)}
+			cells[2] = viewmodel.Cell{Text: words.Bytes(bytes)}
 			if d := st.Regions[i].Disk; d != nil && d.TotalBytes > 0 {
-				cells[3], cells[4] = diskCell(d), Cell{Text: words.Bytes(int64(d.FreeBytes))}
+				cells[3], cells[4] = diskCell(d), viewmodel.Cell{Text: words.Bytes(int64(d.FreeBytes))}
 			}
 		}
-		s.Rows = append(s.Rows, Row{Cells: cells})
+		s.AddRow(cells)
 	}
 	return s
 }
 
-func diskCell(d *api.Disk) Cell {
+func diskCell(d *api.Disk) viewmodel.Cell {
 	used := 1 - float64(d.FreeBytes)/float64(d.TotalBytes)
-	c := Cell{Bar: true, Done: used, Text: fmt.Sprintf("%3.0f%%", 100*used)}
+	c := viewmodel.Cell{Bar: true, Done: used, Text: fmt.Sprintf("%3.0f%%", 100*used)}
 	if d.Full {
-		c.Tone = ToneCrit
+		c.Tone = viewmodel.ToneCrit
 	}
 	return c
 }

@@ -1,4 +1,4 @@
-package viewmodel
+package feeds
 
 import (
 	"cmp"
@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// tailChanges is how many changes a FeedTail keeps: enough for a high screen.
+// tailChanges is how many changes a Tail keeps: enough for a high screen.
 const tailChanges = 64
 
-// FeedTail is the newest changes of a feed.
-type FeedTail struct {
+// Tail is the newest changes of a feed.
+type Tail struct {
 	Feed    string       `json:"feed"`
 	Changes []TailChange `json:"changes,omitempty"` // newest first
 	Behind  bool         `json:"behind,omitempty"`  // changes arrive faster than they are read, so some are left out
@@ -36,7 +37,7 @@ type TailChange struct {
 }
 
 // Add returns the tail with further changes, which are in the order of the log. It does not change t.
-func (t FeedTail) Add(changes []api.Change) FeedTail {
+func (t Tail) Add(changes []api.Change) Tail {
 	var all []TailChange
 	for _, c := range slices.Backward(changes[max(0, len(changes)-tailChanges):]) {
 		x := TailChange{Position: c.ID, Kind: c.Kind, Collection: c.Collection, Item: c.Item, User: c.User}
@@ -50,7 +51,7 @@ func (t FeedTail) Add(changes []api.Change) FeedTail {
 				x.What += ", weight " + strconv.FormatFloat(c.Weight, 'f', -1, 64)
 			}
 		case api.KindItem:
-			x.What = itemTitle(attributesOf(c.Attrs))
+			x.What = viewmodel.TitleOf(c.Attrs)
 		case api.KindEmbedding:
 			x.What = fmt.Sprintf("%d dimensions", len(c.Vector))
 		case api.KindHardNeg:
@@ -62,49 +63,48 @@ func (t FeedTail) Add(changes []api.Change) FeedTail {
 	return t
 }
 
-func (t FeedTail) section() Section {
-	s := Section{Title: "newest changes of " + t.Feed, Remark: "live; the checkpoint does not move"}
-	say := func(text string, tone Tone) { s.Lines = append(s.Lines, Line{Cell: Cell{Text: text, Tone: tone}}) }
+func (t Tail) section() viewmodel.Section {
+	s := viewmodel.Section{Title: "newest changes of " + t.Feed, Remark: "live; the checkpoint does not move"}
 	switch {
 	case t.Error != "":
 		s.Remark = ""
-		say("Newer changes were not read: "+t.Error, ToneWarn)
+		s.Say(viewmodel.ToneWarn, "Newer changes were not read: "+t.Error)
 	case t.Behind:
-		say("Changes arrive faster than this screen reads them, so it leaves some out.", ToneWarn)
+		s.Say(viewmodel.ToneWarn, "Changes arrive faster than this screen reads them, so it leaves some out.")
 	case t.pending:
-		say("Reading the log.", ToneDim)
+		s.Say(viewmodel.ToneDim, "Reading the log.")
 	case len(t.Changes) == 0:
-		say("The end of the log has no change of this feed. New changes appear here.", ToneDim)
+		s.Say(viewmodel.ToneDim, "The end of the log has no change of this feed. New changes appear here.")
 	}
-	s.Columns = []Column{
+	s.Columns = []viewmodel.Column{
 		{Title: "TIME"}, {Title: "KIND", Width: 7}, {Title: "COLLECTION", Drop: 1}, {Title: "ITEM"},
 		{Title: "USER", Drop: 2}, {Title: "CHANGE", Flex: true}, {Title: "POSITION", Drop: 3},
 	}
 	for _, c := range t.Changes {
-		s.Rows = append(s.Rows, Row{Cells: []Cell{
-			{Text: c.At.UTC().Format("15:04:05.000"), Tone: ToneDim}, {Text: c.Kind, Tone: changeTone(c.Kind)},
-			{Text: c.Collection, Tone: ToneDim}, {Text: c.Item}, {Text: c.User}, {Text: c.What}, {Text: c.Position, Tone: ToneDim},
-		}})
+		s.AddRow([]viewmodel.Cell{
+			viewmodel.Dim(c.At.UTC().Format("15:04:05.000")), {Text: c.Kind, Tone: changeTone(c.Kind)},
+			viewmodel.Dim(c.Collection), {Text: c.Item}, {Text: c.User}, {Text: c.What}, viewmodel.Dim(c.Position),
+		})
 	}
 	return s
 }
 
-func changeTone(kind string) Tone {
+func changeTone(kind string) viewmodel.Tone {
 	switch kind {
 	case api.KindSignal:
-		return ToneOK
+		return viewmodel.ToneOK
 	case api.KindDelete, api.KindDeleteUser, api.KindSchema, api.KindDeleteCollection:
-		return ToneWarn
+		return viewmodel.ToneWarn
 	}
-	return ToneStrong
+	return viewmodel.ToneStrong
 }
 
 // summaries says what the changes consist of, if there are any.
-func (t FeedTail) summaries() []Section {
+func (t Tail) summaries() []viewmodel.Section {
 	if len(t.Changes) == 0 {
 		return nil
 	}
-	shares := func(title string, of func(TailChange) string) Section {
+	shares := func(title string, of func(TailChange) string) viewmodel.Section {
 		const most = 5
 		counts := map[string]int{}
 		for _, c := range t.Changes {
@@ -113,14 +113,14 @@ func (t FeedTail) summaries() []Section {
 			}
 		}
 		keys := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
-		s := Section{Title: title, Remark: fmt.Sprintf("of the newest %d", len(t.Changes))}
-		s.Columns = []Column{{Width: 22}, {Width: 3, Right: true}, {Flex: true}}
+		s := viewmodel.Section{Title: title, Remark: fmt.Sprintf("of the newest %d", len(t.Changes))}
+		s.Columns = []viewmodel.Column{{Width: 22}, {Width: 3, Right: true}, {Flex: true}}
 		for _, key := range keys[:min(most, len(keys))] {
-			s.Rows = append(s.Rows, Row{Cells: []Cell{{Text: key}, {Text: strconv.Itoa(counts[key])}, {Bar: true, Done: float64(counts[key]) / float64(counts[keys[0]])}}})
+			s.AddRow([]viewmodel.Cell{{Text: key}, {Text: strconv.Itoa(counts[key])}, {Bar: true, Done: float64(counts[key]) / float64(counts[keys[0]])}})
 		}
 		return s
 	}
-	return []Section{
+	return []viewmodel.Section{
 		shares("kinds", func(c TailChange) string {
 			if c.Collection == "" {
 				return c.Kind

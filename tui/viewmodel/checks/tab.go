@@ -1,4 +1,4 @@
-package viewmodel
+package checks
 
 import (
 	"cmp"
@@ -9,62 +9,63 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// ChecksTab shows the findings of doctor and the backups. The findings are computed from the status on the screen,
+// Tab shows the findings of doctor and the backups. The findings are computed from the status on the screen,
 // so they cannot contradict it; only the store of the backups is polled.
-type ChecksTab struct{}
+type Tab struct{}
 
-// Title implements Tab.
-func (ChecksTab) Title() string { return "Checks" }
+// Title implements viewmodel.Tab.
+func (Tab) Title() string { return "Checks" }
 
-// Query implements Tab.
-func (ChecksTab) Query(in TabInput) (Query, time.Duration) {
+// Query implements viewmodel.Tab.
+func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	if in.Visible {
-		return Query{}, 10 * time.Second
+		return viewmodel.Query{}, 10 * time.Second
 	}
-	return Query{}, time.Minute
+	return viewmodel.Query{}, time.Minute
 }
 
-// Problem implements Tab. A warning makes no dot, as it does not change the exit code of doctor.
-func (ChecksTab) Problem(in TabInput) Problem {
+// Problem implements viewmodel.Tab. A warning makes no dot, as it does not change the exit code of doctor.
+func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	for _, f := range examine(in) {
 		// The first tab tells a planned transfer of leadership from a failure.
 		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Cluster.Severity
 		if f.Fails() && !planned {
-			return Problem{findingSeverity(f), "The check " + f.Check + " fails."}
+			return viewmodel.Problem{Severity: findingSeverity(f), Sentence: "The check " + f.Check + " fails."}
 		}
 	}
-	return Problem{}
+	return viewmodel.Problem{}
 }
 
 // examine returns the findings, worst first.
-func examine(in TabInput) []doctor.Finding {
+func examine(in viewmodel.TabInput) []doctor.Finding {
 	findings := doctor.Examine(doctor.Input{Status: *in.Status, Backups: backupsOf(in)})
 	urgency := func(f doctor.Finding) int {
-		return slices.Index([]bool{findingSeverity(f) == Crit, f.Fails(), f.Bad(), f.OK == nil, true}, true)
+		return slices.Index([]bool{findingSeverity(f) == viewmodel.Crit, f.Fails(), f.Bad(), f.OK == nil, true}, true)
 	}
 	slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return urgency(a) - urgency(b) })
 	return findings
 }
 
-func findingSeverity(f doctor.Finding) Severity {
+func findingSeverity(f doctor.Finding) viewmodel.Severity {
 	switch {
 	case !f.Bad():
-		return Info
+		return viewmodel.Info
 	case f.Severity == doctor.Page:
-		return Crit
+		return viewmodel.Crit
 	}
-	return Warn
+	return viewmodel.Warn
 }
 
-// Page implements Tab.
-func (ChecksTab) Page(in TabInput) Page {
+// Page implements viewmodel.Tab.
+func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	findings := examine(in)
-	p := Page{
+	p := viewmodel.Page{
 		Title: "checks", FromStatus: true,
-		Table: Table{Columns: []Column{
+		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "RESULT", Width: 8}, {Title: "CHECK"}, {Title: "NOW", Width: 6, Right: true}, {Title: "LIMIT", Right: true, Drop: 1}, {Title: "DETAIL", Flex: true},
 		}},
 		Legend: []string{
@@ -75,11 +76,11 @@ func (ChecksTab) Page(in TabInput) Page {
 	}
 	bad, open := 0, 0
 	for _, f := range findings {
-		row := Row{Kind: "finding", Name: f.Check}
-		detail := Cell{Text: cmp.Or(f.Detail, checkMeanings[f.Check].calm), Tone: ToneDim}
+		row := viewmodel.Row{Kind: "finding", Name: f.Check}
+		detail := viewmodel.Dim(cmp.Or(f.Detail, meanings[f.Check].calm))
 		if f.Bad() {
-			bad, detail = bad+1, Cell{Text: findingDetail(f)}
-			row.Next = Advice{detail.Text, f.Command}
+			bad, detail = bad+1, viewmodel.Cell{Text: findingDetail(f)}
+			row.Next = viewmodel.Advice{Text: detail.Text, Command: f.Command}
 		} else if f.OK == nil {
 			open, detail.Text = open+1, f.Detail
 		}
@@ -87,7 +88,7 @@ func (ChecksTab) Page(in TabInput) Page {
 		if f.OK != nil && f.Measured == nil {
 			measured = "-" // There is nothing to measure, such as a certificate without TLS.
 		}
-		row.Cells = []Cell{findingResult(f), {Text: f.Check}, {Text: measured}, {Text: findingLimit(f), Tone: ToneDim}, detail}
+		row.Cells = []viewmodel.Cell{findingResult(f), {Text: f.Check}, {Text: measured}, viewmodel.Dim(findingLimit(f)), detail}
 		p.Rows = append(p.Rows, row)
 	}
 	p.Remark = fmt.Sprintf("%d of %d pass", len(findings)-bad-open, len(findings))
@@ -95,28 +96,28 @@ func (ChecksTab) Page(in TabInput) Page {
 		p.Remark += fmt.Sprintf(", %d not known", open)
 	}
 	backups := backupsSection(in)
-	p.Below = []Section{backups, historySection(in, "members that can fail", 2, spareMembers)}
-	p.Detail = func(r Row) []Section {
+	p.Below = []viewmodel.Section{backups, in.SpareSection()}
+	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
-		sections := []Section{findingSection(f)}
+		sections := []viewmodel.Section{findingSection(f)}
 		if in.Open && (strings.HasPrefix(f.Check, "backup_") || f.Check == "recovery_point") {
 			return append(sections, backups)
 		}
-		return append(sections, measuredSection(in.Status), findingHistory(in, f), eventsSection(in))
+		return append(sections, measuredSection(in.Status), findingHistory(in, f), in.EventsSection())
 	}
 	return p
 }
 
-func findingResult(f doctor.Finding) Cell {
+func findingResult(f doctor.Finding) viewmodel.Cell {
 	switch {
 	case f.OK == nil:
-		return Cell{Mark: MarkUnknown, Tone: ToneDim}
-	case findingSeverity(f) == Crit:
-		return Cell{Mark: MarkDown, Text: strings.ToUpper(f.Severity), Tone: ToneCrit}
+		return viewmodel.Cell{Mark: viewmodel.MarkUnknown, Tone: viewmodel.ToneDim}
+	case findingSeverity(f) == viewmodel.Crit:
+		return viewmodel.Cell{Mark: viewmodel.MarkDown, Text: strings.ToUpper(f.Severity), Tone: viewmodel.ToneCrit}
 	case f.Bad():
-		return Cell{Mark: MarkSlow, Text: strings.ToUpper(f.Severity), Tone: ToneWarn}
+		return viewmodel.Cell{Mark: viewmodel.MarkSlow, Text: strings.ToUpper(f.Severity), Tone: viewmodel.ToneWarn}
 	}
-	return Cell{Mark: MarkUp, Text: "ok", Tone: ToneOK}
+	return viewmodel.Cell{Mark: viewmodel.MarkUp, Text: "ok", Tone: viewmodel.ToneOK}
 }
 
 func findingDetail(f doctor.Finding) string {
@@ -145,8 +146,8 @@ func findingLimit(f doctor.Finding) string {
 }
 
 // findingSection puts the command first, so that it is visible in the few lines below the list of a small screen.
-func findingSection(f doctor.Finding) Section {
-	s := Section{Title: f.Check, Remark: findingValue(f.Measured, f.Unit) + ", " + findingLimit(f)}
+func findingSection(f doctor.Finding) viewmodel.Section {
+	s := viewmodel.Section{Title: f.Check, Remark: findingValue(f.Measured, f.Unit) + ", " + findingLimit(f)}
 	result := findingResult(f)
 	switch {
 	case f.Bad():
@@ -154,47 +155,43 @@ func findingSection(f doctor.Finding) Section {
 	case f.OK == nil:
 		result.Text = cmp.Or(f.Detail, "not known")
 	default:
-		result.Text = cmp.Or(f.Detail, checkMeanings[f.Check].calm, result.Text)
+		result.Text = cmp.Or(f.Detail, meanings[f.Check].calm, result.Text)
 	}
-	s.Lines = []Line{{Cell: result}}
+	s.AddCell("", result)
 	if f.Bad() {
-		s.Lines = append(s.Lines, commandLine("", f.Command))
+		s.AddCommand("", f.Command)
 	}
-	if text := checkMeanings[f.Check].text; text != "" {
-		s.Lines = append(s.Lines, textLine("", text))
-	}
+	s.Add("", meanings[f.Check].text)
 	return s
 }
 
 // findingHistory charts the value that a check measures, as far as the statuses of the past have it.
-func findingHistory(in TabInput, f doctor.Finding) Section {
+func findingHistory(in viewmodel.TabInput, f doctor.Finding) viewmodel.Section {
 	const most = 30 // Each point takes all checks.
-	if n := len(in.Samples); n > most {
-		first := slices.IndexFunc(in.Samples, func(x Sample) bool { return in.Now.Sub(x.At) <= window })
-		recent := in.Samples[min(max(0, first), n-1):]
+	if recent := in.RecentSamples(); len(in.Samples) > most && len(recent) > 0 {
 		in.Samples = nil
 		for i := range most {
 			in.Samples = append(in.Samples, recent[i*(len(recent)-1)/(most-1)])
 		}
 	}
-	s := historySection(in, f.Check+" over time", 2, func(st *api.Status) float64 {
+	s := in.HistorySection(f.Check+" over time", 2, func(st *api.Status) float64 {
 		for _, then := range doctor.Examine(doctor.Input{Status: *st}) {
 			if then.Check == f.Check && then.Measured != nil {
 				return float64(*then.Measured)
 			}
 		}
-		return unknown
+		return viewmodel.Unknown
 	})
 	if !slices.ContainsFunc(s.Plot.Values, func(v float64) bool { return v >= 0 }) {
-		return chartSection("writes per second", in.Cluster.Writes, Plot{Least: 10})
+		return in.WritesSection()
 	}
 	s.Plot.Milliseconds = f.Unit == doctor.MS
 	return s
 }
 
 // measuredSection shows the values of each member, of which a finding has only the worst.
-func measuredSection(st *api.Status) Section {
-	s := Section{Title: "members", Extra: true, Table: Table{Columns: []Column{
+func measuredSection(st *api.Status) viewmodel.Section {
+	s := viewmodel.Section{Title: "members", Extra: true, Table: viewmodel.Table{Columns: []viewmodel.Column{
 		{Title: "MEMBER", Flex: true, Want: 8}, {Title: "BEHIND", Right: true}, {Title: "CLOCK", Width: 6, Right: true}, {Title: "DISK FREE", Right: true}, {Title: "VERSION", Drop: 1},
 	}}}
 	for i := range st.Regions {
@@ -202,21 +199,21 @@ func measuredSection(st *api.Status) Section {
 		if r.Role == api.RoleRemoved {
 			continue
 		}
-		cells := slices.Repeat([]Cell{{Text: words.Unknown, Tone: ToneDim}}, len(s.Columns))
-		cells[0] = Cell{Text: r.Name}
+		cells := slices.Repeat([]viewmodel.Cell{viewmodel.Dim(words.Unknown)}, len(s.Columns))
+		cells[0] = viewmodel.Cell{Text: r.Name}
 		if r.AppliedIndex != nil {
-			cells[1] = Cell{Text: words.CountOf(r.LagEvents)}
+			cells[1] = viewmodel.Cell{Text: words.CountOf(r.LagEvents)}
 		}
 		if r.ClockSkewMS != nil {
-			cells[2] = Cell{Text: fmt.Sprintf("%+dms", *r.ClockSkewMS)}
+			cells[2] = viewmodel.Cell{Text: fmt.Sprintf("%+dms", *r.ClockSkewMS)}
 		}
 		if d := r.Disk; d != nil && d.TotalBytes > 0 {
-			cells[3] = Cell{Text: fmt.Sprintf("%d%%", int64(float64(d.FreeBytes)/float64(d.TotalBytes)*100))}
+			cells[3] = viewmodel.Cell{Text: fmt.Sprintf("%d%%", int64(float64(d.FreeBytes)/float64(d.TotalBytes)*100))}
 		}
 		if r.Version != nil {
-			cells[4] = Cell{Text: *r.Version}
+			cells[4] = viewmodel.Cell{Text: *r.Version}
 		}
-		s.Rows = append(s.Rows, Row{Cells: cells})
+		s.AddRow(cells)
 	}
 	return s
 }

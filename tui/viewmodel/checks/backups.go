@@ -1,4 +1,4 @@
-package viewmodel
+package checks
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -70,8 +71,8 @@ func (r BackupsReport) For(cluster string) doctor.Backups {
 }
 
 // backupsOf returns what the last poll found of the cluster on the screen.
-func backupsOf(in TabInput) doctor.Backups {
-	report, polled := DataOf[BackupsReport](in.Report())
+func backupsOf(in viewmodel.TabInput) doctor.Backups {
+	report, polled := viewmodel.DataOf[BackupsReport](in.Report())
 	if !polled {
 		return doctor.Backups{Pending: true}
 	}
@@ -85,35 +86,35 @@ func backupsOf(in TabInput) doctor.Backups {
 func recoveryAge(b doctor.Backups, now time.Time) string {
 	age := now.Sub(b.RecoveryPoint())
 	if b.RecoveryPoint().Equal(b.LogEnd) {
-		return wholeSeconds(age-b.ReadAgo) + " behind"
+		return words.WholeSeconds(age-b.ReadAgo) + " behind"
 	}
-	return wholeSeconds(age) + " ago"
+	return words.WholeSeconds(age) + " ago"
 }
 
 // RecoveryPoint returns the recovery point for the first tab. Its text is empty if the context names no store, or that has not
 // been read yet.
-func (ChecksTab) RecoveryPoint(in TabInput) Cell {
+func (Tab) RecoveryPoint(in viewmodel.TabInput) viewmodel.Cell {
 	switch b := backupsOf(in); {
 	case b.Store == "":
-		return Cell{}
+		return viewmodel.Cell{}
 	case b.Err != nil:
-		return Cell{Text: "unknown", Tone: ToneWarn}
+		return viewmodel.Cell{Text: "unknown", Tone: viewmodel.ToneWarn}
 	case b.RecoveryPoint().IsZero():
-		return Cell{Text: "none", Tone: ToneWarn}
+		return viewmodel.Cell{Text: "none", Tone: viewmodel.ToneWarn}
 	case slices.ContainsFunc(examine(in), func(f doctor.Finding) bool {
 		return f.Bad() && (f.Check == "recovery_point" || f.Check == "backup_age" && b.LogEnd.IsZero())
 	}):
-		return Cell{Text: recoveryAge(b, in.Status.At), Tone: ToneWarn}
+		return viewmodel.Cell{Text: recoveryAge(b, in.Status.At), Tone: viewmodel.ToneWarn}
 	default:
-		return Cell{Text: recoveryAge(b, in.Status.At)}
+		return viewmodel.Cell{Text: recoveryAge(b, in.Status.At)}
 	}
 }
 
 // backupsSection lists the backups of this cluster, after the point to which it can be restored.
-func backupsSection(in TabInput) Section {
+func backupsSection(in viewmodel.TabInput) viewmodel.Section {
 	const moment = "2006-01-02 15:04:05Z"
-	s := Section{Title: "backups"}
-	report, polled := DataOf[BackupsReport](in.Report())
+	s := viewmodel.Section{Title: "backups"}
+	report, polled := viewmodel.DataOf[BackupsReport](in.Report())
 	own := report.of(in.Status.ClusterID)
 	s.Remark = report.Store
 	found, log := backupsOf(in), report.logOf(in.Status.ClusterID)
@@ -122,29 +123,31 @@ func backupsSection(in TabInput) Section {
 	}
 	switch {
 	case !polled:
-		s.Lines = []Line{noteLine("The store has not been read yet.")}
+		s.Say(viewmodel.ToneDim, "The store has not been read yet.")
 	case report.Store == "":
-		s.Lines = []Line{textLine("", "Backups appear here when the context names their store."), commandLine("", "tidalctl help contexts")}
+		s.Add("", "Backups appear here when the context names their store.")
+		s.AddCommand("", "tidalctl help contexts")
 	case report.Error != "":
-		s.Lines = []Line{{Cell: Cell{Text: "The store was not read: " + report.Error, Tone: ToneWarn}}}
+		s.Say(viewmodel.ToneWarn, "The store was not read: "+report.Error)
 	case len(own) == 0:
-		s.Lines = []Line{textLine("", "The store has no backup of this cluster."), commandLine("", "tidalctl backup save "+words.Quote(report.Store))}
+		s.Add("", "The store has no backup of this cluster.")
+		s.AddCommand("", "tidalctl backup save "+words.Quote(report.Store))
 	default:
 		point := found.RecoveryPoint().UTC().Format(moment) + ", " + recoveryAge(found, in.Status.At)
 		if last, index := in.Status.RelayLogLen, max(own[0].Index, log.LastIndex); last != nil && *last >= index {
-			point += "; " + counted(int(*last-index), "log entry", "log entries") + " since"
+			point += "; " + words.Plural(int(*last-index), "log entry") + " since"
 		}
-		s.Lines = []Line{{"recovery point", Cell{Text: point, Tone: ToneStrong}}}
+		s.AddCell("recovery point", viewmodel.Cell{Text: point, Tone: viewmodel.ToneStrong})
 		if !log.To.IsZero() {
 			from := log.From.Add(time.Second - 1) // rounded up, so that the second that is shown can be restored
-			s.Lines = append(s.Lines, textLine("any moment", from.UTC().Format(moment)+" to "+log.To.UTC().Format(moment)))
+			s.Add("any moment", from.UTC().Format(moment)+" to "+log.To.UTC().Format(moment))
 		}
-		s.Columns = []Column{{Title: "BACKUP"}, {Title: "TAKEN", Flex: true}, {Title: "AGO", Right: true}, {Title: "INDEX", Right: true, Drop: 2}, {Title: "SIZE", Right: true}, {Title: "NEW", Right: true, Drop: 1}}
+		s.Columns = []viewmodel.Column{{Title: "BACKUP"}, {Title: "TAKEN", Flex: true}, {Title: "AGO", Right: true}, {Title: "INDEX", Right: true, Drop: 2}, {Title: "SIZE", Right: true}, {Title: "NEW", Right: true, Drop: 1}}
 		for _, b := range own {
-			s.Rows = append(s.Rows, Row{Cells: []Cell{
-				{Text: b.ID[:min(8, len(b.ID))]}, {Text: b.TakenAt.UTC().Format("2006-01-02 15:04Z")}, {Text: wholeSeconds(in.Status.At.Sub(b.TakenAt)), Tone: ToneDim},
-				{Text: words.Count(b.Index)}, {Text: words.Bytes(b.Bytes)}, {Text: words.Bytes(b.NewBytes), Tone: ToneDim},
-			}})
+			s.AddRow([]viewmodel.Cell{
+				{Text: b.ID[:min(8, len(b.ID))]}, {Text: b.TakenAt.UTC().Format("2006-01-02 15:04Z")}, viewmodel.Dim(words.WholeSeconds(in.Status.At.Sub(b.TakenAt))),
+				{Text: words.Count(b.Index)}, {Text: words.Bytes(b.Bytes)}, viewmodel.Dim(words.Bytes(b.NewBytes)),
+			})
 		}
 	}
 	return s

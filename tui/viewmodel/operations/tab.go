@@ -1,4 +1,4 @@
-package viewmodel
+package operations
 
 import (
 	"cmp"
@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// OperationsTab lists the faults in force, the operations of all members and the drills.
-type OperationsTab struct {
+// Tab lists the faults in force, the operations of all members and the drills.
+type Tab struct {
 	// Drills returns the drills with their steps for a cluster. It must be pure. nil: there are none.
 	Drills func(api.Status) []DrillPlan
 }
@@ -27,45 +28,48 @@ type DrillPlan struct {
 // PlannedStep is one step of a DrillPlan.
 type PlannedStep struct{ Name, Command string }
 
-// OperationsReport is the result of a poll of the tab.
-type OperationsReport struct {
+// Report is the result of a poll of the tab.
+type Report struct {
 	Operations []api.Operation `json:"operations"`       // newest first, without dry runs
 	Older      int             `json:"older,omitempty"`  // operations that were left out
 	Silent     []string        `json:"silent,omitempty"` // members whose operations are missing
 }
 
-// Title implements Tab.
-func (OperationsTab) Title() string { return "Operations" }
+// troubleLasts is for how long after its end an operation that may have left something undone gives the tab a dot.
+const troubleLasts = 5 * time.Minute
 
-// Query implements Tab.
-func (OperationsTab) Query(in TabInput) (Query, time.Duration) {
+// Title implements viewmodel.Tab.
+func (Tab) Title() string { return "Operations" }
+
+// Query implements viewmodel.Tab.
+func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	if in.Visible {
-		return Query{}, 2 * time.Second
+		return viewmodel.Query{}, 2 * time.Second
 	}
-	return Query{}, 10 * time.Second
+	return viewmodel.Query{}, 10 * time.Second
 }
 
-// Problem implements Tab: a fault is in force, or an operation of the last five minutes may have left something
+// Problem implements viewmodel.Tab: a fault is in force, or an operation of the last five minutes may have left something
 // undone. A refusal changed nothing, and a later success of the same operation settles a failure.
-func (OperationsTab) Problem(in TabInput) Problem {
+func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	if slices.ContainsFunc(in.Status.Regions, func(r api.Region) bool { return len(r.Faults) > 0 }) {
-		return Problem{Warn, "A fault is in force."}
+		return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "A fault is in force."}
 	}
-	report, _ := DataOf[OperationsReport](in.Report())
+	report, _ := viewmodel.DataOf[Report](in.Report())
 	for i, op := range report.Operations {
 		repeated := func(later api.Operation) bool {
 			return later.Verb == op.Verb && later.Target == op.Target && later.State == api.OperationDone
 		}
 		ended := cmp.Or(op.FinishedAt, &op.StartedAt)
-		if !leftUndone(op) || in.Status.At.Sub(*ended) > window || slices.ContainsFunc(report.Operations[:i], repeated) {
+		if !leftUndone(op) || in.Status.At.Sub(*ended) > troubleLasts || slices.ContainsFunc(report.Operations[:i], repeated) {
 			continue
 		}
 		if op.State == api.OperationUnknown {
-			return Problem{Warn, "The outcome of " + operationTitle(op) + " is unknown."}
+			return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "The outcome of " + operationTitle(op) + " is unknown."}
 		}
-		return Problem{Warn, "The operation " + operationTitle(op) + " failed."}
+		return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "The operation " + operationTitle(op) + " failed."}
 	}
-	return Problem{}
+	return viewmodel.Problem{}
 }
 
 func wasRefused(op api.Operation) bool {
@@ -78,20 +82,22 @@ func leftUndone(op api.Operation) bool {
 
 func operationTitle(op api.Operation) string { return strings.TrimSpace(op.Verb + " " + op.Target) }
 
-// Page implements Tab.
-func (t OperationsTab) Page(in TabInput) Page {
-	report, polled := DataOf[OperationsReport](in.Report())
-	p := Page{
+// Page implements viewmodel.Tab.
+func (t Tab) Page(in viewmodel.TabInput) viewmodel.Page {
+	report, polled := viewmodel.DataOf[Report](in.Report())
+	p := viewmodel.Page{
 		Title:   "operations",
 		Purpose: "Changes of the cluster and faults of drills appear here. There are none yet.",
 		Create:  "tidalctl drill run leader-loss",
 		Legend:  []string{"A fault ends automatically when its time is over. Dry runs are not listed."},
-		Table: Table{Columns: []Column{
+		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "STATE", Width: 9}, {Title: "WHAT", Want: 24}, {Title: "AGO", Width: 6, Right: true}, {Title: "TOOK", Width: 5, Right: true, Drop: 1}, {Title: "RESULT", Flex: true},
 		}},
 	}
-	details := map[string]func() []Section{}
-	add := func(r Row, detail func() []Section) { p.Rows, details[r.Key()] = append(p.Rows, r), detail }
+	details := map[string]func() []viewmodel.Section{}
+	add := func(r viewmodel.Row, detail func() []viewmodel.Section) {
+		p.Rows, details[r.Key()] = append(p.Rows, r), detail
+	}
 	faults := faultsInForce(in, report.Operations)
 	for _, f := range faults {
 		add(f.row(), f.detail)
@@ -99,34 +105,31 @@ func (t OperationsTab) Page(in TabInput) Page {
 	for _, running := range []bool{true, false} {
 		for _, op := range report.Operations {
 			if running == (op.State == api.OperationRunning) {
-				add(operationRow(op, in.Status.At), func() []Section { return operationDetail(op) })
+				add(operationRow(op, in.Status.At), func() []viewmodel.Section { return operationDetail(op) })
 			}
 		}
 	}
 	p.Intro = polled && len(p.Rows) == 0 && len(report.Silent) == 0
 	if t.Drills != nil {
 		for _, d := range t.Drills(*in.Status) {
-			add(drillRow(d), func() []Section { return drillDetail(d) })
+			add(drillRow(d), func() []viewmodel.Section { return drillDetail(d) })
 		}
 	}
-	p.Remark = counted(len(faults), "fault", "faults")
+	p.Remark = words.Plural(len(faults), "fault")
 	switch {
 	case report.Older > 0:
 		p.Remark += fmt.Sprintf(", the newest %d of %d operations", len(report.Operations), len(report.Operations)+report.Older)
 	case polled:
-		p.Remark += ", " + counted(len(report.Operations), "operation", "operations")
+		p.Remark += ", " + words.Plural(len(report.Operations), "operation")
 	}
 	if len(report.Silent) > 0 {
 		p.Missing = "No response from " + strings.Join(report.Silent, ", ") + "; operations that ran there are missing."
 	}
-	p.Detail = func(r Row) []Section {
-		voters := historySection(in, "voters up", float64(in.Status.Quorum.Voters), func(st *api.Status) float64 { return float64(st.Quorum.Up) })
-		return append(details[r.Key()](), voters, eventsSection(in))
+	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
+		voters := in.HistorySection("voters up", float64(in.Status.Quorum.Voters), func(st *api.Status) float64 { return float64(st.Quorum.Up) })
+		return append(details[r.Key()](), voters, in.EventsSection())
 	}
-	p.Below = []Section{
-		chartSection("writes per second", in.Cluster.Writes, Plot{Least: 10}),
-		chartSection("worst lag", in.Cluster.Lag, Plot{Least: 100, Milliseconds: true}),
-	}
+	p.Below = []viewmodel.Section{in.WritesSection(), in.LagSection()}
 	return p
 }
 
@@ -137,7 +140,7 @@ type faultGroup struct {
 	left, total time.Duration
 }
 
-func faultsInForce(in TabInput, ops []api.Operation) []faultGroup {
+func faultsInForce(in viewmodel.TabInput, ops []api.Operation) []faultGroup {
 	var groups []faultGroup
 	for i := range in.Status.Regions {
 		for _, f := range in.Status.Regions[i].Faults {
@@ -171,59 +174,61 @@ func (g faultGroup) title() string {
 	return verb + "several members"
 }
 
-func (g faultGroup) remaining() Cell {
-	return Cell{Text: wholeSeconds(g.left) + " left", Tone: ToneWarn, Bar: g.total > 0, Done: float64(g.left) / float64(max(1, g.total))}
+func (g faultGroup) remaining() viewmodel.Cell {
+	return viewmodel.Cell{Text: words.WholeSeconds(g.left) + " left", Tone: viewmodel.ToneWarn, Bar: g.total > 0, Done: float64(g.left) / float64(max(1, g.total))}
 }
 
 func (g faultGroup) heal() string { return "tidalctl heal " + words.Quote(g.id) }
 
-func (g faultGroup) row() Row {
-	ago := Cell{}
+func (g faultGroup) row() viewmodel.Row {
+	ago := viewmodel.Cell{}
 	if g.total > 0 {
-		ago = Cell{Text: wholeSeconds(g.total - g.left), Tone: ToneDim}
+		ago = viewmodel.Dim(words.WholeSeconds(g.total - g.left))
 	}
-	return Row{
-		Kind: "fault", Name: g.id, Args: []string{g.id}, Next: Advice{"End the fault now.", g.heal()},
-		Cells: []Cell{{Mark: MarkCut, Text: "fault", Tone: ToneWarn}, {Text: g.title()}, ago, {}, g.remaining()},
+	return viewmodel.Row{
+		Kind: "fault", Name: g.id, Args: []string{g.id}, Next: viewmodel.Advice{Text: "End the fault now.", Command: g.heal()},
+		Cells: []viewmodel.Cell{{Mark: viewmodel.MarkCut, Text: "fault", Tone: viewmodel.ToneWarn}, {Text: g.title()}, ago, {}, g.remaining()},
 	}
 }
 
-func (g faultGroup) detail() []Section {
-	links := Section{Title: "links", Table: Table{Columns: []Column{{Title: "MEMBER"}, {Title: "PEER"}, {Title: "DIRECTION"}, {Title: "MESSAGES", Flex: true}}}}
+func (g faultGroup) detail() []viewmodel.Section {
+	links := viewmodel.Section{Title: "links", Table: viewmodel.Table{Columns: []viewmodel.Column{{Title: "MEMBER"}, {Title: "PEER"}, {Title: "DIRECTION"}, {Title: "MESSAGES", Flex: true}}}}
 	for _, f := range g.faults {
 		effect := "dropped"
 		if f.Effect == api.FaultDelay {
 			effect = "delayed by " + words.AgeOf(&f.DelayMS)
 		}
-		links.Rows = append(links.Rows, Row{Cells: []Cell{{Text: f.Member}, {Text: f.Peer}, {Text: f.Direction}, {Text: effect}}})
+		links.AddRow([]viewmodel.Cell{{Text: f.Member}, {Text: f.Peer}, {Text: f.Direction}, {Text: effect}})
 	}
-	return []Section{{Title: g.title(), Remark: "fault", Lines: []Line{
-		{"time", g.remaining()},
-		textLine("ends", "automatically at "+g.faults[0].ExpiresAt.UTC().Format("15:04:05Z")),
-		commandLine("end now", g.heal()),
-	}}, links}
+	about := viewmodel.Section{Title: g.title(), Remark: "fault"}
+	about.AddCell("time", g.remaining())
+	about.Add("ends", "automatically at "+g.faults[0].ExpiresAt.UTC().Format("15:04:05Z"))
+	about.AddCommand("end now", g.heal())
+	return []viewmodel.Section{about, links}
 }
 
-func drillRow(d DrillPlan) Row {
-	return Row{
+func drillRow(d DrillPlan) viewmodel.Row {
+	return viewmodel.Row{
 		Kind: "drill", Name: d.Name, Args: []string{d.Name},
-		Cells: []Cell{{Text: "  drill", Tone: ToneDim}, {Text: d.Name}, {}, {}, {Text: strings.TrimPrefix(d.Goal, "Show that "), Tone: ToneDim}},
+		Cells: []viewmodel.Cell{viewmodel.Dim("  drill"), {Text: d.Name}, {}, {}, viewmodel.Dim(strings.TrimPrefix(d.Goal, "Show that "))},
 	}
 }
 
-func drillDetail(d DrillPlan) []Section {
-	about := Section{Title: "drill " + d.Name, Lines: []Line{textLine("", d.Goal+"."), commandLine("", "tidalctl drill run "+d.Name)}}
+func drillDetail(d DrillPlan) []viewmodel.Section {
+	about := viewmodel.Section{Title: "drill " + d.Name}
+	about.Add("", d.Goal+".")
+	about.AddCommand("", "tidalctl drill run "+d.Name)
 	if d.Refusal != "" {
-		about.Lines = append(about.Lines, Line{Cell: Cell{Text: "It cannot run now: " + d.Refusal + ".", Tone: ToneWarn}})
-		return []Section{about}
+		about.Say(viewmodel.ToneWarn, "It cannot run now: "+d.Refusal+".")
+		return []viewmodel.Section{about}
 	}
-	steps := Section{Title: "steps"}
+	steps := viewmodel.Section{Title: "steps"}
 	all := slices.Concat([]PlannedStep{{Name: "wait until the cluster is healthy; clients begin to write"}}, d.Steps, []PlannedStep{{Name: "end all faults; every member must have each acknowledged write"}})
 	for i, s := range all {
-		steps.Lines = append(steps.Lines, textLine(fmt.Sprint(i+1), s.Name))
+		steps.Add(fmt.Sprint(i+1), s.Name)
 		if s.Command != "" {
-			steps.Lines = append(steps.Lines, Line{" ", Cell{Text: s.Command, Tone: ToneDim}})
+			steps.AddCell(" ", viewmodel.Dim(s.Command))
 		}
 	}
-	return []Section{about, steps}
+	return []viewmodel.Section{about, steps}
 }

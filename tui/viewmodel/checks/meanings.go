@@ -1,8 +1,8 @@
-package viewmodel
+package checks
 
-// checkMeanings explains the checks of doctor: calm is the summary of a check that passes, and text says why the
+// meanings explains the checks of doctor: calm is the summary of a check that passes, and text says why the
 // check matters.
-var checkMeanings = map[string]struct{ calm, text string }{
+var meanings = map[string]struct{ calm, text string }{
 	"no_leader":           {"the cluster has a leader", "Only a leader accepts writes. An election needs a majority of the voters, and normally takes about a second."},
 	"none_to_spare":       {"a member can fail", "Counts the members that can fail before writes stop or a shard has no copy. At 0, postpone restarts and upgrades."},
 	"unresolved":          {"no states are in dispute", "Members have different states at the same log index, and no majority decides between them. An operator must choose the member to trust."},

@@ -1,15 +1,15 @@
-package viewmodel
+package data
 
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -39,10 +39,9 @@ type Share struct {
 	Score float64 `json:"score"`
 }
 
-// The limits of a list: its columns of attributes, and the characters of a title and of another value.
+// The limits of a list: its columns of attributes, and the characters of a value other than the title.
 const (
 	itemColumns = 4
-	titleRunes  = 80
 	valueRunes  = 20
 )
 
@@ -125,9 +124,10 @@ func (list *Items) describe(raw []json.RawMessage) {
 	all := make([]map[string]string, len(raw))
 	count, width := map[string]int{}, map[string]int{}
 	for i := range raw {
-		all[i] = attributesOf(raw[i])
-		list.Items[i].Title = itemTitle(all[i])
-		delete(all[i], titleAttribute(all[i]))
+		all[i] = words.Attributes(raw[i])
+		title := words.TitleAttribute(all[i])
+		list.Items[i].Title = words.Shorten(all[i][title], viewmodel.TitleRunes)
+		delete(all[i], title)
 		for name, value := range all[i] {
 			count[name], width[name] = count[name]+1, max(width[name], len(name), len(value))
 		}
@@ -138,92 +138,38 @@ func (list *Items) describe(raw []json.RawMessage) {
 	slices.Sort(list.Columns) // They keep their places while the results change.
 	for i := range all {
 		for _, name := range list.Columns {
-			list.Items[i].Values = append(list.Items[i].Values, firstRunes(all[i][name], valueRunes))
+			list.Items[i].Values = append(list.Items[i].Values, words.Shorten(all[i][name], valueRunes))
 		}
 	}
-}
-
-// attributesOf returns the attributes of an item as text: strings without their quotes, and other values as they were written.
-func attributesOf(raw json.RawMessage) map[string]string {
-	var values map[string]json.RawMessage
-	_ = json.Unmarshal(raw, &values) // Anything but an object has no attributes.
-	attrs := make(map[string]string, len(values))
-	for name, value := range values {
-		var text string
-		var texts []string
-		switch {
-		case string(value) == "null":
-		case value[0] == '"' && json.Unmarshal(value, &text) == nil:
-			attrs[name] = text
-		case value[0] == '[' && json.Unmarshal(value, &texts) == nil:
-			attrs[name] = strings.Join(texts, ", ")
-		default:
-			attrs[name] = string(value)
-		}
-	}
-	return attrs
-}
-
-// TitleOf returns the beginning of the title or name of an item; empty: it has neither.
-func TitleOf(attrs json.RawMessage) string { return itemTitle(attributesOf(attrs)) }
-
-func itemTitle(attrs map[string]string) string {
-	return firstRunes(attrs[titleAttribute(attrs)], titleRunes)
-}
-
-func titleAttribute(attrs map[string]string) string {
-	if attrs["title"] == "" {
-		return "name"
-	}
-	return "title"
-}
-
-// firstRunes returns text in at most n characters, of which the last three say if it was cut.
-func firstRunes(text string, n int) string {
-	if runes := []rune(text); len(runes) > n {
-		return string(runes[:n-3]) + "..."
-	}
-	return text
-}
-
-// scoreText prints a score with about three significant digits, or all digits before the point.
-func scoreText(score float64) string {
-	switch {
-	case score >= 100:
-		return words.Count(uint64(score + 0.5))
-	case score >= 1 || score == 0:
-		return fmt.Sprintf("%.2f", score)
-	}
-	return fmt.Sprintf("%.3f", score)
 }
 
 // table lists the items. A column of reasons with the given title takes the place of the attributes, if there are reasons.
-func (list Items) table(reasons string) Table {
-	t := Table{Columns: []Column{{Title: "ITEM"}, {Title: "TITLE", Width: 24, Flex: true}, {Title: "SCORE", Right: true}}}
+func (list Items) table(reasons string) viewmodel.Table {
+	t := viewmodel.Table{Columns: []viewmodel.Column{{Title: "ITEM"}, {Title: "TITLE", Width: 24, Flex: true}, {Title: "SCORE", Right: true}}}
 	explained := reasons != "" && slices.ContainsFunc(list.Items, func(x Item) bool { return x.Reason != "" })
 	if explained {
 		t.Columns[1].Flex = false
-		t.Columns = append(t.Columns, Column{Title: reasons, Flex: true})
+		t.Columns = append(t.Columns, viewmodel.Column{Title: reasons, Flex: true})
 	} else {
 		for i, name := range list.Columns {
 			numeric := !slices.ContainsFunc(list.Items, func(x Item) bool {
 				_, err := strconv.ParseFloat(cmp.Or(x.value(i), "0"), 64)
 				return err != nil
 			})
-			t.Columns = append(t.Columns, Column{Title: strings.ToUpper(firstRunes(name, valueRunes)), Right: numeric, Drop: 1 + i})
+			t.Columns = append(t.Columns, viewmodel.Column{Title: strings.ToUpper(words.Shorten(name, valueRunes)), Right: numeric, Drop: 1 + i})
 		}
 	}
 	for _, x := range list.Items {
-		cells := []Cell{{Text: x.ID, Tone: ToneDim}, {Text: x.Title}, {Text: scoreText(x.Score), Tone: ToneOK}}
+		cells := []viewmodel.Cell{viewmodel.Dim(x.ID), {Text: x.Title}, {Text: words.Score(x.Score), Tone: viewmodel.ToneOK}}
 		if explained {
-			cells[1].Text = firstRunes(x.Title, 32)
-			cells = append(cells, Cell{Text: x.Reason, Tone: ToneDim})
+			cells[1].Text = words.Shorten(x.Title, 32)
+			cells = append(cells, viewmodel.Dim(x.Reason))
 		} else {
 			for i := range list.Columns {
-				cells = append(cells, Cell{Text: x.value(i), Tone: ToneDim})
+				cells = append(cells, viewmodel.Dim(x.value(i)))
 			}
 		}
-		t.Rows = append(t.Rows, Row{Kind: itemKind, Name: x.ID, Cells: cells})
+		t.Rows = append(t.Rows, viewmodel.Row{Kind: itemKind, Name: x.ID, Cells: cells})
 	}
 	return t
 }
@@ -237,12 +183,12 @@ func (x Item) value(column int) string {
 }
 
 // section shows the items under a title.
-func (list Items) section(title string) Section {
-	s := Section{Title: title, Table: list.table("")}
+func (list Items) section(title string) viewmodel.Section {
+	s := viewmodel.Section{Title: title, Table: list.table("")}
 	if list.Incomplete != "" {
-		s.Lines = []Line{{Cell: Cell{Text: "Incomplete: " + list.Incomplete + ".", Tone: ToneWarn}}}
+		s.Say(viewmodel.ToneWarn, "Incomplete: "+list.Incomplete+".")
 	} else if len(list.Items) == 0 {
-		s.Lines = []Line{{Cell: Cell{Text: "There are no such items.", Tone: ToneDim}}}
+		s.Say(viewmodel.ToneDim, "There are no such items.")
 	}
 	return s
 }

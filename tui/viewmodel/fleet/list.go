@@ -1,4 +1,4 @@
-package viewmodel
+package fleet
 
 import (
 	"cmp"
@@ -7,26 +7,27 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// fleetHealths are the healths of clusters, the worst first, as the hub orders them.
-var fleetHealths = [...]string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK}
+// healthOrder are the healths of clusters, the worst first, as the hub orders them.
+var healthOrder = [...]string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK}
 
-// fleetCounts are numbers of clusters, in the order of fleetHealths.
-type fleetCounts [len(fleetHealths)]int
+// healthCounts are numbers of clusters, in the order of healthOrder.
+type healthCounts [len(healthOrder)]int
 
-func (c fleetCounts) total() int { return c[0] + c[1] + c[2] + c[3] }
+func (c healthCounts) total() int { return c[0] + c[1] + c[2] + c[3] }
 
-// fleetCluster is the latest event of a cluster. It does not change once it is in a list.
-type fleetCluster struct {
+// cluster is the latest event of a cluster. It does not change once it is in a list.
+type cluster struct {
 	api.ClusterEvent
-	rank   int    // index in fleetHealths
+	rank   int    // index in healthOrder
 	values string // of its labels, in the order of their names
 	text   string // what a filter searches, in lower case
 }
 
-func newFleetCluster(e api.ClusterEvent) *fleetCluster {
-	if !slices.Contains(fleetHealths[:], e.Health) {
+func newCluster(e api.ClusterEvent) *cluster {
+	if !slices.Contains(healthOrder[:], e.Health) {
 		e.Health = api.HealthUnknown
 	}
 	var values []string
@@ -34,27 +35,27 @@ func newFleetCluster(e api.ClusterEvent) *fleetCluster {
 	for _, name := range slices.Sorted(maps.Keys(e.Labels)) {
 		values, text = append(values, e.Labels[name]), append(text, name+"="+e.Labels[name])
 	}
-	return &fleetCluster{e, slices.Index(fleetHealths[:], e.Health), strings.Join(values, " "), strings.ToLower(strings.Join(text, " "))}
+	return &cluster{e, slices.Index(healthOrder[:], e.Health), strings.Join(values, " "), strings.ToLower(strings.Join(text, " "))}
 }
 
-func clustersByName(a, b *fleetCluster) int { return strings.Compare(a.Cluster, b.Cluster) }
+func clustersByName(a, b *cluster) int { return strings.Compare(a.Cluster, b.Cluster) }
 
-func clustersByHealth(a, b *fleetCluster) int {
+func clustersByHealth(a, b *cluster) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), b.Since.Compare(a.Since), clustersByName(a, b))
 }
 
-// FleetList is one state of a fleet. It never changes, so a screen can read it while the next one is made.
-type FleetList struct {
-	byName, byHealth       []*fleetCluster
-	counts                 fleetCounts
-	groups                 []fleetGroup // the worst first
+// List is one state of a fleet. It never changes, so a screen can read it while the next one is made.
+type List struct {
+	byName, byHealth       []*cluster
+	counts                 healthCounts
+	groups                 []labelGroup // the worst first
 	nameBytes, valuesBytes int          // of the longest so far, so that columns keep their width while the list scrolls
 	full                   bool
 	stale                  *api.FleetStale
 }
 
 // Stale returns the list with the reason why it may lack changes; with nil, the list itself.
-func (l *FleetList) Stale(why *api.FleetStale) *FleetList {
+func (l *List) Stale(why *api.FleetStale) *List {
 	if why == nil {
 		return l
 	}
@@ -63,21 +64,21 @@ func (l *FleetList) Stale(why *api.FleetStale) *FleetList {
 	return &marked
 }
 
-// fleetGroup counts the clusters that have one value of a label.
-type fleetGroup struct {
+// labelGroup counts the clusters that have one value of a label.
+type labelGroup struct {
 	label  string // name=value
-	counts fleetCounts
+	counts healthCounts
 }
 
-// maxFleetGroups is more than a screen has lines for.
-const maxFleetGroups = 100
+// maxGroups is more than a screen has lines for.
+const maxGroups = 100
 
-// WorstOfFleet returns a list that counts all clusters of a status, but has only its rows.
-func WorstOfFleet(s api.FleetStatus) *FleetList {
-	l := new(FleetIndex).Apply(s.Rows, s.Full)
+// Worst returns a list that counts all clusters of a status, but has only its rows.
+func Worst(s api.FleetStatus) *List {
+	l := new(Index).Apply(s.Rows, s.Full)
 	if s.More > 0 {
 		l.groups = nil // they would count only a part
-		for rank, health := range fleetHealths {
+		for rank, health := range healthOrder {
 			l.counts[rank] = s.Counts[health]
 		}
 	}
@@ -85,49 +86,49 @@ func WorstOfFleet(s api.FleetStatus) *FleetList {
 }
 
 // Len returns the number of clusters that have a row. A nil list has none.
-func (l *FleetList) Len() int {
+func (l *List) Len() int {
 	if l == nil {
 		return 0
 	}
 	return len(l.byName)
 }
 
-func (l *FleetList) find(name string) *fleetCluster {
+func (l *List) find(name string) *cluster {
 	if l == nil {
 		return nil
 	}
-	at, ok := slices.BinarySearchFunc(l.byName, name, func(c *fleetCluster, name string) int { return strings.Compare(c.Cluster, name) })
+	at, ok := slices.BinarySearchFunc(l.byName, name, func(c *cluster, name string) int { return strings.Compare(c.Cluster, name) })
 	if !ok {
 		return nil
 	}
 	return l.byName[at]
 }
 
-// FleetIndex makes each list of a fleet from the one before, without sorting all clusters again. The zero value is an empty
+// Index makes each list of a fleet from the one before, without sorting all clusters again. The zero value is an empty
 // fleet. It is not safe for concurrent use.
-type FleetIndex struct {
-	list   *FleetList
-	labels map[string]fleetCounts // by name=value
+type Index struct {
+	list   *List
+	labels map[string]healthCounts // by name=value
 }
 
 // Apply returns the list after the changes, which has at most one event for each cluster. An event with Removed set removes
 // its cluster. full says that the hub refuses further clusters. If nothing has changed, the list is the same as before.
-func (x *FleetIndex) Apply(changes []api.ClusterEvent, full bool) *FleetList {
+func (x *Index) Apply(changes []api.ClusterEvent, full bool) *List {
 	if x.list == nil {
-		x.list, x.labels = &FleetList{}, map[string]fleetCounts{}
+		x.list, x.labels = &List{}, map[string]healthCounts{}
 	}
 	if len(changes) == 0 && full == x.list.full {
 		return x.list
 	}
 	next := *x.list
-	var gone, added []*fleetCluster
+	var gone, added []*cluster
 	for _, e := range changes {
 		if old := x.list.find(e.Cluster); old != nil {
 			gone = append(gone, old)
 			x.count(&next, old, -1)
 		}
 		if !e.Removed {
-			c := newFleetCluster(e)
+			c := newCluster(e)
 			added = append(added, c)
 			x.count(&next, c, 1)
 			next.nameBytes, next.valuesBytes = max(next.nameBytes, len(c.Cluster)), max(next.valuesBytes, len(c.values))
@@ -140,7 +141,7 @@ func (x *FleetIndex) Apply(changes []api.ClusterEvent, full bool) *FleetList {
 	return x.list
 }
 
-func (x *FleetIndex) count(l *FleetList, c *fleetCluster, by int) {
+func (x *Index) count(l *List, c *cluster, by int) {
 	l.counts[c.rank] += by
 	for name, value := range c.Labels {
 		label := name + "=" + value
@@ -156,25 +157,25 @@ func (x *FleetIndex) count(l *FleetList, c *fleetCluster, by int) {
 
 // worstGroups returns the values of labels with the most clusters in trouble. In a large fleet it leaves out values that
 // only one cluster has, such as host names, which say nothing that the row of that cluster does not.
-func (x *FleetIndex) worstGroups(clusters int) []fleetGroup {
-	var groups []fleetGroup
+func (x *Index) worstGroups(clusters int) []labelGroup {
+	var groups []labelGroup
 	for label, counts := range x.labels {
-		if counts.total() > 1 || clusters <= maxFleetGroups {
-			groups = append(groups, fleetGroup{label, counts})
+		if counts.total() > 1 || clusters <= maxGroups {
+			groups = append(groups, labelGroup{label, counts})
 		}
 	}
-	slices.SortFunc(groups, func(a, b fleetGroup) int {
+	slices.SortFunc(groups, func(a, b labelGroup) int {
 		return cmp.Or(slices.Compare(b.counts[:], a.counts[:]), strings.Compare(a.label, b.label))
 	})
-	return slices.Clone(groups[:min(len(groups), maxFleetGroups)])
+	return slices.Clone(groups[:min(len(groups), maxGroups)])
 }
 
 // patchClusters returns a copy of sorted without gone and with added. It sorts these two.
-func patchClusters(sorted, gone, added []*fleetCluster, order func(a, b *fleetCluster) int) []*fleetCluster {
+func patchClusters(sorted, gone, added []*cluster, order func(a, b *cluster) int) []*cluster {
 	slices.SortFunc(gone, order)
 	slices.SortFunc(added, order)
-	out := make([]*fleetCluster, 0, len(sorted)-len(gone)+len(added))
-	keep := func(part []*fleetCluster) {
+	out := make([]*cluster, 0, len(sorted)-len(gone)+len(added))
+	keep := func(part []*cluster) {
 		for _, c := range part {
 			if len(gone) > 0 && gone[0] == c {
 				gone = gone[1:]
@@ -192,34 +193,34 @@ func patchClusters(sorted, gone, added []*fleetCluster, order func(a, b *fleetCl
 	return out
 }
 
-// FleetQuery chooses and orders the rows of a list. Equal queries have equal rows.
-type FleetQuery struct {
-	List   *FleetList // nil: none was read yet
-	Filter string     // a part of the name, health, text or name=value of a label; after "!", the other clusters
-	ByName bool       // otherwise the worst come first, and among equals the one whose health changed last
+// Query chooses and orders the rows of a list. Equal queries have equal rows.
+type Query struct {
+	List   *List  // nil: none was read yet
+	Filter string // a part of the name, health, text or name=value of a label; after "!", the other clusters
+	ByName bool   // otherwise the worst come first, and among equals the one whose health changed last
 }
 
-// FleetRows are the clusters that a query has chosen.
-type FleetRows struct {
-	FleetQuery
-	rows   []*fleetCluster
-	counts fleetCounts
+// Rows are the clusters that a query has chosen.
+type Rows struct {
+	Query
+	rows   []*cluster
+	counts healthCounts
 }
 
 // Rows runs the query. With a filter it reads every cluster, so a screen calls it in the background. The methods of the
 // result take constant or logarithmic time.
-func (q FleetQuery) Rows() FleetRows {
+func (q Query) Rows() Rows {
 	if q.List == nil {
-		return FleetRows{FleetQuery: q}
+		return Rows{Query: q}
 	}
 	all := q.List.byHealth
 	if q.ByName {
 		all = q.List.byName
 	}
 	if strings.TrimPrefix(q.Filter, "!") == "" {
-		return FleetRows{q, all, q.List.counts}
+		return Rows{q, all, q.List.counts}
 	}
-	r, matches := FleetRows{FleetQuery: q}, Matcher(q.Filter)
+	r, matches := Rows{Query: q}, viewmodel.Matcher(q.Filter)
 	for _, c := range all {
 		if matches(c.text) {
 			r.rows = append(r.rows, c)
@@ -230,10 +231,10 @@ func (q FleetQuery) Rows() FleetRows {
 }
 
 // Len returns the number of rows.
-func (r FleetRows) Len() int { return len(r.rows) }
+func (r Rows) Len() int { return len(r.rows) }
 
 // At returns the latest event of the cluster in a row, or the zero event if there is no such row.
-func (r FleetRows) At(row int) api.ClusterEvent {
+func (r Rows) At(row int) api.ClusterEvent {
 	if row < 0 || row >= len(r.rows) {
 		return api.ClusterEvent{}
 	}
@@ -241,7 +242,7 @@ func (r FleetRows) At(row int) api.ClusterEvent {
 }
 
 // Index returns the row of a cluster, and false if it has none.
-func (r FleetRows) Index(name string) (int, bool) {
+func (r Rows) Index(name string) (int, bool) {
 	c := r.List.find(name)
 	if c == nil {
 		return 0, false

@@ -1,4 +1,4 @@
-package viewmodel
+package feeds
 
 import (
 	"cmp"
@@ -9,61 +9,62 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// FeedsTab shows the change feeds, how far their consumers are behind, and the newest changes of the selected one.
-// Query.Name is that feed.
-type FeedsTab struct{}
+// Tab shows the change feeds, how far their consumers are behind, and the newest changes of the selected one.
+// viewmodel.Query.Name is that feed.
+type Tab struct{}
 
-// FeedsReport is the data of a poll of FeedsTab.
-type FeedsReport struct {
+// Report is the data of a poll of Tab.
+type Report struct {
 	Feeds []api.Feed `json:"feeds"`
-	Tail  FeedTail   `json:"tail,omitzero"` // only while the tab is visible
+	Tail  Tail       `json:"tail,omitzero"` // only while the tab is visible
 }
 
 const (
-	feedsPeriod       = time.Second
-	hiddenFeedsPeriod = 5 * time.Second
-	feedSparkReports  = 60
+	period       = time.Second
+	hiddenPeriod = 5 * time.Second
+	sparkReports = 60
 )
 
-// Title implements Tab.
-func (FeedsTab) Title() string { return "Feeds" }
+// Title implements viewmodel.Tab.
+func (Tab) Title() string { return "Feeds" }
 
-// Query implements Tab.
-func (FeedsTab) Query(in TabInput) (Query, time.Duration) {
+// Query implements viewmodel.Tab.
+func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	if !in.Visible {
-		return Query{}, hiddenFeedsPeriod
+		return viewmodel.Query{}, hiddenPeriod
 	}
-	return Query{Name: in.Selected.Name}, feedsPeriod
+	return viewmodel.Query{Name: in.Selected.Name}, period
 }
 
-// Problem implements Tab. A paused feed is no problem, because an operator has decided it.
-func (FeedsTab) Problem(in TabInput) (worst Problem) {
-	report, _ := DataOf[FeedsReport](in.Report())
+// Problem implements viewmodel.Tab. A paused feed is no problem, because an operator has decided it.
+func (Tab) Problem(in viewmodel.TabInput) (worst viewmodel.Problem) {
+	report, _ := viewmodel.DataOf[Report](in.Report())
 	for _, f := range report.Feeds {
 		if s := feedSeverity(f); s > worst.Severity {
-			worst = Problem{Severity: s, Sentence: "The change feed " + f.Name + " " + feedTrouble(f) + "."}
+			worst = viewmodel.Problem{Severity: s, Sentence: "The change feed " + f.Name + " " + feedTrouble(f) + "."}
 		}
 	}
 	return worst
 }
 
-func feedSeverity(f api.Feed) Severity {
+func feedSeverity(f api.Feed) viewmodel.Severity {
 	switch f.State {
 	case api.FeedNormal, api.FeedPaused:
 		if f.Expiring == "" {
-			return Info
+			return viewmodel.Info
 		}
 	case api.FeedExpired, api.FeedFailed, api.FeedFailing:
-		return Crit
+		return viewmodel.Crit
 	}
-	return Warn
+	return viewmodel.Warn
 }
 
 func feedTrouble(f api.Feed) string {
-	if f.Expiring != "" && feedSeverity(f) != Crit {
+	if f.Expiring != "" && feedSeverity(f) != viewmodel.Crit {
 		return "is about to expire"
 	}
 	switch f.State {
@@ -75,23 +76,23 @@ func feedTrouble(f api.Feed) string {
 	return "is " + f.State
 }
 
-// Page implements Tab.
-func (FeedsTab) Page(in TabInput) Page {
-	report, _ := DataOf[FeedsReport](in.Report())
+// Page implements viewmodel.Tab.
+func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
+	report, _ := viewmodel.DataOf[Report](in.Report())
 	// The worst come first. The default feed is last, because it has no consumer to watch.
 	feeds := slices.SortedStableFunc(slices.Values(report.Feeds), func(a, b api.Feed) int {
 		rank := func(f api.Feed) int {
-			if f.Checkpoint == nil && feedSeverity(f) == Info {
+			if f.Checkpoint == nil && feedSeverity(f) == viewmodel.Info {
 				return -1
 			}
 			return int(feedSeverity(f))
 		}
 		return cmp.Compare(rank(b), rank(a))
 	})
-	p := Page{
+	p := viewmodel.Page{
 		Title: "change feeds", Remark: strconv.Itoa(len(feeds)),
 		Purpose: "A change feed passes the changes of the data to a consumer.", Create: "tidalctl feeds create NAME",
-		Table: Table{Columns: []Column{
+		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "FEED"}, {Title: "STATE", Width: 9}, {Title: "LAG", Width: 6, Right: true}, {Title: "ENTRIES", Right: true, Drop: 2},
 			{Title: "RECENT LAG", Width: 16, Drop: 1}, {Title: "NOTE", Flex: true},
 		}},
@@ -106,53 +107,53 @@ func (FeedsTab) Page(in TabInput) Page {
 		p.Rows = append(p.Rows, feedRow(f, recent[f.Name]))
 	}
 	if report.Tail.Feed != "" {
-		p.Below = []Section{report.Tail.section()}
+		p.Below = []viewmodel.Section{report.Tail.section()}
 	}
-	p.Detail = func(row Row) []Section {
+	p.Detail = func(row viewmodel.Row) []viewmodel.Section {
 		f := feeds[slices.IndexFunc(feeds, func(f api.Feed) bool { return f.Name == row.Name })]
 		tail := report.Tail
 		if tail.Feed != f.Name { // The cursor has moved since the poll.
-			tail = FeedTail{Feed: f.Name, pending: true}
+			tail = Tail{Feed: f.Name, pending: true}
 		}
 		if in.Open {
-			return []Section{tail.section()}
+			return []viewmodel.Section{tail.section()}
 		}
-		return append([]Section{feedFacts(f, in.Report().At), feedChart(f, in.Reports)}, tail.summaries()...)
+		return append([]viewmodel.Section{feedFacts(f, in.Report().At), feedChart(f, in.Reports)}, tail.summaries()...)
 	}
 	return p
 }
 
-func feedRow(f api.Feed, lags []float64) Row {
-	lag, entries, note := feedLag(f), words.CountOf(f.Lag), Cell{Text: "no checkpoint", Tone: ToneDim}
+func feedRow(f api.Feed, lags []float64) viewmodel.Row {
+	lag, entries, note := feedLag(f), words.CountOf(f.Lag), viewmodel.Dim("no checkpoint")
 	if f.Lag == nil {
 		entries = "-"
 	}
 	if f.Checkpoint != nil {
-		note = Cell{Text: f.Checkpoint.Note}
+		note = viewmodel.Cell{Text: f.Checkpoint.Note}
 	}
 	switch {
 	case f.LastError != "":
-		note = Cell{Text: f.LastError, Tone: ToneOf(Crit)}
+		note = viewmodel.Cell{Text: f.LastError, Tone: viewmodel.ToneCrit}
 	case f.Expiring != "":
-		note = Cell{Text: "about to expire", Tone: ToneOf(Warn)}
+		note = viewmodel.Cell{Text: "about to expire", Tone: viewmodel.ToneWarn}
 	}
 	state := feedState(f)
-	spark := Cell{Tone: state.Tone}
+	spark := viewmodel.Cell{Tone: state.Tone}
 	if f.LagMS != nil {
 		spark.Spark = lags
 	}
-	return Row{
+	return viewmodel.Row{
 		Kind: "feed", Name: f.Name, Args: []string{f.Name}, Next: feedAdvice(f),
-		Cells: []Cell{{Text: f.Name}, state, {Text: lag}, {Text: entries}, spark, note},
+		Cells: []viewmodel.Cell{{Text: f.Name}, state, {Text: lag}, {Text: entries}, spark, note},
 	}
 }
 
-func feedState(f api.Feed) Cell {
+func feedState(f api.Feed) viewmodel.Cell {
 	severity := feedSeverity(f)
-	if f.State == api.FeedPaused && severity == Info {
-		return Cell{Text: f.State, Mark: MarkUp, Tone: ToneDim}
+	if f.State == api.FeedPaused && severity == viewmodel.Info {
+		return viewmodel.Cell{Text: f.State, Mark: viewmodel.MarkUp, Tone: viewmodel.ToneDim}
 	}
-	return Cell{Text: f.State, Tone: ToneOf(severity), Mark: [...]Mark{Info: MarkUp, Warn: MarkSlow, Crit: MarkDown}[severity]}
+	return viewmodel.Cell{Text: f.State, Tone: viewmodel.ToneOf(severity), Mark: [...]viewmodel.Mark{viewmodel.Info: viewmodel.MarkUp, viewmodel.Warn: viewmodel.MarkSlow, viewmodel.Crit: viewmodel.MarkDown}[severity]}
 }
 
 // feedLag returns the lag as a time. A member of an earlier version does not report one.
@@ -168,72 +169,65 @@ func feedLag(f api.Feed) string {
 	return words.AgeOf(f.LagMS)
 }
 
-func feedAdvice(f api.Feed) Advice {
+func feedAdvice(f api.Feed) viewmodel.Advice {
 	name := words.Quote(f.Name)
 	switch f.State {
 	case api.FeedFailing:
-		return Advice{Text: "Repair the consumer or its target. The feed keeps the changes meanwhile."}
+		return viewmodel.Advice{Text: "Repair the consumer or its target. The feed keeps the changes meanwhile."}
 	case api.FeedFailed:
-		return Advice{"A member cannot read its log, and clients try another one:", "tidalctl doctor"}
+		return viewmodel.Advice{Text: "A member cannot read its log, and clients try another one:", Command: "tidalctl doctor"}
 	case api.FeedPaused:
-		return Advice{"Members keep the log for it until it is resumed:", "tidalctl feeds resume " + name}
+		return viewmodel.Advice{Text: "Members keep the log for it until it is resumed:", Command: "tidalctl feeds resume " + name}
 	case api.FeedExpired:
-		return Advice{"The consumer has to read all data again:", "tidalctl feeds rewind " + name + " --after " + api.AfterSnapshot}
+		return viewmodel.Advice{Text: "The consumer has to read all data again:", Command: "tidalctl feeds rewind " + name + " --after " + api.AfterSnapshot}
 	case api.FeedUnread:
-		return Advice{Text: "Start its consumer, or remove the feed if it is no longer needed."}
+		return viewmodel.Advice{Text: "Start its consumer, or remove the feed if it is no longer needed."}
 	case api.FeedSlow:
-		return Advice{Text: "Look at the consumer: it is connected, but does not read."}
+		return viewmodel.Advice{Text: "Look at the consumer: it is connected, but does not read."}
 	case api.FeedBlocked:
-		return Advice{Text: "The feed continues when its consumer has confirmed the schema change."}
+		return viewmodel.Advice{Text: "The feed continues when its consumer has confirmed the schema change."}
 	}
 	if f.Expiring != "" {
-		return Advice{Text: "Let its consumer catch up, or raise feeds.retain_bytes."}
+		return viewmodel.Advice{Text: "Let its consumer catch up, or raise feeds.retain_bytes."}
 	}
-	return Advice{}
+	return viewmodel.Advice{}
 }
 
-func feedFacts(f api.Feed, now time.Time) Section {
-	s := Section{Title: f.Name, Remark: cmp.Or(f.Mode, api.ModeThroughput)}
-	add := func(label, text string) {
-		if text != "" {
-			s.Lines = append(s.Lines, Line{Label: label, Cell: Cell{Text: text}})
-		}
-	}
+func feedFacts(f api.Feed, now time.Time) viewmodel.Section {
+	s := viewmodel.Section{Title: f.Name, Remark: cmp.Or(f.Mode, api.ModeThroughput)}
 	state := feedState(f)
 	if f.HeldBy != "" && f.State != api.FeedPaused {
 		state.Text += ": " + f.HeldBy
 	}
-	s.Lines = append(s.Lines, Line{Label: "state", Cell: state})
+	s.AddCell("state", state)
 	if f.State != api.FeedFailing { // Otherwise the state has it.
-		add("last error", f.LastError)
+		s.Add("last error", f.LastError)
 	}
-	add("expiring", f.Expiring)
+	s.Add("expiring", f.Expiring)
 	next := feedAdvice(f)
 	if f.Checkpoint == nil {
-		next = Advice{"A feed of your own has a checkpoint, and shows its consumer's lag:", "tidalctl feeds create NAME"}
+		next = viewmodel.Advice{Text: "A feed of your own has a checkpoint, and shows its consumer's lag:", Command: "tidalctl feeds create NAME"}
 	}
-	add("next", next.Text)
-	if next.Command != "" {
-		s.Lines = append(s.Lines, Line{Label: " ", Cell: Cell{Text: next.Command, Tone: ToneCommand}})
-	}
+	s.Add("next", next.Text)
+	s.AddCommand(" ", next.Command)
 	if f.CheckpointLagSeconds != nil && f.ResolvedLagSeconds != nil {
 		text := "checkpoint " + words.Seconds(f.CheckpointLagSeconds) + ", resolved " + words.Seconds(f.ResolvedLagSeconds)
-		if f.LagAt != nil && now.Sub(*f.LagAt) > 2*hiddenFeedsPeriod {
+		if f.LagAt != nil && now.Sub(*f.LagAt) > 2*hiddenPeriod {
 			text += ", as of " + words.Age(now.Sub(*f.LagAt)) + " ago"
 		}
-		add("lag", text)
+		s.Add("lag", text)
 	}
-	add("selects", feedSelection(f.FeedSettings))
+	s.Add("selects", feedSelection(f.FeedSettings))
 	if c := f.Checkpoint; c != nil {
 		text := c.After
 		if c.At != nil {
 			text += ", stored " + words.Age(max(0, now.Sub(*c.At))) + " ago"
 		}
-		add("checkpoint", text)
-		add("note", c.Note)
+		s.Add("checkpoint", text)
+		s.Add("note", c.Note)
 	}
-	add("consumers", strings.Join(f.Consumers, ", "))
-	add("log", f.Oldest+" to "+f.Newest)
+	s.Add("consumers", strings.Join(f.Consumers, ", "))
+	s.Add("log", f.Oldest+" to "+f.Newest)
 	return s
 }
 
@@ -251,10 +245,10 @@ func feedSelection(s api.FeedSettings) string {
 }
 
 // recentFeedLags returns the lags in the newest reports by feed, in milliseconds, oldest first.
-func recentFeedLags(reports []Report) map[string][]float64 {
+func recentFeedLags(reports []viewmodel.Report) map[string][]float64 {
 	lags := map[string][]float64{}
-	for _, r := range reports[max(0, len(reports)-feedSparkReports):] {
-		report, _ := DataOf[FeedsReport](r)
+	for _, r := range reports[max(0, len(reports)-sparkReports):] {
+		report, _ := viewmodel.DataOf[Report](r)
 		for _, f := range report.Feeds {
 			lags[f.Name] = append(lags[f.Name], feedLagValue(f))
 		}
@@ -271,18 +265,18 @@ func feedLagValue(f api.Feed) float64 {
 
 // feedChart plots the lag of a feed or, for the default feed and an expired one, how fast the log grows. It has one value for
 // each second, because a hidden tab is polled less often.
-func feedChart(f api.Feed, reports []Report) Section {
-	s := Section{Title: "lag", Plot: &Plot{Least: 10_000, Milliseconds: true}}
+func feedChart(f api.Feed, reports []viewmodel.Report) viewmodel.Section {
+	s := viewmodel.Section{Title: "lag", Plot: &viewmodel.Plot{Least: 10_000, Milliseconds: true}}
 	growth := f.Lag == nil
 	if growth {
-		s = Section{Title: "log entries per second", Plot: &Plot{Least: 10}}
+		s = viewmodel.Section{Title: "log entries per second", Plot: &viewmodel.Plot{Least: 10}}
 	}
 	var began, before time.Time
 	var end float64 // of the log, at the time before
 	for _, r := range reports {
-		report, _ := DataOf[FeedsReport](r)
+		report, _ := viewmodel.DataOf[Report](r)
 		i := slices.IndexFunc(report.Feeds, func(x api.Feed) bool { return x.Name == f.Name })
-		if i < 0 || !before.IsZero() && r.At.Sub(before) < feedsPeriod/2 {
+		if i < 0 || !before.IsZero() && r.At.Sub(before) < period/2 {
 			continue
 		}
 		value, index := feedLagValue(report.Feeds[i]), positionIndex(report.Feeds[i].Newest)
@@ -297,7 +291,7 @@ func feedChart(f api.Feed, reports []Report) Section {
 		}
 		// Seconds without a poll repeat the value, unless polls have failed for longer.
 		for second := int(r.At.Sub(began).Round(time.Second) / time.Second); len(s.Plot.Values) <= second; {
-			if missing := time.Duration(second-len(s.Plot.Values)) * time.Second; missing > 2*hiddenFeedsPeriod {
+			if missing := time.Duration(second-len(s.Plot.Values)) * time.Second; missing > 2*hiddenPeriod {
 				s.Plot.Values = append(s.Plot.Values, -1)
 			} else {
 				s.Plot.Values = append(s.Plot.Values, value)
