@@ -93,7 +93,7 @@ func Explain(err error, impact Impact) Fault {
 		}
 		why(e.Error())
 	} else if e, ok := errors.AsType[*client.UnreachableError](err); ok {
-		f.Exit, f.Code, f.Retryable = ExitUnreachable, "no_endpoint", true
+		f.Exit, f.Code, f.Retryable = ExitUnreachable, "no_endpoint", client.Retryable(e)
 		f.Details = map[string]any{"endpoints": e.Tried}
 		f.Try = []string{"tidalctl --endpoint http://HOST:9501 status"}
 		if e.At(defaultEndpoints()) { // none was named

@@ -173,11 +173,12 @@ const NoResponse = "no response yet"
 // Statuses of a term older than one already read are not used: they come from a member that was left behind.
 func Await(ctx context.Context, read func(context.Context) (api.Status, error), conditions []Condition, see func(string)) (s api.Status, seen string, err error) {
 	var newest uint64 // term
+	var retry client.Retrier
 	seen = NoResponse
 	for {
 		s, err = read(ctx)
 		switch {
-		case err != nil && ctx.Err() == nil && !client.Transient(err):
+		case ctx.Err() == nil && retry.Check(err) != nil:
 			return s, seen, err
 		case err != nil:
 			// A look that the end of the wait cut short says nothing of the cluster.
@@ -194,10 +195,8 @@ func Await(ctx context.Context, read func(context.Context) (api.Status, error), 
 			}
 		}
 		see(seen)
-		select {
-		case <-ctx.Done():
-			return s, seen, context.Cause(ctx)
-		case <-time.After(pollInterval):
+		if err := client.Sleep(ctx, pollInterval); err != nil {
+			return s, seen, err
 		}
 	}
 }

@@ -107,13 +107,10 @@ func (m *Mistake) Start(ctx context.Context) (Writes, error) {
 func (m *Mistake) insist(ctx context.Context, method, path string, record any) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	for {
+	return client.Retry(ctx, func(ctx context.Context) error {
 		_, err := m.Client.WriteAt(ctx, m.place, method, path, record)
-		p, refused := errors.AsType[*api.Problem](err)
-		if err == nil || refused && !p.Retryable && p.Effect != api.EffectUnknown || pause(ctx, pollInterval) != nil {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 func (m *Mistake) write(ctx context.Context) {
@@ -125,16 +122,7 @@ func (m *Mistake) write(ctx context.Context) {
 			m.acknowledged.Add(1)
 		}
 		m.entries = append(m.entries, e)
-		_ = pause(ctx, entryRest) // the loop ends with ctx
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
+		_ = client.Sleep(ctx, entryRest) // the loop ends with ctx
 	}
 }
 
@@ -144,7 +132,7 @@ func (m *Mistake) Acknowledged() uint64 { return m.acknowledged.Load() }
 // delete deletes the first items as the next second but one begins, so that clients write both before and after the moment.
 func (m *Mistake) delete(ctx context.Context) error {
 	m.moment = time.Now().Truncate(time.Second).Add(time.Second)
-	if err := pause(ctx, time.Until(m.moment.Add(time.Second))); err != nil {
+	if err := client.Sleep(ctx, time.Until(m.moment.Add(time.Second))); err != nil {
 		return err
 	}
 	for n := range mistakes {
@@ -193,15 +181,14 @@ func (m *Mistake) Audit(ctx context.Context) (Count, error) {
 // has reports whether a restored member has item n.
 func (m *Mistake) has(ctx context.Context, member string, n int) (bool, error) {
 	in, id := entryOf(n)
-	for {
+	err := client.Retry(ctx, func(ctx context.Context) error {
 		_, _, err := m.restored.Item(ctx, in, id, member, 0)
-		if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeNotFound {
-			return false, nil
-		}
-		if err == nil || !client.Transient(err) || pause(ctx, pollInterval) != nil {
-			return err == nil, err
-		}
+		return err
+	})
+	if client.IsNotFound(err) {
+		return false, nil
 	}
+	return err == nil, err
 }
 
 // judgeLedger counts the writes that a restore to a moment must have, and those that it has wrongly. A write near the moment may be on

@@ -239,12 +239,7 @@ func (r *Run) announce(steps []Step) {
 // calm returns a step in which nothing happens but the writes of the clients.
 func (r *Run) calm(name string) Step {
 	return Step{Name: name, Within: r.Calm + cleanWithin, Do: func(ctx context.Context) error {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(r.Calm):
-			return nil
-		}
+		return client.Sleep(ctx, r.Calm)
 	}}
 }
 

@@ -199,10 +199,7 @@ func (l *ledger) run(ctx context.Context, w *writer) {
 				w.unknown++
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(w.rest):
-		}
+		_ = client.Sleep(ctx, w.rest) // the loop ends with ctx
 	}
 }
 
@@ -268,24 +265,14 @@ const shardWithin = 10 * time.Second
 
 // counted reads what a member has of a client's writes, once it has applied all that were acknowledged. It has none if the item
 // is missing, or if the drill deletes data and the item's shard is still unavailable at waitUntil.
-func (l *ledger) counted(ctx context.Context, w *writer, member string, waitUntil time.Time) (uint64, error) {
-	for {
+func (l *ledger) counted(ctx context.Context, w *writer, member string, waitUntil time.Time) (n uint64, err error) {
+	err = client.Retry(ctx, func(ctx context.Context) error {
 		item, _, err := l.client.Item(ctx, w.collection, w.item, member, l.mu.index)
-		if err == nil {
-			return item.Signals[signal].Count, nil
+		if client.IsNotFound(err) || client.HasCode(err, api.CodeShardUnavailable) && l.deletesData && time.Now().After(waitUntil) {
+			return nil
 		}
-		if p, ok := errors.AsType[*api.Problem](err); ok {
-			if p.Code == api.CodeNotFound || p.Code == api.CodeShardUnavailable && l.deletesData && time.Now().After(waitUntil) {
-				return 0, nil
-			}
-		}
-		if !client.Transient(err) || ctx.Err() != nil {
-			return 0, err
-		}
-		select {
-		case <-ctx.Done():
-			return 0, err
-		case <-time.After(pollInterval):
-		}
-	}
+		n = item.Signals[signal].Count
+		return err
+	})
+	return n, err
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/url"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -49,7 +48,7 @@ func (c *Client) Changes(ctx context.Context, feed string, query url.Values) (Ba
 		for line := range bytes.Lines(body) {
 			var change api.Change
 			if err := json.Unmarshal(line, &change); err != nil {
-				return b, Source{}, &foreignError{fmt.Sprintf("the response contains an invalid line: %v", err)}
+				return b, Source{}, foreignErrorf("the response contains an invalid line: %v", err)
 			}
 			switch change.Kind {
 			case api.KindEnd:

@@ -60,14 +60,14 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 	if err := c.preferAwake(ctx); err != nil {
 		return none, Source{}, err
 	}
-	var tried []Attempt
+	var tried []failure
 	var refused *ProblemError
 	for n, i := range c.order() {
 		endpoint := c.endpoints[i]
 		start := time.Now()
 		if n > 0 { // preferAwake has checked the first one
 			if err := c.awake(ctx, endpoint); err != nil {
-				tried = append(tried, classify(addressOf(endpoint), err, time.Since(start)))
+				tried = append(tried, failure{addressOf(endpoint), err, time.Since(start)})
 				continue
 			}
 		}
@@ -93,13 +93,13 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 		case ctx.Err() != nil:
 			return none, Source{}, context.Cause(ctx)
 		default:
-			tried = append(tried, classify(addressOf(endpoint), err, time.Since(start)))
+			tried = append(tried, failure{addressOf(endpoint), err, time.Since(start)})
 		}
 	}
 	if refused != nil {
 		return none, Source{}, refused
 	}
-	return none, Source{}, &UnreachableError{Tried: tried}
+	return none, Source{}, unreachable("", tried...)
 }
 
 // preferAwake puts the member that responds first at the front. A change is sent only once, so it must not go to a
@@ -114,9 +114,9 @@ func (c *Client) preferAwake(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	unreachable, ok := errors.AsType[*UnreachableError](err)
-	if ok && !slices.ContainsFunc(unreachable.Tried, func(a Attempt) bool { return a.Code == "foreign" }) {
-		return unreachable
+	silent, ok := errors.AsType[*UnreachableError](err)
+	if ok && !slices.ContainsFunc(silent.Tried, func(a Attempt) bool { return a.Code == "foreign" }) {
+		return silent
 	}
 	return nil
 }
@@ -188,10 +188,9 @@ func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, 
 // the one that ran it. If no member knows it, the error is a *ProblemError, which names the members that did not respond, or an
 // *UnreachableError if the responses do not say that.
 func (c *Client) Operation(ctx context.Context, id string) (api.Operation, Source, error) {
-	members, answers := getAll[api.Operation](ctx, c, "/cluster/ops/"+segment(id))
 	var unknown, partly *ProblemError
-	var silent []Attempt
-	for i, a := range answers {
+	var silent []failure
+	for _, a := range getAll[api.Operation](ctx, c, "/cluster/ops/"+segment(id)) {
 		p, isProblem := errors.AsType[*ProblemError](a.err)
 		switch {
 		case a.err == nil:
@@ -203,14 +202,14 @@ func (c *Client) Operation(ctx context.Context, id string) (api.Operation, Sourc
 		case isProblem && !p.otherMayAnswer():
 			return api.Operation{}, Source{}, p
 		default:
-			silent = append(silent, classify(members[i], a.err, a.took))
+			silent = append(silent, a.failure)
 		}
 	}
 	switch {
 	case partly != nil:
 		return api.Operation{}, Source{}, partly
 	case len(silent) > 0:
-		return api.Operation{}, Source{}, &UnreachableError{Tried: silent}
+		return api.Operation{}, Source{}, unreachable("", silent...)
 	}
 	return api.Operation{}, Source{}, unknown
 }
@@ -219,22 +218,19 @@ func (c *Client) Operation(ctx context.Context, id string) (api.Operation, Sourc
 // first, with why each of the others did not answer. The error is an *UnreachableError when none did, or the
 // *ProblemError of a request that no member takes.
 func (c *Client) Operations(ctx context.Context) ([]api.Operation, []Attempt, error) {
-	members, answers := getAll[api.Operations](ctx, c, "/cluster/ops")
-	all := []api.Operation{}
-	var failed []outcome[api.Operations]
-	var silent []Attempt
-	for i, a := range answers {
-		if a.err != nil {
-			failed, silent = append(failed, a), append(silent, classify(members[i], a.err, a.took))
-			continue
-		}
-		all = append(all, a.value.Operations...)
-	}
+	answers := getAll[api.Operations](ctx, c, "/cluster/ops")
+	failed := failuresOf(answers)
 	if len(failed) == len(answers) {
-		return nil, nil, verdict(members, failed)
+		return nil, nil, verdict(failed)
+	}
+	all := []api.Operation{}
+	for _, a := range answers {
+		if a.err == nil {
+			all = append(all, a.value.Operations...)
+		}
 	}
 	slices.SortStableFunc(all, func(a, b api.Operation) int {
 		return cmp.Or(b.StartedAt.Compare(a.StartedAt), cmp.Compare(a.Op, b.Op))
 	})
-	return all, silent, nil
+	return all, unreachable("", failed...).Tried, nil
 }

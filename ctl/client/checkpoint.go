@@ -23,8 +23,7 @@ var (
 
 // isRewound reports whether err says that the position of a consumer is from before a rewind.
 func isRewound(err error) bool {
-	refused, ok := errors.AsType[*ProblemError](err)
-	return ok && refused.Problem.Code == api.CodeRewound || errors.Is(err, errRewound)
+	return HasCode(err, api.CodeRewound) || errors.Is(err, errRewound)
 }
 
 // checkpoint stores the progress of a consumer, and keeps track of the epoch that it belongs to.
@@ -75,8 +74,8 @@ func (p *checkpoint) reach(ctx context.Context, position string) error {
 		p.stored, p.failure = p.at, ""
 		return nil
 	}
-	if refused, ok := errors.AsType[*ProblemError](err); ok && !refused.otherMayAnswer() {
-		return refused
+	if finalRefusal(err) {
+		return err
 	}
 	if p.query.Lost != nil {
 		p.query.Lost(err)

@@ -200,36 +200,35 @@ func getAt[T any](ctx context.Context, c *Client, endpoint *url.URL, path string
 		return value, Source{}, err
 	}
 	if err := json.Unmarshal(body, &value); err != nil {
-		return value, Source{}, &foreignError{fmt.Sprintf("the response is not a valid response of %s: %v", path, err)}
+		return value, Source{}, foreignErrorf("the response is not a valid response of %s: %v", path, err)
 	}
 	return value, sourceOf(endpoint, header), nil
 }
 
-// getAll reads path from every member that can be found, and returns their addresses and the responses.
-func getAll[T any](ctx context.Context, c *Client, path string) (members []string, answers []outcome[T]) {
+// getAll reads path from every member that can be found, and returns the responses.
+func getAll[T any](ctx context.Context, c *Client, path string) []outcome[T] {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	places := c.everyMember(ctx)
-	members, answers = make([]string, len(places)), make([]outcome[T], len(places))
+	answers := make([]outcome[T], len(places))
 	var asking sync.WaitGroup
 	for i, p := range places {
 		asking.Go(func() {
+			a := &answers[i]
 			routes, err := c.routes(ctx, p)
 			if err != nil {
-				members[i], answers[i] = p.endpoints[0].String(), outcome[T]{endpoint: i, err: err}
+				a.failure = failure{address: p.endpoints[0].String(), err: err}
 				return
 			}
 			ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
 			defer cancel()
 			for _, endpoint := range routes {
 				start := time.Now()
-				a := outcome[T]{endpoint: i}
 				header, body, err := c.fetchFrom(ctx, p.Member, endpoint.JoinPath(path))
 				if a.err = err; err == nil {
 					a.err, a.source = json.Unmarshal(body, &a.value), sourceOf(endpoint, header)
 				}
-				a.took = time.Since(start)
-				members[i], answers[i] = addressOf(endpoint), a
+				a.address, a.took = addressOf(endpoint), time.Since(start)
 				if _, refused := errors.AsType[*ProblemError](err); err == nil || refused || ctx.Err() != nil {
 					return
 				}
@@ -237,7 +236,7 @@ func getAll[T any](ctx context.Context, c *Client, path string) (members []strin
 		})
 	}
 	asking.Wait()
-	return members, answers
+	return answers
 }
 
 // everyMember returns where each member can be asked; if the members cannot be listed, the configured endpoints, without names.

@@ -12,7 +12,7 @@ import (
 // Collection reads and writes one collection, whose items have attributes of type T: a struct or a map that encoding/json
 // writes as an object. It is safe for concurrent use.
 //
-// Its methods go on to another endpoint, and try again, after a lost connection and after the statuses 429, 503 and 504. They
+// Its methods go on to another endpoint, and try again, after every failure that is [Retryable]. They
 // stop when their context ends, or after RetryTimeout if it has no deadline. A write waits for a quorum and carries an
 // idempotency key, so it is applied once however often it is sent.
 //

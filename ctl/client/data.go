@@ -33,6 +33,8 @@ func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, rec
 	switch {
 	case err != nil && sent && !refused:
 		return 0, &LostError{Endpoint: addressOf(endpoint), Err: cause(ctx, err)}
+	case err != nil && !refused && ctx.Err() == nil:
+		return 0, unreachable(at.Member, failure{address: addressOf(endpoint), err: err})
 	case err != nil:
 		return 0, err
 	}

@@ -4,7 +4,8 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"net/http"
+	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -32,8 +33,12 @@ func (e *ProblemError) Error() string {
 func (e *ProblemError) Unwrap() error { return e.Problem }
 
 // otherMayAnswer reports whether another member may do better: this one is at fault, not the request.
-func (e *ProblemError) otherMayAnswer() bool {
-	return e.Problem.Status >= http.StatusInternalServerError || e.Problem.Status == http.StatusTooManyRequests
+func (e *ProblemError) otherMayAnswer() bool { return busy(e.Problem.Status) }
+
+// HasCode reports whether err is or wraps a problem with one of the codes.
+func HasCode(err error, codes ...api.Code) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && slices.Contains(codes, p.Code)
 }
 
 // UnreachableError: no endpoint answered, or the member that a request must run on cannot be reached from here. That says
@@ -41,6 +46,8 @@ func (e *ProblemError) otherMayAnswer() bool {
 type UnreachableError struct {
 	Tried  []Attempt // every endpoint, in the order given; of a member, its own addresses first
 	Member string    // empty: any member would have done
+
+	mayPass bool // an attempt may succeed later although its code says otherwise, such as one through a busy proxy
 }
 
 func (e *UnreachableError) Error() string {
@@ -59,8 +66,8 @@ func (e *UnreachableError) At(endpoints []string) bool {
 	return slices.EqualFunc(e.Tried, endpoints, func(a Attempt, endpoint string) bool { return a.Endpoint == endpoint })
 }
 
-// Transient reports whether it may help to try again later: no member responded, or one that is unable to serve now.
-// A wrong key or a wrong request stays wrong.
+// Transient reports whether the cluster did not serve a request: no member responded, or one that is unable to serve now.
+// A wrong key or a wrong request stays wrong. To decide whether to try again, use Retryable.
 func Transient(err error) bool {
 	if _, ok := errors.AsType[*UnreachableError](err); ok {
 		return true
@@ -81,9 +88,47 @@ type Attempt struct {
 func (a Attempt) String() string { return a.Endpoint + " " + a.Code + ": " + a.Detail }
 
 // foreignError: whatever listens at an endpoint is no member of ours.
-type foreignError struct{ detail string }
+type foreignError struct {
+	detail string
+	busy   bool // it is a proxy that cannot pass the request on now
+}
+
+func foreignErrorf(format string, args ...any) error {
+	return &foreignError{detail: fmt.Sprintf(format, args...)}
+}
 
 func (e *foreignError) Error() string { return e.detail }
+
+// failure is a request to one address that has failed.
+type failure struct {
+	address string
+	err     error
+	took    time.Duration
+}
+
+// verdict makes one error of failures: the first refusal of a member, or else an *UnreachableError.
+func verdict(failed []failure) error {
+	for _, f := range failed {
+		if p, ok := errors.AsType[*ProblemError](f.err); ok {
+			return p
+		}
+	}
+	return unreachable("", failed...)
+}
+
+// unreachable returns the error for failed requests to a member; empty: to any. It skips the entries without an error.
+func unreachable(member string, failed ...failure) *UnreachableError {
+	e := &UnreachableError{Member: member}
+	for _, f := range failed {
+		if f.err == nil {
+			continue
+		}
+		other, foreign := errors.AsType[*foreignError](f.err)
+		e.mayPass = e.mayPass || foreign && other.busy || Retryable(f.err)
+		e.Tried = append(e.Tried, classify(f.address, f.err, f.took))
+	}
+	return e
+}
 
 // classify turns the error of asking endpoint for took into the reason that is shown.
 func classify(endpoint string, err error, took time.Duration) Attempt {
@@ -115,6 +160,9 @@ func classify(endpoint string, err error, took time.Duration) Attempt {
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		words = "its certificate is signed by an unknown authority; set TIDALCTL_CA_FILE, or ca_file of the context, to the file of the cluster's authority"
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // a TLS alert, usually about the client's certificate
+		code = reach.TLS
 	}
 	if strings.HasSuffix(words, "tls: certificate required") { // the error of a remote alert has no type
 		code, words = reach.TLS, "it requires a client certificate; set TIDALCTL_CERT_FILE and TIDALCTL_KEY_FILE, or cert_file and key_file of the context"

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strconv"
@@ -20,10 +19,6 @@ import (
 const (
 	// streamIdle is how long a stream may be silent: a member sends a heartbeat every five seconds.
 	streamIdle = 15 * time.Second
-
-	// The pauses between two attempts to follow a member.
-	followAgain    = 100 * time.Millisecond
-	followAgainMax = 2 * time.Second
 
 	// maxLineBytes bounds one event.
 	maxLineBytes = 1 << 20
@@ -52,16 +47,9 @@ func (c *Client) Places(ctx context.Context) ([]Place, error) {
 	var grace *time.Timer // set by first
 	for i, endpoint := range c.endpoints {
 		asked.Go(func() {
-			start := time.Now()
-			header, body, err := c.fetch(ctx, endpoint.JoinPath("/cluster/members"))
-			a := outcome[api.Members]{endpoint: i, err: err, took: time.Since(start)}
-			if err == nil {
-				a.source.Member = header.Get(api.HeaderMember)
-				if err := json.Unmarshal(body, &a.value); err != nil {
-					a.err = &foreignError{fmt.Sprintf("the response is not a valid response of /cluster/members: %v", err)}
-				}
-			}
-			answers[i] = a
+			a, start := &answers[i], time.Now()
+			a.value, a.source, a.err = getAt[api.Members](ctx, c, endpoint, "/cluster/members", nil)
+			a.endpoint, a.address, a.took = i, endpoint.String(), time.Since(start)
 			if a.err == nil {
 				first.Do(func() { grace = time.AfterFunc(placesGrace, cancel) })
 			}
@@ -76,7 +64,7 @@ func (c *Client) Places(ctx context.Context) ([]Place, error) {
 	}
 	places := c.places(answers)
 	if len(places) == 0 {
-		return nil, verdict(c.Endpoints(), answers)
+		return nil, verdict(failuresOf(answers))
 	}
 	return places, nil
 }
@@ -160,7 +148,7 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 	if err != nil {
 		return nil, err
 	}
-	tried := make([]Attempt, 0, len(routes))
+	var tried []failure
 	for _, endpoint := range routes {
 		start := time.Now()
 		events, err := c.eventsAt(ctx, endpoint, p.Member, q)
@@ -181,9 +169,9 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 		if cause := context.Cause(ctx); cause != nil {
 			return nil, cause
 		}
-		tried = append(tried, classify(addressOf(endpoint), err, time.Since(start)))
+		tried = append(tried, failure{addressOf(endpoint), err, time.Since(start)})
 	}
-	return nil, &UnreachableError{Member: p.Member, Tried: tried}
+	return nil, unreachable(p.Member, tried...)
 }
 
 func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string, q EventQuery) ([]api.Event, error) {
@@ -199,7 +187,7 @@ func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string,
 	for dec := json.NewDecoder(bytes.NewReader(body)); dec.More(); {
 		var e api.Event
 		if err := dec.Decode(&e); err != nil {
-			return nil, &foreignError{fmt.Sprintf("the response is not a valid response of /cluster/events: %v", err)}
+			return nil, foreignErrorf("the response is not a valid response of /cluster/events: %v", err)
 		}
 		events = append(events, e)
 	}
@@ -220,11 +208,11 @@ func lostEvent(member, after string, p *api.Problem) api.Event {
 // reason. It skips heartbeats. It returns the error of handle, the cause of ctx, or a *ProblemError if another
 // attempt would not help.
 func (c *Client) FollowEvents(ctx context.Context, p Place, q EventQuery, handle func(api.Event) error, lost func(error)) error {
-	pause := followAgain
+	var pause backoff
 	for try := 0; ; try++ {
 		var failed error // of handle
 		err := c.streamOf(ctx, p, try, q, func(e api.Event) error {
-			pause, q.After = followAgain, e.ID
+			pause, q.After = 0, e.ID
 			if e.Kind != api.EventHeartbeat {
 				failed = handle(e)
 			}
@@ -236,29 +224,22 @@ func (c *Client) FollowEvents(ctx context.Context, p Place, q EventQuery, handle
 		if cause := context.Cause(ctx); cause != nil {
 			return cause
 		}
-		if problem, ok := errors.AsType[*ProblemError](err); ok {
-			switch {
-			case problem.Problem.Code == api.CodeCompacted && problem.Problem.Floor != "":
-				e := lostEvent(p.Member, q.After, problem.Problem)
-				if err := handle(e); err != nil {
-					return err
-				}
-				q.After = e.ID
-				try-- // the endpoint is right
-				continue
-			case !problem.otherMayAnswer():
-				return problem
+		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Code == api.CodeCompacted && problem.Floor != "" {
+			e := lostEvent(p.Member, q.After, problem)
+			if err := handle(e); err != nil {
+				return err
 			}
-			lost(problem)
-		} else {
-			lost(err)
+			q.After = e.ID
+			try-- // the endpoint is right
+			continue
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause + rand.N(pause)):
+		if finalRefusal(err) {
+			return err
 		}
-		pause = min(2*pause, followAgainMax)
+		lost(err)
+		if err := pause.beforeReconnect(ctx); err != nil {
+			return err
+		}
 	}
 }
 
@@ -274,7 +255,7 @@ func (c *Client) streamOf(ctx context.Context, p Place, try int, q EventQuery, h
 	if _, refused := errors.AsType[*ProblemError](err); refused {
 		return err
 	}
-	return &UnreachableError{Member: p.Member, Tried: []Attempt{classify(addressOf(route), err, time.Since(start))}}
+	return unreachable(p.Member, failure{addressOf(route), err, time.Since(start)})
 }
 
 // errStreamEnded: the member ended the stream because it is stopping.
@@ -311,7 +292,7 @@ func (c *Client) stream(ctx context.Context, endpoint *url.URL, member string, q
 			if !lines.Scan() && lines.Err() != nil { // the connection broke within the line
 				return lines.Err()
 			}
-			return &foreignError{fmt.Sprintf("the stream contains an invalid event: %v", err)}
+			return foreignErrorf("the stream contains an invalid event: %v", err)
 		}
 		if err := handle(e); err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -47,7 +46,7 @@ func sentBy(member string, header http.Header, err error) error {
 		return err
 	}
 	if member != "" && have != "" && have != member {
-		return &foreignError{fmt.Sprintf("the response is from %s, not from %s", have, member)}
+		return foreignErrorf("the response is from %s, not from %s", have, member)
 	}
 	return err
 }
@@ -94,7 +93,7 @@ func checkAnswer(resp *http.Response, target *url.URL) error {
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
 		if member == "" {
-			return &foreignError{"the response is not from tidald: it names no member"}
+			return foreignErrorf("the response is not from tidald: it names no member")
 		}
 		return nil
 	}
@@ -108,7 +107,10 @@ func checkAnswer(resp *http.Response, target *url.URL) error {
 		if resp.StatusCode == http.StatusBadRequest && target.Scheme == "http" && bytes.Contains(body, []byte("HTTPS")) {
 			return reach.As(reach.TLS, "this port expects TLS: use https://"+target.Host, nil)
 		}
-		return &foreignError{fmt.Sprintf("the response is not from tidald: HTTP %s", resp.Status)}
+		return &foreignError{
+			detail: "the response is not from tidald: HTTP " + resp.Status,
+			busy:   busy(resp.StatusCode) || resp.StatusCode == http.StatusRequestTimeout,
+		}
 	}
 	p.Status = resp.StatusCode
 	return &ProblemError{Endpoint: target.Host, Member: member, Problem: &p}
@@ -117,7 +119,7 @@ func checkAnswer(resp *http.Response, target *url.URL) error {
 func readAnswer(resp *http.Response) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
 	if err == nil && len(body) > maxAnswerBytes {
-		err = &foreignError{fmt.Sprintf("the response is larger than %d bytes", maxAnswerBytes)}
+		err = foreignErrorf("the response is larger than %d bytes", maxAnswerBytes)
 	}
 	return body, err
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strconv"
@@ -72,6 +71,9 @@ const feedIdle = 5 * time.Second
 // configuration may be gone.
 const rosterEvery = time.Minute
 
+// afterRewind is how long Follow lets a member apply the rewind of a feed before it opens the stream again.
+const afterRewind = 100 * time.Millisecond
+
 // errFeedIdle: a member sent nothing for too long.
 var errFeedIdle = fmt.Errorf("no line for %s", feedIdle)
 
@@ -89,7 +91,8 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 	}
 	stored := checkpoint{client: c, query: q, ownPosition: q.After != "" && !q.Checkpoint}
 	defer stored.finish(ctx)
-	pause, listed, configured := followAgain, time.Now(), c.endpoints
+	var pause backoff
+	listed, configured := time.Now(), c.endpoints
 	failures := 0 // since the last batch
 	for try := 0; ; try++ {
 		if try == len(endpoints) { // some may have joined or moved since
@@ -107,7 +110,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 				b.Failing = func(err error) error { return stored.failing(ctx, err) }
 			}
 			if failed = handle(b); failed == nil {
-				pause, q.After, stored.rewound = followAgain, b.Position, false
+				pause, q.After, stored.rewound = 0, b.Position, false
 				failed = stored.reach(ctx, b.Position)
 			}
 			if failed == nil && time.Since(listed) >= rosterEvery {
@@ -127,7 +130,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 				q.After = ""
 				stored.rewind()
 			}
-			if err := sleepFor(ctx, followAgain); err != nil {
+			if err := Sleep(ctx, afterRewind); err != nil {
 				return err
 			}
 			try-- // the member is not at fault
@@ -139,12 +142,11 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		if cause := context.Cause(ctx); cause != nil {
 			return cause
 		}
-		problem, refused := errors.AsType[*ProblemError](err)
-		switch {
-		case refused && !problem.otherMayAnswer():
-			return problem
-		case !refused:
-			err = &UnreachableError{Tried: []Attempt{classify(at.String(), err, time.Since(start))}}
+		if finalRefusal(err) {
+			return err
+		}
+		if _, refused := errors.AsType[*ProblemError](err); !refused {
+			err = unreachable("", failure{at.String(), err, time.Since(start)})
 		}
 		if q.Lost != nil {
 			q.Lost(err)
@@ -152,20 +154,9 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		if failures++; failures == len(endpoints)+1 && q.Stranded != nil { // the first failure may be that of a restart
 			q.Stranded(err)
 		}
-		if err := sleepFor(ctx, pause+rand.N(pause)); err != nil {
+		if err := pause.beforeReconnect(ctx); err != nil {
 			return err
 		}
-		pause = min(2*pause, followAgainMax)
-	}
-}
-
-// sleepFor returns nil after d, or the cause of ctx.
-func sleepFor(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
 	}
 }
 
@@ -240,7 +231,7 @@ func (c *Client) followAt(ctx context.Context, endpoint *url.URL, q FeedQuery, o
 		idle.Reset(feedIdle)
 		var change api.Change
 		if err := json.Unmarshal(lines.Bytes(), &change); err != nil {
-			return cmp.Or(lines.Err(), error(&foreignError{fmt.Sprintf("the stream contains an invalid line: %v", err)}))
+			return cmp.Or(lines.Err(), foreignErrorf("the stream contains an invalid line: %v", err))
 		}
 		switch change.Kind {
 		default:

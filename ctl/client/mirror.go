@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -89,32 +88,24 @@ func (m *EventMirror) Stale() *api.FleetStale {
 
 // Run follows the hub until ctx ends, and returns its cause, or the first error that no repetition can solve.
 func (m *EventMirror) Run(ctx context.Context) error {
-	pause := m.opts.Every
-	for {
+	var pause backoff
+	for ctx.Err() == nil {
 		current, err := m.Step(ctx)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if problem, ok := errors.AsType[*ProblemError](err); ok && !problem.otherMayAnswer() {
-			return problem
-		}
-		if err != nil && m.opts.Lost != nil {
-			m.opts.Lost(err)
-		}
 		switch {
+		case ctx.Err() != nil:
+		case finalRefusal(err):
+			return err
 		case err != nil:
-			pause = min(2*pause, followAgainMax)
+			if m.opts.Lost != nil {
+				m.opts.Lost(err)
+			}
+			_ = pause.beforeReconnect(ctx) // the loop ends with ctx
 		case current:
-			pause = m.opts.Every
-		default:
-			continue
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause):
+			pause = 0
+			_ = Sleep(ctx, m.opts.Every) // as above
 		}
 	}
+	return context.Cause(ctx)
 }
 
 // Step sends one request, and reports whether the mirror is now up to date. Run calls it in a loop.
@@ -129,7 +120,7 @@ func (m *EventMirror) Step(ctx context.Context) (current bool, err error) {
 	} else {
 		p, err = m.source.EventChanges(ctx, m.after, m.opts.Limit)
 	}
-	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Code == api.CodeRestart {
+	if HasCode(err, api.CodeRestart) {
 		m.page, m.after, m.next, m.changes = nil, "", nil, nil
 		return false, nil
 	}

@@ -7,18 +7,16 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"time"
 )
 
 // outcome is what came of asking one endpoint.
 type outcome[T any] struct {
+	failure  // its err is nil if the endpoint has responded
 	endpoint int
 	value    T
 	source   Source
-	err      error
-	took     time.Duration
 	panicked *panicError
 }
 
@@ -50,10 +48,7 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 			ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
 			defer cancel()
 			start := time.Now()
-			select {
-			case <-ctx.Done():
-			case <-time.After(delay):
-			}
+			_ = Sleep(ctx, delay) // if ctx has ended, ask reports that
 			r := outcome[T]{endpoint: endpoint}
 			defer func() {
 				if v := recover(); v != nil {
@@ -62,7 +57,7 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 				results <- r
 			}()
 			r.value, r.source, r.err = ask(ctx, c.endpoints[endpoint])
-			r.took = time.Since(start)
+			r.address, r.took = c.endpoints[endpoint].String(), time.Since(start)
 		})
 	}
 
@@ -80,7 +75,7 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 
 	hedge := time.NewTimer(min(hedgeAfter, c.timeout/4)) // with little time, sooner
 	defer hedge.Stop()
-	var failed []outcome[T]
+	failed := make([]failure, len(c.endpoints))
 	for pending > 0 {
 		select {
 		case <-hedge.C:
@@ -97,7 +92,7 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 			if p, ok := errors.AsType[*ProblemError](r.err); ok && !p.otherMayAnswer() {
 				return r.value, r.source, r.err
 			}
-			failed = append(failed, r)
+			failed[r.endpoint] = r.failure
 			launchRest()
 		}
 	}
@@ -105,20 +100,17 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 	if caller.Err() != nil && !errors.Is(caller.Err(), context.DeadlineExceeded) {
 		return none, Source{}, context.Cause(caller)
 	}
-	return none, Source{}, verdict(c.Endpoints(), failed)
+	return none, Source{}, verdict(failed)
 }
 
-// verdict makes one error of the failures of every endpoint.
-func verdict[T any](endpoints []string, failed []outcome[T]) error {
-	slices.SortFunc(failed, func(a, b outcome[T]) int { return a.endpoint - b.endpoint })
-	tried := make([]Attempt, len(failed))
-	for i, f := range failed {
-		if p, ok := errors.AsType[*ProblemError](f.err); ok {
-			return p
+// failuresOf returns the failures among outcomes.
+func failuresOf[T any](outcomes []outcome[T]) (failed []failure) {
+	for _, o := range outcomes {
+		if o.err != nil {
+			failed = append(failed, o.failure)
 		}
-		tried[i] = classify(endpoints[f.endpoint], f.err, f.took)
 	}
-	return &UnreachableError{Tried: tried}
+	return failed
 }
 
 // order returns the indexes of all endpoints, the preferred one first, the others as given.

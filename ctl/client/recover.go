@@ -17,18 +17,15 @@ import (
 // none, the error is an *UnreachableError. So it is, together with the responses, if a member cannot be reached from here although
 // it responds to the other members: a plan without its view would give it up.
 func (c *Client) RecoverViews(ctx context.Context) ([]api.RecoverView, error) {
-	members, answers := getAll[api.RecoverView](ctx, c, "/cluster/recover")
+	answers := getAll[api.RecoverView](ctx, c, "/cluster/recover")
 	var views []api.RecoverView
-	var silent []Attempt
-	for i, a := range answers {
-		if a.err != nil {
-			silent = append(silent, classify(members[i], a.err, a.took))
-			continue
+	for _, a := range answers {
+		if a.err == nil {
+			views = append(views, a.value)
 		}
-		views = append(views, a.value)
 	}
 	if len(views) == 0 {
-		return nil, &UnreachableError{Tried: silent}
+		return nil, unreachable("", failuresOf(answers)...)
 	}
 	return views, c.hiddenMember(ctx, answers)
 }
@@ -85,5 +82,5 @@ func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.Recover
 	case sent:
 		return answer, &LostError{Endpoint: addressOf(survivor), Err: cause(ctx, err)}
 	}
-	return answer, &UnreachableError{Member: plan.Survivor.Name, Tried: []Attempt{classify(addressOf(survivor), err, 0)}}
+	return answer, unreachable(plan.Survivor.Name, failure{address: addressOf(survivor), err: err})
 }

@@ -5,15 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/reach"
 )
 
 // RetryTimeout is how long a method of a Collection keeps trying if its context has no deadline.
@@ -26,10 +23,6 @@ const (
 	// firstWriteTimeout is how long a member may take for a write before the next one gets it. It doubles whenever it
 	// expires, so that a write to a slow cluster succeeds in the end.
 	firstWriteTimeout = 5 * time.Second
-
-	// The pause between two rounds over the endpoints doubles from minBackoff to maxBackoff.
-	minBackoff = 50 * time.Millisecond
-	maxBackoff = time.Second
 )
 
 // request is a request of a Collection.
@@ -41,24 +34,13 @@ type request struct {
 	repeatable   bool   // a write may be sent again although its outcome is unknown
 }
 
-// busyProxyError is a response with the status 429 or 5xx that is not from a member. Unlike other foreign responses, it may pass.
-type busyProxyError struct{ status int }
-
-func (e *busyProxyError) Error() string {
-	return fmt.Sprintf("a proxy responded with HTTP %d %s", e.status, http.StatusText(e.status))
-}
-
 // attempt sends req to one endpoint.
 func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (response, error) {
 	target := endpoint.JoinPath(req.path)
 	target.RawQuery = req.query.Encode()
 	r, err := c.roundTrip(ctx, req.method, target, req.body, req.key)
-	_, foreign := errors.AsType[*foreignError](err)
-	switch {
-	case foreign && (r.status == http.StatusTooManyRequests || r.status >= http.StatusInternalServerError):
-		err = &busyProxyError{r.status}
-	case err == nil && r.status != http.StatusNoContent && !json.Valid(r.body):
-		err = &foreignError{"the response is not JSON"}
+	if err == nil && r.status != http.StatusNoContent && !json.Valid(r.body) {
+		err = foreignErrorf("the response is not JSON")
 	}
 	if p, ok := errors.AsType[*ProblemError](err); ok && p.Problem.RetryAfterMS == 0 {
 		if seconds, err := strconv.ParseUint(r.header.Get("Retry-After"), 10, 31); err == nil {
@@ -68,72 +50,34 @@ func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (r
 	return r, err
 }
 
-// retryable reports whether the same request may succeed later.
-func retryable(err error) bool {
-	if _, ok := errors.AsType[unrepeatableError](err); ok {
-		return false
-	}
-	if p, ok := errors.AsType[*ProblemError](err); ok {
-		switch p.Problem.Status {
-		case http.StatusMisdirectedRequest, http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-			return true
-		}
-		return false
-	}
-	// A wrong certificate, or another program at the address, is a mistake in the configuration.
-	unreachable, ok := errors.AsType[*UnreachableError](err)
-	return ok && slices.ContainsFunc(unreachable.Tried, func(a Attempt) bool { return a.Code != "foreign" && a.Code != string(reach.TLS) })
-}
-
-// retry calls round until it succeeds, fails for good, or ctx ends. It returns the error of the last round that ended in time, and
-// with it the cause of ctx if that has ended.
-func retry(ctx context.Context, round func(context.Context) error) error {
+// Retry calls request until it succeeds or fails with an error that is not Retryable. It gives up when ctx ends, or after RetryTimeout
+// if ctx has no deadline, and then returns the last error together with the cause of ctx.
+func Retry(ctx context.Context, request func(context.Context) error) error {
 	limit := keyLifetime
 	if _, ok := ctx.Deadline(); !ok {
 		limit = RetryTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	deadline, _ := ctx.Deadline()
 
 	var last error
-	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
-		err := round(ctx)
-		if err == nil {
-			return nil
+	err := new(Retrier).Do(ctx, func(ctx context.Context) error {
+		err := request(ctx)
+		// An attempt that the end of ctx has cut short says less than the one before.
+		if ctx.Err() == nil || last == nil && !errors.Is(err, context.Cause(ctx)) {
+			last = err
 		}
-		if ctx.Err() != nil {
-			if last == nil && !errors.Is(err, context.Cause(ctx)) {
-				last = err
-			}
-			break
-		}
-		last = err
-		if !retryable(err) {
-			return err
-		}
-		pause := backoff/2 + rand.N(backoff/2)
-		if p, ok := errors.AsType[*ProblemError](err); ok {
-			asked := time.Duration(p.Problem.RetryAfterMS) * time.Millisecond
-			if asked > time.Until(deadline) {
-				return err
-			}
-			pause += asked
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
-	}
-	if last == nil {
-		return context.Cause(ctx)
+		return err
+	})
+	if err == nil || last == nil || ctx.Err() == nil {
+		return err
 	}
 	return fmt.Errorf("%w (gave up: %w)", last, context.Cause(ctx))
 }
 
 // retryRead returns the body of the first response to a request that changes nothing.
 func (c *Client) retryRead(ctx context.Context, req request) (body []byte, err error) {
-	err = retry(ctx, func(ctx context.Context) (err error) {
+	err = Retry(ctx, func(ctx context.Context) (err error) {
 		body, _, err = race(ctx, c, func(ctx context.Context, endpoint *url.URL) ([]byte, Source, error) {
 			r, err := c.attempt(ctx, endpoint, req)
 			return r.body, Source{}, err
@@ -147,7 +91,7 @@ func (c *Client) retryRead(ctx context.Context, req request) (body []byte, err e
 // unknown, every failure is a *LostError: that a later attempt was refused says nothing about the earlier one.
 func (c *Client) retryWrite(ctx context.Context, req request) (response, error) {
 	w := write{client: c, req: req, timeout: firstWriteTimeout}
-	err := retry(ctx, w.round)
+	err := Retry(ctx, w.round)
 	if err != nil && w.lostAt != "" {
 		err = &LostError{Endpoint: w.lostAt, Key: req.key, Err: err}
 	}
@@ -166,7 +110,7 @@ type write struct {
 // round tries each endpoint at most once.
 func (w *write) round(ctx context.Context) error {
 	c := w.client
-	var failed []outcome[response]
+	failed := make([]failure, len(c.endpoints))
 	for _, i := range c.order() {
 		start := time.Now()
 		r, err := w.attempt(ctx, c.endpoints[i])
@@ -180,19 +124,19 @@ func (w *write) round(ctx context.Context) error {
 		if lost {
 			w.lostAt = addressOf(c.endpoints[i])
 		}
-		if refused && !lost && (!retryable(err) || p.Problem.Status == http.StatusTooManyRequests) {
+		if refused && !lost && p.Problem.Status != http.StatusServiceUnavailable && p.Problem.Status != http.StatusMisdirectedRequest {
 			return err // all members send a write to the same leader
 		}
 		c.prefer((i + 1) % len(c.endpoints)) // also for the next write, if this one ends here
 		if lost && !w.req.repeatable {
-			return unrepeatableError{err}
+			return Permanent(err)
 		}
-		failed = append(failed, outcome[response]{endpoint: i, err: err, took: time.Since(start)})
+		failed[i] = failure{c.endpoints[i].String(), err, time.Since(start)}
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return verdict(c.Endpoints(), failed)
+	return verdict(failed)
 }
 
 func (w *write) attempt(ctx context.Context, endpoint *url.URL) (response, error) {
@@ -207,9 +151,3 @@ func (w *write) attempt(ctx context.Context, endpoint *url.URL) (response, error
 	}
 	return r, err
 }
-
-// unrepeatableError ends the retries of a write, whatever its cause.
-type unrepeatableError struct{ error }
-
-// Unwrap returns the cause.
-func (e unrepeatableError) Unwrap() error { return e.error }

@@ -142,7 +142,7 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 		})
 	}
 
-	tried := make([]Attempt, len(addresses))
+	tried := make([]failure, len(addresses))
 	var unpinned *url.URL
 	var settle <-chan time.Time
 	for next(); pending > 0; {
@@ -155,7 +155,7 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 			pending--
 			switch {
 			case r.err != nil:
-				tried[r.index] = classify(addresses[r.index].String(), r.err, r.took)
+				tried[r.index] = failure{addresses[r.index].String(), r.err, r.took}
 			case isRelayed(r.route), r.index == len(p.endpoints)-1, r.route == last:
 				return r.route, nil
 			case unpinned == nil: // it may be a load balancer in front of members that do not relay, unlike the advertised address
@@ -170,7 +170,7 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 	if err := context.Cause(caller); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
-	return nil, &UnreachableError{Member: p.Member, Tried: tried}
+	return nil, unreachable(p.Member, tried...)
 }
 
 // probe returns the URL under which member responds at an address. It prefers the relay prefix also at the member's own

@@ -79,8 +79,7 @@ func (c *Client) snapshot(ctx context.Context, partial bool) (*SnapshotReader, e
 // snapshotOf returns the snapshot of a part from the first member that makes it; empty: of everything. needed, which may be nil,
 // reports whether a member is known to have the part: if that cannot be reached, the refusals of the others explain nothing.
 func (c *Client) snapshotOf(ctx context.Context, places []Place, part string, needed func(member string) bool) (*SnapshotReader, error) {
-	var endpoints []string
-	var failed []outcome[api.Snapshot]
+	var failed []failure
 	var unreached error
 	for _, p := range places {
 		routes, err := c.routes(ctx, p)
@@ -91,8 +90,7 @@ func (c *Client) snapshotOf(ctx context.Context, places []Place, part string, ne
 			if unreached == nil && needed != nil && needed(p.Member) {
 				unreached = err
 			}
-			failed = append(failed, outcome[api.Snapshot]{endpoint: len(endpoints), err: err})
-			endpoints = append(endpoints, p.endpoints[0].String())
+			failed = append(failed, failure{address: p.endpoints[0].String(), err: err})
 		}
 		// The advertised address comes last in a place. Others may lead to another member each time, as that of a load
 		// balancer does.
@@ -105,8 +103,8 @@ func (c *Client) snapshotOf(ctx context.Context, places []Place, part string, ne
 			if ctx.Err() != nil {
 				return nil, cause(ctx, err)
 			}
-			failed = append(failed, outcome[api.Snapshot]{endpoint: len(endpoints), err: err, took: time.Since(start)})
-			endpoints = append(endpoints, addressOf(at))
+			f := failure{addressOf(at), err, time.Since(start)}
+			failed = append(failed, f)
 			p, refused := errors.AsType[*ProblemError](err)
 			if refused && refusesCaller(p.Problem) {
 				return nil, p
@@ -115,14 +113,14 @@ func (c *Client) snapshotOf(ctx context.Context, places []Place, part string, ne
 				break
 			}
 			if unreached == nil && needed != nil && needed(r.member) {
-				unreached = &UnreachableError{Member: r.member, Tried: []Attempt{classify(addressOf(at), err, time.Since(start))}}
+				unreached = unreachable(r.member, f)
 			}
 		}
 	}
 	if unreached != nil {
 		return nil, unreached
 	}
-	return nil, verdict(endpoints, failed)
+	return nil, verdict(failed)
 }
 
 // snapshotRank orders the members that can make a snapshot: followers, the leader, non-voters, and those without a response in
@@ -153,12 +151,7 @@ func (r *SnapshotReader) make(ctx context.Context, part string) error {
 	defer watching.Wait()
 	defer end(nil)
 	watching.Go(func() {
-		for last := time.Now(); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(snapshotSilence / 6):
-			}
+		for last := time.Now(); Sleep(ctx, snapshotSilence/6) == nil; {
 			if r.responds(ctx) == nil {
 				last = time.Now()
 			} else if time.Since(last) >= snapshotSilence {

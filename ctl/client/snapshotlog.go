@@ -53,8 +53,7 @@ func (l *LogReader) Read(ctx context.Context, after uint64, maxBytes int64) (api
 }
 
 func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot, file []byte, err error) {
-	var endpoints []string
-	var failed []outcome[api.Snapshot]
+	var failed []failure
 	asked := map[string]bool{}
 	ask := func(member string, route func() (*url.URL, error)) bool {
 		start, address := time.Now(), member
@@ -70,7 +69,7 @@ func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot,
 			}
 			address = addressOf(at)
 		}
-		failed, endpoints = append(failed, outcome[api.Snapshot]{endpoint: len(endpoints), err: err, took: time.Since(start)}), append(endpoints, address)
+		failed = append(failed, failure{address, err, time.Since(start)})
 		return false
 	}
 	if r := l.from; r != nil && ask(r.member, func() (*url.URL, error) { return r.at, nil }) {
@@ -93,10 +92,10 @@ func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot,
 			}
 		}
 	}
-	if slices.ContainsFunc(failed, func(f outcome[api.Snapshot]) bool { return errors.Is(f.err, errLogSilent) }) {
+	if slices.ContainsFunc(failed, func(f failure) bool { return errors.Is(f.err, errLogSilent) }) {
 		l.silence = min(2*l.silence, snapshotSilence) // The members may be slow, and not dead.
 	}
-	return api.Snapshot{}, nil, logVerdict(endpoints, failed)
+	return api.Snapshot{}, nil, logVerdict(failed)
 }
 
 // logRoute returns the address of a member that is most likely to lead to it each time.
@@ -121,14 +120,13 @@ func (l *LogReader) findMembers(ctx context.Context) error {
 }
 
 // logVerdict returns the error of a request that every member has failed.
-func logVerdict(endpoints []string, failed []outcome[api.Snapshot]) error {
-	var others []outcome[api.Snapshot]
+func logVerdict(failed []failure) error {
+	var others []failure
 	for _, f := range failed {
-		p, refused := errors.AsType[*ProblemError](f.err)
 		switch {
-		case refused && p.Problem.Code == api.CodeNotFound:
-			return fmt.Errorf("%w: %w", ErrLogGone, p)
-		case !refused || p.Problem.Code != api.CodeBadRequest && p.Problem.Code != api.CodeNoRoute:
+		case IsNotFound(f.err):
+			return fmt.Errorf("%w: %w", ErrLogGone, f.err)
+		case !HasCode(f.err, api.CodeBadRequest, api.CodeNoRoute):
 			others = append(others, f)
 		}
 	}
@@ -141,7 +139,7 @@ func logVerdict(endpoints []string, failed []outcome[api.Snapshot]) error {
 			return p
 		}
 	}
-	return verdict(endpoints, others)
+	return verdict(others)
 }
 
 var errLogSilent = fmt.Errorf("no response in time: %w", context.DeadlineExceeded)
@@ -162,7 +160,7 @@ func (r *SnapshotReader) readLog(ctx context.Context, query url.Values, silence 
 	case err != nil:
 		return s, nil, cause(ctx, err)
 	case s.History == "" || s.Until.IsZero() || len(s.Files) != 1 || s.Bytes != s.Files[0].Bytes:
-		return s, nil, &foreignError{"the response is not a snapshot of the log"}
+		return s, nil, foreignErrorf("the response is not a snapshot of the log")
 	case !query.Has("max_bytes"):
 		return s, nil, nil
 	}

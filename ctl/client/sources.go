@@ -110,7 +110,8 @@ func (c *Client) attemptLines(ctx context.Context, method, path string, query ur
 		body, err = readAnswer(resp)
 	}
 	p, refused := errors.AsType[*ProblemError](err)
-	switch status := resp.StatusCode; {
+	other, foreign := errors.AsType[*foreignError](err)
+	switch {
 	case err == nil:
 		return body, nil
 	case refused:
@@ -118,7 +119,7 @@ func (c *Client) attemptLines(ctx context.Context, method, path string, query ur
 			c.avoid(endpoint)
 		}
 		return nil, err
-	case status/100 == 3, status/100 == 4 && status != http.StatusTooManyRequests && status != http.StatusRequestTimeout:
+	case foreign && !other.busy && resp.StatusCode >= http.StatusMultipleChoices:
 		return nil, fmt.Errorf("%s refused a request of %d bytes: %w", addressOf(c.endpoints[endpoint]), len(lines), err) // a proxy
 	}
 	return nil, lost(err)

@@ -150,7 +150,7 @@ func (t memberTransport) verify(req *http.Request, cluster string) error {
 	defer func() { _ = resp.Body.Close() }()
 	if err := checkAnswer(resp, target); err != nil {
 		if refused, ok := errors.AsType[*ProblemError](err); ok {
-			return &foreignError{refused.Error()}
+			return foreignErrorf("%v", refused)
 		}
 		return err
 	}

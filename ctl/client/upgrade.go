@@ -12,18 +12,15 @@ import (
 // know the new capabilities. If no member that responded reports an Upgrade, as those of 0.2.0 and earlier do not, the status is
 // zero. The error is an *UnreachableError if none responded, or the *ProblemError of a request that no member takes.
 func (c *Client) UpgradeStatus(ctx context.Context) (api.LocalStatus, error) {
-	members, answers := getAll[api.LocalStatus](ctx, c, "/cluster/status/local")
+	answers := getAll[api.LocalStatus](ctx, c, "/cluster/status/local")
 	var best api.LocalStatus
-	var failed []outcome[api.LocalStatus]
+	if failed := failuresOf(answers); len(failed) == len(answers) {
+		return best, verdict(failed)
+	}
 	for _, a := range answers {
-		if a.err != nil {
-			failed = append(failed, a)
-		} else if slices.Compare(progress(a.value), progress(best)) > 0 {
+		if a.err == nil && slices.Compare(progress(a.value), progress(best)) > 0 {
 			best = a.value
 		}
-	}
-	if len(failed) == len(answers) {
-		return best, verdict(members, failed)
 	}
 	return best, nil
 }

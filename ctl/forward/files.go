@@ -92,7 +92,7 @@ func (f *files) await(ctx context.Context, lock *os.File, feed, cluster string, 
 		if first {
 			report("the forwarding has not begun; it begins when the other forwarder ends", fmt.Errorf("another forwarder writes to %s", f.dir))
 		}
-		if err := sleep(ctx, lockEvery); err != nil {
+		if err := client.Sleep(ctx, lockEvery); err != nil {
 			return err
 		}
 	}

@@ -105,7 +105,7 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 }
 
 // retry repeats a step of a batch until it succeeds, ctx ends, the feed is rewound, or the target is gone. Of several failures with
-// the same text, Report gets the first.
+// the same text, Report gets the first. The policy of package client is for members; a target is retried after any failure.
 func (f Forwarder) retry(ctx context.Context, b client.Batch, step func() error) error {
 	var reported string
 	for pause := max(f.Pause, time.Microsecond); ; pause = min(2*pause, max(time.Minute, f.Pause)) {
@@ -128,19 +128,9 @@ func (f Forwarder) retry(ctx context.Context, b client.Batch, step func() error)
 			reported = err.Error()
 			f.Report("the target did not accept changes; they are sent again until it does", err)
 		}
-		if err := sleep(ctx, pause+rand.N(pause/4+1)); err != nil {
+		if err := client.Sleep(ctx, pause+rand.N(pause/4+1)); err != nil {
 			return err
 		}
-	}
-}
-
-// sleep returns nil after d, or the cause of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
 )
 
 const (
@@ -51,10 +53,7 @@ func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Du
 func (p *pace) wait(ctx context.Context) error {
 	d := time.Until(p.next)
 	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(d, time.Minute)):
-		}
+		_ = client.Sleep(ctx, min(d, time.Minute)) // its error is returned below
 	}
 	if ctx.Err() == nil && d > time.Minute {
 		return fmt.Errorf("the webhook responded with HTTP %d and a Retry-After; the next attempt is at %s", p.status, p.next.UTC().Format(time.RFC3339))

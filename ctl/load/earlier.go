@@ -6,9 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"iter"
-	"net/url"
 	"slices"
-	"strconv"
 
 	"golang.org/x/sync/errgroup"
 
@@ -41,31 +39,18 @@ func targets(alias api.Source) (names []string) {
 // storeAliases makes the aliases of the job refer to its source. It precedes the first line, so that an interrupted load is found too.
 func (s *sender) storeAliases(ctx context.Context) error {
 	for _, name := range s.job.Aliases {
-		store := func(ctx context.Context) error {
-			alias, err := s.client.StoredSource(ctx, s.job.Collection, name)
+		err := updateMark(ctx, s.client, s.retry, s.job.Collection, name, func(alias api.Source) string {
 			names := targets(alias)
-			if err != nil || slices.Contains(names, s.stored.Name) {
-				return err
+			if slices.Contains(names, s.stored.Name) {
+				return alias.Mark
 			}
 			names = append([]string{s.stored.Name}, names[:min(len(names), maxTargets-1)]...)
 			var mark []byte
 			for ; mark == nil || len(mark) > api.MaxMarkBytes; names = names[:len(names)-1] {
 				mark, _ = json.Marshal(names) // Strings can always be encoded, and one name always fits.
 			}
-			query := url.Values{"collection": {s.job.Collection}, "from": {strconv.FormatUint(alias.Lines, 10)}, "mark": {string(mark)}}
-			if alias.Mark != "" {
-				query.Set("from_mark", alias.Mark)
-			}
-			_, err = s.client.SendPart(ctx, name, query, []byte("\n"))
-			return err
-		}
-		err := s.retry.do(ctx, store)
-		for moved(err) { // Another load has written the alias in between.
-			err = s.retry.pause(ctx, err)
-			if err == nil {
-				err = s.retry.do(ctx, store)
-			}
-		}
+			return string(mark)
+		})
 		if err != nil {
 			return err
 		}
@@ -154,8 +139,7 @@ func readSources(ctx context.Context, c *client.Client, job Job, names []string)
 	readers.SetLimit(lookUps)
 	for i, name := range names {
 		readers.Go(func() error {
-			retry := retrier{patience: job.Patience}
-			return retry.do(ctx, func(ctx context.Context) (err error) {
+			return job.retrier().Do(ctx, func(ctx context.Context) (err error) {
 				sources[i], err = c.StoredSource(ctx, job.Collection, name)
 				return err
 			})

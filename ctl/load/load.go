@@ -83,7 +83,6 @@ type Job struct {
 
 func (job Job) withDefaults() Job {
 	job.Collection = cmp.Or(job.Collection, api.DefaultCollection)
-	job.Patience = cmp.Or(job.Patience, DefaultPatience)
 	return job
 }
 

@@ -3,9 +3,9 @@ package load
 import (
 	"context"
 	"net/url"
-	"strconv"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // Note returns the text that SetNote has stored under job.Source in job.Collection. It is empty if there is none, or if the cluster
@@ -22,30 +22,26 @@ func Note(ctx context.Context, c *client.Client, job Job) (string, error) {
 // It writes nothing if Note returns that text already, or if the cluster cannot store positions. Errors: those of package client.
 func SetNote(ctx context.Context, c *client.Client, job Job, text string) error {
 	job = job.withDefaults()
-	store := func(ctx context.Context) error {
-		old, err := c.StoredSource(ctx, job.Collection, job.Source)
-		if err != nil || old.Mark == text {
-			return err
-		}
-		query := url.Values{"collection": {job.Collection}, "from": {strconv.FormatUint(old.Lines, 10)}}
-		for name, mark := range map[string]string{"from_mark": old.Mark, "mark": text} {
-			if mark != "" {
-				query.Set(name, mark)
-			}
-		}
-		_, err = c.SendPart(ctx, job.Source, query, []byte("\n"))
-		return err
-	}
-	retry := retrier{patience: job.Patience}
-	err := retry.do(ctx, store)
-	for moved(err) { // Another load has written the note in between.
-		err = retry.pause(ctx, err)
-		if err == nil {
-			err = retry.do(ctx, store)
-		}
-	}
+	err := updateMark(ctx, c, job.retrier(), job.Collection, job.Source, func(api.Source) string { return text })
 	if unsupported(err) {
 		return nil
 	}
 	return err
+}
+
+// updateMark replaces the mark of a source of empty lines with the result of update, unless that is the same. If another load writes
+// the mark in between, it starts over.
+func updateMark(ctx context.Context, c *client.Client, retry *client.Retrier, collection, source string, update func(api.Source) string) error {
+	return retry.Do(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		old, err := c.StoredSource(ctx, collection, source)
+		if err != nil {
+			return err
+		}
+		if mark := update(old); mark != old.Mark {
+			_, err = c.SendPart(ctx, source, partQuery(url.Values{}, collection, old.SourcePosition, mark), []byte("\n"))
+		}
+		return err
+	})
 }

@@ -87,7 +87,7 @@ func (s *sender) sendPlain(ctx context.Context, key keyer) error {
 		case failure == nil:
 			return fmt.Errorf("the cluster has acknowledged only %d of %d lines", n, n+len(p.lines))
 		default:
-			if err := s.retry.pause(ctx, failure); err != nil {
+			if err := s.retry.Pause(ctx, failure); err != nil {
 				return err
 			}
 		}

@@ -27,7 +27,7 @@ type sender struct {
 	client *client.Client
 	job    Job
 	in     *input
-	retry  retrier
+	retry  *client.Retrier
 	result Result
 
 	queue []*part     // read and not decided, in their order
@@ -49,7 +49,7 @@ type response struct {
 }
 
 func newSender(c *client.Client, job Job, in *input) *sender {
-	s := &sender{client: c, job: job, in: in, retry: retrier{patience: job.Patience}, hash: sha256.New().(hash.Cloner)}
+	s := &sender{client: c, job: job, in: in, retry: job.retrier(), hash: sha256.New().(hash.Cloner)}
 	if job.From != nil {
 		s.read, s.result.Cursor = *job.From, job.From.Mark
 	}
@@ -74,7 +74,7 @@ func (s *sender) run(ctx context.Context) error {
 		err = s.storeAliases(ctx)
 	}
 	if err == nil {
-		s.retry.progressed() // skipping may take longer than the patience
+		s.retry.Progressed() // skipping may take longer than the patience
 		err = s.sendOnce(ctx)
 	}
 	if unsupported(err) && s.stored.Lines == 0 {
@@ -99,7 +99,15 @@ func (s *sender) open(ctx context.Context) error {
 	if old := s.stored; old.Lines == 0 || !s.job.Again && old.Refused < old.Lines {
 		return nil
 	}
-	err := s.retry.do(ctx, func(ctx context.Context) error { return s.client.ForgetSource(ctx, s.stored) })
+	err := s.retry.Do(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		err := s.client.ForgetSource(ctx, s.stored)
+		if moved(err) {
+			return client.Permanent(err)
+		}
+		return err
+	})
 	if moved(err) && s.job.Again {
 		return fmt.Errorf("another load of this input is running: %w", err)
 	} else if err != nil && !moved(err) {
@@ -111,7 +119,7 @@ func (s *sender) open(ctx context.Context) error {
 
 // refresh reads the position of the source.
 func (s *sender) refresh(ctx context.Context) error {
-	return s.retry.do(ctx, func(ctx context.Context) error {
+	return s.retry.Do(ctx, func(ctx context.Context) error {
 		now, err := s.client.StoredSource(ctx, s.stored.Collection, s.stored.Name)
 		if err == nil {
 			s.unattributed += now.Refused - min(now.Refused, s.stored.Refused)
@@ -133,7 +141,7 @@ func (s *sender) sendOnce(ctx context.Context) error {
 		}
 		before := s.stored.Lines
 		if !moved(failure) {
-			if err := s.retry.pause(ctx, failure); err != nil {
+			if err := s.retry.Pause(ctx, failure); err != nil {
 				return err
 			}
 		}
@@ -141,9 +149,9 @@ func (s *sender) sendOnce(ctx context.Context) error {
 			return err
 		}
 		if s.stored.Lines > before {
-			s.retry.progressed()
+			s.retry.Progressed()
 		} else if moved(failure) { // no explanation for the refusal yet, so do not repeat the request at once
-			if err := s.retry.pause(ctx, failure); err != nil {
+			if err := s.retry.Pause(ctx, failure); err != nil {
 				return err
 			}
 		}
@@ -210,14 +218,7 @@ func (p *part) note(err error) {
 
 // start sends p in the background. The outcome arrives on p.response.
 func (s *sender) start(ctx context.Context, p *part) {
-	query := s.query()
-	query.Set("collection", s.job.Collection)
-	query.Set("from", strconv.FormatUint(p.from.Lines, 10))
-	for name, mark := range map[string]string{"from_mark": p.from.Mark, "mark": p.to.Mark} {
-		if mark != "" {
-			query.Set(name, mark)
-		}
-	}
+	query := partQuery(s.query(), s.job.Collection, p.from, p.to.Mark)
 	name, body, done := s.stored.Name, p.body(len(p.lines)), make(chan response, 1)
 	p.response = done
 	go func() {
@@ -226,6 +227,19 @@ func (s *sender) start(ctx context.Context, p *part) {
 		ack, err := s.client.SendPart(ctx, name, query, body)
 		done <- response{ack, err}
 	}()
+}
+
+// partQuery adds to query where a part begins in its source, and the mark after it.
+func partQuery(query url.Values, collection string, from Position, mark string) url.Values {
+	query.Set("collection", collection)
+	query.Set("from", strconv.FormatUint(from.Lines, 10))
+	if from.Mark != "" {
+		query.Set("from_mark", from.Mark)
+	}
+	if mark != "" {
+		query.Set("mark", mark)
+	}
+	return query
 }
 
 // query returns the parameters that say how lines are read.
@@ -242,7 +256,7 @@ func (s *sender) query() url.Values {
 
 // settle reports the first n lines of p, which the cluster has acknowledged. In ack, the first line of p has the number base+1.
 func (s *sender) settle(p *part, n int, base uint64, ack api.Ack) error {
-	s.retry.progressed()
+	s.retry.Progressed()
 	refused := uint64(len(ack.Refused))
 	s.result.Applied += uint64(n) - refused
 	s.result.Refused += refused

@@ -71,7 +71,7 @@ func (p *Plan) forgetCursor(ctx context.Context) error {
 		return nil
 	}
 	return p.target.retry(ctx, func() error {
-		if err := p.target.Client.ForgetSource(ctx, p.stored); !hasCode(err, api.CodeNotFound) {
+		if err := p.target.Client.ForgetSource(ctx, p.stored); !client.HasCode(err, api.CodeNotFound) {
 			return err
 		}
 		return nil
@@ -193,9 +193,4 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		return nil
 	}
 	return a.claim(ctx, c.Collection)
-}
-
-func hasCode(err error, code api.Code) bool {
-	p, ok := errors.AsType[*api.Problem](err)
-	return ok && p.Code == code
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"strings"
 	"time"
@@ -12,11 +11,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
-)
-
-const (
-	minBackoff = 20 * time.Millisecond
-	maxBackoff = time.Second
 )
 
 var (
@@ -34,59 +28,32 @@ type Cluster struct {
 	// Lost is called with the first failure after progress, before the request is repeated. It may be nil.
 	Lost func(error)
 
-	failingSince time.Time
+	retries *client.Retrier // use retrier
 }
 
-// failed returns nil if the request that failed with err should be repeated.
-func (c *Cluster) failed(err error) error {
-	if c.failingSince.IsZero() {
-		c.failingSince = time.Now()
-		if c.Lost != nil && !errors.Is(err, errBehind) {
-			c.Lost(err)
+// retrier returns the Retrier of all requests to the cluster.
+func (c *Cluster) retrier() *client.Retrier {
+	if c.retries == nil {
+		c.retries = &client.Retrier{
+			Patience: cmp.Or(c.Patience, load.DefaultPatience),
+			Also:     func(err error) bool { return errors.Is(err, errBehind) || errors.Is(err, context.DeadlineExceeded) },
+			Failing: func(err error) {
+				if c.Lost != nil && !errors.Is(err, errBehind) {
+					c.Lost(err)
+				}
+			},
 		}
 	}
-	if patience := cmp.Or(c.Patience, load.DefaultPatience); patience > 0 && time.Since(c.failingSince) >= patience {
-		return fmt.Errorf("no progress for %s: %w", patience, err)
-	}
-	return nil
+	return c.retries
 }
-
-func (c *Cluster) progressed() { c.failingSince = time.Time{} }
-
-// finalError marks an error that retry must return, although its cause looks transient.
-type finalError struct{ error }
 
 // retry calls request until it succeeds, fails for good, or the patience is used up.
 func (c *Cluster) retry(ctx context.Context, request func() error) error {
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		err := request()
-		if final, ok := errors.AsType[finalError](err); ok {
-			return final.error
-		}
-		switch {
-		case err == nil:
-			c.progressed()
-			return nil
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case !transient(err):
-			return err
-		}
-		if err := c.failed(err); err != nil {
-			return err
-		}
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	err := c.retrier().Do(ctx, func(context.Context) error { return request() })
+	if err == nil {
+		c.retrier().Progressed()
 	}
-}
-
-func transient(err error) bool {
-	_, lost := errors.AsType[*client.LostError](err)
-	p, refused := errors.AsType[*api.Problem](err)
-	return lost || refused && p.Retryable || client.Transient(err) || errors.Is(err, errBehind) || errors.Is(err, context.DeadlineExceeded)
+	return err
 }
 
 // committed returns a log index that includes every write that was acknowledged before the call.
@@ -105,8 +72,8 @@ func (c *Cluster) follow(ctx context.Context, only url.Values, after func() stri
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		q := client.FeedQuery{Feed: api.DefaultFeed, After: after(), Only: only, Lost: func(err error) {
-			if err := c.failed(err); err != nil {
-				cancel(finalError{err})
+			if err := c.retrier().Check(err); err != nil {
+				cancel(client.Permanent(err))
 			}
 		}}
 		return c.Client.Follow(ctx, q, func(b client.Batch) error {
@@ -114,10 +81,10 @@ func (c *Cluster) follow(ctx context.Context, only url.Values, after func() stri
 			case err == errBehind: //nolint:errorlint // wrapped, it is the end of a nested retry
 				return err
 			case err != nil:
-				return finalError{err}
+				return client.Permanent(err)
 			}
 			if len(b.Changes) > 0 || !strings.Contains(b.Position, "@") { // a snapshot that waits for a shard sends empty batches
-				c.progressed()
+				c.retrier().Progressed()
 			}
 			return nil
 		})
@@ -142,7 +109,7 @@ func (c *Cluster) snapshot(ctx context.Context, only url.Values, after func() st
 		return nil
 	})
 	if errors.Is(err, errEnough) {
-		c.progressed()
+		c.retrier().Progressed()
 		return nil
 	}
 	return err

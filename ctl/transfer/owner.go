@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -44,7 +45,7 @@ func (a *applier) setOwned(ctx context.Context, collection string, owned bool) e
 func (a *applier) owns(ctx context.Context, collection string) (bool, error) {
 	name, err := load.Note(ctx, a.target.Client, a.ownerJob(collection))
 	switch {
-	case hasCode(err, api.CodeUnknownCollection), name == a.in.name:
+	case client.HasCode(err, api.CodeUnknownCollection), name == a.in.name:
 		return true, nil
 	case err != nil:
 		return false, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -57,7 +58,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	p := &Plan{target: target, in: in, options: o}
 	err := target.retry(ctx, func() (err error) {
 		p.stored, err = target.Client.StoredSource(ctx, cursorCollection, in.name)
-		if hasCode(err, api.CodeNoRoute) { // an earlier release, of which Run warns
+		if client.HasCode(err, api.CodeNoRoute) { // an earlier release, of which Run warns
 			return nil
 		}
 		return err
