@@ -230,14 +230,12 @@ func (o *joinOptions) find(ctx context.Context, c *client.Client) (api.LocalStat
 	defer cancel()
 	for {
 		s, _, err := c.LocalStatus(ctx)
-		if err == nil || !client.Transient(err) {
+		if !client.Retryable(err) {
 			return s, err
 		}
 		p.Show("no response yet")
-		select {
-		case <-ctx.Done():
+		if client.Sleep(ctx, joinPoll) != nil {
 			return s, err
-		case <-time.After(joinPoll):
 		}
 	}
 }
@@ -268,6 +266,8 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 	defer p.End()
 	last := joinAnswer{Phase: "nothing", Detail: name + " does not respond"}
 	moved := time.Now()
+	var retry client.Retrier
+	retry.Progressed() // the member has responded before
 	for {
 		s, _, err := c.LocalStatus(ctx)
 		switch {
@@ -275,7 +275,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			p.End()
 			o.f.Note(name + " continues to join; to see its progress: tidalctl join")
 			return ctl.Doubtful("it is unknown whether "+name+" has joined", context.Cause(ctx), "tidalctl join")
-		case err != nil && !client.Transient(err):
+		case retry.Check(err) != nil:
 			return ctl.Doubtful("the progress of "+name+" is unknown", err, "tidalctl join")
 		case err != nil:
 			p.Show("no response")
@@ -305,10 +305,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			}
 			return ctl.Doubtful(name+" has not joined yet, and continues to try", late, "tidalctl why "+name, "tidalctl join")
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(joinPoll):
-		}
+		_ = client.Sleep(ctx, joinPoll) // the next round reports the end of ctx
 	}
 }
 

@@ -73,16 +73,17 @@ func waitForOperation(ctx context.Context, f *kit.Factory, c kit.Cluster, id str
 	p := f.Progress("waiting for operation " + id)
 	defer p.End()
 	last := "no response yet"
+	var retry client.Retrier
 	op, source, err := kit.AwaitOperation(deadline, c, id, func(op api.Operation, err error) bool {
 		switch {
-		case err == nil && op.Progress == nil:
-			last = op.Verb + " runs on " + words.Or(op.Member)
-		case err == nil:
-			last = op.Verb + " runs on " + words.Or(op.Member) + ", " + progressLine(op.Progress)
-		case client.Transient(err):
-			last = "no response from the member that runs it"
-		default:
+		case retry.Check(err) != nil:
 			return false
+		case err != nil:
+			last = "no response from the member that runs it"
+		case op.Progress == nil:
+			last = op.Verb + " runs on " + words.Or(op.Member)
+		default:
+			last = op.Verb + " runs on " + words.Or(op.Member) + ", " + progressLine(op.Progress)
 		}
 		p.Show(last)
 		return true

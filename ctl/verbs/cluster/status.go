@@ -121,9 +121,10 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 	out.Compact = true
 	redraw := f.IO.OutTTY && (out.Format.Name == output.Table || out.Format.Name == output.Wide)
 	var last []byte
+	var retry client.Retrier
 	for {
 		s, _, err := c.Status(ctx)
-		if err != nil && !client.Transient(err) {
+		if retry.Check(err) != nil {
 			return ctl.Failed(kit.StatusNotRead, err)
 		}
 		switch key := changeKey(s, err); {
@@ -141,10 +142,8 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 			}
 			last = key
 		}
-		select {
-		case <-ctx.Done():
-			return ctl.Failed("stopped watching the status", context.Cause(ctx))
-		case <-time.After(every):
+		if err := client.Sleep(ctx, every); err != nil {
+			return ctl.Failed("stopped watching the status", err)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -168,10 +169,8 @@ func startSpare(ctx context.Context, dir, name string) (url string, stop func(),
 // pollLocal returns when done reports true, or the cause of ctx.
 func pollLocal(ctx context.Context, done func() bool) error {
 	for !done() {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(20 * time.Millisecond):
+		if err := client.Sleep(ctx, 20*time.Millisecond); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -122,10 +122,8 @@ func Perform[T any](cmd *cobra.Command, o *ChangeFlags, notDone string, plan fun
 			noted = busy.Problem.Detail
 			c.Note("waiting: " + noted)
 		}
-		select {
-		case <-ctx.Done():
-			return ctl.Failed(notDone, context.Cause(ctx))
-		case <-time.After(busyPause):
+		if err := client.Sleep(ctx, busyPause); err != nil {
+			return ctl.Failed(notDone, err)
 		}
 		c = attempt()
 		c.Timeout = limit - time.Since(start)

@@ -30,10 +30,8 @@ func AwaitOperation(ctx context.Context, c Cluster, id string, look func(api.Ope
 		if !look(op, err) {
 			return last, source, err
 		}
-		select {
-		case <-ctx.Done():
-			return last, source, context.Cause(ctx)
-		case <-time.After(pollInterval):
+		if err := client.Sleep(ctx, pollInterval); err != nil {
+			return last, source, err
 		}
 	}
 }
