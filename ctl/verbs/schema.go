@@ -80,7 +80,7 @@ func schemasDocument(f *kit.Factory, kinds []string) output.Document {
 	return output.Document{Kind: "schemas", Value: a, Names: kinds, View: func(bool) output.View {
 		t := kit.Table("kind", "schema", "means")
 		for _, row := range a.Schemas {
-			t.Rows = append(t.Rows, []string{row.Kind, row.ID, row.Means})
+			kit.AddRow(&t, row.Kind, row.ID, row.Means)
 		}
 		return output.View{Sections: []output.Section{t}}
 	}}

@@ -51,7 +51,7 @@ func contextsDocument(all ctl.Contexts) output.Document {
 		}
 		t := kit.Table("context", "in use", "protected", "endpoints")
 		for _, c := range all.Contexts {
-			t.Rows = append(t.Rows, []string{c.Name, kit.YesOrDash(c.InUse), kit.YesOrDash(c.Protected), strings.Join(c.Endpoints, ",")})
+			kit.AddRow(&t, c.Name, kit.YesOrDash(c.InUse), kit.YesOrDash(c.Protected), strings.Join(c.Endpoints, ","))
 		}
 		return output.View{Sections: []output.Section{t}}
 	}}
@@ -96,10 +96,10 @@ func findContext(f *kit.Factory, name string) (ctl.Contexts, ctl.ContextInfo, er
 
 func contextDocument(c ctl.ContextInfo) output.Document {
 	return output.Document{Kind: "context", Value: c, Names: []string{c.Name}, View: func(bool) output.View {
-		return output.View{Sections: kit.Details(
+		return output.View{Sections: []output.Section{kit.Details(
 			"context", c.Name, "in use", kit.YesOrDash(c.InUse), "protected", kit.YesOrDash(c.Protected), "endpoints", strings.Join(c.Endpoints, ","),
 			"token file", c.TokenFile, "CA file", c.CAFile, "certificate file", c.CertFile, "key file", c.KeyFile, "backup store", c.Backup,
-		)}
+		)}}
 	}}
 }
 

@@ -52,7 +52,7 @@ func explanationsDocument(all []api.Explanation, names []string) output.Document
 	return output.Document{Kind: "explanations", Value: explanationsAnswer{all}, Names: names, View: func(bool) output.View {
 		t := kit.Table("code", "about", "means")
 		for _, x := range all {
-			t.Rows = append(t.Rows, []string{x.Code, strings.Join(x.About, ", "), x.Title})
+			kit.AddRow(&t, x.Code, strings.Join(x.About, ", "), x.Title)
 		}
 		return output.View{Sections: []output.Section{t}}
 	}}

@@ -65,12 +65,10 @@ type memberVersion struct {
 
 func versionDocument(a versionAnswer) output.Document {
 	return output.Document{Kind: "version", Value: a, Names: []string{a.Client.Version}, View: func(bool) output.View {
-		table := output.Section{
-			Columns: []output.Column{{Title: "program"}, {Title: "version"}, {Title: "commit"}, {Title: "go"}},
-			Rows:    [][]string{{"tidalctl", words.Or(a.Client.Version), words.Or(a.Client.Commit), words.Or(a.Client.Go)}},
-		}
+		table := kit.Table("program", "version", "commit", "go")
+		kit.AddRow(&table, "tidalctl", words.Or(a.Client.Version), words.Or(a.Client.Commit), words.Or(a.Client.Go))
 		for _, m := range a.Members {
-			table.Rows = append(table.Rows, []string{m.Name, kit.OrUnknown(m.Version), "", ""})
+			kit.AddRow(&table, m.Name, kit.OrUnknown(m.Version), "", "")
 		}
 		return output.View{Sections: []output.Section{table}}
 	}}

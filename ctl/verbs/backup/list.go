@@ -62,7 +62,7 @@ func backupsDocument(all []backup.Backup, ranges []archive.Range) output.Documen
 	return output.Document{Kind: "backup-list", Value: backupList{all, append([]archive.Range{}, ranges...)}, Names: kit.NamesOf(all, func(b backup.Backup) string { return b.ID }), View: func(bool) output.View {
 		t := kit.Table("backup", "taken", "index>", "size>", "new>", "version")
 		for _, b := range all {
-			t.Rows = append(t.Rows, []string{b.Short(), b.TakenAt.Truncate(time.Second).Format(time.RFC3339), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), b.Version})
+			kit.AddRow(&t, b.Short(), b.TakenAt.Truncate(time.Second).Format(time.RFC3339), words.Count(b.Index), words.Bytes(b.Bytes), words.Bytes(b.NewBytes), b.Version)
 		}
 		v := output.View{Sections: []output.Section{t}, Notes: partialNotes(all)}
 		if len(ranges) > 0 {

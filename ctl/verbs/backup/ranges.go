@@ -50,7 +50,7 @@ func rangesTable(title string, ranges []archive.Range) output.Section {
 	t.Title = title
 	for _, r := range ranges {
 		from, to := r.Seconds()
-		t.Rows = append(t.Rows, []string{from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano), words.Count(r.FirstIndex), words.Count(r.LastIndex), r.ClusterID[:min(8, len(r.ClusterID))]})
+		kit.AddRow(&t, from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano), words.Count(r.FirstIndex), words.Count(r.LastIndex), r.ClusterID[:min(8, len(r.ClusterID))])
 	}
 	return t
 }

@@ -130,7 +130,7 @@ func damageTable(damaged []damagedFile) output.Section {
 		if len(d.Backups) == 0 {
 			spoils = "the log"
 		}
-		t.Rows = append(t.Rows, []string{d.File, spoils, d.Detail})
+		kit.AddRow(&t, d.File, spoils, d.Detail)
 	}
 	return t
 }

@@ -88,7 +88,6 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 		}
 	}
 	return output.Document{Kind: "doctor", Value: a, Names: bad, View: func(bool) output.View {
-		out := kit.Head(s)
 		t := kit.Table("check", "result", "measured>", "limit>", "detail", "try")
 		findings := slices.Clone(a.Checks)
 		slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return urgency(a) - urgency(b) })
@@ -113,10 +112,9 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 			if f.Measured == nil && f.OK != nil && *f.OK {
 				measured = "-" // There is nothing to measure, such as a certificate without TLS.
 			}
-			t.Rows = append(t.Rows, []string{f.Check, result, measured, bound + quantity(&f.Limit, f.Unit), detail, try})
+			kit.AddRow(&t, f.Check, result, measured, bound+quantity(&f.Limit, f.Unit), detail, try)
 		}
-		out.Sections = []output.Section{t}
-		return out
+		return kit.Head(s, t)
 	}}
 }
 

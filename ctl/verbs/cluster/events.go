@@ -292,7 +292,7 @@ func eventsView(events []seenEvent, places []client.Place, now time.Time, wide b
 	if wide {
 		table.Columns = append(table.Columns, output.Column{Title: "level", Min: len("error")}, output.Column{Title: "id", Min: len("1-1000")})
 	}
-	table.Columns = append(table.Columns, output.Column{Title: "text"})
+	kit.AddColumns(&table, "text")
 	for _, e := range events {
 		who := e.Member
 		if more := len(e.SeenBy) - 1; more > 0 {
@@ -302,7 +302,7 @@ func eventsView(events []seenEvent, places []client.Place, now time.Time, wide b
 		if wide {
 			row = append(row, words.Or(e.Level), words.Or(e.ID))
 		}
-		table.Rows = append(table.Rows, append(row, e.Text))
+		kit.AddRow(&table, append(row, e.Text)...)
 	}
 	return output.View{Sections: []output.Section{table}}
 }

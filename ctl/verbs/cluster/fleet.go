@@ -105,13 +105,13 @@ func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Docume
 		for _, l := range labels {
 			t.Columns = append(t.Columns, output.Column{Title: l})
 		}
-		t.Columns = append(t.Columns, output.Column{Title: "why"})
+		kit.AddColumns(&t, "why")
 		for _, r := range s.Rows {
 			row := []string{r.Cluster, r.Health, words.Age(at.Sub(r.Since))}
 			for _, l := range labels {
 				row = append(row, cmp.Or(r.Labels[l], "-"))
 			}
-			t.Rows = append(t.Rows, append(row, cmp.Or(r.Text, r.Kind)))
+			kit.AddRow(&t, append(row, cmp.Or(r.Text, r.Kind))...)
 		}
 		if len(s.Rows) > 0 {
 			v.Sections = append(v.Sections, t)
@@ -171,7 +171,7 @@ func groupRows(s api.FleetStatus) output.Section {
 		for _, h := range healths {
 			row = append(row, words.Count(uint64(g.Counts[h])))
 		}
-		t.Rows = append(t.Rows, row)
+		kit.AddRow(&t, row...)
 	}
 	return t
 }
@@ -240,7 +240,7 @@ func clusterDocument(h api.ClusterHistory) output.Document {
 			if e.Removed {
 				e.Kind = "removed"
 			}
-			t.Rows = append(t.Rows, []string{e.At.Format(time.RFC3339), e.Kind, cmp.Or(e.Health, "-"), cmp.Or(e.Text, "-")})
+			kit.AddRow(&t, e.At.Format(time.RFC3339), e.Kind, cmp.Or(e.Health, "-"), cmp.Or(e.Text, "-"))
 		}
 		v := output.View{Sections: []output.Section{t}}
 		if len(h.Events) > 0 {

@@ -47,10 +47,8 @@ func historyDocument(h api.History, _ client.Source, s *api.Status) output.Docum
 	return output.Document{Kind: "history", Value: a, Names: kit.NamesOf(h.Events, func(e api.Event) string { return e.Member + "/" + e.ID }), View: func(bool) output.View {
 		t := kit.Table("time", "seen by", "kind", "what")
 		for _, e := range h.Events {
-			t.Rows = append(t.Rows, []string{e.At.Format(time.RFC3339), e.Member, e.Kind, e.Text})
+			kit.AddRow(&t, e.At.Format(time.RFC3339), e.Member, e.Kind, e.Text)
 		}
-		v := kit.Head(s)
-		v.Sections = []output.Section{t}
-		return v
+		return kit.Head(s, t)
 	}}
 }

@@ -162,10 +162,10 @@ func membersDocument(a membersAnswer, removed bool) output.Document {
 		t := kit.Table("id>", "member", "role", "http", "grpc")
 		note := len(a.Pending) > 0 || slices.ContainsFunc(a.Roster.Members, func(m api.Member) bool { return m.HoldShards })
 		if note {
-			t.Columns = append(t.Columns, output.Column{Title: "note"})
+			kit.AddColumns(&t, "note")
 		}
 		if wide {
-			t.Columns = append(t.Columns, output.Column{Title: "boot", Right: true}, output.Column{Title: "capabilities"}, output.Column{Title: "incarnation"})
+			kit.AddColumns(&t, "boot>", "capabilities", "incarnation")
 		}
 		for _, m := range a.Roster.Members {
 			row := []string{words.Or(m.ID), words.Or(m.Name), viewmodel.RoleName(m.Role), words.Or(m.HTTPAddr), words.Or(m.GRPCAddr)}
@@ -182,7 +182,7 @@ func membersDocument(a membersAnswer, removed bool) output.Document {
 			if wide {
 				row = append(row, words.Count(m.BootEpoch), words.Or(strings.Join(m.Capabilities, ",")), words.Or(m.Incarnation))
 			}
-			t.Rows = append(t.Rows, row)
+			kit.AddRow(&t, row...)
 		}
 		v.Sections = []output.Section{t}
 		if removed {
@@ -209,13 +209,14 @@ func yes(b bool) string {
 }
 
 func tombstonesTable(tombstones []api.Tombstone) output.Section {
-	t := output.Section{Title: "removed", Columns: []output.Column{{Title: "id", Right: true}, {Title: "member"}, {Title: "removed"}, {Title: "notified"}, {Title: "acked"}, {Title: "note"}}}
+	t := kit.Table("id>", "member", "removed", "notified", "acked", "note")
+	t.Title = "removed"
 	for _, x := range tombstones {
 		note := ""
 		if x.Expired {
 			note = "expired: it never connected"
 		}
-		t.Rows = append(t.Rows, []string{x.ID, words.Or(x.Name), x.RemovedAt.Format(time.RFC3339), yes(x.Notified), yes(x.Acked), note})
+		kit.AddRow(&t, x.ID, words.Or(x.Name), x.RemovedAt.Format(time.RFC3339), yes(x.Notified), yes(x.Acked), note)
 	}
 	return t
 }
@@ -224,7 +225,7 @@ func memberDocument(a memberAnswer) output.Document {
 	return output.Document{Kind: "member", Value: a, Names: []string{a.Member.Name}, View: func(bool) output.View {
 		v := kit.HealthView(a.Health, a.Quorum, a.Leader, a.Term)
 		t := kit.Table("what", "value")
-		add := func(what, value string) { t.Rows = append(t.Rows, []string{what, value}) }
+		add := func(what, value string) { kit.AddRow(&t, what, value) }
 		m := a.Member
 		add("member", m.Name)
 		add("id", words.Or(m.ID))

@@ -103,26 +103,24 @@ func quarantineDocument(s api.Status, source client.Source, name string, command
 	return output.Document{Kind: "quarantine", Value: a, Names: names, View: func(bool) output.View {
 		v := kit.Head(&s)
 		now := kit.Table("member", "cause", "votes", "since", "reseed", "detail")
-		try := output.Section{Title: "to end a quarantine", Columns: []output.Column{{Title: "member"}, {Title: "try"}}}
-		kept := output.Section{Title: "kept data", Columns: []output.Column{{Title: "member"}, {Title: "directory"}, {Title: "reason"}, {Title: "size", Right: true}}}
+		try := kit.Table("member", "try")
+		try.Title = "to end a quarantine"
+		kept := kit.Table("member", "directory", "reason", "size>")
+		kept.Title = "kept data"
 		for _, r := range a.Members {
 			switch {
 			case !r.Reachable:
-				now.Rows = append(now.Rows, []string{r.Name, words.Unknown, words.Unknown, words.Unknown, words.Unknown, "no response"})
+				kit.AddRow(&now, r.Name, words.Unknown, words.Unknown, words.Unknown, words.Unknown, "no response")
 			case r.Quarantine == nil:
-				now.Rows = append(now.Rows, []string{r.Name, "-", "-", "-", reseedWords(r.Reseed), "not quarantined"})
+				kit.AddRow(&now, r.Name, "-", "-", "-", reseedWords(r.Reseed), "not quarantined")
 			default:
-				votes := "no"
-				if r.Quarantine.Votes {
-					votes = "yes"
-				}
-				now.Rows = append(now.Rows, []string{r.Name, r.Quarantine.Cause, votes, r.Quarantine.Since.Format(time.RFC3339), reseedWords(r.Reseed), r.Quarantine.Detail})
+				kit.AddRow(&now, r.Name, r.Quarantine.Cause, yes(r.Quarantine.Votes), r.Quarantine.Since.Format(time.RFC3339), reseedWords(r.Reseed), r.Quarantine.Detail)
 			}
 			for _, step := range r.Try {
-				try.Rows = append(try.Rows, []string{r.Name, step})
+				kit.AddRow(&try, r.Name, step)
 			}
 			for _, k := range r.Kept {
-				kept.Rows = append(kept.Rows, []string{r.Name, k.Name, k.Reason, words.Bytes(k.Bytes)})
+				kit.AddRow(&kept, r.Name, k.Name, k.Reason, words.Bytes(k.Bytes))
 			}
 		}
 		v.Sections = []output.Section{now}
@@ -202,7 +200,7 @@ func clearedDocument(r api.Cleared, source client.Source, s *api.Status) output.
 		v.Notes = append(v.Notes, fmt.Sprintf("%s %d kept directories of %s, %s", verb, len(r.Kept), r.Region, words.Bytes(r.Bytes)))
 		t := kit.Table("directory", "reason", "size>")
 		for _, k := range r.Kept {
-			t.Rows = append(t.Rows, []string{k.Name, k.Reason, words.Bytes(k.Bytes)})
+			kit.AddRow(&t, k.Name, k.Reason, words.Bytes(k.Bytes))
 		}
 		if len(t.Rows) > 0 {
 			v.Sections = []output.Section{t}

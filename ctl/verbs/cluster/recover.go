@@ -272,7 +272,7 @@ func planDocument(p api.RecoverPlan) output.Document {
 	return output.Document{Kind: "recover-plan", Value: planAnswer{p}, Names: []string{p.Survivor.Name}, View: func(bool) output.View {
 		t := kit.Table("member", "becomes", "why")
 		row := func(m api.RecoverMember, becomes string) {
-			t.Rows = append(t.Rows, []string{m.Name, becomes, m.Why})
+			kit.AddRow(&t, m.Name, becomes, m.Why)
 		}
 		row(p.Survivor, "survivor")
 		for _, m := range p.Keeps {
@@ -301,7 +301,7 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 			{"last index after the recovery", strconv.FormatUint(a.Index, 10)},
 		}
 		if a.Already {
-			t.Rows = append(t.Rows, []string{"note", "the plan had been applied before"})
+			kit.AddRow(&t, "note", "the plan had been applied before")
 		}
 		return output.View{Notes: slices.Concat(
 			[]string{"next: wait until it leads:", "tidalctl wait --for=leader=" + a.Member},

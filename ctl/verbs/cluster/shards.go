@@ -194,9 +194,9 @@ func shardsDocument(s api.Status, source client.Source) output.Document {
 			if ready == 0 {
 				behind, bytes = words.Unknown, words.Unknown
 			}
-			t.Rows = append(t.Rows, []string{
+			kit.AddRow(&t,
 				fmt.Sprint(x.Shard), fmt.Sprintf("%d-%d", x.Slots[0], x.Slots[1]), fmt.Sprintf("%d of %d", ready, len(x.Copies)), behind, bytes, strings.Join(copies, ", "),
-			})
+			)
 		}
 		v.Sections = []output.Section{t}
 		return v

@@ -96,17 +96,12 @@ func leaderName(leader *string) string {
 // memberRows makes the table of members of a cluster with a leader at a given time, in the given order. NOTE is the last column, because a
 // narrow terminal cuts that one.
 func memberRows(title string, regions []api.Region, leader *string, at time.Time, wide bool) output.Section {
-	s := output.Section{Title: title, Columns: []output.Column{
-		{Title: "member"}, {Title: "role"}, {Title: "state"}, {Title: "applied", Right: true}, {Title: "lag", Right: true}, {Title: "contact", Right: true},
-	}}
+	s := kit.Table("member", "role", "state", "applied>", "lag>", "contact>")
+	s.Title = title
 	if wide {
-		s.Columns = append(s.Columns,
-			output.Column{Title: "id", Right: true}, output.Column{Title: "term", Right: true}, output.Column{Title: "last", Right: true},
-			output.Column{Title: "durable", Right: true}, output.Column{Title: "commit", Right: true}, output.Column{Title: "took", Right: true},
-			output.Column{Title: "uptime", Right: true}, output.Column{Title: "boot", Right: true}, output.Column{Title: "version"},
-			output.Column{Title: "http"}, output.Column{Title: "grpc"})
+		kit.AddColumns(&s, "id>", "term>", "last>", "durable>", "commit>", "took>", "uptime>", "boot>", "version", "http", "grpc")
 	}
-	s.Columns = append(s.Columns, output.Column{Title: "note"})
+	kit.AddColumns(&s, "note")
 	for _, r := range regions {
 		row := []string{words.Or(r.Name), viewmodel.Role(r), kit.StateOf(r, leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r)}
 		if wide {
@@ -117,7 +112,7 @@ func memberRows(title string, regions []api.Region, leader *string, at time.Time
 		if seen := viewmodel.Seen(r, at); seen != "" {
 			note = seen + "; " + note
 		}
-		s.Rows = append(s.Rows, append(row, note))
+		kit.AddRow(&s, append(row, note)...)
 	}
 	return s
 }

@@ -207,10 +207,10 @@ func upgradeDocument(a upgradeAnswer, source client.Source, s *api.Status) outpu
 			if m.Lacks != nil {
 				lacks = cmp.Or(strings.Join(m.Lacks, ","), "-")
 			}
-			t.Rows = append(t.Rows, []string{m.Name, version, holds, lacks})
+			kit.AddRow(&t, m.Name, version, holds, lacks)
 		}
-		v := kit.Head(s)
-		v.Notes, v.Sections = append(v.Notes, a.notes()...), []output.Section{t}
+		v := kit.Head(s, t)
+		v.Notes = a.notes()
 		return v
 	}}
 }

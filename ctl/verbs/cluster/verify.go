@@ -108,13 +108,13 @@ func verifyDocument(v api.Verified, source client.Source, s *api.Status) output.
 			case m.State != api.DigestUnverified:
 				state += "; earlier: " + m.State
 			}
-			t.Rows = append(t.Rows, []string{m.Name, viewmodel.RoleName(m.Role), state, index, sum})
+			kit.AddRow(&t, m.Name, viewmodel.RoleName(m.Role), state, index, sum)
 		}
 		out.Sections = []output.Section{t}
 		if len(v.Shards) > 0 {
 			shards := kit.Table("shard>", "state", "copies")
 			for _, s := range v.Shards {
-				shards.Rows = append(shards.Rows, []string{fmt.Sprint(s.Shard), s.State, fmt.Sprintf("%d of %d reported", s.Reported, s.Copies)})
+				kit.AddRow(&shards, fmt.Sprint(s.Shard), s.State, fmt.Sprintf("%d of %d reported", s.Reported, s.Copies))
 			}
 			out.Sections = append(out.Sections, shards)
 		}

@@ -136,10 +136,10 @@ func benchDocument(r bench.Report) output.Document {
 		t := kit.Table("ENDPOINT", "CLIENTS>", "PER SECOND>", "P50>", "P99>", "MAX>", "ERRORS>")
 		var notes []string
 		for _, row := range r.Rows {
-			t.Rows = append(t.Rows, []string{
+			kit.AddRow(&t,
 				row.Endpoint, strconv.Itoa(row.Clients), fmt.Sprintf("%.0f", row.PerSecond),
 				ms(row.P50MS), ms(row.P99MS), ms(row.MaxMS), strconv.FormatUint(row.Errors, 10),
-			})
+			)
 		}
 		last := r.Rows[len(r.Rows)-1]
 		for _, kind := range slices.Sorted(maps.Keys(last.ByError)) {

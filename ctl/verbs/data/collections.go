@@ -59,11 +59,9 @@ func collectionsDocument(all api.Collections, _ client.Source, s *api.Status) ou
 	return output.Document{Kind: "collections", Value: collectionsAnswer{all, kit.HealthOf(s)}, Names: names, View: func(bool) output.View {
 		t := kit.Table("collection", "items>", "disk>", "sharded", "note")
 		for _, c := range all.Collections {
-			t.Rows = append(t.Rows, []string{c.Name, words.Count(c.Items), diskOfCollection(c), kit.YesOrDash(c.Sharded), cmp.Or(noteOfCollection(c), "-")})
+			kit.AddRow(&t, c.Name, words.Count(c.Items), diskOfCollection(c), kit.YesOrDash(c.Sharded), cmp.Or(noteOfCollection(c), "-"))
 		}
-		v := kit.Head(s)
-		v.Sections = []output.Section{t}
-		return v
+		return kit.Head(s, t)
 	}}
 }
 
@@ -160,14 +158,12 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 		signals := settingPairs(c.Signals, func(t api.SignalType) string {
 			return strings.TrimSuffix(strconv.FormatFloat(t.Weight, 'f', -1, 64)+" ("+t.Means+")", " ()")
 		})
-		v := kit.Head(s)
-		v.Sections = kit.Details(
+		return kit.Head(s, kit.Details(
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
 			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "sharded", kit.YesOrDash(c.Sharded),
-		)
-		return v
+		))
 	}}
 }
 

@@ -87,7 +87,7 @@ func itemsDocument(list api.ItemList, fields []string) output.Document {
 			t.Columns = append(t.Columns, output.Column{Title: path})
 		}
 		if fields == nil {
-			t.Columns = append(t.Columns, output.Column{Title: "attributes"})
+			kit.AddColumns(&t, "attributes")
 		}
 		for _, item := range list.Items {
 			row := []string{item.ID}
@@ -97,7 +97,7 @@ func itemsDocument(list api.ItemList, fields []string) output.Document {
 			if fields == nil {
 				row = append(row, string(item.Attrs))
 			}
-			t.Rows = append(t.Rows, row)
+			kit.AddRow(&t, row...)
 		}
 		v := output.View{Sections: []output.Section{t}}
 		if list.Next != "" {
@@ -142,7 +142,7 @@ func (s itemScope) itemDocument(ctx context.Context, id string, index uint64) (o
 		signals.Title, signals.Verbatim = "signals", true
 		for _, name := range slices.Sorted(maps.Keys(item.Signals)) {
 			t := item.Signals[name]
-			signals.Rows = append(signals.Rows, []string{name, words.Count(t.Count), strconv.FormatFloat(t.Weight, 'f', -1, 64), scoreText(t.Score)})
+			kit.AddRow(&signals, name, words.Count(t.Count), strconv.FormatFloat(t.Weight, 'f', -1, 64), scoreText(t.Score))
 		}
 		v.Sections = []output.Section{values, signals}
 		return v

@@ -86,13 +86,13 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 	t := kit.Table("item", "score>")
 	t.Verbatim = true
 	if titled {
-		t.Columns = append(t.Columns, output.Column{Title: "title"})
+		kit.AddColumns(&t, "title")
 	}
 	for _, path := range paths {
 		t.Columns = append(t.Columns, output.Column{Title: path})
 	}
 	if explained {
-		t.Columns = append(t.Columns, output.Column{Title: "because of"})
+		kit.AddColumns(&t, "because of")
 	}
 	for _, r := range results {
 		row := []string{r.ID, strconv.FormatFloat(r.Score, 'f', 1, 64)}
@@ -105,7 +105,7 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 		if explained {
 			row = append(row, becauseOf(r.Explanation))
 		}
-		t.Rows = append(t.Rows, row)
+		kit.AddRow(&t, row...)
 	}
 	return t
 }
@@ -118,7 +118,7 @@ func facetsTable(facets map[string]map[string]int) output.Section {
 		counts := facets[attribute]
 		byCount := func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), strings.Compare(a, b)) }
 		for _, value := range slices.SortedFunc(maps.Keys(counts), byCount) {
-			t.Rows = append(t.Rows, []string{attribute, value, strconv.Itoa(counts[value])})
+			kit.AddRow(&t, attribute, value, strconv.Itoa(counts[value]))
 		}
 	}
 	return t

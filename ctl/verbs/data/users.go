@@ -91,10 +91,10 @@ func userDocument(u userAnswer, ids []string) output.Document {
 			if x.TS != nil {
 				at = x.TS.UTC().Format(time.DateTime)
 			}
-			t.Rows = append(t.Rows, []string{at, x.Means, x.Item, u.Titles[x.Item]})
+			kit.AddRow(&t, at, x.Means, x.Item, u.Titles[x.Item])
 		}
 		for _, x := range u.Hidden {
-			t.Rows = append(t.Rows, []string{x.TS.UTC().Format(time.DateTime), "hidden", x.Item, u.Titles[x.Item]})
+			kit.AddRow(&t, x.TS.UTC().Format(time.DateTime), "hidden", x.Item, u.Titles[x.Item])
 		}
 		if len(t.Rows) > 0 {
 			v.Sections = []output.Section{t}

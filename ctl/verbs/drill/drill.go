@@ -354,7 +354,7 @@ func drillDocument(a drillAnswer) output.Document {
 			if d.Verdict != runbooks.Pass {
 				row[7] = d.Steps[d.Decisive()].Name
 			}
-			t.Rows = append(t.Rows, row)
+			kit.AddRow(&t, row...)
 		}
 		return output.View{Sections: []output.Section{t}}
 	}}

@@ -196,7 +196,7 @@ func faultIDs(faults []api.Fault) []string {
 func faultsTable(faults []api.Fault) output.Section {
 	t := kit.Table("fault", "member", "does", "left>", "until")
 	for _, f := range faults {
-		t.Rows = append(t.Rows, []string{f.ID, words.Or(f.Member), faultDoes(f), words.Age(time.Duration(f.LeftMS) * time.Millisecond), f.ExpiresAt.UTC().Format("15:04:05Z")})
+		kit.AddRow(&t, f.ID, words.Or(f.Member), faultDoes(f), words.Age(time.Duration(f.LeftMS)*time.Millisecond), f.ExpiresAt.UTC().Format("15:04:05Z"))
 	}
 	return t
 }

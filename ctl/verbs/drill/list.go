@@ -44,10 +44,11 @@ func drillsDocument() output.Document {
 	return output.Document{Kind: "drills", Value: a, Names: kit.NamesOf(a.Drills, func(d drillRow) string { return d.Name }), View: func(wide bool) output.View {
 		t := kit.Table("drill", "in all", "shows that")
 		if wide {
-			t.Columns = append(t.Columns, output.Column{Title: "command"})
+			kit.AddColumns(&t, "command")
 		}
 		for _, d := range a.Drills {
-			t.Rows = append(t.Rows, []string{d.Name, kit.YesOrDash(d.InAll), strings.TrimPrefix(d.Goal, "Show that "), d.Command}[:len(t.Columns)])
+			row := []string{d.Name, kit.YesOrDash(d.InAll), strings.TrimPrefix(d.Goal, "Show that "), d.Command}
+			kit.AddRow(&t, row[:len(t.Columns)]...)
 		}
 		return output.View{Sections: []output.Section{t}}
 	}}

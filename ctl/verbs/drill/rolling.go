@@ -214,7 +214,7 @@ func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
 		}
 		t := kit.Table("step", "command")
 		for _, s := range r.Steps {
-			t.Rows = append(t.Rows, []string{s.Name, s.Command})
+			kit.AddRow(&t, s.Name, s.Command)
 		}
 		return output.View{Notes: []string{"dry run: nothing changed"}, Sections: []output.Section{t}}
 	}}

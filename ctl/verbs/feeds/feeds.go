@@ -67,7 +67,7 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 	return output.Document{Kind: "feeds", Value: feedsAnswer{all, kit.HealthOf(s)}, Names: kit.NamesOf(all.Feeds, func(f api.Feed) string { return f.Name }), View: func(wide bool) output.View {
 		t := kit.Table("feed", "state", "lag>", "checkpoint", "note", "behind>", "trouble")
 		if wide {
-			t.Columns = append(t.Columns, output.Column{Title: "consumers"}, output.Column{Title: "held by"})
+			kit.AddColumns(&t, "consumers", "held by")
 		}
 		for _, f := range all.Feeds {
 			lag, after, note := words.Unknown, "-", "-"
@@ -88,11 +88,9 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 			if wide {
 				row = append(row, cmp.Or(strings.Join(f.Consumers, ","), "-"), cmp.Or(f.HeldBy, "-"))
 			}
-			t.Rows = append(t.Rows, row)
+			kit.AddRow(&t, row...)
 		}
-		v := kit.Head(s)
-		v.Sections = []output.Section{t}
-		return v
+		return kit.Head(s, t)
 	}}
 }
 

@@ -72,15 +72,13 @@ func feedDocument(f api.Feed, source client.Source, s *api.Status) output.Docume
 			}
 		}
 		all := func(names []string) string { return cmp.Or(strings.Join(names, ","), "all") }
-		v := kit.Head(s)
-		v.Sections = kit.Details(
+		return kit.Head(s, kit.Details(
 			"feed", f.Name, "state", f.State, "held by", f.HeldBy, "last error", f.LastError, "expiring", f.Expiring,
 			"lag in entries", lag, "lag in time", behind, "resolved lag", resolved, "lag as of", lagAt,
 			"checkpoint", checkpointOf(f), "stored", stored, "note", note,
 			"oldest position", f.Oldest, "newest position", f.Newest, "collections", all(f.Collections), "kinds", all(f.Kinds),
 			"item", f.Item, "prefix", f.Prefix, "user", f.User, "part", f.Part, "mode", cmp.Or(f.Mode, api.ModeThroughput),
 			"hold on schema", kit.YesOrDash(f.HoldOnSchema), "consumers", strings.Join(f.Consumers, ","),
-		)
-		return v
+		))
 	}}
 }

@@ -43,12 +43,14 @@ func SeenBy(source client.Source, s *api.Status) Observed {
 	return Observed{source.Member, HealthOf(s)}
 }
 
-// Head begins a view with the health of the cluster; s is nil if the status was not read.
-func Head(s *api.Status) output.View {
-	if s == nil {
-		return HealthView(nil, nil, nil, 0)
+// Head returns a view with the health of the cluster above the sections. s is nil if the status was not read.
+func Head(s *api.Status, sections ...output.Section) output.View {
+	v := HealthView(nil, nil, nil, 0)
+	if s != nil {
+		v = HealthView(&s.Health, &s.Quorum, s.Leader, s.Term)
 	}
-	return HealthView(&s.Health, &s.Quorum, s.Leader, s.Term)
+	v.Sections = sections
+	return v
 }
 
 // HealthView is Head for data that knows its leader and term itself.

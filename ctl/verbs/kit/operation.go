@@ -46,7 +46,7 @@ func OperationDocument(op api.Operation) output.Document {
 func OperationsTable(ops []api.Operation, wide bool) output.Section {
 	t := Table("operation", "verb", "target", "state", "member", "started", "finished")
 	if wide {
-		t.Columns = append(t.Columns, output.Column{Title: "key"})
+		AddColumns(&t, "key")
 	}
 	for _, op := range ops {
 		finished := "-"
@@ -61,7 +61,7 @@ func OperationsTable(ops []api.Operation, wide bool) output.Section {
 		if wide {
 			row = append(row, cmp.Or(op.KeyName, "-"))
 		}
-		t.Rows = append(t.Rows, row)
+		AddRow(&t, row...)
 	}
 	return t
 }

@@ -9,15 +9,24 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Table begins a section with these columns. A title that ends with ">" is that of numbers, which are right-aligned.
+// Table begins a section with these columns, as AddColumns takes them.
 func Table(titles ...string) output.Section {
 	var t output.Section
+	AddColumns(&t, titles...)
+	return t
+}
+
+// AddColumns adds columns to a table. A title that ends with ">" is that of numbers, which are right-aligned, so a title must not
+// come from the data.
+func AddColumns(t *output.Section, titles ...string) {
 	for _, title := range titles {
 		name, right := strings.CutSuffix(title, ">")
 		t.Columns = append(t.Columns, output.Column{Title: name, Right: right})
 	}
-	return t
 }
+
+// AddRow adds a row with a cell for each column.
+func AddRow(t *output.Section, cells ...string) { t.Rows = append(t.Rows, cells) }
 
 // ChecksTable shows checks; without any, there is no table.
 func ChecksTable(checks []api.Check) []output.Section {
@@ -39,20 +48,20 @@ func ChecksTable(checks []api.Check) []output.Section {
 		if !c.OK {
 			ok = "NO"
 		}
-		t.Rows = append(t.Rows, []string{c.Code, ok, number(c.Measured, c.Unit), number(c.Threshold, c.Unit), c.Detail})
+		AddRow(&t, c.Code, ok, number(c.Measured, c.Unit), number(c.Threshold, c.Unit), c.Detail)
 	}
 	return []output.Section{t}
 }
 
 // Details makes a table of pairs of a name and a value, without those whose value is empty.
-func Details(pairs ...string) []output.Section {
+func Details(pairs ...string) output.Section {
 	t := Table("what", "value")
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] != "" {
-			t.Rows = append(t.Rows, pairs[i:i+2:i+2])
+			AddRow(&t, pairs[i], pairs[i+1])
 		}
 	}
-	return []output.Section{t}
+	return t
 }
 
 func YesOrDash(yes bool) string {
