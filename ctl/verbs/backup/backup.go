@@ -133,7 +133,7 @@ func (o *backupOptions) explain(ctx context.Context, d output.Document) output.D
 	if r == nil || d.View == nil || d.Kind != "backup" && d.Kind != "backup-verify" {
 		return d
 	}
-	text, view := "; encrypted for "+kit.Count(len(r.Names()), "recipient"), d.View
+	text, view := "; encrypted for "+words.Plural(len(r.Names()), "recipient"), d.View
 	if d.Kind == "backup-verify" && o.Keys.Identity != "" {
 		text += ", checked by decrypting"
 	} else {

@@ -72,7 +72,7 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 	if view := d.View; len(log.Segments) > 0 {
 		d.View = func(wide bool) output.View {
 			v := view(wide)
-			v.Notes = append(v.Notes, fmt.Sprintf("with %s of %s: %s", kit.Count(len(log.Segments), "log segment"), words.Bytes(log.LogBytes()), log.Range))
+			v.Notes = append(v.Notes, fmt.Sprintf("with %s of %s: %s", words.Plural(len(log.Segments), "log segment"), words.Bytes(log.LogBytes()), log.Range))
 			return v
 		}
 	}
@@ -97,7 +97,7 @@ func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.C
 	}
 	what := p.Backup.Short()
 	if t.NeedsLog() {
-		what += " with " + kit.Count(len(p.Segments), "log segment")
+		what += " with " + words.Plural(len(p.Segments), "log segment")
 	}
 	return []api.Check{kit.Effect("the backup %s, of %s, would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil
 }

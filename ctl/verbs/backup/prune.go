@@ -100,7 +100,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 		return output.Document{}, err
 	}
 	if len(p.Backups) > 0 && !o.DryRun {
-		question := fmt.Sprintf("Remove %s of %d?", kit.Count(len(p.Backups), "backup"), all)
+		question := fmt.Sprintf("Remove %s of %d?", words.Plural(len(p.Backups), "backup"), all)
 		summary := append([]string{"They cannot be restored after that."}, rangeLines("Nor can the moments from ", p.Lost, ".")...)
 		if err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines(summary...)); err != nil {
 			return output.Document{}, err
@@ -115,7 +115,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	}
 	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes,
 		Segments: p.Segments, Lost: append([]archive.Range{}, p.Lost...), Ranges: append([]archive.Range{}, p.Ranges...)}
-	out.Checks = kit.WithEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", kit.Count(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
+	out.Checks = kit.WithEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", words.Plural(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
 		strings.Join(rangeLines("; the moments from ", p.Lost, " would be lost"), ""))
 	return prunedDocument(out), nil
 }
@@ -125,7 +125,7 @@ func unpruned(p archive.Pruned, err error) error {
 	if len(p.Backups)+p.Files == 0 {
 		return err
 	}
-	done := fmt.Sprintf("removed %s and %s of %s", kit.Count(len(p.Backups), "backup"), kit.Count(p.Files, "file"), words.Bytes(p.Bytes))
+	done := fmt.Sprintf("removed %s and %s of %s", words.Plural(len(p.Backups), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes))
 	if len(p.Backups) > 0 {
 		done += "; gone: " + strings.Join(kit.NamesOf(p.Backups, backup.Backup.Short), ", ")
 	}
@@ -139,7 +139,7 @@ func prunedDocument(p prunedBackups) output.Document {
 			verb, lost = "would be removed", "would be lost: "
 		}
 		return output.View{
-			Headline: fmt.Sprintf("%s and %s of %s %s", kit.Count(len(p.Removed), "backup"), kit.Count(p.Files, "file"), words.Bytes(p.Bytes), verb),
+			Headline: fmt.Sprintf("%s and %s of %s %s", words.Plural(len(p.Removed), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes), verb),
 			Notes:    append(rangeLines(lost, p.Lost, ""), rangeLines("still restorable: ", p.Ranges, "")...),
 		}
 	}}

@@ -202,7 +202,7 @@ func restoreDocument(r restorePlan) output.Document {
 	return output.Document{Kind: "backup-restore", Value: r, Exit: exit, View: func(bool) output.View {
 		if !r.OK {
 			return output.View{
-				Headline: fmt.Sprintf("%s cannot be restored: %s damaged or missing", r.Target, kit.Count(len(r.Damaged), "file")),
+				Headline: fmt.Sprintf("%s cannot be restored: %s damaged or missing", r.Target, words.Plural(len(r.Damaged), "file")),
 				Notes:    []string{"to see all that is spoiled: tidalctl backup verify " + words.Quote(r.Store)},
 				Sections: []output.Section{damageTable(r.Damaged)},
 			}
@@ -212,7 +212,7 @@ func restoreDocument(r restorePlan) output.Document {
 			checked = "files not read"
 		}
 		v := output.View{
-			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, kit.Count(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
+			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, words.Plural(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
 			Notes:    append([]string{"nothing was changed; follow the steps for systemd or those for Kubernetes"}, r.Warnings...),
 		}
 		for _, s := range r.Steps {

@@ -181,7 +181,7 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 			checked += ", " + words.Bytes(b.CheckedBytes) + " by reading the store"
 		}
 		if len(b.Repaired) > 0 {
-			checked += "; " + kit.Count(len(b.Repaired), "damaged file") + " repaired"
+			checked += "; " + words.Plural(len(b.Repaired), "damaged file") + " repaired"
 		}
 		if len(b.MissingShards) > 0 {
 			checked += "; " + lacks(b.Backup)
@@ -215,7 +215,7 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
 		return nil, err
 	}
-	checks := []api.Check{leader, kit.Passed("store", "%s can be read, and has %s", o.Store, kit.Count(len(has), "file"))}
+	checks := []api.Check{leader, kit.Passed("store", "%s can be read, and has %s", o.Store, words.Plural(len(has), "file"))}
 	for _, shard := range s.Shards {
 		if !slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady }) {
 			checks = append(checks, api.Check{Code: "shards", OK: o.Partial, Detail: fmt.Sprintf("no copy of shard %d is ready; --partial saves the rest", shard.Shard)})
@@ -230,5 +230,5 @@ func unsaved(what string, err error, saver *backup.Saver) error {
 	if files == 0 {
 		return ctl.Failed(what, err)
 	}
-	return kit.Halfway(what, err, fmt.Sprintf("the store has got %s of %s, which the same command does not copy again", kit.Count(files, "file"), words.Bytes(bytes)))
+	return kit.Halfway(what, err, fmt.Sprintf("the store has got %s of %s, which the same command does not copy again", words.Plural(files, "file"), words.Bytes(bytes)))
 }

@@ -108,14 +108,14 @@ func verifiedDocument(v verifiedBackups) output.Document {
 		exit = ctl.ExitDiffers
 	}
 	return output.Document{Kind: "backup-verify", Value: v, Exit: exit, View: func(bool) output.View {
-		read := kit.Count(v.Backups, "backup")
+		read := words.Plural(v.Backups, "backup")
 		if v.Segments > 0 {
-			read += " and " + kit.Count(v.Segments, "log segment")
+			read += " and " + words.Plural(v.Segments, "log segment")
 		}
 		if v.OK {
 			return output.View{Headline: read + ", all files are sound"}
 		}
-		out := output.View{Headline: fmt.Sprintf("%s, %s damaged or missing", read, kit.Count(len(v.Damaged), "file")), Sections: []output.Section{damageTable(v.Damaged)}}
+		out := output.View{Headline: fmt.Sprintf("%s, %s damaged or missing", read, words.Plural(len(v.Damaged), "file")), Sections: []output.Section{damageTable(v.Damaged)}}
 		for _, d := range v.Damaged {
 			out.Notes = append(out.Notes, rangeLines("cannot be restored: ", d.Moments, "")...)
 		}

@@ -139,7 +139,7 @@ func quantity(n *int64, unit string) string {
 	case unit == doctor.Percent:
 		return strconv.FormatInt(*n, 10) + "%"
 	case unit == doctor.MS && *n > 0:
-		return words.Age(time.Duration(*n) * time.Millisecond)
+		return kit.Age(*n)
 	}
 	return words.Count(uint64(*n))
 }

@@ -151,13 +151,10 @@ func fleetHeadline(counts map[string]int) string {
 			parts = append(parts, words.Count(uint64(counts[health]))+" "+health)
 		}
 	}
-	switch total {
-	case 0:
+	if total == 0 {
 		return "no clusters"
-	case 1:
-		return "1 cluster: " + parts[0]
 	}
-	return words.Count(uint64(total)) + " clusters: " + strings.Join(parts, ", ")
+	return words.Plural(total, "cluster") + ": " + strings.Join(parts, ", ")
 }
 
 func groupRows(s api.FleetStatus) output.Section {

@@ -217,7 +217,7 @@ func votersAfter(s *api.Status, verb, name string) string {
 		return ""
 	}
 	if voters <= 2 {
-		return fmt.Sprintf(": with %s, any failure stops writes", kit.Count(voters, "voter"))
+		return fmt.Sprintf(": with %s, any failure stops writes", words.Plural(voters, "voter"))
 	}
 	return fmt.Sprintf(": of %d voters, %d can fail", voters, (voters-1)/2)
 }

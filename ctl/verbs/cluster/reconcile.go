@@ -74,7 +74,7 @@ type reconciledAnswer struct {
 }
 
 func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) output.Document {
-	r.Checks = kit.WithEffect(r.Checks, r.DryRun && r.OK, "%s would receive %s, and %s would receive %s", words.Or(source.Member), writes(r.LocalOpsApplied), r.Region, writes(r.RemoteOpsApplied))
+	r.Checks = kit.WithEffect(r.Checks, r.DryRun && r.OK, "%s would receive %s, and %s would receive %s", words.Or(source.Member), words.Plural(r.LocalOpsApplied, "write"), r.Region, words.Plural(r.RemoteOpsApplied, "write"))
 	a := reconciledAnswer{r, kit.SeenBy(source, s)}
 	return output.Document{Kind: "reconcile", Value: a, Names: []string{r.Region}, View: func(bool) output.View {
 		v := kit.Head(s)
@@ -82,25 +82,18 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 		switch {
 		case r.DryRun && r.OpsApplied > 0:
 			v.Notes = append(v.Notes, fmt.Sprintf("dry run: %s lacks %s of %s, which lacks %s; nothing changed",
-				observer, writes(r.LocalOpsApplied), r.Region, writes(r.RemoteOpsApplied)))
+				observer, words.Plural(r.LocalOpsApplied, "write"), r.Region, words.Plural(r.RemoteOpsApplied, "write")))
 		case r.DryRun:
 			v.Notes = append(v.Notes, fmt.Sprintf("dry run: %s and %s have the same writes; nothing changed", observer, r.Region))
 		case r.OpsApplied == 0:
 			v.Notes = append(v.Notes, fmt.Sprintf("%s and %s already had the same writes", observer, r.Region))
 		default:
 			v.Notes = append(v.Notes, fmt.Sprintf("%s received %s in %d ms, and %s received %s in %d ms",
-				observer, writes(r.LocalOpsApplied), r.LocalElapsedMS, r.Region, writes(r.RemoteOpsApplied), r.RemoteElapsedMS))
+				observer, words.Plural(r.LocalOpsApplied, "write"), r.LocalElapsedMS, r.Region, words.Plural(r.RemoteOpsApplied, "write"), r.RemoteElapsedMS))
 		}
 		if len(r.Forked) > 0 {
 			v.Notes = append(v.Notes, "not exchanged, because the writes of both members contradict each other: origins "+strings.Join(r.Forked, ", "))
 		}
 		return v
 	}}
-}
-
-func writes(n int) string {
-	if n == 1 {
-		return "1 write"
-	}
-	return words.Count(uint64(max(n, 0))) + " writes"
 }

@@ -157,6 +157,6 @@ func previewVerify(f *kit.Factory, trust *string) kit.Preview {
 		if *trust != "" && !slices.Contains(names, *trust) {
 			return api.Check{}, noSuchMember(*trust, names)
 		}
-		return kit.Effect("%s would compare their states; one that differs from %s would be quarantined and get new data", kit.Count(len(names), "member"), cmp.Or(*trust, "the majority")), nil
+		return kit.Effect("%s would compare their states; one that differs from %s would be quarantined and get new data", words.Plural(len(names), "member"), cmp.Or(*trust, "the majority")), nil
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -102,7 +101,7 @@ func pendingText(p api.Pending) string {
 		parts = append(parts, fmt.Sprintf("%+.0f/s", *p.Rate))
 	}
 	if p.ETAMS != nil {
-		parts = append(parts, "eta "+words.Age(time.Duration(*p.ETAMS)*time.Millisecond))
+		parts = append(parts, "eta "+kit.Age(*p.ETAMS))
 	}
 	return strings.Join(parts, ", ")
 }

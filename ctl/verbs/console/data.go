@@ -9,9 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/data"
@@ -131,20 +130,8 @@ func (p *dataPoller) titlesOfReasons(ctx context.Context, c *client.Client, q da
 			}
 		}
 	}
-	items, failed := make([]api.ItemAnswer, len(unknown)), make([]error, len(unknown))
-	var readers errgroup.Group
-	readers.SetLimit(titleReaders)
-	for i, id := range unknown {
-		readers.Go(func() error {
-			items[i], _, failed[i] = c.LocalItem(ctx, q.Collection, id)
-			return nil
-		})
-	}
-	_ = readers.Wait()
-	for i, id := range unknown {
-		if failed[i] == nil {
-			p.titles[id] = viewmodel.TitleOf(items[i].Attrs)
-		}
+	for id, attrs := range kit.ReadAttributes(ctx, c, q.Collection, unknown, titleReaders) {
+		p.titles[id] = viewmodel.TitleOf(attrs)
 	}
 	return maps.Clone(p.titles)
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/feeds"
@@ -49,12 +50,8 @@ func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Q
 // advance reads the changes that f has had since the last poll. It reads them from the default feed, with the selection
 // of f, because f itself sends nothing while it is paused or blocked.
 func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed) feeds.Tail {
-	query := url.Values{"limit": {strconv.Itoa(tailPage)}}
-	for name, value := range map[string]string{"kind": strings.Join(f.Kinds, ","), "item": f.Item, "prefix": f.Prefix, "user": f.User, "part": f.Part} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := kit.Selection(f.FeedSettings)
+	query.Set("limit", strconv.Itoa(tailPage))
 	if len(f.Collections) == 1 { // The parameter takes only one.
 		query.Set("collection", f.Collections[0])
 	}

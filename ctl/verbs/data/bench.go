@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 type benchOptions struct {
@@ -169,6 +170,6 @@ func (o *benchOptions) preview(ctx context.Context, f *kit.Factory) ([]api.Check
 	}
 	return []api.Check{
 		kit.Passed("collection", "the collection %s exists", collection),
-		kit.Effect("%s would send requests of the kind %s for %s; the items that they write, bench-0 and up, would remain", kit.Count(l.Clients, "client"), l.Op, l.For),
+		kit.Effect("%s would send requests of the kind %s for %s; the items that they write, bench-0 and up, would remain", words.Plural(l.Clients, "client"), l.Op, l.For),
 	}, nil
 }

@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
@@ -70,22 +69,10 @@ func showIn(f *kit.Factory, cmd *cobra.Command, notDone string, ask func(context
 // titles returns the titles or names of the items with these ids. Items that have neither, or do not exist, are left out.
 func (s itemScope) titles(ctx context.Context, ids []string) map[string]string {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
-	found := make([]string, len(ids))
-	var reads errgroup.Group
-	reads.SetLimit(8)
-	for i, id := range ids {
-		reads.Go(func() error {
-			if item, _, err := s.client.LocalItem(ctx, s.settings.Name, id); err == nil { // otherwise the id stands for it
-				found[i] = givenTitle(item.Attrs)
-			}
-			return nil
-		})
-	}
-	_ = reads.Wait() // no read returns an error
 	titles := map[string]string{}
-	for i, title := range found {
-		if title != "" {
-			titles[ids[i]] = title
+	for id, attrs := range kit.ReadAttributes(ctx, s.client, s.settings.Name, ids, 8) {
+		if title := givenTitle(attrs); title != "" {
+			titles[id] = title
 		}
 	}
 	return titles
@@ -127,14 +114,6 @@ func (s itemScope) elsewhere(ctx context.Context) []string {
 		return []string{"The collection " + s.settings.Name + " has no items."}
 	}
 	return []string{fmt.Sprintf("The collection %s has no items, but %s has %s: add --collection %s", s.settings.Name, largest.Name, words.Count(largest.Items), words.Quote(largest.Name))}
-}
-
-// itemCount returns "1 item" or "1,200 items".
-func itemCount(n int) string {
-	if n == 1 {
-		return "1 item"
-	}
-	return words.Count(uint64(n)) + " items"
 }
 
 // scoreText prints a score with enough digits to compare it, also when its signals have almost faded.

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 func newItemsDeleteCmd(f *kit.Factory) *cobra.Command {
@@ -50,9 +51,9 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 		}
 		counted, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter, DryRun: true})
 		if len(ids) > 0 {
-			return s, fmt.Sprintf("%s of the %d named in %s", itemCount(counted.Matched), len(ids), s.settings.Name), err
+			return s, fmt.Sprintf("%s of the %d named in %s", words.Plural(counted.Matched, "item"), len(ids), s.settings.Name), err
 		}
-		return s, fmt.Sprintf("%s with %s in %s", itemCount(counted.Matched), filter, s.settings.Name), err
+		return s, fmt.Sprintf("%s with %s in %s", words.Plural(counted.Matched, "item"), filter, s.settings.Name), err
 	}
 	cmd.RunE = func(cmd *cobra.Command, ids []string) error {
 		ctx := cmd.Context()
@@ -70,7 +71,7 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 		done, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter})
 		switch {
 		case err != nil && done.Deleted > 0:
-			return ctl.Doubtful("the deletion stopped after "+itemCount(done.Deleted)+"; run the command again for the others", err)
+			return ctl.Doubtful("the deletion stopped after "+words.Plural(done.Deleted, "item")+"; run the command again for the others", err)
 		case err != nil:
 			return ctl.Failed("the items were not deleted", err)
 		}
@@ -110,9 +111,9 @@ func (s itemScope) deleteAll(ctx context.Context, timeout time.Duration, req api
 
 func deletedItemsDocument(d deletedItems) output.Document {
 	return output.Document{Kind: "deleted-items", Value: d, Names: []string{d.Collection}, View: func(bool) output.View {
-		v := output.View{Headline: "deleted " + itemCount(d.Deleted) + " in " + d.Collection}
+		v := output.View{Headline: "deleted " + words.Plural(d.Deleted, "item") + " in " + d.Collection}
 		if left := d.Matched - d.Deleted; left > 0 {
-			v.Notes = []string{"kept " + itemCount(left) + " that other clients wrote meanwhile; run the command again to examine them"}
+			v.Notes = []string{"kept " + words.Plural(left, "item") + " that other clients wrote meanwhile; run the command again to examine them"}
 		}
 		return v
 	}}

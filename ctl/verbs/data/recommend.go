@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // personalFrom is the number of items that a user must have shown interest in for members to make the feed personal.
@@ -62,12 +62,10 @@ a table with the parts of each score.`,
 			return output.Document{}, err
 		}
 		likeName, likeValue := likeParam(r.Like)
-		query := url.Values{"collection": {r.Collection}, "limit": {strconv.Itoa(limit)}, "explain": {"true"}}
-		for name, value := range map[string]string{"user": user, likeName: likeValue, "filter": filter, "order": order, "next": next} {
-			if value != "" {
-				query.Set(name, value)
-			}
-		}
+		query := kit.Query(map[string]string{
+			"collection": r.Collection, "limit": strconv.Itoa(limit), "explain": "true",
+			"user": user, likeName: likeValue, "filter": filter, "order": order, "next": next,
+		})
 		if seen {
 			query.Set("seen", api.SeenInclude)
 		}
@@ -136,9 +134,9 @@ func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string 
 	case h.Interests >= personalFrom || h.Dislikes > 0:
 		return "the signals of this user are for items that the collection does not have; import the items, or compare their ids"
 	case h.Interests == 0:
-		return fmt.Sprintf("the user has only seen %s; it takes interest in %d, or one dislike", itemCount(h.Seen), personalFrom)
+		return fmt.Sprintf("the user has only seen %s; it takes interest in %d, or one dislike", words.Plural(h.Seen, "item"), personalFrom)
 	}
-	return fmt.Sprintf("the user has shown interest in only %s; it takes %d, or one dislike", itemCount(h.Interests), personalFrom)
+	return fmt.Sprintf("the user has shown interest in only %s; it takes %d, or one dislike", words.Plural(h.Interests, "item"), personalFrom)
 }
 
 // recommendation is what recommend prints.
@@ -259,7 +257,7 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 		reasons = append(reasons, fmt.Sprintf("recent signals count %s, where %s would be expected", scoreText(e.Trend.Recent), scoreText(e.Trend.Expected)))
 	case e.Rank != nil:
 		if e.Rank.Users > 0 {
-			reasons = append(reasons, "liked by "+kit.Count(e.Neighbours, "user")+" who also liked "+cmp.Or(r.named(e.Because), "the given items"))
+			reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "user")+" who also liked "+cmp.Or(r.named(e.Because), "the given items"))
 		}
 		if e.Rank.Vector > 0 {
 			reasons = append(reasons, "a similar embedding")
@@ -268,9 +266,9 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 			reasons = append(reasons, "similar words")
 		}
 	case e.Neighbours > 0 && len(e.Because) > 0:
-		reasons = append(reasons, "liked by "+kit.Count(e.Neighbours, "similar user"), "because of "+r.named(e.Because))
+		reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "similar user"), "because of "+r.named(e.Because))
 	case e.Neighbours > 0:
-		reasons = append(reasons, "liked by "+kit.Count(e.Neighbours, "similar user"))
+		reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "similar user"))
 	case e.Popularity > 0:
 		reasons = append(reasons, "popular among all users")
 	default:

@@ -2,7 +2,6 @@ package data
 
 import (
 	"context"
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -39,15 +38,10 @@ contain it. Put such a search in single quotes for the shell.`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query := url.Values{"limit": {strconv.Itoa(limit)}}
-			for name, value := range map[string]string{
+			query := kit.Query(map[string]string{
 				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
-				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","),
-			} {
-				if value != "" {
-					query.Set(name, value)
-				}
-			}
+				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","), "limit": strconv.Itoa(limit),
+			})
 			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
 			if columns.chosen = cmd.Flags().Changed("fields"); columns.chosen {
 				// A highlight is of no use without its text.

@@ -97,7 +97,7 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 	for _, r := range results {
 		row := []string{r.ID, strconv.FormatFloat(r.Score, 'f', 1, 64)}
 		if titled {
-			row = append(row, titleOf(r.Attrs))
+			row = append(row, cmp.Or(givenTitle(r.Attrs), api.Shortened(string(r.Attrs))))
 		}
 		for _, path := range paths {
 			row = append(row, attributeCell(r.Attrs, path, r.Highlights[path]))
@@ -179,18 +179,6 @@ func bracketed(text string, element int, places []api.Highlight) string {
 		}
 	}
 	return b.String() + text[done:]
-}
-
-// titleOf returns the title or name of an item, or the beginning of its attributes.
-func titleOf(attrs json.RawMessage) string {
-	var named struct {
-		Title string `json:"title"`
-		Name  string `json:"name"`
-	}
-	if json.Unmarshal(attrs, &named) == nil && named.Title+named.Name != "" {
-		return cmp.Or(named.Title, named.Name)
-	}
-	return api.Shortened(string(attrs))
 }
 
 func becauseOf(e *api.SearchExplanation) string {

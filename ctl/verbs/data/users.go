@@ -107,7 +107,7 @@ func historySummary(h api.UserHistory) string {
 	if h.Interests+h.Seen+h.Dislikes == 0 {
 		return "no interactions"
 	}
-	return fmt.Sprintf("interest in %s, %d seen, %d disliked", itemCount(h.Interests), h.Seen, h.Dislikes)
+	return fmt.Sprintf("interest in %s, %d seen, %d disliked", words.Plural(h.Interests, "item"), h.Seen, h.Dislikes)
 }
 
 // deletedUser is what users delete prints.

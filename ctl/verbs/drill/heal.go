@@ -81,7 +81,7 @@ type healedAnswer struct {
 }
 
 func healedDocument(id string, h api.Healed, source client.Source, s *api.Status) output.Document {
-	does := kit.Count(len(h.Healed), "fault") + " would end"
+	does := words.Plural(len(h.Healed), "fault") + " would end"
 	for _, e := range h.Errors {
 		does += "; " + withoutResponse(e)
 	}
@@ -196,7 +196,7 @@ func faultIDs(faults []api.Fault) []string {
 func faultsTable(faults []api.Fault) output.Section {
 	t := kit.Table("fault", "member", "does", "left>", "until")
 	for _, f := range faults {
-		kit.AddRow(&t, f.ID, words.Or(f.Member), faultDoes(f), words.Age(time.Duration(f.LeftMS)*time.Millisecond), f.ExpiresAt.UTC().Format("15:04:05Z"))
+		kit.AddRow(&t, f.ID, words.Or(f.Member), faultDoes(f), kit.Age(f.LeftMS), f.ExpiresAt.UTC().Format("15:04:05Z"))
 	}
 	return t
 }

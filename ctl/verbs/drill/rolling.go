@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // fillIn returns the command that an operator's template makes for a member.
@@ -158,7 +159,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		if !healthy.OK {
 			return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: "the cluster is " + healthy.Detail, Try: []string{"tidalctl status"}, Retryable: true})
 		}
-		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, kit.Effect("%s would be restarted, one after the other", kit.Count(len(s.Regions), "member"))))
+		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member"))))
 	}
 	summary := []string{kit.HealthLine(s)}
 	for _, step := range steps {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // forwardProgress is the client of a forwarder. It notes what became of the batches, so that an error can say what is left.
@@ -43,7 +43,7 @@ func (p *forwardProgress) failed(what string, err error) error {
 	_, refused := errors.AsType[*ctl.RefusedError](err) // The target has said that it takes nothing.
 	switch n := p.accepted.Load(); {
 	case n > 0:
-		e.Effect, e.State = api.EffectApplied, "changed, but nothing is lost: the target has accepted at least "+kit.Count(int(n), "change")+"; forwarding resumes at the checkpoint"
+		e.Effect, e.State = api.EffectApplied, "changed, but nothing is lost: the target has accepted at least "+words.Plural(n, "change")+"; forwarding resumes at the checkpoint"
 	case p.offered.Load() && !refused:
 		e.Effect, e.State = api.EffectUnknown, "unknown: the target may have received changes; forwarding resumes at the checkpoint"
 	case p.moved.Load():

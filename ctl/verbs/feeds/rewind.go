@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 const usageSkip = "do not ask before unread changes are skipped"
@@ -121,10 +121,7 @@ func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after strin
 		return "", nil
 	}
 	n, all, err := countChanges(ctx, c, feed.FeedSettings, from, to)
-	unread := fmt.Sprintf("%d unread changes", n)
-	if n == 1 {
-		unread = "1 unread change"
-	}
+	unread := words.Plural(n, "unread change")
 	switch {
 	case kit.RefusedWith(err, api.CodeCompacted):
 		return "an unknown number of unread changes, of which the oldest are no longer stored", nil
@@ -166,14 +163,8 @@ func (p feedPosition) compare(o feedPosition) int {
 // countChanges counts the changes that settings select after from, up to to. all is false if time ran out. It reads the
 // default feed, since the feed itself may be paused or wait at a schema change.
 func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettings, from, to feedPosition) (n int, all bool, err error) {
-	only := url.Values{"data": {"none"}}
-	for name, value := range map[string]string{
-		"kind": strings.Join(settings.Kinds, ","), "item": settings.Item, "prefix": settings.Prefix, "user": settings.User, "part": settings.Part,
-	} {
-		if value != "" {
-			only.Set(name, value)
-		}
-	}
+	only := kit.Selection(settings)
+	only.Set("data", "none")
 	counted, late := errors.New("all changes are counted"), errors.New("the count takes too long")
 	ctx, cancel := context.WithTimeoutCause(ctx, countFor, late)
 	defer cancel()

@@ -1,7 +1,6 @@
 package kit
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/output"
@@ -89,10 +88,3 @@ func OrUnknown(name *string) string {
 
 // Age prints milliseconds.
 func Age(ms int64) string { return words.AgeOf(&ms) }
-
-func Count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return strconv.Itoa(n) + " " + what + "s"
-}
