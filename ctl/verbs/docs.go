@@ -12,15 +12,12 @@ import (
 
 // newDocsCmd makes what packagers need; the help does not list it.
 func newDocsCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:         "docs",
-		Short:       "Write the files that packages contain",
-		Example:     "  tidalctl docs man --dir man",
-		Annotations: ctl.ImpactRead.Annotation(),
-		Hidden:      true,
-	}
-	cmd.AddCommand(newManCmd(f))
-	return cmd
+	return kit.Noun(&cobra.Command{
+		Use:     "docs",
+		Short:   "Write the files that packages contain",
+		Example: "  tidalctl docs man --dir man",
+		Hidden:  true,
+	}, newManCmd(f))
 }
 
 func newManCmd(f *kit.Factory) *cobra.Command {

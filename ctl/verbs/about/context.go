@@ -14,17 +14,14 @@ import (
 )
 
 func NewContextCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:     "context",
 		Aliases: []string{"ctx"},
 		Short:   "List the named clusters, and choose one",
 		Long: `List the contexts, which are names for clusters, and choose the one that commands use by
 default. "tidalctl help contexts" describes their file.`,
-		Example:     "  tidalctl context list\n  tidalctl context use stage",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newContextListCmd(f), newContextShowCmd(f), newContextUseCmd(f))
-	return cmd
+		Example: "  tidalctl context list\n  tidalctl context use stage",
+	}, newContextListCmd(f), newContextShowCmd(f), newContextUseCmd(f))
 }
 
 func newContextListCmd(f *kit.Factory) *cobra.Command {

@@ -67,12 +67,8 @@ With the log in the store, any moment between the backups can be restored too.
 func (o *backupOptions) run(notDone string, do func(context.Context, *backupOptions) (output.Document, error)) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		o.Store, o.ID = args[0], strings.Join(args[1:], "")
-		ctx := cmd.Context()
-		if limit := o.f.Timeout(0); limit > 0 {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, limit)
-			defer cancel()
-		}
+		ctx, cancel := o.f.Within(cmd.Context(), 0)
+		defer cancel()
 		d, err := do(ctx, o)
 		if err != nil {
 			return ctl.Failed(notDone, err)

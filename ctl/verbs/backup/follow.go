@@ -73,7 +73,7 @@ func (o *backupFollowOptions) preview(ctx context.Context, args []string) ([]api
 	if err != nil || !kit.AllPass(checks) {
 		return checks, err
 	}
-	c, err := o.f.Client(o.f.Timeout(0))
+	c, err := o.f.Connect()
 	if err != nil {
 		return nil, err
 	}
@@ -86,11 +86,8 @@ func (o *backupFollowOptions) preview(ctx context.Context, args []string) ([]api
 }
 
 func (o *backupFollowOptions) follow(ctx context.Context) error {
-	if limit := o.f.Timeout(0); limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
+	ctx, cancel := o.f.Within(ctx, 0)
+	defer cancel()
 	store, err := o.Keys.OpenTarget(o.f, o.Store)
 	if err != nil {
 		return err
@@ -172,11 +169,10 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 
 // followError translates an error of a client.LogReader.
 func followError(err error) error {
-	p, refused := errors.AsType[*client.ProblemError](err)
 	switch {
 	case errors.Is(err, client.ErrLogGone):
 		return follow.ErrGap
-	case errors.Is(err, client.ErrLogUnsupported), refused && (p.Problem.Code == api.CodeUnauthorized || p.Problem.Code == api.CodeNotAllowed):
+	case errors.Is(err, client.ErrLogUnsupported), kit.RefusedWith(err, api.CodeUnauthorized, api.CodeNotAllowed):
 		return &follow.FatalError{Err: err}
 	}
 	return err

@@ -52,10 +52,11 @@ copy needs stay, and so do those that are younger than a day and those of other 
 		}
 		return runBackupPrune(ctx, o, policy)
 	})
-	cmd.Flags().IntVar(&o.Keep, "keep", 0, "how many backups to `keep`, at least 1")
-	cmd.Flags().StringVar(&within, "keep-within", "", "keep every moment of this `period` restorable, such as 7d or 36h")
-	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")
+	flags := cmd.Flags()
+	flags.IntVar(&o.Keep, "keep", 0, "how many backups to `keep`, at least 1")
+	flags.StringVar(&within, "keep-within", "", "keep every moment of this `period` restorable, such as 7d or 36h")
+	flags.BoolVar(&o.Yes, "yes", false, "do not ask")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")
 	return cmd
 }
 

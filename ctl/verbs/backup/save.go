@@ -201,7 +201,7 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	if err != nil {
 		return nil, err
 	}
-	c, err := o.f.Client(o.f.Timeout(0))
+	c, err := o.f.Connect()
 	if err != nil {
 		return nil, err
 	}

@@ -122,7 +122,7 @@ func parseAfter(values, members []string) (map[string]string, error) {
 const eventsNotRead = "the events were not read"
 
 func runEvents(ctx context.Context, o *eventsOptions) error {
-	c, err := o.f.Client(o.f.Timeout(0))
+	c, err := o.f.Connect()
 	if err != nil {
 		return ctl.Failed(eventsNotRead, err)
 	}

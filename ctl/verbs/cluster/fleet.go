@@ -21,7 +21,7 @@ import (
 
 // NewFleetCmd makes "tidalctl fleet". top is its full screen, which belongs to the console.
 func NewFleetCmd(f *kit.Factory, top *cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "fleet",
 		Short: "Show the health of many clusters, and manage the event hub",
 		Long: `Show the health of many clusters. They can be Tidal clusters or any other system: each
@@ -29,11 +29,8 @@ publishes events to a Tidal cluster, its event hub, which keeps the latest event
 
 Publish an event with:
   curl HUB:9501/api/v1/events -d '{"cluster":"pg-17","kind":"failover","health":"degraded","text":"standby missing"}'`,
-		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region\n  tidalctl fleet events pg-17",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newFleetStatusCmd(f), top, newFleetEventsCmd(f), newFleetForgetCmd(f), newFleetKeyCmd(f))
-	return cmd
+		Example: "  tidalctl fleet status\n  tidalctl fleet status --by region\n  tidalctl fleet events pg-17",
+	}, newFleetStatusCmd(f), top, newFleetEventsCmd(f), newFleetForgetCmd(f), newFleetKeyCmd(f))
 }
 
 func newFleetStatusCmd(f *kit.Factory) *cobra.Command {

@@ -212,8 +212,8 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 	case err != nil:
 		return ctl.Failed(fmt.Sprintf("%s already belongs to cluster %s, and it is unknown whether %s belongs to the same cluster", here.Name, here.ClusterID, seed), err)
 	case there.Name == here.Name && there.Incarnation == here.Incarnation:
-		return &ctl.UsageError{Code: "bad_argument", Detail: fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
-			Try: []string{"tidalctl --endpoint http://NEW:9501 join --seed " + seed}}
+		return kit.BadArgument(fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
+			"tidalctl --endpoint http://NEW:9501 join --seed "+seed)
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
 		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
 	case o.NonVoter && joins:

@@ -16,20 +16,17 @@ import (
 )
 
 func NewOpsCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "ops",
 		Short: "Show operations, which are changes of the cluster",
 		Long: `Show the operations. Each command that changes the cluster is an operation with an id.
 The member that runs it stores it on disk, so it can also be looked up after a restart.`,
-		Example:     "  tidalctl ops list\n  tidalctl ops show 5f0c2a9e7b1d4c33a8e6f901\n  tidalctl ops wait 5f0c2a9e7b1d4c33a8e6f901",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newOpsListCmd(f),
+		Example: "  tidalctl ops list\n  tidalctl ops show 5f0c2a9e7b1d4c33a8e6f901\n  tidalctl ops wait 5f0c2a9e7b1d4c33a8e6f901",
+	}, newOpsListCmd(f),
 		newOpsShowCmd(f, "show ID", "Show one operation", (*client.Client).Operation),
 		newOpsShowCmd(f, "wait ID", "Wait for the end of an operation", func(c *client.Client, ctx context.Context, id string) (api.Operation, client.Source, error) {
 			return waitForOperation(ctx, f, c, id)
 		}))
-	return cmd
 }
 
 func newOpsShowCmd(f *kit.Factory, use, short string, get func(*client.Client, context.Context, string) (api.Operation, client.Source, error)) *cobra.Command {

@@ -33,14 +33,11 @@ func NewPromoteCmd(f *kit.Factory) *cobra.Command {
 
 // NewLeaderCmd makes `tidalctl leader transfer NAME`, which is the same.
 func NewLeaderCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:         "leader",
-		Short:       "Transfer leadership",
-		Example:     "  tidalctl leader transfer us-west",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newTransferCmd(f))
-	return cmd
+	return kit.Noun(&cobra.Command{
+		Use:     "leader",
+		Short:   "Transfer leadership",
+		Example: "  tidalctl leader transfer us-west",
+	}, newTransferCmd(f))
 }
 
 func newTransferCmd(f *kit.Factory) *cobra.Command {
@@ -79,8 +76,8 @@ To make a learner or a non-voter a voter, use "tidalctl members promote".`,
 						}
 						return []string{fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name)}
 					},
-					Do:    func(ctx context.Context) (api.Promoted, client.Source, error) { return c.Promote(ctx, req) },
-					Begin: func(ctx context.Context) (api.Operation, client.Source, error) { return c.BeginPromote(ctx, req) },
+					Do:    kit.Sending(c.Promote, req),
+					Begin: kit.Sending(c.BeginPromote, req),
 					Seen: func(ctx context.Context) (api.Promoted, client.Source, bool) {
 						s, source, err := c.Status(ctx)
 						done := api.Promoted{OK: true, Leader: s.Leader, Term: s.Term, Op: operation, Checks: []api.Check{}, Acked: []string{}, Failed: []string{}}

@@ -17,7 +17,7 @@ import (
 )
 
 func NewQuarantineCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "quarantine",
 		Short: "Show quarantined replicas, and remove old data",
 		Long: `Show quarantined replicas, and remove the old data that members have kept.
@@ -25,11 +25,8 @@ func NewQuarantineCmd(f *kit.Factory) *cobra.Command {
 A replica whose data cannot be trusted is quarantined: it serves nothing, and usually
 gets new data from another member automatically. Its old data stays on its disk, as
 kept-<time>-<reason>, until "quarantine clear" removes it.`,
-		Example:     "  tidalctl quarantine show\n  tidalctl quarantine clear us-west",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newQuarantineShowCmd(f), newQuarantineClearCmd(f))
-	return cmd
+		Example: "  tidalctl quarantine show\n  tidalctl quarantine clear us-west",
+	}, newQuarantineShowCmd(f), newQuarantineClearCmd(f))
 }
 
 func newQuarantineShowCmd(f *kit.Factory) *cobra.Command {
@@ -168,9 +165,7 @@ does not affect the data in use, and does not end a quarantine.`,
 					Summary: func(context.Context, *api.Status) []string {
 						return []string{"The old data that " + name + " has kept is removed permanently."}
 					},
-					Do: func(ctx context.Context) (api.Cleared, client.Source, error) {
-						return c.ClearKept(ctx, api.ClearRequest{Region: name, DryRun: o.DryRun, OperationID: operation})
-					},
+					Do:       kit.Sending(c.ClearKept, api.ClearRequest{Region: name, DryRun: o.DryRun, OperationID: operation}),
 					Document: clearedDocument,
 				}
 			})

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -45,10 +44,8 @@ Exit 0: done, or with --dry-run, nothing differs. 12: with --dry-run, something 
 			name := args[0]
 			return kit.Perform(cmd, o, "no writes were exchanged with "+name, func(c *client.Client, operation string) kit.Change[api.Reconciled] {
 				return kit.Change[api.Reconciled]{
-					Doubt: "it is unknown whether writes were exchanged with " + name,
-					Do: func(ctx context.Context) (api.Reconciled, client.Source, error) {
-						return c.Reconcile(ctx, api.ReconcileRequest{Region: name, DryRun: o.DryRun, OperationID: operation})
-					},
+					Doubt:    "it is unknown whether writes were exchanged with " + name,
+					Do:       kit.Sending(c.Reconcile, api.ReconcileRequest{Region: name, DryRun: o.DryRun, OperationID: operation}),
 					Document: reconciledDocument,
 					Exit: func(done api.Reconciled) error {
 						switch {

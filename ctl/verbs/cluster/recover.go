@@ -31,7 +31,7 @@ const recoverTimeout = time.Minute
 
 // NewRecoverCmd makes `tidalctl recover plan|apply`.
 func NewRecoverCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "recover",
 		Short: "Recover a cluster that has permanently lost its majority",
 		Long: `Recover a cluster that has permanently lost the majority of its voters.
@@ -41,11 +41,8 @@ lost. If their disks are lost, "plan" finds the member with the newest log, and 
 plan for the recovery to a file. Read it. Then "apply" continues the cluster from that
 member. All lost members are removed from the cluster, and are refused if they come
 back.`,
-		Example:     "  tidalctl recover plan --out plan.json\n  tidalctl recover apply plan.json",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newRecoverPlanCmd(f), newRecoverApplyCmd(f))
-	return cmd
+		Example: "  tidalctl recover plan --out plan.json\n  tidalctl recover apply plan.json",
+	}, newRecoverPlanCmd(f), newRecoverApplyCmd(f))
 }
 
 func newRecoverPlanCmd(f *kit.Factory) *cobra.Command {
@@ -211,7 +208,7 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 	if err := f.ConfirmName(ctx, confirmed, p.Survivor.Name, ctl.Lines(planSummary(p)...)); err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, f.Timeout(recoverTimeout))
+	ctx, cancel := f.Within(ctx, recoverTimeout)
 	defer cancel()
 	answer, err := c.Recover(ctx, p)
 	_, lost := errors.AsType[*client.LostError](err)
@@ -317,7 +314,7 @@ func previewRecover(f *kit.Factory) kit.Preview {
 		if err != nil {
 			return nil, err
 		}
-		c, err := f.Client(f.Timeout(0))
+		c, err := f.Connect()
 		if err != nil {
 			return nil, err
 		}

@@ -71,8 +71,8 @@ the command ends with exit code 124, and the reseed remains pending.`,
 						}
 						return []string{fmt.Sprintf("The data of %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader"))}
 					},
-					Do:    func(ctx context.Context) (api.Reseeded, client.Source, error) { return c.Reseed(ctx, req) },
-					Begin: func(ctx context.Context) (api.Operation, client.Source, error) { return c.BeginReseed(ctx, req) },
+					Do:    kit.Sending(c.Reseed, req),
+					Begin: kit.Sending(c.BeginReseed, req),
 					Watch: func(ctx context.Context, op api.Operation) (api.Reseeded, error) {
 						return watchReseed(ctx, f, c, name, op.Op, stall)
 					},
@@ -99,11 +99,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 
 // watchReseed follows the reseed of a member to its end and shows its progress, also while the member does not respond.
 func watchReseed(ctx context.Context, f *kit.Factory, c kit.Cluster, name, operation string, stall time.Duration) (done api.Reseeded, err error) {
-	deadline, cancel := ctx, context.CancelFunc(func() {})
-	limit := f.Timeout(0)
-	if limit > 0 {
-		deadline, cancel = context.WithTimeout(ctx, limit)
-	}
+	deadline, cancel := f.Within(ctx, 0)
 	defer cancel()
 	shown, contact := "", time.Now()
 	show := func(line string) {
@@ -126,7 +122,7 @@ func watchReseed(ctx context.Context, f *kit.Factory, c kit.Cluster, name, opera
 		f.Note("the reseed continues; to see its progress: tidalctl ops wait " + operation)
 		return done, context.Cause(ctx)
 	case deadline.Err() != nil:
-		return done, &ctl.TimeoutError{After: limit, Last: shown}
+		return done, &ctl.TimeoutError{After: f.Timeout(0), Last: shown}
 	case err != nil:
 		return done, &ctl.TimeoutError{After: stall, Last: "no response from the member that runs it: " + err.Error()}
 	case op.Problem != nil:

@@ -86,9 +86,7 @@ copy move it to shards/kept in their data directory, where it stays until you de
 					Summary: func(_ context.Context, s *api.Status) []string {
 						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + ".", restoreInstead(number)}
 					},
-					Do: func(ctx context.Context) (api.ShardReset, client.Source, error) {
-						return c.ResetShard(ctx, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation})
-					},
+					Do:       kit.Sending(c.ResetShard, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation}),
 					Document: shardResetDocument,
 				}
 			})

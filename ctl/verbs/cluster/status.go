@@ -76,7 +76,7 @@ ok, 10 for degraded, 11 for critical or unknown.`,
 
 // readStatus reads the status. If the exit code is the health, that of a cluster without a response is unknown.
 func readStatus(ctx context.Context, f *kit.Factory, exitIsHealth bool) (api.Status, client.Source, error) {
-	c, err := f.Client(f.Timeout(0))
+	c, err := f.Connect()
 	if err != nil {
 		return api.Status{}, client.Source{}, ctl.Failed(kit.StatusNotRead, err)
 	}
@@ -113,7 +113,7 @@ func healthExit(level string) int {
 // something other than an age changed, and with JSON one a line. A cluster that does not answer does
 // not end it.
 func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error {
-	c, err := f.Client(f.Timeout(0))
+	c, err := f.Connect()
 	if err != nil {
 		return ctl.Failed(kit.StatusNotRead, err)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 func NewUpgradeCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "upgrade",
 		Short: "Show how far an upgrade is, and finalize it",
 		Long: `Show how far an upgrade is, and finalize it.
@@ -26,11 +26,8 @@ A new version begins to use its new capabilities as soon as every member runs it
 member can return to the old version afterwards. If members run with
 TIDAL_HOLD_UPGRADE=true, the capabilities wait for "upgrade finalize" instead.
 "rolling restart" restarts the members.`,
-		Example:     "  tidalctl upgrade status\n  tidalctl upgrade finalize",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newUpgradeStatusCmd(f), newUpgradeFinalizeCmd(f))
-	return cmd
+		Example: "  tidalctl upgrade status\n  tidalctl upgrade finalize",
+	}, newUpgradeStatusCmd(f), newUpgradeFinalizeCmd(f))
 }
 
 func newUpgradeStatusCmd(f *kit.Factory) *cobra.Command {

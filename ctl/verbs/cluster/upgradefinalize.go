@@ -67,9 +67,10 @@ because that member may be on its way back. If it was last seen with the new ver
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&o.Yes, "yes", false, kit.UsageYes)
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, kit.UsageDryRun)
-	cmd.Flags().StringArrayVar(&override, "override", nil, "continue even if this `check` fails: "+checkResponding)
+	flags := cmd.Flags()
+	flags.BoolVar(&o.Yes, "yes", false, kit.UsageYes)
+	flags.BoolVar(&o.DryRun, "dry-run", false, kit.UsageDryRun)
+	flags.StringArrayVar(&override, "override", nil, "continue even if this `check` fails: "+checkResponding)
 	kit.FlagWords(cmd, "override", checkResponding)
 	return cmd
 }

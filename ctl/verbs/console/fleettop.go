@@ -46,7 +46,7 @@ It also says if the data of the hub is stale, and since when.`,
 			if err != nil {
 				return err
 			}
-			c, err := f.Client(f.Timeout(0))
+			c, err := f.Connect()
 			if err != nil {
 				return ctl.Failed("the status of the fleet was not read", err)
 			}
@@ -64,10 +64,11 @@ It also says if the data of the hub is stale, and since when.`,
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
-	cmd.Flags().StringVar(&match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
-	cmd.Flags().StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
-	cmd.Flags().BoolVar(&o.ReadOnly, "read-only", false, "in a cluster that is opened, do not run commands that change something")
+	flags := cmd.Flags()
+	flags.DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
+	flags.StringVar(&match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
+	flags.StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
+	flags.BoolVar(&o.ReadOnly, "read-only", false, "in a cluster that is opened, do not run commands that change something")
 	kit.FlagWords(cmd, "theme", themes...)
 	return cmd
 }

@@ -149,7 +149,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 		}
 		t.Replay, t.Interval, t.Endpoints, t.Commands = rec.Samples, rec.Interval, rec.Endpoints, o.f.CommandsAt(rec.Endpoints)
 	} else {
-		c, err := o.f.Client(o.f.Timeout(0))
+		c, err := o.f.Connect()
 		if err != nil {
 			return ctl.Failed(kit.StatusNotRead, err)
 		}
@@ -166,7 +166,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 	if o.Record != "" {
 		f, err := os.OpenFile(o.Record, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if errors.Is(err, os.ErrExist) {
-			return &ctl.UsageError{Code: "bad_argument", Detail: "--record " + o.Record + ": the file exists; choose a new name"}
+			return kit.BadArgument("--record " + o.Record + ": the file exists; choose a new name")
 		}
 		if err != nil {
 			return ctl.Failed("the recording was not started", err)

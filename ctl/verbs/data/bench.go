@@ -54,7 +54,7 @@ succeeded. 7: no endpoint responded.`,
   tidalctl --endpoint http://127.0.0.1:9501 bench --op ingest --clients 8 --keys zipf -o json`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := f.Confirm(cmd.Context(), true, "", nil); err != nil { // it asks nothing, except the name of a protected cluster
+			if err := f.MayChange(); err != nil { // it asks nothing, except the name of a protected cluster
 				return ctl.Failed("nothing was measured", err)
 			}
 			o.Out, o.Load.Op = f.Printer(), bench.Op(op)
@@ -70,11 +70,9 @@ succeeded. 7: no endpoint responded.`,
 	flags.StringVar(&o.Load.Keys, "keys", "uniform", "distribution of the items: uniform|zipf")
 	flags.StringVar(&o.Load.Collection, "collection", "", "the `name` of the collection to use; it must exist (default: default)")
 	flags.IntVar(&o.Load.Space, "items", 100_000, "number of different items")
-	for flag, values := range map[string][]cobra.Completion{"op": bench.Ops(), "ack": {"quorum", "leader"}, "keys": {"uniform", "zipf"}} {
-		if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-			panic(err) // the flag was defined above
-		}
-	}
+	kit.FlagWords(cmd, "op", bench.Ops()...)
+	kit.FlagWords(cmd, "ack", "quorum", "leader")
+	kit.FlagWords(cmd, "keys", "uniform", "zipf")
 	f.OfferCollections().Complete(cmd, "collection")
 	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
 		o.Load.Op = bench.Op(op)
@@ -159,7 +157,7 @@ func (o *benchOptions) preview(ctx context.Context, f *kit.Factory) ([]api.Check
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	c, err := f.Client(f.Timeout(0))
+	c, err := f.Connect()
 	if err != nil {
 		return nil, err
 	}

@@ -21,16 +21,13 @@ import (
 )
 
 func NewCollectionsCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "collections",
 		Short: "List, create, change and delete collections",
 		Long: `List, create, change and delete collections. A collection has items, their signals, and
 the settings by which they are ranked and searched. The collection "default" always exists.`,
-		Example:     "  tidalctl collections list\n  tidalctl collections create films --half-life 30d\n  tidalctl collections set films --signal like=5",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newCollectionsListCmd(f), newCollectionsShowCmd(f), newCollectionsCreateCmd(f), newCollectionsSetCmd(f), newCollectionsDeleteCmd(f))
-	return cmd
+		Example: "  tidalctl collections list\n  tidalctl collections create films --half-life 30d\n  tidalctl collections set films --signal like=5",
+	}, newCollectionsListCmd(f), newCollectionsShowCmd(f), newCollectionsCreateCmd(f), newCollectionsSetCmd(f), newCollectionsDeleteCmd(f))
 }
 
 func newCollectionsListCmd(f *kit.Factory) *cobra.Command {
@@ -207,7 +204,7 @@ in the background. The collection "default" is made again, empty and with its fi
 			name := args[0]
 			notDone := "the collection " + name + " was not deleted"
 			summary := func(ctx context.Context) []string {
-				c, err := f.Client(f.Timeout(0))
+				c, err := f.Connect()
 				was := sizedCollection{CollectionAnswer: api.CollectionAnswer{Name: name}}
 				if err == nil {
 					was = withSize(ctx, c.Collections, was.CollectionAnswer)

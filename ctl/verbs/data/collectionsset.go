@@ -135,7 +135,7 @@ func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error
 
 // changeCollection runs a command that creates or changes a collection. It asks nothing, but a protected cluster must be named.
 func changeCollection(cmd *cobra.Command, f *kit.Factory, notDone string, do func(*client.Client, context.Context) (api.CollectionAnswer, client.Source, error)) error {
-	if err := f.Confirm(cmd.Context(), true, "", nil); err != nil {
+	if err := f.MayChange(); err != nil {
 		return ctl.Failed(notDone, err)
 	}
 	return kit.Read(cmd, f, notDone, func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
@@ -150,7 +150,7 @@ func changeCollection(cmd *cobra.Command, f *kit.Factory, notDone string, do fun
 // previewCollection makes the preview of a command that creates or changes a collection. Unlike OnLeader, it does not need the role operate.
 func previewCollection(f *kit.Factory, look func(ctx context.Context, c *client.Client, name string) (api.Check, error)) kit.Preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
-		c, err := f.Client(f.Timeout(0))
+		c, err := f.Connect()
 		if err != nil {
 			return nil, err
 		}

@@ -19,14 +19,11 @@ import (
 )
 
 func NewItemsCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:         "items",
-		Short:       "List, show, change and delete the items of a collection",
-		Example:     "  tidalctl items list --filter genre:Drama\n  tidalctl items show m0369\n  tidalctl items set m0369 rating=8.1",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newItemsListCmd(f), newItemsShowCmd(f), newItemsSetCmd(f), newItemsDeleteCmd(f))
-	return cmd
+	return kit.Noun(&cobra.Command{
+		Use:     "items",
+		Short:   "List, show, change and delete the items of a collection",
+		Example: "  tidalctl items list --filter genre:Drama\n  tidalctl items show m0369\n  tidalctl items set m0369 rating=8.1",
+	}, newItemsListCmd(f), newItemsShowCmd(f), newItemsSetCmd(f), newItemsDeleteCmd(f))
 }
 
 func newItemsListCmd(f *kit.Factory) *cobra.Command {
@@ -45,13 +42,11 @@ func newItemsListCmd(f *kit.Factory) *cobra.Command {
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&q.Filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
-	cmd.Flags().StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name")
-	cmd.Flags().IntVar(&limit, "limit", 20, "print at most this many items")
-	cmd.Flags().StringVar(&q.Next, "next", "", "continue at this cursor, which the previous page prints")
-	for _, name := range []string{"filter", "fields", "limit", "next"} {
-		kit.CompleteFlag(cmd, name, cobra.NoFileCompletions)
-	}
+	flags := cmd.Flags()
+	flags.StringVar(&q.Filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
+	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name")
+	flags.IntVar(&limit, "limit", 20, "print at most this many items")
+	flags.StringVar(&q.Next, "next", "", "continue at this cursor, which the previous page prints")
 	return showIn(f, cmd, "the items were not listed", func(ctx context.Context, s itemScope, _ []string) (output.Document, error) {
 		if limit < 1 {
 			return output.Document{}, kit.BadArgument(fmt.Sprintf("--limit is %d; expected at least 1", limit))
@@ -110,12 +105,11 @@ func itemsDocument(list api.ItemList, fields []string) output.Document {
 func newItemsShowCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("item", "One item with the totals of its signals: items show, items set.", api.ItemAnswer{})
 	cmd := &cobra.Command{
-		Use:               "show ITEM",
-		Short:             "Show an item with the totals of its signals",
-		Example:           "  tidalctl items show m0369\n  tidalctl items show 318 --collection movies -o json",
-		Annotations:       ctl.ImpactRead.Annotation(),
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:         "show ITEM",
+		Short:       "Show an item with the totals of its signals",
+		Example:     "  tidalctl items show m0369\n  tidalctl items show 318 --collection movies -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.ExactArgs(1),
 	}
 	return showIn(f, cmd, "the item was not read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
 		return s.itemDocument(ctx, args[0], 0)

@@ -32,7 +32,7 @@ func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 	name := cmd.Flags().String("collection", "", "the collection (default \"default\")")
 	f.OfferCollections().Complete(cmd, "collection")
 	return func(ctx context.Context) (s itemScope, err error) {
-		s.client, err = f.Client(f.Timeout(0))
+		s.client, err = f.Connect()
 		if err != nil {
 			return s, err
 		}
@@ -54,7 +54,7 @@ func showIn(f *kit.Factory, cmd *cobra.Command, notDone string, ask func(context
 	open := scopeFlag(f, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return f.Show(cmd, notDone, func(_ *client.Client, ctx context.Context) (output.Document, error) {
-			ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
+			ctx, cancel := f.Within(ctx, client.RetryTimeout)
 			defer cancel()
 			s, err := open(ctx)
 			if err != nil {

@@ -31,13 +31,11 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 		Example: `  tidalctl items delete m0369 m0841
   tidalctl items delete --filter 'year<1950' --dry-run
   tidalctl items delete --filter genres:Horror --collection movies --confirm=movies`,
-		Annotations:       ctl.ImpactDestroy.Annotation(),
-		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: ctl.ImpactDestroy.Annotation(),
+		Args:        cobra.ArbitraryArgs,
 	}
 	cmd.Flags().StringVar(&filter, "filter", "", "delete the items that match these conditions; id:* matches all")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the collection's `name` instead of typing it")
-	kit.CompleteFlag(cmd, "filter", cobra.NoFileCompletions)
 	f.OfferCollections().Complete(cmd, "confirm")
 	open := scopeFlag(f, cmd)
 	// plan counts the items. The sentence describes them.

@@ -33,14 +33,13 @@ The item must exist. With --replace, it is created or replaced, with only the gi
 		Example: `  tidalctl items set m0369 rating=8.1 'genre=["Drama","Crime"]'
   tidalctl items set m0369 --unset director --yes
   tidalctl items set heat title=Heat year=1995 --replace`,
-		Annotations:       ctl.ImpactChange.Annotation(),
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args:        cobra.MinimumNArgs(1),
 	}
-	cmd.Flags().StringArrayVar(&unset, "unset", nil, "remove the attribute with this `name`; may be repeated")
-	cmd.Flags().BoolVar(&replace, "replace", false, "create the item, or replace all its attributes")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	kit.CompleteFlag(cmd, "unset", cobra.NoFileCompletions)
+	flags := cmd.Flags()
+	flags.StringArrayVar(&unset, "unset", nil, "remove the attribute with this `name`; may be repeated")
+	flags.BoolVar(&replace, "replace", false, "create the item, or replace all its attributes")
+	flags.BoolVar(&yes, "yes", false, "do not ask")
 	cmd.MarkFlagsMutuallyExclusive("unset", "replace")
 	open := scopeFlag(f, cmd)
 	plan := func(ctx context.Context, args []string) (c itemChange, err error) {
@@ -63,7 +62,7 @@ The item must exist. With --replace, it is created or replaced, with only the gi
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
+		ctx, cancel := f.Within(ctx, client.RetryTimeout)
 		defer cancel()
 		written, err := c.apply(ctx)
 		if err != nil {

@@ -44,16 +44,14 @@ a table with the parts of each score.`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&user, "user", "", "the user whose feed it is")
-	cmd.Flags().StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids; may be repeated, and commas separate ids unless an item has the whole value as its id")
-	cmd.Flags().StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
-	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
-	cmd.Flags().StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending or new")
-	cmd.Flags().BoolVar(&seen, "seen", false, "keep the items that the user has seen")
-	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which -o json prints for the previous page")
-	for _, name := range []string{"user", "like", "filter", "limit", "next"} {
-		kit.CompleteFlag(cmd, name, cobra.NoFileCompletions)
-	}
+	flags := cmd.Flags()
+	flags.StringVar(&user, "user", "", "the user whose feed it is")
+	flags.StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids; may be repeated, and commas separate ids unless an item has the whole value as its id")
+	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
+	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
+	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending or new")
+	flags.BoolVar(&seen, "seen", false, "keep the items that the user has seen")
+	flags.StringVar(&next, "next", "", "continue at this cursor, which -o json prints for the previous page")
 	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew)
 	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
 		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter}

@@ -34,9 +34,8 @@ contain it. Put such a search in single quotes for the shell.`,
   tidalctl search --filter rating:7..8 --facets genre --sort rating:desc --fields title,rating
   tidalctl search --order trending --explain
   tidalctl search night --explain -o json`,
-		Annotations:       ctl.ImpactRead.Annotation(),
-		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Annotations: ctl.ImpactRead.Annotation(),
+		Args:        cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := kit.Query(map[string]string{
 				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
@@ -62,23 +61,21 @@ contain it. Put such a search in single quotes for the shell.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..,-year:1994")
-	cmd.Flags().StringVar(&user, "user", "", "leave out the items that this user hides")
-	cmd.Flags().StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
-	cmd.Flags().IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
-	cmd.Flags().StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
-	cmd.Flags().StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising")
-	cmd.Flags().IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
-	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page of the same search prints")
-	cmd.Flags().StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
-	cmd.Flags().StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
-	cmd.Flags().StringArrayVar(&facets, "facets", nil, "count the values of these attributes among all matches, separated by commas")
-	cmd.Flags().StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
-	cmd.Flags().BoolVar(&typos, "typos", true, "correct typing errors; --typos=false switches that off")
-	cmd.Flags().BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
-	for _, name := range []string{"filter", "user", "limit", "sort", "offset", "next", "fields", "exclude", "facets", "highlight"} {
-		kit.CompleteFlag(cmd, name, cobra.NoFileCompletions)
-	}
+	flags := cmd.Flags()
+	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..,-year:1994")
+	flags.StringVar(&user, "user", "", "leave out the items that this user hides")
+	flags.StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
+	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
+	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
+	flags.StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising")
+	flags.IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
+	flags.StringVar(&next, "next", "", "continue at this cursor, which the previous page of the same search prints")
+	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
+	flags.StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
+	flags.StringArrayVar(&facets, "facets", nil, "count the values of these attributes among all matches, separated by commas")
+	flags.StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
+	flags.BoolVar(&typos, "typos", true, "correct typing errors; --typos=false switches that off")
+	flags.BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
 	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending)
 	f.OfferCollections().Complete(cmd, "collection")
 	return cmd

@@ -19,16 +19,13 @@ import (
 )
 
 func NewUsersCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "users",
 		Short: "Show and delete what a collection stores about a user",
 		Long: `Show and delete what a collection stores about a user. There is no list of all users,
 because interactions are stored under hashes of their ids.`,
-		Example:     "  tidalctl users show u7\n  tidalctl users delete u7",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newUsersShowCmd(f), newUsersDeleteCmd(f))
-	return cmd
+		Example: "  tidalctl users show u7\n  tidalctl users delete u7",
+	}, newUsersShowCmd(f), newUsersDeleteCmd(f))
 }
 
 func newUsersShowCmd(f *kit.Factory) *cobra.Command {
@@ -41,9 +38,8 @@ func newUsersShowCmd(f *kit.Factory) *cobra.Command {
 		Short:   "List the interactions and the hidden items of a user",
 		Long: `List the interactions of a user, the latest first, and the items that the user hides. Each
 item appears once, with the signal that holds for it: interest, seen or dislike.`,
-		Example:           "  tidalctl users show u7\n  tidalctl users show 1 --collection movies --limit 100",
-		Annotations:       ctl.ImpactRead.Annotation(),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example:     "  tidalctl users show u7\n  tidalctl users show 1 --collection movies --limit 100",
+		Annotations: ctl.ImpactRead.Annotation(),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return kit.BadArgument("name a user; users cannot be listed, because interactions are stored under hashes of their ids", "tidalctl users show --help")
@@ -53,8 +49,6 @@ item appears once, with the signal that holds for it: interest, seen or dislike.
 	}
 	cmd.Flags().IntVar(&limit, "limit", 20, "print at most this many interactions and hidden items, up to 1000")
 	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page prints")
-	kit.CompleteFlag(cmd, "limit", cobra.NoFileCompletions)
-	kit.CompleteFlag(cmd, "next", cobra.NoFileCompletions)
 	return showIn(f, cmd, "the history was not read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
 		h, err := s.User(ctx, args[0], limit, next)
 		if err != nil {
@@ -156,14 +150,12 @@ func newUsersDeleteCmd(f *kit.Factory) *cobra.Command {
 		Short: "Delete the interactions and the hidden items of a user",
 		Long: `Delete the interactions and the hidden items of a user. The totals of items stay. Earlier
 signals of the user remain in the log until it is compacted, and in earlier backups.`,
-		Example:           "  tidalctl users delete u7\n  tidalctl users delete u7 --all-collections --confirm=u7",
-		Annotations:       ctl.ImpactDestroy.Annotation(),
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example:     "  tidalctl users delete u7\n  tidalctl users delete u7 --all-collections --confirm=u7",
+		Annotations: ctl.ImpactDestroy.Annotation(),
+		Args:        cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVar(&everywhere, "all-collections", false, "delete the user in every collection")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the user's `id` instead of typing it")
-	kit.CompleteFlag(cmd, "confirm", cobra.NoFileCompletions)
 	open := scopeFlag(f, cmd)
 	cmd.MarkFlagsMutuallyExclusive("collection", "all-collections")
 	target := func(s itemScope) (collection, described string) {
@@ -183,7 +175,7 @@ signals of the user remain in the log until it is compacted, and in earlier back
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, f.Timeout(client.RetryTimeout))
+		ctx, cancel := f.Within(ctx, client.RetryTimeout)
 		defer cancel()
 		index, err := s.deleteUser(ctx, user, everywhere)
 		if err != nil {

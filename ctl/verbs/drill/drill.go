@@ -33,14 +33,11 @@ type drillOptions struct {
 }
 
 func NewDrillCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:         "drill",
-		Short:       "Practise failures while clients write",
-		Example:     "  tidalctl drill list\n  tidalctl drill run all --local",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newDrillListCmd(f), newDrillRunCmd(f))
-	return cmd
+	return kit.Noun(&cobra.Command{
+		Use:     "drill",
+		Short:   "Practise failures while clients write",
+		Example: "  tidalctl drill list\n  tidalctl drill run all --local",
+	}, newDrillListCmd(f), newDrillRunCmd(f))
 }
 
 func newDrillRunCmd(f *kit.Factory) *cobra.Command {
@@ -159,7 +156,7 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 	for _, name := range args {
 		i := slices.IndexFunc(drills, func(d runbooks.Runbook) bool { return d.Name == name })
 		if slices.ContainsFunc(chosen, func(d runbooks.Runbook) bool { return d.Name == name }) {
-			return nil, &ctl.UsageError{Code: "bad_argument", Detail: "the drill " + name + " is named twice"}
+			return nil, kit.BadArgument("the drill " + name + " is named twice")
 		}
 		if i < 0 {
 			return nil, ctl.Failed("no drill was run", &ctl.NotFoundError{Kind: "drill", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl drill run --help"}})
@@ -201,7 +198,7 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 	}
 	if o.JUnit != "" {
 		if err := os.MkdirAll(o.JUnit, 0o755); err != nil {
-			return ctl.Failed(notDone, &ctl.UsageError{Code: "bad_argument", Detail: "--junit: " + err.Error()})
+			return ctl.Failed(notDone, kit.BadArgument("--junit: "+err.Error()))
 		}
 	}
 	if o.Drills[0].Name == runbooks.Restore().Name {

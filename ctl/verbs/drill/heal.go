@@ -46,10 +46,8 @@ the message says when they end automatically.`,
 			id := strings.Join(args, "") // empty: all
 			return kit.Perform(cmd, o, notDone, func(c *client.Client, operation string) kit.Change[api.Healed] {
 				return kit.Change[api.Healed]{
-					Doubt: notDone,
-					Do: func(ctx context.Context) (api.Healed, client.Source, error) {
-						return c.Heal(ctx, api.HealRequest{ID: id, DryRun: o.DryRun, OperationID: operation})
-					},
+					Doubt:   notDone,
+					Do:      kit.Sending(c.Heal, api.HealRequest{ID: id, DryRun: o.DryRun, OperationID: operation}),
 					Unknown: kit.FaultsRemain(operation, longestFault),
 					Document: func(done api.Healed, source client.Source, s *api.Status) output.Document {
 						return healedDocument(id, done, source, s)
@@ -114,14 +112,11 @@ func healedDocument(id string, h api.Healed, source client.Source, s *api.Status
 }
 
 func NewFaultsCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:         "faults",
-		Short:       "Show the faults of drills",
-		Example:     "  tidalctl faults list",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newFaultsListCmd(f))
-	return cmd
+	return kit.Noun(&cobra.Command{
+		Use:     "faults",
+		Short:   "Show the faults of drills",
+		Example: "  tidalctl faults list",
+	}, newFaultsListCmd(f))
 }
 
 func newFaultsListCmd(f *kit.Factory) *cobra.Command {

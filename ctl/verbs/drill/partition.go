@@ -69,10 +69,8 @@ may remain.`,
 					Operation: id,
 					Target:    k.target(),
 					Summary:   func(ctx context.Context, s *api.Status) []string { return k.summary(ctx, c, s, id) },
-					Do: func(ctx context.Context) (api.Partitioned, client.Source, error) {
-						return c.Partition(ctx, k.request(id, o.DryRun))
-					},
-					Unknown: kit.FaultsRemain(id, k.For+f.Timeout(faultTimeout)),
+					Do:        kit.Sending(c.Partition, k.request(id, o.DryRun)),
+					Unknown:   kit.FaultsRemain(id, k.For+f.Timeout(faultTimeout)),
 					Document: func(p api.Partitioned, source client.Source, s *api.Status) output.Document {
 						p.Checks = kit.WithEffect(p.Checks, p.DryRun && p.OK, "%s: the faults would last for %s", k.target(), k.For)
 						return partitionedDocument(p, source, s)

@@ -91,14 +91,11 @@ type rollingOptions struct {
 }
 
 func NewRollingCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:         "rolling",
-		Short:       "Change all members, one after the other",
-		Example:     "  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newRollingRestartCmd(f))
-	return cmd
+	return kit.Noun(&cobra.Command{
+		Use:     "rolling",
+		Short:   "Change all members, one after the other",
+		Example: "  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'",
+	}, newRollingRestartCmd(f))
 }
 
 func newRollingRestartCmd(f *kit.Factory) *cobra.Command {
@@ -123,7 +120,7 @@ Exit 0: all members were restarted. 1: one was not, or did not come back in time
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if strings.TrimSpace(o.Exec) == "" {
-				return &ctl.UsageError{Code: "bad_argument", Detail: "--exec is required: the command that restarts a member", Try: []string{"tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'"}}
+				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'")
 			}
 			return runRolling(cmd.Context(), o)
 		},
@@ -152,12 +149,12 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version})
 	steps, err := run.Book.Plan(s, run.Args)
 	if err != nil {
-		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: err.Error(), Try: []string{"tidalctl status"}, Retryable: true})
+		return ctl.Failed(notDone, notHealthy(err.Error()))
 	}
 	if o.DryRun {
 		healthy := healthCheck(s)
 		if !healthy.OK {
-			return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: "the cluster is " + healthy.Detail, Try: []string{"tidalctl status"}, Retryable: true})
+			return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
 		}
 		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member"))))
 	}
@@ -174,7 +171,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	case report.Verdict == runbooks.Pass:
 		return o.f.Printer().Print(rollingDocument(report))
 	case len(report.Steps) == 1 && ctx.Err() == nil:
-		return ctl.Failed(notDone, &ctl.RefusedError{Code: "not_healthy", Detail: last.Name + ": " + last.Detail, Try: []string{"tidalctl status"}, Retryable: true})
+		return ctl.Failed(notDone, notHealthy(last.Name+": "+last.Detail))
 	}
 	if err := o.f.Printer().Print(rollingDocument(report)); err != nil {
 		return err
@@ -224,4 +221,9 @@ func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
 // healthCheck is what a runbook waits for before its first step.
 func healthCheck(s api.Status) api.Check {
 	return api.Check{Code: "healthy", OK: s.Health.Level == api.HealthOK, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
+}
+
+// notHealthy refuses a rolling restart for now.
+func notHealthy(detail string) error {
+	return &ctl.RefusedError{Code: "not_healthy", Detail: detail, Try: []string{"tidalctl status"}, Retryable: true}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -22,7 +21,7 @@ import (
 )
 
 func NewFeedsCmd(f *kit.Factory) *cobra.Command {
-	cmd := &cobra.Command{
+	return kit.Noun(&cobra.Command{
 		Use:   "feeds",
 		Short: "Follow the changes of the data, and manage change feeds",
 		Long: `Follow the changes of the data. A change feed contains the changes that took effect, in
@@ -30,13 +29,10 @@ the order in which they took effect. The feed "default" contains all of them.
 
 A feed of your own contains a selection, and has a checkpoint: the progress that its
 consumer has confirmed. Members keep the log for it, up to feeds.retain_bytes.`,
-		Example:     "  tidalctl feeds follow default\n  tidalctl feeds create search --kind item,delete\n  tidalctl feeds list",
-		Annotations: ctl.ImpactRead.Annotation(),
-	}
-	cmd.AddCommand(newFeedsListCmd(f), newFeedsShowCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
+		Example: "  tidalctl feeds follow default\n  tidalctl feeds create search --kind item,delete\n  tidalctl feeds list",
+	}, newFeedsListCmd(f), newFeedsShowCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
 		newFeedsPauseCmd(f, "pause", "Stop sending the changes of a feed", true), newFeedsPauseCmd(f, "resume", "Send the changes of a paused feed again", false),
 		newFeedsRewindCmd(f), newFeedsRemoveCmd(f), newFeedsForwardCmd(f))
-	return cmd
 }
 
 func newFeedsListCmd(f *kit.Factory) *cobra.Command {
@@ -100,7 +96,7 @@ func changeFeed(cmd *cobra.Command, f *kit.Factory, name string, do func(*client
 	if err := checkFeedName(name); err != nil {
 		return err
 	}
-	if err := f.Confirm(cmd.Context(), true, "", nil); err != nil {
+	if err := f.MayChange(); err != nil {
 		return ctl.Failed(notDone, err)
 	}
 	return kit.Read(cmd, f, notDone, func(c *client.Client, ctx context.Context) (api.Feeds, client.Source, error) {
@@ -304,7 +300,7 @@ complete up to its id.`,
 // followFeed prints changes until ctx ends.
 func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 	notRead := "the feed " + q.Feed + " was not read"
-	c, err := f.Client(f.Timeout(0))
+	c, err := f.Connect()
 	if err != nil {
 		return ctl.Failed(notRead, err)
 	}
@@ -373,8 +369,7 @@ func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(a
 			return api.Check{}, kit.BadArgument(fmt.Sprintf("--consumer has %d names, limit %d", n, api.MaxConsumers))
 		}
 		now, _, err := c.Feed(ctx, name)
-		refused, _ := errors.AsType[*client.ProblemError](err)
-		isNew := creates && refused != nil && refused.Problem.Code == api.CodeNotFound
+		isNew := creates && kit.RefusedWith(err, api.CodeNotFound)
 		if err != nil && !isNew {
 			return api.Check{}, err
 		}

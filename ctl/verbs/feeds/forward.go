@@ -67,11 +67,11 @@ on its standard input. It has the batch when it has read all of it and exits wit
 			if err != nil {
 				return kit.BadArgument(err.Error(), "tidalctl feeds forward --help")
 			}
-			if err := f.Confirm(cmd.Context(), true, "", nil); err != nil { // it moves the checkpoint
+			if err := f.MayChange(); err != nil { // it moves the checkpoint
 				return ctl.Failed("the feed "+args[0]+" was not forwarded", err)
 			}
 			notDone := "the feed " + args[0] + " is no longer forwarded"
-			c, err := f.Client(f.Timeout(0))
+			c, err := f.Connect()
 			if err != nil {
 				return ctl.Failed(notDone, err)
 			}
@@ -112,7 +112,7 @@ func previewForward(f *kit.Factory, target func(args []string) (forward.Target, 
 		if _, err := target(args); err != nil {
 			return nil, kit.BadArgument(err.Error(), "tidalctl feeds forward --help")
 		}
-		c, err := f.Client(f.Timeout(0))
+		c, err := f.Connect()
 		if err != nil {
 			return nil, err
 		}

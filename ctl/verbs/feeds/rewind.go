@@ -68,7 +68,7 @@ func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bo
 		return err
 	}
 	notDone := "the feed " + name + " was not changed"
-	c, err := f.Client(f.Timeout(0))
+	c, err := f.Connect()
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -195,7 +195,7 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 // error: a feed may be created before the first write.
 func warnOfCollections(ctx context.Context, f *kit.Factory, c *client.Client, collections []string) {
 	for _, name := range collections {
-		if _, _, err := c.Collection(ctx, name); kit.RefusedWith(err, api.CodeUnknownCollection) || kit.RefusedWith(err, api.CodeNotFound) {
+		if _, _, err := c.Collection(ctx, name); kit.RefusedWith(err, api.CodeUnknownCollection, api.CodeNotFound) {
 			f.Note(fmt.Sprintf("warning: there is no collection %q; the feed has no changes of it until it is created", name))
 		}
 	}

@@ -315,3 +315,8 @@ func FaultsRemain(operation string, longest time.Duration) func(*client.LostErro
 		return &ctl.FaultsRemainError{Until: time.Now().Add(longest), Why: []string{lost.Error(), fmt.Sprintf("looking up operation %s failed: %v", operation, asked)}}
 	}
 }
+
+// Sending returns the Do or the Begin of a change that sends req with a method of a client.
+func Sending[R, T any](send func(context.Context, R) (T, client.Source, error), req R) func(context.Context) (T, client.Source, error) {
+	return func(ctx context.Context) (T, client.Source, error) { return send(ctx, req) }
+}

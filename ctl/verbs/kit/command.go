@@ -15,7 +15,7 @@ import (
 
 // Show asks the cluster for a document and prints it.
 func (f *Factory) Show(cmd *cobra.Command, notDone string, ask func(*client.Client, context.Context) (output.Document, error)) error {
-	c, err := f.Client(f.Timeout(0))
+	c, err := f.Connect()
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -82,5 +82,12 @@ func AcceptList(cmd *cobra.Command) *cobra.Command {
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error { return check(cmd, rest(args)) }
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, rest(args)) }
+	return cmd
+}
+
+// Noun returns cmd as a command that has sub-commands, and changes nothing itself.
+func Noun(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
+	cmd.Annotations = ctl.ImpactRead.Annotation()
+	cmd.AddCommand(commands...)
 	return cmd
 }

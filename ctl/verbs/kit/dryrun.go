@@ -142,7 +142,7 @@ func DryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
 // OnLeader makes the preview of a change that needs a leader.
 func (f *Factory) OnLeader(look func(ctx context.Context, c *client.Client, s api.Status, args []string) (api.Check, error)) Preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
-		c, err := f.Client(f.Timeout(0))
+		c, err := f.Connect()
 		if err != nil {
 			return nil, err
 		}

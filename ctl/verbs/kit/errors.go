@@ -2,6 +2,7 @@ package kit
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -34,9 +35,10 @@ func Refusal(source client.Source, p *api.Problem) error {
 	return &client.ProblemError{Endpoint: source.Endpoint, Member: source.Member, Problem: p}
 }
 
-func RefusedWith(err error, code api.Code) bool {
+// RefusedWith reports whether err is a member's refusal with one of the codes.
+func RefusedWith(err error, codes ...api.Code) bool {
 	refused, ok := errors.AsType[*client.ProblemError](err)
-	return ok && refused.Problem.Code == code
+	return ok && slices.Contains(codes, refused.Problem.Code)
 }
 
 // Halfway is ctl.Failed for a command that has changed something before it failed. done says what.

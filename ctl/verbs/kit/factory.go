@@ -1,6 +1,12 @@
 package kit
 
-import "github.com/tidaldb/tidal/ctl"
+import (
+	"context"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+)
 
 // Factory is what a command is made with: a ctl.Factory, and what the commands of one tree share.
 type Factory struct {
@@ -32,4 +38,15 @@ func (f *Factory) Prints(kind, means string, value any) { f.Schemas[kind] = Sche
 // InContext returns a factory for the cluster of another context.
 func (f *Factory) InContext(name string) *Factory {
 	return &Factory{f.Factory.InContext(name), f.Tree, f.Schemas}
+}
+
+// Connect returns a client whose reads have the time limit of --timeout, or else their default. It does not dial.
+func (f *Factory) Connect() (*client.Client, error) { return f.Client(f.Timeout(0)) }
+
+// Within returns a context that ends after --timeout, or else after limit. A limit of 0 is none.
+func (f *Factory) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	if f.Timeout(limit) == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, f.Timeout(limit))
 }

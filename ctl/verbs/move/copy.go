@@ -49,9 +49,10 @@ a cluster makes no progress for --timeout: 2m by default, and never with --follo
 		},
 	}
 	o.addTo(cmd)
-	cmd.Flags().StringVar(&o.to, "to", "", "the `context` of the target")
-	cmd.Flags().StringArrayVar(&o.collections, "collection", nil, "only this `collection`; may be repeated")
-	cmd.Flags().BoolVar(&o.follow, "follow", false, "keep copying changes until Ctrl-C")
+	flags := cmd.Flags()
+	flags.StringVar(&o.to, "to", "", "the `context` of the target")
+	flags.StringArrayVar(&o.collections, "collection", nil, "only this `collection`; may be repeated")
+	flags.BoolVar(&o.follow, "follow", false, "keep copying changes until Ctrl-C")
 	f.OfferContexts().Complete(cmd, "to")
 	f.OfferCollections().Complete(cmd, "collection")
 	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {

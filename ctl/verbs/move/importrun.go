@@ -46,7 +46,7 @@ type importRun struct {
 // run understands the file, shows the preview, and imports the file if that is confirmed.
 func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err error) {
 	r := &importRun{tableImport: t, f: f}
-	r.client, err = f.Client(f.Timeout(0))
+	r.client, err = f.Connect()
 	if err != nil {
 		return err
 	}
@@ -198,10 +198,10 @@ func (r *importRun) unreadable(err error) error {
 
 // settings reads the collection, and returns nil if it does not exist.
 func (r *importRun) settings(ctx context.Context) (*api.CollectionAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.f.Timeout(client.ReadTimeout))
+	ctx, cancel := r.f.Within(ctx, client.ReadTimeout)
 	defer cancel()
 	have, err := r.collection.Settings(ctx)
-	if p, ok := errors.AsType[*client.ProblemError](err); ok && (p.Problem.Code == api.CodeUnknownCollection || p.Problem.Code == api.CodeNotFound) {
+	if kit.RefusedWith(err, api.CodeUnknownCollection, api.CodeNotFound) {
 		return nil, nil
 	}
 	return &have, err

@@ -140,7 +140,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 // transferStopped returns the error of a job that has begun to write.
 func transferStopped(what string, err error) error {
 	stopped := &ctl.ActionError{What: what + " has stopped; the same command continues it", Err: transferError(err), Effect: api.EffectUnknown}
-	if kit.RefusedWith(err, api.CodeCompacted) || kit.RefusedWith(err, api.CodeHistoryChanged) {
+	if kit.RefusedWith(err, api.CodeCompacted, api.CodeHistoryChanged) {
 		stopped.What = what + " cannot continue, because the source no longer has the changes that it needs; delete the collections in the target, and copy them again"
 		stopped.Try = []string{}
 	}

@@ -28,7 +28,6 @@ type Keys struct {
 func (k *Keys) AddRecipients(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().StringArrayVar(&k.Recipients, "recipient", nil, "encrypt an empty store for this public `key` of age; any other store must have exactly these")
 	cmd.Flags().StringArrayVar(&k.RecipientsFiles, "recipients-file", nil, "like --recipient, with a `file` of one key a line")
-	kit.FlagWords(cmd, "recipient")
 	kit.FlagFiles(cmd, "recipients-file")
 	return cmd
 }
