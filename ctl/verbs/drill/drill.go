@@ -135,22 +135,23 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 		return nil, kit.BadArgument("expected names of drills, or all, or -- and a command; the drills are "+strings.Join(names[1:], ", "), "tidalctl drill run leader-loss", "tidalctl drill run --help")
 	case slices.Equal(args, []string{"all"}):
 		return drills, nil
-	case slices.Equal(args, []string{restore.Name}):
-		return []runbooks.Runbook{restore}, nil
-	case slices.Equal(args, []string{scale.Name}):
-		return []runbooks.Runbook{scale}, nil
-	case slices.Equal(args, []string{disks.Name}):
-		return []runbooks.Runbook{disks}, nil
-	case slices.Equal(args, []string{moment.Name}):
-		return []runbooks.Runbook{moment}, nil
-	case slices.Contains(args, moment.Name):
-		return nil, kit.BadArgument(moment.Name+" starts a second cluster: run it alone", moment.Runs)
-	case slices.Contains(args, disks.Name):
-		return nil, kit.BadArgument(disks.Name+" replaces the members: run it alone", disks.Runs)
-	case slices.Contains(args, scale.Name):
-		return nil, kit.BadArgument(scale.Name+" changes the members: run it alone", scale.Runs)
-	case slices.Contains(args, restore.Name):
-		return nil, kit.BadArgument("restore starts a cluster of its own: run it alone", "tidalctl drill run restore")
+	}
+	for _, alone := range []struct {
+		runbooks.Runbook
+		why string
+	}{
+		{moment, "starts a second cluster"},
+		{disks, "replaces the members"},
+		{scale, "changes the members"},
+		{restore, "starts a cluster of its own"},
+	} {
+		if !slices.Contains(args, alone.Name) {
+			continue
+		}
+		if len(args) > 1 {
+			return nil, kit.BadArgument(alone.Name+" "+alone.why+": run it alone", alone.Runs)
+		}
+		return []runbooks.Runbook{alone.Runbook}, nil
 	}
 	var chosen []runbooks.Runbook
 	for _, name := range args {
