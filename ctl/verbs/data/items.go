@@ -122,7 +122,7 @@ func (s itemScope) itemDocument(ctx context.Context, id string, index uint64) (o
 	item := stored.ItemAnswer
 	item.Attrs = stored.Attrs
 	return output.Document{Kind: "item", Value: item, Names: []string{item.ID}, View: func(bool) output.View {
-		v := output.View{Headline: fmt.Sprintf("item %s in %s  score %s  version %d", item.ID, item.Collection, scoreText(item.Score), item.Version)}
+		v := output.View{Headline: fmt.Sprintf("item %s in %s  score %s  version %d", item.ID, item.Collection, words.Score(item.Score), item.Version)}
 		if item.Dimension != nil {
 			v.Notes = append(v.Notes, fmt.Sprintf("it has an embedding of dimension %d", *item.Dimension))
 		}
@@ -136,7 +136,7 @@ func (s itemScope) itemDocument(ctx context.Context, id string, index uint64) (o
 		signals.Title, signals.Verbatim = "signals", true
 		for _, name := range slices.Sorted(maps.Keys(item.Signals)) {
 			t := item.Signals[name]
-			kit.AddRow(&signals, name, words.Count(t.Count), strconv.FormatFloat(t.Weight, 'f', -1, 64), scoreText(t.Score))
+			kit.AddRow(&signals, name, words.Count(t.Count), strconv.FormatFloat(t.Weight, 'f', -1, 64), words.Score(t.Score))
 		}
 		v.Sections = []output.Section{values, signals}
 		return v

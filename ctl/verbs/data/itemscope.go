@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -71,28 +70,11 @@ func (s itemScope) titles(ctx context.Context, ids []string) map[string]string {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	titles := map[string]string{}
 	for id, attrs := range kit.ReadAttributes(ctx, s.client, s.settings.Name, ids, 8) {
-		if title := givenTitle(attrs); title != "" {
+		if title := words.Title(attrs); title != "" {
 			titles[id] = title
 		}
 	}
 	return titles
-}
-
-// givenTitle returns the attribute title or name, in any letter case; empty: there is neither.
-func givenTitle(attrs json.RawMessage) string {
-	var named struct{ Title, Name json.RawMessage }
-	if json.Unmarshal(attrs, &named) != nil {
-		return ""
-	}
-	for _, value := range []json.RawMessage{named.Title, named.Name} {
-		if len(value) == 0 {
-			continue
-		}
-		if text := attributeCell(value, "", nil); text != "" && text != "null" {
-			return text
-		}
-	}
-	return ""
 }
 
 // elsewhere returns a note if the collection has no items. The usual cause is a forgotten --collection.
@@ -114,15 +96,4 @@ func (s itemScope) elsewhere(ctx context.Context) []string {
 		return []string{"The collection " + s.settings.Name + " has no items."}
 	}
 	return []string{fmt.Sprintf("The collection %s has no items, but %s has %s: add --collection %s", s.settings.Name, largest.Name, words.Count(largest.Items), words.Quote(largest.Name))}
-}
-
-// scoreText prints a score with enough digits to compare it, also when its signals have almost faded.
-func scoreText(score float64) string {
-	switch {
-	case score >= 1 || score == 0:
-		return strconv.FormatFloat(score, 'f', 2, 64)
-	case score >= 0.01:
-		return strconv.FormatFloat(score, 'f', 3, 64)
-	}
-	return strconv.FormatFloat(score, 'g', 2, 64)
 }

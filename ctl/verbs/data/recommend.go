@@ -221,9 +221,9 @@ func (r recommendation) whyEmpty() string {
 func (r recommendation) lines() (lines []string) {
 	digits := len(strconv.Itoa(len(r.Results)))
 	for i, item := range r.Results {
-		about := fmt.Sprintf("item %s  [score %s]", item.ID, scoreText(item.Score))
-		if title := givenTitle(item.Attrs); title != "" {
-			about = fmt.Sprintf("%s  [item %s, score %s]", title, item.ID, scoreText(item.Score))
+		about := fmt.Sprintf("item %s  [score %s]", item.ID, words.Score(item.Score))
+		if title := words.Title(item.Attrs); title != "" {
+			about = fmt.Sprintf("%s  [item %s, score %s]", title, item.ID, words.Score(item.Score))
 		}
 		lines = append(lines, fmt.Sprintf("%*d. %s", digits, i+1, about))
 		if why := r.why(item.Explanation); why != "" {
@@ -239,9 +239,9 @@ func (r recommendation) table() output.Section {
 	for _, item := range r.Results {
 		parts := []string{"-", "-", "-"}
 		if e := item.Explanation; e != nil && e.Trend == nil {
-			parts = []string{scoreText(e.Personal), scoreText(e.Popularity), strconv.Itoa(e.Neighbours)}
+			parts = []string{words.Score(e.Personal), words.Score(e.Popularity), strconv.Itoa(e.Neighbours)}
 		}
-		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, scoreText(item.Score)}, parts, []string{givenTitle(item.Attrs), r.why(item.Explanation)}))
+		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, words.Score(item.Score)}, parts, []string{words.Title(item.Attrs), r.why(item.Explanation)}))
 	}
 	return t
 }
@@ -252,7 +252,7 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 	switch {
 	case e == nil:
 	case e.Trend != nil:
-		reasons = append(reasons, fmt.Sprintf("recent signals count %s, where %s would be expected", scoreText(e.Trend.Recent), scoreText(e.Trend.Expected)))
+		reasons = append(reasons, fmt.Sprintf("recent signals count %s, where %s would be expected", words.Score(e.Trend.Recent), words.Score(e.Trend.Expected)))
 	case e.Rank != nil:
 		if e.Rank.Users > 0 {
 			reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "user")+" who also liked "+cmp.Or(r.named(e.Because), "the given items"))

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // searchColumns says which attributes the table of a search shows.
@@ -97,7 +98,7 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 	for _, r := range results {
 		row := []string{r.ID, strconv.FormatFloat(r.Score, 'f', 1, 64)}
 		if titled {
-			row = append(row, cmp.Or(givenTitle(r.Attrs), api.Shortened(string(r.Attrs))))
+			row = append(row, cmp.Or(words.Title(r.Attrs), api.Shortened(string(r.Attrs))))
 		}
 		for _, path := range paths {
 			row = append(row, attributeCell(r.Attrs, path, r.Highlights[path]))
