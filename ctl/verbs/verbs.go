@@ -53,7 +53,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 		group(ctl.GroupClient, about.NewVersionCmd(f), about.NewExplainCmd(f), newSchemaCmd(f), newCompletionCmd(f), newDocsCmd(f)),
 	)
 	for _, cmd := range all {
-		f.CompleteContract(cmd)
+		f.ApplyDryRunContract(cmd)
 	}
 	return all
 }

@@ -17,6 +17,7 @@ type explanationsAnswer struct {
 	Explanations []api.Explanation `json:"explanations"`
 }
 
+// NewExplainCmd makes "tidalctl explain".
 func NewExplainCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("explanation", "The explanation of a code: explain CODE.", api.Explanation{})
 	f.Prints("explanations", "The list of codes: explain.", explanationsAnswer{})

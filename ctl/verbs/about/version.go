@@ -18,6 +18,7 @@ import (
 // versionTimeout bounds the look at the members: the client's own version is what most ask for.
 const versionTimeout = 2 * time.Second
 
+// NewVersionCmd makes "tidalctl version".
 func NewVersionCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("version", "The versions of tidalctl and of the members: version.", versionAnswer{})
 	return &cobra.Command{

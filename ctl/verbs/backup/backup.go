@@ -37,6 +37,7 @@ type backupOptions struct {
 	noting sync.Mutex // Several files are transferred at the same time.
 }
 
+// NewBackupCmd makes "tidalctl backup".
 func NewBackupCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",

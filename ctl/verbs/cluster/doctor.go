@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewDoctorCmd makes "tidalctl doctor".
 func NewDoctorCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("doctor", "The checks of a cluster, with limits: doctor.", doctorAnswer{})
 	return &cobra.Command{

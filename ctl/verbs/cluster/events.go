@@ -30,6 +30,7 @@ type eventsOptions struct {
 	Follow  bool
 }
 
+// NewEventsCmd makes "tidalctl events".
 func NewEventsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("events", "One event: events.", seenEvent{})
 	o := &eventsOptions{f: f}

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
+// NewHistoryCmd makes "tidalctl history".
 func NewHistoryCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("history", "Changes of leadership and membership: history.", historyAnswer{})
 	return kit.AcceptList(&cobra.Command{

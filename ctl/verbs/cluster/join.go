@@ -47,6 +47,7 @@ type joinOptions struct {
 	ShardsGiven bool
 }
 
+// NewJoinCmd makes "tidalctl join".
 func NewJoinCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("join", "A member that has joined or is joining: join.", joinAnswer{})
 	o := &joinOptions{f: f}

@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewMembersCmd makes "tidalctl members".
 func NewMembersCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "members",

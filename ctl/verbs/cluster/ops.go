@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewOpsCmd makes "tidalctl ops".
 func NewOpsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "ops",

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewQuarantineCmd makes "tidalctl quarantine".
 func NewQuarantineCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "quarantine",

@@ -18,6 +18,7 @@ import (
 // reconcileTimeout bounds a reconcile where --timeout is not given: longer than the members try.
 const reconcileTimeout = api.ReconcileTimeoutMS*time.Millisecond + 5*time.Second
 
+// NewReconcileCmd makes "tidalctl reconcile".
 func NewReconcileCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("reconcile", "An exchange of writes that wait for a leader: reconcile.", reconciledAnswer{})
 	o := f.ChangeFlags(reconcileTimeout)

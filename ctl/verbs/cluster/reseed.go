@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewReseedCmd makes "tidalctl reseed".
 func NewReseedCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{})
 	o := f.ChangeFlags(0)

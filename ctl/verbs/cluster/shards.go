@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewShardsCmd makes "tidalctl shards".
 func NewShardsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("shards", "The shards of sharded collections, and the members that hold them: shards.", shardsAnswer{})
 	cmd := &cobra.Command{
@@ -180,7 +181,8 @@ func shardsDocument(s api.Status, source client.Source) output.Document {
 			ready, lag, size := 0, uint64(0), int64(0)
 			copies := make([]string, len(x.Copies))
 			for i, c := range x.Copies {
-				if copies[i] = copyText(c); c.State == api.CopyReady {
+				copies[i] = copyText(c)
+				if c.State == api.CopyReady {
 					ready++
 				}
 				size = max(size, c.DiskBytes)

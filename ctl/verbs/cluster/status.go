@@ -26,6 +26,7 @@ import (
 // minWatch is the shortest interval of --watch: each look asks every member.
 const minWatch = 200 * time.Millisecond
 
+// NewStatusCmd makes "tidalctl status".
 func NewStatusCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("status", "The status of the cluster: status, top --once.", api.Status{})
 	var exitCode bool

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewUpgradeCmd makes "tidalctl upgrade".
 func NewUpgradeCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "upgrade",

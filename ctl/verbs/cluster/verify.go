@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewVerifyCmd makes "tidalctl verify".
 func NewVerifyCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("verify", "The digests of the members' states: verify.", verifyAnswer{})
 	var trust, confirmed string

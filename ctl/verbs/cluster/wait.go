@@ -20,6 +20,7 @@ import (
 // waitTimeout bounds a wait where --timeout is not given.
 const waitTimeout = time.Minute
 
+// NewWaitCmd makes "tidalctl wait".
 func NewWaitCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("wait", "A condition that has become true: wait.", waitAnswer{})
 	var what []string

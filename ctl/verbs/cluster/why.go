@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewWhyCmd makes "tidalctl why".
 func NewWhyCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("why", "The checks for what a member can do: why.", whyAnswer{})
 	return &cobra.Command{

@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
 
+// NewFleetTopCmd makes "tidalctl fleet top".
 func NewFleetTopCmd(f *kit.Factory) *cobra.Command {
 	o := &topOptions{f: f, Speed: 1}
 	var match string

@@ -43,6 +43,7 @@ type topOptions struct {
 	Theme    string // auto, dark, light
 }
 
+// NewTopCmd makes "tidalctl top".
 func NewTopCmd(f *kit.Factory) *cobra.Command {
 	o := &topOptions{f: f}
 	cmd := &cobra.Command{

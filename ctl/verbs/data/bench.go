@@ -29,6 +29,7 @@ type benchOptions struct {
 	Load bench.Options
 }
 
+// NewBenchCmd makes "tidalctl bench".
 func NewBenchCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("bench", "The result of a measurement: bench.", bench.Report{})
 	o := &benchOptions{Target: f.Target, IO: f.IO}

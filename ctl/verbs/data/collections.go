@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewCollectionsCmd makes "tidalctl collections".
 func NewCollectionsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "collections",

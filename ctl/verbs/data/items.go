@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewItemsCmd makes "tidalctl items".
 func NewItemsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "items",

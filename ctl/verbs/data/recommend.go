@@ -22,6 +22,7 @@ import (
 // personalFrom is the number of items that a user must have shown interest in for members to make the feed personal.
 const personalFrom = 3
 
+// NewRecommendCmd makes "tidalctl recommend".
 func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recommendation", "A ranked feed with its reasons: recommend.", recommendation{})
 	var user, filter, order, next string

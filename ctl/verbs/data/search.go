@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
+// NewSearchCmd makes "tidalctl search".
 func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("search", "Items that were found: search.", api.SearchAnswer{})
 	var filter, user, collection, sort, order, next string

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewUsersCmd makes "tidalctl users".
 func NewUsersCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "users",

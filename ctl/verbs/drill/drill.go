@@ -32,6 +32,7 @@ type drillOptions struct {
 	Yes     bool
 }
 
+// NewDrillCmd makes "tidalctl drill".
 func NewDrillCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "drill",

@@ -20,6 +20,7 @@ import (
 // configuration may have.
 const longestFault = 24 * time.Hour
 
+// NewHealCmd makes "tidalctl heal".
 func NewHealCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("heal", "Faults that were ended: heal.", healedAnswer{})
 	o := f.ChangeFlags(faultTimeout)
@@ -111,6 +112,7 @@ func healedDocument(id string, h api.Healed, source client.Source, s *api.Status
 	}}
 }
 
+// NewFaultsCmd makes "tidalctl faults".
 func NewFaultsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "faults",

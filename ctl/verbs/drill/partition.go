@@ -31,6 +31,7 @@ type cut struct {
 	KeepQuorum bool
 }
 
+// NewPartitionCmd makes "tidalctl partition".
 func NewPartitionCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("partition", "A partition, or its checks: partition.", partitionedAnswer{})
 	o := f.ChangeFlags(faultTimeout)

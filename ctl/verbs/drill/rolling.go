@@ -90,6 +90,7 @@ type rollingOptions struct {
 	Yes     bool
 }
 
+// NewRollingCmd makes "tidalctl rolling".
 func NewRollingCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "rolling",

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A preview is the dry run of a command whose request has none on the members. It only reads. It returns the checks, of which
+// A Preview is the dry run of a command whose request has none on the members. It only reads. It returns the checks, of which
 // the last is the effect, or the error that the command would return.
 type Preview func(ctx context.Context, args []string) ([]api.Check, error)
 
@@ -35,11 +35,11 @@ func (f *Factory) WithPreview(cmd *cobra.Command, p Preview) *cobra.Command {
 	return cmd
 }
 
-// CompleteContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes, so
-// that a script can pass it to each. And if a dry run ends with an error, programs get the reason as a failed check, too.
-func (f *Factory) CompleteContract(cmd *cobra.Command) {
+// ApplyDryRunContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes,
+// so that a script can pass it to each. And if a dry run ends with an error, programs get the reason as a failed check, too.
+func (f *Factory) ApplyDryRunContract(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
-		f.CompleteContract(sub)
+		f.ApplyDryRunContract(sub)
 	}
 	flags := cmd.Flags()
 	if flags.Lookup("dry-run") == nil {
@@ -83,6 +83,7 @@ func checksOf(err error) (checks []api.Check) {
 	return append(slices.Clip(checks), api.Check{Code: fault.Code, Detail: strings.Join(fault.Why, "; ")})
 }
 
+// AllPass reports whether none of the checks has failed.
 func AllPass(checks []api.Check) bool {
 	return !slices.ContainsFunc(checks, func(c api.Check) bool { return !c.OK })
 }
@@ -128,6 +129,7 @@ type dryRunAnswer struct {
 	Checks  []api.Check `json:"checks"`
 }
 
+// DryRunDocument returns the document of a dry run of cmd. Its exit code is ctl.ExitRefused if a check has failed.
 func DryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
 	a := dryRunAnswer{OK: AllPass(checks), DryRun: true, Command: pathOf(cmd), Checks: checks}
 	d := output.Document{Kind: "dry-run", Value: a, Names: NamesOf(checks, func(c api.Check) string { return c.Code }), View: func(bool) output.View {

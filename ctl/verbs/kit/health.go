@@ -26,6 +26,7 @@ type ClusterHealth struct {
 	Quorum *api.Quorum `json:"quorum"`
 }
 
+// HealthOf returns the health in a status. s is nil if the status was not read.
 func HealthOf(s *api.Status) ClusterHealth {
 	if s == nil {
 		return ClusterHealth{}
@@ -39,6 +40,7 @@ type Observed struct {
 	ClusterHealth
 }
 
+// SeenBy returns the member that responded, with the health in s, which may be nil.
 func SeenBy(source client.Source, s *api.Status) Observed {
 	return Observed{source.Member, HealthOf(s)}
 }

@@ -36,6 +36,7 @@ func AwaitOperation(ctx context.Context, c Cluster, id string, look func(api.Ope
 	}
 }
 
+// OperationDocument returns the document of one operation, as ops show and --no-wait print it.
 func OperationDocument(op api.Operation) output.Document {
 	return output.Document{Kind: "operation", Value: op, Names: []string{op.Op}, View: func(wide bool) output.View {
 		return output.View{Sections: []output.Section{OperationsTable([]api.Operation{op}, wide)}}

@@ -63,6 +63,7 @@ func Details(pairs ...string) output.Section {
 	return t
 }
 
+// YesOrDash returns the cell for a flag that is usually not set.
 func YesOrDash(yes bool) string {
 	if yes {
 		return "yes"
@@ -70,7 +71,7 @@ func YesOrDash(yes bool) string {
 	return "-"
 }
 
-// NamesOf returns what -o name prints of a list.
+// NamesOf returns a text for each element of a list, such as what -o name prints.
 func NamesOf[T any](list []T, name func(T) string) []string {
 	names := make([]string, len(list))
 	for i, one := range list {
@@ -79,6 +80,7 @@ func NamesOf[T any](list []T, name func(T) string) []string {
 	return names
 }
 
+// OrUnknown returns a name, or words.Unknown if it is nil or empty.
 func OrUnknown(name *string) string {
 	if name == nil {
 		return words.Unknown

@@ -19,6 +19,7 @@ type copyFlags struct {
 	follow      bool
 }
 
+// NewCopyCmd makes "tidalctl copy".
 func NewCopyCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("transfer", "Collections that were loaded: import export, copy.", transferAnswer{})
 	var o copyFlags

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// NewExportCmd makes "tidalctl export".
 func NewExportCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("export", "A file that was written: export.", exportAnswer{})
 	var collections []string

@@ -7,6 +7,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
+// NewImportCmd makes "tidalctl import".
 func NewImportCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",

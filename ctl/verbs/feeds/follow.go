@@ -1,0 +1,128 @@
+package feeds
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func newFeedsFollowCmd(f *kit.Factory) *cobra.Command {
+	var q client.FeedQuery
+	filter := map[string]*[]string{}
+	cmd := &cobra.Command{
+		Use:   "follow FEED",
+		Short: "Print changes as they take effect, one JSON object a line",
+		Long: `Print changes as they take effect, one JSON object a line, until Ctrl-C.
+
+The id of each line is its position in the feed, which is the same on every member.
+--after continues after such a position; without it, the output begins at the checkpoint of
+the feed or, if it has none, with changes near the end of the log. The checkpoint does not
+move. If a member fails or is cut off, the output continues from another member, without
+a gap and without a repetition. A line of the kind "resolved" means that the output is
+complete up to its id.`,
+		Example: `  tidalctl feeds follow default
+  tidalctl feeds follow default | jq -r 'select(.kind == "item") | .attrs.title'
+  tidalctl feeds follow default --kind item,delete --collection films
+  tidalctl feeds follow default --after 7f3a91c2-2390`,
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: ownFeeds(f, kit.Offer{Name: api.DefaultFeed, About: "all changes"}).First,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q.Feed, q.Only = args[0], url.Values{}
+			for name, values := range filter {
+				if len(*values) > 1 && name != "collection" && name != "kind" {
+					return kit.BadArgument(fmt.Sprintf("--%s is given %d times; expected it once", name, len(*values)), "tidalctl feeds follow --help")
+				}
+				if value := strings.Join(*values, ","); value != "" {
+					q.Only.Set(name, value)
+				}
+			}
+			return followFeed(cmd.Context(), f, q)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&q.After, "after", "", "start after this `position`, the id of a line")
+	for name, usage := range map[string]string{
+		"collection": "only changes in these `collections`, separated by commas",
+		"kind":       "only changes of these `kinds`, separated by commas",
+		"item":       "only changes of the item with this `id`",
+		"include":    "`interactions`, the default for a snapshot of whole collections: also what personal feeds are made from; or none",
+		"prefix":     "only changes of items whose ids begin with this `text`",
+		"user":       "only changes by this `user`",
+		"mode":       "the `mode`: throughput, or low-latency to receive each change at once",
+		"part":       "only one `part` of the ids of items, like 2/4",
+		"data":       "`none`: only what changed, without the data",
+	} {
+		filter[name] = flags.StringArray(name, nil, usage)
+	}
+	completeSelection(cmd)
+	f.OfferCollections().Complete(cmd, "collection")
+	return cmd
+}
+
+// followFeed prints changes until ctx ends.
+func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
+	notRead := "the feed " + q.Feed + " was not read"
+	c, err := f.Connect()
+	if err != nil {
+		return ctl.Failed(notRead, err)
+	}
+	out := json.NewEncoder(output.JSONLines(f.IO.Out))
+	out.SetEscapeHTML(false)
+	lost := false // once a member is lost, until another one responds
+	q.Stranded = func(err error) {
+		f.Report(ctl.Failed("no member can send the newest changes; still trying", err), ctl.ImpactRead)
+	}
+	q.Lost = func(err error) {
+		if !lost {
+			f.Report(ctl.Failed("a connection was lost; continuing on another member", err), ctl.ImpactRead)
+		}
+		lost = true
+	}
+	implied := isWholeSnapshot(q)
+	if implied {
+		q.Only.Set("include", api.IncludeInteractions)
+	} else if q.Only.Get("include") == "none" {
+		q.Only.Del("include")
+	}
+	printBatch := func(b client.Batch) error {
+		if lost = false; b.Rewound {
+			f.Note("the feed " + q.Feed + " was rewound; continuing after " + b.After)
+		}
+		resolved := api.Change{ID: b.Position, Kind: api.KindResolved, After: b.After, Events: new(uint64(len(b.Changes)))}
+		for _, change := range append(b.Changes, resolved) {
+			if err := out.Encode(change); err != nil {
+				return err
+			}
+		}
+		q.After, notRead = b.Position, "the feed "+q.Feed+" was read up to "+b.Position+", and no further"
+		return nil
+	}
+	err = c.Follow(ctx, q, printBatch)
+	if implied && kit.RefusedWith(err, api.CodeBadRequest) { // 0.1.0 does not know the parameter
+		q.Only.Del("include")
+		err = c.Follow(ctx, q, printBatch)
+	}
+	return ctl.Failed(notRead, err)
+}
+
+// isWholeSnapshot reports whether q begins or resumes a snapshot with all data of its collections, and says nothing of interactions.
+// Such output is written to other clusters, which would lose their personal feeds without them.
+func isWholeSnapshot(q client.FeedQuery) bool {
+	for name := range q.Only {
+		if name != "collection" && name != "mode" {
+			return false
+		}
+	}
+	return q.Feed == api.DefaultFeed && (q.After == api.AfterSnapshot || strings.Contains(q.After, "@"))
+}
