@@ -43,7 +43,8 @@ contain it. Put such a search in single quotes for the shell.`,
 				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","), "limit": strconv.Itoa(limit),
 			})
 			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
-			if columns.chosen = cmd.Flags().Changed("fields"); columns.chosen {
+			columns.chosen = cmd.Flags().Changed("fields")
+			if columns.chosen {
 				// A highlight is of no use without its text.
 				query.Set("fields", strings.Join(columns.attributes(), ","))
 			}
@@ -85,7 +86,8 @@ contain it. Put such a search in single quotes for the shell.`,
 // listed returns the names in the values of a flag that may be repeated, and whose values are lists with commas.
 func listed(values []string) (names []string) {
 	for name := range strings.SplitSeq(strings.Join(values, ","), ",") {
-		if name = strings.TrimSpace(name); name != "" {
+		name = strings.TrimSpace(name)
+		if name != "" {
 			names = append(names, name)
 		}
 	}

@@ -96,7 +96,8 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 		q.Only.Del("include")
 	}
 	printBatch := func(b client.Batch) error {
-		if lost = false; b.Rewound {
+		lost = false
+		if b.Rewound {
 			f.Note("the feed " + q.Feed + " was rewound; continuing after " + b.After)
 		}
 		resolved := api.Change{ID: b.Position, Kind: api.KindResolved, After: b.After, Events: new(uint64(len(b.Changes)))}
