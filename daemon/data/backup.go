@@ -68,7 +68,7 @@ func (d *Data) Snapshot(ctx context.Context, of string, maxBytes int64) (api.Sna
 		}
 	}
 	if of == "" { // the first sharded collection may be younger than the call
-		if p, err = d.Shards.placement(); p.Version > 0 {
+		if p, err = d.Shards.Placement(); p.Version > 0 {
 			err = needsParts()
 		}
 	}

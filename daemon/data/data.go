@@ -253,20 +253,12 @@ type Reflected struct {
 }
 
 // Item returns one item with its totals. Errors: those of package query, those of a read.
-func (d *Data) Item(ctx context.Context, collection, id string, read Read) (api.ItemAnswer, Reflected, error) {
-	var out api.ItemAnswer
+func (d *Data) Item(ctx context.Context, collection, id string, read Read) (out api.ItemAnswer, ref Reflected, err error) {
 	waiting := d.waiting(read, func(b *outbox.Box) outbox.Pending { return b.OfItem(collection, id) })
-	ref, err := d.read(ctx, read, func(view *state.View, now int64) error {
-		pending, err := waiting.Beyond(view)
-		if err != nil {
-			return err
-		}
-		out, err = readItem(view, collection, id, now, pending)
+	ref, _, err = d.readParts(ctx, plan{collection: collection, Read: read, waiting: waiting}, func(p partSet) (err error) {
+		out, err = p.item(id)
 		return err
 	})
-	if e, sharded := errors.AsType[*query.ShardedError](err); sharded {
-		return d.Shards.item(ctx, e.Collection, id, read, ref)
-	}
 	out.Reflects = ref.Reflects
 	return out, ref, err
 }
@@ -291,27 +283,15 @@ type FeedRequest struct {
 }
 
 // Feed returns the best ranked items. Errors: those of package query, those of a read.
-func (d *Data) Feed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
+func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, ref Reflected, err error) {
 	if len(req.Sort) > 0 {
 		return d.sortedFeed(ctx, req)
 	}
-	out := api.FeedAnswer{UnavailableShards: []api.UnavailableShard{}}
-	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	ref, err := d.read(ctx, req.Read, func(view *state.View, now int64) error {
-		view.Until(ctx)
-		if err := d.checkFilter(view, req.Collection, req.Filter); err != nil {
-			return err
-		}
-		pending, err := waiting.Beyond(view)
-		if err != nil {
-			return err
-		}
-		return readFeed(&out, view, req, now, pending)
-	})
-	if e, sharded := errors.AsType[*query.ShardedError](err); sharded {
-		return d.Shards.feed(ctx, e.Collection, req, ref)
-	}
-	out.Reflects = ref.Reflects
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, bounded: true}
+	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
+	ref, missing, err := d.readParts(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
+	out.Reflects, out.UnavailableShards = ref.Reflects, missing
+	out.Degraded = out.Degraded || len(missing) > 0
 	return out, ref, overdue(ctx, err)
 }
 
@@ -364,17 +344,6 @@ func (d *Data) await(ctx context.Context, r Replica, how Read) error {
 	return err
 }
 
-func readItem(view *state.View, collection, id string, now int64, pending query.Pending) (api.ItemAnswer, error) {
-	it, ok, err := query.ItemWith(view, collection, id, now, pending)
-	if err != nil {
-		return api.ItemAnswer{}, err
-	}
-	if !ok {
-		return api.ItemAnswer{}, &query.NoItemError{ID: id}
-	}
-	return itemAnswer(it), nil
-}
-
 func itemAnswer(it query.Details) api.ItemAnswer {
 	out := api.ItemAnswer{
 		ID: it.ID, Collection: it.Collection, Version: it.Version, Attrs: it.Attrs, Score: it.Score, NewItemScore: it.Start,
@@ -389,23 +358,15 @@ func itemAnswer(it query.Details) api.ItemAnswer {
 	return out
 }
 
-func readFeed(out *api.FeedAnswer, view *state.View, req FeedRequest, now int64, pending query.Pending) error {
-	feed, next, err := feedPage(req, division{}, func(req FeedRequest, skip int) (query.Ranking, error) {
-		return query.Feed(view, query.FeedRequest{
-			Collection: req.Collection, Limit: req.Limit, Now: now, User: req.User, Diversity: req.Diversity, Pending: pending,
-			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
-			Complete: req.Complete, Without: req.Without, Skip: skip,
-		})
-	})
+func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
+	if p.older != nil && (req.Filter.Extended() || len(req.Without) > 0) {
+		return p.older
+	}
+	feed, next, err := feedPage(req, p.shards, p.feed)
 	if err != nil {
 		return err
 	}
-	fillFeed(out, feed)
 	out.Next = next
-	return nil
-}
-
-func fillFeed(out *api.FeedAnswer, feed query.Ranking) {
 	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {
@@ -419,6 +380,7 @@ func fillFeed(out *api.FeedAnswer, feed query.Ranking) {
 			}
 		}
 	}
+	return nil
 }
 
 // Collection returns a collection. Errors: *query.NoCollectionError, those of a read.

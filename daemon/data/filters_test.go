@@ -136,7 +136,7 @@ func (s *shop) check(t *testing.T, behind bool) {
 	defer done()
 	c := *s.schemas(whole)["parts"]
 	over := func() *scatter {
-		return newScatter(len(parts), func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) })
+		return newScatter(s.p, c, func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) })
 	}
 	replicated := finder{
 		name: "replicated",
@@ -160,9 +160,9 @@ func (s *shop) check(t *testing.T, behind bool) {
 	}
 	sharded := finder{
 		name:   "sharded",
-		search: func(r query.SearchRequest) query.SearchResult { return searchShards(over(), ShardQuery{Now: noon}, r) },
+		search: func(r query.SearchRequest) query.SearchResult { return searchShards(over(), r) },
 		feed: func(r FeedRequest) query.Ranking {
-			found, err := feedShards(over(), ShardQuery{Collection: "parts", Now: noon}, s.p, c, r)
+			found, err := feedShards(over(), c, r)
 			if err != nil {
 				t.Fatalf("feed %+v over shards: %v", r, err)
 			}

@@ -9,7 +9,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/state"
 )
 
 // HistoryRequest asks for a page of what a collection stores about a user.
@@ -26,26 +25,11 @@ func (d *Data) History(ctx context.Context, req HistoryRequest) (api.UserHistory
 	if err != nil {
 		return api.UserHistory{}, Reflected{}, err
 	}
-	var c entity.Collection
 	var all query.History
-	r := query.HistoryRequest{User: req.User, After: after, Limit: req.Limit + 1}
-	ref, err := d.read(ctx, req.Read, func(view *state.View, _ int64) (err error) {
-		c, err = query.Collection(view, req.Collection)
-		if err == nil && !c.Sharded {
-			all, err = query.HistoryOf(view, c, r)
-		}
+	ref, _, err := d.readParts(ctx, plan{collection: req.Collection, Read: req.Read}, func(p partSet) (err error) {
+		all, err = p.history(query.HistoryRequest{User: req.User, After: after, Limit: req.Limit + 1})
 		return err
 	})
-	if err == nil && c.Sharded {
-		q := d.Shards.query(c, req.Read, ref)
-		q.History = &r
-		var parts map[int]ShardPart
-		parts, err = d.Shards.readAll(ctx, q, 0, &ref)
-		for _, part := range parts {
-			all.Interactions = append(all.Interactions, part.History.Interactions...)
-			all.Hidden = append(all.Hidden, part.History.Hidden...)
-		}
-	}
 	out := historyPage(req, all, skip, after)
 	out.Reflects = ref.Reflects
 	return out, ref, err

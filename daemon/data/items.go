@@ -13,7 +13,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -90,48 +89,14 @@ type ListRequest struct {
 // Items returns a page of items. Its cursor holds an id, so a walk returns each item that exists all the time exactly once. With
 // IDs, a page is only short if the list ends. Errors: *ShardUnavailableError, *api.Problem, those of package query and of a read.
 func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
-	var c entity.Collection
-	ref, err = d.read(ctx, req.Read, func(view *state.View, _ int64) (err error) {
-		c, err = query.Collection(view, req.Collection)
-		if err != nil || c.Sharded {
-			return err
-		}
-		out, err = listItems(c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
-			page, err := req.read(view, c.ID, keys, limit, listBytes)
-			return []change.Page{page}, err
+	ref, _, err = d.readParts(ctx, plan{collection: req.Collection, Read: req.Read}, func(p partSet) (err error) {
+		out, err = listItems(p.c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
+			return p.pages(req.Selection, keys, limit)
 		})
 		return err
 	})
-	if err == nil && c.Sharded {
-		q := d.Shards.query(c, req.Read, ref)
-		q.Select = &req.Selection
-		out, err = listItems(c.ID, req, func(keys change.Range, limit int) (pages []change.Page, err error) {
-			q.Range = &keys
-			parts, err := d.Shards.readAll(ctx, q, limit, &ref)
-			for _, part := range parts {
-				pages = append(pages, *part.Page)
-			}
-			return pages, err
-		})
-	}
 	out.Reflects = ref.Reflects
 	return out, ref, err
-}
-
-// readAll asks every shard once, for its share of limit items. Errors: *ShardUnavailableError, *api.Problem, those of the replica.
-func (s *Shards) readAll(ctx context.Context, q ShardQuery, limit int, ref *Reflected) (map[int]ShardPart, error) {
-	p, err := s.placement()
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
-	defer cancel()
-	x := s.over(ctx, p)
-	parts := x.ask(q, x.all(shard.FirstItems(limit, len(p.Shards))))
-	if _, err := s.end(x, p, ref, true); err != nil {
-		return nil, err
-	}
-	return parts, nil
 }
 
 // listItems fills a page. read returns the first pairs of a range from each store that has items, about limit in total.

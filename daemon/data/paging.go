@@ -1,15 +1,10 @@
 package data
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/shard"
-	"github.com/tidaldb/tidal/daemon/state"
 )
 
 // Page selects a part of the list of a search or a feed. The zero Page is the first one, with all attributes.
@@ -20,21 +15,11 @@ type Page struct {
 	Fields []string // attributes to return; nil: all
 }
 
-// division describes how a list is divided among shards. The zero division is that of a replicated collection.
-type division struct {
-	scatter *scatter
-	shardOf func(id string) int // from 1
-}
-
-func divided(x *scatter, p shard.Placement, c entity.Collection) division {
-	return division{x, func(id string) int { return p.Of(shard.SlotOf(c.Name, id)) }}
-}
-
 // window is the plan for reading one page.
 type window struct {
 	Page
-	division
-	limit int
+	shards *scatter // nil: the collection is replicated
+	limit  int
 	// depth is where the pages of a list end whose items depend on each other, so that every page computes it from its start.
 	// 0: the list has no such end.
 	depth int
@@ -45,13 +30,18 @@ type window struct {
 	diverse bool
 }
 
-// open plans the read of a page of at most limit items. Error: *api.Problem.
-func (p Page) open(limit, depth int, d division) (w window, err error) {
-	w = window{Page: p, division: d, limit: limit, depth: depth, drop: p.Offset}
+// open plans the read of a page of at most limit items. depth is window.depth, unless that is 0 and the list has a diversity.
+// Error: *api.Problem.
+func (p Page) open(limit, depth int, d query.Diversity, shards *scatter) (w window, err error) {
+	w = window{Page: p, shards: shards, limit: limit, drop: p.Offset, diverse: d != query.Diversity{}}
+	if w.diverse && depth == 0 {
+		depth = api.MaxFeedLimit
+	}
+	w.depth = depth
 	positions := []int{p.Offset}
-	perShard := d.scatter != nil && depth == 0
+	perShard := shards != nil && depth == 0
 	if perShard {
-		positions = make([]int, d.scatter.shards)
+		positions = make([]int, shards.shards)
 	}
 	if p.Next != "" {
 		positions, err = decodeCursor(p.Next, p.List, len(positions))
@@ -60,7 +50,7 @@ func (p Page) open(limit, depth int, d division) (w window, err error) {
 		}
 	}
 	if perShard {
-		w.from, d.scatter.from = positions, positions
+		w.from, shards.from = positions, positions
 	} else {
 		w.drop = positions[0]
 	}
@@ -98,7 +88,7 @@ func cut[T any](w window, items []T, ranked func(*T) *query.Ranked) (page []T, n
 		if w.from != nil {
 			positions = append([]int(nil), w.from...)
 			for i := range items[:end] {
-				positions[w.shardOf(ranked(&items[i]).ID)-1]++
+				positions[w.shards.shardOf(ranked(&items[i]).ID)-1]++
 			}
 		}
 		next = encodeCursor(w.List, positions)
@@ -115,23 +105,15 @@ func cut[T any](w window, items []T, ranked func(*T) *query.Ranked) (page []T, n
 }
 
 // searchPage returns the page of a search, and the cursor of the next one. search returns the first hits of the list.
-func searchPage(p Page, r query.SearchRequest, d division, search func(query.SearchRequest) (query.SearchResult, error)) (query.SearchResult, string, error) {
+func searchPage(p Page, r query.SearchRequest, shards *scatter, search func(query.SearchRequest) (query.SearchResult, error)) (query.SearchResult, string, error) {
 	depth := 0
-	switch {
-	case len(r.Vector) > 0:
+	if len(r.Vector) > 0 {
 		depth = query.FusedItems // a longer list compares more embeddings exactly, and may begin differently
-	case r.Diversity != (query.Diversity{}):
-		depth = api.MaxFeedLimit
 	}
-	w, err := p.open(r.Limit, depth, d)
+	w, err := p.open(r.Limit, depth, r.Diversity, shards)
 	if err != nil {
-		if d.scatter == nil { // the collection may turn out to be sharded, and then its cursors have another form
-			_, other := search(query.SearchRequest{Collection: r.Collection})
-			err = cmp.Or(other, err)
-		}
 		return query.SearchResult{}, "", err
 	}
-	w.diverse = r.Diversity != (query.Diversity{})
 	r.Limit, r.Skip = w.reads()
 	found, err := search(r)
 	if err != nil {
@@ -143,20 +125,15 @@ func searchPage(p Page, r query.SearchRequest, d division, search func(query.Sea
 }
 
 // feedPage returns the page of a feed, and the cursor of the next one. feed returns the first items of the list.
-func feedPage(req FeedRequest, d division, feed func(req FeedRequest, skip int) (query.Ranking, error)) (query.Ranking, string, error) {
+func feedPage(req FeedRequest, shards *scatter, feed func(req FeedRequest, skip int) (query.Ranking, error)) (query.Ranking, string, error) {
 	depth := 0
-	if len(req.Like) > 0 || req.Diversity != (query.Diversity{}) {
+	if len(req.Like) > 0 {
 		depth = api.MaxFeedLimit
 	}
-	w, err := req.Page.open(req.Limit, depth, d)
+	w, err := req.Page.open(req.Limit, depth, req.Diversity, shards)
 	if err != nil {
-		if d.scatter == nil { // as in searchPage
-			_, other := feed(FeedRequest{Collection: req.Collection}, 0)
-			err = cmp.Or(other, err)
-		}
 		return query.Ranking{}, "", err
 	}
-	w.diverse = req.Diversity != (query.Diversity{})
 	limit, skip := w.reads()
 	req.Limit = limit
 	ranking, err := feed(req, skip)
@@ -192,24 +169,14 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 	return out, ref, err
 }
 
-// checkPages refuses a request that needs every holder of a shard to sort or to exclude items, until all members can: an older one
-// would ignore that part of the request. Errors: *membership.CapabilityMissingError, those of the replica.
-func (s *Shards) checkPages(ctx context.Context, needed bool) error {
-	if !needed {
-		return nil
-	}
-	_, err := s.data.read(ctx, Read{}, func(view *state.View, _ int64) error { return s.data.checkFeatures(view, ident.CapFinding) })
-	return err
-}
-
 // sortedList is searchList for a search with Sort. If one shard has items with all words, the items of other shards that have only
 // some of them are not in the list.
-func sortedList(x *scatter, q ShardQuery, r query.SearchRequest) query.SearchResult {
+func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	compare := r.Sort.Comparer()
 	if r.Sort.Trending() {
-		r.Sort = trendingShards(x, q)
+		r.Sort = trendingShards(x)
 	}
-	out := searchList(x, q, r, func(a, b hit) int {
+	out := searchList(x, r, func(a, b hit) int {
 		if a.Full != b.Full {
 			return byText(a, b)
 		}

@@ -138,8 +138,8 @@ func TestPages_AreTheWholeList(t *testing.T) {
 		whole, parts, done := x.views()
 		defer done()
 		c := *x.schemas(whole)["parts"]
-		over := func() division {
-			return divided(newScatter(len(parts), func(q ShardQuery) map[int]ShardPart {
+		over := func() *scatter {
+			return newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart {
 				if n < 100 {
 					return readAll(t, parts, c, q)
 				}
@@ -153,7 +153,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 					got[top.Shard] = part
 				}
 				return got
-			}), x.p, c)
+			})
 		}
 		for range 3 {
 			minYear := rapid.SampledFrom([]int{0, 2001, 2003}).Draw(t, "year")
@@ -184,13 +184,14 @@ func TestPages_AreTheWholeList(t *testing.T) {
 			}
 			for _, sharded := range []bool{false, true} {
 				found := checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
-					r, d := r, division{}
+					r := r
+					var d *scatter
 					search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
 					r.Limit = limit
 					if sharded {
 						d = over()
 						search = func(r query.SearchRequest) (query.SearchResult, error) {
-							return searchShards(d.scatter, ShardQuery{}, r), nil
+							return searchShards(d, r), nil
 						}
 					}
 					found, next, err := searchPage(p, r, d, search)
@@ -203,14 +204,15 @@ func TestPages_AreTheWholeList(t *testing.T) {
 					t.Fatalf("sharded %v: the sorted list is\n%v\nwant\n%v", sharded, found, want)
 				}
 				checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
-					req, d := feed, division{}
+					req := feed
+					var d *scatter
 					req.Page, req.Limit = p, limit
 					if sharded {
 						d = over()
 					}
 					ranking, next, err := feedPage(req, d, func(req FeedRequest, skip int) (query.Ranking, error) {
 						if sharded {
-							return feedShards(d.scatter, ShardQuery{Collection: "parts"}, x.p, c, req)
+							return feedShards(d, c, req)
 						}
 						return query.Feed(whole, query.FeedRequest{
 							Collection: "whole", Limit: req.Limit, Skip: skip, Filter: req.Filter, Without: req.Without, Like: req.Like, Diversity: req.Diversity,
@@ -241,7 +243,7 @@ func TestCursor_ContinuesBeyondTheLargestOffset(t *testing.T) {
 	const total = 12_500
 	var got int
 	for p := (Page{Offset: 10_000}); ; {
-		found, next, err := searchPage(p, query.SearchRequest{Limit: 1000}, division{}, func(r query.SearchRequest) (query.SearchResult, error) {
+		found, next, err := searchPage(p, query.SearchRequest{Limit: 1000}, nil, func(r query.SearchRequest) (query.SearchResult, error) {
 			if r.Skip != 10_000+got {
 				t.Fatalf("after %d items, the search skips %d", 10_000+got, r.Skip)
 			}

@@ -56,23 +56,20 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 			if req.Filter, err = filter.Parse([]string{"", "", "-title:dark", "year:2.."}[rng.IntN(4)]); err != nil {
 				t.Fatal(err)
 			}
-			s := newScatter(len(parts), func(q ShardQuery) map[int]ShardPart {
+			s := newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart {
 				q.Tops = slices.DeleteFunc(slices.Clone(q.Tops), func(top ShardTop) bool { return slices.Contains(down, top.Shard) })
 				return readAll(t, parts, c, q)
 			})
 			var got, want api.FeedAnswer
-			ranking, next, failed := feedPage(req, divided(s, x.p, c), func(req FeedRequest, _ int) (query.Ranking, error) {
-				return feedShards(s, ShardQuery{Collection: "parts", Now: noon}, x.p, c, req)
-			})
-			if err := readFeed(&want, whole, req, noon, query.Pending{}); err != nil || failed != nil {
+			failed := readFeed(&got, partSet{c: c, shards: s}, req)
+			if err := readFeed(&want, partSet{c: *x.schemas(whole)["whole"], now: noon, view: whole}, req); err != nil || failed != nil {
 				if err == nil || failed == nil || api.ProblemOf(failed).Code != api.CodeNotFound {
 					t.Fatalf("feed %+v: %v, want %v", req, failed, err)
 				}
 				continue
 			}
-			fillFeed(&got, ranking)
-			if next != "" { // A cursor has a position for each shard, so only its presence is the same.
-				got.Next = cmp.Or(want.Next, next)
+			if got.Next != "" { // A cursor has a position for each shard, so only its presence is the same.
+				got.Next = cmp.Or(want.Next, got.Next)
 			}
 			if got, want := compared(t, got, deleted), compared(t, want, deleted); got != want || !slices.Equal(s.unavailable(), down) {
 				t.Fatalf("feed %+v without shards %v is\n%s\nwant, without %v\n%s", req, s.unavailable(), got, down, want)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -16,8 +17,14 @@ import (
 
 // scatter is one read of all shards, in one or more rounds.
 type scatter struct {
-	read    func(ShardQuery) map[int]ShardPart // of the shards in ShardQuery.Tops; those that do not respond are missing
-	shards  int
+	owner     *Shards
+	placement shard.Placement
+	shards    int
+	common    ShardQuery                         // has what all queries have in common, see Shards.query
+	read      func(ShardQuery) map[int]ShardPart // of the shards in ShardQuery.Tops; those that do not respond are missing
+	began     time.Time                          // all rounds end within ShardOptions.Deadline from then
+	partial   bool                               // the result may lack shards, and items that are not indexed yet
+
 	applied uint64         // the lowest index that a shard reflected; 0: none has responded
 	missing map[int]bool   // shards that did not respond in some round
 	behind  map[int]uint64 // how many items of each shard are not indexed yet
@@ -25,13 +32,31 @@ type scatter struct {
 	from    []int          // how many items of each shard's list were on earlier pages; nil: none
 }
 
-func newScatter(shards int, read func(ShardQuery) map[int]ShardPart) *scatter {
-	return &scatter{read: read, shards: shards, missing: map[int]bool{}, behind: map[int]uint64{}}
+// over returns a scatter over the shards of p. Its queries get their collection, their indexes and their time from common.
+func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery) *scatter {
+	x := &scatter{owner: s, placement: p, shards: len(p.Shards), common: common, began: time.Now(), missing: map[int]bool{}, behind: map[int]uint64{}}
+	x.read = func(q ShardQuery) map[int]ShardPart {
+		ctx, cancel := context.WithDeadline(ctx, x.began.Add(s.Deadline))
+		defer cancel()
+		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
+		return s.gather(ctx, p, q)
+	}
+	return x
+}
+
+// shardOf returns the shard that has an item, from 1.
+func (s *scatter) shardOf(id string) int {
+	return s.placement.Of(shard.SlotOf(s.common.Collection, id))
+}
+
+// responding returns a copy of tops without the shards that did not respond before.
+func (s *scatter) responding(tops []ShardTop) []ShardTop {
+	return slices.DeleteFunc(slices.Clone(tops), func(t ShardTop) bool { return s.missing[t.Shard] })
 }
 
 // ask reads some shards, but for those that did not respond before.
 func (s *scatter) ask(q ShardQuery, tops []ShardTop) map[int]ShardPart {
-	q.Tops = slices.DeleteFunc(slices.Clone(tops), func(t ShardTop) bool { return s.missing[t.Shard] })
+	q.Tops = s.responding(tops)
 	if len(q.Tops) == 0 || s.refused != nil {
 		return nil
 	}
@@ -71,6 +96,9 @@ func (s *scatter) all(limit int) []ShardTop {
 	return tops
 }
 
+// shares is all for a result of limit items from all shards together.
+func (s *scatter) shares(limit int) []ShardTop { return s.all(shard.FirstItems(limit, s.shards)) }
+
 // unavailable returns the shards that did not respond.
 func (s *scatter) unavailable() []int { return slices.Sorted(maps.Keys(s.missing)) }
 
@@ -94,7 +122,7 @@ func (s *scatter) unindexed() (n uint64) {
 func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items func(ShardPart) []query.Hit, enough func(items []query.Hit, ended bool) (need int)) {
 	parts := make([]shard.Part[hit], s.shards)
 	known := map[string]bool{}
-	for tops := s.all(shard.FirstItems(want, s.shards)); ; {
+	for tops := s.shares(want); ; {
 		got := s.ask(q, tops)
 		for _, top := range tops {
 			x := &parts[top.Shard-1]
@@ -136,94 +164,58 @@ func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items f
 	}
 }
 
-// over returns a scatter over the shards of p.
-func (s *Shards) over(ctx context.Context, p shard.Placement) *scatter {
-	return newScatter(len(p.Shards), func(q ShardQuery) map[int]ShardPart { return s.gather(ctx, p, q) })
-}
-
-// end returns the shards that did not respond. complete: then it is an error. Errors: *ShardUnavailableError,
-// *query.IndexBehindError, *api.Problem.
-func (s *Shards) end(x *scatter, p shard.Placement, ref *Reflected, complete bool) ([]api.UnavailableShard, error) {
-	if x.refused != nil {
-		return []api.UnavailableShard{}, x.refused
+// end returns the shards that did not respond, which is an error unless the result may be partial. It sets the index of ref to that
+// of the shards. Errors: *ShardUnavailableError, *query.IndexBehindError, *api.Problem.
+func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
+	if s.refused != nil {
+		return nil, s.refused
 	}
-	if x.applied > 0 {
-		ref.AppliedIndex = x.applied
+	if s.applied > 0 {
+		ref.AppliedIndex = s.applied
 	}
-	missing := s.unavailable(p, x.unavailable()...)
-	switch n := x.unindexed(); {
-	case complete && len(missing) > 0:
+	missing := s.owner.unavailable(s.placement, s.unavailable())
+	switch n := s.unindexed(); {
+	case !s.partial && len(missing) > 0:
 		return missing, &ShardUnavailableError{missing}
-	case complete && n > 0:
+	case !s.partial && n > 0:
 		return missing, &query.IndexBehindError{Unindexed: n}
 	}
 	return missing, nil
 }
 
-// feed is Feed for a sharded collection. ref is what the replicated state reflects. It is the feed that a replicated collection with the
-// same items has, or names the shards whose items are missing.
-func (s *Shards) feed(ctx context.Context, c entity.Collection, req FeedRequest, ref Reflected) (api.FeedAnswer, Reflected, error) {
-	out := api.FeedAnswer{Results: []api.FeedItem{}, UnavailableShards: []api.UnavailableShard{}}
-	p, err := s.placement()
-	if err != nil {
-		return out, ref, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
-	defer cancel()
-	x := s.over(ctx, p)
-	if err := s.checkPages(ctx, len(req.Without) > 0); err != nil {
-		return out, ref, err
-	}
-	ranking, next, err := feedPage(req, divided(x, p, c), func(req FeedRequest, _ int) (query.Ranking, error) {
-		return feedShards(x, s.query(c, req.Read, ref), p, c, req)
-	})
-	if err != nil {
-		return out, ref, err
-	}
-	fillFeed(&out, ranking)
-	out.Next = next
-	// Without the given items nothing is like them.
-	unknown := slices.ContainsFunc(req.Like, func(id string) bool { return x.missing[p.Of(shard.SlotOf(c.Name, id))] })
-	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete || unknown)
-	out.Reflects, out.Degraded = ref.Reflects, len(out.UnavailableShards) > 0 || x.unindexed() > 0
-	return out, ref, err
-}
-
-// feedShards returns the feed over all shards, in the order that req asks for. Error: *query.NoItemError.
-func feedShards(x *scatter, q ShardQuery, p shard.Placement, c entity.Collection, req FeedRequest) (query.Ranking, error) {
+// feedShards returns the feed over all shards, in the order that req asks for. It is the feed that a replicated collection with the
+// items of the responding shards has. Error: *query.NoItemError.
+func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking, error) {
 	interactions := c.InteractionsFrom != 0 && !c.NoInteractions // then no member is too old for ShardQuery.Overlap
 	if len(req.Like) > 0 {
-		return likeShards(x, q, p, req, interactions)
+		return likeShards(x, req, interactions)
 	}
 	if interactions && req.User != "" && !req.ByScore {
-		if out, ok := recommendShards(x, q, req, byRating); ok {
+		if out, ok := recommendShards(x, req, byRating); ok {
 			return out, nil
 		}
 	}
-	out := rankShards(x, q, req)
+	out := rankShards(x, req)
 	for i := range out.Items {
-		out.Items[i].Score = c.Score(out.Items[i].Mass, q.Now)
+		out.Items[i].Score = c.Score(out.Items[i].Mass, x.common.Now)
 	}
 	return out, nil
 }
 
 // rankShards returns the feed over all shards by signals.
-func rankShards(x *scatter, q ShardQuery, req FeedRequest) query.Ranking {
-	q.Feed = &query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}
-	return feedList(x, q, req, bySignals)
+func rankShards(x *scatter, req FeedRequest) query.Ranking {
+	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
 }
 
 // recommendShards ranks the items of all shards by similar users, in the three rounds of package recommend; false: the user has
 // interacted with too few items.
-func recommendShards(x *scatter, q ShardQuery, req FeedRequest, order func(a, b hit) int) (query.Ranking, bool) {
+func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) (query.Ranking, bool) {
 	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain}
-	first := q
-	first.Overlap = &r
 	var common query.Common
 	overlaps, items := make([]recommend.Overlap, x.shards), 0
 	var averse []recommend.Averse
 	dislikes := 0
-	got := x.ask(first, x.all(0))
+	got := x.ask(ShardQuery{Overlap: &r}, x.all(0))
 	for i := range overlaps {
 		if o := got[i+1].Overlap; o != nil {
 			overlaps[i], items = o.Overlap, items+len(o.Items)
@@ -237,15 +229,15 @@ func recommendShards(x *scatter, q ShardQuery, req FeedRequest, order func(a, b 
 		return query.Ranking{}, false
 	}
 	common.Neighbours = recommend.Combine(overlaps)
-	q.Feed, r.Common = &r, &common
-	for _, part := range x.ask(q, x.all(0)) {
+	r.Common = &common
+	for _, part := range x.ask(ShardQuery{Feed: &r}, x.all(0)) {
 		common.Best = max(common.Best, part.Feed.Best)
 	}
 	if len(averse) > 0 {
 		common.Aversion = common.AversionOf(averse)
 	}
 	r.Unseen, r.Filter = !req.Seen, req.Filter
-	out := feedList(x, q, req, order)
+	out := feedList(x, r, req, order)
 	out.Order = query.ByUser
 	for _, item := range out.Items {
 		if e := item.Explanation; e != nil {
@@ -255,15 +247,15 @@ func recommendShards(x *scatter, q ShardQuery, req FeedRequest, order func(a, b 
 	return out, true
 }
 
-// feedList returns what all shards return for q.Feed in one order, with the limit and diversity of req.
-func feedList(x *scatter, q ShardQuery, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
-	q.Feed.Without = req.Without
+// feedList returns what all shards return for r in one order, with the limit and diversity of req.
+func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
+	r.Without = req.Without
 	exhausted := false
-	front(x, q, req.Limit, order, func(part ShardPart) []query.Hit {
+	front(x, ShardQuery{Feed: &r}, req.Limit, order, func(part ShardPart) []query.Hit {
 		exhausted = exhausted || part.Feed.Exhausted
 		hits := make([]query.Hit, len(part.Feed.Items))
-		for i, r := range part.Feed.Items {
-			hits[i].Ranked = r
+		for i, item := range part.Feed.Items {
+			hits[i].Ranked = item
 		}
 		return hits
 	}, func(items []query.Hit, ended bool) (need int) {
@@ -284,17 +276,15 @@ func itemsOf(hits []query.Hit) []query.Ranked {
 
 // likeShards returns the items of all shards that are most similar to given items: by their texts, by their embeddings and, if
 // the shards store interactions, by their users. Error: *query.NoItemError.
-func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest, interactions bool) (out query.Ranking, err error) {
+func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranking, err error) {
 	var tops []ShardTop
 	for _, id := range req.Like {
-		if top := (ShardTop{Shard: p.Of(shard.SlotOf(q.Collection, id))}); !slices.Contains(tops, top) {
+		if top := (ShardTop{Shard: x.shardOf(id)}); !slices.Contains(tops, top) {
 			tops = append(tops, top)
 		}
 	}
-	traits := q
-	traits.Traits = req.Like
 	var parts []query.Traits
-	for _, part := range x.ask(traits, tops) {
+	for _, part := range x.ask(ShardQuery{Traits: req.Like}, tops) {
 		parts = append(parts, *part.Traits)
 	}
 	if len(x.missing) > 0 || x.refused != nil {
@@ -306,7 +296,7 @@ func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest, in
 	}
 	var common query.Statistics
 	if len(words) > 0 {
-		counts := q
+		var counts ShardQuery
 		for _, w := range words {
 			counts.Terms = append(counts.Terms, w.Term)
 		}
@@ -318,17 +308,17 @@ func likeShards(x *scatter, q ShardQuery, p shard.Placement, req FeedRequest, in
 	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen, Common: &common}
 	var texts, near []query.Hit
 	if r.Alike = query.Rarest(words, common.Stats); len(r.Alike) > 0 {
-		texts = searchList(x, q, r, byText).Hits
+		texts = searchList(x, r, byText).Hits
 	}
 	if r.Alike = nil; len(vectors) > 0 {
 		r.Vector = vector.Mean(vectors)
-		near = searchList(x, q, r, byVector).Hits
+		near = searchList(x, r, byVector).Hits
 	}
 	var users query.Ranking
 	if interactions {
 		all := req
 		all.Limit, all.Diversity = query.FusedItems, query.Diversity{}
-		users, _ = recommendShards(x, q, all, byText) // by score, then by age
+		users, _ = recommendShards(x, all, byText) // by score, then by age
 	}
 	out, _ = query.Select(query.FuseLike(users.Items, itemsOf(texts), itemsOf(near)), true, req.Limit, req.Diversity)
 	out.Order = query.ByLikeness
@@ -347,35 +337,6 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 		all = append(all, *part.Statistics)
 	}
 	return query.Combine(all)
-}
-
-// search is Search for a sharded collection. ref is what the replicated state reflects. It finds what a replicated collection with the same items
-// finds, or names the shards whose items are missing.
-func (s *Shards) search(ctx context.Context, c entity.Collection, req SearchRequest, ref Reflected) (api.SearchAnswer, Reflected, error) {
-	out := api.SearchAnswer{Results: []api.SearchItem{}, UnavailableShards: []api.UnavailableShard{}}
-	p, err := s.placement()
-	if err != nil {
-		return out, ref, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
-	defer cancel()
-	x, q := s.over(ctx, p), s.query(c, req.Read, ref)
-	r := req.SearchRequest
-	r.Now, r.Complete = q.Now, false // a shard cannot know whether the others are complete
-	if err := s.checkPages(ctx, len(r.Sort) > 0); err != nil {
-		return out, ref, err
-	}
-	found, next, err := searchPage(req.Page, r, divided(x, p, c), func(r query.SearchRequest) (query.SearchResult, error) {
-		return searchShards(x, q, r), nil
-	})
-	if err != nil {
-		return out, ref, err
-	}
-	fill(&out, found)
-	out.Next = next
-	out.UnavailableShards, err = s.end(x, p, &ref, req.Complete)
-	out.Reflects, out.Degraded = ref.Reflects, out.Degraded || len(out.UnavailableShards) > 0
-	return out, ref, err
 }
 
 // The orders of the hits of several shards. In a shard, items with equal scores by text are ordered by age.
@@ -398,28 +359,27 @@ func byRating(a, b hit) int {
 func bySignals(a, b hit) int { return query.Precedence(a.Ranked, b.Ranked) }
 
 // searchShards searches all shards: first they return their statistics of the words, and then they rank their items with those
-// of all shards. The best items by text and by vector are merged last.
-func searchShards(x *scatter, q ShardQuery, r query.SearchRequest) query.SearchResult {
-	statistics := q
-	statistics.Words = &r.Text
-	common := x.statistics(statistics)
+// of all shards. The best items by text and by vector are merged last. It finds what a replicated collection with the items of
+// the responding shards finds.
+func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
+	common := x.statistics(ShardQuery{Words: &r.Text})
 	r.Common = &common
 	var out query.SearchResult
 	switch {
 	case len(r.Sort) > 0:
-		out = sortedList(x, q, r)
+		out = sortedList(x, r)
 	case len(common.Words) == 0 && len(r.Vector) == 0:
-		out = searchList(x, q, r, bySignals)
+		out = searchList(x, r, bySignals)
 	case len(common.Words) == 0:
-		out = searchList(x, q, r, byVector)
+		out = searchList(x, r, byVector)
 	case len(r.Vector) == 0:
-		out = searchList(x, q, r, byText)
+		out = searchList(x, r, byText)
 	default:
 		words, vector := r, r
 		words.Vector, words.Limit, words.Diversity = nil, query.FusedItems, query.Diversity{}
 		vector.Text, vector.Facets, vector.Limit, vector.Diversity = "", nil, query.FusedItems, query.Diversity{}
-		out = searchList(x, q, words, byText)
-		fused := query.Fuse(out.Hits, searchList(x, q, vector, byVector).Hits, r.Explain)
+		out = searchList(x, words, byText)
+		fused := query.Fuse(out.Hits, searchList(x, vector, byVector).Hits, r.Explain)
 		out.Hits, out.Exhausted, _ = pick(fused, true, r.Limit, r.Diversity)
 	}
 	out.Unindexed = common.Unindexed
@@ -427,14 +387,13 @@ func searchShards(x *scatter, q ShardQuery, r query.SearchRequest) query.SearchR
 }
 
 // searchList returns what all shards find, in one order.
-func searchList(x *scatter, q ShardQuery, r query.SearchRequest, order func(a, b hit) int) query.SearchResult {
+func searchList(x *scatter, r query.SearchRequest, order func(a, b hit) int) query.SearchResult {
 	diversity := r.Diversity
 	r.Diversity = query.Diversity{}
-	q.Search = &r
 	found := make([]query.SearchResult, x.shards)
 	var hits []query.Hit
 	exhausted := false
-	front(x, q, r.Limit, order, func(part ShardPart) []query.Hit {
+	front(x, ShardQuery{Search: &r}, r.Limit, order, func(part ShardPart) []query.Hit {
 		found[part.Shard-1] = *part.Found
 		return part.Found.Hits
 	}, func(items []query.Hit, ended bool) (need int) {

@@ -263,7 +263,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := searchShards(newScatter(len(parts), read), ShardQuery{}, r)
+			got := searchShards(newScatter(x.p, c, read), r)
 			if got, want := shown(t, got), shown(t, want); got != want {
 				t.Fatalf("search for %q of %+v over %d shards finds\n%s\nwant\n%s", r.Text, r, len(parts), got, want)
 			}
@@ -272,7 +272,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			feed, err := query.Feed(whole, query.FeedRequest{
 				Collection: "whole", Now: noon, Like: like.Like, Limit: like.Limit, User: r.User, Filter: r.Filter, Diversity: r.Diversity, Without: like.Without,
 			})
-			similar, failed := feedShards(newScatter(len(parts), read), ShardQuery{Collection: "parts"}, x.p, c, like)
+			similar, failed := feedShards(newScatter(x.p, c, read), c, like)
 			hits := similar.Items
 			if (failed == nil) != (err == nil) || len(hits) != len(feed.Items) {
 				t.Fatalf("%d items are like %v, %v; want %d, %v", len(hits), like.Like, failed, len(feed.Items), err)

@@ -1,16 +1,12 @@
 package data
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
@@ -33,51 +29,36 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 	return out, ref, err
 }
 
-func (d *Data) search(ctx context.Context, req SearchRequest) (api.SearchAnswer, Reflected, error) {
-	out := api.SearchAnswer{UnavailableShards: []api.UnavailableShard{}}
-	forShards, literal := req, false
-	waiting := d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	ref, err := d.readInTurn(ctx, req.Read, func(view *state.View, now int64) error {
-		if err := d.checkFilter(view, req.Collection, req.Filter, req.Facets...); err != nil {
-			return err
-		}
-		if err := d.checkTrending(view, req.Sort); err != nil {
-			return err
-		}
-		pending, err := waiting.Beyond(view)
-		if err != nil {
-			return err
-		}
+func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAnswer, ref Reflected, err error) {
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, queued: true}
+	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
+	if req.Sort.Trending() {
+		how.needs = ident.CapFinding // before that, rows keep no recent signals
+	}
+	ref, missing, err := d.readParts(ctx, how, func(p partSet) error {
 		r := req.SearchRequest
-		r.Now, r.Pending = now, pending
-		r.Text, r.Phrases = query.Parse(r.Text)
-		found, next, err := searchPage(req.Page, r, division{}, func(r query.SearchRequest) (query.SearchResult, error) {
-			return query.Search(view, r)
-		})
-		if _, sharded := errors.AsType[*query.ShardedError](err); sharded {
-			var refused error
-			forShards = req
-			literal, refused = d.parseForShards(view, &forShards.SearchRequest)
-			return cmp.Or(refused, err)
-		}
+		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err
 		}
+		found, next, err := searchPage(req.Page, r, p.shards, p.search)
+		if err != nil {
+			return err
+		}
+		out.Next, out.Degraded = next, literal
 		fill(&out, found)
-		out.Next = next
+		if p.view == nil {
+			return nil
+		}
 		// Without the capability there is no index, so the result lacks every item.
-		err = d.checkFeatures(view, ident.CapSearch)
+		err = d.checkFeatures(p.view, ident.CapSearch)
 		if _, missing := errors.AsType[*membership.CapabilityMissingError](err); missing && !req.Complete {
 			out.Degraded, err = true, nil
 		}
 		return err
 	})
-	if e, sharded := errors.AsType[*query.ShardedError](err); sharded {
-		out, ref, err = d.Shards.search(ctx, e.Collection, forShards, ref)
-		out.Degraded = out.Degraded || literal
-		return out, ref, err
-	}
-	out.Reflects = ref.Reflects
+	out.Reflects, out.UnavailableShards = ref.Reflects, missing
+	out.Degraded = out.Degraded || len(missing) > 0
 	return out, ref, err
 }
 
@@ -96,19 +77,6 @@ func (d *Data) readInTurn(ctx context.Context, how Read, from func(view *state.V
 		return err
 	})
 	return ref, err
-}
-
-// checkFilter refuses a filter or facets on a sharded collection while a member that would misread them may hold a shard. Such a
-// member counts no facet of a path, and none beside a range.
-func (d *Data) checkFilter(view *state.View, collection string, f filter.Filter, facets ...string) error {
-	if !f.Extended() && !slices.ContainsFunc(facets, func(path string) bool { return f.Ranged() || strings.Contains(path, ".") }) {
-		return nil
-	}
-	c, err := query.Collection(view, collection)
-	if err != nil || !c.Sharded {
-		return err
-	}
-	return d.checkFeatures(view, ident.CapFinding)
 }
 
 func fill(out *api.SearchAnswer, found query.SearchResult) {

@@ -162,7 +162,7 @@ func (s *Shards) Make(ctx context.Context) error {
 	if err := s.Place(ctx, reconfig.ShardOptions{Count: s.Count}); err != nil {
 		return err
 	}
-	p, err := s.placement()
+	p, err := s.Placement()
 	if err != nil {
 		return err
 	}
@@ -280,9 +280,7 @@ func (s *Shards) tooFewCopies(p shard.Placement, number int) *api.Problem {
 }
 
 // Placement returns the placement that reads of this member use. The error is that of Options.Replica or of the store.
-func (s *Shards) Placement() (shard.Placement, error) { return s.placement() }
-
-func (s *Shards) placement() (shard.Placement, error) {
+func (s *Shards) Placement() (shard.Placement, error) {
 	r, err := s.data.opts.Replica()
 	if err != nil {
 		return shard.Placement{}, err
@@ -375,6 +373,9 @@ func foundBytes(h query.Hit) int {
 	return n
 }
 
+// pointerTo turns the results of a query into a field of a ShardPart and an error.
+func pointerTo[T any](result T, err error) (*T, error) { return &result, err }
+
 // readShard reads what q asks for in a view of one shard. The items have at most room bytes.
 func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop, room int) (out ShardPart, err error) {
 	out.Applied = view.Position().Applied.Index
@@ -382,40 +383,30 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Feed != nil:
 		r := *q.Feed
 		r.Limit, r.Skip = top.Skip+top.Limit, top.Skip
-		out.Feed = new(query.Ranking)
-		*out.Feed, err = query.FeedOf(view, c, r)
+		out.Feed, err = pointerTo(query.FeedOf(view, c, r))
 		out.Feed.Items, out.Cut = fit(out.Feed.Items, top.Skip, room, rankedBytes)
 	case q.History != nil:
-		out.History = new(query.History)
-		*out.History, err = query.HistoryOf(view, c, *q.History)
+		out.History, err = pointerTo(query.HistoryOf(view, c, *q.History))
 	case q.Range != nil && q.Select != nil:
-		out.Page = new(change.Page)
-		*out.Page, err = q.Select.read(view, c.ID, *q.Range, top.Limit, room/4)
+		out.Page, err = pointerTo(q.Select.read(view, c.ID, *q.Range, top.Limit, room/4))
 	case q.Range != nil:
-		out.Page = new(change.Page)
-		*out.Page, err = change.ReadPage(view, *q.Range, top.Limit, room/4) // JSON is larger
+		out.Page, err = pointerTo(change.ReadPage(view, *q.Range, top.Limit, room/4)) // JSON is larger
 	case q.Overlap != nil:
-		out.Overlap = new(query.Overlap)
-		*out.Overlap, err = query.OverlapOf(view, c, *q.Overlap)
+		out.Overlap, err = pointerTo(query.OverlapOf(view, c, *q.Overlap))
 	case q.Size:
 		out.Bytes, err = bytesOf(view, c.ID)
 	case q.Latest:
-		out.Latest = new(int64)
-		*out.Latest, err = query.LatestOf(view, c)
+		out.Latest, err = pointerTo(query.LatestOf(view, c))
 	case q.Words != nil:
-		out.Statistics = new(query.Statistics)
-		*out.Statistics, err = query.StatisticsOf(view, c, *q.Words)
+		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, *q.Words))
 	case q.Terms != nil:
-		out.Statistics = new(query.Statistics)
-		*out.Statistics, err = query.CountsOf(view, c, q.Terms)
+		out.Statistics, err = pointerTo(query.CountsOf(view, c, q.Terms))
 	case q.Traits != nil:
-		out.Traits = new(query.Traits)
-		*out.Traits, err = query.TraitsOf(view, c, q.Traits)
+		out.Traits, err = pointerTo(query.TraitsOf(view, c, q.Traits))
 	case q.Search != nil:
 		r := *q.Search
 		r.Limit, r.Skip = top.Skip+top.Limit, top.Skip
-		out.Found = new(query.SearchResult)
-		*out.Found, err = query.SearchOf(view, c, r)
+		out.Found, err = pointerTo(query.SearchOf(view, c, r))
 		out.Found.Hits, out.Cut = fit(out.Found.Hits, top.Skip, room, foundBytes)
 	default:
 		item, ok, err := query.ItemOf(view, c, q.Item, q.Now, query.Pending{})
@@ -552,7 +543,7 @@ func (s *Shards) ask(ctx context.Context, m membership.Member, q ShardQuery) []S
 }
 
 // unavailable describes shards that did not respond.
-func (s *Shards) unavailable(p shard.Placement, numbers ...int) []api.UnavailableShard {
+func (s *Shards) unavailable(p shard.Placement, numbers []int) []api.UnavailableShard {
 	roster := s.data.opts.Member.Roster()
 	all := []api.UnavailableShard{}
 	for _, n := range numbers {
@@ -565,27 +556,4 @@ func (s *Shards) unavailable(p shard.Placement, numbers ...int) []api.Unavailabl
 		all = append(all, missing)
 	}
 	return all
-}
-
-// item is Item for a sharded collection. ref is what the replicated state reflects.
-func (s *Shards) item(ctx context.Context, c entity.Collection, id string, read Read, ref Reflected) (api.ItemAnswer, Reflected, error) {
-	p, err := s.placement()
-	if err != nil {
-		return api.ItemAnswer{}, ref, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Deadline)
-	defer cancel()
-	n := p.Of(shard.SlotOf(c.Name, id))
-	q := s.query(c, read, ref)
-	q.Item, q.Tops = id, []ShardTop{{Shard: n}}
-	part, ok := s.gather(ctx, p, q)[n]
-	switch {
-	case !ok, part.Item == nil && part.Applied < q.Hope: // the copy may not have the item yet
-		return api.ItemAnswer{}, ref, &ShardUnavailableError{s.unavailable(p, n)}
-	case part.Item == nil:
-		return api.ItemAnswer{}, ref, &query.NoItemError{ID: id}
-	}
-	ref.AppliedIndex = part.Applied
-	part.Item.Reflects = ref.Reflects
-	return *part.Item, ref, nil
 }

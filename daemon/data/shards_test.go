@@ -1,6 +1,7 @@
 package data
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -74,6 +75,13 @@ func readAll(t rapid.TB, views []*state.View, c entity.Collection, q ShardQuery)
 	return parts
 }
 
+// newScatter returns a scatter at noon over the shards of a collection, which read reads.
+func newScatter(p shard.Placement, c entity.Collection, read func(ShardQuery) map[int]ShardPart) *scatter {
+	x := new(Shards).over(context.Background(), p, ShardQuery{Collection: c.Name, Now: noon})
+	x.read = read
+	return x
+}
+
 // through returns x as another member gets it.
 func through[T any](t rapid.TB, x any) (out T) {
 	b, err := json.Marshal(x)
@@ -116,8 +124,8 @@ func TestRankShards_IsTheFeedOfAReplicatedCollection(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		x := newScatter(len(p.Shards), func(q ShardQuery) map[int]ShardPart { return readAll(t, views, c, q) })
-		got := rankShards(x, ShardQuery{}, req)
+		x := newScatter(p, c, func(q ShardQuery) map[int]ShardPart { return readAll(t, views, c, q) })
+		got := rankShards(x, req)
 		id := func(all []query.Ranked) (ids []string) {
 			for _, r := range all {
 				ids = append(ids, r.ID)
@@ -156,11 +164,11 @@ func TestScatter_NamesWhatIsMissing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		x := newScatter(len(p.Shards), func(q ShardQuery) map[int]ShardPart {
+		x := newScatter(p, c, func(q ShardQuery) map[int]ShardPart {
 			q.Tops = slices.DeleteFunc(slices.Clone(q.Tops), func(top ShardTop) bool { return slices.Contains(down, top.Shard) })
 			return readAll(t, views, c, q)
 		})
-		got := rankShards(x, ShardQuery{}, req)
+		got := rankShards(x, req)
 		if !slices.Equal(x.unavailable(), down) || !slices.EqualFunc(got.Items, want.Items, func(a, b query.Ranked) bool { return a.ID == b.ID }) {
 			t.Fatalf("without the shards %v, %v are missing, and the feed is %+v, want %+v", down, x.unavailable(), got.Items, want.Items)
 		}

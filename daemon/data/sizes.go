@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -55,21 +54,19 @@ func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected
 
 // count sets the sizes of sharded collections, by their places in sizes.
 func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, sizes []api.CollectionSize, read Read, ref *Reflected) error {
-	p, err := s.placement()
+	p, err := s.Placement()
 	if err != nil {
 		return err
 	}
 	replicated := *ref
 	missing := map[int]bool{} // A shard that did not respond for one collection does not delay the next ones.
 	for i, c := range sharded {
-		ctx, cancel := context.WithTimeout(ctx, s.Deadline)
-		x, q := s.over(ctx, p), s.query(c, read, replicated)
-		x.missing, q.Words = missing, new("")
-		sizes[i] = sizeOf(c, x.statistics(q))
-		sizes[i].Bytes = s.bytes(ctx, p, q, missing)
-		cancel()
+		x := s.over(ctx, p, s.query(c, read, replicated))
+		x.missing, x.partial = missing, true
+		sizes[i] = sizeOf(c, x.statistics(ShardQuery{Words: new("")}))
+		sizes[i].Bytes = x.bytes()
 		shards := replicated
-		sizes[i].UnavailableShards, err = s.end(x, p, &shards, false)
+		sizes[i].UnavailableShards, err = x.end(&shards)
 		if err != nil {
 			return err
 		}
@@ -79,16 +76,10 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 }
 
 // bytes adds up the sizes of a collection in one copy of each shard that is not missing.
-func (s *Shards) bytes(ctx context.Context, p shard.Placement, q ShardQuery, missing map[int]bool) *uint64 {
-	q.Words, q.Size, q.Tops = nil, true, nil
-	for n := 1; n <= len(p.Shards); n++ {
-		if !missing[n] {
-			q.Tops = append(q.Tops, ShardTop{Shard: n})
-		}
-	}
+func (s *scatter) bytes() *uint64 {
 	var sum uint64
-	if len(q.Tops) > 0 {
-		for _, part := range s.gather(ctx, p, q) {
+	if tops := s.responding(s.all(0)); len(tops) > 0 {
+		for _, part := range s.read(ShardQuery{Size: true, Tops: tops}) {
 			if part.Bytes == nil {
 				return nil // the member is older
 			}

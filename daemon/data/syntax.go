@@ -1,28 +1,28 @@
 package data
 
 import (
-	"errors"
+	"slices"
+	"strings"
 
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// parseForShards reads the syntax of r.Text for a search of a sharded collection. Only the member that is asked parses a text, so a
-// shard never reads it differently. While a shard may be on a member that knows no phrases, the text keeps the meaning that it has
-// there, and literal says so: what users type into a search box must not fail during an upgrade. Parameters that such a member
-// would ignore are refused. Errors: *membership.CapabilityMissingError, or those of the store.
-func (d *Data) parseForShards(view *state.View, r *query.SearchRequest) (literal bool, err error) {
+// parseText reads the syntax of r.Text. Only the member that is asked parses a text, so a shard never reads it differently.
+//
+// older is partSet.older. While a shard may be on a member that has no phrases, the text keeps the meaning that it has there, and
+// literal reports that: what users type into a search box must not fail during an upgrade. A request with anything else that such
+// a member would misread gets the error older.
+func parseText(r *query.SearchRequest, older error) (literal bool, err error) {
 	text, phrases := query.Parse(r.Text)
-	params := r.NoTypos || len(r.Highlight) > 0
-	if len(phrases) == 0 && !params {
+	if older == nil {
+		r.Text, r.Phrases = text, phrases
 		return false, nil
 	}
-	err = d.checkFeatures(view, ident.CapFinding)
-	if _, missing := errors.AsType[*membership.CapabilityMissingError](err); missing && !params && !r.Complete {
-		return true, nil
+	// Such a member counts no facet of a path, and none beside a range.
+	facets := slices.ContainsFunc(r.Facets, func(path string) bool { return r.Filter.Ranged() || strings.Contains(path, ".") })
+	literal = len(phrases) > 0
+	if facets || r.Filter.Extended() || r.NoTypos || len(r.Highlight) > 0 || len(r.Sort) > 0 || literal && r.Complete {
+		return false, older
 	}
-	r.Text, r.Phrases = text, phrases
-	return false, err
+	return literal, nil
 }

@@ -51,7 +51,7 @@ func TestSearchShards_PhrasesAndSynonymsAreThoseOfAReplicatedCollection(t *testi
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := searchShards(newScatter(len(parts), func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) }), ShardQuery{}, r)
+			got := searchShards(newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) }), r)
 			if got, want := shown(t, got), shown(t, want); got != want {
 				t.Fatalf("search for %q with %v over %d shards finds\n%s\nwant\n%s", r.Text, r.Phrases, len(parts), got, want)
 			}

@@ -3,25 +3,13 @@ package data
 import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// checkTrending refuses the order by trends until rows keep recent signals. Errors: *membership.CapabilityMissingError, those of
-// the store.
-func (d *Data) checkTrending(view *state.View, sort query.Sort) error {
-	if !sort.Trending() {
-		return nil
-	}
-	return d.checkFeatures(view, ident.CapFinding)
-}
-
 // trendingShards returns the order by trends at the time of the latest signal in any shard, so that their scores are comparable.
-func trendingShards(x *scatter, q ShardQuery) query.Sort {
+func trendingShards(x *scatter) query.Sort {
 	key := query.Trending
-	q.Latest = true
-	for _, part := range x.ask(q, x.all(0)) {
+	for _, part := range x.ask(ShardQuery{Latest: true}, x.all(0)) {
 		key.Latest = max(key.Latest, *part.Latest)
 	}
 	return query.Sort{key}

@@ -154,13 +154,14 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 	}
 	latest = cmp.Or(latest, now)
 	read := func(sharded bool, p Page, limit int) ([]query.Hit, string) {
-		r, d := r, division{}
+		r := r
+		var d *scatter
 		search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
 		r.Limit = limit
 		if sharded {
-			d = divided(newScatter(len(parts), func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) }), x.p, c)
+			d = newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) })
 			search = func(r query.SearchRequest) (query.SearchResult, error) {
-				return searchShards(d.scatter, ShardQuery{}, r), nil
+				return searchShards(d, r), nil
 			}
 		}
 		found, next, err := searchPage(p, r, d, search)

@@ -1,0 +1,171 @@
+package data
+
+import (
+	"context"
+	"errors"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/outbox"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// plan describes one read of the items of a collection.
+type plan struct {
+	collection string
+	Read
+	waiting outbox.Pending     // the writes with ack=local that the read includes, see Data.waiting
+	needs   ident.Capabilities // that the log must use, whichever collection is read
+	partial bool               // the result may lack shards, and items that are not indexed yet
+	bounded bool               // the read of the replicated state ends with its context
+	queued  bool               // the read waits for a core, and is bounded too
+}
+
+// partSet is the stores that have the items of a collection, during one read. A replicated collection has one part, which is the view
+// that its schema was read from. The parts of a sharded collection are its shards. Each method runs a query on all parts and merges
+// their results.
+type partSet struct {
+	c   entity.Collection
+	now int64 // the time of the log, in Unix milliseconds
+
+	view    *state.View // nil: the collection is sharded
+	pending query.Pending
+
+	shards *scatter // nil: the collection is replicated
+	// older refuses a query that needs ident.CapFinding while a member without it may hold a shard, because that member would
+	// misread the query. It is nil otherwise, and always for a replicated collection.
+	older error
+}
+
+// readParts waits for the state that a plan asks for, looks up the collection, and calls run with its parts. It returns the shards
+// that did not respond. Errors: *query.NoCollectionError, *membership.CapabilityMissingError, those of read, of readInTurn, of
+// scatter.end and of run.
+func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error) (ref Reflected, missing []api.UnavailableShard, err error) {
+	var p partSet
+	var placement shard.Placement
+	open := func(view *state.View, now int64) (err error) {
+		if how.bounded {
+			view.Until(ctx)
+		}
+		if how.needs != 0 {
+			if err := d.checkFeatures(view, how.needs); err != nil {
+				return err
+			}
+		}
+		p.now = now
+		p.c, err = query.Collection(view, how.collection)
+		if err != nil {
+			return err
+		}
+		if p.c.Sharded { // the view is closed before any other member is asked
+			p.older = d.checkFeatures(view, ident.CapFinding)
+			if _, missing := errors.AsType[*membership.CapabilityMissingError](p.older); p.older != nil && !missing {
+				return p.older
+			}
+			placement, err = apply.Placement(view)
+			return err
+		}
+		p.view = view
+		p.pending, err = how.waiting.Beyond(view)
+		if err != nil {
+			return err
+		}
+		return run(p)
+	}
+	if how.queued {
+		ref, err = d.readInTurn(ctx, how.Read, open)
+	} else {
+		ref, err = d.read(ctx, how.Read, open)
+	}
+	if err != nil || !p.c.Sharded {
+		return ref, []api.UnavailableShard{}, err
+	}
+	p.shards = d.Shards.over(ctx, placement, d.Shards.query(p.c, how.Read, ref))
+	p.shards.partial = how.partial
+	if err := run(p); err != nil {
+		return ref, nil, err
+	}
+	missing, err = p.shards.end(&ref)
+	return ref, missing, err
+}
+
+// item returns one item with its totals. If its shard does not respond, the result is empty and the shard is missing. Errors:
+// *query.NoItemError, or those of the store.
+func (p *partSet) item(id string) (api.ItemAnswer, error) {
+	x := p.shards
+	if x == nil {
+		item, ok, err := query.ItemOf(p.view, p.c, id, p.now, p.pending)
+		if err == nil && !ok {
+			err = &query.NoItemError{ID: id}
+		}
+		return itemAnswer(item), err
+	}
+	n := x.shardOf(id)
+	part, ok := x.ask(ShardQuery{Item: id}, []ShardTop{{Shard: n}})[n]
+	switch {
+	case part.Item != nil:
+		return *part.Item, nil
+	case ok && part.Applied >= x.common.Hope:
+		return api.ItemAnswer{}, &query.NoItemError{ID: id}
+	}
+	x.missing[n] = true // a copy that is behind may not have the item yet
+	return api.ItemAnswer{}, nil
+}
+
+// feed returns the first items of a feed. The caller discards the first skip of them, so they may lack their documents.
+func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
+	x := p.shards
+	if x == nil {
+		return query.FeedOf(p.view, p.c, query.FeedRequest{
+			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
+			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
+			Complete: req.Complete, Without: req.Without, Skip: skip,
+		})
+	}
+	out, err := feedShards(x, p.c, req)
+	out.Unindexed = x.unindexed()
+	for _, id := range req.Like {
+		if x.missing[x.shardOf(id)] {
+			x.partial = false // without the given items nothing is like them
+		}
+	}
+	return out, err
+}
+
+// search returns the first hits of a search.
+func (p *partSet) search(r query.SearchRequest) (query.SearchResult, error) {
+	if p.shards == nil {
+		r.Now, r.Pending = p.now, p.pending
+		return query.SearchOf(p.view, p.c, r)
+	}
+	r.Now, r.Complete = p.shards.common.Now, false // a shard cannot know whether the others are complete
+	return searchShards(p.shards, r), nil
+}
+
+// history returns what all parts store about a user, in no order.
+func (p *partSet) history(r query.HistoryRequest) (all query.History, err error) {
+	if p.shards == nil {
+		return query.HistoryOf(p.view, p.c, r)
+	}
+	for _, part := range p.shards.ask(ShardQuery{History: new(r)}, p.shards.shares(0)) {
+		all.Interactions = append(all.Interactions, part.History.Interactions...)
+		all.Hidden = append(all.Hidden, part.History.Hidden...)
+	}
+	return all, nil
+}
+
+// pages returns the first selected pairs in a range of keys from each part, about limit in total. Errors: those of scatter.pages, or
+// of the store.
+func (p *partSet) pages(selection Selection, keys change.Range, limit int) ([]change.Page, error) {
+	if p.shards == nil {
+		page, err := selection.read(p.view, p.c.ID, keys, limit, listBytes)
+		return []change.Page{page}, err
+	}
+	return p.shards.pages(ShardQuery{Select: new(selection), Range: new(keys)}, limit)
+}
