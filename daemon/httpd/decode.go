@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -73,6 +74,14 @@ func parseParams(raw string, known []string) (params, error) {
 	return out, nil
 }
 
+// with returns a copy of p, which may be nil, in which the parameter name has a value.
+func (p params) with(name, value string) params {
+	out := make(params, len(p)+1)
+	maps.Copy(out, p)
+	out[name] = value
+	return out
+}
+
 // id returns the parameter name as an id, or def where it is not given.
 func (p params) id(name, def string) (string, error) {
 	v, ok := p[name]
@@ -82,22 +91,16 @@ func (p params) id(name, def string) (string, error) {
 	return v, api.CheckID(name, v)
 }
 
-// ids returns the parameter name as a list of ids, separated by commas; nil where it is not given.
-func (p params) ids(name string, limit int) ([]string, error) {
-	v, ok := p[name]
-	if !ok {
-		return nil, nil
-	}
-	return checkedIDs(name, strings.Split(v, ","), limit)
-}
-
 // like returns the ids of the parameter like, or of like_ids, whose JSON can hold any id.
 func (p params) like() ([]string, error) {
-	text, ok := p["like_ids"]
-	if !ok {
-		return p.ids("like", api.MaxLike)
-	}
-	if _, both := p["like"]; both {
+	list, plain := p["like"]
+	text, asJSON := p["like_ids"]
+	switch {
+	case !plain && !asJSON:
+		return nil, nil
+	case !asJSON:
+		return checkedIDs("like", strings.Split(list, ","), api.MaxLike)
+	case plain:
 		return nil, api.BadField("like_ids", "cannot be combined with like; put all ids into like_ids")
 	}
 	var ids []string
@@ -169,6 +172,13 @@ func (p params) uint(name string, def, lo, hi uint64) (uint64, error) {
 		return 0, api.BadField(name, "%s is above the limit %d", quoted(v), hi)
 	case err != nil:
 		return 0, api.BadField(name, "%s is not a whole number", quoted(v))
+	}
+	return inRange(name, n, lo, hi)
+}
+
+// inRange returns n, the value of the parameter or field name, if it is in [lo, hi].
+func inRange(name string, n, lo, hi uint64) (uint64, error) {
+	switch {
 	case n < lo:
 		return 0, api.BadField(name, "%d is below the least, %d", n, lo).Exceeds(float64(n), float64(lo), "")
 	case n > hi:

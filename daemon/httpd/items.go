@@ -27,7 +27,7 @@ func (p params) inIDOrder(kind string) (listParams, error) {
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultListLimit, 1, api.MaxListLimit)
 	read, badRead := p.read()
-	l, badPage := p.listing(kind, nil)
+	l, badPage := p.listing(kind, &api.SearchRequest{})
 	return listParams{collection, int(limit), read, l.page}, cmp.Or(badCollection, badLimit, badRead, badPage)
 }
 
@@ -43,11 +43,7 @@ func (s *reads) listItems(w http.ResponseWriter, r *request) error {
 	list, ref, err := s.data.Items(r.Context(), data.ListRequest{
 		Collection: l.collection, Selection: data.Selection{Filter: conditions}, Limit: l.limit, Read: l.read, Page: l.page,
 	})
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, list)
+	return writeRead(w, list, ref, err)
 }
 
 func (s *reads) getUser(w http.ResponseWriter, r *request) error {
@@ -58,11 +54,7 @@ func (s *reads) getUser(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	history, ref, err := s.data.History(r.Context(), data.HistoryRequest{Collection: l.collection, User: user, Limit: l.limit, Read: l.read, Page: l.page})
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, history)
+	return writeRead(w, history, ref, err)
 }
 
 // whole returns the handler of a write that reads first, and that the leader must therefore run as a whole. It always waits for

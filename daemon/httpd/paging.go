@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -18,22 +19,6 @@ var pageParams = []string{"sort", "offset", "next", "fields", "exclude"}
 // presentationParams may change between the pages of a list. All other parameters select or order its items.
 var presentationParams = []string{"limit", "offset", "next", "fields", "facets", "explain", "highlight", "require", "consistency", "min_index", "region"}
 
-// setPage adds the parameters for sorting and for pages from the body of POST /search, except for exclude: the ids in a body may
-// contain commas.
-func (p params) setPage(body api.SearchRequest) {
-	for name, value := range map[string]string{"sort": body.Sort, "order": body.Order, "next": body.Next} {
-		if value != "" {
-			p[name] = value
-		}
-	}
-	if body.Offset != 0 {
-		p["offset"] = strconv.FormatUint(body.Offset, 10)
-	}
-	if body.Fields != nil {
-		p["fields"] = strings.Join(body.Fields, ",")
-	}
-}
-
 // listing is what a request says about sorting and pages.
 type listing struct {
 	page    data.Page
@@ -41,35 +26,44 @@ type listing struct {
 	without []string
 }
 
-// listing reads the parameters for sorting and for pages. kind distinguishes the cursors of searches and feeds. exclude has ids to
-// leave out in addition to those of the parameter.
-func (p params) listing(kind string, exclude []string) (l listing, err error) {
-	l.sort, err = p.sort()
-	if err != nil {
-		return l, err
+// listing reads the parameters for sorting and for pages. kind distinguishes the cursors of searches and feeds. body is that of
+// POST /search, and empty for any other request.
+func (p params) listing(kind string, body *api.SearchRequest) (listing, error) {
+	sort, badSort := p.sort()
+	without := append(p.names("exclude", nil), body.Exclude...) // the ids in a body may contain commas
+	offset, badOffset := p.uint("offset", 0, 0, api.MaxOffset)
+	if body.Offset != 0 {
+		offset, badOffset = inRange("offset", body.Offset, 0, api.MaxOffset)
 	}
-	l.without = exclude
-	if p["exclude"] != "" {
-		l.without = append(splitNames(p["exclude"]), exclude...)
+	page := data.Page{Offset: int(offset), Next: p["next"], List: p.list(kind, without)}
+	if offset > 0 && page.Next != "" {
+		badOffset = api.BadField("offset", "cannot be combined with next, which already says where the page begins")
 	}
-	if err := checkNames("exclude", l.without, api.MaxExclude, "ids"); err != nil {
-		return l, err
-	}
-	offset, err := p.uint("offset", 0, 0, api.MaxOffset)
-	if err != nil {
-		return l, err
-	}
-	l.page = data.Page{Offset: int(offset), Next: p["next"], List: p.list(kind, l.without)}
-	if l.page.Offset > 0 && l.page.Next != "" {
-		return l, api.BadField("offset", "cannot be combined with next, which already says where the page begins")
-	}
-	if fields, ok := p["fields"]; ok && fields != "*" {
-		l.page.Fields = []string{}
-		if fields != "" {
-			l.page.Fields = splitNames(fields)
+	fields, given := p["fields"]
+	if (given || body.Fields != nil) && fields != "*" && !slices.Equal(body.Fields, []string{"*"}) {
+		page.Fields = p.names("fields", body.Fields)
+		if page.Fields == nil {
+			page.Fields = []string{}
 		}
 	}
-	return l, checkNames("fields", l.page.Fields, api.MaxFields, "attributes")
+	badExclude := checkNames("exclude", without, api.MaxExclude, "ids")
+	badFields := checkNames("fields", page.Fields, api.MaxFields, "attributes")
+	return listing{page, sort, without}, cmp.Or(badSort, badExclude, badOffset, badFields)
+}
+
+// names returns the names in a parameter or, without it, those in the array of a body; nil: there are none. As in the parameter,
+// a comma in an element of the array separates names.
+func (p params) names(param string, array []string) (names []string) {
+	if list := p[param]; list != "" {
+		return splitNames(list)
+	}
+	if slices.Equal(array, []string{""}) {
+		return nil
+	}
+	for _, list := range array {
+		names = append(names, splitNames(list)...)
+	}
+	return names
 }
 
 // splitNames divides a list at its commas. Spaces around a name are ignored, as in a filter.

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 
@@ -16,99 +17,59 @@ type reads struct {
 	audit *journal.Audit
 }
 
+// writeRead responds with the result of a read and the state that it reflects, unless the read has failed with err.
+func writeRead(w http.ResponseWriter, result any, ref data.Reflected, err error) error {
+	if err != nil {
+		return err
+	}
+	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
+	return writeJSON(w, http.StatusOK, result)
+}
+
 func (s *reads) getCollections(w http.ResponseWriter, r *request) error {
 	read, err := r.params.read()
 	if err != nil {
 		return err
 	}
 	all, ref, err := s.data.Sizes(r.Context(), read)
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, all)
+	return writeRead(w, all, ref, err)
 }
 
 func (s *reads) getCollection(w http.ResponseWriter, r *request) error {
 	name := r.PathValue("name")
-	if err := api.CheckID("name", name); err != nil {
-		return err
-	}
-	read, err := r.params.read()
-	if err != nil {
+	read, badRead := r.params.read()
+	if err := cmp.Or(api.CheckID("name", name), badRead); err != nil {
 		return err
 	}
 	c, ref, err := s.data.Collection(r.Context(), name, read)
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, c)
+	return writeRead(w, c, ref, err)
 }
 
 func (s *reads) getItem(w http.ResponseWriter, r *request) error {
-	id, collection, err := r.itemPath()
-	if err != nil {
-		return err
-	}
-	read, err := r.params.read()
-	if err != nil {
+	id, collection, badPath := r.itemPath()
+	read, badRead := r.params.read()
+	if err := cmp.Or(badPath, badRead); err != nil {
 		return err
 	}
 	item, ref, err := s.data.Item(r.Context(), collection, id, read)
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, item)
+	return writeRead(w, item, ref, err)
 }
 
 func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
-	user, err := r.params.id("user", "")
-	if err != nil {
-		return err
-	}
-	collection, err := r.params.id("collection", api.DefaultCollection)
-	if err != nil {
-		return err
-	}
-	limit, err := r.params.uint("limit", api.DefaultFeedLimit, 1, api.MaxFeedLimit)
-	if err != nil {
-		return err
-	}
-	diversity, err := r.params.diversity()
-	if err != nil {
-		return err
-	}
-	order, err := r.params.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending)
-	if err != nil {
-		return err
-	}
-	seen, err := r.params.choice("seen", api.SeenExclude, api.SeenInclude)
-	if err != nil {
-		return err
-	}
-	like, err := r.params.like()
-	if err != nil {
-		return err
-	}
-	filter, err := filter.Parse(r.params["filter"])
-	if err != nil {
-		return err
-	}
-	explain, err := r.params.flag("explain")
-	if err != nil {
-		return err
-	}
-	require, err := r.params.choice("require", api.RequireComplete)
-	if err != nil {
-		return err
-	}
-	read, err := r.params.read()
-	if err != nil {
-		return err
-	}
-	l, err := r.params.listing("feed", nil)
+	p := r.params
+	user, badUser := p.id("user", "")
+	collection, badCollection := p.id("collection", api.DefaultCollection)
+	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 1, api.MaxFeedLimit)
+	diversity, badDiversity := p.diversity()
+	order, badOrder := p.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending)
+	seen, badSeen := p.choice("seen", api.SeenExclude, api.SeenInclude)
+	like, badLike := p.like()
+	filter, badFilter := filter.Parse(p["filter"])
+	explain, badExplain := p.flag("explain")
+	require, badRequire := p.choice("require", api.RequireComplete)
+	read, badRead := p.read()
+	l, badListing := p.listing("feed", &api.SearchRequest{})
+	err := cmp.Or(badUser, badCollection, badLimit, badDiversity, badOrder, badSeen, badLike, badFilter, badExplain, badRequire, badRead, badListing)
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,17 @@
 package httpd
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
@@ -16,62 +19,44 @@ import (
 var searchParams = []string{"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require"}
 
 func (s *reads) getSearch(w http.ResponseWriter, r *request) error {
-	return s.search(w, r, r.params, nil, nil)
+	return s.search(w, r, r.params, &api.SearchRequest{})
 }
 
 // postSearch takes the parameters as a body. Those of the read may be in the URL as well.
 func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
-	var body api.SearchRequest
-	if err := record.Object(r.body, &body); err != nil {
+	body, err := r.searchBody()
+	if err != nil {
 		return err
 	}
-	p := params{}
+	// The strings of a body have the syntax of the parameters with the same names, so they take their places.
+	p := params{
+		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
+		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
+	}
+	maps.DeleteFunc(p, func(_, value string) bool { return value == "" })
 	for name, value := range r.params {
-		p[name] = value
-	}
-	for name, value := range map[string]string{
-		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "facets": strings.Join(body.Facets, ","),
-		"diversity": body.Diversity, "require": body.Require, "consistency": body.Consistency,
-	} {
-		if value != "" {
-			p[name] = value
-		}
-	}
-	if body.Limit != nil {
-		p["limit"] = strconv.FormatUint(*body.Limit, 10)
+		p[name] = cmp.Or(p[name], value)
 	}
 	if body.MinIndex != 0 {
-		p["min_index"] = strconv.FormatUint(body.MinIndex, 10)
+		delete(p, "min_index")
 	}
-	p.setWording(&body)
-	if body.Explain {
-		p["explain"] = "true"
-	}
-	p.setPage(body)
-	return s.search(w, r, p, body.Exclude, body.Vector)
+	return s.search(w, r, p, body)
 }
 
-// search answers the search with the parameters p. A body may add ids to leave out, and the vector.
-func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []string, vector []float32) error {
-	req, err := searchRequest(p)
-	if err == nil && len(vector) > 0 {
-		req.Vector, err = packVector("vector", vector)
+// searchBody returns the body of POST /search, which it decodes only for the first caller. After an error the request must end.
+func (r *request) searchBody() (*api.SearchRequest, error) {
+	if r.search != nil {
+		return r.search, nil
 	}
+	r.search = new(api.SearchRequest)
+	return r.search, record.Object(r.body, r.search)
+}
+
+func (s *reads) search(w http.ResponseWriter, r *request, p params, body *api.SearchRequest) error {
+	req, err := searchRequest(p, body)
 	if err != nil {
 		return err
 	}
-	if len(req.Vector) > 0 { // a cursor depends on the numbers, not on how they were written
-		p = maps.Clone(p)
-		p["vector"] = string(req.Vector)
-	}
-	if _, err := p.choice("order", api.OrderNew, api.OrderTrending); err != nil {
-		return err
-	}
-	l, err := p.listing("search", exclude)
-	if err != nil {
-		return err
-	}
-	req.Page, req.Sort, req.Without = l.page, l.sort, l.without
 	found, ref, err := s.data.Search(r.Context(), req)
 	if err != nil {
 		return err
@@ -80,53 +65,65 @@ func (s *reads) search(w http.ResponseWriter, r *request, p params, exclude []st
 	return writeFound(w, found)
 }
 
-func searchRequest(p params) (req data.SearchRequest, err error) {
-	req.Text = strings.ToValidUTF8(p["q"], " ")
-	if req.Filter, err = filter.Parse(p["filter"]); err != nil {
-		return req, err
+// searchRequest returns the search that a request asks for. The numbers, flags and arrays of a POST are in body, and everything
+// else is in p.
+func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error) {
+	conditions, badFilter := filter.Parse(p["filter"])
+	vector, badVector := p.vector("vector")
+	user, badUser := p.id("user", "")
+	collection, badCollection := p.id("collection", api.DefaultCollection)
+	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 0, api.MaxFeedLimit)
+	facets := p.names("facets", body.Facets)
+	badFacets := checkAttributes("facets", facets, api.MaxFacets, "whose values are to be counted", "*", filter.ID)
+	diversity, badDiversity := p.diversity()
+	typos, badTypos := p.flag("typos") // true also for an empty value
+	highlight := p.names("highlight", body.Highlight)
+	badHighlight := checkAttributes("highlight", highlight, api.MaxHighlighted, "in which matches are to be marked", "*")
+	explain, badExplain := p.flag("explain")
+	require, badRequire := p.choice("require", api.RequireComplete)
+	read, badRead := p.read()
+	_, badOrder := p.choice("order", api.OrderNew, api.OrderTrending)
+
+	noTypos := p["typos"] != "" && !typos
+	if body.Typos != nil {
+		noTypos = !*body.Typos
+		p = p.with("typos", strconv.FormatBool(*body.Typos)) // for the cursor, which a GET can continue
 	}
-	if req.Vector, err = p.vector("vector"); err != nil {
-		return req, err
+	if body.Limit != nil {
+		limit, badLimit = inRange("limit", *body.Limit, 0, api.MaxFeedLimit)
 	}
-	if req.User, err = p.id("user", ""); err != nil {
-		return req, err
+	read.MinIndex = cmp.Or(body.MinIndex, read.MinIndex)
+	var badDimension error
+	if len(body.Vector) > 0 {
+		vector, badDimension = packVector("vector", body.Vector)
 	}
-	if req.Collection, err = p.id("collection", api.DefaultCollection); err != nil {
-		return req, err
+	if len(vector) > 0 {
+		p = p.with("vector", string(vector)) // a cursor depends on the numbers, not on how they were written
 	}
-	limit, err := p.uint("limit", api.DefaultFeedLimit, 0, api.MaxFeedLimit)
-	if err != nil {
-		return req, err
+	l, badListing := p.listing("search", body)
+
+	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacets, badDiversity, badTypos, badHighlight, badExplain,
+		badRequire, badRead, badDimension, badOrder, badListing)
+	return data.SearchRequest{Read: read, Page: l.page, SearchRequest: query.SearchRequest{
+		Collection: collection, Text: strings.ToValidUTF8(p["q"], " "), Vector: vector, Filter: conditions, User: user, Limit: int(limit),
+		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
+		Complete: require != "", Sort: l.sort, Without: l.without,
+	}}, err
+}
+
+// checkAttributes refuses more than limit names, and any name that is reserved or is no id. purpose ends the sentence that says which
+// attributes to name instead.
+func checkAttributes(param string, names []string, limit int, purpose string, reserved ...string) error {
+	if n := len(names); n > limit {
+		return api.BadField(param, "%d attributes, limit %d", n, limit).Exceeds(float64(n), float64(limit), "attributes")
 	}
-	req.Limit = int(limit)
-	if facets := p["facets"]; facets != "" {
-		req.Facets = splitNames(facets)
-	}
-	if n := len(req.Facets); n > api.MaxFacets {
-		return req, api.BadField("facets", "%d attributes, limit %d", n, api.MaxFacets).Exceeds(float64(n), api.MaxFacets, "attributes")
-	}
-	for _, f := range req.Facets {
-		if f == "*" || f == filter.ID {
-			return req, api.BadField("facets", "%q is no attribute; name those whose values are to be counted", f)
+	for _, name := range names {
+		if slices.Contains(reserved, name) {
+			return api.BadField(param, "%q is no attribute; name those %s", name, purpose)
 		}
-		if err := api.CheckID("facets", f); err != nil {
-			return req, err
+		if err := api.CheckID(param, name); err != nil {
+			return err
 		}
 	}
-	if req.Diversity, err = p.diversity(); err != nil {
-		return req, err
-	}
-	if err := p.wording(&req); err != nil {
-		return req, err
-	}
-	if req.Explain, err = p.flag("explain"); err != nil {
-		return req, err
-	}
-	complete, err := p.choice("require", api.RequireComplete)
-	if err != nil {
-		return req, err
-	}
-	req.Complete = complete != ""
-	req.Read, err = p.read()
-	return req, err
+	return nil
 }

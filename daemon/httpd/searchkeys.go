@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/record"
 )
 
 // forSearches reports whether the role search permits a route, too.
@@ -18,13 +17,15 @@ func (rt route) forSearches() bool {
 // checkSearchScope keeps a key with the role search out of the cluster's own collections, which describe change feeds and the
 // fleet. It runs before a request is forwarded, because the member that gets it no longer checks the key.
 func checkSearchScope(r *request) error {
-	var body api.SearchRequest
+	inBody := ""
 	if r.Method == http.MethodPost {
-		if err := record.Object(r.body, &body); err != nil {
+		body, err := r.searchBody()
+		if err != nil {
 			return err
 		}
+		inBody = body.Collection
 	}
-	for _, name := range []string{r.params["collection"], body.Collection} {
+	for _, name := range []string{r.params["collection"], inBody} {
 		if strings.HasPrefix(name, api.ReservedPrefix) {
 			return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the collection %s belongs to the cluster; reading it needs a key with the role read", quoted(name)))
 		}

@@ -288,7 +288,8 @@ type request struct {
 	earlier bool          // that member runs an earlier version
 	within  time.Duration // how long it may run where it is forwarded to; 0: as any
 
-	searchOnly bool // its key may use the route only through the role search
+	searchOnly bool               // its key may use the route only through the role search
+	search     *api.SearchRequest // the decoded body, see searchBody; nil: not decoded yet
 
 	// until is when the caller's time is over, zero where it gave none. The context of Request ends then,
 	// caller only when the caller is gone; nil: the two are the same.

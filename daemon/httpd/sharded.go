@@ -2,7 +2,6 @@ package httpd
 
 import (
 	"errors"
-	"maps"
 	"net/http"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -22,11 +21,7 @@ const pathSharded = "/sharded"
 func inSharded(h handler) handler {
 	return func(w http.ResponseWriter, r *request) error {
 		if r.params["collection"] == "" {
-			r.params = maps.Clone(r.params)
-			if r.params == nil {
-				r.params = params{}
-			}
-			r.params["collection"] = api.ShardedCollection
+			r.params = r.params.with("collection", api.ShardedCollection)
 		}
 		return h(w, r)
 	}

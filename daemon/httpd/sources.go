@@ -55,11 +55,7 @@ func (s *sources) list(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	page, ref, err := s.data.Sources(r.Context(), collection, after, int(limit), read)
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, page)
+	return writeRead(w, page, ref, err)
 }
 
 func (s *sources) get(w http.ResponseWriter, r *request) error {
@@ -69,11 +65,7 @@ func (s *sources) get(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	source, ref, err := s.data.Source(r.Context(), collection, name, read)
-	if err != nil {
-		return err
-	}
-	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
-	return writeJSON(w, http.StatusOK, source)
+	return writeRead(w, source, ref, err)
 }
 
 func (s *sources) forget(w http.ResponseWriter, r *request) error {
