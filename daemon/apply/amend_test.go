@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // writeAt applies an entry with the given time, and fails if a record is refused.
@@ -55,7 +56,7 @@ func TestAmend_KeepsTheValuesOfEarlierSignals(t *testing.T) {
 				signals, recent = signals+weight*fade(age), recent+weight*fade(entity.RecentSpeed*age)
 			}
 			view := g.store.NewView()
-			item, _, err := query.Item(view, "default", "a", at)
+			item, _, err := querytest.Item(view, "default", "a", at)
 			c, _ := query.Collection(view, "default")
 			key := entity.AppendRowKey(nil, c.ID, "a")
 			record, _, _ := view.Get(key)

@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -118,7 +119,7 @@ func (g *group) item(collection, id string) (query.Details, bool) {
 	g.t.Helper()
 	view := g.store.NewView()
 	defer view.Close()
-	item, ok, err := query.Item(view, collection, id, now)
+	item, ok, err := querytest.Item(view, collection, id, now)
 	if err != nil {
 		g.t.Fatalf("item %q: %v", id, err)
 	}
@@ -603,13 +604,13 @@ func TestMachine_FeedFollowsSignals(t *testing.T) {
 	}
 	view := g.store.NewView()
 	defer view.Close()
-	ranking, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 1000, Now: now})
+	ranking, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 1000, Now: now})
 	if err != nil || len(ranking.Items) != 300 {
 		t.Fatalf("feed of %d, %v", len(ranking.Items), err)
 	}
 	feed := ranking.Items
 	for i, r := range feed {
-		item, _, err := query.Item(view, "default", r.ID, now)
+		item, _, err := querytest.Item(view, "default", r.ID, now)
 		if err != nil || item.Score != r.Score {
 			t.Fatalf("%q scores %g in the feed and %g alone (%v)", r.ID, r.Score, item.Score, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -256,7 +257,7 @@ func TestInteractions_GrowWithTheFeature(t *testing.T) {
 		g.write(docs...)
 		g.write(views...)
 		v := g.store.NewView()
-		feed, err := query.Feed(v, query.FeedRequest{Collection: command.DefaultCollection, Limit: items, User: "u", Unseen: true})
+		feed, err := querytest.Feed(v, query.FeedRequest{Collection: command.DefaultCollection, Limit: items, User: "u", Unseen: true})
 		if v.Close(); err != nil || items-len(feed.Items) != tc.want {
 			t.Errorf("with %s the feed leaves out %d items, %v; want %d", tc.feature, items-len(feed.Items), err, tc.want)
 		}

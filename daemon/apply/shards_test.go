@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -162,7 +163,7 @@ func TestCopy_HasWhatAReplicatedCollectionHas(t *testing.T) {
 			}
 		}
 		for _, id := range ids {
-			want, exists, err := query.Item(view, "whole", id, now)
+			want, exists, err := querytest.Item(view, "whole", id, now)
 			if err != nil {
 				rt.Fatal(err)
 			}

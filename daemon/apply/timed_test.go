@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // finding makes the log use the capability, and declares a signal type for each meaning.
@@ -169,7 +170,7 @@ func TestFeed_FollowsTheMeaningOfSignals(t *testing.T) {
 		order       query.Order
 		items       int
 	}{{"likes dogs", "dog", query.ByUser, 13}, {"saw dogs", "cat", query.ByScore, 13}, {"dislikes a cat", "dog", query.ByUser, 15}} {
-		feed, err := query.Feed(v, query.FeedRequest{Collection: "default", Limit: 20, User: tc.user, Personal: true, Unseen: true, Now: now})
+		feed, err := querytest.Feed(v, query.FeedRequest{Collection: "default", Limit: 20, User: tc.user, Personal: true, Unseen: true, Now: now})
 		if err != nil || len(feed.Items) != tc.items || feed.Order != tc.order || !strings.HasPrefix(feed.Items[4].ID, tc.first) {
 			t.Errorf("%s: %+v, %v; want %d items in the order %s, first %ss", tc.user, feed, err, tc.items, tc.order, tc.first)
 		}

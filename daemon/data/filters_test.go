@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -142,14 +143,14 @@ func (s *shop) check(t *testing.T, behind bool) {
 		name: "replicated",
 		search: func(r query.SearchRequest) query.SearchResult {
 			r.Collection, r.Now = "whole", noon
-			found, err := query.Search(whole, r)
+			found, err := querytest.Search(whole, r)
 			if err != nil || (found.Unindexed > 0) != behind {
 				t.Fatalf("search %+v: %d items are not indexed, error %v", r, found.Unindexed, err)
 			}
 			return found
 		},
 		feed: func(r FeedRequest) query.Ranking {
-			found, err := query.Feed(whole, query.FeedRequest{
+			found, err := querytest.Feed(whole, query.FeedRequest{
 				Collection: "whole", Now: noon, Limit: r.Limit, User: r.User, Personal: !r.ByScore, Unseen: !r.Seen, Like: r.Like, Filter: r.Filter,
 			})
 			if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // product is the model of an item for the tests of pages.
@@ -186,7 +187,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				found := checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					r := r
 					var d *scatter
-					search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
+					search := func(r query.SearchRequest) (query.SearchResult, error) { return querytest.Search(whole, r) }
 					r.Limit = limit
 					if sharded {
 						d = over()
@@ -214,7 +215,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 						if sharded {
 							return feedShards(d, c, req)
 						}
-						return query.Feed(whole, query.FeedRequest{
+						return querytest.Feed(whole, query.FeedRequest{
 							Collection: "whole", Limit: req.Limit, Skip: skip, Filter: req.Filter, Without: req.Without, Like: req.Like, Diversity: req.Diversity,
 						})
 					})

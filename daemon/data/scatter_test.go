@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -259,7 +260,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			if rapid.IntRange(0, 3).Draw(t, "diverse") == 0 {
 				r.Diversity = query.Diversity{Attribute: "year", Most: 1}
 			}
-			want, err := query.Search(whole, r)
+			want, err := querytest.Search(whole, r)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -269,7 +270,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			}
 			like := FeedRequest{Like: []string{"m1", "m2"}[:rapid.IntRange(1, 2).Draw(t, "like")], Limit: max(r.Limit, 1), User: r.User, Filter: r.Filter, Diversity: r.Diversity}
 			like.Without = []string{"m3", "m2", "m0"}[:rapid.IntRange(0, 3).Draw(t, "exclude")]
-			feed, err := query.Feed(whole, query.FeedRequest{
+			feed, err := querytest.Feed(whole, query.FeedRequest{
 				Collection: "whole", Now: noon, Like: like.Like, Limit: like.Limit, User: r.User, Filter: r.Filter, Diversity: r.Diversity, Without: like.Without,
 			})
 			similar, failed := feedShards(newScatter(x.p, c, read), c, like)

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -120,7 +121,7 @@ func TestRankShards_IsTheFeedOfAReplicatedCollection(t *testing.T) {
 		}
 		whole, done := holding(t, c, items)
 		defer done()
-		want, err := query.Feed(whole, query.FeedRequest{Collection: c.Name, Limit: req.Limit, User: req.User, Diversity: req.Diversity})
+		want, err := querytest.Feed(whole, query.FeedRequest{Collection: c.Name, Limit: req.Limit, User: req.User, Diversity: req.Diversity})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -160,7 +161,7 @@ func TestScatter_NamesWhatIsMissing(t *testing.T) {
 		left, done := holding(t, c, slices.DeleteFunc(slices.Clone(items), func(i ranked) bool { return slices.Contains(down, p.Of(shard.SlotOf(c.Name, i.id))) }))
 		defer done()
 		req := FeedRequest{Limit: rapid.IntRange(1, 30).Draw(t, "limit")}
-		want, err := query.Feed(left, query.FeedRequest{Collection: c.Name, Limit: req.Limit})
+		want, err := querytest.Feed(left, query.FeedRequest{Collection: c.Name, Limit: req.Limit})
 		if err != nil {
 			t.Fatal(err)
 		}

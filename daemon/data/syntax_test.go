@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 func TestSearchShards_PhrasesAndSynonymsAreThoseOfAReplicatedCollection(t *testing.T) {
@@ -47,7 +48,7 @@ func TestSearchShards_PhrasesAndSynonymsAreThoseOfAReplicatedCollection(t *testi
 				NoTypos: rapid.Bool().Draw(t, "no typos"),
 			}
 			r.Text, r.Phrases = query.Parse(words(typed, 3))
-			want, err := query.Search(whole, r)
+			want, err := querytest.Search(whole, r)
 			if err != nil {
 				t.Fatal(err)
 			}

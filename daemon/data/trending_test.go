@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -156,7 +157,7 @@ func checkTrends(t *rapid.T, x *twins, all map[string]*story, now int64) {
 	read := func(sharded bool, p Page, limit int) ([]query.Hit, string) {
 		r := r
 		var d *scatter
-		search := func(r query.SearchRequest) (query.SearchResult, error) { return query.Search(whole, r) }
+		search := func(r query.SearchRequest) (query.SearchResult, error) { return querytest.Search(whole, r) }
 		r.Limit = limit
 		if sharded {
 			d = newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart { return readAll(t, parts, c, q) })

@@ -24,7 +24,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
-	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -232,7 +232,7 @@ func TestReader_ChangesGiveTheState(t *testing.T) {
 		view := r.View()
 		defer view.Close()
 		for _, id := range []string{"a", "b", "c"} {
-			have, ok, err := query.Item(view, "default", id, now)
+			have, ok, err := querytest.Item(view, "default", id, now)
 			if err != nil {
 				rt.Fatalf("item %s: %v", id, err)
 			}

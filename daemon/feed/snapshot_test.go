@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/feed"
-	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // copied is the data of a consumer. It ignores an event at or below the as_of of the row that the event changes.
@@ -83,7 +83,7 @@ func TestSnapshot_ThenTheLog(t *testing.T) {
 		view := r.View()
 		defer view.Close()
 		for _, id := range []string{"a", "b", "c"} {
-			have, ok, err := query.Item(view, "default", id, now)
+			have, ok, err := querytest.Item(view, "default", id, now)
 			if err != nil {
 				rt.Fatalf("item %s: %v", id, err)
 			}

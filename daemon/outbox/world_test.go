@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )
@@ -255,7 +256,7 @@ func (s *site) shows(item string) uint64 {
 	if err != nil {
 		s.w.t.Fatalf("pending: %v", err)
 	}
-	got, ok, err := query.ItemWith(view, "default", item, wall, pending)
+	got, ok, err := querytest.ItemWith(view, "default", item, wall, pending)
 	if err != nil || !ok {
 		s.w.t.Fatalf("item %s: %t, %v", item, ok, err)
 	}
@@ -271,7 +272,7 @@ func (s *site) feed() []string {
 	if err != nil {
 		s.w.t.Fatalf("pending: %v", err)
 	}
-	got, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 10, Now: wall, User: "u", Pending: pending})
+	got, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 10, Now: wall, User: "u", Pending: pending})
 	if err != nil {
 		s.w.t.Fatalf("feed: %v", err)
 	}

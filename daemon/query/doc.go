@@ -1,5 +1,8 @@
 // Package query reads one group's state: the feed of a collection, and single items.
 //
+// Collection reads a schema from the replicated state. A query takes that schema and a view of one part of the collection: the
+// replicated state again, or a copy of a shard.
+//
 // A query runs on a view, so its result reflects exactly one applied index, view.Position. The time for which
 // scores are computed is an argument; the package reads no clock. For the same view and time every member
 // returns the same order, because items are ordered by exact masses, not by the floats computed from them.

@@ -78,7 +78,7 @@ type Ranked struct {
 	number uint32 // 0: unknown, or the item has none
 }
 
-// Ranking is the result of Feed.
+// Ranking is the result of FeedOf.
 type Ranking struct {
 	Items []Ranked `json:"Items"`
 	Order Order    `json:"Order"`
@@ -91,21 +91,9 @@ type Ranking struct {
 	Best uint64 `json:"Best,omitempty"`
 }
 
-// Feed returns the first items of a collection, at most Limit, without those that the user hides and those that
+// FeedOf returns the first items that a view has of c, at most Limit, without those that the user hides and those that
 // Diversity excludes. Unless the request asks for another order, they are ordered by descending mass, then by ascending
-// id; items without signals come last. Errors: *NoCollectionError, *NoItemError, *IndexBehindError, or those of the store.
-func Feed(view *state.View, r FeedRequest) (Ranking, error) {
-	c, err := schema(view, r.Collection)
-	if err != nil {
-		return Ranking{}, err
-	}
-	if c.Sharded {
-		return Ranking{}, &ShardedError{c}
-	}
-	return FeedOf(view, c, r)
-}
-
-// FeedOf is Feed for a view that has the items of c, and not its schema: a copy of a shard.
+// id; items without signals come last. Errors: *NoItemError, *IndexBehindError, or those of the store.
 func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, err error) {
 	f := feed{view: view, c: c.ID, schema: &c, pending: r.Pending, skip: r.Skip, without: slices.Sorted(slices.Values(r.Without))}
 	if r.User != "" {
@@ -145,7 +133,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	return out, nil
 }
 
-// feed is the state of one call of Feed.
+// feed is the state of one call of FeedOf.
 type feed struct {
 	view    *state.View
 	c       entity.CollectionID

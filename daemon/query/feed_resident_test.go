@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -26,7 +27,7 @@ func anyOffer(rng *rand.Rand, i int) command.Item {
 func (g *group) feedOf(r query.FeedRequest) []query.Ranked {
 	view := g.store.NewView()
 	r.Collection, r.Now = "default", now
-	found, err := query.Feed(view, r)
+	found, err := querytest.Feed(view, r)
 	if err := errors.Join(err, view.Close()); err != nil {
 		g.t.Fatalf("feed: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // Items are found by the words that they share with the given ones, without signals and embeddings. Rare words count more.
@@ -43,7 +44,7 @@ func TestFeed_LikeByText(t *testing.T) {
 		view := g.store.NewView()
 		defer view.Close() // also after a failure: closing the store waits for it
 		r := query.FeedRequest{Collection: "default", Like: strings.Split(tc.like, ","), Filter: filter, User: "u", Limit: 10, Now: now, Explain: true}
-		feed, err := query.Feed(view, r)
+		feed, err := querytest.Feed(view, r)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +80,7 @@ func TestFeed_LikeNeedsMoreThanACommonWordOfTheTitle(t *testing.T) {
 	g.index(256)
 	view := g.store.NewView()
 	defer view.Close()
-	feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Limit: 20, Now: now})
+	feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Limit: 20, Now: now})
 	var got []string
 	for _, x := range feed.Items {
 		got = append(got, x.ID)
@@ -111,7 +112,7 @@ func TestFeed_LikeLeavesOutExcludedItemsOfEveryList(t *testing.T) {
 	for without, want := range map[string]string{
 		"nothing": "users vector text", "text": "users vector", "vector": "users text", "users": "vector text", "given text users": "vector",
 	} {
-		feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Without: strings.Fields(without), Limit: 9, Now: now})
+		feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Without: strings.Fields(without), Limit: 9, Now: now})
 		var got []string
 		for _, x := range feed.Items {
 			got = append(got, x.ID)
@@ -137,7 +138,7 @@ func TestFeed_LikeFillsThePlacesOfExcludedItems(t *testing.T) {
 	g.index(256)
 	view := g.store.NewView()
 	defer func() { _ = view.Close() }()
-	feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Like: all[:1], Without: all[1:50], Limit: 1000, Now: now})
+	feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Like: all[:1], Without: all[1:50], Limit: 1000, Now: now})
 	var got []string
 	for _, x := range feed.Items {
 		got = append(got, x.ID)

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 func TestSearch_ByVector(t *testing.T) {
@@ -68,14 +69,14 @@ func TestSearch_ByVector(t *testing.T) {
 	}
 	view := g.store.NewView()
 	defer view.Close()
-	_, err := query.Search(view, query.SearchRequest{Collection: "default", Vector: east[:4], Limit: 1})
+	_, err := querytest.Search(view, query.SearchRequest{Collection: "default", Vector: east[:4], Limit: 1})
 	if e, ok := errors.AsType[*query.DimensionError](err); !ok || e.Have != 1 || e.Want != 2 {
 		t.Errorf("a vector of another dimension: %v", err)
 	}
 	// Feeds take the same filter.
 	land, _ := filter.Parse("kind:land,height:8..")
 	for _, like := range [][]string{nil, {"north"}} {
-		feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 5, Now: now, Filter: land, Like: like})
+		feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 5, Now: now, Filter: land, Like: like})
 		if err != nil || !slices.Equal(ids(query.SearchResult{Hits: hitsOf(feed)}), []string{"west"}) {
 			t.Errorf("feed like %v with a filter: %+v, %v", like, feed.Items, err)
 		}

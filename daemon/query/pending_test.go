@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // A filter also holds for items that are not indexed yet, or with former attributes only. Responses say that some are.
@@ -40,16 +41,16 @@ func TestFilter_HoldsForPendingItems(t *testing.T) {
 			}
 		}
 		r := query.FeedRequest{Collection: "default", Limit: 10, Now: now, Filter: filter}
-		feed, err := query.Feed(view, r)
+		feed, err := querytest.Feed(view, r)
 		if got := ids(query.SearchResult{Hits: hitsOf(feed)}); err != nil || slices.Contains(got, tc.not) || len(got) == 0 || feed.Unindexed == 0 {
 			t.Errorf("feed with %s: %v, %v, %d unindexed", tc.filter, got, err, feed.Unindexed)
 		}
 		r.Complete = true
-		if _, err := query.Feed(view, r); !errors.As(err, new(*query.IndexBehindError)) {
+		if _, err := querytest.Feed(view, r); !errors.As(err, new(*query.IndexBehindError)) {
 			t.Errorf("a complete feed with %s: %v", tc.filter, err)
 		}
 	}
-	all, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 10, Now: now, Complete: true})
+	all, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 10, Now: now, Complete: true})
 	if err != nil || len(all.Items) != 6 {
 		t.Errorf("a feed without a filter needs no index: %d items, %v", len(all.Items), err)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -130,7 +131,7 @@ func BenchmarkPersonal(b *testing.B) {
 					r.Like = []string{popularItem(rng)}
 				}
 				view := g.store.NewView()
-				got, err := query.Feed(view, r)
+				got, err := querytest.Feed(view, r)
 				if err := errors.Join(err, view.Close()); err != nil || got.Order == query.ByScore {
 					b.Fatalf("feed by %s, %v", got.Order, err)
 				}

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // skewed returns a number below n; k has a probability that is about proportional to 1/(k+10).
@@ -83,7 +84,7 @@ func TestFeed_PersonalDoesNotDependOnMemory(t *testing.T) {
 			var answers []any
 			for _, g := range groups {
 				view := g.store.NewView()
-				feed, err := query.Feed(view, r)
+				feed, err := querytest.Feed(view, r)
 				_, missing := errors.AsType[*query.NoItemError](err)
 				if closed := view.Close(); closed != nil || err != nil && !missing {
 					t.Fatal(err, closed)

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/vector"
@@ -253,7 +254,7 @@ func TestFeed_PersonalIsTheFrontOfAFullSort(t *testing.T) {
 		}
 		w.view(t, func(view *state.View) {
 			for _, r.Limit = range []int{1, 2, 5, 100} {
-				feed, err := query.Feed(view, r)
+				feed, err := querytest.Feed(view, r)
 				if err != nil {
 					t.Fatalf("feed: %v", err)
 				}
@@ -281,7 +282,7 @@ func TestFeed_Explains(t *testing.T) {
 	w.masses[5] = entity.MakeMass(5e6, 0)
 	w.view(t, func(view *state.View) {
 		r := query.FeedRequest{Collection: "default", Limit: 10, Now: now, User: "u0", Personal: true, Unseen: true, Explain: true}
-		feed, err := query.Feed(view, r)
+		feed, err := querytest.Feed(view, r)
 		if err != nil || len(feed.Items) != 3 {
 			t.Fatalf("feed %+v, %v", feed, err)
 		}
@@ -293,7 +294,7 @@ func TestFeed_Explains(t *testing.T) {
 			t.Errorf("second %q with %g because of %+v", last.ID, last.Score, e)
 		}
 		r.Like = []string{"nothing"}
-		if _, err := query.Feed(view, r); err == nil {
+		if _, err := querytest.Feed(view, r); err == nil {
 			t.Error("a feed of items like one that does not exist")
 		} else if e, ok := errors.AsType[*query.NoItemError](err); !ok || e.ID != "nothing" {
 			t.Errorf("error %v", err)

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -108,7 +109,7 @@ func TestSearch_PhrasesAndNegations(t *testing.T) {
 	defer func() { _ = view.Close() }()
 	r = typedIn("dark" + strings.Repeat(" -a", query.MaxWords))
 	r.Collection = "default"
-	if _, err := query.Search(view, r); !errors.As(err, new(*query.TooManyWordsError)) {
+	if _, err := querytest.Search(view, r); !errors.As(err, new(*query.TooManyWordsError)) {
 		t.Errorf("too many negations: got %v", err)
 	}
 }

@@ -20,16 +20,6 @@ func (e *NoCollectionError) Problem() *api.Problem {
 	return api.NewProblem(api.CodeUnknownCollection, e.Error())
 }
 
-// ShardedError reports that the items of a collection are in shards, and not in this state.
-type ShardedError struct{ Collection entity.Collection }
-
-func (e *ShardedError) Error() string {
-	return fmt.Sprintf("collection %q is sharded, which this request does not support yet", e.Collection.Name)
-}
-
-// Problem implements api.ClientError.
-func (e *ShardedError) Problem() *api.Problem { return api.NewProblem(api.CodeSharded, e.Error()) }
-
 // Details is one item with the totals of its signals.
 type Details struct {
 	Collection string
@@ -51,25 +41,8 @@ type Signal struct {
 	Score  float64 // the weight of the type times the decayed sum
 }
 
-// Item returns an item with its scores at now, a Unix time in milliseconds; false if the item does not exist,
-// even if it has signals. Errors: *NoCollectionError, or those of the store.
-func Item(view *state.View, collection, id string, now int64) (Details, bool, error) {
-	return ItemWith(view, collection, id, now, Pending{})
-}
-
-// ItemWith is Item with the pending operations included.
-func ItemWith(view *state.View, collection, id string, now int64, pending Pending) (Details, bool, error) {
-	c, err := schema(view, collection)
-	if err != nil {
-		return Details{}, false, err
-	}
-	if c.Sharded {
-		return Details{}, false, &ShardedError{c}
-	}
-	return ItemOf(view, c, id, now, pending)
-}
-
-// ItemOf is ItemWith for a view that has the items of c, and not its schema: a copy of a shard.
+// ItemOf returns an item with its scores at now, a Unix time in milliseconds, and with the pending operations included; false if
+// the item does not exist, even if it has signals. The view has the items of c. Errors: those of the store.
 func ItemOf(view *state.View, c entity.Collection, id string, now int64, pending Pending) (Details, bool, error) {
 	doc, ok, err := document(view, c.ID, id)
 	if err != nil || !ok {
@@ -107,9 +80,6 @@ func ItemOf(view *state.View, c entity.Collection, id string, now int64, pending
 	return item, true, nil
 }
 
-// Collection returns a collection. Errors: *NoCollectionError, or those of the store.
-func Collection(view *state.View, name string) (entity.Collection, error) { return schema(view, name) }
-
 // dimension returns the number of floats in the embedding of an item; 0 if there is none.
 func dimension(view *state.View, c entity.CollectionID, id string) (int, error) {
 	record, ok, err := view.Get(entity.AppendEmbeddingKey(nil, c, id))
@@ -123,8 +93,8 @@ func dimension(view *state.View, c entity.CollectionID, id string) (int, error) 
 	return e.Dimension(), nil
 }
 
-// schema reads the record of a collection.
-func schema(view *state.View, name string) (entity.Collection, error) {
+// Collection returns a collection. Errors: *NoCollectionError, or those of the store.
+func Collection(view *state.View, name string) (entity.Collection, error) {
 	record, ok, err := columns.Get(view, entity.CollectionKey(name))
 	if err != nil {
 		return entity.Collection{}, fmt.Errorf("read collection %q: %w", name, err)

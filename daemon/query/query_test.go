@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -113,7 +114,7 @@ func TestFeed_IsTheFrontOfAFullSort(t *testing.T) {
 		})
 		withItems(t, items, func(view *state.View) {
 			for _, limit := range []int{0, 1, 2, 3, 5, 8, 20, 100} {
-				got, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: limit, Now: now})
+				got, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: limit, Now: now})
 				if err != nil {
 					t.Fatalf("feed of %d: %v", limit, err)
 				}
@@ -167,7 +168,7 @@ func TestFeed_HidesAndDiversifies(t *testing.T) {
 		}
 		withItems(t, items, func(view *state.View) {
 			r := query.FeedRequest{Collection: "default", Limit: limit, Now: now, User: "u", Diversity: query.Diversity{Attribute: "g", Most: most}}
-			feed, err := query.Feed(view, r)
+			feed, err := querytest.Feed(view, r)
 			if err != nil {
 				t.Fatalf("feed: %v", err)
 			}
@@ -191,7 +192,7 @@ func TestFeed_SaysThatDiversityIsExhausted(t *testing.T) {
 			items = append(items, fixture{id: fmt.Sprintf("i%03d", i), row: row(true, 0, now), attrs: `{"g":"a"}`})
 		}
 		withItems(t, items, func(view *state.View) {
-			feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 2, Now: now, Diversity: query.Diversity{Attribute: "g", Most: 1}})
+			feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 2, Now: now, Diversity: query.Diversity{Attribute: "g", Most: 1}})
 			if err != nil || len(feed.Items) != 1 || feed.Exhausted != exhausted {
 				t.Errorf("of %d items: %d in the feed, exhausted %t, %v, want 1, %t", n, len(feed.Items), feed.Exhausted, err, exhausted)
 			}
@@ -210,7 +211,7 @@ func TestFeed_GivesScoresAndAttributes(t *testing.T) {
 		{id: "gone", row: row(false, 9e6, now)},
 	}
 	withItems(t, items, func(view *state.View) {
-		feed, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 10, Now: now})
+		feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 10, Now: now})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -234,7 +235,7 @@ func TestItem_GivesTotals(t *testing.T) {
 	t.Parallel()
 	r := row(true, 2_500_000, now)
 	withItems(t, []fixture{{id: "a", row: r}, {id: "ghost", row: row(false, 1e6, now)}, {id: "new", row: row(true, 0, 0)}}, func(view *state.View) {
-		got, ok, err := query.Item(view, "default", "a", now)
+		got, ok, err := querytest.Item(view, "default", "a", now)
 		if err != nil || !ok || len(got.Signals) != 1 {
 			t.Fatalf("item = %+v, %t, %v", got, ok, err)
 		}
@@ -245,11 +246,11 @@ func TestItem_GivesTotals(t *testing.T) {
 		if got.Collection != "default" || got.ID != "a" || got.Version != 9 || got.Created != 8 || string(got.Attrs) != `{"id":1}` {
 			t.Errorf("item %+v", got)
 		}
-		if got, ok, err := query.Item(view, "default", "new", now); err != nil || !ok || got.Score != 0 || got.Signals[0] != (query.Signal{Type: "view"}) {
+		if got, ok, err := querytest.Item(view, "default", "new", now); err != nil || !ok || got.Score != 0 || got.Signals[0] != (query.Signal{Type: "view"}) {
 			t.Errorf("item without signals = %+v, %t, %v", got, ok, err)
 		}
 		for _, id := range []string{"ghost", "unknown"} {
-			if _, ok, err := query.Item(view, "default", id, now); ok || err != nil {
+			if _, ok, err := querytest.Item(view, "default", id, now); ok || err != nil {
 				t.Errorf("item %q: %t, %v, want none", id, ok, err)
 			}
 		}
@@ -259,8 +260,8 @@ func TestItem_GivesTotals(t *testing.T) {
 func TestQuery_UnknownCollection(t *testing.T) {
 	t.Parallel()
 	withItems(t, nil, func(view *state.View) {
-		_, feedErr := query.Feed(view, query.FeedRequest{Collection: "nowhere", Limit: 1, Now: now})
-		_, _, itemErr := query.Item(view, "nowhere", "a", now)
+		_, feedErr := querytest.Feed(view, query.FeedRequest{Collection: "nowhere", Limit: 1, Now: now})
+		_, _, itemErr := querytest.Item(view, "nowhere", "a", now)
 		for _, err := range []error{feedErr, itemErr} {
 			if e, ok := errors.AsType[*query.NoCollectionError](err); !ok || e.Name != "nowhere" {
 				t.Errorf("error = %v", err)
@@ -298,7 +299,7 @@ func TestFeed_ReportsAFaultyState(t *testing.T) {
 			t.Fatal(err)
 		}
 		view := store.NewView()
-		if _, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: 1, Now: now}); err == nil || err.Error() != tc.want {
+		if _, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 1, Now: now}); err == nil || err.Error() != tc.want {
 			t.Errorf("%s: feed = %v, want %s", tc.name, err, tc.want)
 		}
 		if err := errors.Join(view.Close(), store.Close()); err != nil {
@@ -332,7 +333,7 @@ func BenchmarkFeed(b *testing.B) {
 					b.Run(fmt.Sprintf("%s/items=%d/limit=%d", spread.name, n, limit), func(b *testing.B) {
 						b.ReportAllocs()
 						for b.Loop() {
-							if _, err := query.Feed(view, query.FeedRequest{Collection: "default", Limit: limit, Now: now}); err != nil {
+							if _, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: limit, Now: now}); err != nil {
 								b.Fatal(err)
 							}
 						}

@@ -58,7 +58,7 @@ type SearchRequest struct {
 	Skip int `json:"-"`
 }
 
-// SearchResult is the result of Search.
+// SearchResult is the result of SearchOf.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
 	// Matches is the number of items that contain all words or, if there is none, any word; -1: not known, because a
@@ -156,21 +156,9 @@ func (e *IndexBehindError) Problem() *api.Problem {
 	return api.NewProblem(api.CodeIndexBehind, e.Error()).Exceeds(float64(e.Unindexed), 0, "items")
 }
 
-// Search returns the items that match a text and a filter, and that the user does not hide. Items that contain all words
-// precede the others; otherwise they are ordered by score, then by age. Errors: *NoCollectionError, *TooManyWordsError,
+// SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. Items that contain
+// all words precede the others; otherwise they are ordered by score, then by age. Errors: *TooManyWordsError,
 // *FacetError, *IndexBehindError, or those of the store.
-func Search(view *state.View, r SearchRequest) (SearchResult, error) {
-	c, err := schema(view, r.Collection)
-	if err == nil && c.Sharded {
-		err = &ShardedError{c}
-	}
-	if err != nil {
-		return SearchResult{}, err
-	}
-	return SearchOf(view, c, r)
-}
-
-// SearchOf is Search for a view that has the items of c, and not its schema: a copy of a shard.
 func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchResult, error) {
 	s := search{view: view, c: &c, r: r, analyzer: c.Analyzer()}
 	if n := len(r.Vector) / entity.FloatBytes; n > 0 && c.Dimension > 0 && n != c.Dimension {
@@ -216,7 +204,7 @@ func (s *search) stats() text.Stats {
 	return text.Stats{Items: uint64(s.index.Items), Length: s.index.Length}
 }
 
-// search is the state of one call of Search.
+// search is the state of one call of SearchOf.
 type search struct {
 	view     *state.View
 	c        *entity.Collection

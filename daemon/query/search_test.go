@@ -24,6 +24,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -105,7 +106,7 @@ func (g *group) search(r query.SearchRequest) query.SearchResult {
 	view := g.store.NewView()
 	defer view.Close()
 	r.Collection, r.Now = cmp.Or(r.Collection, "default"), now
-	got, err := query.Search(view, r)
+	got, err := querytest.Search(view, r)
 	if err != nil {
 		g.t.Fatalf("search for %q: %v", r.Text, err)
 	}
@@ -532,10 +533,10 @@ func TestSearch_InTrouble(t *testing.T) {
 		t.Errorf("%d items are pending, want %d: an entry indexes %d", got, items-2*indexed, indexed)
 	}
 	view := g.store.NewView()
-	if _, err := query.Search(view, query.SearchRequest{Collection: "default", Text: "common", Complete: true}); !errors.As(err, new(*query.IndexBehindError)) {
+	if _, err := querytest.Search(view, query.SearchRequest{Collection: "default", Text: "common", Complete: true}); !errors.As(err, new(*query.IndexBehindError)) {
 		t.Errorf("a complete index is required: %v", err)
 	}
-	_, err := query.Search(view, query.SearchRequest{Collection: "default", Text: strings.Repeat("word ", 10_000)})
+	_, err := querytest.Search(view, query.SearchRequest{Collection: "default", Text: strings.Repeat("word ", 10_000)})
 	if e, ok := errors.AsType[*query.TooManyWordsError](err); !ok || e.Words != 10_000 {
 		t.Errorf("a text of 10,000 words: %v", err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -142,7 +143,7 @@ func (t *tidal) ask(r query.SearchRequest) (ids []string, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	r.Collection, r.Limit = command.DefaultCollection, 10
-	found, err := query.Search(view, r)
+	found, err := querytest.Search(view, r)
 	for _, h := range found.Hits {
 		ids = append(ids, h.ID)
 	}
@@ -153,7 +154,7 @@ func (t *tidal) ask(r query.SearchRequest) (ids []string, err error) {
 func (t *tidal) feed(user string, personal bool) (ids []string, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	found, err := query.Feed(view, query.FeedRequest{Collection: command.DefaultCollection, User: user, Limit: 10, Now: now, Personal: personal, Unseen: true})
+	found, err := querytest.Feed(view, query.FeedRequest{Collection: command.DefaultCollection, User: user, Limit: 10, Now: now, Personal: personal, Unseen: true})
 	for _, r := range found.Items {
 		ids = append(ids, r.ID)
 	}

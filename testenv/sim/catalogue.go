@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -112,7 +113,7 @@ func (g *catalogue) mark(what string, open func() *state.View) {
 	if x.Left > 0 {
 		g.c.sometimes(what + " after a change of settings")
 	}
-	if feed, err := query.Feed(view, personalFeed(0)); err == nil && feed.Order == query.ByUser {
+	if feed, err := querytest.Feed(view, personalFeed(0)); err == nil && feed.Order == query.ByUser {
 		g.c.sometimes(what + " with a personal feed")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -514,7 +515,7 @@ func (cl *clients) serveItem(o *op, view *state.View, at ident.EntryID) (seen ui
 
 // versionIn reads an item from a state.
 func versionIn(view *state.View, n name, now int64) (version, error) {
-	d, ok, err := query.Item(view, n.collection, n.item, now)
+	d, ok, err := querytest.Item(view, n.collection, n.item, now)
 	if err != nil || !ok {
 		return version{}, err
 	}
@@ -553,7 +554,7 @@ func (e *unrankedError) Error() string {
 
 // feedIn reads a feed from a state and returns its items, sorted by name.
 func feedIn(view *state.View, r query.FeedRequest) (ids []string, err error) {
-	feed, err := query.Feed(view, r)
+	feed, err := querytest.Feed(view, r)
 	if err != nil {
 		return nil, err
 	}

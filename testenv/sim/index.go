@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -56,7 +57,7 @@ func foldSearches(h uint64, view *state.View, collection string) (uint64, error)
 		if r.Collection = collection; r.Limit == 0 {
 			r.Limit = 20
 		}
-		found, err := query.Search(view, r)
+		found, err := querytest.Search(view, r)
 		if _, other := errors.AsType[*query.DimensionError](err); other {
 			continue // the first embedding of this run had another dimension
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 )
 
 // deliverEvery is the pace at which a process looks into its outbox.
@@ -193,7 +194,7 @@ func (b *outboxes) read(m *member) {
 	var d query.Details
 	ok := false
 	if err == nil {
-		d, ok, err = query.ItemWith(view, command.DefaultCollection, item, m.wall().UnixMilli(), pending)
+		d, ok, err = querytest.ItemWith(view, command.DefaultCollection, item, m.wall().UnixMilli(), pending)
 	}
 	if err != nil {
 		if !m.damaged && m.trouble == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -17,7 +18,7 @@ const queriedUsers = 5
 // same order and with the same scores.
 func hashResults(h uint64, v *state.View) (uint64, error) {
 	r := query.FeedRequest{Collection: command.DefaultCollection, Limit: 5, Now: 1, Explain: true}
-	popular, err := query.Feed(v, r)
+	popular, err := querytest.Feed(v, r)
 	if err != nil {
 		return 0, err
 	}
@@ -42,7 +43,7 @@ func hashResults(h uint64, v *state.View) (uint64, error) {
 		return 0, err
 	}
 	for _, r := range all {
-		feed, err := query.Feed(v, r)
+		feed, err := querytest.Feed(v, r)
 		if err != nil {
 			return 0, fmt.Errorf("feed %+v: %w", r, err)
 		}
