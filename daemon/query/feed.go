@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 // FeedRequest asks for the items of a collection with the highest scores.
@@ -473,32 +474,7 @@ func push(top []Ranked, found Ranked, limit int) []Ranked {
 		const page = 128 // a larger limit may never be reached
 		top = make([]Ranked, 0, min(limit, page))
 	}
-	if len(top) == limit {
-		top[0] = found
-		sink(top, 0)
-	} else if top = append(top, found); len(top) == limit {
-		for i := limit / 2; i >= 0; i-- {
-			sink(top, i)
-		}
-	}
-	return top
-}
-
-// sink restores the heap below i. In the heap every item precedes its parent.
-func sink(heap []Ranked, i int) {
-	for {
-		last := i
-		for child := 2*i + 1; child <= 2*i+2 && child < len(heap); child++ {
-			if Precedence(heap[last], heap[child]) < 0 {
-				last = child
-			}
-		}
-		if last == i {
-			return
-		}
-		heap[i], heap[last] = heap[last], heap[i]
-		i = last
-	}
+	return heap.Keep(top, found, limit, Precedence)
 }
 
 // settled reports whether last precedes every item that was not examined yet, that is every item from the

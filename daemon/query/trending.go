@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 // Trending orders items by the falling score of their entity.Trend, then by falling mass. It is the only key of its Sort.
@@ -58,8 +59,7 @@ type trending struct {
 
 // bestTrending returns the first items of a set in the order Trending, at most the limit of the request, which is at least 1.
 //
-// It collects items until it has twice the limit, and then keeps the better half, whose last item is a bar for later ones. A group
-// of items whose recent signals cannot reach the bar is skipped.
+// The last of the best items so far is a bar for later ones. A group of items whose recent signals cannot reach the bar is skipped.
 func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
 	table, trends, moment, err := s.trends()
 	if err != nil {
@@ -73,12 +73,7 @@ func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
 	}
 	limit := s.r.Limit
 	var top []trending
-	var bar trending // number 0: there is none yet
-	trim := func() {
-		if slices.SortFunc(top, compare); len(top) > limit {
-			top, bar = top[:limit], top[limit-1]
-		}
-	}
+	var bar trending                                 // number 0: there is none yet
 	for group, set := range slices.Backward(items) { // new items have high numbers, and trend more often than old ones
 		if set == 0 || moment.Bound(trends.Peak(uint32(group))) < bar.score {
 			continue
@@ -93,13 +88,13 @@ func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
 			if bar.number != 0 && compare(x, bar) > 0 {
 				continue
 			}
-			top = append(top, x)
-			if len(top)-limit >= limit {
-				trim()
+			top = heap.Keep(top, x, limit, compare)
+			if len(top) == limit {
+				bar = top[0]
 			}
 		}
 	}
-	trim()
+	slices.SortFunc(top, compare)
 	best := make([]*sortable, len(top))
 	for i, x := range top {
 		best[i] = &sortable{id: table.ID(x.number), number: x.number}
