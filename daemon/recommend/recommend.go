@@ -14,6 +14,8 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
+
+	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 const (
@@ -117,7 +119,7 @@ func (r *Ranking) At(place int) Scored {
 		r.unsorted--
 		r.order[0], r.order[r.unsorted] = r.order[r.unsorted], r.order[0]
 		if r.unsorted > 0 {
-			sink(r.order[:r.unsorted], 0)
+			heap.Sink(r.order[:r.unsorted], 0, cmp.Compare)
 		}
 	}
 	x, _ := r.Find(^uint32(r.order[at]))
@@ -201,7 +203,7 @@ func mostSimilar(members []*Member, shared []uint64, rarity *[MaxItems]uint64) [
 		}
 		u := sampled{items: items, shared: common, similarity: similarity(sum, len(items))}
 		similar, highest[0] = append(similar, u), ^u.similarity
-		sink(highest, 0)
+		heap.Sink(highest, 0, cmp.Compare)
 	}
 	similar = slices.DeleteFunc(similar, tooLow)
 	slices.SortFunc(similar, func(a, b sampled) int {
@@ -247,9 +249,7 @@ func (r *Ranking) scale(best uint64) {
 		}
 		r.scores[i], r.order[i] = scaled, scaled<<32|uint64(^r.scored.numbers[i])
 	}
-	for i := len(r.order)/2 - 1; i >= 0; i-- {
-		sink(r.order, i)
-	}
+	heap.Init(r.order, cmp.Compare)
 }
 
 // Because returns the numbers of the requesting user's items that contributed most to the score of item n: at most
