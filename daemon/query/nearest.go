@@ -19,10 +19,6 @@ import (
 const (
 	// FusedItems is the number of items of each list that are fused, and of candidates of a search by vector.
 	FusedItems = 200
-	// fusedOffset is added to the ranks of items in fused lists: the larger it is, the less the first ranks matter.
-	fusedOffset = 10
-	// fusedOne is a score of 1 of a fused list.
-	fusedOne = 1_000_000
 )
 
 // near is an item whose embedding may be similar.
@@ -210,12 +206,6 @@ func (s *search) byVector() (SearchResult, error) {
 	return out, nil
 }
 
-// merged is the place of an item in a result that is merged from the orders by text and by vector.
-type merged struct {
-	score        float64
-	text, vector int // ranks from 1; 0: none
-}
-
 // merge merges the best candidates by text with the items with the most similar embeddings.
 func (s *search) merge(candidates []candidate) ([]candidate, error) {
 	f := feed{view: s.view, c: s.c.ID, schema: s.c}
@@ -224,42 +214,26 @@ func (s *search) merge(candidates []candidate) ([]candidate, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.merged = map[uint32]merged{}
-	byID := map[string]candidate{}
-	var words, vectors []string
+	words, vectors := make([]candidate, 0, FusedItems), make([]candidate, len(all))
 	for _, c := range candidates {
 		if len(words) == FusedItems {
 			break
 		}
-		r := Ranked{}
-		var ok bool
-		if r.ID, ok, err = f.itemOf(c.number); err != nil {
+		_, exists, err := f.itemOf(c.number)
+		if err != nil {
 			return nil, err
 		}
-		if !ok {
-			continue
+		if exists {
+			words = append(words, c)
 		}
-		words = append(words, r.ID)
-		byID[r.ID] = c
-		s.merged[c.number] = merged{text: len(words)}
 	}
 	for i, x := range all {
-		vectors = append(vectors, x.id)
-		if _, ok := byID[x.id]; !ok {
-			byID[x.id] = candidate{number: x.number}
-		}
-		m := s.merged[x.number]
-		m.vector = i + 1
-		s.merged[x.number] = m
+		vectors[i].number = x.number
 	}
-	ids, scores := fuse(words, vectors)
-	candidates = candidates[:0]
-	for _, id := range ids {
-		c := byID[id]
-		m := s.merged[c.number]
-		m.score = float64(scores[id]) / fusedOne
-		s.merged[c.number] = m
-		candidates = append(candidates, c)
+	s.merged, candidates = map[uint32]fused[candidate]{}, candidates[:0]
+	for _, x := range fuse(nil, words, vectors, 1, func(c *candidate) uint32 { return c.number }) {
+		s.merged[x.item.number] = x
+		candidates = append(candidates, *x.item)
 	}
 	return candidates, nil
 }
@@ -276,21 +250,4 @@ func (f *feed) embedding(id string) ([]byte, error) {
 		return nil, fmt.Errorf("read embedding of item %q: %w", id, err)
 	}
 	return e.Vector, nil
-}
-
-// fuse merges ranked lists of ids, best first, by reciprocal rank fusion (G. Cormack et al., 2009): an id's score is the sum
-// of 1/(fusedOffset + rank) over the lists, with ranks from 1, times fusedOne. At equal scores, ids are ordered by their
-// first place in the lists.
-func fuse(lists ...[]string) (ids []string, scores map[string]uint64) {
-	scores = map[string]uint64{}
-	for _, list := range lists {
-		for i, id := range list {
-			if _, ok := scores[id]; !ok {
-				ids = append(ids, id)
-			}
-			scores[id] += fusedOne / uint64(fusedOffset+i+1)
-		}
-	}
-	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(scores[b], scores[a]) })
-	return ids, scores
 }

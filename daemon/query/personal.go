@@ -274,37 +274,6 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 	return nil
 }
 
-// textsDivisor is how many times less a rank by text counts than one by users or by vector. What people do with items says more
-// about them than words in common, which fill the feed where there is little else.
-const textsDivisor = 4
-
-// FuseLike fuses the lists of a feed of items like others. Each item has an explanation with its ranks.
-func FuseLike(users, texts, vectors []Ranked) (fused []Ranked) {
-	places := map[string]int{}
-	add := func(items []Ranked, divisor int, set func(*Ranks, int)) {
-		for i, r := range items {
-			at, ok := places[r.ID]
-			if !ok {
-				at, places[r.ID] = len(fused), len(fused)
-				r.rating, r.Explanation = 0, cmp.Or(r.Explanation, &Explanation{})
-				fused = append(fused, r)
-			}
-			set(&fused[at].Explanation.Ranks, i+1)
-			fused[at].rating += fusedOne / uint64(divisor*(fusedOffset+i+1))
-		}
-	}
-	add(users, 1, func(r *Ranks, at int) { r.Users = at })
-	add(texts, textsDivisor, func(r *Ranks, at int) { r.Text = at })
-	add(vectors, 1, func(r *Ranks, at int) { r.Vector = at })
-	slices.SortStableFunc(fused, func(a, b Ranked) int { return cmp.Compare(b.rating, a.rating) })
-	for i := range fused {
-		r := &fused[i]
-		r.Score = float64(r.rating) / fusedOne
-		r.Explanation.Personal = r.Score
-	}
-	return fused
-}
-
 // directions returns the embeddings of items that have one.
 func (f *feed) directions(ids []string) (all [][]byte, err error) {
 	for _, id := range ids {

@@ -224,7 +224,7 @@ type search struct {
 	without text.Set         // the items that the filter excludes, or that the user hides; nil: none
 	columns *columns.Columns // nil: not used yet; see table
 	sums    *text.Sums
-	merged  map[uint32]merged // by number; nil: the order is that of the text
+	merged  map[uint32]fused[candidate] // by number; nil: the order is that of the text
 
 	unlisted int // matches that are not in the sums, see shortlist
 }
@@ -475,8 +475,9 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 			}
 		}
 		if m, ok := s.merged[c.number]; ok {
-			if hit.Score = m.score; hit.Explanation != nil {
-				hit.Explanation.Text, hit.Explanation.Vector = m.text, m.vector
+			hit.Score = m.score()
+			if hit.Explanation != nil {
+				hit.Explanation.Text, hit.Explanation.Vector = m.ranks.Text, m.ranks.Vector
 			}
 		}
 		out.Hits = append(out.Hits, hit)

@@ -101,34 +101,3 @@ func Combine(shards []Statistics) (all Statistics) {
 	}
 	return all
 }
-
-// Fuse merges the best hits by text with the best ones by vector, as a search for both does.
-func Fuse(words, vectors []Hit, explain bool) (hits []Hit) {
-	all := map[string]Hit{}
-	ranked := func(hits []Hit, set func(x *TextExplanation, rank int)) (ids []string) {
-		for i, h := range hits {
-			if before, ok := all[h.ID]; ok {
-				h = before
-			}
-			if explain {
-				if h.Explanation == nil {
-					h.Explanation = &TextExplanation{}
-				}
-				set(h.Explanation, i+1)
-			}
-			all[h.ID] = h
-			ids = append(ids, h.ID)
-		}
-		return ids
-	}
-	ids, scores := fuse(
-		ranked(words, func(x *TextExplanation, rank int) { x.Text = rank }),
-		ranked(vectors, func(x *TextExplanation, rank int) { x.Vector = rank }),
-	)
-	for _, id := range ids {
-		h := all[id]
-		h.Score = float64(scores[id]) / fusedOne
-		hits = append(hits, h)
-	}
-	return hits
-}
