@@ -273,10 +273,9 @@ func (f *feed) document(r *Ranked) error {
 // diverse takes items in order, skipping those with a value that has reached its limit. It first examines a
 // few times limit items, which is usually enough, and only if necessary as many as diversityScan allows.
 func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
-	key := entity.AppendString(nil, d.Attribute)
 	var top []Ranked
 	var out Ranking
-	shares := map[string]int{}
+	shares := d.shares()
 	looked := 0
 	for _, scan := range []int{4 * limit, diversityScan * limit} {
 		var err error
@@ -288,7 +287,7 @@ func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
 			if err := f.document(&r); err != nil {
 				return Ranking{}, err
 			}
-			if value, _ := entity.AttributeOf(r.Attrs, key); !take(shares, value, d.Most) {
+			if !shares.take(r.Attrs) {
 				continue
 			}
 			if out.Items = append(out.Items, r); len(out.Items) == limit {
@@ -314,12 +313,10 @@ func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, n
 		out.Items = ranked[:min(len(ranked), limit)]
 		return out, 0
 	}
-	key := entity.AppendString(nil, d.Attribute)
-	shares := map[string]int{}
+	shares := d.shares()
 	scan := diversityScan * limit
 	for _, r := range ranked[:min(len(ranked), scan)] {
-		value, _ := entity.AttributeOf(r.Attrs, key)
-		if !take(shares, value, d.Most) {
+		if !shares.take(r.Attrs) {
 			continue
 		}
 		if out.Items = append(out.Items, r); len(out.Items) == limit {
@@ -336,19 +333,33 @@ func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, n
 	return Ranking{}, min(4*max(len(ranked), limit), scan) + 1
 }
 
-// take counts an item with the given attribute value, unless one of the value's elements has reached its
-// limit.
-func take(shares map[string]int, value []byte, most int) bool {
+// shares counts the items of a list by the values of the attribute of a Diversity.
+type shares struct {
+	key    []byte // the attribute, as a JSON string
+	most   int    // 0: there is no limit
+	counts map[string]int
+}
+
+func (d Diversity) shares() shares {
+	return shares{entity.AppendString(nil, d.Attribute), d.Most, map[string]int{}}
+}
+
+// take counts an item with the given attributes, unless one of the elements of its value has reached the limit.
+func (s shares) take(attrs []byte) bool {
+	if s.most == 0 {
+		return true
+	}
+	value, _ := entity.AttributeOf(attrs, s.key)
 	if len(value) == 0 || value[0] == 'n' {
 		return true
 	}
 	for v := range entity.Elements(value) {
-		if shares[string(v)] >= most {
+		if s.counts[string(v)] >= s.most {
 			return false
 		}
 	}
 	for v := range entity.Elements(value) {
-		shares[string(v)]++
+		s.counts[string(v)]++
 	}
 	return true
 }
@@ -414,7 +425,7 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 		if rank != (entity.Mass{}) {
 			f.key = entity.AppendRowKey(f.key[:0], f.c, id)
 			if err := readRow(f.view, f.key, &row); err != nil {
-				return nil, fmt.Errorf("read row of item %q: %w", id, err)
+				return nil, err
 			}
 			found.Mass = row.Mass()
 			if full && found.Mass.Compare(top[0].Mass) < 0 {
@@ -444,12 +455,9 @@ func (f *feed) bestPending(limit int) (top []Ranked, err error) {
 	var row entity.Row
 	for _, id := range f.pending.items() {
 		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
-		record, ok, err := f.view.Get(f.key)
-		if err == nil && ok {
-			err = row.Decode(record)
-		}
+		ok, err := findRow(f.view, f.key, &row)
 		if err != nil {
-			return nil, fmt.Errorf("read row of item %q: %w", id, err)
+			return nil, err
 		}
 		if !ok || !row.Exists || f.selects != nil && !f.selects(row.Number) {
 			continue

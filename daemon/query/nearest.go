@@ -188,7 +188,7 @@ func (s *search) byVector() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
-	shares, diverse := map[string]int{}, entity.AppendString(nil, s.r.Diversity.Attribute)
+	shares := s.r.Diversity.shares()
 	for _, x := range all {
 		if len(out.Hits) >= s.r.Limit {
 			break
@@ -197,7 +197,7 @@ func (s *search) byVector() (SearchResult, error) {
 		if err := f.document(&hit.Ranked); err != nil {
 			return out, err
 		}
-		if value, _ := entity.AttributeOf(hit.Attrs, diverse); s.r.Diversity != (Diversity{}) && !take(shares, value, s.r.Diversity.Most) {
+		if !shares.take(hit.Attrs) {
 			continue
 		}
 		out.Hits = append(out.Hits, hit)

@@ -189,12 +189,9 @@ func (f *feed) numbers(ids []string, skipMissing bool) (numbers []uint32, err er
 	var row entity.Row
 	for _, id := range ids {
 		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
-		record, ok, err := f.view.Get(f.key)
-		if err == nil && ok {
-			err = row.Decode(record)
-		}
+		ok, err := findRow(f.view, f.key, &row)
 		if err != nil {
-			return nil, fmt.Errorf("read row of item %q: %w", id, err)
+			return nil, err
 		}
 		if !ok || !row.Exists {
 			if skipMissing {

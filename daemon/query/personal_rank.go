@@ -2,7 +2,6 @@ package query
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -103,7 +102,7 @@ func (f *feed) examine(top []Ranked, limit int, id string, number uint32) ([]Ran
 		var row entity.Row
 		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
 		if err := readRow(f.view, f.key, &row); err != nil {
-			return nil, fmt.Errorf("read row of item %q: %w", id, err)
+			return nil, err
 		}
 		found.Mass = row.Mass()
 	}

@@ -2,7 +2,6 @@ package query
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -155,7 +154,7 @@ func (s *search) rankOf(number uint32) (entity.Mass, error) {
 	}
 	var row entity.Row
 	if err := readRow(s.view, entity.AppendRowKey(nil, s.c.ID, name), &row); err != nil {
-		return entity.Mass{}, fmt.Errorf("read row of item %q: %w", name, err)
+		return entity.Mass{}, err
 	}
 	return row.Rank(), nil
 }

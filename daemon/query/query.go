@@ -50,15 +50,15 @@ func ItemOf(view *state.View, c entity.Collection, id string, now int64, pending
 	}
 	var row entity.Row
 	if err := readRow(view, entity.AppendRowKey(nil, c.ID, id), &row); err != nil {
-		return Details{}, false, fmt.Errorf("read row of item %q: %w", id, err)
+		return Details{}, false, err
 	}
 	pending.observe(&c, id, &row)
-	dimension, err := dimension(view, c.ID, id)
+	embedding, err := (&feed{view: view, c: c.ID}).embedding(id)
 	if err != nil {
 		return Details{}, false, err
 	}
 	item := Details{
-		Dimension:  dimension,
+		Dimension:  len(embedding) / entity.FloatBytes,
 		Collection: c.Name,
 		ID:         id,
 		Version:    doc.Version,
@@ -78,19 +78,6 @@ func ItemOf(view *state.View, c entity.Collection, id string, now int64, pending
 		}
 	}
 	return item, true, nil
-}
-
-// dimension returns the number of floats in the embedding of an item; 0 if there is none.
-func dimension(view *state.View, c entity.CollectionID, id string) (int, error) {
-	record, ok, err := view.Get(entity.AppendEmbeddingKey(nil, c, id))
-	if err != nil || !ok {
-		return 0, err
-	}
-	e, err := entity.DecodeEmbedding(record)
-	if err != nil {
-		return 0, fmt.Errorf("read embedding of item %q: %w", id, err)
-	}
-	return e.Dimension(), nil
 }
 
 // Collection returns a collection. Errors: *NoCollectionError, or those of the store.
@@ -123,17 +110,31 @@ func document(view *state.View, c entity.CollectionID, id string) (entity.Item, 
 	return doc, true, nil
 }
 
+// findRow decodes the row under key into row; false: there is none, and row is unchanged.
+func findRow(view *state.View, key []byte, row *entity.Row) (bool, error) {
+	record, ok, err := view.Get(key)
+	if err == nil && ok {
+		err = row.Decode(record)
+	}
+	if err != nil {
+		return false, rowError(key, err)
+	}
+	return ok, nil
+}
+
 // errNoRow reports a corrupt state: every item must have a row.
 var errNoRow = errors.New("an item without a row")
 
-// readRow decodes the row under key into row. The item must exist.
+// readRow is findRow for an item that exists.
 func readRow(view *state.View, key []byte, row *entity.Row) error {
-	record, ok, err := view.Get(key)
-	if err != nil {
-		return err
+	ok, err := findRow(view, key, row)
+	if err == nil && !ok {
+		return rowError(key, errNoRow)
 	}
-	if !ok {
-		return errNoRow
-	}
-	return row.Decode(record)
+	return err
+}
+
+func rowError(key []byte, err error) error {
+	_, _, id, _ := entity.ParseDataKey(key)
+	return fmt.Errorf("read row of item %q: %w", id, err)
 }

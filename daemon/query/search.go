@@ -436,8 +436,7 @@ func (s *search) matches(all bool) text.Set {
 // hits reads the documents of the best candidates. some is the number of items that match.
 func (s *search) hits(out *SearchResult, candidates []candidate, some int) error {
 	most := s.examined()
-	shares := map[string]int{}
-	diverse := entity.AppendString(nil, s.r.Diversity.Attribute)
+	shares := s.r.Diversity.shares()
 	examined := 0
 	for _, c := range candidates {
 		if len(out.Hits) >= s.r.Limit || examined == most {
@@ -463,10 +462,8 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 		if err != nil {
 			return err
 		}
-		if s.r.Diversity != (Diversity{}) {
-			if value, _ := entity.AttributeOf(doc.Attrs, diverse); !take(shares, value, s.r.Diversity.Most) {
-				continue
-			}
+		if !shares.take(doc.Attrs) {
+			continue
 		}
 		hit.Version, hit.Attrs, hit.Full, hit.Created = doc.Version, doc.Attrs, c.all, doc.Created
 		if s.r.Explain {

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"fmt"
 	"iter"
 	"math/bits"
 	"slices"
@@ -189,12 +188,9 @@ func (s *search) named(ids []string) (text.Set, error) {
 	items := text.NewSet(s.index.Next)
 	var row entity.Row
 	for _, id := range ids {
-		record, ok, err := s.view.Get(entity.AppendRowKey(nil, s.c.ID, id))
-		if err == nil && ok {
-			err = row.Decode(record)
-		}
+		ok, err := findRow(s.view, entity.AppendRowKey(nil, s.c.ID, id), &row)
 		if err != nil {
-			return nil, fmt.Errorf("read row of item %q: %w", id, err)
+			return nil, err
 		}
 		if ok {
 			items.Add(row.Number)

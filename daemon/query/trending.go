@@ -2,7 +2,6 @@ package query
 
 import (
 	"cmp"
-	"fmt"
 	"math/bits"
 	"slices"
 	"strings"
@@ -117,7 +116,7 @@ func (s *search) scoreTrends(hits []Hit) error {
 		h := &hits[i]
 		key = entity.AppendRowKey(key[:0], s.c.ID, h.ID)
 		if err := readRow(s.view, key, &row); err != nil {
-			return fmt.Errorf("read row of item %q: %w", h.ID, err)
+			return err
 		}
 		trend := moment.Trend(row.Recent.Mass, row.Signals())
 		h.Score, h.Mass = trend.Score(), row.Mass()
