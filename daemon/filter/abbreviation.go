@@ -66,7 +66,7 @@ func (c Condition) Sieve() Sieve {
 	return s
 }
 
-// Decide returns what Condition.HoldsValue would for a value with this abbreviation, if it is sure.
+// Decide returns what the function of Condition.Test would for a value with this abbreviation, if it is sure.
 func (s *Sieve) Decide(a Abbreviation) (holds, sure bool) {
 	sure = s.whole
 	for _, x := range s.spans {

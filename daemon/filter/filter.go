@@ -75,17 +75,6 @@ func (f Filter) Ranged() bool {
 	return slices.ContainsFunc(f, func(c Condition) bool { return !c.plain() })
 }
 
-// Unindexed returns the conditions that the postings cannot decide: those that are not Indexed, and all while the index is behind.
-// Otherwise an item that has just changed would be found by its former attributes.
-func (f Filter) Unindexed(x entity.Index) (left Filter) {
-	for _, c := range f {
-		if !c.Indexed() || x.Unindexed() > 0 {
-			left = append(left, c)
-		}
-	}
-	return left
-}
-
 // Extended reports whether a member without ident.CapFinding would take f for another filter.
 func (f Filter) Extended() bool { return slices.ContainsFunc(f, Condition.extended) }
 

@@ -83,10 +83,8 @@ func scalars(value []byte, yield func([]byte) bool) bool {
 	return yield(value)
 }
 
-// HoldsValue reports whether a scalar in canonical JSON satisfies c, without regard to c.Not. For many values, use Test.
-func (c Condition) HoldsValue(raw []byte) bool { return c.Test()(raw) }
-
-// Test returns HoldsValue as a function that has read the values and bounds of c once. It is safe for concurrent use.
+// Test returns a function that reports whether a scalar in canonical JSON satisfies c, without regard to c.Not. That function has
+// read the values and bounds of c once, and is safe for concurrent use.
 func (c Condition) Test() func(raw []byte) bool {
 	forms := make(map[string]bool, len(c.Values)) // true: also as a text; false: only as a number
 	var times []time.Time
