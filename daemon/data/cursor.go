@@ -19,23 +19,37 @@ const (
 	maxPosition = math.MaxInt32 / 2
 )
 
+// seal returns the cursor with these bytes and their checksum.
+func seal(b []byte) string {
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+}
+
+// unseal returns the bytes of a cursor, which are more than its header; nil: it is damaged.
+func unseal(cursor string) []byte {
+	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
+	end := len(b) - crc32.Size
+	if err != nil || end <= cursorHeader || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+		return nil
+	}
+	return b[:end]
+}
+
 func encodeCursor(list uint64, positions []int) string {
 	b := binary.BigEndian.AppendUint64([]byte{cursorVersion}, list)
 	for _, p := range positions {
 		b = binary.AppendUvarint(b, uint64(p))
 	}
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+	return seal(b)
 }
 
 // decodeCursor returns the count positions of a cursor for a list. Error: *api.Problem.
 func decodeCursor(cursor string, list uint64, count int) ([]int, error) {
-	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
-	end := len(b) - crc32.Size
-	if err != nil || end <= cursorHeader || b[0] != cursorVersion || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+	b := unseal(cursor)
+	if b == nil || b[0] != cursorVersion {
 		return nil, damagedCursor()
 	}
 	var positions []int
-	for rest := b[cursorHeader:end]; len(rest) > 0; {
+	for rest := b[cursorHeader:]; len(rest) > 0; {
 		p, n := binary.Uvarint(rest)
 		if n <= 0 || p > maxPosition {
 			return nil, damagedCursor()
@@ -62,7 +76,7 @@ const idCursorVersion = 2
 func encodeIDCursor(list uint64, position int, id string) string {
 	b := binary.BigEndian.AppendUint64([]byte{idCursorVersion}, list)
 	b = append(binary.AppendUvarint(b, uint64(position)), id...)
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+	return seal(b)
 }
 
 // decodeIDCursor reads what encodeIDCursor wrote for a list. The empty cursor is the beginning. Error: *api.Problem.
@@ -70,17 +84,16 @@ func decodeIDCursor(cursor string, list uint64) (position int, id string, err er
 	if cursor == "" {
 		return 0, "", nil
 	}
-	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
-	end := len(b) - crc32.Size
-	if err != nil || end <= cursorHeader || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+	b := unseal(cursor)
+	if b == nil {
 		return 0, "", damagedCursor()
 	}
 	if b[0] != idCursorVersion || binary.BigEndian.Uint64(b[1:]) != list {
 		return 0, "", foreignCursor()
 	}
-	p, n := binary.Uvarint(b[cursorHeader:end])
+	p, n := binary.Uvarint(b[cursorHeader:])
 	if n <= 0 || p > maxPosition {
 		return 0, "", damagedCursor()
 	}
-	return int(p), string(b[cursorHeader+n : end]), nil
+	return int(p), string(b[cursorHeader+n:]), nil
 }
