@@ -1,8 +1,9 @@
 // Package data carries out the reads and writes of clients on one member. It knows no HTTP.
 //
 // Guarantees: a write ends by its own deadline, and its error says whether anything happened; a read says which applied
-// index it reflects, and waits for the state that it asks for. Items of sharded collections are read from the members that
-// hold them (Shards).
+// index it reflects, and waits for the state that it asks for. A read of items looks up their collection, runs on each of its parts
+// and merges the results (readParts). A replicated collection is one local part; shards are read from the members that hold them
+// (Shards).
 //
 // Callers: httpd, events and feeds through daemon (wiring).
 package data

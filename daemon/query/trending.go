@@ -72,7 +72,8 @@ func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
 	}
 	limit := s.r.Limit
 	var top []trending
-	var bar trending                                 // number 0: there is none yet
+	var bar trending // number 0: there is none yet
+
 	for group, set := range slices.Backward(items) { // new items have high numbers, and trend more often than old ones
 		if set == 0 || moment.Bound(trends.Peak(uint32(group))) < bar.score {
 			continue
