@@ -99,7 +99,8 @@ func (p params) like() ([]string, error) {
 	case !plain && !asJSON:
 		return nil, nil
 	case !asJSON:
-		return checkedIDs("like", strings.Split(list, ","), api.MaxLike)
+		ids := strings.Split(list, ",")
+		return ids, checkNames("like", ids, api.MaxLike, "")
 	case plain:
 		return nil, api.BadField("like_ids", "cannot be combined with like; put all ids into like_ids")
 	}
@@ -107,19 +108,7 @@ func (p params) like() ([]string, error) {
 	if !utf8.ValidString(text) || json.Unmarshal([]byte(text), &ids) != nil || len(ids) == 0 {
 		return nil, api.BadField("like_ids", `%s is not a JSON array of at least one id, like ["a,b"]`, quoted(api.Shortened(text)))
 	}
-	return checkedIDs("like_ids", ids, api.MaxLike)
-}
-
-func checkedIDs(name string, ids []string, limit int) ([]string, error) {
-	if len(ids) > limit {
-		return nil, api.BadField(name, "has %d ids, limit %d", len(ids), limit).Exceeds(float64(len(ids)), float64(limit), "")
-	}
-	for _, id := range ids {
-		if err := api.CheckID(name, id); err != nil {
-			return nil, err
-		}
-	}
-	return ids, nil
+	return ids, checkNames("like_ids", ids, api.MaxLike, "")
 }
 
 // vector returns the parameter name, numbers separated by commas, as 32-bit floats in little-endian order; nil where it is not

@@ -75,9 +75,11 @@ func splitNames(list string) []string {
 	return names
 }
 
+// checkNames refuses more than limit names, and any name that is no id. The problem counts them in unit; without one, its detail
+// counts ids.
 func checkNames(param string, names []string, limit int, unit string) error {
 	if n := len(names); n > limit {
-		return api.BadField(param, "has %d %s, limit %d", n, unit, limit).Exceeds(float64(n), float64(limit), unit)
+		return api.BadField(param, "has %d %s, limit %d", n, cmp.Or(unit, "ids"), limit).Exceeds(float64(n), float64(limit), unit)
 	}
 	for _, name := range names {
 		if err := api.CheckID(param, name); err != nil {
