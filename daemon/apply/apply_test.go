@@ -584,7 +584,7 @@ func TestMachine_RosterMustBeTheSuccessor(t *testing.T) {
 	}
 }
 
-// A feed after a random log is a full sort of what query.Item says of each item.
+// A feed after a random log is a full sort of what query.ItemOf says of each item.
 func TestMachine_FeedFollowsSignals(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)

@@ -21,7 +21,7 @@ type SearchRequest struct {
 	Page Page
 }
 
-// Search returns the items that match. Errors: *BusyError, *ShardUnavailableError, those of query.Search and of a read.
+// Search returns the items that match. Errors: *BusyError, *ShardUnavailableError, those of query.SearchOf and of a read.
 func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer, Reflected, error) {
 	start := time.Now()
 	out, ref, err := d.search(ctx, req)
