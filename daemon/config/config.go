@@ -161,7 +161,7 @@ type Shards struct {
 // State configures the store of the replicated state.
 type State struct {
 	Cache int64 // bytes of memory for its blocks and memtables
-	// Columns is the most memory, in bytes, for the columns of the replicated collections, and for those of each copy of a shard.
+	// Columns is the most memory, in bytes, for all caches of reads: those of the replicated collections and of all copies of shards.
 	Columns int64
 }
 
@@ -318,7 +318,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		Shards:      doc.shards(ps),
 		State: State{
 			Cache:   int64(doc.State.Cache.within(ps, "state.cache", 32<<20, 32<<20, 1<<40)),
-			Columns: int64(doc.State.Columns.within(ps, "state.columns", 128<<20, 1<<20, 1<<40)),
+			Columns: int64(doc.State.Columns.within(ps, "state.columns", 512<<20, 1<<20, 1<<40)),
 		},
 		Election: doc.election(ps),
 		Forward:  doc.forward(ps),

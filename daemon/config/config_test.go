@@ -60,7 +60,7 @@ func TestParse_Defaults(t *testing.T) {
 			JoinWait: 4 * time.Second, LearnerTTL: 15 * time.Minute, ReplaceLost: "auto", ReplaceGrace: 10 * time.Second, RemovalGiveup: 10 * time.Minute,
 		},
 		Shards:   Shards{Count: 8, RecopyAfter: 10 * time.Minute, Deadline: time.Second},
-		State:    State{Cache: 32 << 20, Columns: 128 << 20},
+		State:    State{Cache: 32 << 20, Columns: 512 << 20},
 		Election: Election{Tick: 100 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 10},
 		Forward:  Forward{Connect: time.Second, Request: 5 * time.Second, FanOut: 2 * time.Second},
 		Status:   Status{Member: 500 * time.Millisecond},

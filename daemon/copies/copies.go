@@ -40,6 +40,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 const (
@@ -95,12 +96,12 @@ type Options struct {
 	Rate  int64
 	Load  func() snapshot.Load
 	Scrub integrity.Pace // may be zero
-	// DerivedBytes is divided among the copies, see state.Options. It may be zero.
-	DerivedBytes int64
-	Now          func() time.Time
-	Beat         beat.Beat
-	Foreground   bool // nothing runs beside the caller, who calls Round and Flush
-	Logger       *slog.Logger
+	// Budget is shared by all copies, see state.Options. It may be nil.
+	Budget     *memory.Budget
+	Now        func() time.Time
+	Beat       beat.Beat
+	Foreground bool // nothing runs beside the caller, who calls Round and Flush
+	Logger     *slog.Logger
 }
 
 // Manager keeps the copies of this member, and knows those of the others. It is safe for concurrent use.
@@ -120,7 +121,6 @@ type Manager struct {
 	schemaSum state.Sum
 	loaded    bool // Dir was read
 	leftover  bool // there may be a copy that is to be deleted
-	expected  int  // number of copies that this member is to hold
 	// unfinished has, by shard, a change of the directory of a closed copy that has failed; see attempt.
 	unfinished map[int]func() error
 
@@ -379,7 +379,6 @@ func (m *Manager) follow(view *state.View, p shard.Placement, first uint64) (err
 		return err
 	}
 	wanted, all := p.HeldBy(m.opts.Self()), m.all()
-	m.expected = len(wanted)
 	defer func() { m.keep(all) }() // also after an error: some may be closed
 	for _, h := range slices.Clone(all) {
 		if h.number > len(p.Shards) {
@@ -435,9 +434,6 @@ func (m *Manager) open(n int) *held {
 	h.mu.advanced = make(chan struct{})
 	o := m.opts.store(m.opts.dir(n))
 	o.OnFatal = func(err error) { m.fail(h, err) }
-	if n := int64(m.expected); n > 1 {
-		o.DerivedBytes = (o.DerivedBytes + n - 1) / n
-	}
 	store, err := state.Open(o)
 	if err == nil {
 		h.store = store

@@ -80,7 +80,6 @@ func (m *Manager) load() (err error) {
 		}
 	}
 	var all []*held
-	m.expected = len(numbers)
 	for _, n := range slices.Sorted(maps.Keys(numbers)) {
 		all = append(all, m.open(n))
 	}
@@ -224,7 +223,7 @@ func (o *Options) linkAll(from, to string) error {
 
 func (o *Options) store(dir string) state.Options {
 	return state.Options{
-		FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, DerivedBytes: o.DerivedBytes, Bulky: entity.BulkyTables(),
+		FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Budget: o.Budget, Bulky: entity.BulkyTables(),
 		SharesDisk: true, Foreground: o.Foreground,
 	}
 }

@@ -33,6 +33,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
@@ -90,7 +91,8 @@ type Options struct {
 	ShardCopies int
 	// Sizes of the log's segments. 0: by the size of the disk, and the default of package wal.
 	SegmentBytes, FirstSegmentBytes int64
-	CacheBytes, DerivedBytes        int64          // see state.Options
+	CacheBytes                      int64          // see state.Options
+	Budget                          *memory.Budget // see state.Options
 	Retention                       Retention      // may be zero
 	Scrub                           integrity.Pace // may be zero
 

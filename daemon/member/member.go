@@ -36,6 +36,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/rollback"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 // Network is what a member needs of the transport. *peer.Network implements it.
@@ -93,7 +94,8 @@ type Options struct {
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
 	SegmentBytes, FirstSegmentBytes int64
-	CacheBytes, DerivedBytes        int64 // see state.Options
+	CacheBytes                      int64 // see state.Options
+	DerivedBytes                    int64 // for the caches of reads of all stores, see memory.NewBudget
 
 	Retention lifecycle.Retention // may be zero
 	Scrub     integrity.Pace      // may be zero
@@ -160,6 +162,7 @@ type Member struct {
 	leadership *leadership.Leadership
 	copies     *copies.Manager
 	space      *space.Space
+	budget     *memory.Budget
 	indexer    *indexer
 	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
@@ -217,9 +220,10 @@ func New(o Options) *Member {
 	})
 	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
 	m.indexer = &indexer{leads: m.leadership.Leads, disk: m.space.Now, log: m.log}
+	m.budget = memory.NewBudget(o.DerivedBytes)
 	m.copies = m.newCopies()
 	if o.Metrics != nil {
-		o.Metrics.MustRegister(newColumnMetrics(m.stores))
+		o.Metrics.MustRegister(m.budget)
 	}
 	m.Recoverer = recovery.New(recovery.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
@@ -309,7 +313,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 	k := lifecycle.New(lifecycle.Options{
 		Dir: o.Dir, FS: o.FS, Network: m.net, Cluster: others{m.AddressBook, m.prober, m}, Name: o.Name, GRPCAddr: o.GRPCAddr, Self: id.ID, ClusterID: id.Cluster,
 		Tick: o.Tick, Beat: o.Beat, HeartbeatTicks: o.HeartbeatTicks, ElectionTicks: o.ElectionTicks, Limits: o.Limits,
-		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes, DerivedBytes: o.DerivedBytes,
+		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes, Budget: m.budget,
 		Retention: o.Retention, Scrub: o.Scrub,
 		ManualReseed: o.ManualReseed, ReseedWindow: o.ReseedWindow,
 		OnOpen: m.opened, Copies: m.copies, ShardCopies: o.Policy.ShardCopies,

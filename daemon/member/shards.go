@@ -22,7 +22,7 @@ func (m *Member) newCopies() *copies.Manager {
 		Replica: func() (copies.Replica, error) { return m.Replica() },
 		Fetch:   m.fetchCopy, Members: m.inContact, ReadLog: m.readLog,
 		Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
-		DerivedBytes: o.DerivedBytes, Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
+		Budget: m.budget, Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
 	})
 }
 

@@ -1,7 +1,6 @@
 package panel
 
 import (
-	"bytes"
 	"encoding/binary"
 	"iter"
 	"math"
@@ -12,11 +11,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 const (
-	// budgetShare is the part of state.Options.DerivedBytes that samples may take: one in so many.
-	budgetShare = 4
 	// maxChanges bounds watch.log. Reading a sample anew costs less than looking up half as many users.
 	maxChanges = 2048
 	// watchBytes is what a watch counts without its sample: a full log.
@@ -26,15 +24,12 @@ const (
 // cache holds the samples of one store. A commit only notes whom it changes. The next reader reads these users from its view, and
 // makes a sample that shares all others with the former one. That works for an earlier view, too.
 type cache struct {
-	budget  int64
 	aliases byte // their table
 
-	// mu guards the rest, and the watches. Commits need it, so it is never held while the store is read.
-	mu       sync.Mutex
+	// account guards the rest, and the watches. Commits need it, so it is never held while the store is read.
+	account  *memory.Account
 	revision uint64 // of the last commit
 	watches  map[entity.CollectionID]*watch
-	used     int64
-	uses     uint64 // counts the uses of samples, as a clock
 }
 
 // watch has the newest sample of a collection, and the changes that may concern it.
@@ -50,8 +45,7 @@ type watch struct {
 	log          []change
 	since, reach uint64
 
-	charged int64 // its part of cache.used
-	lastUse uint64
+	entry memory.Entry
 }
 
 // change is a write of the interactions of a user or, with isBlock, of a block of aliases.
@@ -68,25 +62,14 @@ type changes struct {
 	blocks map[uint32]bool
 }
 
-// cacheKey identifies the cache among those of a store.
-type cacheKey struct{}
-
-func newCache(budget int64, revision uint64) *cache {
-	return &cache{budget: budget / budgetShare, aliases: entity.AliasCountKey(0)[0], revision: revision, watches: map[entity.CollectionID]*watch{}}
-}
-
-func cacheOf(view *state.View) (*cache, error) {
-	derived, err := view.DerivedFor(cacheKey{}, func(budget int64, revision uint64) state.Derived { return newCache(budget, revision) })
-	if err != nil {
-		return nil, err
-	}
-	return derived.(*cache), nil
+func newCache(account *memory.Account, revision uint64) *cache {
+	return &cache{account: account, aliases: entity.AliasCountKey(0)[0], revision: revision, watches: map[entity.CollectionID]*watch{}}
 }
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	c.revision = revision
 	if len(c.watches) == 0 {
 		return
@@ -95,7 +78,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	for write := range writes {
 		key := write.Key
 		if write.Op == state.OpDeleteRange {
-			c.dropWithin(key, write.Value)
+			c.dropWithin(write)
 		} else if collection, _, ok := entity.ParseInteractionsKey(key); ok {
 			if w, user := c.watches[collection], entity.InteractionsUser(key); w != nil && position(user) <= w.reach {
 				w.note(change{revision: revision, user: user})
@@ -117,27 +100,19 @@ func (w *watch) note(x change) {
 	w.log = append(w.log, x)
 }
 
-// dropWithin drops the watches of the collections that may have interactions or aliases in a range of keys.
-func (c *cache) dropWithin(lower, upper []byte) {
-	overlaps := func(first, last []byte) bool {
-		return bytes.Compare(lower, last) <= 0 && bytes.Compare(first, upper) < 0
-	}
-	for id := range c.watches {
-		if overlaps(entity.InteractionsBounds(id, 0, math.MaxUint32)) || overlaps(entity.AliasBlockKey(id, 0), entity.AliasBlockKey(id, entity.FirstAlias)) {
-			c.drop(id)
+// dropWithin drops the watches of the collections that may have interactions or aliases in a deleted range.
+func (c *cache) dropWithin(write state.Write) {
+	for id, w := range c.watches {
+		if write.DeletesWithin(entity.InteractionsBounds(id, 0, math.MaxUint32)) ||
+			write.DeletesWithin(entity.AliasBlockKey(id, 0), entity.AliasBlockKey(id, entity.FirstAlias)) {
+			w.entry.Drop()
 		}
 	}
 }
 
-// drop removes a watch, so that the writes of its collection cost nothing again. Readers keep their samples.
-func (c *cache) drop(id entity.CollectionID) {
-	c.used -= c.watches[id].charged
-	delete(c.watches, id)
-}
-
 // load returns the sample of the view.
 func (p *Panel) load() (*sample, error) {
-	c, err := cacheOf(p.view)
+	c, err := state.CacheOf(p.view, memory.Samples, newCache)
 	if err != nil {
 		return nil, err
 	}
@@ -173,16 +148,15 @@ func (p *Panel) load() (*sample, error) {
 
 // use returns the watch of a collection, and begins one if there is none; nil: a sample of this revision cannot be kept.
 func (c *cache) use(id entity.CollectionID, revision uint64) *watch {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.uses++
+	c.account.Lock()
+	defer c.account.Unlock()
 	w := c.watches[id]
 	if w == nil {
-		w = &watch{since: c.revision, reach: math.MaxUint64}
+		w = &watch{since: c.revision, reach: math.MaxUint64, entry: c.account.NewEntry(func() { delete(c.watches, id) })}
 		c.watches[id] = w
-		c.charge(id, w, watchBytes)
+		w.entry.Resize(watchBytes)
 	}
-	w.lastUse = c.uses
+	w.entry.Touch()
 	if c.watches[id] != w || revision < w.since {
 		return nil
 	}
@@ -192,8 +166,8 @@ func (c *cache) use(id entity.CollectionID, revision uint64) *watch {
 // between returns what separates the sample of w from a revision, which may be earlier; false: it is not known, or too much.
 // REQUIRES: w.making held.
 func (c *cache) between(id entity.CollectionID, w *watch, revision uint64) (changed changes, ok bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	from, to := min(w.revision, revision), max(w.revision, revision)
 	if w.sample == nil || c.watches[id] != w || from < w.since || w.sample.reach() > w.reach {
 		return changed, false
@@ -221,8 +195,8 @@ func (c *cache) between(id entity.CollectionID, w *watch, revision uint64) (chan
 // keep adapts a watch to its new sample. REQUIRES: w.making held.
 func (c *cache) keep(id entity.CollectionID, w *watch) {
 	size, reach := w.sample.bytes(), w.sample.reach()
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	if c.watches[id] != w {
 		return
 	}
@@ -232,23 +206,5 @@ func (c *cache) keep(id entity.CollectionID, w *watch) {
 		w.since, w.reach = c.revision, ahead
 	}
 	w.reach = min(w.reach, ahead)
-	c.charge(id, w, watchBytes+size)
-}
-
-// charge records the size of a watch, and drops those that were used least recently until the rest is within the budget.
-func (c *cache) charge(id entity.CollectionID, w *watch, size int64) {
-	c.used += size - w.charged
-	w.charged = size
-	if size > c.budget {
-		c.drop(id) // before it displaces others in vain
-	}
-	for c.used > c.budget {
-		oldest := id
-		for other, x := range c.watches {
-			if other != id && (oldest == id || x.lastUse < c.watches[oldest].lastUse) {
-				oldest = other
-			}
-		}
-		c.drop(oldest)
-	}
+	w.entry.Resize(watchBytes + size)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -24,20 +23,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/testenv"
 )
 
 // group applies a log to a store. Its collections have the signal types view, shown and no.
 type group struct {
-	t     testing.TB
-	store *state.Store
-	m     *apply.Machine
-	next  uint64
-	now   int64 // Unix ms
+	t      testing.TB
+	store  *state.Store
+	budget *memory.Budget
+	m      *apply.Machine
+	next   uint64
+	now    int64 // Unix ms
 }
 
 func newGroup(t testing.TB, budget int64, collections ...string) *group {
-	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", DerivedBytes: budget}
+	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", Budget: memory.NewBudget(budget)}
 	genesis := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis.ConfState()}
 	check(t, opts.FS.MkdirAll("/copies", 0o700))
@@ -47,7 +48,7 @@ func newGroup(t testing.TB, budget int64, collections ...string) *group {
 	t.Cleanup(func() { check(t, store.Close()) })
 	m, err := apply.New(store)
 	check(t, err)
-	g := &group{t: t, store: store, m: m, next: 2, now: 1_760_000_000_000}
+	g := &group{t: t, store: store, budget: opts.Budget, m: m, next: 2, now: 1_760_000_000_000}
 	for _, feature := range []ident.Capabilities{ident.CapSearch, ident.CapInteractions, ident.CapFinding} {
 		g.apply(command.EncodeFeature(feature))
 	}
@@ -223,8 +224,8 @@ func TestSample_EqualsThePlainScan(t *testing.T) {
 		"few users":       {60, 400, 0, []string{"a", "b"}},
 		"barely a sample": {2150, 50, 0, []string{"a"}},
 		"many users":      {4500, 80, 0, []string{"a"}},
-		"room for one":    {60, 200, budgetShare * 3 * watchBytes / 2, []string{"a", "b", "c"}},
-		"no room":         {60, 40, budgetShare * (watchBytes + 100), []string{"a"}},
+		"room for one":    {60, 200, 3 * watchBytes / 2 * 8 / 7, []string{"a", "b", "c"}},
+		"no room":         {60, 40, (watchBytes + 100) * 8 / 7, []string{"a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tc.users > 2*recommend.MaxUsers {
@@ -255,14 +256,14 @@ func TestSample_EqualsThePlainScan(t *testing.T) {
 				if step == tc.steps/2 {
 					check(t, g.store.Checkpoint("/copies/1", read))
 				}
-				cache, err := cacheOf(views[0])
+				cache, err := state.CacheOf(views[0], memory.Samples, newCache)
 				check(t, err)
 				var used int64
 				for _, w := range cache.watches {
-					used += w.charged
+					used += w.entry.Bytes()
 				}
-				if used != cache.used || used > cache.budget {
-					t.Fatalf("the cache has %d bytes and counts %d, of at most %d", used, cache.used, cache.budget)
+				if counted := g.budget.Usage()[memory.Samples].Bytes; used != counted || used > cache.account.Largest() {
+					t.Fatalf("the cache has %d bytes and counts %d, of at most %d", used, counted, cache.account.Largest())
 				}
 			}
 		})
@@ -375,8 +376,8 @@ func BenchmarkCommitting(b *testing.B) {
 	g, t := newGroup(b, 0, "a"), &timed{}
 	g.fill("a", items, users)
 	view := g.view()
-	_, err := view.DerivedFor(cacheKey{}, func(_ int64, revision uint64) state.Derived {
-		t.cache = newCache(math.MaxInt64, revision)
+	_, err := state.CacheOf(view, memory.Samples, func(account *memory.Account, revision uint64) *timed {
+		t.cache = newCache(account, revision)
 		return t
 	})
 	check(b, errors.Join(err, view.Close()))

@@ -1,43 +1,35 @@
 package postings
 
 import (
-	"bytes"
-	"container/list"
 	"iter"
 	"math/bits"
-	"sync"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
 const (
-	// budgetShare is the cache's part of state.Options.DerivedBytes: a quarter as much again.
-	budgetShare = 4
-	// entryShare is the largest part of the cache that one entry may take.
-	entryShare = 4
 	// entryBytes is about what an entry takes besides its prefix and what its value refers to.
 	entryBytes = 256
 	// stampedBytes is the length of the longest prefix that has a stamp of its own.
 	stampedBytes = 32
 	// maxStamps bounds cache.stamps. An item of 30 words sets about 200 of them.
 	maxStamps = 1 << 16
+	// bytesPerStamp also bounds them, by the store's share of the budget.
+	bytesPerStamp = 1024
 )
 
 // cache keeps what readers of one store have read of its postings, or computed from them. Each entry depends only on the terms
 // that begin with a prefix. A commit stamps all prefixes of the terms that it writes with its revision, so an entry holds for a view
 // if its stamp is later than neither of the two. Signals write no terms, and leave all entries valid.
 type cache struct {
-	budget int64
-
-	// mu guards the rest. Commits need it, so it is never held while the store is read.
-	mu      sync.Mutex
+	// account guards the rest. Commits need it, so it is never held while the store is read.
+	account *memory.Account
 	stamps  []uint64 // revisions, by the hash of a collection and a prefix; a collision only makes an entry be read again
 	floor   uint64   // the revision at which any term may have changed last
-	entries map[entryKey]*list.Element
-	recent  list.List // of *entry; the front was used last
-	used    int64
+	entries map[entryKey]*entry
 }
 
 type entryKey struct {
@@ -46,18 +38,14 @@ type entryKey struct {
 }
 
 type entry struct {
-	key      entryKey
+	memory.Entry
 	value    any    // it does not change
 	revision uint64 // of the view that it is from
-	bytes    int64
 }
 
-type cacheKey struct{}
-
-func newCache(budget int64, revision uint64) state.Derived {
-	budget /= budgetShare
-	stamps := 1 << bits.Len64(uint64(min(budget/entryBytes, maxStamps-1)))
-	return &cache{budget: budget, stamps: make([]uint64, stamps), floor: revision, entries: map[entryKey]*list.Element{}}
+func newCache(account *memory.Account, revision uint64) *cache {
+	stamps := 1 << bits.Len64(uint64(min(account.Share()/bytesPerStamp, maxStamps-1)))
+	return &cache{account: account, stamps: make([]uint64, stamps), floor: revision, entries: map[entryKey]*entry{}}
 }
 
 // prefixHash is the FNV-1a hash of a collection and a prefix.
@@ -67,19 +55,18 @@ func emptyPrefix(c entity.CollectionID) prefixHash { return prefixHash(hashTerm(
 
 func (h prefixHash) with(b byte) prefixHash { return (h ^ prefixHash(b)) * 1099511628211 }
 
-// stamp returns the stamp of a prefix. REQUIRES: mu held.
+// stamp returns the stamp of a prefix. REQUIRES: account held.
 func (c *cache) stamp(h prefixHash) *uint64 {
 	return &c.stamps[uint64(h)*0x9e3779b97f4a7c15>>32&uint64(len(c.stamps)-1)]
 }
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	lower, upper := entity.PostingsBounds()
+	c.account.Lock()
+	defer c.account.Unlock()
 	for w := range writes {
 		if w.Op == state.OpDeleteRange {
-			if overlaps(w, lower, upper) {
+			if overlaps(w) {
 				c.floor = revision
 			}
 			continue
@@ -93,9 +80,9 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	}
 }
 
-// overlaps reports whether a deleted range may contain postings, which lie within the bounds. Other tables lie there too.
-func overlaps(w state.Write, lower, upper []byte) bool {
-	if bytes.Compare(w.Key, upper) >= 0 || bytes.Compare(w.Value, lower) <= 0 {
+// overlaps reports whether a deleted range may contain postings. Other tables lie within their bounds too.
+func overlaps(w state.Write) bool {
+	if !w.DeletesWithin(entity.PostingsBounds()) {
 		return false
 	}
 	switch entity.IndexPart(w.Key[0]) {
@@ -106,7 +93,7 @@ func overlaps(w state.Write, lower, upper []byte) bool {
 }
 
 // touchRun stamps the terms of a new run. A run is deleted, and the record of entity.Merging changes, only for terms whose records
-// have been written by then. REQUIRES: mu held.
+// have been written by then. REQUIRES: account held.
 func (c *cache) touchRun(revision uint64, collection entity.CollectionID, w state.Write) {
 	c.touch(revision, collection, nil)
 	if w.Op == state.OpDelete || entity.RunIn(w.Key) == 0 {
@@ -121,7 +108,7 @@ func (c *cache) touchRun(revision uint64, collection entity.CollectionID, w stat
 	}
 }
 
-// touch stamps all prefixes of a term. REQUIRES: mu held.
+// touch stamps all prefixes of a term. REQUIRES: account held.
 func (c *cache) touch(revision uint64, collection entity.CollectionID, term []byte) {
 	h := emptyPrefix(collection)
 	*c.stamp(h) = revision
@@ -131,7 +118,7 @@ func (c *cache) touch(revision uint64, collection entity.CollectionID, term []by
 	}
 }
 
-// changed returns a revision after which no term with the prefix has changed. REQUIRES: mu held.
+// changed returns a revision after which no term with the prefix has changed. REQUIRES: account held.
 func (c *cache) changed(collection entity.CollectionID, prefix []byte) uint64 {
 	h := emptyPrefix(collection)
 	for _, b := range prefix[:min(len(prefix), stampedBytes)] {
@@ -142,40 +129,28 @@ func (c *cache) changed(collection entity.CollectionID, prefix []byte) uint64 {
 
 // get returns the value of an entry for a view with this revision; nil: there is none.
 func (c *cache) get(revision uint64, collection entity.CollectionID, kind string, prefix []byte) any {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	at := c.entries[entryKey{collection, kind, string(prefix)}]
-	if at == nil {
+	c.account.Lock()
+	defer c.account.Unlock()
+	e := c.entries[entryKey{collection, kind, string(prefix)}]
+	if e == nil || c.changed(collection, prefix) > min(e.revision, revision) {
 		return nil
 	}
-	e := at.Value.(*entry)
-	if c.changed(collection, prefix) > min(e.revision, revision) {
-		return nil
-	}
-	c.recent.MoveToFront(at)
+	e.Touch()
 	return e.value
 }
 
 // put keeps a value from a view with this revision, which refers to so many bytes, unless it is outdated or too large.
 func (c *cache) put(revision uint64, collection entity.CollectionID, kind string, prefix []byte, value any, size int) {
-	e := &entry{entryKey{collection, kind, string(prefix)}, value, revision, int64(entryBytes + len(kind) + len(prefix) + size)}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if e.bytes > c.budget/entryShare || c.changed(collection, prefix) > revision {
+	key := entryKey{collection, kind, string(prefix)}
+	c.account.Lock()
+	defer c.account.Unlock()
+	if c.changed(collection, prefix) > revision {
 		return
 	}
-	if at := c.entries[e.key]; at != nil {
-		c.remove(at)
+	if former := c.entries[key]; former != nil {
+		former.Drop()
 	}
-	c.entries[e.key] = c.recent.PushFront(e)
-	for c.used += e.bytes; c.used > c.budget; {
-		c.remove(c.recent.Back())
-	}
-}
-
-// remove drops an entry. REQUIRES: mu held.
-func (c *cache) remove(at *list.Element) {
-	e := c.recent.Remove(at).(*entry)
-	delete(c.entries, e.key)
-	c.used -= e.bytes
+	e := &entry{c.account.NewEntry(func() { delete(c.entries, key) }), value, revision}
+	c.entries[key] = e
+	e.Resize(int64(entryBytes + len(kind) + len(prefix) + size))
 }

@@ -3,6 +3,7 @@ package postings
 import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -25,11 +26,11 @@ type Cached struct {
 
 // NewCached returns a Cached for the postings of a collection in view. Errors: that of the view.
 func NewCached(view *state.View, c entity.CollectionID) (*Cached, error) {
-	derived, err := view.DerivedFor(cacheKey{}, newCache)
+	shared, err := state.CacheOf(view, memory.Postings, newCache)
 	if err != nil {
 		return nil, err
 	}
-	return &Cached{view: view, collection: c, cache: derived.(*cache)}, nil
+	return &Cached{view: view, collection: c, cache: shared}, nil
 }
 
 // Remember returns what compute returns, or has returned for the same kind and prefix. The result must depend on nothing else
@@ -57,7 +58,7 @@ func (r *Cached) Keep(kind string, prefix []byte, value any, size int) {
 }
 
 // largest returns the size of the largest value that is kept, in bytes.
-func (r *Cached) largest() int { return int(min(r.cache.budget/entryShare, 1<<30)) - 2*entryBytes }
+func (r *Cached) largest() int { return int(min(r.cache.account.Largest(), 1<<30)) - 2*entryBytes }
 
 // reader returns a Reader for the same view.
 func (r *Cached) reader() (*Reader, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -24,6 +25,7 @@ type shelf struct {
 	t      *testing.T
 	store  *state.Store
 	writer *Writer
+	budget *memory.Budget
 }
 
 func must(t *testing.T, err error) {
@@ -34,14 +36,14 @@ func must(t *testing.T, err error) {
 }
 
 func newShelf(t *testing.T, budget int64) *shelf {
-	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", DerivedBytes: budget}
+	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", Budget: memory.NewBudget(budget)}
 	genesis := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis.ConfState()}
 	must(t, state.Create(opts, pos, func(*state.Batch) error { return nil }))
 	store, err := state.Open(opts)
 	must(t, err)
 	t.Cleanup(func() { must(t, store.Close()) })
-	return &shelf{t, store, NewWriter(collection)}
+	return &shelf{t, store, NewWriter(collection), opts.Budget}
 }
 
 // commit writes a run with d, unless it is empty, and merges a part of the earlier runs if merge is set.
@@ -136,8 +138,12 @@ func TestCached_AnswersAsAReader(t *testing.T) {
 					t.Fatalf("budget %d, step %d, term %q:\n%s\nwant\n%s", budget, step, term, got, want)
 				}
 			}
-			if c := cached.cache; c.used > c.budget || len(c.entries) != c.recent.Len() {
-				t.Fatalf("%d entries, %d in order, take %d of %d bytes", len(c.entries), c.recent.Len(), c.used, c.budget)
+			var used int64
+			for _, e := range cached.cache.entries {
+				used += e.Bytes()
+			}
+			if counted := s.budget.Usage()[memory.Postings].Bytes; used != counted || used > budget/4 {
+				t.Fatalf("the entries take %d bytes and count %d, of at most %d", used, counted, budget/4)
 			}
 		}
 	}

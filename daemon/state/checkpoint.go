@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 // Format is the version of Pebble's files that this binary writes, and the newest that it reads. Only a
@@ -103,7 +104,8 @@ func (s *Store) readCopy(dir string, read func(*View) error) (err error) {
 		return fmt.Errorf("open the copy in %s: %w", dir, err)
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	view := (&Store{db: db, fs: s.fs, dir: dir}).NewView()
+	// The copy is read once, so its caches keep nothing.
+	view := (&Store{db: db, fs: s.fs, dir: dir, derived: derived{budget: memory.NewBudget(1)}}).NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	if view.err == nil && view.position.Conf == nil {
 		return errors.New("the copy has no position")

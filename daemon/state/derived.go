@@ -1,14 +1,15 @@
 package state
 
 import (
+	"bytes"
 	"iter"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-)
 
-// defaultDerivedBytes is the memory for what readers derive from a store.
-const defaultDerivedBytes = 128 << 20
+	"github.com/tidaldb/tidal/daemon/state/memory"
+)
 
 // Derived is what readers have derived from a store and keep in memory. It lives as long as the store is open.
 type Derived interface {
@@ -24,6 +25,11 @@ type Write struct {
 	Value []byte // of OpDeleteRange: the upper bound
 }
 
+// DeletesWithin reports whether w is an OpDeleteRange that overlaps the keys in [lower, upper).
+func (w Write) DeletesWithin(lower, upper []byte) bool {
+	return w.Op == OpDeleteRange && bytes.Compare(w.Key, upper) < 0 && bytes.Compare(lower, w.Value) < 0
+}
+
 // Op is the kind of a Write.
 type Op uint8
 
@@ -37,11 +43,13 @@ const (
 
 // derived holds the Derived values of a store.
 type derived struct {
-	budget int64
+	budget *memory.Budget
+	caches [memory.Kinds]atomic.Value // the results of CacheOf, so that a hit need not take mu
 
 	mu        sync.Mutex
-	values    []keyedDerived // those that readers have asked for; elements never change
-	announced uint64         // the revision of the commit that began last
+	values    []keyedDerived    // those that readers have asked for; elements never change
+	accounts  []*memory.Account // of the caches
+	announced uint64            // the revision of the commit that began last
 
 	// A revision is the applied index plus the number of commits since Open that have left the index as it was. A view
 	// reads the index from its snapshot, so only those rare commits have to exclude NewView.
@@ -57,30 +65,57 @@ type keyedDerived struct {
 // Revision identifies the content of the view among those of the same open store. It grows with every commit.
 func (v *View) Revision() uint64 { return v.position.Applied.Index + v.repeats }
 
-// Derived returns the Derived of the view's store. The first call makes it with create, which is given the budget
-// (Options.DerivedBytes) and the revision after which it will learn of every commit. That may be later than the view's.
+// CacheOf returns one of the caches of the view's store. The first call makes it with create, which is given the account of the cache
+// and the revision after which it will learn of every commit. That may be later than the view's. The store closes the account.
 // Errors: that of the view.
+func CacheOf[T Derived](v *View, kind memory.Kind, create func(account *memory.Account, revision uint64) T) (cache T, err error) {
+	if v.err != nil {
+		return cache, v.err
+	}
+	d := &v.s.derived
+	if cache, ok := d.caches[kind].Load().(T); ok {
+		return cache, nil
+	}
+	value := d.valueFor(kind, func(_ int64, revision uint64) Derived {
+		account := d.budget.Open(kind)
+		d.accounts = append(d.accounts, account)
+		return create(account, revision)
+	})
+	d.caches[kind].Store(value)
+	return value.(T), nil
+}
+
+// Derived returns the Derived of the view's store. The first call makes it with create, which is given the size of the budget
+// in bytes and a revision as by CacheOf. Errors: that of the view.
+//
+// Deprecated: Use CacheOf. The memory of this value does not count in the budget.
 func (v *View) Derived(create func(budget int64, revision uint64) Derived) (Derived, error) {
 	return v.DerivedFor(nil, create)
 }
 
 // DerivedFor is Derived for a further cache of the store. As with the values of a context, key is comparable and of a type of
-// the caller's package. Each cache is given the whole budget, and takes the share that is documented for it.
+// the caller's package.
+//
+// Deprecated: Use CacheOf. The memory of this value does not count in the budget.
 func (v *View) DerivedFor(key any, create func(budget int64, revision uint64) Derived) (Derived, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
-	d := &v.s.derived
+	return v.s.derived.valueFor(key, create), nil
+}
+
+// valueFor returns the Derived with a key. If there is none, it calls create with mu held.
+func (d *derived) valueFor(key any, create func(budget int64, revision uint64) Derived) Derived {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, x := range d.values {
 		if x.key == key {
-			return x.value, nil
+			return x.value
 		}
 	}
-	value := create(d.budget, d.announced)
+	value := create(d.budget.Limit(), d.announced)
 	d.values = append(d.values, keyedDerived{key, value})
-	return value, nil
+	return value
 }
 
 // applyLocked announces a batch that takes the store to an applied index, and makes it visible. REQUIRES: write held.
@@ -102,11 +137,15 @@ func (s *Store) applyLocked(b *pebble.Batch, index uint64) error {
 	return s.db.Apply(b, pebble.NoSync)
 }
 
-// release frees the memory of the Derived, because others may keep a pointer to a closed store.
+// release frees the memory of the Derived, because others may keep a pointer to a closed store. REQUIRES: no view is open.
 func (d *derived) release() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	for _, account := range d.accounts {
+		account.Close()
+	}
 	d.values = nil
+	clear(d.caches[:])
 }
 
 func writesOf(b *pebble.Batch) iter.Seq[Write] {

@@ -30,6 +30,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 const (
@@ -71,7 +72,9 @@ type Options struct {
 	Metrics prometheus.Registerer
 	// CacheBytes is the memory for blocks and memtables. 0: 32 MiB.
 	CacheBytes int64
-	// DerivedBytes is the memory for what readers derive from the store, see Derived. 0: 128 MiB.
+	// Budget is the memory for the caches of reads, which the store shares with others; see CacheOf. nil: the store has its own.
+	Budget *memory.Budget
+	// DerivedBytes is the size of the store's own budget. 0: 512 MiB.
 	DerivedBytes int64
 	// Bulky are the tables with large values that rarely change, ascending. See background.span.
 	Bulky []byte
@@ -108,8 +111,8 @@ func (o Options) withDefaults() (Options, error) {
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
 	}
-	if o.DerivedBytes == 0 {
-		o.DerivedBytes = defaultDerivedBytes
+	if o.Budget == nil {
+		o.Budget = memory.NewBudget(o.DerivedBytes)
 	}
 	return o, nil
 }
@@ -255,7 +258,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, fuse: newFuse(), compacted: make(chan struct{}, 1)}
 	s.background.bulky = o.Bulky
 	s.room = newRoom(o)
-	s.derived.budget = o.DerivedBytes
+	s.derived.budget = o.Budget
 	if o.Foreground {
 		s.obsolete = &obsolete{}
 	}

@@ -1,45 +1,30 @@
 package codes
 
 import (
-	"bytes"
 	"context"
 	"iter"
-	"math"
-	"sync"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-const (
-	// budgetFactor is the budget of the cache as a multiple of that of the columns. With the default, it holds nearly two million
-	// codes of 384 or 768 dimensions.
-	budgetFactor = 2
-	// slotBytes is about the memory of a slot without its segment.
-	slotBytes = 8*segmentBlocks + 256
-	// idleSearches is for how many searches of other collections a collection must not have been searched to make room for them.
-	// Collections that are searched in turns would otherwise displace each other all the time.
-	idleSearches = 64
-)
+// slotBytes is about the memory of a slot without its segment.
+const slotBytes = 8*segmentBlocks + 256
 
 // cache holds the segments of one store.
 type cache struct {
-	budget int64
-
-	// mu guards the rest, the collections and the slots. Commits need it, so it is never held while the store is read.
-	mu          sync.Mutex
+	// account guards the rest, the collections and the slots. Commits need it, so it is never held while the store is read.
+	account     *memory.Account
 	revision    uint64 // of the last commit
 	collections map[entity.CollectionID]*collection
-	used        int64
-	searches    uint64 // counts them, as a clock
 }
 
 // collection is what a cache has of one collection.
 type collection struct {
-	dimension  int
-	slots      map[uint32]*slot // by the number of the first item
-	lastSearch uint64
+	dimension int
+	slots     map[uint32]*slot // by the number of the first item
 
 	// All revisions from centresSince on have the same centres. If known, these are those.
 	centresSince uint64
@@ -53,8 +38,8 @@ type slot struct {
 	changed [segmentBlocks]uint64 // the revision of the last one that changed each block
 	latest  uint64                // the highest of those
 	segment *segment              // nil: not loaded yet
-	charged int64                 // its part of cache.used
-	wasted  int                   // how many blocks searches have read from the store because segment is stale
+	entry   memory.Entry
+	wasted  int // how many blocks searches have read from the store because segment is stale
 
 	// busy reports that a search makes the next version. That search owns ordering.
 	busy     bool
@@ -68,27 +53,20 @@ type part struct {
 	stale   blockSet // what must be read from the view instead
 }
 
-type cacheKey struct{}
-
 func cacheOf(view *state.View) (*cache, error) {
-	derived, err := view.DerivedFor(cacheKey{}, func(budget int64, revision uint64) state.Derived {
-		budget = min(budget, math.MaxInt64/(2*budgetFactor)) * budgetFactor
-		return &cache{budget: budget, revision: revision, collections: map[entity.CollectionID]*collection{}}
+	return state.CacheOf(view, memory.Codes, func(account *memory.Account, revision uint64) *cache {
+		return &cache{account: account, revision: revision, collections: map[entity.CollectionID]*collection{}}
 	})
-	if err != nil {
-		return nil, err
-	}
-	return derived.(*cache), nil
 }
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	c.revision = revision
 	for w := range writes {
 		if w.Op == state.OpDeleteRange {
-			c.dropRange(w.Key, w.Value)
+			c.dropRange(w)
 		} else if id, block, ok := entity.ParseCodesKey(w.Key); ok && c.collections[id] != nil {
 			if s := c.collections[id].slots[block/segmentBlocks*segmentItems]; s != nil {
 				s.changed[block%segmentBlocks], s.latest = revision, revision
@@ -100,12 +78,10 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	}
 }
 
-// dropRange drops the collections that may have codes or centres among the keys in [lower, upper).
-func (c *cache) dropRange(lower, upper []byte) {
+// dropRange drops the collections that may have codes or centres in a deleted range.
+func (c *cache) dropRange(w state.Write) {
 	for id := range c.collections {
-		from, to := entity.CodesBounds(id)
-		key := entity.CentresKey(id)
-		if bytes.Compare(lower, to) < 0 && bytes.Compare(from, upper) < 0 || bytes.Compare(lower, key) <= 0 && bytes.Compare(key, upper) < 0 {
+		if key := entity.CentresKey(id); w.DeletesWithin(entity.CodesBounds(id)) || w.DeletesWithin(key, append(key, 0)) {
 			c.drop(id)
 		}
 	}
@@ -113,13 +89,12 @@ func (c *cache) dropRange(lower, upper []byte) {
 
 func (c *cache) drop(id entity.CollectionID) {
 	for _, s := range c.collections[id].slots {
-		c.used -= s.charged
+		s.entry.Drop()
 	}
-	clear(c.collections[id].slots)
 	delete(c.collections, id)
 }
 
-// use returns the entry of a collection, and begins one if there is none. REQUIRES: mu held.
+// use returns the entry of a collection, and begins one if there is none. REQUIRES: account held.
 func (c *cache) use(from source) *collection {
 	id := from.collection
 	if x := c.collections[id]; x != nil && x.dimension != from.dimension { // a collection without embeddings takes any dimension
@@ -130,35 +105,29 @@ func (c *cache) use(from source) *collection {
 		x = &collection{dimension: from.dimension, slots: map[uint32]*slot{}, centresSince: c.revision}
 		c.collections[id] = x
 	}
-	x.lastSearch = c.searches
 	return x
 }
 
-// makeRoom drops idle collections until so many more bytes are within the budget, and reports whether they are. REQUIRES: mu held.
-func (c *cache) makeRoom(bytes int64) bool {
-	for c.used+bytes > c.budget {
-		var oldest *collection
-		var id entity.CollectionID
-		for other, x := range c.collections {
-			if len(x.slots) > 0 && x.lastSearch+idleSearches <= c.searches && (oldest == nil || x.lastSearch < oldest.lastSearch) {
-				oldest, id = x, other
-			}
+// newSlot adds a slot for the segment that begins with the item first. The collection, with its centres, is removed with its last
+// slot. REQUIRES: account held.
+func (c *cache) newSlot(id entity.CollectionID, first uint32) *slot {
+	x := c.collections[id]
+	x.slots[first] = &slot{since: c.revision, entry: c.account.NewEntry(func() {
+		delete(x.slots, first)
+		if len(x.slots) == 0 {
+			delete(c.collections, id)
 		}
-		if oldest == nil {
-			return false
-		}
-		c.drop(id)
-	}
-	return true
+	})}
+	return x.slots[first]
 }
 
 // centres returns the centres by which searches of a view use lists; nil: they use none. Views that have the same centres get the
 // same pointer, unless they are older than what the cache knows.
 func (c *cache) centres(from source) (*vector.Centres, error) {
-	c.mu.Lock()
+	c.account.Lock()
 	x, revision := c.use(from), from.view.Revision()
 	centres, known := x.centres, x.known && revision >= x.centresSince
-	c.mu.Unlock()
+	c.account.Unlock()
 	if known {
 		return centres, nil
 	}
@@ -169,8 +138,8 @@ func (c *cache) centres(from source) (*vector.Centres, error) {
 	if centres != nil && centres.Probes == 0 {
 		centres = nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	if revision < x.centresSince {
 		return centres, nil
 	}
@@ -184,9 +153,8 @@ func (c *cache) centres(from source) (*vector.Centres, error) {
 // and fit, and takes at most one further step towards segments that are current and ordered.
 func (c *cache) parts(from source, next uint32, centres *vector.Centres) ([]part, error) {
 	parts, revision := make([]part, (next-1)/segmentItems+1), from.view.Revision()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.searches++
+	c.account.Lock()
+	defer c.account.Unlock()
 	stepped := false
 	for i := range parts {
 		p, x := &parts[i], c.use(from)
@@ -194,12 +162,13 @@ func (c *cache) parts(from source, next uint32, centres *vector.Centres) ([]part
 		s := x.slots[p.first]
 		if s == nil {
 			need := slotBytes + segmentBytes(int(min(segmentItems, next-p.first)), from.size())
-			if !c.makeRoom(need) {
+			if !c.account.Admits(need) {
 				continue
 			}
-			s = &slot{since: c.revision, charged: need}
-			x.slots[p.first], c.used = s, c.used+need
+			s = c.newSlot(from.collection, p.first)
+			s.entry.Resize(need)
 		}
+		s.entry.Touch()
 		if revision < s.since {
 			continue
 		}
@@ -222,7 +191,7 @@ func (c *cache) parts(from source, next uint32, centres *vector.Centres) ([]part
 	return parts, nil
 }
 
-// fill sets the segment of p, and which of its blocks may differ in a view. REQUIRES: cache.mu held; revision >= s.since.
+// fill sets the segment of p, and which of its blocks may differ in a view. REQUIRES: cache.account held; revision >= s.since.
 func (s *slot) fill(p *part, revision uint64) {
 	if s.segment == nil {
 		return
@@ -238,7 +207,7 @@ func (s *slot) fill(p *part, revision uint64) {
 }
 
 // step returns what makes the next version of the segment of p; nil: none is due. newest: no later centres are known.
-// REQUIRES: cache.mu held; s is not busy.
+// REQUIRES: cache.account held; s is not busy.
 func (s *slot) step(from source, p part, centres *vector.Centres, newest bool) func() (*segment, error) {
 	g := p.segment
 	if g == nil {
@@ -263,13 +232,13 @@ func (s *slot) step(from source, p part, centres *vector.Centres, newest bool) f
 	}
 }
 
-// advance takes a step for a slot, and keeps the result if it fits. REQUIRES: mu held, which it releases during the step.
+// advance takes a step for a slot, and keeps the result if it fits. REQUIRES: account held, which it releases during the step.
 func (c *cache) advance(x *collection, s *slot, first uint32, step func() (*segment, error)) error {
 	g, err := func() (*segment, error) {
 		s.busy = true
-		c.mu.Unlock()
+		c.account.Unlock()
 		defer func() {
-			c.mu.Lock()
+			c.account.Lock()
 			s.busy = false
 		}()
 		return step()
@@ -277,14 +246,7 @@ func (c *cache) advance(x *collection, s *slot, first uint32, step func() (*segm
 	if err != nil || g == s.segment || x.slots[first] != s {
 		return err
 	}
-	x.lastSearch = c.searches // makeRoom must not drop x itself
-	c.used -= s.charged
-	s.charged = slotBytes + g.bytes()
-	if !c.makeRoom(s.charged) {
-		delete(x.slots, first)
-		return nil
-	}
-	c.used += s.charged
 	s.segment, s.wasted, s.ordering = g, 0, ordering{}
+	s.entry.Resize(slotBytes + g.bytes())
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/daemon/vector"
 	"github.com/tidaldb/tidal/daemon/vector/vectortest"
@@ -52,13 +53,15 @@ type model struct {
 
 // bench changes codes and centres in a store as apply would.
 type bench struct {
-	t     *testing.T
-	store *state.Store
-	now   model // without a view
+	t      *testing.T
+	store  *state.Store
+	budget *memory.Budget
+	now    model // without a view
 }
 
+// newBench returns a bench whose codes may take twice so many bytes; 0: the default.
 func newBench(t *testing.T, budget int64) *bench {
-	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", DerivedBytes: budget}
+	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", Budget: memory.NewBudget(2 * budget * 8 / 7)}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: &pb.ConfState{Voters: []uint64{1}}}
 	check(t, state.Create(opts, pos, func(b *state.Batch) error {
 		index := entity.Index{Next: testNext, Items: testNext - 1}
@@ -68,7 +71,7 @@ func newBench(t *testing.T, budget int64) *bench {
 	store, err := state.Open(opts)
 	check(t, err)
 	t.Cleanup(func() { check(t, store.Close()) })
-	return &bench{t: t, store: store, now: model{codes: make([]uint16, testNext)}}
+	return &bench{t: t, store: store, budget: opts.Budget, now: model{codes: make([]uint16, testNext)}}
 }
 
 func (b *bench) commit(fill func(*state.Batch)) {
@@ -212,7 +215,7 @@ func TestSearch_DependsOnTheViewAlone(t *testing.T) {
 				if lists {
 					listed++
 				}
-				ordered += checkCache(t, m.view)
+				ordered += checkCache(t, b.budget, m.view)
 			}
 			if listed < 50 || (ordered > 0) != (budget != 1) {
 				t.Errorf("%d results were from lists, and %d times a segment was ordered", listed, ordered)
@@ -222,23 +225,23 @@ func TestSearch_DependsOnTheViewAlone(t *testing.T) {
 }
 
 // checkCache checks the accounts of a cache, and returns how many of its segments are ordered by the newest centres.
-func checkCache(t *testing.T, view *state.View) (ordered int) {
+func checkCache(t *testing.T, budget *memory.Budget, view *state.View) (ordered int) {
 	c, err := cacheOf(view)
 	check(t, err)
 	var used int64
 	for _, x := range c.collections {
 		for _, s := range x.slots {
-			used += s.charged
-			if s.segment != nil && s.charged < s.segment.bytes() {
-				t.Fatalf("a segment of %d bytes counts %d", s.segment.bytes(), s.charged)
+			used += s.entry.Bytes()
+			if s.segment != nil && s.entry.Bytes() < s.segment.bytes() {
+				t.Fatalf("a segment of %d bytes counts %d", s.segment.bytes(), s.entry.Bytes())
 			}
 			if s.segment != nil && x.centres != nil && s.segment.centres == x.centres {
 				ordered++
 			}
 		}
 	}
-	if used != c.used || used > c.budget {
-		t.Fatalf("the segments count %d bytes and the cache %d, with a budget of %d", used, c.used, c.budget)
+	if counted := budget.Usage()[memory.Codes].Bytes; used != counted || used > budget.Limit() {
+		t.Fatalf("the segments count %d bytes and the cache %d, with a budget of %d", used, counted, budget.Limit())
 	}
 	return ordered
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 const benchItems = 100_000
@@ -32,8 +33,8 @@ func BenchmarkCommitting(b *testing.B) {
 		b.Run(kind, func(b *testing.B) {
 			g, t := loaded(b, 0, benchItems), &timed{}
 			view := g.view()
-			_, err := view.Derived(func(budget int64, revision uint64) state.Derived {
-				t.cache = newCache(budget, revision)
+			_, err := state.CacheOf(view, memory.Columns, func(account *memory.Account, revision uint64) *timed {
+				t.cache = newCache(account, revision)
 				return t
 			})
 			check(b, err)

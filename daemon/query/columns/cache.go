@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 const (
@@ -22,17 +23,10 @@ const (
 
 // cache holds the columns of one store.
 type cache struct {
-	budget  int64
-	records *records // they take what the columns leave of the budget, up to their share
-
-	// mu guards the rest, and the watches. Commits need it, so it is never held while the store is read.
-	mu       sync.Mutex
+	// account guards the rest, and the watches. Commits need it, so it is never held while the store is read.
+	account  *memory.Account
 	revision uint64 // of the last commit
 	watches  []*watch
-	used     int64
-	uses     uint64 // counts the uses of columns, as a clock
-	// builds and evictions are those of state.Usage.
-	builds, evictions uint64
 	// sizes has the memory per item number that the rows of each collection needed last. It outlives them.
 	sizes map[entity.CollectionID]int64
 	// missed has what the readers of each collection would have saved since affords last agreed, in rows.
@@ -61,11 +55,10 @@ type slot struct {
 	column   any // nil: none yet
 	revision uint64
 
-	// The mutex of the cache guards these.
-	charged  int64 // its part of cache.used
-	lastUse  uint64
-	written  uint64 // watch.written when its newest version was begun
-	building bool   // all items are being read
+	// The account of the cache guards these.
+	entry    memory.Entry // unused for the rows, which count in the entry of their watch
+	written  uint64       // watch.written when its newest version was begun
+	building bool         // all items are being read
 }
 
 // column is one version of a column. It does not change once it is made.
@@ -75,47 +68,24 @@ type column[T any] interface {
 	bytes() int64
 }
 
-func newCache(budget int64, revision uint64) *cache {
-	return &cache{
-		budget: budget, records: newRecords(budget/recordShare, revision), revision: revision,
-		sizes: map[entity.CollectionID]int64{}, missed: map[entity.CollectionID]uint64{},
-	}
+func newCache(account *memory.Account, revision uint64) *cache {
+	return &cache{account: account, revision: revision, sizes: map[entity.CollectionID]int64{}, missed: map[entity.CollectionID]uint64{}}
 }
 
-func cacheOf(view *state.View) (*cache, error) {
-	derived, err := view.Derived(func(budget int64, revision uint64) state.Derived {
-		return newCache(budget, revision)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return derived.(*cache), nil
-}
+func cacheOf(view *state.View) (*cache, error) { return state.CacheOf(view, memory.Columns, newCache) }
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
-	c.records.note(revision, writes)
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	c.revision = revision
 	for _, w := range c.concerned(writes) {
-		if !w.note(revision, writes) {
-			c.dropWatch(w)
-			continue
+		if w.note(revision, writes) {
+			w.entry.Resize(w.bytes())
+		} else {
+			w.entry.Drop()
 		}
-		c.used += w.bytes() - w.charged
-		w.charged = w.bytes()
 	}
-	c.trim(nil)
-}
-
-// TakeUsage implements state.Measured.
-func (c *cache) TakeUsage() state.Usage {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	u := state.Usage{Bytes: c.used + c.records.bytes(), Builds: c.builds, Evictions: c.evictions}
-	c.builds, c.evictions = 0, 0
-	return u
 }
 
 // concerned returns the watches that a commit may concern, so that its cost does not grow with the number of other collections.
@@ -143,8 +113,8 @@ func (c *cache) concerned(writes iter.Seq[state.Write]) (found []*watch) {
 
 // watch returns the watch of a collection, and begins one if there is none.
 func (c *cache) watch(collection entity.CollectionID) *watch {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	return c.watchLocked(collection)
 }
 
@@ -167,10 +137,10 @@ func (c *cache) find(collection entity.CollectionID) *watch {
 }
 
 // welcomes reports whether the rows of a collection at a revision can be derived from those in the cache, or would be kept
-// without displacing others.
+// without displacing entries that are in use.
 func (c *cache) welcomes(collection entity.CollectionID, next uint32, revision uint64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	if w := c.find(collection); w != nil {
 		if s := w.slots[name{kind: kindRows}]; s != nil {
 			return !s.building && revision >= w.since
@@ -178,13 +148,13 @@ func (c *cache) welcomes(collection entity.CollectionID, next uint32, revision u
 	}
 	// The margin keeps a collection that barely fits from being built and dropped in turns.
 	need := int64(next)*max(itemBytes, c.sizes[collection]) + slotBytes
-	return c.used+need+need/8 <= c.budget && revision >= c.watchLocked(collection).since
+	return c.account.Admits(need+need/8) && revision >= c.watchLocked(collection).since
 }
 
 // affords reports whether this reader and those that it refused before save as much as it costs to make the rows current.
 func (c *cache) affords(collection entity.CollectionID, next uint32) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	work := uint64(next)
 	if w := c.find(collection); w != nil {
 		if s := w.slots[name{kind: kindRows}]; s != nil {
@@ -234,30 +204,33 @@ func load[T column[T]](c *Columns, n name, build func(*Columns) (T, error)) (T, 
 // use returns the slot of a column; nil: a version for this revision could not be kept current.
 func (w *watch) use(n name, revision uint64) *slot {
 	c := w.cache
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	if w.dropped || revision < w.since {
-		c.builds++
+		c.account.CountBuild()
 		return nil
 	}
 	s := w.slots[n]
 	if s == nil {
-		s = &slot{}
+		s = &slot{entry: c.account.NewEntry(func() { delete(w.slots, n) })}
 		w.slots[n] = s
 	}
-	c.uses++
-	s.lastUse = c.uses
-	if rows := w.slots[name{kind: kindRows}]; rows != nil { // the others are of no use without the rows, so they go first
-		c.uses++
-		rows.lastUse = c.uses
-	}
+	w.touch(n, s)
 	return s
+}
+
+// touch records a use of the column in s. The other columns are of no use without the rows, so they are evicted first.
+func (w *watch) touch(n name, s *slot) {
+	if n.kind != kindRows {
+		s.entry.Touch()
+	}
+	w.entry.Touch()
 }
 
 // plan returns what separates the column in s from the view of c; false: the column is to be built. REQUIRES: s.making held.
 func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
-	w.cache.mu.Lock()
-	defer w.cache.mu.Unlock()
+	w.cache.account.Lock()
+	defer w.cache.account.Unlock()
 	if s.column != nil {
 		changed, ok = w.between(n.kind, s.revision, c.view.Revision())
 	}
@@ -270,78 +243,42 @@ func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
 	ok = ok && len(changed.unknown) <= max(few, int(r.next/scanned))
 	s.building, s.written = !ok, w.written
 	if s.building {
-		w.cache.builds++
+		w.cache.account.CountBuild()
 	}
 	return changed, ok
 }
 
-// charge records the size of the column in s, and keeps the cache within its budget. Size 0: s has no column.
-// REQUIRES: s.making held.
+// charge records the size of the column in s. Size 0: s has no column. REQUIRES: s.making held.
 func (w *watch) charge(n name, s *slot, size int64) {
 	c := w.cache
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.account.Lock()
+	defer c.account.Unlock()
 	s.building = false
 	if w.dropped || w.slots[n] != s {
 		return
 	}
-	c.used += size - s.charged
-	s.charged = size
-	needs := w.charged + size
-	if r, ok := s.column.(*rows); ok {
-		c.sizes[w.collection] = needs / (int64(r.next) + 1)
-	} else if rows := w.slots[name{kind: kindRows}]; rows != nil && rows != s {
-		needs += rows.charged
+	switch r, isRows := s.column.(*rows); {
+	case isRows:
+		w.rowBytes = size
+		c.sizes[w.collection] = w.bytes() / (int64(r.next) + 1)
+		w.entry.Resize(w.bytes())
+	case n.kind == kindRows:
+		w.entry.Drop()
+	case size == 0:
+		s.entry.Drop()
+	case w.entry.Bytes()+size > c.account.Largest(): // It does not fit beside its rows, and would displace others in vain.
+		s.entry.Evict()
+	default:
+		s.entry.Resize(size)
 	}
-	if size == 0 || needs > c.budget {
-		c.drop(w, n) // before it displaces others in vain
-	}
-	c.trim(s)
+	w.touch(n, s)
 }
 
-// trim drops the columns that were used least recently, except keep, until the rest is within the budget.
-func (c *cache) trim(keep *slot) {
-	defer func() { c.records.resize(max(0, min(c.budget/recordShare, c.budget-c.used))) }()
-	for c.used > c.budget {
-		var owner *watch
-		var oldest name
-		for _, w := range c.watches {
-			if len(w.slots) == 0 { // it was begun for a reader whose view was too old
-				owner, oldest = w, name{kind: kindRows}
-				break
-			}
-			for n, s := range w.slots {
-				if s != keep && (owner == nil || s.lastUse < owner.slots[oldest].lastUse) {
-					owner, oldest = w, n
-				}
-			}
-		}
-		if owner == nil {
-			return
-		}
-		c.drop(owner, oldest)
-	}
-}
-
-// drop removes a column. Readers that have it keep their version.
-func (c *cache) drop(w *watch, n name) {
-	if s := w.slots[n]; s != nil && s.charged > 0 {
-		c.evictions++
-	}
-	if n.kind == kindRows {
-		c.dropWatch(w)
-		return
-	}
-	c.used -= w.slots[n].charged
-	delete(w.slots, n)
-}
-
-// dropWatch removes all columns of a collection, whose writes then cost nothing again.
-func (c *cache) dropWatch(w *watch) {
-	c.used -= w.charged
+// remove removes all columns of a collection, whose writes then cost nothing again.
+func (w *watch) remove() {
 	for _, s := range w.slots {
-		c.used -= s.charged
+		s.entry.Drop()
 	}
-	w.dropped, w.slots = true, nil
-	c.watches = slices.DeleteFunc(c.watches, func(other *watch) bool { return other == w })
+	w.dropped = true
+	w.cache.watches = slices.DeleteFunc(w.cache.watches, func(other *watch) bool { return other == w })
 }

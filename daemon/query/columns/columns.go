@@ -4,10 +4,10 @@
 //
 // The columns are a cache of their store. A column is built by the first reader that needs it. From then on each commit
 // notes which items it changes (watch.go), and the next reader makes a new version of the column, which shares all other
-// items with the former one (array.go). Past the budget the columns that were used least recently are dropped, and one that
+// items with the former one (array.go). Package memory decides which columns are evicted, and a column that
 // does not fit is built for each reader (cache.go). Readers do all of this work, so the package has no goroutines.
 //
-// The same cache holds the records of the items and collections that were read last (records.go).
+// A second cache holds the records of the items and collections that were read last (records.go).
 //
 // An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
 //
@@ -48,7 +48,7 @@ func Of(view *state.View, collection entity.CollectionID) (*Columns, error) {
 }
 
 // Resident is Of for a reader that needs few items and can also find them in the store. It returns nil instead of reading all
-// rows for this reader alone, displacing other columns, or waiting for another reader that reads all rows.
+// rows for this reader alone, displacing entries that are in use, or waiting for another reader that reads all rows.
 // next is entity.Index.Next.
 func Resident(view *state.View, collection entity.CollectionID, next uint32) (*Columns, error) {
 	cache, err := cacheOf(view)

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -153,22 +154,25 @@ func randomWrites(rng *rand.Rand, collection string, items, n int) (records []co
 	return records
 }
 
-func checkBudget(t *testing.T, view *state.View) {
+func checkBudget(t *testing.T, budget *memory.Budget, view *state.View) {
 	c, err := cacheOf(view)
 	check(t, err)
 	var sum int64
 	for _, w := range c.watches {
-		sum += w.bytes()
+		sum += w.bytes() - w.rowBytes
 		for _, s := range w.slots {
 			sum += slotBytes + s.column.(interface{ bytes() int64 }).bytes()
 		}
 	}
+	records, err := state.CacheOf(view, memory.Records, newRecords)
+	check(t, err)
 	var kept int64
-	for _, r := range c.records.byKey {
-		kept += r.bytes()
+	for key, r := range records.byKey {
+		kept += int64(recordBytes + len(key) + len(r.value))
 	}
-	if sum != c.used || kept != c.records.used || sum+kept > c.budget {
-		t.Fatalf("the cache has %d+%d bytes and counts %d+%d; its budget is %d", sum, kept, c.used, c.records.used, c.budget)
+	usage := budget.Usage()
+	if used, recorded := usage[memory.Columns].Bytes, usage[memory.Records].Bytes; sum != used || kept != recorded || sum+kept > budget.Limit() {
+		t.Fatalf("the cache has %d+%d bytes and counts %d+%d; its budget is %d", sum, kept, used, recorded, budget.Limit())
 	}
 }
 
@@ -215,7 +219,7 @@ func TestColumns_AreThoseOfTheView(t *testing.T) {
 				if err := compare(view, g.collection(name), paths[:rng.IntN(4)]...); err != nil {
 					t.Fatalf("step %d: %v", step, err)
 				}
-				checkBudget(t, view)
+				checkBudget(t, g.budget, view)
 			}
 		})
 	}
@@ -371,17 +375,21 @@ func TestWorthwhile_WaitsUntilReadersHavePaid(t *testing.T) {
 	}
 }
 
-func TestTakeUsage_CountsBuildsAndEvictions(t *testing.T) {
+func TestUsage_CountsBuildsAndEvictions(t *testing.T) {
 	t.Parallel()
 	const budget = 4 * slotBytes // for the rows and one attribute
 	g := loaded(t, budget, 200)
 	for _, step := range []struct {
 		path              string
-		builds, evictions uint64
+		builds, evictions int64
 	}{{"price", 2, 0}, {"price", 0, 0}, {"absent", 1, 1}} {
+		before := g.budget.Usage()[memory.Columns]
 		_, err := g.columns(g.view()).Attribute(step.path)
 		check(t, err)
-		if u := g.store.TakeUsage(); u.Builds != step.builds || u.Evictions != step.evictions || u.Bytes < 2*slotBytes || u.Bytes > budget {
+		u := g.budget.Usage()[memory.Columns]
+		u.Builds -= before.Builds
+		u.Evictions -= before.Evictions
+		if u.Builds != step.builds || u.Evictions != step.evictions || u.Bytes < 2*slotBytes || u.Bytes > budget {
 			t.Errorf("usage %+v after %+v", u, step)
 		}
 	}

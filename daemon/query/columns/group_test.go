@@ -12,14 +12,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 // group applies a log to a store.
 type group struct {
-	t     testing.TB
-	store *state.Store
-	m     *apply.Machine
-	next  uint64
+	t      testing.TB
+	store  *state.Store
+	budget *memory.Budget
+	m      *apply.Machine
+	next   uint64
 }
 
 func check(t testing.TB, err error) {
@@ -31,7 +33,7 @@ func check(t testing.TB, err error) {
 
 // newGroup returns a group whose items get no numbers until number is called.
 func newGroup(t testing.TB, budget int64) *group {
-	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", DerivedBytes: budget}
+	opts := state.Options{FS: vfs.NewMem(), Dir: "/state", Budget: memory.NewBudget(budget)}
 	genesis := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis.ConfState()}
 	check(t, state.Create(opts, pos, func(b *state.Batch) error { return apply.Bootstrap(b, genesis.Roster()) }))
@@ -40,7 +42,7 @@ func newGroup(t testing.TB, budget int64) *group {
 	t.Cleanup(func() { check(t, store.Close()) })
 	m, err := apply.New(store)
 	check(t, err)
-	return &group{t: t, store: store, m: m, next: 2}
+	return &group{t: t, store: store, budget: opts.Budget, m: m, next: 2}
 }
 
 func (g *group) apply(data []byte) {

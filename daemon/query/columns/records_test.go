@@ -52,7 +52,7 @@ func TestGet_ReturnsWhatTheViewHas(t *testing.T) {
 		check(t, compareRecords(g.view(), id, items))
 		g.commit(func(b *state.Batch) { b.DeleteRange(entity.DataItem.Bounds(id)) })
 		check(t, errors.Join(compareRecords(views[len(views)-1], id, items), compareRecords(g.view(), id, items)))
-		checkBudget(t, g.view())
+		checkBudget(t, g.budget, g.view())
 	}
 }
 

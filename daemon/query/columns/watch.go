@@ -8,10 +8,11 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 // watch knows when each item of a collection has last changed, and so what differs between any two revisions since it began.
-// Its size does not depend on how long nobody reads. The mutex of the cache guards it.
+// Its size does not depend on how long nobody reads. The account of the cache guards it.
 //
 // A tick is a revision minus since.
 type watch struct {
@@ -20,7 +21,8 @@ type watch struct {
 	since      uint64 // all commits after this revision were noted
 	dropped    bool   // commits are no longer noted
 	slots      map[name]*slot
-	charged    int64 // its part of cache.used, without the slots
+	entry      memory.Entry // of the watch and the column of the rows
+	rowBytes   int64        // the size of that column
 
 	// The common beginnings of the collection's keys.
 	rowPrefix, itemPrefix, numberPrefix, indexKey []byte
@@ -45,7 +47,7 @@ type update struct {
 
 const (
 	updateBytes = 8 + signalBytes
-	// maxUpdates bounds watch.updates, which also gets at most a sixteenth of the budget.
+	// maxUpdates bounds watch.updates, which also gets at most a sixteenth of the store's share of the budget.
 	maxUpdates = 1 << 17
 )
 
@@ -58,11 +60,13 @@ type changes struct {
 
 func newWatch(c *cache, collection entity.CollectionID) *watch {
 	number := entity.AppendNumberKey(nil, collection, 0)
-	return &watch{
+	w := &watch{
 		cache: c, collection: collection, since: c.revision, slots: map[name]*slot{},
 		rowPrefix: entity.AppendRowKey(nil, collection, ""), itemPrefix: entity.AppendItemKey(nil, collection, ""),
 		numberPrefix: number[:len(number)-4], indexKey: entity.IndexKey(collection),
 	}
+	w.entry = c.account.NewEntry(w.remove)
+	return w
 }
 
 func (w *watch) prefixes() [4][]byte {
@@ -70,7 +74,7 @@ func (w *watch) prefixes() [4][]byte {
 }
 
 func (w *watch) bytes() int64 {
-	return w.rows.bytes() + w.items.bytes() + int64(cap(w.updates))*updateBytes
+	return w.rowBytes + w.rows.bytes() + w.items.bytes() + int64(cap(w.updates))*updateBytes
 }
 
 // covers reports whether a write may change a key of the columns.
@@ -90,6 +94,7 @@ func (w *watch) note(revision uint64, writes iter.Seq[state.Write]) bool {
 		return false
 	}
 	tick := uint32(revision - w.since)
+	mostUpdates := int(min(maxUpdates, w.cache.account.Share()/16/updateBytes))
 	var written map[string]bool // the ids of the items that the commit writes
 	for write := range writes {
 		switch key := write.Key; {
@@ -99,7 +104,7 @@ func (w *watch) note(revision uint64, writes iter.Seq[state.Write]) bool {
 			}
 		case bytes.HasPrefix(key, w.rowPrefix):
 			// A row that is deleted, or loses its number, takes the key of the number with it.
-			if write.Op == state.OpSet && !w.noteRow(tick, write.Value) {
+			if write.Op == state.OpSet && !w.noteRow(tick, write.Value, mostUpdates) {
 				return false
 			}
 		case bytes.HasPrefix(key, w.itemPrefix) && write.Op == state.OpSet:
@@ -128,7 +133,7 @@ func (w *watch) note(revision uint64, writes iter.Seq[state.Write]) bool {
 	return len(written) == 0
 }
 
-func (w *watch) noteRow(tick uint32, record []byte) bool {
+func (w *watch) noteRow(tick uint32, record []byte, mostUpdates int) bool {
 	if w.row.Decode(record) != nil {
 		return false
 	}
@@ -137,7 +142,7 @@ func (w *watch) noteRow(tick uint32, record []byte) bool {
 	}
 	w.written++
 	w.rows.set(w.row.Number, tick)
-	if n := len(w.updates); n > 0 && int64(n) >= min(maxUpdates, w.cache.budget/16/updateBytes) {
+	if n := len(w.updates); n > 0 && n >= mostUpdates {
 		w.forget(w.updates[n/2].tick)
 	}
 	if tick > w.floor {

@@ -1,0 +1,142 @@
+// Package memory bounds the sum of the caches of reads on a member, and decides what they evict.
+//
+// A member has one Budget. Each cache of each store has an Account with it, and an Entry for each value that it keeps. The caches
+// only decide whether a value is valid for a view.
+//
+// Large entries (columns, codes and samples) take seconds to make, and small ones (records and postings) take microseconds. So a
+// small entry never displaces a large one. Large entries may take seven eighths of the budget. Small entries may take what the
+// large ones leave, up to a quarter. Within each size, the entry that was used least recently is evicted first, in whichever store it is.
+//
+// Lock order: the lock under which readers share a build -> Account -> Budget.mu. A goroutine holds at most one Account at a time.
+// Commits need the last two locks, so neither is held while a store is read.
+//
+// Callers: member (the Budget), state (accounts); query/columns, query/codes, panel and postings (entries).
+package memory
+
+import (
+	"cmp"
+	"sync"
+	"sync/atomic"
+)
+
+// Kind identifies a cache among those of a store.
+type Kind uint8
+
+// The caches. Those before Records have large entries.
+const (
+	Columns Kind = iota
+	Codes
+	Samples
+	Records
+	Postings
+
+	// Kinds is the number of caches.
+	Kinds
+)
+
+const (
+	// defaultBytes is also the default of the setting state.columns.
+	defaultBytes = 512 << 20
+	// periodRefusals is the length of a period of Account.Admits.
+	periodRefusals = 256
+	// stride is a large prime, so that steps of this length visit all entries of a pool, and spread evenly.
+	stride = 2654435761
+)
+
+// Usage describes one kind of cache, in all stores of a Budget.
+type Usage struct {
+	Bytes int64 // of memory, now
+	// Builds counts the calls of Account.CountBuild, and Evictions the entries that were dropped for lack of memory.
+	Builds, Evictions int64
+}
+
+// Budget is the memory that the caches of several stores share. Its methods are safe for concurrent use.
+type Budget struct {
+	limit    int64
+	accounts [Kinds]atomic.Int64 // how many are open
+
+	// mu guards the rest. A hit does not take it.
+	mu           sync.Mutex
+	large, small pool
+	usage        [Kinds]Usage
+
+	// These are the state of Account.Admits: its refusals so far, and the clock of the large entries at the beginning of the current
+	// period and of the previous one.
+	refusals                    int
+	currentBegan, previousBegan uint64
+}
+
+// pool holds the entries of one size.
+type pool struct {
+	limit, largest int64 // of all entries, and of one, in bytes
+	candidates     int   // how many entries oldest compares
+	// clock advances with each new entry, and with each use of a large entry.
+	clock atomic.Uint64
+
+	entries []*Entry // those that have bytes, in no order
+	bytes   int64
+	hand    uint64 // the position that oldest has looked at last
+}
+
+// NewBudget returns a budget of limit bytes; 0: 512 MiB.
+func NewBudget(limit int64) *Budget {
+	limit = cmp.Or(limit, defaultBytes)
+	large := limit - limit/8
+	return &Budget{
+		limit: limit,
+		large: pool{limit: large, largest: large, candidates: 1024},
+		small: pool{limit: limit / 4, largest: limit / 16, candidates: 8},
+	}
+}
+
+// Limit returns the size of the budget in bytes.
+func (b *Budget) Limit() int64 { return b.limit }
+
+// Usage returns the usage of each Kind at one moment.
+func (b *Budget) Usage() [Kinds]Usage {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.usage
+}
+
+// reclaim evicts entries until the budget is kept, or until it has freed so many bytes. The second bound keeps a commit from paying
+// for a large entry that a reader has just added. REQUIRES: no Account held.
+func (b *Budget) reclaim(bytes int64) {
+	for bytes > 0 {
+		e := b.victim()
+		if e == nil {
+			return
+		}
+		e.account.Lock()
+		if e.bytes > 0 { // Otherwise another goroutine has dropped it meanwhile.
+			bytes -= e.bytes
+			e.Evict()
+		}
+		e.account.Unlock()
+	}
+}
+
+// victim returns the entry to evict next; nil: the budget is kept.
+func (b *Budget) victim() *Entry {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.large.bytes > b.large.limit:
+		return b.large.oldest()
+	case b.small.bytes > min(b.small.limit, b.limit-b.large.bytes):
+		return b.small.oldest()
+	}
+	return nil
+}
+
+// oldest returns the least recently used entry among p.candidates entries. An exact order of all entries would need a lock for each hit.
+// REQUIRES: Budget.mu held; p has entries.
+func (p *pool) oldest() (oldest *Entry) {
+	for range min(p.candidates, len(p.entries)) {
+		p.hand = (p.hand + stride) % uint64(len(p.entries))
+		if e := p.entries[p.hand]; oldest == nil || e.lastUse.Load() < oldest.lastUse.Load() {
+			oldest = e
+		}
+	}
+	return oldest
+}

@@ -1,0 +1,32 @@
+package memory
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// labels has the value of the label "cache" for each Kind.
+var labels = [Kinds]string{"columns", "codes", "samples", "records", "postings"}
+
+// Describe implements prometheus.Collector.
+func (b *Budget) Describe(to chan<- *prometheus.Desc) { prometheus.DescribeByCollect(b, to) }
+
+// Collect implements prometheus.Collector.
+func (b *Budget) Collect(to chan<- prometheus.Metric) {
+	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	send := func(name string, of prometheus.Labels, typ prometheus.ValueType, value int64, help string) {
+		to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, of), typ, float64(value))
+	}
+	usage := b.Usage()
+	for kind, u := range usage {
+		cache := prometheus.Labels{"cache": labels[kind]}
+		send("tidal_query_cache_bytes", cache, gauge, u.Bytes,
+			"Memory of a cache of reads, in the replicated state and all copies of shards. state.columns bounds the sum of all caches.")
+		send("tidal_query_cache_evictions_total", cache, counter, u.Evictions,
+			"Entries of a cache of reads that were dropped to stay within state.columns.")
+	}
+	columns := usage[Columns]
+	send("tidal_query_columns_bytes", nil, gauge, columns.Bytes+usage[Records].Bytes,
+		"Memory of the columns and of the items that were read last, in the replicated state and all copies of shards.")
+	send("tidal_query_columns_builds_total", nil, counter, columns.Builds,
+		"Columns that were built by reading a whole collection. If it keeps rising, state.columns is too small.")
+	send("tidal_query_columns_evictions_total", nil, counter, columns.Evictions,
+		"Columns that were dropped to stay within state.columns.")
+}
