@@ -92,7 +92,7 @@ func (a *Attribute) refresh(c *Columns, changed changes) (*Attribute, error) {
 		return buildAttribute(c, d.path)
 	}
 	fresh := *a
-	err := c.readItems(changed.unknown, func(n uint32, item entity.Item) {
+	err := c.readItems(changed.unknown, func(n uint32, item *entity.Item) {
 		fresh.cells.set(&a.cells, n, d.cell(item.Attrs, a.cells.get(n)))
 	})
 	fresh.table = d.table

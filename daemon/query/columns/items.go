@@ -9,6 +9,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
+// eachRow calls do with the id and the row of every item that has a number. Both are valid until do returns.
+func (c *Columns) eachRow(do func(id []byte, row *entity.Row)) error {
+	var row entity.Row
+	lower, upper := entity.DataRow.Bounds(c.collection)
+	return c.view.Scan(lower, upper, func(key, value []byte) error {
+		id := key[len(lower):]
+		if err := row.Decode(value); err != nil {
+			return fmt.Errorf("row of item %q: %w", id, err)
+		}
+		if row.Number != 0 {
+			do(id, &row)
+		}
+		return nil
+	})
+}
+
 // eachItem calls do with every item that has a number. The attributes are valid until do returns.
 func (c *Columns) eachItem(do func(n uint32, item entity.Item)) (err error) {
 	// Rows and items are both ordered by id, so one pass over each joins them.
@@ -36,41 +52,54 @@ func (c *Columns) eachItem(do func(n uint32, item entity.Item)) (err error) {
 	})
 }
 
+// readRows calls do with the rows of the items that have these numbers in r, and with the zero Row for each number that none has.
+func (c *Columns) readRows(r *rows, numbers []uint32, do func(n uint32, row *entity.Row)) error {
+	return lookUp(c, r, entity.DataRow, numbers, (*entity.Row).Decode, do)
+}
+
 // readItems calls do with the items that have these numbers, and with the zero Item for each number that none has.
-func (c *Columns) readItems(numbers []uint32, do func(n uint32, item entity.Item)) (err error) {
-	it := c.view.Iter(entity.DataItem.Bounds(c.collection))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	var key []byte
-	for _, x := range c.rows.byID(numbers) {
-		var item entity.Item
-		if id := x.id; id != "" {
-			key = entity.AppendItemKey(key[:0], c.collection, id)
-			record, _, err := it.Get(key)
-			if err == nil {
-				item, err = entity.DecodeItem(record)
-			}
-			if err != nil {
-				return fmt.Errorf("item %q: %w", id, err)
-			}
-		}
-		do(x.number, item)
+func (c *Columns) readItems(numbers []uint32, do func(n uint32, item *entity.Item)) error {
+	decode := func(item *entity.Item, record []byte) (err error) {
+		*item, err = entity.DecodeItem(record)
+		return err
 	}
-	return nil
+	return lookUp(c, c.rows, entity.DataItem, numbers, decode, do)
 }
 
-type numbered struct {
-	id     string // empty: no item has the number
-	number uint32
-}
-
-// byID returns items in the order of their keys, in which an iterator finds them several times as fast.
-func (r *rows) byID(numbers []uint32) []numbered {
+// lookUp implements readRows and readItems. It reads the records in the order of their keys, in which an iterator finds them
+// several times as fast.
+func lookUp[T any](c *Columns, r *rows, kind entity.DataKind, numbers []uint32, decode func(*T, []byte) error, do func(uint32, *T)) (err error) {
+	type numbered struct {
+		id     string // empty: no item has the number
+		number uint32
+	}
 	items := make([]numbered, len(numbers))
 	for i, n := range numbers {
 		items[i] = numbered{r.ids.get(n), n}
 	}
 	slices.SortFunc(items, func(a, b numbered) int { return strings.Compare(a.id, b.id) })
-	return items
+
+	lower, upper := kind.Bounds(c.collection)
+	it := c.view.Iter(lower, upper)
+	defer func() { err = errors.Join(err, it.Close()) }()
+	key := slices.Clone(lower)
+	var value, none T
+	for _, x := range items {
+		if x.id == "" {
+			do(x.number, &none)
+			continue
+		}
+		key = append(key[:len(lower)], x.id...)
+		record, _, err := it.Get(key)
+		if err == nil {
+			err = decode(&value, record)
+		}
+		if err != nil {
+			return fmt.Errorf("item %q: %w", x.id, err)
+		}
+		do(x.number, &value)
+	}
+	return nil
 }
 
 // created is one version of the column of entity.Item.Created.
@@ -83,7 +112,7 @@ func buildCreated(c *Columns) (*created, error) {
 
 func (x *created) refresh(c *Columns, changed changes) (*created, error) {
 	fresh := *x
-	return &fresh, c.readItems(changed.unknown, func(n uint32, item entity.Item) { fresh.indexes.set(&x.indexes, n, item.Created) })
+	return &fresh, c.readItems(changed.unknown, func(n uint32, item *entity.Item) { fresh.indexes.set(&x.indexes, n, item.Created) })
 }
 
 func (x *created) bytes() int64 { return x.indexes.bytes(8) }

@@ -2,7 +2,6 @@ package columns
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
@@ -56,18 +55,9 @@ func buildRows(c *Columns) (*rows, error) {
 	if err := r.readIndex(c); err != nil {
 		return nil, err
 	}
-	var row entity.Row
-	lower, upper := entity.DataRow.Bounds(c.collection)
-	err := c.view.Scan(lower, upper, func(key, value []byte) error {
-		id := key[len(lower):]
-		if err := row.Decode(value); err != nil {
-			return fmt.Errorf("row of item %q: %w", id, err)
-		}
-		if row.Number != 0 {
-			r.setID(none, row.Number, string(id))
-			r.signals.set(&none.signals, row.Number, signalsOf(&row))
-		}
-		return nil
+	err := c.eachRow(func(id []byte, row *entity.Row) {
+		r.setID(none, row.Number, string(id))
+		r.signals.set(&none.signals, row.Number, signalsOf(row))
 	})
 	if err != nil {
 		return nil, err
@@ -101,10 +91,9 @@ func (r *rows) reread(c *Columns, from *rows, numbers []uint32) (err error) {
 	if len(numbers) == 0 {
 		return nil
 	}
-	ids, records := c.view.Iter(nil, nil), c.view.Iter(nil, nil)
-	defer func() { err = errors.Join(err, ids.Close(), records.Close()) }()
+	ids := c.view.Iter(nil, nil)
+	defer func() { err = errors.Join(err, ids.Close()) }()
 	var key []byte
-	var row entity.Row
 	for _, n := range numbers {
 		key = entity.AppendNumberKey(key[:0], c.collection, n)
 		id, _, err := ids.Get(key)
@@ -113,22 +102,7 @@ func (r *rows) reread(c *Columns, from *rows, numbers []uint32) (err error) {
 		}
 		r.setID(from, n, string(id))
 	}
-	for _, x := range r.byID(numbers) {
-		var s signals
-		if id := x.id; id != "" {
-			key = entity.AppendRowKey(key[:0], c.collection, id)
-			record, _, err := records.Get(key)
-			if err == nil {
-				err = row.Decode(record)
-			}
-			if err != nil {
-				return fmt.Errorf("row of item %q: %w", id, err)
-			}
-			s = signalsOf(&row)
-		}
-		r.signals.set(&from.signals, x.number, s)
-	}
-	return nil
+	return c.readRows(r, numbers, func(n uint32, row *entity.Row) { r.signals.set(&from.signals, n, signalsOf(row)) })
 }
 
 // setID gives item n an id or, with an empty one, removes it. r must have begun as a copy of from.

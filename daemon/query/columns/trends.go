@@ -1,7 +1,6 @@
 package columns
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -63,17 +62,7 @@ func (t *Trends) bytes() int64 { return t.items.bytes(trendBytes) + t.peaks.byte
 
 func buildTrends(c *Columns) (*Trends, error) {
 	t, none := &Trends{}, &Trends{}
-	var row entity.Row
-	lower, upper := entity.DataRow.Bounds(c.collection)
-	err := c.view.Scan(lower, upper, func(key, value []byte) error {
-		if err := row.Decode(value); err != nil {
-			return fmt.Errorf("row of item %q: %w", key[len(lower):], err)
-		}
-		if row.Number != 0 {
-			t.items.set(&none.items, row.Number, trendOf(&row))
-		}
-		return nil
-	})
+	err := c.eachRow(func(_ []byte, row *entity.Row) { t.items.set(&none.items, row.Number, trendOf(row)) })
 	for group := range t.groups() {
 		t.summarize(none, group)
 	}
@@ -81,32 +70,16 @@ func buildTrends(c *Columns) (*Trends, error) {
 	return t, err
 }
 
-func (t *Trends) refresh(c *Columns, changed changes) (_ *Trends, err error) {
+func (t *Trends) refresh(c *Columns, changed changes) (*Trends, error) {
 	fresh := *t
-	it := c.view.Iter(entity.DataRow.Bounds(c.collection))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	var key []byte
-	var row entity.Row
+	err := c.readRows(c.rows, changed.unknown, func(n uint32, row *entity.Row) { fresh.items.set(&t.items, n, trendOf(row)) })
 	for i, n := range changed.unknown {
-		var x trend
-		if id := c.ID(n); id != "" {
-			key = entity.AppendRowKey(key[:0], c.collection, id)
-			record, _, err := it.Get(key)
-			if err == nil {
-				err = row.Decode(record)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("row of item %q: %w", id, err)
-			}
-			x = trendOf(&row)
-		}
-		fresh.items.set(&t.items, n, x)
 		if i+1 == len(changed.unknown) || changed.unknown[i+1]/TrendGroup != n/TrendGroup {
 			fresh.summarize(t, n/TrendGroup)
 		}
 	}
 	fresh.findLatest()
-	return &fresh, nil
+	return &fresh, err
 }
 
 // groups returns a bound for the groups that have recent signals.
