@@ -132,7 +132,7 @@ func bindAll(c *Config, doc *document, listen listeners, line int, ps *problems)
 	settle := func(o option, fileBind, addr string) string {
 		if o.value != "" {
 			if err := checkAddr(o.value, toListen); err != nil {
-				ps.all = append(ps.all, Problem{Key: o.key, Detail: err.Error()})
+				ps.addOption(o.key, "%v", err)
 			}
 			return onLoopback(o.value)
 		}
@@ -157,7 +157,7 @@ func bindAll(c *Config, doc *document, listen listeners, line int, ps *problems)
 	}
 	if c.MetricsBind = onLoopback(listen.metrics.value); c.MetricsBind != "" {
 		if err := checkAddr(c.MetricsBind, toListen); err != nil {
-			ps.all = append(ps.all, Problem{Key: listen.metrics.key, Detail: err.Error()})
+			ps.addOption(listen.metrics.key, "%v", err)
 		}
 	} else if m := doc.Metrics.Bind; m.line > 0 {
 		if err := checkAddr(m.value, toListen); err != nil {

@@ -364,11 +364,11 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 	joins := joinOptions(flags, getenv, ps)
 	c.Join, c.Declared = joins.Join, true
 	if i := slices.IndexFunc(c.Join.Seeds, func(s string) bool { return strings.HasPrefix(s, "https:") }); i >= 0 && !c.TLS.Enabled() {
-		ps.all = append(ps.all, Problem{Key: joins.seeds.key, Detail: c.Join.Seeds[i] + " needs TLS, and this member has no certificate (tls.cert_file)"})
+		ps.addOption(joins.seeds.key, "%s needs TLS, and this member has no certificate (tls.cert_file)", c.Join.Seeds[i])
 	}
 	switch {
 	case file == "" && joins.asked():
-		ps.all = append(ps.all, Problem{Key: "--config", Detail: "is required with " + joins.key() + ": keys, timings and TLS come from the file; the members that it lists are ignored"})
+		ps.addOption("--config", "is required with %s: keys, timings and TLS come from the file; the members that it lists are ignored", joins.key())
 		self = -1
 	case file == "":
 		c.Name = cmp.Or(c.Name, defaultName)
@@ -385,11 +385,11 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		c.Name, self = doc.choose(c.Name, ps)
 	}
 	if c.Join.HoldShards && !c.Join.NonVoter && (!c.Declared || self >= 0 && !c.Self().NonVoter) {
-		ps.all = append(ps.all, Problem{Key: joins.holdShards.key, Detail: "needs --non-voter: every voter holds shards"})
+		ps.addOption(joins.holdShards.key, "needs --non-voter: every voter holds shards")
 	}
 	restore := given("--restore", flags.Restore, "TIDAL_RESTORE", getenv)
 	if c.Restore = restore.value; c.Restore != "" && !c.Declared {
-		ps.all = append(ps.all, Problem{Key: restore.key, Detail: "is for the members that the topology file declares; a member that joins gets its data from the others"})
+		ps.addOption(restore.key, "is for the members that the topology file declares; a member that joins gets its data from the others")
 	}
 	c.Topology = TopologyDigest(c.Members)
 	if c.Declared && self >= 0 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -164,19 +165,10 @@ func (s setting[T]) or(fallback T) T {
 	return s.value
 }
 
-// within returns the value, or the fallback if none was given. It must be in [low, high].
+// within returns the value, or the fallback if none was given. It must be in [low, high]. T is an integer type.
 func (s setting[T]) within(ps *problems, key string, fallback, low, high T) T {
 	v := s.or(fallback)
-	var below, above bool
-	switch v := any(v).(type) {
-	case time.Duration:
-		below, above = v < any(low).(time.Duration), v > any(high).(time.Duration)
-	case int:
-		below, above = v < any(low).(int), v > any(high).(int)
-	case size:
-		below, above = v < any(low).(size), v > any(high).(size)
-	}
-	if below || above {
+	if n := reflect.ValueOf(v).Int(); n < reflect.ValueOf(low).Int() || n > reflect.ValueOf(high).Int() {
 		ps.add(s.line, key, "is %v; expected %v to %v", v, low, high)
 		return fallback // so that nothing else is said of a value that is out of range anyway
 	}
@@ -206,6 +198,11 @@ type problems struct {
 // add notes a problem of the file. Without a line, a default is part of it.
 func (p *problems) add(line int, key, format string, args ...any) {
 	p.all = append(p.all, Problem{File: p.file, Line: line, Key: key, Detail: fmt.Sprintf(format, args...)})
+}
+
+// addOption notes a problem of a flag or of a variable.
+func (p *problems) addOption(key, format string, args ...any) {
+	p.all = append(p.all, Problem{Key: key, Detail: fmt.Sprintf(format, args...)})
 }
 
 // sorted returns them by line, those without one last.
@@ -271,22 +268,19 @@ var (
 )
 
 // keys lists every key of the file, for suggestions.
-func keys() []string {
-	return []string{
-		"members", "name", "grpc_addr", "http_addr", "grpc_bind", "http_bind", "non_voter", "hold_shards",
-		"replication", "ack", "quorum_timeout", "log_keep", "pin_cap", "pin_age", "artifact_ttl", "snapshot_rate", "log_segment",
-		"learner_promote_lag", "learner_promote_rounds",
-		"membership", "join_wait", "learner_ttl", "replace_lost", "replace_grace", "removal_giveup",
-		"reseed", "reseed_window", "scrub_every", "scrub_rate",
-		"shards", "count", "copies", "recopy_after", "deadline", "state", "cache", "columns",
-		"election", "tick", "heartbeat_ticks", "election_ticks",
-		"forward", "connect", "request", "fan_out",
-		"status", "member", "clock", "max_drift", "feeds", "retain_bytes", "scan_workers", "catch_up_percent", "advance_interval",
-		"events", "cluster", "labels", "publish", "retain",
-		"poll_interval", "safety_scan_interval", "mysql", "addr", "database", "user", "password_file", "kubernetes", "server_name", "time_zone", "outbox", "max_bytes", "retention", "drills", "enabled", "max_duration",
-		"http", "cors_origins", "auth", "peer_key_file", "key_file", "metrics", "bind",
-		"tls", "cert_file", "ca_file", "client_ca_file", "require_client_cert",
+func keys() []string { return keysOf(reflect.TypeFor[document]()) }
+
+// keysOf returns the keys of a block of the file, or of a list of blocks, and those of the blocks within it.
+func keysOf(t reflect.Type) (keys []string) {
+	if t.Kind() == reflect.Slice {
+		t = t.Elem()
 	}
+	for field := range t.Fields() {
+		if key := field.Tag.Get("yaml"); key != "" { // The fields of a setting have no tags.
+			keys = append(append(keys, key), keysOf(field.Type)...)
+		}
+	}
+	return keys
 }
 
 func (d *document) replication(ps *problems) Replication {
@@ -472,7 +466,7 @@ func (d *document) choose(name string, ps *problems) (string, int) {
 	case name == "" && len(names) == 1:
 		return names[0], d.Members[0].line()
 	case name == "" && len(names) > 1:
-		ps.all = append(ps.all, Problem{Key: "--name", Detail: fmt.Sprintf("is required: which member of %s is this? It has %s", ps.file, strings.Join(names, ", "))})
+		ps.addOption("--name", "is required: which member of %s is this? It has %s", ps.file, strings.Join(names, ", "))
 	case name != "" && len(names) > 0:
 		detail := fmt.Sprintf("%s declares no member %q", ps.file, name)
 		if near := nearest(name, names); near != "" {

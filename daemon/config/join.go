@@ -43,7 +43,7 @@ func joinOptions(f Flags, getenv func(string) string, ps *problems) joining {
 		}
 		url, err := ParseSeed(seed)
 		if err != nil {
-			ps.all = append(ps.all, Problem{Key: j.seeds.key, Detail: err.Error()})
+			ps.addOption(j.seeds.key, "%v", err)
 			continue
 		}
 		j.Seeds = append(j.Seeds, url)
@@ -55,7 +55,7 @@ func joinOptions(f Flags, getenv func(string) string, ps *problems) joining {
 			continue
 		}
 		if err := checkAddr(a.value, toDial); err != nil {
-			ps.all = append(ps.all, Problem{Key: a.key, Detail: err.Error()})
+			ps.addOption(a.key, "%v", err)
 		}
 	}
 	return j
@@ -90,7 +90,7 @@ func (o option) isTrue(ps *problems) bool {
 	case "1", "true", "yes":
 		return true
 	}
-	ps.all = append(ps.all, Problem{Key: o.key, Detail: fmt.Sprintf("is %q; expected true or false", o.value)})
+	ps.addOption(o.key, "is %q; expected true or false", o.value)
 	return false
 }
 
@@ -115,7 +115,7 @@ func (j joining) self(name, file string, ps *problems) Member {
 		flag string
 	}{{j.grpc, "--advertise-grpc"}, {j.http, "--advertise-http"}} {
 		if o.value == "" {
-			ps.all = append(ps.all, Problem{Key: o.flag, Detail: fmt.Sprintf("is required: %s declares no member %q, so it must say where the others reach it", file, name)})
+			ps.addOption(o.flag, "is required: %s declares no member %q, so it must say where the others reach it", file, name)
 		}
 	}
 	return Member{Name: name, GRPCAddr: j.grpc.value, HTTPAddr: j.http.value}
@@ -129,9 +129,9 @@ func (j joining) declaredRole(c *Config, ps *problems) {
 	case self.NonVoter:
 		c.Join.NonVoter, c.Join.HoldShards = true, j.HoldShards || self.HoldShards
 	case j.NonVoter && c.File == "":
-		ps.all = append(ps.all, Problem{Key: j.nonVoter.key, Detail: "is for a member that joins a cluster, with --config and --seed; the only member of a cluster must vote"})
+		ps.addOption(j.nonVoter.key, "is for a member that joins a cluster, with --config and --seed; the only member of a cluster must vote")
 	case j.NonVoter:
-		ps.all = append(ps.all, Problem{Key: j.nonVoter.key, Detail: fmt.Sprintf("%s declares %s as a voter; set non_voter: true for it there", c.File, c.Name)})
+		ps.addOption(j.nonVoter.key, "%s declares %s as a voter; set non_voter: true for it there", c.File, c.Name)
 	}
 }
 
