@@ -48,16 +48,9 @@ func newCache(account *memory.Account, revision uint64) *cache {
 	return &cache{account: account, stamps: make([]uint64, stamps), floor: revision, entries: map[entryKey]*entry{}}
 }
 
-// prefixHash is the FNV-1a hash of a collection and a prefix.
-type prefixHash uint64
-
-func emptyPrefix(c entity.CollectionID) prefixHash { return prefixHash(hashTerm(c, nil)) }
-
-func (h prefixHash) with(b byte) prefixHash { return (h ^ prefixHash(b)) * 1099511628211 }
-
 // stamp returns the stamp of a prefix. REQUIRES: account held.
-func (c *cache) stamp(h prefixHash) *uint64 {
-	return &c.stamps[uint64(h)*0x9e3779b97f4a7c15>>32&uint64(len(c.stamps)-1)]
+func (c *cache) stamp(h uint64) *uint64 {
+	return &c.stamps[h*0x9e3779b97f4a7c15>>32&uint64(len(c.stamps)-1)]
 }
 
 // Committing implements state.Derived.
@@ -110,21 +103,17 @@ func (c *cache) touchRun(revision uint64, collection entity.CollectionID, w stat
 
 // touch stamps all prefixes of a term. REQUIRES: account held.
 func (c *cache) touch(revision uint64, collection entity.CollectionID, term []byte) {
-	h := emptyPrefix(collection)
+	h := hashTerm(collection, nil)
 	*c.stamp(h) = revision
 	for _, b := range term[:min(len(term), stampedBytes)] {
-		h = h.with(b)
+		h = (h ^ uint64(b)) * fnvPrime // as hashTerm does
 		*c.stamp(h) = revision
 	}
 }
 
 // changed returns a revision after which no term with the prefix has changed. REQUIRES: account held.
 func (c *cache) changed(collection entity.CollectionID, prefix []byte) uint64 {
-	h := emptyPrefix(collection)
-	for _, b := range prefix[:min(len(prefix), stampedBytes)] {
-		h = h.with(b)
-	}
-	return max(c.floor, *c.stamp(h))
+	return max(c.floor, *c.stamp(hashTerm(collection, prefix[:min(len(prefix), stampedBytes)])))
 }
 
 // get returns the value of an entry for a view with this revision; nil: there is none.

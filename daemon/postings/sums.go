@@ -117,11 +117,14 @@ func Sum(view *state.View) (sum uint64, err error) {
 	return s.postings ^ s.counted, nil
 }
 
+// fnvPrime is the multiplier of FNV-1a.
+const fnvPrime = 1099511628211
+
 // hashTerm is FNV-1a.
 func hashTerm(c entity.CollectionID, term []byte) uint64 {
 	h := 14695981039346656037 + uint64(c)
 	for _, b := range term {
-		h = (h ^ uint64(b)) * 1099511628211
+		h = (h ^ uint64(b)) * fnvPrime
 	}
 	return h
 }

@@ -102,7 +102,8 @@ func (s *search) contenders() (c contenders, ok bool, err error) {
 	if ok && !slices.ContainsFunc(top, func(number uint32) bool { return !c.set.Has(number) }) {
 		return c, true, nil
 	}
-	c = contenders{identity: new(byte), set: text.NewSet(s.index.Next), numbers: s.resident.Contenders()}
+	c = contenders{identity: new(byte), set: text.NewSet(s.index.Next)}
+	c.numbers, _ = s.resident.Ranking() // The items that follow the popular ones are the most likely to become popular.
 	for _, number := range c.numbers {
 		c.set.Add(number)
 	}
