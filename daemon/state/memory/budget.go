@@ -7,8 +7,9 @@
 // small entry never displaces a large one. Large entries may take seven eighths of the budget. Small entries may take what the
 // large ones leave, up to a quarter. Within each size, the entry that was used least recently is evicted first, in whichever store it is.
 //
-// Lock order: the lock under which readers share a build -> Account -> Budget.mu. A goroutine holds at most one Account at a time.
-// Commits need the last two locks, so neither is held while a store is read.
+// Lock order: the locks of a store, or the lock under which readers share a build -> Account -> Budget.mu. A goroutine holds at most
+// one Account at a time, so it evicts from other caches only after it has unlocked its own. Commits need the last two locks, so
+// neither is held while a store is read.
 //
 // Callers: member (the Budget), state (accounts); query/columns, query/codes, panel and postings (entries).
 package memory
