@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -129,8 +130,16 @@ func (p *partial) replay(t fataler, g *group, entries []*pb.Entry) state.Sum {
 		t.Fatalf("load the schemas: %v", err)
 	}
 	voids, err := Voids(view, 0, view.Position().Applied.Index+1)
-	if err == nil {
-		err = p.copy.Replay(entries, voids, schemas, g.m.placement, 1)
+	var effects []Effect
+	for _, e := range entries {
+		err = errors.Join(err, Effects(e, voids[e.GetIndex()], schemas, func(slot int, x Effect) {
+			if slot == AllSlots || g.m.placement.Of(byte(slot)) == 1 {
+				effects = append(effects, x)
+			}
+		}))
+	}
+	if last := entries[len(entries)-1]; err == nil {
+		err = p.copy.Apply(effects, schemas, ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()})
 	}
 	for more := true; more && err == nil; {
 		own := p.store.NewView()

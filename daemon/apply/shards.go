@@ -124,6 +124,9 @@ func NewCopy(store *state.Store) (*Copy, error) {
 	return c, err
 }
 
+// Applied returns the index of the last entry that the copy reflects.
+func (c *Copy) Applied() uint64 { return c.m.pos.Applied.Index }
+
 // Apply applies the effects of all entries after the position, up to the entry at, in one batch. schemas has the
 // collections at that entry or later: what effects depend on cannot change. After an error every later call returns it.
 func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error {
@@ -145,24 +148,6 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 		}
 		return nil
 	})
-}
-
-// Replay applies the records of shard number in entries, which follow the position of the copy. voids has their void records
-// by index, and schemas the collections at the last entry or later.
-func (c *Copy) Replay(entries []*pb.Entry, voids map[uint64]entity.Void, schemas Schemas, p shard.Placement, number int) error {
-	var effects []Effect
-	for _, e := range entries {
-		err := Effects(e, voids[e.GetIndex()], schemas, func(slot int, x Effect) {
-			if slot == AllSlots || p.Of(byte(slot)) == number {
-				effects = append(effects, x)
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	last := entries[len(entries)-1]
-	return c.Apply(effects, schemas, ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()})
 }
 
 // dropInteractions deletes the interactions of collections whose personal feeds are switched off by an entry that the copy has

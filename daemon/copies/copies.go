@@ -1,7 +1,7 @@
 // Package copies keeps this member's copies of shards: the parts of sharded collections that it stores.
 //
 // A copy is a store in DIR/N, fed from the replicated log. One reader reads the entries that the replica has applied, in
-// order, and the copies apply the records of their slots. Each copy has an index of its own, up to which it has applied
+// order, and package feeder applies them to the copies. Each copy has an index of its own, up to which it has applied
 // the log, and one up to which its effects are on the disk. Members report both to each other, and the leader computes
 // from them which log entries may be dropped (shard.Retain).
 //
@@ -32,6 +32,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/apply/feeder"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -152,10 +153,9 @@ type Manager struct {
 // held is a copy that this member has on its disk.
 type held struct {
 	number  int
-	store   *state.Store // nil: it did not open, as are the next two
-	copy    *apply.Copy
+	store   *state.Store // nil: it did not open, and the next two are not usable
+	copy    feeder.Copy
 	stager  *snapshot.Stager
-	effects []apply.Effect // of the present batch
 	failed  atomic.Pointer[error]
 	checked atomic.Pointer[checked] // the last one; nil: none since it was opened
 	bytes   atomic.Int64            // of its files, at the last flush
@@ -429,7 +429,7 @@ func (m *Manager) keep(all []*held) {
 
 // open opens a copy. One that does not open is held as failed: its data stays for an operator.
 func (m *Manager) open(n int) *held {
-	h := &held{number: n}
+	h := &held{number: n, copy: feeder.Copy{Shard: n}}
 	h.open, h.closing = context.WithCancel(context.Background())
 	h.mu.advanced = make(chan struct{})
 	o := m.opts.store(m.opts.dir(n))
@@ -438,7 +438,7 @@ func (m *Manager) open(n int) *held {
 	if err == nil {
 		h.store = store
 		h.bytes.Store(m.opts.size(n))
-		h.copy, err = apply.NewCopy(store)
+		h.copy.Copy, err = apply.NewCopy(store)
 	}
 	if err == nil {
 		h.stager, err = m.opts.newStager(n, store)
@@ -517,65 +517,45 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 		return false, fmt.Errorf("read the log from index %d on: %w", lo, err)
 	}
 	entries, check := upToCheck(entries)
-	voids, err := apply.Voids(view, lo, lo+uint64(len(entries)))
-	if err != nil {
-		return false, err
-	}
 	if err := m.loadSchemas(view); err != nil {
 		return false, err
 	}
-	p := m.Placement()
-	for i, e := range entries {
-		if deletions == 0 {
-			entries, check = entries[:i], nil
-			break
+	f := m.feeder(live...)
+	f.MaxDeletions = deletions
+	if !m.opts.Foreground {
+		f.Parallel = len(live)
+	}
+	f.Done = func(number int, err error) error {
+		if h := find(live, number); err != nil {
+			m.fail(h, err)
+		} else {
+			h.notify()
 		}
+		return nil // The other copies continue.
+	}
+	fed, err := f.FeedFrom(view, entries)
+	if err != nil {
+		return false, err
+	}
+	for _, e := range entries[:fed] {
 		m.unflushed.Add(uint64(len(e.GetData())))
 		m.stored.Add(uint64(len(e.GetData())))
-		err := apply.Effects(e, voids[e.GetIndex()], m.schemas, func(slot int, x apply.Effect) {
-			if x.DeletesItem() && deletions > 0 {
-				deletions--
-			}
-			for _, h := range live {
-				if h.applied() < e.GetIndex() && (slot == apply.AllSlots || p.Of(byte(slot)) == h.number) {
-					h.effects = append(h.effects, x)
-				}
-			}
-		})
-		if err != nil {
-			return false, err
-		}
 	}
-	last := entries[len(entries)-1]
-	at := ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()}
-	var others sync.WaitGroup
 	for _, h := range live {
-		switch {
-		case h.applied() >= at.Index:
-		case m.opts.Foreground:
-			m.apply(h, at)
-		default:
-			others.Go(func() { m.apply(h, at) })
-		}
-	}
-	others.Wait()
-	for _, h := range live {
-		if check != nil && h.applied() == at.Index {
+		if check == entries[fed-1] && h.applied() == check.GetIndex() {
 			h.check(check)
 		}
 	}
-	return at.Index+1 < end, nil
+	return lo+uint64(fed) < end, nil
 }
 
-// apply has one copy apply its effects of a batch that ends with the entry at.
-func (m *Manager) apply(h *held, at ident.EntryID) {
-	err := h.copy.Apply(h.effects, m.schemas, at)
-	clear(h.effects) // they alias the entries
-	if h.effects = h.effects[:0]; err != nil {
-		m.fail(h, err)
-		return
+// feeder returns a feeder of the given copies. REQUIRES: turn is held, and the schemas are loaded.
+func (m *Manager) feeder(copies ...*held) feeder.Feeder {
+	f := feeder.Feeder{Placement: m.Placement(), Schemas: m.schemas}
+	for _, h := range copies {
+		f.Copies = append(f.Copies, &h.copy)
 	}
-	h.notify()
+	return f
 }
 
 // index has the copies index some items of collections whose settings for the search have changed, and reports whether there

@@ -78,7 +78,7 @@ func (m *Manager) Need() (index uint64) {
 // that does not open on a full disk is presumably sound, and a replacement would only use up the rest of the disk.
 func (h *held) lost() bool {
 	err := h.failed.Load()
-	return err != nil && (useless(*err) || h.copy == nil && !vfs.IsNoSpaceError(*err))
+	return err != nil && (useless(*err) || h.copy.Copy == nil && !vfs.IsNoSpaceError(*err))
 }
 
 // round opens copies again that have failed, and fetches those that this member should hold and does not, or that are lost.

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/apply/feeder"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer"
@@ -90,7 +91,10 @@ func (m *Manager) catchUp(ctx context.Context, h *held) error {
 	was := h.applied()
 	// The copy must not pass an entry whose placement was not compared with it yet, because that one may reset its shard.
 	err := m.opts.replay(ctx, was, m.applied.Load(), func(entries []*pb.Entry, voids map[uint64]entity.Void) error {
-		return m.whileHeld(h, func() error { return h.copy.Replay(entries, voids, m.schemas, m.Placement(), h.number) })
+		return m.whileHeld(h, func() error {
+			_, err := m.feeder(h).Feed(entries, voids)
+			return err
+		})
 	})
 	if err != nil {
 		return err
@@ -143,7 +147,8 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 	o, begin := &m.opts, p.Shards[n-1].Begin()
 	dir := o.dir(n) + replaying
 	var store *state.Store
-	var c *apply.Copy
+	c := &feeder.Copy{Shard: n}
+	f := feeder.Feeder{Copies: []*feeder.Copy{c}, Placement: p, Schemas: schemas}
 	open := func() (err error) { // only once a log was found, because this is tried every second for a shard that is lost
 		if store != nil {
 			return nil
@@ -153,7 +158,7 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 		}
 		store, err = state.Open(o.store(dir))
 		if err == nil {
-			c, err = apply.NewCopy(store)
+			c.Copy, err = apply.NewCopy(store)
 		}
 		return err
 	}
@@ -164,7 +169,8 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 		if err := open(); err != nil {
 			return err
 		}
-		return c.Replay(entries, voids, schemas, p, n)
+		_, err := f.Feed(entries, voids)
+		return err
 	})
 	if err == nil {
 		err = open()

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/apply/feeder"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -106,7 +106,7 @@ func (l *LostShard) create(ctx context.Context, o state.Options, scratch string,
 	if len(files) == 0 {
 		files = b.Files
 	}
-	r := lostReplay{loss: l.loss}
+	r := lostReplay{loss: l.loss, copy: feeder.Copy{Shard: l.loss.Number}}
 	r.replicated, err = b.open(ctx, beside, files)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func (l *LostShard) create(ctx context.Context, o state.Options, scratch string,
 		return err
 	}
 	defer func() { err = errors.Join(err, r.store.Close()) }()
-	r.copy, err = apply.NewCopy(r.store)
+	r.copy.Copy, err = apply.NewCopy(r.store)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ type lostReplay struct {
 	loss              shard.Loss
 	replicated, store *state.Store
 	machine           *apply.Machine
-	copy              *apply.Copy
+	copy              feeder.Copy
 }
 
 // sameHistory refuses a state from before a recovery, after which the same indexes mean other entries.
@@ -189,20 +189,13 @@ func (r *lostReplay) apply(entries []*pb.Entry) (err error) {
 	if err := r.machine.Apply([]*apply.Run{{Entries: entries}}); err != nil {
 		return err
 	}
-	at := r.store.Position().Applied.Index // The copy in a backup is ahead of its state.
-	next := slices.DeleteFunc(entries, func(e *pb.Entry) bool { return e.GetIndex() <= at })
-	if len(next) == 0 {
-		return nil
-	}
 	view := r.replicated.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	schemas, err := apply.LoadShardSchemas(view)
 	if err != nil {
 		return err
 	}
-	voids, err := apply.Voids(view, next[0].GetIndex(), next[len(next)-1].GetIndex()+1)
-	if err != nil {
-		return err
-	}
-	return r.copy.Replay(next, voids, schemas, r.loss.Placement, r.loss.Number)
+	f := feeder.Feeder{Copies: []*feeder.Copy{&r.copy}, Placement: r.loss.Placement, Schemas: schemas}
+	_, err = f.FeedFrom(view, entries) // The copy in a backup is ahead of its state, so it may reflect some of them already.
+	return err
 }

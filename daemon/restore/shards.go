@@ -10,9 +10,9 @@ import (
 	"strconv"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/apply/feeder"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -102,15 +102,6 @@ func (s shards) beginsEmpty(number int, log *slog.Logger) (bool, error) {
 	return false, nil
 }
 
-// openCopy is the copy of a shard while the log is applied to it.
-type openCopy struct {
-	number  int
-	store   *state.Store
-	copy    *apply.Copy
-	applied uint64
-	effects []apply.Effect // of the current entries
-}
-
 // create makes the copies, which are durable then. o configures their stores, except for the directory.
 func (s shards) create(ctx context.Context, o state.Options, c Copies) (err error) {
 	// All members decide about all shards, so that they begin with the same full backup or fail together.
@@ -127,35 +118,38 @@ func (s shards) create(ctx context.Context, o state.Options, c Copies) (err erro
 	if err := o.FS.RemoveAll(c.Dir); err != nil {
 		return fmt.Errorf("remove what an earlier attempt left: %w", err)
 	}
-	var copies []*openCopy
+	var stores []*state.Store // in the order of held
 	defer func() {
-		for _, x := range copies {
-			err = errors.Join(err, x.store.Close()) // which flushes it
+		for _, store := range stores {
+			err = errors.Join(err, store.Close()) // which flushes it
 		}
 	}()
+	var copies []*feeder.Copy
 	for _, n := range held {
 		o.Dir = o.FS.PathJoin(c.Dir, strconv.Itoa(n))
-		x := &openCopy{number: n}
-		if x.store, err = s.open(ctx, o, n, empty[n-1]); err == nil {
-			copies, x.applied = append(copies, x), x.store.Position().Applied.Index
-			x.copy, err = apply.NewCopy(x.store)
+		x := &feeder.Copy{Shard: n}
+		store, err := s.open(ctx, o, n, empty[n-1])
+		if err == nil {
+			stores = append(stores, store)
+			x.Copy, err = apply.NewCopy(store)
 		}
-		if err == nil && x.applied > s.from.of.Upto {
-			err = fmt.Errorf("its copy is at index %d, which is beyond %d", x.applied, s.from.of.Upto)
+		if err == nil && x.Applied() > s.from.of.Upto {
+			err = fmt.Errorf("its copy is at index %d, which is beyond %d", x.Applied(), s.from.of.Upto)
 		}
 		if err != nil {
 			return fmt.Errorf("shard %d: %w", n, err)
 		}
+		copies = append(copies, x)
 	}
 	if err := s.advance(ctx, o, copies); err != nil {
 		return err
 	}
-	for _, x := range copies {
-		at := x.store.Position()
+	for i, store := range stores {
+		at := store.Position()
 		at.Applied, at.Conf = s.at.Applied, s.at.Conf
-		batch := x.store.NewBatch()
+		batch := store.NewBatch()
 		if err := errors.Join(batch.Commit(at), batch.Close()); err != nil {
-			return fmt.Errorf("shard %d: %w", x.number, err)
+			return fmt.Errorf("shard %d: %w", held[i], err)
 		}
 	}
 	return nil
@@ -180,59 +174,29 @@ func (s shards) open(ctx context.Context, o state.Options, number int, empty boo
 }
 
 // advance brings the copies to the target.
-func (s shards) advance(ctx context.Context, o state.Options, copies []*openCopy) error {
+func (s shards) advance(ctx context.Context, o state.Options, copies []*feeder.Copy) error {
 	schemas, err := apply.LoadShardSchemas(s.replicated)
 	if err != nil {
 		return err
 	}
-	upto := s.from.of.Upto
-	after, byNumber := upto, make([]*openCopy, len(s.placement.Shards)+1)
-	for _, x := range copies {
-		after, byNumber[x.number] = min(after, x.applied), x
+	f := feeder.Feeder{Copies: copies, Placement: s.placement, Schemas: schemas}
+	if !o.Foreground { // Otherwise file operations have a fixed order.
+		f.Parallel = runtime.GOMAXPROCS(0)
 	}
-	atOnce := runtime.GOMAXPROCS(0)
-	if o.Foreground { // file operations have a fixed order
-		atOnce = 1
+	f.Done = func(number int, err error) error {
+		if err != nil {
+			return fmt.Errorf("shard %d: %w", number, err)
+		}
+		return nil
+	}
+	upto := s.from.of.Upto
+	after := upto
+	for _, x := range copies {
+		after = min(after, x.Applied())
 	}
 	return s.from.log.read(ctx, after, upto, withProgress(o.Logger, "shards", upto, func(entries []*pb.Entry) error {
-		last := entries[len(entries)-1]
-		at := ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()}
-		voids, err := apply.Voids(s.replicated, entries[0].GetIndex(), at.Index+1)
-		if err != nil {
-			return err
-		}
-		for _, e := range entries {
-			err := apply.Effects(e, voids[e.GetIndex()], schemas, func(slot int, effect apply.Effect) {
-				to := copies
-				if slot != apply.AllSlots {
-					to = byNumber[s.placement.Of(byte(slot)):][:1]
-				}
-				for _, x := range to {
-					if x != nil && e.GetIndex() > x.applied {
-						x.effects = append(x.effects, effect)
-					}
-				}
-			})
-			if err != nil {
-				return fmt.Errorf("read entry %d: %w", e.GetIndex(), err)
-			}
-		}
-		var all errgroup.Group
-		all.SetLimit(atOnce)
-		for _, x := range copies {
-			if len(x.effects) > 0 || at.Index == upto && x.applied < upto { // The last batch stores the schemas in any case.
-				all.Go(func() error { return x.apply(schemas, at) })
-			}
-		}
-		return all.Wait()
+		f.SkipIdle = entries[len(entries)-1].GetIndex() < upto // The last batch stores the schemas in any case.
+		_, err := f.FeedFrom(s.replicated, entries)
+		return err
 	}))
-}
-
-func (x *openCopy) apply(schemas apply.Schemas, at ident.EntryID) error {
-	if err := x.copy.Apply(x.effects, schemas, at); err != nil {
-		return fmt.Errorf("shard %d: %w", x.number, err)
-	}
-	clear(x.effects) // they keep their entries in memory
-	x.effects, x.applied = x.effects[:0], at.Index
-	return nil
 }

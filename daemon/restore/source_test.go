@@ -150,7 +150,15 @@ func (s *source) commit(kind pb.EntryType, payload []byte, stamp time.Time) {
 			s.must(err)
 		}
 		if entries := s.log[s.shards[i].Position().Applied.Index-1:]; len(entries) > 0 {
-			s.must(s.copies[i].Replay(entries, s.voids, schemas, p, i+1))
+			var effects []apply.Effect // They are not routed by package feeder, so that the source can judge that.
+			for _, e := range entries {
+				s.must(apply.Effects(e, s.voids[e.GetIndex()], schemas, func(slot int, effect apply.Effect) {
+					if slot == apply.AllSlots || p.Of(byte(slot)) == i+1 {
+						effects = append(effects, effect)
+					}
+				}))
+			}
+			s.must(s.copies[i].Apply(effects, schemas, s.state.Position().Applied))
 		}
 	}
 	s.remember(stamp)

@@ -71,7 +71,7 @@ func (h *history) fill(entries int) {
 }
 
 // sum returns the digest that a copy of a shard must have at the position of view, a replicated state. It replays the history
-// on a disk that does not fail, without package copies.
+// on a disk that does not fail, without the packages copies and feeder.
 func (h *history) sum(view *state.View, number int) (sum state.Sum, err error) {
 	p, err := apply.Placement(view)
 	if err != nil {
@@ -96,8 +96,16 @@ func (h *history) sum(view *state.View, number int) (sum state.Sum, err error) {
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
 	c, err := apply.NewCopy(store)
+	var effects []apply.Effect
+	for _, e := range h.between(begin.Index, now.Applied.Index) {
+		err = errors.Join(err, apply.Effects(e, voids[e.GetIndex()], schemas, func(slot int, x apply.Effect) {
+			if slot == apply.AllSlots || p.Of(byte(slot)) == number {
+				effects = append(effects, x)
+			}
+		}))
+	}
 	if err == nil {
-		err = c.Replay(h.between(begin.Index, now.Applied.Index), voids, schemas, p, number)
+		err = c.Apply(effects, schemas, now.Applied)
 	}
 	sum = apply.CopySum(store.Position().Digest)
 	if err == nil && sum == (state.Sum{}) {
