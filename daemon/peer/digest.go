@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -56,28 +54,18 @@ func decodeDigests(p []*peerpb.DigestReport) []DigestReport {
 
 // Permit asks the member at addr for a permit. Errors are *ConnectError; a refused permit is not an error.
 func (n *Network) Permit(ctx context.Context, addr string, r PermitRequest) (PermitReply, error) {
-	c, failed := n.dialer.connect(ctx, addr)
-	if failed != nil {
-		return PermitReply{}, failed
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	var trailer metadata.MD
-	p, err := peerpb.NewPeerClient(c).Permit(n.dialer.Outgoing(ctx), &peerpb.PermitRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group)}, grpc.Trailer(&trailer))
+	request := &peerpb.PermitRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group)}
+	p, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.Permit, request)
 	if err != nil {
-		return PermitReply{}, c.Explain(ctx, err, trailer)
+		return PermitReply{}, err
 	}
 	return PermitReply{Granted: p.GetGranted(), Refused: p.GetRefused(), Term: p.GetTerm(), Window: time.Duration(p.GetWindowMs()) * time.Millisecond}, nil
 }
 
 // Permit passes a request of a peer to the leader's lifecycle.
 func (s *server) Permit(ctx context.Context, p *peerpb.PermitRequest) (*peerpb.PermitReply, error) {
-	hello, err := decodeHello(p.GetHello())
+	hello, err := caller(ctx, p.GetHello())
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
-	}
-	if err := identify(ctx, hello); err != nil {
 		return nil, err
 	}
 	if s.net.opts.Snapshots == nil {
@@ -85,10 +73,7 @@ func (s *server) Permit(ctx context.Context, p *peerpb.PermitRequest) (*peerpb.P
 	}
 	reply, err := s.net.opts.Snapshots.Permit(ctx, PermitRequest{Hello: hello, Group: ident.GroupID(p.GetGroup())})
 	if err != nil {
-		return nil, explainAnswer(err, func(refusal *Refusal) error {
-			_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // the status says it too
-			return status.Error(codes.FailedPrecondition, refusal.Detail)
-		})
+		return nil, unaryError(ctx, err)
 	}
 	return &peerpb.PermitReply{Granted: reply.Granted, Refused: reply.Refused, Term: reply.Term, WindowMs: uint64(reply.Window.Milliseconds())}, nil
 }

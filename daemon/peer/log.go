@@ -7,9 +7,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -41,18 +39,10 @@ type LogReply struct {
 
 // ReadLog asks the member at addr for entries of its log. Errors are *ConnectError, also from a binary without this call.
 func (n *Network) ReadLog(ctx context.Context, addr string, r LogRequest) (LogReply, error) {
-	c, failed := n.dialer.connect(ctx, addr)
-	if failed != nil {
-		return LogReply{}, failed
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, readLogTimeout)
-	defer cancel()
-	var trailer metadata.MD
 	request := &peerpb.LogRequest{Hello: encodeHello(r.Hello), After: r.After, Upto: r.Upto}
-	p, err := peerpb.NewPeerClient(c).ReadLog(n.dialer.Outgoing(ctx), request, grpc.Trailer(&trailer))
+	p, err := call(ctx, n.dialer, addr, readLogTimeout, peerpb.PeerClient.ReadLog, request)
 	if err != nil {
-		return LogReply{}, c.Explain(ctx, err, trailer)
+		return LogReply{}, err
 	}
 	if v := n.opts.Faults.Judge(Party{Addr: addr}, Both); v.Drop {
 		return LogReply{}, &ConnectError{Addr: addr, Failure: FailureFault, Err: &CutError{v.Lease, time.Until(v.Until)}}
@@ -66,11 +56,8 @@ func (n *Network) ReadLog(ctx context.Context, addr string, r LogRequest) (LogRe
 
 // ReadLog passes a request of a peer to Options.Snapshots.
 func (s *server) ReadLog(ctx context.Context, p *peerpb.LogRequest) (*peerpb.LogReply, error) {
-	hello, err := decodeHello(p.GetHello())
+	hello, err := caller(ctx, p.GetHello())
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
-	}
-	if err := identify(ctx, hello); err != nil {
 		return nil, err
 	}
 	if s.net.opts.Snapshots == nil {
@@ -81,10 +68,7 @@ func (s *server) ReadLog(ctx context.Context, p *peerpb.LogRequest) (*peerpb.Log
 	}
 	reply, err := s.net.opts.Snapshots.ReadLog(ctx, LogRequest{Hello: hello, After: p.GetAfter(), Upto: p.GetUpto()})
 	if err != nil {
-		return nil, explainAnswer(err, func(refusal *Refusal) error {
-			_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // the status has the reason too
-			return status.Error(codes.FailedPrecondition, refusal.Detail)
-		})
+		return nil, unaryError(ctx, err)
 	}
 	out := &peerpb.LogReply{PrevTerm: reply.Prev.Term, PrevIndex: reply.Prev.Index, Entries: reply.Entries}
 	for _, index := range slices.Sorted(maps.Keys(reply.Voids)) {

@@ -3,9 +3,7 @@ package peer
 import (
 	"context"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -59,21 +57,11 @@ func (n *Network) reports() []*peerpb.Report {
 // NotifyRemoval notifies the member at addr of its removal, and returns nil once that member has stored it. Errors are
 // *ConnectError.
 func (n *Network) NotifyRemoval(ctx context.Context, addr string, r RemovalNotice) error {
-	c, failed := n.dialer.connect(ctx, addr)
-	if failed != nil {
-		return failed
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	var trailer metadata.MD
-	_, err := peerpb.NewPeerClient(c).Farewell(n.dialer.Outgoing(ctx), &peerpb.FarewellRequest{
+	request := &peerpb.FarewellRequest{
 		Cluster: r.Cluster[:], Member: uint64(r.Member), Incarnation: r.Incarnation[:], Expired: r.Expired, RosterVersion: r.RosterVersion,
-	}, grpc.Trailer(&trailer))
-	if err != nil {
-		return c.Explain(ctx, err, trailer)
 	}
-	return nil
+	_, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.Farewell, request)
+	return err
 }
 
 // Farewell hands on that this member is removed.

@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
 	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -296,17 +295,9 @@ func (n *Network) Send(g ident.GroupID, msgs []*pb.Message) {
 
 // Probe asks the process that listens at addr for its identity. An error is a *ConnectError.
 func (n *Network) Probe(ctx context.Context, addr string, r ProbeRequest) (ProbeReply, error) {
-	c, failed := n.dialer.connect(ctx, addr)
-	if failed != nil {
-		return ProbeReply{}, failed
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	var trailer metadata.MD
-	p, err := peerpb.NewPeerClient(c).Probe(n.dialer.Outgoing(ctx), encodeProbeRequest(r), grpc.Trailer(&trailer))
+	p, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.Probe, encodeProbeRequest(r))
 	if err != nil {
-		return ProbeReply{}, c.Explain(ctx, err, trailer)
+		return ProbeReply{}, err
 	}
 	reply, err := decodeProbeReply(p)
 	if err != nil {

@@ -3,9 +3,7 @@ package peer
 import (
 	"context"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -28,29 +26,15 @@ type Outboxes interface {
 
 // SendOutbox hands a delivery to the member at addr. Errors are *ConnectError.
 func (n *Network) SendOutbox(ctx context.Context, addr string, r OutboxRequest) error {
-	c, failed := n.dialer.connect(ctx, addr)
-	if failed != nil {
-		return failed
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	var trailer metadata.MD
-	_, err := peerpb.NewPeerClient(c).TakeOutbox(n.dialer.Outgoing(ctx),
-		&peerpb.OutboxRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), Write: r.Write}, grpc.Trailer(&trailer))
-	if err != nil {
-		return c.Explain(ctx, err, trailer)
-	}
-	return nil
+	request := &peerpb.OutboxRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), Write: r.Write}
+	_, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.TakeOutbox, request)
+	return err
 }
 
 // TakeOutbox hands a delivery of a peer on.
 func (s *server) TakeOutbox(ctx context.Context, p *peerpb.OutboxRequest) (*peerpb.OutboxReply, error) {
-	hello, err := decodeHello(p.GetHello())
+	hello, err := caller(ctx, p.GetHello())
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
-	}
-	if err := identify(ctx, hello); err != nil {
 		return nil, err
 	}
 	if s.net.opts.Outboxes == nil {
@@ -58,10 +42,7 @@ func (s *server) TakeOutbox(ctx context.Context, p *peerpb.OutboxRequest) (*peer
 	}
 	err = s.net.opts.Outboxes.TakeOutbox(ctx, OutboxRequest{Hello: hello, Group: ident.GroupID(p.GetGroup()), Write: p.GetWrite()})
 	if err != nil {
-		return nil, explainAnswer(err, func(refusal *Refusal) error {
-			_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // the status says it too
-			return status.Error(codes.FailedPrecondition, refusal.Detail)
-		})
+		return nil, unaryError(ctx, err)
 	}
 	return &peerpb.OutboxReply{}, nil
 }

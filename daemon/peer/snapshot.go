@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -233,18 +232,10 @@ func (s *SnapshotStream) Close() {
 
 // Barrier asks the member at addr. Errors are *ConnectError.
 func (n *Network) Barrier(ctx context.Context, addr string, r BarrierRequest) (BarrierReply, error) {
-	c, failed := n.dialer.connect(ctx, addr)
-	if failed != nil {
-		return BarrierReply{}, failed
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	var trailer metadata.MD
-	p, err := peerpb.NewPeerClient(c).Barrier(n.dialer.Outgoing(ctx),
-		&peerpb.BarrierRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), Term: r.Term}, grpc.Trailer(&trailer))
+	request := &peerpb.BarrierRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), Term: r.Term}
+	p, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.Barrier, request)
 	if err != nil {
-		return BarrierReply{}, c.Explain(ctx, err, trailer)
+		return BarrierReply{}, err
 	}
 	return BarrierReply{Term: p.GetTerm(), Index: p.GetIndex()}, nil
 }
@@ -292,11 +283,8 @@ func (s *server) FetchSnapshot(p *peerpb.SnapshotRequest, stream grpc.ServerStre
 
 // Barrier passes a request of a peer to Options.Snapshots.
 func (s *server) Barrier(ctx context.Context, p *peerpb.BarrierRequest) (*peerpb.BarrierReply, error) {
-	hello, err := decodeHello(p.GetHello())
+	hello, err := caller(ctx, p.GetHello())
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
-	}
-	if err := identify(ctx, hello); err != nil {
 		return nil, err
 	}
 	if s.net.opts.Snapshots == nil {
@@ -304,10 +292,7 @@ func (s *server) Barrier(ctx context.Context, p *peerpb.BarrierRequest) (*peerpb
 	}
 	reply, err := s.net.opts.Snapshots.Barrier(ctx, BarrierRequest{Hello: hello, Group: ident.GroupID(p.GetGroup()), Term: p.GetTerm()})
 	if err != nil {
-		return nil, explainAnswer(err, func(refusal *Refusal) error {
-			_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // the status says it too
-			return status.Error(codes.FailedPrecondition, refusal.Detail)
-		})
+		return nil, unaryError(ctx, err)
 	}
 	return &peerpb.BarrierReply{Term: reply.Term, Index: reply.Index}, nil
 }

@@ -1,0 +1,51 @@
+package peer
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+)
+
+// unaryMethod is a method of peerpb.PeerClient with one request and one response.
+type unaryMethod[Request, Reply any] func(peerpb.PeerClient, context.Context, *Request, ...grpc.CallOption) (*Reply, error)
+
+// call calls a method of the member at addr, on a connection of its own. The timeout begins once that is open. Errors are
+// *ConnectError.
+func call[Request, Reply any](ctx context.Context, d *Dialer, addr string, timeout time.Duration, method unaryMethod[Request, Reply], request *Request) (*Reply, error) {
+	c, failed := d.connect(ctx, addr)
+	if failed != nil {
+		return nil, failed
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var trailer metadata.MD
+	reply, err := method(peerpb.NewPeerClient(c), d.Outgoing(ctx), request, grpc.Trailer(&trailer))
+	if err != nil {
+		return nil, c.Explain(ctx, err, trailer)
+	}
+	return reply, nil
+}
+
+// caller decodes the hello of a request, and checks it against the caller's certificate. Errors are gRPC statuses.
+func caller(ctx context.Context, p *peerpb.Hello) (Hello, error) {
+	hello, err := decodeHello(p)
+	if err != nil {
+		return Hello{}, status.Error(codes.InvalidArgument, err.Error())
+	}
+	return hello, identify(ctx, hello)
+}
+
+// unaryError returns the status for the error of a handler. The reason of a *Refusal goes into the trailer.
+func unaryError(ctx context.Context, err error) error {
+	return explainAnswer(err, func(refusal *Refusal) error {
+		_ = grpc.SetTrailer(ctx, metadata.Pairs(refusalTrailer, refusal.Reason)) // Without it, the caller still gets the detail.
+		return status.Error(codes.FailedPrecondition, refusal.Detail)
+	})
+}
