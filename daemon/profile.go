@@ -6,6 +6,8 @@ import (
 	"runtime/pprof"
 	"strconv"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // maxProfile bounds how long a request may profile the processor.
@@ -38,8 +40,5 @@ func profile(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer pprof.StopCPUProfile()
-	select {
-	case <-time.After(time.Duration(seconds) * time.Second):
-	case <-r.Context().Done():
-	}
+	beat.Sleep(r.Context(), time.Duration(seconds)*time.Second)
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // reloadEvery is how often files are read again, so that a new secret is soon in use. This works on file systems
@@ -145,15 +147,8 @@ func (r *Reloader) Check() {
 
 // Run looks again and again until ctx ends.
 func (r *Reloader) Run(ctx context.Context) {
-	ticker := time.NewTicker(reloadEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			r.Check()
-		}
+	for range beat.New().Ticks(ctx, reloadEvery) {
+		r.Check()
 	}
 }
 

@@ -1,6 +1,8 @@
 // Package beat is the clock of what a process does again and again: whatever is due every d is due at whole
 // multiples of d since the beat began, so that a process with nothing else to do wakes once for all of it.
 // The beats of different processes have nothing to do with each other: members must not campaign in step.
+//
+// The package also has the two other steps of a background loop: Sleep, which a context can end, and Wake.
 package beat
 
 import "time"

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -35,10 +36,8 @@ var FirstEntry = ident.EntryID{Term: 1, Index: 1}
 // watchForConflict looks for another genesis for as long as this member never had a leader.
 func (s *Seeker) watchForConflict(ctx context.Context, genesis membership.Genesis) {
 	for !s.opts.HadLeader() {
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, conflictEvery) {
 			return
-		case <-time.After(conflictEvery):
 		}
 		if s.opts.HadLeader() {
 			break

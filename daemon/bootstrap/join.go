@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -61,10 +62,7 @@ func (s *Seeker) Invite(req api.SeedRequest) error {
 		return api.BadField("non_voter", "%s was already admitted without it; to take its vote away: tidalctl members demote %[1]s", s.opts.Name)
 	}
 	s.accept(req)
-	select {
-	case s.invited <- struct{}{}:
-	default:
-	}
+	beat.Wake(s.invited)
 	return nil
 }
 

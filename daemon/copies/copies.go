@@ -205,12 +205,7 @@ func New(o Options) *Manager {
 }
 
 // Poke has the reader look for a replica, and for a new placement. It does not block.
-func (m *Manager) Poke() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *Manager) Poke() { beat.Wake(m.wake) }
 
 // Run feeds the copies until ctx ends. Without shards it does nothing but wait.
 func (m *Manager) Run(ctx context.Context) {
@@ -221,8 +216,16 @@ func (m *Manager) Run(ctx context.Context) {
 		r, next, err := m.advance(ctx)
 		if r != nil {
 			if !began {
-				others.Go(func() { every(ctx, m.opts.Beat.Every(flushEvery), m.Flush) })
-				others.Go(func() { every(ctx, m.opts.Beat.Every(fetchEvery), func() { m.fetches.round(ctx) }) })
+				others.Go(func() {
+					for range m.opts.Beat.Ticks(ctx, flushEvery) {
+						m.Flush()
+					}
+				})
+				others.Go(func() {
+					for range m.opts.Beat.Ticks(ctx, fetchEvery) {
+						m.fetches.round(ctx)
+					}
+				})
 				others.Go(func() { m.scrubAgain(ctx) })
 				began = true
 			}
@@ -246,20 +249,6 @@ func pause(ctx context.Context, wake <-chan struct{}, end <-chan time.Time) {
 	case <-ctx.Done():
 	case <-wake:
 	case <-end:
-	}
-}
-
-// every calls do with each tick of pulse until ctx ends.
-func every(ctx context.Context, pulse *beat.Pulse, do func()) {
-	defer pulse.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pulse.C:
-			pulse.Took()
-			do()
-		}
 	}
 }
 

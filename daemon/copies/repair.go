@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"syscall"
-	"time"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -27,13 +27,10 @@ func (r repairs) scrubAgain(ctx context.Context) {
 		return
 	}
 	const turns = 7 // members that start together do not scrub together
-	for wait := pace.First(int(r.m.opts.Self()%turns), turns); ; wait = pace.Every {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-			r.Scrub(ctx, pace.Rate)
-		}
+	wait := pace.First(int(r.m.opts.Self()%turns), turns)
+	for beat.Sleep(ctx, wait) {
+		r.Scrub(ctx, pace.Rate)
+		wait = pace.Every
 	}
 }
 

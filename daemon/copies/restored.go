@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer"
@@ -219,10 +220,8 @@ func (d Desk) awaitGone(ctx context.Context, suffix string) error {
 		} else if err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, deskPoll) {
 			return context.Cause(ctx)
-		case <-time.After(deskPoll):
 		}
 	}
 }

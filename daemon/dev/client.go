@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 const (
@@ -44,10 +45,8 @@ func (c *client) waitReady(ctx context.Context, within time.Duration) error {
 			if err == nil {
 				break
 			}
-			select {
-			case <-ctx.Done():
+			if !beat.Sleep(ctx, pollEvery) {
 				return fmt.Errorf("%s is not ready after %s: %w", m.Name, within, err)
-			case <-time.After(pollEvery):
 			}
 		}
 	}

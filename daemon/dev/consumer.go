@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // own: each round begins at the checkpoint, so it follows an operator who pauses, rewinds or removes the feed.
 func (l *load) consume(ctx context.Context) {
 	var counted, member int
-	for sleep(ctx, consumeEvery) {
+	for beat.Sleep(ctx, consumeEvery) {
 		feed := l.client.members[member].HTTP + "/feeds/" + loadFeed
 		position, changes, err := l.readChanges(ctx, feed)
 		if changes > 0 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 const (
@@ -108,7 +109,7 @@ func (l *load) send(ctx context.Context, member int, rate float64, phase time.Du
 	for {
 		// The jitter is narrower than that of a Poisson process, whose noise would hide the swell at these rates.
 		pause := (0.5 + rand.Float64()) / (rate * swell(time.Since(start)+phase))
-		if !sleep(ctx, time.Duration(pause*float64(time.Second))) {
+		if !beat.Sleep(ctx, time.Duration(pause*float64(time.Second))) {
 			return
 		}
 		r := next()
@@ -156,13 +157,3 @@ func (l *load) read() request {
 }
 
 func pick[T any](from []T) T { return from[rand.N(len(from))] }
-
-// sleep waits for d, and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}

@@ -9,9 +9,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 const (
@@ -82,10 +82,8 @@ func (c *client) repeatWhile(ctx context.Context, code api.Code, method, url str
 		if p, refused := errors.AsType[*api.Problem](err); !refused || p.Code != code {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, pollEvery) {
 			return err
-		case <-time.After(pollEvery):
 		}
 	}
 }

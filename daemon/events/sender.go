@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
@@ -52,12 +53,7 @@ type sender struct {
 // run sends until ctx ends.
 func (s *sender) run(ctx context.Context) {
 	pause := sendEvery
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for beat.Sleep(ctx, pause) {
 		err := s.round(ctx, s.hub.opts.Term())
 		switch {
 		case ctx.Err() != nil:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // staleAfter is how long data may be unconfirmed before responses say so. An election takes less.
@@ -85,10 +86,8 @@ func (h *Hub) watchAge(ctx context.Context) {
 			h.age.source(s, h.opts.Now())
 			h.age.Unlock()
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, watchEvery) {
 			return
-		case <-time.After(watchEvery):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
@@ -85,14 +86,7 @@ func (h *Hub) Run(ctx context.Context) {
 	if h.opts.Contact != nil {
 		senders.Go(func() { h.watchAge(ctx) })
 	}
-	ticker := time.NewTicker(watchEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range beat.New().Ticks(ctx, watchEvery) {
 		if err := h.Tick(ctx, h.opts.Now()); err != nil && ctx.Err() == nil {
 			h.opts.Logger.Debug("the event hub is not watched", slog.Any("err", err)) // the next tick tries again
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -359,9 +360,7 @@ func (st *stream) begin(ctx context.Context, p *part) {
 		if _, full := errors.AsType[*replica.OverloadedError](p.err); !full || st.body.cause() != nil {
 			return
 		}
-		select {
-		case <-time.After(overloadPoll):
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, overloadPoll) {
 			return
 		}
 	}

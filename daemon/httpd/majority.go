@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 const (
@@ -61,10 +62,7 @@ func (m *majority) probe() {
 		began = time.Now()
 		confirmed = m.catchUp(ctx) == nil
 		if !confirmed {
-			select {
-			case <-ctx.Done():
-			case <-time.After(again):
-			}
+			beat.Sleep(ctx, again)
 		}
 	}
 	m.mu.Lock()

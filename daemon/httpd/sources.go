@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -210,9 +211,7 @@ func (s *sources) begin(ctx context.Context, write []byte) (wait func() (proxy.W
 		if _, full := errors.AsType[*replica.OverloadedError](err); !full || time.Now().After(deadline) {
 			return wait, err
 		}
-		select {
-		case <-time.After(overloadPoll):
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, overloadPoll) {
 			return nil, err
 		}
 	}

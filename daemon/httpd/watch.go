@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
@@ -38,15 +38,10 @@ func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func()
 	r.Request = r.WithContext(ctx)
 	var checks sync.WaitGroup
 	checks.Go(func() {
-		every := time.NewTicker(s.opts.Recheck)
-		defer every.Stop()
-		for ctx.Err() == nil {
-			select {
-			case <-ctx.Done():
-			case <-every.C:
-				if err := allowed(); err != nil {
-					cancel(err)
-				}
+		for range beat.New().Ticks(ctx, s.opts.Recheck) {
+			if err := allowed(); err != nil {
+				cancel(err)
+				return
 			}
 		}
 	})

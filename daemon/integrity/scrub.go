@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/nice"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -167,12 +168,8 @@ func (l *limiter) wait(ctx context.Context, bytes int) error {
 		l.began, l.read = time.Now(), 0
 		return ctx.Err()
 	}
-	timer := time.NewTimer(early)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, early) {
 		return ctx.Err()
 	}
+	return nil
 }

@@ -212,10 +212,8 @@ func (l *Leadership) transferWhileConnected(ctx context.Context, r *replica.Repl
 	defer cancel(nil)
 	watching.Go(func() {
 		for slices.Contains(l.opts.Connected(), to) {
-			select {
-			case <-ctx.Done():
+			if !beat.Sleep(ctx, l.opts.Tick) {
 				return
-			case <-time.After(l.opts.Tick):
 			}
 		}
 		cancel(errDisconnected)

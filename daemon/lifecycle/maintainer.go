@@ -280,9 +280,4 @@ func (m *Maintainer) poke() {
 }
 
 // look wakes the maintainer because members have sent new reports. It does not block.
-func (m *Maintainer) look() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *Maintainer) look() { beat.Wake(m.wake) }

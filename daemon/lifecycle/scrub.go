@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -32,16 +32,10 @@ func (s *scrubber) start(o *Opening) (end func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
-		timer := time.NewTimer(pace.First(nth, len(members)))
-		defer timer.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-timer.C:
-			}
+		wait := pace.First(nth, len(members))
+		for beat.Sleep(ctx, wait) {
 			s.scrub(ctx, o, pace.Rate)
-			timer.Reset(pace.Every)
+			wait = pace.Every
 		}
 	})
 	return func() {

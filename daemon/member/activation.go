@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -98,13 +99,9 @@ func (m *Member) AwaitCapabilities(ctx context.Context, limit time.Duration) err
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	poll := time.NewTicker(activationPoll)
-	defer poll.Stop()
 	for m.activation.pending() {
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, activationPoll) {
 			return errActivating
-		case <-poll.C:
 		}
 	}
 	return nil

@@ -39,16 +39,8 @@ type trainer struct {
 
 // run appends the records of centres until ctx ends.
 func (t *trainer) run(ctx context.Context, b beat.Beat) {
-	pulse := b.Every(centresEvery)
-	defer pulse.Stop()
 	var rested time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pulse.C:
-			pulse.Took()
-		}
+	for range b.Ticks(ctx, centresEvery) {
 		start := time.Now()
 		if start.Before(rested) {
 			continue

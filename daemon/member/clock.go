@@ -78,16 +78,8 @@ func (c *clocks) follow(r membership.Roster) {
 
 // run lets the time of the log follow the clocks, also between requests, until ctx ends.
 func (c *clocks) run(ctx context.Context, b beat.Beat) {
-	pulse := b.Every(time.Second)
-	defer pulse.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pulse.C:
-			pulse.Took()
-			c.LogTime(0)
-		}
+	for range b.Ticks(ctx, time.Second) {
+		c.LogTime(0)
 	}
 }
 

@@ -72,15 +72,7 @@ type indexer struct {
 
 // run appends index records, one after the other, until ctx ends.
 func (x *indexer) run(ctx context.Context, b beat.Beat) {
-	pulse := b.Every(indexEvery)
-	defer pulse.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pulse.C:
-			pulse.Took()
-		}
+	for range b.Ticks(ctx, indexEvery) {
 		var pace indexPace
 		for {
 			applied, left := x.next(pace.step(x.quiet()))
@@ -90,10 +82,9 @@ func (x *indexer) run(ctx context.Context, b beat.Beat) {
 			}
 			commit := time.Since(start)
 			pace.applied(start, commit, left)
-			select { // half of the time is for other writes, and for members that are behind
-			case <-ctx.Done():
+			// Half of the time is for other writes, and for members that are behind.
+			if !beat.Sleep(ctx, commit) {
 				return
-			case <-time.After(commit):
 			}
 		}
 	}

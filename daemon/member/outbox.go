@@ -98,12 +98,7 @@ type sent struct {
 }
 
 // poke wakes the goroutine that delivers. It does not block.
-func (d *delivery) poke() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
-}
+func (d *delivery) poke() { beat.Wake(d.wake) }
 
 // due reports whether a delivery should be sent now: the same one was not sent to this leader a moment ago, and the
 // member that accepted the operations has had time to deliver them itself.

@@ -22,16 +22,8 @@ const (
 // runReclaim gives back the space of deleted data until ctx ends: that of deleted collections always, and any other while the disk is
 // short of it.
 func (m *Member) runReclaim(ctx context.Context) {
-	pulse := m.opts.Beat.Every(reclaimEvery)
-	defer pulse.Stop()
 	var next, until time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pulse.C:
-			pulse.Took()
-		}
+	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
 		start, disk := time.Now(), m.space.Now()
 		if disk.Full {
 			next, until = start, start.Add(reclaimAfterFull)

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -169,19 +170,15 @@ func (o Leadership) campaign(ctx context.Context, r Replica, self membership.Mem
 	if !voter.OK {
 		return nil, refusal(self.Name, out.Checks, 0, "")
 	}
-	poll := time.NewTicker(verbPoll)
-	defer poll.Stop()
 	for stood := (time.Time{}); ; {
 		if time.Since(stood) >= campaignAgain {
 			stood = time.Now()
 			r.Campaign()
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, verbPoll) {
 			p := api.NewProblem(api.CodeNoLeader, fmt.Sprintf("%s campaigned, and did not get the votes of a majority: %v", self.Name, context.Cause(ctx)))
 			p.Try = "tidalctl status"
 			return nil, p
-		case <-poll.C:
 		}
 		switch s = r.Status(); {
 		case s.State == raft.StateLeader:

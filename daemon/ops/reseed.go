@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -68,8 +69,6 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 // resumeReseed continues a reseed that an earlier process of this member began. If none is pending, it is unknown whether
 // it ever was, or has been completed.
 func (o Repair) resumeReseed(ctx context.Context, op *operation) (any, error) {
-	poll := time.NewTicker(reseedPoll)
-	defer poll.Stop()
 	for {
 		if s, ok := o.dataStatus(); ok {
 			if s.Reseed == nil && s.Reseeds == 0 {
@@ -77,10 +76,8 @@ func (o Repair) resumeReseed(ctx context.Context, op *operation) (any, error) {
 			}
 			return o.watchReseed(ctx, op, api.Reseeded{Op: op.id, Region: op.about, Checks: []api.Check{}}, 0, api.DefaultStallTimeoutMS*time.Millisecond)
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, reseedPoll) {
 			return nil, op.cutShort(o.name)
-		case <-poll.C:
 		}
 	}
 }
@@ -88,8 +85,6 @@ func (o Repair) resumeReseed(ctx context.Context, op *operation) (any, error) {
 // watchReseed reports the progress of a pending reseed, and returns when the replica has been replaced
 // since there were before of them, or when nothing has moved for stall.
 func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded, before uint64, stall time.Duration) (any, error) {
-	poll := time.NewTicker(reseedPoll)
-	defer poll.Stop()
 	var last api.Progress
 	for moved := time.Now(); ; {
 		s, _ := o.dataStatus()
@@ -114,12 +109,10 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 			p.Try = "tidalctl status"
 			return nil, p
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, reseedPoll) {
 			p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("the replacement of the data of %s continues: %v", out.Region, context.Cause(ctx)))
 			p.Try = "tidalctl ops wait " + op.id
 			return nil, p
-		case <-poll.C:
 		}
 	}
 }
@@ -216,8 +209,6 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 		return out, err
 	}
 	out.Index = index
-	poll := time.NewTicker(verifyPoll)
-	defer poll.Stop()
 	for all := false; !all; {
 		out.Members, all = out.Members[:0], true
 		for _, m := range roster.Members {
@@ -227,10 +218,8 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 		}
 		out.Shards = o.verifyShards(index)
 		all = all && !slices.ContainsFunc(out.Shards, func(s api.VerifiedShard) bool { return s.State == integrity.Unverified })
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, verifyPoll) {
 			all = true // silent members stay unverified
-		case <-poll.C:
 		}
 	}
 	out.OK = true

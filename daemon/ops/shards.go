@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // copyIn returns what a member reports of its own copy of a shard; false: it holds none.
@@ -27,16 +28,12 @@ func copyIn(s api.LocalStatus, number int) (api.ShardCopy, bool) {
 func (o Repair) awaitCopy(ctx context.Context, number int, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, resetWithin/2)
 	defer cancel()
-	poll := time.NewTicker(50 * time.Millisecond)
-	defer poll.Stop()
 	for {
 		if c, _ := copyIn(o.opts.Self.Local(), number); c.State == api.CopyReady && c.AppliedIndex >= index {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, 50*time.Millisecond) {
 			return
-		case <-poll.C:
 		}
 	}
 }
@@ -78,8 +75,6 @@ func (o Repair) reseedCopy(ctx context.Context, req api.ReseedRequest) (*Started
 // refetch has a copy fetched again and reports the progress, until it is replaced or nothing has arrived for stall.
 func (o Repair) refetch(ctx context.Context, op *operation, out api.Reseeded, stall time.Duration) (any, error) {
 	done := o.opts.Copies.Refetch(out.Shard)
-	poll := time.NewTicker(reseedPoll)
-	defer poll.Stop()
 	var arrived int64
 	for moved := time.Now(); time.Since(moved) < stall; {
 		replaced := done()
@@ -92,10 +87,8 @@ func (o Repair) refetch(ctx context.Context, op *operation, out api.Reseeded, st
 			arrived, moved = c.Bytes, time.Now()
 		}
 		op.progress.Store(&api.Progress{Phase: "fetch", Step: 1, Of: 1, Bytes: c.Bytes, Total: c.Total})
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, reseedPoll) {
 			return nil, op.cutShort(o.name)
-		case <-poll.C:
 		}
 	}
 	p := api.NewProblem(api.CodeReseedStalled, fmt.Sprintf("nothing of shard %d has arrived on %s for %s; see its log", out.Shard, o.name, stall))

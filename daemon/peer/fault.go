@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -268,14 +269,10 @@ func (t *Faults) Pass(ctx context.Context, p Party) error {
 	case v.Delay == 0:
 		return nil
 	}
-	delay := time.NewTimer(v.Delay)
-	defer delay.Stop()
-	select {
-	case <-delay.C:
-		return nil
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, v.Delay) {
 		return context.Cause(ctx)
 	}
+	return nil
 }
 
 // Cut returns a *CutError if a fault drops what goes between this member and p.

@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
@@ -139,7 +140,7 @@ func (l *link) enqueue(g ident.GroupID, m *pb.Message) {
 		l.trimLocked()
 	}
 	l.mu.Unlock()
-	signal(l.wake)
+	beat.Wake(l.wake)
 }
 
 // trimLocked keeps the newest waitingBytes of the queue. REQUIRES: l.mu held.
@@ -288,7 +289,7 @@ func (l *link) read(stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame])
 		l.noteContact()
 		if ping := f.GetPing(); ping != 0 { // is this process alive?
 			l.asked.Store(ping)
-			signal(l.wake)
+			beat.Wake(l.wake)
 		}
 		if pong := f.GetPong(); pong != 0 && pong == uint64(l.pinged.Load()) {
 			now := l.net.opts.Now() // first, so that a stall between the two readings counts as error, not as skew
@@ -521,10 +522,3 @@ func (l *link) snapshot() PeerStatus {
 
 // elapsed is monotonic time since New, never 0.
 func (n *Network) elapsed() time.Duration { return max(time.Since(n.start), 1) }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
@@ -30,7 +31,7 @@ func (n *Network) Report() {
 		l.mu.Lock()
 		l.mu.report = true
 		l.mu.Unlock()
-		signal(l.wake)
+		beat.Wake(l.wake)
 	}
 }
 

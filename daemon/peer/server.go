@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
@@ -130,7 +131,7 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		return err
 	}
 	if l := s.net.link(hello.Member); l != nil {
-		signal(l.hint) // it is up: our own stream to it need not wait for its pause to end
+		beat.Wake(l.hint) // it is up: our own stream to it need not wait for its pause to end
 	}
 	deliver := func(g ident.GroupID, msgs []*pb.Message) { s.net.opts.Handler.Deliver(hello.Member, g, msgs) }
 	missed := false // a fault dropped what is said only once

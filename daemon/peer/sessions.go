@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
@@ -54,7 +55,7 @@ func (s *session) send(f *peerpb.Frame) error {
 // takes looks at a frame that arrived, and refuses it where the session was fenced.
 func (s *session) takes(f *peerpb.Frame) *Refusal {
 	if pong := f.GetPong(); pong != 0 && pong == s.ping.Load() {
-		signal(s.answer)
+		beat.Wake(s.answer)
 	}
 	if s.fenced.Load() {
 		return duplicate(s.hello)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
@@ -252,7 +253,7 @@ func (n *Network) Opened(to ident.MemberID, groups []GroupPosition) {
 		l.mu.opened = append(l.mu.opened, groups...)
 	}
 	l.mu.Unlock()
-	signal(l.wake)
+	beat.Wake(l.wake)
 }
 
 // takeOpened returns what Opened left to be said.

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica"
 )
@@ -244,15 +245,5 @@ func leaderUnreached(l Leader, err *UnreachedError) *api.Problem {
 // waitUntil pauses for d; it reports false when deadline has passed or the caller is gone.
 func waitUntil(ctx context.Context, deadline time.Time, d time.Duration) bool {
 	left := time.Until(deadline)
-	if left <= 0 {
-		return false
-	}
-	timer := time.NewTimer(min(d, left))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return left > 0 && beat.Sleep(ctx, min(d, left))
 }

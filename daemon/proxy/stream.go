@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy/proxypb"
 )
@@ -180,10 +181,7 @@ func (b *streamedBody) SetReadDeadline(t time.Time) error {
 		return nil
 	}
 	if b.until.Store(t.UnixNano()); !t.After(time.Now()) {
-		select {
-		case b.moved <- struct{}{}:
-		default:
-		}
+		beat.Wake(b.moved)
 	}
 	return nil
 }

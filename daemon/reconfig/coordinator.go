@@ -137,12 +137,7 @@ func (c *Coordinator) pace() time.Duration {
 }
 
 // Poke requests a Reconcile soon. It does not block.
-func (c *Coordinator) Poke() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *Coordinator) Poke() { beat.Wake(c.wake) }
 
 // Reconcile does what can be done now.
 func (c *Coordinator) Reconcile() {

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -75,7 +76,7 @@ func (w *applier) applyRuns(queued []*consensus.Apply) (Stage, error) {
 	w.inbox.put(runs)
 	if w.unflushed >= w.opts.Limits.FlushBytes {
 		w.unflushed = 0
-		poke(w.flush)
+		beat.Wake(w.flush)
 	}
 	return "", nil
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
@@ -121,7 +122,7 @@ func (d *Driver) Read() (*Call, error) {
 		return nil, err
 	}
 	if wake {
-		poke(d.r.wake)
+		beat.Wake(d.r.wake)
 	}
 	return &Call{r: d.r, round: rd}, nil
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/space"
@@ -84,7 +85,7 @@ func (r Inputs) Compacted(index uint64) { r.inbox.put(consensus.Input{Compacted:
 func (r Inputs) SetRoom(room space.Room) {
 	was := r.room.Swap(&room)
 	if room.Full != nil && (was == nil || was.Full == nil) {
-		poke(r.wake)
+		beat.Wake(r.wake)
 	}
 }
 

@@ -1,6 +1,10 @@
 package replica
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/beat"
+)
 
 // mailbox is a queue whose put never blocks, so that workers and loop can always pass work to each other. Its content
 // is bounded elsewhere: bytes of client writes, bytes of peer messages, and raft's limits on uncommitted and applying
@@ -28,7 +32,7 @@ func (m *mailbox[T]) put(v ...T) bool {
 	}
 	m.mu.in = append(m.mu.in, v...)
 	m.mu.Unlock()
-	poke(m.wake)
+	beat.Wake(m.wake)
 	return true
 }
 
@@ -51,12 +55,4 @@ func (m *mailbox[T]) close() []T {
 	out := m.mu.in
 	m.mu.in = nil
 	return out
-}
-
-// poke leaves a token in wake, a channel of capacity 1, unless one is there.
-func poke(wake chan struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
 }

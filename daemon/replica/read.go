@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
 )
 
@@ -119,7 +120,7 @@ func (r *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	if wake {
-		poke(r.wake)
+		beat.Wake(r.wake)
 	}
 	select {
 	case <-rd.done:

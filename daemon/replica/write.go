@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -89,7 +90,7 @@ func (r *Replica) admitIn(term uint64, data []byte, ack consensus.Ack) (*write, 
 		return nil, err
 	}
 	if wake {
-		poke(r.wake)
+		beat.Wake(r.wake)
 	}
 	return w, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
@@ -162,9 +163,4 @@ func (d *Detector) Follow(roster membership.Roster) {
 	maps.DeleteFunc(d.mu.records.members, func(id ident.MemberID, _ *record) bool { return roster.Removed(id) })
 }
 
-func (d *Detector) saveSoon() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
-}
+func (d *Detector) saveSoon() { beat.Wake(d.wake) }

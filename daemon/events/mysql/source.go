@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/events"
 )
 
@@ -76,10 +77,8 @@ func (s *Source) Run(ctx context.Context) {
 			s.opts.Hub.Logger.Info("the event hub copies clusters from MySQL again", slog.String("addr", s.opts.Addr))
 			pause, failed = s.opts.Poll, ""
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 	}
 }

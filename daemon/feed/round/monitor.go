@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 const (
@@ -97,10 +98,7 @@ func (m *Monitor) Run(ctx context.Context) {
 			}
 			m.publish(r)
 		}
-		select {
-		case <-time.After(time.Until(time.Now().Add(-offset).Truncate(Period).Add(Period + offset))):
-		case <-ctx.Done():
-		}
+		beat.Sleep(ctx, time.Until(time.Now().Add(-offset).Truncate(Period).Add(Period+offset)))
 	}
 }
 

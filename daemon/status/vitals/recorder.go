@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // kept has one second more than a series, which may end a second before the newest sample: see Merge.
@@ -79,12 +80,7 @@ func (r *Recorder) record(h *liveHistogram, o Outcome, took time.Duration) {
 func (r *Recorder) Run(ctx context.Context, read func() Reading) {
 	measure := func() measurement { return measurement{read(), r.now(), cpuTime()} }
 	last := measure()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(last.at.Truncate(time.Second).Add(time.Second).Sub(r.now())):
-		}
+	for beat.Sleep(ctx, last.at.Truncate(time.Second).Add(time.Second).Sub(r.now())) {
 		next := measure()
 		r.add(r.sample(last, next))
 		last = next
