@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -220,7 +221,7 @@ func (f *fetches) fetch(ctx context.Context, r Replica, n int, from ident.Member
 			return false, err
 		}
 		before, _ := x.fetcher.Progress()
-		a, err := x.fetcher.Fetch(ctx, source{o, from}, snapshot.Request{Group: ident.GroupID(n), Always: true, Least: x.least})
+		a, err := x.fetcher.Fetch(ctx, o.source(from), snapshot.Request{Group: ident.GroupID(n), Always: true, Least: x.least})
 		if after, _ := x.fetcher.Progress(); err != nil && after <= before {
 			f.stuck[n]++
 		}
@@ -291,30 +292,11 @@ func (o *Options) adopt(n int) error {
 	return durable.SyncDir(o.FS, o.Dir)
 }
 
-// source is a member from which a copy is fetched.
-type source struct {
-	opts *Options
-	from ident.MemberID
-}
-
-// Open implements snapshot.Source.
-func (s source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, snapshot.Stream, error) {
-	h, stream, err := s.opts.Fetch(ctx, s.from, peer.SnapshotRequest{
-		Group: r.Group, Always: r.Always, Least: r.Least, Have: r.Have, Resume: peer.SnapshotCursor(r.Resume),
-	})
-	if err != nil || stream == nil {
-		return snapshot.Header{Needed: h.Needed, Term: h.Term}, nil, err
+// source returns a member from which copies are fetched.
+func (o *Options) source(from ident.MemberID) remote.Source {
+	return func(ctx context.Context, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
+		return o.Fetch(ctx, from, r)
 	}
-	return snapshot.Header{Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From)}, chunks{stream}, nil
-}
-
-// chunks is a stream of package peer.
-type chunks struct{ *peer.SnapshotStream }
-
-// Next implements snapshot.Stream.
-func (c chunks) Next() (snapshot.Chunk, error) {
-	x, err := c.SnapshotStream.Next()
-	return snapshot.Chunk{Cursor: snapshot.Cursor(x.At), Data: x.Data, Sum: x.Sum, Term: x.Term}, err
 }
 
 func (o *Options) newStager(n int, store *state.Store) (*snapshot.Stager, error) {
@@ -346,16 +328,6 @@ func (m *Manager) Send(ctx context.Context, r peer.SnapshotRequest, s peer.Snaps
 		return err
 	}
 	defer func() { lease.Close(err == nil) }()
-	term := h.store.Position().Applied.Term
-	header := peer.SnapshotHeader{Needed: true, Term: term, Manifest: lease.Manifest()}
-	if snapshot.ID(r.Have) == lease.ID() {
-		header.From = r.Resume
-	}
-	if err = s.Header(header); err != nil {
-		return err
-	}
-	err = lease.Send(ctx, snapshot.Cursor(header.From), func(c snapshot.Chunk) error {
-		return s.Chunk(peer.SnapshotChunk{At: peer.SnapshotCursor(c.Cursor), Data: c.Data, Sum: c.Sum, Term: term})
-	})
+	err = remote.Response{Lease: lease, Term: h.store.Position().Applied.Term}.Send(ctx, r, s)
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/snapshot/remote"
 )
 
 // onCreate is a file system that says which file is made next.
@@ -38,7 +39,9 @@ func (s sourceOf) Open(ctx context.Context, r snapshot.Request) (snapshot.Header
 		out.chunks = out.chunks[1:]
 		return x, nil
 	}
-	return snapshot.Header{Needed: out.header.Needed, Term: out.header.Term, Manifest: out.header.Manifest}, chunks{peer.NewSnapshotStream(next)}, err
+	return remote.Source(func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
+		return out.header, peer.NewSnapshotStream(next), err
+	}).Open(ctx, r)
 }
 
 // If a member is removed while its data is replaced, it does not open the new data.

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/snapshot/remote"
 )
 
 // supplier supplies the other members with what they lack: it keeps the log for those that are behind, sends snapshots to
@@ -37,28 +38,19 @@ func (s *supplier) FetchSnapshot(ctx context.Context, r peer.SnapshotRequest, to
 	if err != nil {
 		return err
 	}
-	err = s.send(ctx, o, lease, term, r, to)
-	lease.Close(err == nil)
-	return err
-}
-
-func (s *supplier) send(ctx context.Context, o *Opening, lease *snapshot.Lease, term uint64, r peer.SnapshotRequest, to peer.SnapshotSender) error {
-	h := peer.SnapshotHeader{Needed: true, Term: term, Manifest: lease.Manifest(), LogFrom: s.shardsNeed(o, o.Replica.Status())}
-	if snapshot.ID(r.Have) == lease.ID() {
-		h.From = r.Resume
-	}
-	if err := to.Header(h); err != nil {
-		return err
-	}
-	return lease.Send(ctx, snapshot.Cursor(h.From), func(c snapshot.Chunk) error {
+	response := remote.Response{Lease: lease, Term: term, LogFrom: s.shardsNeed(o, o.Replica.Status())}
+	response.Check = func() error {
 		if now := o.Replica.Status().Term; now != term {
 			return fmt.Errorf("the term has changed to %d since the transfer started in term %d: try again", now, term)
 		}
 		if s.current.Sound() == nil {
 			return fmt.Errorf("the replica is quarantined on %s", s.opts.Name)
 		}
-		return to.Chunk(peer.SnapshotChunk{At: peer.SnapshotCursor(c.Cursor), Data: c.Data, Sum: c.Sum, Term: term})
-	})
+		return nil
+	}
+	err = response.Send(ctx, r, to)
+	lease.Close(err == nil)
+	return err
 }
 
 // Opened makes raft try a member again whose replica was opened, and ends its permit.

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/daemon/snapshot/remote"
 )
 
 // sourcePatience is how many attempts in a row to fetch a snapshot from the leader may bring nothing, before others
@@ -129,24 +130,9 @@ func (r *reseeder) askForLeader(ctx context.Context) (source, error) {
 
 // Open implements snapshot.Source.
 func (s source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, snapshot.Stream, error) {
-	h, stream, err := s.m.opts.Network.FetchSnapshot(ctx, s.Addr, peer.SnapshotRequest{
-		Hello: s.m.opts.Cluster.Hello(), From: r.From, Always: r.Always, Least: r.Least, Have: r.Have, Resume: peer.SnapshotCursor(r.Resume),
-	})
-	if err != nil {
-		return snapshot.Header{}, nil, err
+	fetch := func(ctx context.Context, r peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error) {
+		r.Hello = s.m.opts.Cluster.Hello()
+		return s.m.opts.Network.FetchSnapshot(ctx, s.Addr, r)
 	}
-	out := snapshot.Header{Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From), LogFrom: h.LogFrom}
-	if stream == nil {
-		return out, nil, nil
-	}
-	return out, chunks{stream}, nil
-}
-
-// chunks is a stream of package peer.
-type chunks struct{ *peer.SnapshotStream }
-
-// Next implements snapshot.Stream.
-func (c chunks) Next() (snapshot.Chunk, error) {
-	x, err := c.SnapshotStream.Next()
-	return snapshot.Chunk{Cursor: snapshot.Cursor(x.At), Data: x.Data, Sum: x.Sum, Term: x.Term}, err
+	return remote.Source(fetch).Open(ctx, r)
 }

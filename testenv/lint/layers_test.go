@@ -14,7 +14,7 @@ var layers = map[string]int{
 	"daemon/command": 2, "daemon/record": 3, "daemon/peer": 2, "daemon/peer/peerpb": 1, "daemon/proxy": 5, "daemon/proxy/proxypb": 1, "daemon/snapshot": 2, "daemon/postings": 2, "daemon/filter": 2, "daemon/panel": 2, "daemon/query": 3,
 	"daemon/apply": 3, "daemon/consensus": 3, "daemon/rollback": 3, "daemon/outbox": 4, "daemon/shard": 2, "daemon/change": 3,
 	"daemon/events": 4, "daemon/events/mysql": 5,
-	"daemon/inspect": 4, "daemon/openapi": 4,
+	"daemon/inspect": 4, "daemon/openapi": 4, "daemon/snapshot/remote": 3,
 	"daemon/replica": 4, "daemon/integrity": 4, "daemon/feed": 4,
 	"daemon/lifecycle": 5, "daemon/copies": 5, "daemon/restore": 5, "daemon/reconfig": 6, "daemon/recovery": 6, "daemon/leadership": 6, "daemon/bootstrap": 6,
 	"daemon/member": 7,

@@ -1,0 +1,67 @@
+// Package remote carries the artifacts of package snapshot over the streams of package peer. These two packages do not import
+// each other.
+//
+// Callers: lifecycle (the replicated state), copies (the copies of shards).
+package remote
+
+import (
+	"context"
+
+	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/snapshot"
+)
+
+// Source is a snapshot.Source that sends its requests to another member. The function fills in the hello.
+type Source func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *peer.SnapshotStream, error)
+
+// Open implements snapshot.Source.
+func (s Source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, snapshot.Stream, error) {
+	h, stream, err := s(ctx, peer.SnapshotRequest{
+		Group: r.Group, From: r.From, Always: r.Always, Least: r.Least, Have: r.Have, Resume: peer.SnapshotCursor(r.Resume),
+	})
+	if err != nil {
+		return snapshot.Header{}, nil, err
+	}
+	header := snapshot.Header{Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From), LogFrom: h.LogFrom}
+	if stream == nil {
+		return header, nil, nil
+	}
+	return header, chunks{stream}, nil
+}
+
+// chunks is a stream of package peer.
+type chunks struct{ *peer.SnapshotStream }
+
+// Next implements snapshot.Stream.
+func (c chunks) Next() (snapshot.Chunk, error) {
+	x, err := c.SnapshotStream.Next()
+	return snapshot.Chunk{Cursor: snapshot.Cursor(x.At), Data: x.Data, Sum: x.Sum, Term: x.Term}, err
+}
+
+// Response is the transfer of an artifact to the member that has asked for it.
+type Response struct {
+	Lease *snapshot.Lease
+	// Term and LogFrom are those of snapshot.Header.
+	Term, LogFrom uint64
+	// Check, if set, is called before each chunk. Its error ends the transfer.
+	Check func() error
+}
+
+// Send sends the header and the chunks. It resumes where r says, if the caller has a part of the same artifact.
+func (x Response) Send(ctx context.Context, r peer.SnapshotRequest, to peer.SnapshotSender) error {
+	h := peer.SnapshotHeader{Needed: true, Term: x.Term, Manifest: x.Lease.Manifest(), LogFrom: x.LogFrom}
+	if snapshot.ID(r.Have) == x.Lease.ID() {
+		h.From = r.Resume
+	}
+	if err := to.Header(h); err != nil {
+		return err
+	}
+	return x.Lease.Send(ctx, snapshot.Cursor(h.From), func(c snapshot.Chunk) error {
+		if x.Check != nil {
+			if err := x.Check(); err != nil {
+				return err
+			}
+		}
+		return to.Chunk(peer.SnapshotChunk{At: peer.SnapshotCursor(c.Cursor), Data: c.Data, Sum: c.Sum, Term: x.Term})
+	})
+}
