@@ -9,12 +9,9 @@ import (
 
 // interaction stores an interaction that was copied from another cluster.
 func (w *writer) interaction(i command.Interaction) (done, error) {
-	c, refused := w.collection(i.Collection)
+	c, refused := w.subject(i.Collection, "item", i.Item)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(i.Item); err != nil {
-		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	if _, ok := c.Type(i.Type); !ok && i.Type != "" {
 		return refuse(command.CodeUnknownSignal, "collection %q has no signal %q", i.Collection, i.Type), nil
@@ -29,10 +26,7 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 	case *salt != i.Salt:
 		return refuse(command.CodeBadRequest, "salt: this cluster hashes its users with another one; copy interactions into a cluster that has had no signal with a user"), nil
 	}
-	if !c.InUse {
-		c.InUse = true
-		w.changed(c)
-	}
+	w.use(c)
 	if !c.Sharded {
 		return w.storeInteraction(c, i)
 	}

@@ -221,12 +221,9 @@ func (t *txn) setItems(key userKey, u userItems) {
 
 // deleteUser deletes a user's interactions and hard negatives.
 func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
-	c, refused := w.collection(d.Collection)
+	c, refused := w.subject(d.Collection, "user", d.User)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(d.User); err != nil {
-		return refuse(command.CodeBadRequest, "user: %v", err), nil
 	}
 	if c.Sharded {
 		return done{}, nil

@@ -229,10 +229,7 @@ func (w *writer) signal(s command.Signal) (done, error) {
 	if err := entity.CheckID(s.Item); err != nil {
 		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
-	if !c.InUse {
-		c.InUse = true
-		w.changed(c)
-	}
+	w.use(c)
 	if c.Sharded {
 		if s.User != "" && c.InteractionsFrom == 0 && !c.NoInteractions && w.m.features.Has(ident.CapInteractions) {
 			c.InteractionsFrom, c.Salt = w.id.Index, w.salt()
@@ -276,21 +273,15 @@ func (w *writer) observe(c *entity.Collection, typ int, s command.Signal) (*cach
 
 // totals replaces the totals of an item's signals.
 func (w *writer) totals(t command.Totals) (done, error) {
-	c, refused := w.collection(t.Collection)
+	c, refused := w.subject(t.Collection, "item", t.Item)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(t.Item); err != nil {
-		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	totals, refused := totalsOf(c, t)
 	if refused != nil {
 		return done{refused: refused}, nil
 	}
-	if !c.InUse {
-		c.InUse = true
-		w.changed(c)
-	}
+	w.use(c)
 	if c.Sharded {
 		return done{}, nil
 	}
@@ -329,12 +320,9 @@ func (w *writer) setTotals(c *entity.Collection, item string, totals []entity.To
 
 // item creates or replaces an item. The index of the entry becomes its version.
 func (w *writer) item(i command.Item) (done, error) {
-	c, refused := w.collection(i.Collection)
+	c, refused := w.subject(i.Collection, "item", i.ID)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(i.ID); err != nil {
-		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	if len(i.Attrs) == 0 || i.Attrs[0] != '{' {
 		return refuse(command.CodeBadRequest, "the attributes are not a JSON object"), nil
@@ -345,9 +333,8 @@ func (w *writer) item(i command.Item) (done, error) {
 		}
 		return refuse(command.CodeAttributeMismatch, "collection %q: %v", c.Name, wrong), nil
 	}
-	if c.NewItemMilli != 0 && !c.InUse { // a start depends on the half-life, like a signal
-		c.InUse = true
-		w.changed(c)
+	if c.NewItemMilli != 0 { // a start depends on the half-life, like a signal
+		w.use(c)
 	}
 	if c.Sharded {
 		return done{}, nil
@@ -399,12 +386,9 @@ func (t *txn) created(r *cachedRow) (uint64, error) {
 // embedding replaces the embedding of an item, which need not exist. If the collection declares no dimension,
 // the first embedding sets it.
 func (w *writer) embedding(e command.Embedding) (done, error) {
-	c, refused := w.collection(e.Collection)
+	c, refused := w.subject(e.Collection, "item", e.Item)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(e.Item); err != nil {
-		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	n := len(e.Vector) / entity.FloatBytes
 	switch {
@@ -434,12 +418,9 @@ func (w *writer) embed(c *entity.Collection, e command.Embedding) error {
 
 // deleteItem deletes an item with its signal totals and its embedding; the hard negatives of users stay.
 func (w *writer) deleteItem(d command.Delete) (done, error) {
-	c, refused := w.collection(d.Collection)
+	c, refused := w.subject(d.Collection, "item", d.ID)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(d.ID); err != nil {
-		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	if c.Sharded {
 		return done{}, nil
@@ -486,12 +467,9 @@ func (t *txn) embedded(r *cachedRow) (bool, error) {
 
 // hardNeg merges a user's hard negative with the earlier one for the same item.
 func (w *writer) hardNeg(h command.HardNeg) (done, error) {
-	c, refused := w.collection(h.Collection)
+	c, refused := w.subject(h.Collection, "item", h.Item)
 	if refused != nil {
 		return done{refused: refused}, nil
-	}
-	if err := entity.CheckID(h.Item); err != nil {
-		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
 	if err := entity.CheckID(h.User); err != nil {
 		return refuse(command.CodeBadRequest, "user: %v", err), nil
@@ -649,4 +627,21 @@ func (w *writer) collection(name string) (*entity.Collection, *command.Refusal) 
 		return nil, refuse(command.CodeBadRequest, "collection %q is sharded, and takes no writes with ack=local", name).refused
 	}
 	return c, nil
+}
+
+// subject is collection for a record about one item or user. It also refuses an invalid id; field says which of the two that is.
+func (w *writer) subject(collection, field, id string) (*entity.Collection, *command.Refusal) {
+	c, refused := w.collection(collection)
+	if err := entity.CheckID(id); refused == nil && err != nil {
+		return nil, refuse(command.CodeBadRequest, "%s: %v", field, err).refused
+	}
+	return c, refused
+}
+
+// use records that stored data depends on the schema of c.
+func (w *writer) use(c *entity.Collection) {
+	if !c.InUse {
+		c.InUse = true
+		w.changed(c)
+	}
 }
