@@ -59,16 +59,16 @@ type index struct {
 	lowest uint32
 }
 
-func loadIndexes(view *state.View) (all map[entity.CollectionID]entity.Index, err error) {
-	it := view.Iter(entity.IndexBounds())
-	defer func() { err = errors.Join(err, it.Close()) }()
-	all = map[entity.CollectionID]entity.Index{}
-	for ok := it.First(); ok; ok = it.Next() {
-		x, err := entity.DecodeIndex(it.Value())
-		if err != nil {
-			return nil, fmt.Errorf("load the indexes: %w", err)
-		}
-		all[entity.IndexCollection(it.Key())] = x
+func loadIndexes(view *state.View) (map[entity.CollectionID]entity.Index, error) {
+	all := map[entity.CollectionID]entity.Index{}
+	lower, upper := entity.IndexBounds()
+	err := view.Scan(lower, upper, func(key, value []byte) error {
+		x, err := entity.DecodeIndex(value)
+		all[entity.IndexCollection(key)] = x
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("load the indexes: %w", err)
 	}
 	return all, nil
 }
@@ -195,22 +195,21 @@ func (t *txn) pend(item numbered, is, created bool) error {
 
 // beginIndexes begins a walk through each collection that has items: they have no numbers yet. It counts them, which takes
 // about 0.2 s for a million items, once in the life of a cluster. REQUIRES: the batch has no other changes.
-func (t *txn) beginIndexes() (err error) {
+func (t *txn) beginIndexes() error {
 	view := t.m.store.NewView()
 	defer view.Close()
-	it := view.Iter(entity.RowBounds())
-	defer func() { err = errors.Join(err, it.Close()) }()
 	var row entity.Row
-	for ok := it.First(); ok; ok = it.Next() {
-		c, id, _ := entity.IsRow(it.Key())
-		if err := row.Decode(it.Value()); err != nil {
+	lower, upper := entity.RowBounds()
+	return view.Scan(lower, upper, func(key, value []byte) error {
+		c, id, _ := entity.IsRow(key)
+		if err := row.Decode(value); err != nil {
 			return fmt.Errorf("count item %q: %w", id, err)
 		}
 		if row.Exists {
 			t.index(c).Left++
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // walkAgain begins a walk through a collection whose settings have changed, if it has items.

@@ -35,16 +35,12 @@ func (m *Machine) loadInteractions(view *state.View) (err error) {
 	}
 	m.interactions.generations = map[entity.CollectionID]*generations{}
 	var summer state.Summer
-	it := view.Iter(entity.GenerationsBounds())
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		g := &generations{sum: summer.Pair(it.Key(), it.Value())}
-		if g.Generations, err = entity.DecodeGenerations(it.Value()); err != nil {
-			return err
-		}
-		m.interactions.generations[entity.GenerationsCollection(it.Key())] = g
-	}
-	return nil
+	lower, upper := entity.GenerationsBounds()
+	return view.Scan(lower, upper, func(key, value []byte) error {
+		stored, err := entity.DecodeGenerations(value)
+		m.interactions.generations[entity.GenerationsCollection(key)] = &generations{Generations: stored, sum: summer.Pair(key, value)}
+		return err
+	})
 }
 
 // userKey identifies the record of a user's interactions in one generation.

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -47,17 +46,15 @@ func loadOutboxes(view *state.View, roster membership.Roster) (o outboxes, err e
 // Delivered returns how far each chain of outbox operations was delivered, by the chain's origin.
 func Delivered(view *state.View) (map[ident.Incarnation]entity.Delivered, error) {
 	all := map[ident.Incarnation]entity.Delivered{}
-	it := view.Iter(entity.DeliveredBounds())
-	for ok := it.First(); ok; ok = it.Next() {
-		origin, err := entity.ParseDeliveredKey(it.Key())
+	lower, upper := entity.DeliveredBounds()
+	err := view.Scan(lower, upper, func(key, value []byte) error {
+		origin, err := entity.ParseDeliveredKey(key)
 		if err == nil {
-			all[origin], err = entity.DecodeDelivered(it.Value())
+			all[origin], err = entity.DecodeDelivered(value)
 		}
-		if err != nil {
-			return nil, errors.Join(err, it.Close())
-		}
-	}
-	return all, it.Close()
+		return err
+	})
+	return all, err
 }
 
 func incarnations(r membership.Roster) map[ident.Incarnation]bool {

@@ -354,17 +354,13 @@ func (w *writer) effect(r command.Records) (err error) {
 
 // Voids returns the void records of the entries in [lo, hi), by index.
 func Voids(view *state.View, lo, hi uint64) (voids map[uint64]entity.Void, err error) {
-	it := view.Iter(entity.VoidBounds(lo, hi))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		void, err := entity.DecodeVoid(it.Value())
-		if err != nil {
-			return nil, err
-		}
+	lower, upper := entity.VoidBounds(lo, hi)
+	err = view.Scan(lower, upper, func(key, value []byte) (err error) {
 		if voids == nil {
 			voids = map[uint64]entity.Void{}
 		}
-		voids[entity.VoidIndex(it.Key())] = void
-	}
-	return voids, nil
+		voids[entity.VoidIndex(key)], err = entity.DecodeVoid(value)
+		return err
+	})
+	return voids, err
 }

@@ -69,17 +69,15 @@ func (s *stored) Row(cluster string) (r entity.EventRow, err error) {
 	return entity.DecodeEventRow([]byte(string(record)))
 }
 
-func (s *stored) Rows(visit func(entity.EventRow)) (err error) {
-	it := s.view.Iter(entity.EventBounds())
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		r, err := entity.DecodeEventRow(it.Value())
-		if err != nil {
-			return err
+func (s *stored) Rows(visit func(entity.EventRow)) error {
+	lower, upper := entity.EventBounds()
+	return s.view.Scan(lower, upper, func(_, value []byte) error {
+		r, err := entity.DecodeEventRow(value)
+		if err == nil {
+			visit(r)
 		}
-		visit(r)
-	}
-	return nil
+		return err
+	})
 }
 
 func (s *stored) Change(revision uint64, visit func(entity.EventChange)) error {

@@ -2,7 +2,6 @@ package feed
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -94,14 +93,13 @@ func stored(view *state.View) (all []api.Feed, err error) {
 		return nil, err
 	}
 	prefix := entity.AppendItemKey(nil, c, "")
-	it := view.Iter(prefix, entity.AppendItemKey(nil, c+1, ""))
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		f, err := find(view, string(it.Key()[len(prefix):]))
-		if err != nil {
-			return nil, err
-		}
+	err = view.Scan(prefix, entity.AppendItemKey(nil, c+1, ""), func(key, _ []byte) error {
+		f, err := find(view, string(key[len(prefix):]))
 		all = append(all, f)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	return all, nil
 }

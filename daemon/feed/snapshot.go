@@ -160,16 +160,11 @@ func (r *Reader) changedSchemas(log log, rows []*change.Line, filters []change.F
 }
 
 // schemas returns the collections by id.
-func schemas(log log) (all map[entity.CollectionID]entity.Collection, err error) {
-	all = map[entity.CollectionID]entity.Collection{}
-	it := log.view.Iter(entity.CollectionBounds())
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		c, err := entity.DecodeCollection(entity.CollectionName(it.Key()), it.Value())
-		if err != nil {
-			return nil, err
-		}
-		all[c.ID] = c
+func schemas(log log) (map[entity.CollectionID]entity.Collection, error) {
+	byName, err := apply.LoadSchemas(log.view)
+	all := map[entity.CollectionID]entity.Collection{}
+	for _, c := range byName {
+		all[c.ID] = *c
 	}
-	return all, nil
+	return all, err
 }
