@@ -85,9 +85,13 @@ func (g *group) interactions(t fataler) (all []string, salt entity.Salt) {
 	for generation := range uint32(400) {
 		it := view.Iter(entity.InteractionsBounds(1, generation, generation+1))
 		for ok := it.First(); ok; ok = it.Next() {
-			items, err := entity.AppendInteractions(nil, it.Value(), entity.MaxInteractions)
+			r, err := entity.ReadInteractions(it.Value())
 			if err != nil {
 				t.Fatalf("interactions: %v", err)
+			}
+			var items []uint32
+			for ; !r.Empty(); r = r.Rest() {
+				items = append(items, r.First().Item)
 			}
 			all = append(all, fmt.Sprintf("%x %d %v", entity.InteractionsUser(it.Key()), generation, items))
 		}

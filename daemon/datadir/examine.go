@@ -17,7 +17,6 @@ type Examined struct {
 	// votes cannot be read.
 	Contents
 	Named bool // the member file was read: Contents.Member is known
-	Voted bool // the votes file was read
 	// Problems are the reasons why Open would refuse the directory, and errors of reading it: *CopiedError,
 	// *LostGroupError, *durable.CorruptError, *durable.VersionError and errors of the disk.
 	Problems []error
@@ -101,7 +100,6 @@ func (x *Examined) examineVotes(content []byte, ok bool, complain func(error)) {
 		complain(err)
 		return
 	}
-	x.Voted = true
 	for _, g := range v.groups {
 		x.Groups = append(x.Groups, GroupContents{Group: g.group, Vote: g.Vote})
 	}

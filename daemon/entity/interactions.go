@@ -2,9 +2,7 @@ package entity
 
 import (
 	"encoding/binary"
-	"math"
 	"slices"
-	"time"
 
 	"github.com/zeebo/blake3"
 
@@ -23,16 +21,6 @@ const (
 
 	GenerationHalfLives = 8
 )
-
-// GenerationOf returns the generation of a log time, in Unix milliseconds, for a collection with this half-life.
-func GenerationOf(ms int64, halfLife time.Duration) uint32 {
-	return uint32(min(max(ms, 0)/(GenerationHalfLives*halfLife.Milliseconds()), math.MaxUint32))
-}
-
-// GenerationBegin returns the first log time of a generation.
-func GenerationBegin(generation uint32, halfLife time.Duration) int64 {
-	return int64(generation) * GenerationHalfLives * halfLife.Milliseconds()
-}
 
 // User is the salted hash of a user's id.
 type User [16]byte
@@ -94,16 +82,6 @@ func Interact(b []byte, number uint32, most int) (next []byte, changed bool) {
 		}
 	}
 	return slices.Concat([]byte{interactionsVersion}, item[:], items[:end], rest), true
-}
-
-// AppendInteractions appends the numbers in a record of interactions to items: the newest ones, at most most. Other bytes
-// give a *FormatError.
-func AppendInteractions(items []uint32, b []byte, most int) ([]uint32, error) {
-	r, err := ReadInteractions(b)
-	for ; most > 0 && !r.Empty(); most, r = most-1, r.Rest() {
-		items = append(items, r.First().Item)
-	}
-	return items, err
 }
 
 // Generations says which generations of a collection's interactions are stored. The digests of the pairs in each of them

@@ -27,12 +27,21 @@ func TestInteract_MatchesAList(t *testing.T) {
 			want = append([]uint32{n}, slices.DeleteFunc(want, func(x uint32) bool { return x == n })...)
 			want = want[:min(len(want), FormerInteractions)]
 			record = next
-			if got, err := AppendInteractions(nil, record, MaxInteractions); err != nil || !slices.Equal(got, want) {
+			if got, err := newestItems(record, MaxInteractions); err != nil || !slices.Equal(got, want) {
 				t.Fatalf("items %v, %v, want %v", got, err, want)
 			}
-			if got, err := AppendInteractions(nil, record, 3); err != nil || !slices.Equal(got, want[:min(len(want), 3)]) {
+			if got, err := newestItems(record, 3); err != nil || !slices.Equal(got, want[:min(len(want), 3)]) {
 				t.Fatalf("the newest items %v, %v, of %v", got, err, want)
 			}
 		}
 	})
+}
+
+// newestItems returns the numbers of the newest items in a record of interactions, at most most.
+func newestItems(record []byte, most int) (items []uint32, err error) {
+	r, err := ReadInteractions(record)
+	for ; len(items) < most && !r.Empty(); r = r.Rest() {
+		items = append(items, r.First().Item)
+	}
+	return items, err
 }

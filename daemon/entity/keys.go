@@ -186,12 +186,7 @@ const (
 	DataHardNeg    DataKind = tableHardNeg
 )
 
-// DataBounds returns the half-open range of the keys of all these kinds.
-func DataBounds() (lower, upper []byte) {
-	return []byte{tableCollection}, []byte{tableHardNeg + 1}
-}
-
-// DataInteractions are the interactions of users. Their keys come after DataBounds, and ParseDataKey does not know them.
+// DataInteractions are the interactions of users. Their keys come after those of the kinds above, and ParseDataKey does not know them.
 const DataInteractions DataKind = tableInteractions
 
 // Bounds returns the half-open range of a collection's keys of this kind, which is not DataCollection. Neither bound is a key.

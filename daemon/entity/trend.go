@@ -1,9 +1,6 @@
 package entity
 
-import (
-	"math"
-	"time"
-)
+import "math"
 
 const (
 	// RecentSpeed is how many times as fast as the score by signals the recent score decays. Rows depend on it.
@@ -49,9 +46,6 @@ func (t Trend) Score() float64 {
 // Moment evaluates trends at one time. Unlike Mass.Score it uses only operations that IEEE 754 rounds correctly, and none that a
 // compiler may fuse, so its results are the same on every architecture and can determine an order.
 type Moment struct{ signals, recent Mass } // the masses of a score of 1
-
-// MakeMoment returns the moment at a Unix time in milliseconds.
-func MakeMoment(at int64, halfLife time.Duration) Moment { return momentOf(MakeTick(at, halfLife)) }
 
 func momentOf(t Tick) Moment {
 	return Moment{MakeMass(massUnits, t), MakeMass(massUnits, RecentSpeed*t)}

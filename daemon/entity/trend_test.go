@@ -27,7 +27,7 @@ func TestMoment_BoundCoversTheHeaviestSignalsAtAnyTime(t *testing.T) {
 		var r Row
 		r.Observe(0, MaxMilli, c.Mass(0, MaxMilli, at))
 		c.ObserveRecent(&r.Recent, 0, MaxMilli, at)
-		m := MakeMoment(at, c.HalfLife)
+		m := momentOf(MakeTick(at, c.HalfLife))
 		trend := m.Trend(r.Recent.Mass, r.Signals())
 		if score := trend.Score(); score < 1.49e6 || score > 1.51e6 || score > m.Bound(r.Recent.Mass) || r.Recent.Latest != at {
 			t.Errorf("at %d: %+v has the score %v and the bound %v", at, trend, score, m.Bound(r.Recent.Mass))

@@ -62,9 +62,6 @@ const (
 	FindingNoGroup    = "no_group"   // the member holds no such group
 )
 
-// Whole reports whether everything could be read and there are no findings.
-func (d Directory) Whole() bool { return d.Log && d.State && len(d.Findings) == 0 }
-
 // ReadDirectory reads the data directory at path, of which group says which group is meant, without
 // changing anything: whole, broken or in use by the process pid. Of one in use the parts are read one after the other while
 // they move. Errors: os.ErrNotExist where no member ever was, and those of the disk.

@@ -409,9 +409,6 @@ func (l *Lease) sendFile(ctx context.Context, i int, offset int64, buf []byte, s
 	return nil
 }
 
-// Index returns the last entry that the artifact reflects.
-func (l *Lease) Index() uint64 { return l.a.index() }
-
 // Close releases the artifact. delivered means that the consumer has received all of it: the log then keeps the
 // following entries until the consumer's log has reached them.
 func (l *Lease) Close(delivered bool) {
