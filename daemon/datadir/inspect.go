@@ -1,9 +1,6 @@
 package datadir
 
 import (
-	"fmt"
-	"os"
-
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -21,49 +18,6 @@ type GroupContents struct {
 	Group            ident.GroupID
 	Vote             Vote
 	LogDir, StateDir string
-}
-
-// Inspect reads a data directory for tools, without locking or changing it. If a member is running there, a write in
-// progress can look like damage. The errors are those of Open, and os.ErrNotExist if the directory never had a
-// member.
-func Inspect(fs vfs.FS, path string) (Contents, error) {
-	c, err := inspect(fs, path)
-	if err != nil {
-		return Contents{}, fmt.Errorf("inspect data directory %s: %w", path, err)
-	}
-	return c, nil
-}
-
-func inspect(fs vfs.FS, path string) (Contents, error) {
-	c, p := Contents{Path: path}, paths{fs: fs, root: path}
-	content, ok, err := maybeRead(p, memberName, maxMemberBytes)
-	if err != nil {
-		return c, err
-	}
-	if !ok {
-		return c, fmt.Errorf("no member file: %w", os.ErrNotExist)
-	}
-	if c.Member, err = decodeMember(memberName, content); err != nil {
-		return c, err
-	}
-	if content, ok, err = maybeRead(p, votesName, votesBytes); err != nil {
-		return c, err
-	}
-	if !ok {
-		return c, fmt.Errorf("no votes file: %w", os.ErrNotExist)
-	}
-	v, err := decodeVotes(votesName, content)
-	if err != nil {
-		return c, err
-	}
-	for _, id := range c.Member.Groups {
-		g := GroupContents{Group: id, Vote: v.of(id)}
-		if g.LogDir, g.StateDir, err = InspectGroup(fs, p.group(id)); err != nil {
-			return c, err
-		}
-		c.Groups = append(c.Groups, g)
-	}
-	return c, nil
 }
 
 // InspectGroup returns the directories of the current generation of the group whose directory is

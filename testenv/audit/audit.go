@@ -152,9 +152,14 @@ func (a *auditor) find(invariant, member, format string, args ...any) {
 }
 
 func (a *auditor) load(dir string) (*member, error) {
-	c, err := datadir.Inspect(a.fs, dir)
+	c, err := datadir.Examine(a.fs, dir)
 	if err != nil {
 		return nil, err
+	}
+	for _, problem := range c.Problems {
+		if !errors.As(problem, new(*datadir.CopiedError)) { // An audit may read a copy of a directory.
+			return nil, problem
+		}
 	}
 	m := &member{name: c.Member.Name, votes: map[uint64]uint64{}}
 	if len(c.Groups) == 0 || c.Groups[0].Group != 0 {

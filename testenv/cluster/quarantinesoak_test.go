@@ -50,11 +50,11 @@ func (c *Cluster) offline(name string, do func(dir datadir.Contents)) {
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil { // until the kernel has released the lock
 		c.t.Fatal(err)
 	}
-	contents, err := datadir.Inspect(vfs.Default, dir)
-	if err != nil {
-		c.t.Fatal(err)
+	examined, err := datadir.Examine(vfs.Default, dir)
+	if err != nil || len(examined.Groups) == 0 {
+		c.t.Fatal(err, examined.Problems)
 	}
-	do(contents)
+	do(examined.Contents)
 }
 
 // openState opens the state of a dead member, once the kernel has released its lock.
@@ -563,11 +563,11 @@ func TestSoak_ReseedOfALearnerUnderPromotion(t *testing.T) {
 // corruptSealed flips a bit in the first of the segments in a member's log, which others follow.
 func corruptSealed(t *testing.T, dir string) {
 	t.Helper()
-	contents, err := datadir.Inspect(vfs.Default, dir)
-	if err != nil {
-		t.Fatal(err)
+	examined, err := datadir.Examine(vfs.Default, dir)
+	if err != nil || len(examined.Groups) == 0 {
+		t.Fatal(err, examined.Problems)
 	}
-	segments, err := filepath.Glob(filepath.Join(contents.Groups[0].LogDir, "*.wal"))
+	segments, err := filepath.Glob(filepath.Join(examined.Groups[0].LogDir, "*.wal"))
 	if err != nil || len(segments) < 3 {
 		t.Fatalf("segments %v, %v", segments, err)
 	}
