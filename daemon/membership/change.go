@@ -53,7 +53,7 @@ func (r *Roster) set(m Member) {
 	}
 }
 
-// remove takes a member out and leaves its tombstone. REQUIRES: r comes from next.
+// remove takes a member out and leaves its tombstone, if it is there. REQUIRES: r has slices of its own, as after next.
 func (r *Roster) remove(id ident.MemberID, t Tombstone) {
 	i, ok := slices.BinarySearchFunc(r.Members, id, func(x Member, id ident.MemberID) int { return cmp.Compare(x.ID, id) })
 	if !ok {

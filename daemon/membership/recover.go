@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -65,7 +64,7 @@ func Recover(roster Roster, conf *pb.ConfState, r Recovery) ([]*pb.ConfChangeV2,
 			continue // in the roster alone: removed with the last one
 		}
 		n := next()
-		n.giveUp(id, r.At)
+		n.remove(id, Tombstone{RemovedAt: r.At})
 		add(n, pb.ConfChangeRemoveNode, id)
 	}
 	if len(changes) == 0 || len(changes[len(changes)-1].GetContext()) == 0 {
@@ -74,7 +73,7 @@ func Recover(roster Roster, conf *pb.ConfState, r Recovery) ([]*pb.ConfChangeV2,
 	last := roster // who is in the roster alone
 	last.Members, last.Tombstones = slices.Clone(last.Members), slices.Clone(last.Tombstones)
 	for _, id := range r.GivesUp {
-		last.giveUp(id, r.At)
+		last.remove(id, Tombstone{RemovedAt: r.At})
 	}
 	if err := last.validate(); err != nil {
 		return nil, fmt.Errorf("the roster after the recovery: %w", err)
@@ -102,15 +101,4 @@ func (r Recovery) check(roster Roster) error {
 		}
 	}
 	return nil
-}
-
-// giveUp takes a member out and leaves its tombstone, if it is there. REQUIRES: r's slices are its own.
-func (r *Roster) giveUp(id ident.MemberID, at int64) {
-	m, ok := r.Member(id)
-	if !ok {
-		return
-	}
-	r.Members = slices.DeleteFunc(r.Members, func(m Member) bool { return m.ID == id })
-	i, _ := slices.BinarySearchFunc(r.Tombstones, id, func(t Tombstone, id ident.MemberID) int { return cmp.Compare(t.ID, id) })
-	r.Tombstones = slices.Insert(r.Tombstones, i, Tombstone{ID: id, Incarnation: m.Incarnation, Name: m.Name, RemovedAt: at})
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -167,18 +167,9 @@ func listFiles(fs vfs.FS, dir string) ([]uint64, error) {
 // acknowledged, and is left out. A bad frame with a good one after it is damage: readFile returns the runs before
 // it and a *CorruptError.
 func readFile(fs vfs.FS, path string) ([]command.Outbox, error) {
-	f, err := fs.Open(path)
+	b, err := durable.ReadFile(fs, path, math.MaxInt64)
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, fmt.Errorf("stat %s: %w", path, err)
-	}
-	b := make([]byte, info.Size())
-	if _, err := io.ReadFull(f, b); err != nil {
-		return nil, fmt.Errorf("read %d bytes of %s: %w", len(b), path, err)
+		return nil, err
 	}
 	return scan(path, b)
 }
