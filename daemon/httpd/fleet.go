@@ -5,7 +5,6 @@ import (
 	"math"
 	"net/http"
 	"path"
-	"strconv"
 	"sync"
 	"time"
 
@@ -134,11 +133,7 @@ func (s *fleet) sendPage(w http.ResponseWriter, p events.Page, began time.Time) 
 
 func (s *fleet) sendEvents(w http.ResponseWriter, body []byte, began time.Time) {
 	s.hub.Served(len(body), time.Since(began))
-	h := w.Header()
-	h["Content-Type"] = []string{"application/json"}
-	h["Content-Length"] = []string{strconv.Itoa(len(body))}
-	w.WriteHeader(http.StatusOK)
-	_, _ = w.Write(body) // an error means that the caller is gone
+	writeBody(w, http.StatusOK, "application/json", body)
 }
 
 func (s *fleet) fleetStatus(w http.ResponseWriter, r *request) error {

@@ -64,15 +64,20 @@ func (s *writes) whole(h handler) handler {
 		if _, err := r.params.ack(s.ack); err != nil {
 			return err
 		}
-		if err := s.onLeader(w, r, h); err != nil {
-			return err
-		}
-		// The client's next read of a shard through this member must reflect the write, also if it was forwarded.
-		if index, err := strconv.ParseUint(w.Header().Get(api.HeaderIndex), 10, 64); err == nil && w.Header().Get(api.HeaderAck) != "" {
-			s.data.Shards.Acknowledged(api.AckQuorum, index)
-		}
-		return nil
+		return s.writeOnLeader(w, r, h)
 	}
+}
+
+// writeOnLeader is onLeader for a handler that waits for a majority. The client's next read of a shard through this member reflects
+// the write, also if it was forwarded.
+func (s *writes) writeOnLeader(w http.ResponseWriter, r *request, h handler) error {
+	if err := s.onLeader(w, r, h); err != nil {
+		return err
+	}
+	if index, err := strconv.ParseUint(w.Header().Get(api.HeaderIndex), 10, 64); err == nil && w.Header().Get(api.HeaderAck) != "" {
+		s.data.Shards.Acknowledged(api.AckQuorum, index)
+	}
+	return nil
 }
 
 // acknowledgeAll is acknowledge for a write whose records are refused for the same reason, if at all.

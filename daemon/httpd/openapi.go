@@ -2,7 +2,6 @@ package httpd
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -37,10 +36,6 @@ func (s *Server) getOpenAPI(w http.ResponseWriter, _ *request) error {
 	if d.err != nil {
 		return d.err
 	}
-	h := w.Header()
-	h["Content-Type"] = []string{"application/json"}
-	h["Content-Length"] = []string{strconv.Itoa(len(d.bytes))}
-	w.WriteHeader(http.StatusOK)
-	_, _ = w.Write(d.bytes) // an error means that the caller is gone
+	writeBody(w, http.StatusOK, "application/json", d.bytes)
 	return nil
 }

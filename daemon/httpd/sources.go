@@ -7,7 +7,6 @@ import (
 	"errors"
 	"math"
 	"net/http"
-	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -37,16 +36,6 @@ type sources struct {
 	order partOrder
 }
 
-// sourcePath returns the source that the path of a request is about, and its collection.
-func (r *request) sourcePath() (name, collection string, err error) {
-	name = r.PathValue("name")
-	if err := api.CheckID("name", name); err != nil {
-		return "", "", err
-	}
-	collection, err = r.params.id("collection", api.DefaultCollection)
-	return name, collection, err
-}
-
 func (s *sources) list(w http.ResponseWriter, r *request) error {
 	collection, collectionErr := r.params.id("collection", api.DefaultCollection)
 	after, afterErr := r.params.id("after", "")
@@ -60,7 +49,7 @@ func (s *sources) list(w http.ResponseWriter, r *request) error {
 }
 
 func (s *sources) get(w http.ResponseWriter, r *request) error {
-	name, collection, pathErr := r.sourcePath()
+	name, collection, pathErr := r.inCollection("name")
 	read, readErr := r.params.read()
 	if err := cmp.Or(pathErr, readErr); err != nil {
 		return err
@@ -70,7 +59,7 @@ func (s *sources) get(w http.ResponseWriter, r *request) error {
 }
 
 func (s *sources) forget(w http.ResponseWriter, r *request) error {
-	name, collection, pathErr := r.sourcePath()
+	name, collection, pathErr := r.inCollection("name")
 	index, indexErr := r.params.uint("index", 0, 1, math.MaxUint64)
 	if err := cmp.Or(pathErr, indexErr, api.CheckWritable("collection", collection), refuseKey(r)); err != nil {
 		return err
@@ -102,14 +91,7 @@ func refuseKey(r *request) error {
 
 // post takes the next lines of a source. The leader decodes them, because it checks their times, as it does for a stream.
 func (s *sources) post(w http.ResponseWriter, r *request) error {
-	if err := s.onLeader(w, r, s.postOnLeader); err != nil {
-		return err
-	}
-	// Later reads of sharded collections on this member must reflect the part, also if it was forwarded.
-	if index, err := strconv.ParseUint(w.Header().Get(api.HeaderIndex), 10, 64); err == nil && w.Header().Get(api.HeaderAck) != "" {
-		s.data.Shards.Acknowledged(api.AckQuorum, index)
-	}
-	return nil
+	return s.writeOnLeader(w, r, s.postOnLeader)
 }
 
 func (s *sources) postOnLeader(w http.ResponseWriter, r *request) error {
@@ -145,7 +127,7 @@ func (s *sources) postOnLeader(w http.ResponseWriter, r *request) error {
 
 // partOf returns the part that the parameters of a request describe, without lines.
 func partOf(r *request) (command.Part, error) {
-	name, collection, pathErr := r.sourcePath()
+	name, collection, pathErr := r.inCollection("name")
 	from, fromErr := r.params.uint("from", 0, 0, maxSourceLines)
 	err := cmp.Or(pathErr, fromErr, api.CheckWritable("collection", collection), refuseKey(r))
 	for _, param := range []string{"from_mark", "mark"} {

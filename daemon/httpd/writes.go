@@ -208,11 +208,7 @@ func (s *writes) deleteItem(w http.ResponseWriter, r *request) error {
 // deleteUser deletes what one collection, or every collection, stores about a user. The latter is one write with a record for
 // each collection, so it is atomic, and copies of shards, change feeds and older members need nothing new for it.
 func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
-	id := r.PathValue("id")
-	if err := api.CheckID("id", id); err != nil {
-		return err
-	}
-	collection, err := r.params.id("collection", api.DefaultCollection)
+	id, collection, err := r.itemPath()
 	if err = cmp.Or(err, api.CheckWritable("collection", collection)); err != nil {
 		return err
 	}
@@ -237,15 +233,18 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 	return noContent(w, res)
 }
 
-// itemPath returns the item that the path of a request is about, and its collection.
-func (r *request) itemPath() (id, collection string, err error) {
-	id = r.PathValue("id")
-	if err := api.CheckID("id", id); err != nil {
+// inCollection returns the id that the path of a request has in place of wildcard, and the collection in which it is meant.
+func (r *request) inCollection(wildcard string) (id, collection string, err error) {
+	id = r.PathValue(wildcard)
+	if err := api.CheckID(wildcard, id); err != nil {
 		return "", "", err
 	}
 	collection, err = r.params.id("collection", api.DefaultCollection)
 	return id, collection, err
 }
+
+// itemPath returns the item or user that the path of a request is about, and its collection.
+func (r *request) itemPath() (id, collection string, err error) { return r.inCollection("id") }
 
 func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 	name, err := r.collectionName()
