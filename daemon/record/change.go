@@ -73,12 +73,11 @@ func (d *Decoder) Change(line []byte) (err error) {
 
 // index removes the id of the line, and returns the log index in it: see change.Position.
 func (d *Decoder) index() (uint64, error) {
-	i := slices.IndexFunc(d.found, func(f field) bool { return f.name == "id" })
-	if i < 0 {
+	f, ok := d.remove("id")
+	if !ok {
 		return 0, d.missing("id")
 	}
-	id := string(d.found[i].value)
-	d.found = slices.Delete(d.found, i, i+1)
+	id := string(f.value)
 	_, rest, _ := strings.Cut(strings.Trim(id, `"`), "-")
 	if end := strings.IndexAny(rest, "-@"); end >= 0 {
 		rest = rest[:end]
@@ -92,15 +91,14 @@ func (d *Decoder) index() (uint64, error) {
 
 // asOf removes the field as_of; 0: there is none.
 func (d *Decoder) asOf() (uint64, error) {
-	i := slices.IndexFunc(d.found, func(f field) bool { return f.name == "as_of" })
-	if i < 0 {
+	f, ok := d.remove("as_of")
+	if !ok {
 		return 0, nil
 	}
-	n, err := strconv.ParseUint(string(d.found[i].value), 10, 64)
+	n, err := strconv.ParseUint(string(f.value), 10, 64)
 	if err != nil || n == 0 {
-		return 0, api.BadField("as_of", "%s is not the index of a log entry", api.Shortened(d.found[i].value))
+		return 0, api.BadField("as_of", "%s is not the index of a log entry", api.Shortened(f.value))
 	}
-	d.found = slices.Delete(d.found, i, i+1)
 	return n, nil
 }
 

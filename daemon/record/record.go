@@ -138,12 +138,10 @@ func (d *Decoder) lineFields(line []byte) (err error) {
 // itemKey removes the idempotency key from the fields of an item in a stream; empty: it has none. Among flat attributes, a key
 // that is no string is refused, because it is more likely an attribute, which would be lost silently.
 func (d *Decoder) itemKey() (string, error) {
-	i := slices.IndexFunc(d.found, func(f field) bool { return f.name == "key" })
-	if i < 0 {
+	f, ok := d.remove("key")
+	if !ok {
 		return "", nil
 	}
-	f := d.found[i]
-	d.found = slices.Delete(d.found, i, i+1)
 	if !d.Nested && !f.null() && f.value.Kind() != '"' {
 		return "", api.BadField("key", "is %s, expected a string: it is the idempotency key of the line; for an attribute of that name, use attrs=nested", describe(f.value.Kind()))
 	}
@@ -152,13 +150,22 @@ func (d *Decoder) itemKey() (string, error) {
 
 // take removes a field from those that were found and returns its string; empty: it was not there.
 func (d *Decoder) take(name string) (string, error) {
+	f, ok := d.remove(name)
+	if !ok {
+		return "", nil
+	}
+	return d.name(f)
+}
+
+// remove removes a field from those that were found, and returns it if it was there.
+func (d *Decoder) remove(name string) (field, bool) {
 	i := slices.IndexFunc(d.found, func(f field) bool { return f.name == name })
 	if i < 0 {
-		return "", nil
+		return field{}, false
 	}
 	f := d.found[i]
 	d.found = slices.Delete(d.found, i, i+1)
-	return d.name(f)
+	return f, true
 }
 
 // add adds one record, whose text has size bytes.
