@@ -21,6 +21,8 @@ type Pruned struct {
 // and what killed commands have left. A backup that lacks files does not count as one of the newest. Files that are younger
 // than a day stay, and so do those of other programs, damaged descriptions, and the files that these still name.
 // dry: it only says what it would do.
+//
+// Deprecated: Use Pruner, which can also remove the log that continues the backups.
 func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pruned, error) {
 	return (&Pruner{Store: s, Keep: keep, Dry: dry}).Prune(ctx, now)
 }
