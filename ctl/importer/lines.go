@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -234,10 +233,11 @@ func (f *File) Preview(rows []table.Row, types Types, n int) (lines []string) {
 }
 
 // RefusalOf returns the row of a line that the cluster has refused. Of a time in the future, the cluster says only how far it is ahead.
+// A refused line has no more than a code, but such a time is enough to explain a bad_request.
 func RefusalOf(line load.Refusal) Refusal {
 	r := Refusal{Line: int(line.Number), Reason: line.Detail, Row: string(line.Raw)}
 	var signal struct{ TS int64 }
-	if strings.Contains(line.Detail, "ahead of the leader's clock") && json.Unmarshal(line.Text, &signal) == nil && signal.TS != 0 {
+	if line.Code == api.CodeBadRequest && json.Unmarshal(line.Text, &signal) == nil && signal.TS > time.Now().UnixMilli() {
 		r.Reason = fmt.Sprintf("the time %s is in the future by the leader's clock", time.UnixMilli(signal.TS).UTC().Format(time.RFC3339))
 	}
 	return r

@@ -1,11 +1,14 @@
 package transfer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -142,13 +145,30 @@ func (a *applier) refused(r load.Refusal) error {
 	var c api.Change
 	_ = json.Unmarshal(r.Text, &c) // a line that cannot be read has empty names
 	switch {
-	case c.Kind == api.KindInteraction && strings.HasPrefix(r.Detail, "salt: this cluster"):
+	case refusedForSalt(r):
 		return saltConflict()
 	case r.Code == api.CodeUnknownCollection:
 		return fmt.Errorf("the collection %q is gone from the target; --again begins anew", c.Collection)
 	}
 	a.Refused(fmt.Sprintf("%s of item %q in %q: %s", c.Kind, c.Item, c.Collection, r.Detail))
 	return nil
+}
+
+// hashDigits matches a salt or the hash of a user.
+var hashDigits = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
+// refusedForSalt reports whether the target has refused a line because it has another salt. The code of that refusal is part of the
+// replicated state, so it stays bad_request, for which a valid interaction gives no other reason. The target cannot be asked for its
+// salt either: that outlasts the interactions which show it.
+func refusedForSalt(r load.Refusal) bool {
+	var c api.Change
+	line := json.NewDecoder(bytes.NewReader(r.Text))
+	line.DisallowUnknownFields()
+	if r.Code != api.CodeBadRequest || line.Decode(&c) != nil || c.Kind != api.KindInteraction {
+		return false
+	}
+	validHashes := hashDigits.MatchString(c.Salt) && hashDigits.MatchString(c.UserHash) && strings.Trim(c.Salt, "0") != ""
+	return validHashes && api.CheckID("item", c.Item) == nil && slices.Contains([]string{"", api.MeansSeen, api.MeansDislike}, c.Means)
 }
 
 // changeCollection applies a line that declares or deletes a collection. Only PUT creates a sharded one, and no data may follow

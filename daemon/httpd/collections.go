@@ -2,9 +2,11 @@ package httpd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -107,14 +109,22 @@ func (s *writes) manage(w http.ResponseWriter, r *request, x command.Record) (pr
 	return res, err
 }
 
-// pointToPatch adds the remedy to the refusal of a PUT that would change the half-life or a weight. The text of the refusal itself is
-// part of the replicated state, which members of different versions compare.
-func pointToPatch(err error, name string) error {
-	p := api.ProblemOf(err)
-	if p.Code != api.CodeSchemaInUse || !strings.Contains(p.Detail, " is fixed at ") || !strings.HasSuffix(p.Detail, ": there are signals") {
-		return err
+// pointToPatch adds the remedy to the refusal of a PUT that would change the half-life or a weight. The code of the refusal is part of
+// the replicated state and has other causes too, so it tries on a copy of the settings whether a PATCH would be accepted.
+func (s *writes) pointToPatch(ctx context.Context, refusal error, want command.Collection) error {
+	p := api.ProblemOf(refusal)
+	if p.Code != api.CodeSchemaInUse || want.Sharded {
+		return refusal
 	}
-	return api.NewProblem(p.Code, fmt.Sprintf("%s; use PATCH /collections/%s to change it from now on", p.Detail, name))
+	have, err := s.data.Schema(ctx, want.Name)
+	if err == nil {
+		now := time.Now().UnixMilli()
+		_, err = have.Reweigh(want.Schema, now, now)
+	}
+	if err != nil {
+		return refusal
+	}
+	return api.NewProblem(p.Code, fmt.Sprintf("%s; use PATCH /collections/%s to change it from now on", p.Detail, want.Name))
 }
 
 // operates reports whether the client of r has the role operate. A member that forwards a request passes its key on.

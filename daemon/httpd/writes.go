@@ -275,7 +275,7 @@ func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection
 	d.Out.Add(c)
 	res, err := s.writeOne(w, r, &d)
 	if err != nil {
-		return pointToPatch(err, c.Name)
+		return s.pointToPatch(r.Context(), err, c)
 	}
 	body := api.Declared{Name: c.Name, Written: writtenBody(res.Written, 1)}
 	if res.Version != 0 {
