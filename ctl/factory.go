@@ -78,13 +78,14 @@ type Factory struct {
 
 // On returns a factory for other command lines, which use endpoints with the keys of f, and have streams of their own.
 func (f *Factory) On(endpoints []string, io *iostreams.Streams) *Factory {
-	env := func(name string) string {
+	other := f.Fork(io)
+	other.Env = func(name string) string {
 		if name == EnvEndpoints {
 			return strings.Join(endpoints, ",")
 		}
 		return f.setting(name)
 	}
-	return &Factory{IO: io, Env: env, Build: f.Build, Transport: f.Transport}
+	return other
 }
 
 // Connection returns the environment with which another process connects to the endpoints as f does.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tidaldb/tidal/ctl/manual"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -18,10 +19,7 @@ func (f *Factory) help(cmd *cobra.Command, _ []string) {
 }
 
 func helpText(cmd *cobra.Command) string {
-	long := cmd.Long
-	if long == "" {
-		long = cmd.Short + "."
-	}
+	long := manual.Description(cmd)
 	if isTopic(cmd) {
 		return long + "\n"
 	}
@@ -29,8 +27,8 @@ func helpText(cmd *cobra.Command) string {
 	if !cmd.HasParent() {
 		return text + "\nTopics: tidalctl help " + strings.Join(topicNames(), "|") + "\n"
 	}
-	if i, ok := ImpactOf(cmd); ok && cmd.Runnable() && !cmd.HasSubCommands() {
-		text += "\nImpact: " + string(i) + "\n"
+	if note := impactNote(cmd); note != "" {
+		text += "\n" + note + "\n"
 	}
 	return text
 }

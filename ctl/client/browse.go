@@ -14,9 +14,9 @@ func (c *Client) Collections(ctx context.Context) (api.Collections, Source, erro
 	return get[api.Collections](ctx, c, "/collections", nil)
 }
 
-// LatestCollections is Collections with every collection that was acknowledged before the call. It needs a leader.
+// LatestCollections is another name for CurrentCollections.
 func (c *Client) LatestCollections(ctx context.Context) (api.Collections, Source, error) {
-	return get[api.Collections](ctx, c, "/collections", url.Values{"consistency": {api.ConsistencyLinearizable}})
+	return c.CurrentCollections(ctx)
 }
 
 // Collection reads the schema of a collection.
@@ -38,9 +38,7 @@ func (c *Client) Ranking(ctx context.Context, query url.Values) (api.FeedAnswer,
 // opens no stream, so members do not take the caller for a consumer of the feed.
 func (c *Client) Changes(ctx context.Context, feed string, query url.Values) (Batch, Source, error) {
 	return race(ctx, c, func(ctx context.Context, endpoint *url.URL) (b Batch, _ Source, _ error) {
-		target := endpoint.JoinPath(feedPath(feed), "events")
-		target.RawQuery = query.Encode()
-		header, body, err := c.fetch(ctx, target)
+		header, body, err := c.fetch(ctx, resolve(endpoint, feedPath(feed)+"/events", query))
 		if err != nil {
 			return b, Source{}, err
 		}

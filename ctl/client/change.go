@@ -13,6 +13,7 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -71,16 +72,16 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 				continue
 			}
 		}
-		header, answer, sent, err := c.once(ctx, method, endpoint.JoinPath(path), raw)
+		r, err := c.roundTrip(ctx, method, endpoint.JoinPath(path), raw, "")
 		p, isProblem := errors.AsType[*ProblemError](err)
 		switch {
 		case err == nil:
 			var value T
-			if err := json.Unmarshal(answer, &value); err != nil {
+			if err := json.Unmarshal(r.body, &value); err != nil {
 				return none, Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: err}
 			}
 			c.prefer(i)
-			return value, sourceOf(endpoint, header), nil
+			return value, sourceOf(endpoint, r.header), nil
 		case isProblem && refused != nil && p.Problem.Code == api.CodeBadRequest:
 			// The member before this one took the request, so it is well formed: it does not suit this member, which may be
 			// the one that it is about.
@@ -88,7 +89,7 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 			return none, Source{}, p
 		case isProblem:
 			refused = p
-		case sent:
+		case r.sent:
 			return none, Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: cause(ctx, err)}
 		case ctx.Err() != nil:
 			return none, Source{}, context.Cause(ctx)
@@ -108,8 +109,7 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 // programs, are left to the change itself.
 func (c *Client) preferAwake(ctx context.Context) error {
 	_, _, err := race(ctx, c, func(ctx context.Context, endpoint *url.URL) (struct{}, Source, error) {
-		_, _, err := c.fetch(ctx, endpoint.JoinPath("/healthz"))
-		return struct{}{}, Source{}, err
+		return struct{}{}, Source{}, c.ping(ctx, "", endpoint)
 	})
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -125,7 +125,7 @@ func (c *Client) preferAwake(ctx context.Context) error {
 func (c *Client) awake(ctx context.Context, endpoint *url.URL) error {
 	ctx, cancel := context.WithTimeout(ctx, hedgeAfter)
 	defer cancel()
-	_, _, err := c.fetch(ctx, endpoint.JoinPath("/healthz"))
+	err := c.ping(ctx, "", endpoint)
 	_, refuses := errors.AsType[*ProblemError](err)
 	_, foreign := errors.AsType[*foreignError](err)
 	if refuses || foreign {
@@ -142,12 +142,6 @@ func cause(ctx context.Context, err error) error {
 	return err
 }
 
-// once sends one request that changes something, once. sent says that it may have arrived: a connection was there to write to.
-func (c *Client) once(ctx context.Context, method string, target *url.URL, body []byte) (_ http.Header, answer []byte, sent bool, _ error) {
-	r, err := c.roundTrip(ctx, method, target, body, "")
-	return r.header, r.body, r.sent, err
-}
-
 // response is the result of one request. It has as much as is known, also if the request failed.
 type response struct {
 	status int // 0: there was no response
@@ -156,7 +150,13 @@ type response struct {
 	sent   bool // the request may have arrived
 }
 
-// roundTrip sends one request, with an idempotency key unless that is empty.
+// index returns the log index of an acknowledged write; 0: the response has none.
+func (r response) index() uint64 {
+	n, _ := strconv.ParseUint(r.header.Get(api.HeaderIndex), 10, 64)
+	return n
+}
+
+// roundTrip sends one request, once, with an idempotency key unless that is empty.
 func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, body []byte, key string) (response, error) {
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})

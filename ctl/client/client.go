@@ -193,9 +193,7 @@ func get[T any](ctx context.Context, c *Client, path string, query url.Values) (
 
 // getAt reads path from one endpoint.
 func getAt[T any](ctx context.Context, c *Client, endpoint *url.URL, path string, query url.Values) (value T, _ Source, _ error) {
-	target := endpoint.JoinPath(path)
-	target.RawQuery = query.Encode()
-	header, body, err := c.fetch(ctx, target)
+	header, body, err := c.fetch(ctx, resolve(endpoint, path, query))
 	if err != nil {
 		return value, Source{}, err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -34,10 +33,7 @@ type ListedItem[T any] struct {
 
 // List reads a page of items in the order of their ids. The list continues as long as a page has Next, even if it is empty.
 func (c *Collection[T]) List(ctx context.Context, q ListQuery) (page ItemPage[T], err error) {
-	query := c.pageQuery(q.Limit, q.Next)
-	if q.Filter != "" {
-		query.Set("filter", q.Filter)
-	}
+	query := values("collection", c.name, "filter", q.Filter, "limit", numberOr(q.Limit), "next", q.Next)
 	if q.Fields != nil {
 		query.Set("fields", strings.Join(q.Fields, ","))
 	}
@@ -51,16 +47,9 @@ func (c *Collection[T]) User(ctx context.Context, id string, limit int, next str
 	if err := api.CheckID("id", id); err != nil {
 		return history, err
 	}
-	err = c.read(ctx, request{method: http.MethodGet, path: "/users/" + segment(id), query: c.pageQuery(limit, next)}, &history)
+	query := values("collection", c.name, "limit", numberOr(limit), "next", next)
+	err = c.read(ctx, request{method: http.MethodGet, path: "/users/" + segment(id), query: query}, &history)
 	return history, err
-}
-
-func (c *Collection[T]) pageQuery(limit int, next string) url.Values {
-	query := values("collection", c.name, "next", next)
-	if limit != 0 {
-		query.Set("limit", strconv.Itoa(limit))
-	}
-	return query
 }
 
 // PatchItem changes some attributes of an item atomically. patch is a JSON Merge Patch (RFC 7396), such as a map in which nil

@@ -123,7 +123,7 @@ func (q RankQuery) encode() (url.Values, error) {
 		}
 	}
 	query := values("user", q.User, "like", strings.Join(q.Like, ","), "filter", q.Filter, "order", q.Order, "sort", q.Sort,
-		"diversity", q.Diversity, "exclude", strings.Join(q.Exclude, ","), "next", q.Next)
+		"diversity", q.Diversity, "exclude", strings.Join(q.Exclude, ","), "next", q.Next, "limit", numberOr(q.Limit), "offset", numberOr(q.Offset))
 	if q.Fields != nil {
 		query.Set("fields", strings.Join(q.Fields, ","))
 	}
@@ -135,12 +135,6 @@ func (q RankQuery) encode() (url.Values, error) {
 	}
 	if q.Complete {
 		query.Set("require", api.RequireComplete)
-	}
-	if q.Limit != 0 {
-		query.Set("limit", strconv.Itoa(q.Limit))
-	}
-	if q.Offset != 0 {
-		query.Set("offset", strconv.Itoa(q.Offset))
 	}
 	return query, nil
 }

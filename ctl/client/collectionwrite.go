@@ -230,10 +230,7 @@ func (c *Collection[T]) send(ctx context.Context, req request) (Written, error) 
 	if err != nil {
 		return Written{}, err
 	}
-	var written Written
-	if index := number(r.header.Get(api.HeaderIndex)); index != nil {
-		written.Index = *index
-	}
+	written := Written{Index: r.index()}
 	if r.status == http.StatusNoContent {
 		return written, nil
 	}

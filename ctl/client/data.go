@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-
-	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // WriteAt sends one write to one member, once, and returns the index of its entry. path is relative to the member,
@@ -25,21 +23,21 @@ func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, rec
 	if err != nil {
 		return 0, fmt.Errorf("make the URL of a write: %w", err)
 	}
-	header, _, sent, err := c.once(ctx, method, target, raw)
-	_, refused := errors.AsType[*ProblemError](err)
-	if err != nil && !refused && at.router != nil {
+	r, err := c.roundTrip(ctx, method, target, raw, "")
+	if err == nil {
+		return r.index(), nil
+	}
+	if _, refused := errors.AsType[*ProblemError](err); refused {
+		return 0, err
+	}
+	if at.router != nil {
 		at.router.last.Store(nil)
 	}
 	switch {
-	case err != nil && sent && !refused:
+	case r.sent:
 		return 0, &LostError{Endpoint: addressOf(endpoint), Err: cause(ctx, err)}
-	case err != nil && !refused && ctx.Err() == nil:
-		return 0, unreachable(at.Member, failure{address: addressOf(endpoint), err: err})
-	case err != nil:
+	case ctx.Err() != nil:
 		return 0, err
 	}
-	if n := number(header.Get(api.HeaderIndex)); n != nil {
-		index = *n
-	}
-	return index, nil
+	return 0, unreachable(at.Member, failure{address: addressOf(endpoint), err: err})
 }

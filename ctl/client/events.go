@@ -3,10 +3,12 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -72,11 +74,7 @@ func (c *Client) Places(ctx context.Context) ([]Place, error) {
 // places sorts what the endpoints answered by member.
 func (c *Client) places(answers []outcome[api.Members]) []Place {
 	at := map[string][]*url.URL{}
-	add := func(member string, u *url.URL) {
-		if !slices.ContainsFunc(at[member], func(have *url.URL) bool { return have.String() == u.String() }) {
-			at[member] = append(at[member], u)
-		}
-	}
+	add := func(member string, u *url.URL) { at[member] = with(at[member], u) }
 	for _, a := range answers {
 		p, ok := errors.AsType[*ProblemError](a.err)
 		switch {
@@ -100,14 +98,13 @@ func (c *Client) places(answers []outcome[api.Members]) []Place {
 		}
 	}
 	var places []Place
-	for member, endpoints := range at {
-		p := Place{Member: member, endpoints: endpoints}
+	for _, member := range slices.Sorted(maps.Keys(at)) {
+		p := Place{Member: member, endpoints: at[member]}
 		if len(relays) > 0 {
-			p.router = &router{relays: without(relays, endpoints)}
+			p.router = &router{relays: without(relays, p.endpoints)}
 		}
 		places = append(places, p)
 	}
-	slices.SortFunc(places, func(a, b Place) int { return bytes.Compare([]byte(a.Member), []byte(b.Member)) })
 	return places
 }
 
@@ -133,11 +130,7 @@ type EventQuery struct {
 }
 
 func (q EventQuery) values() url.Values {
-	v := url.Values{"limit": {strconv.Itoa(q.Limit)}}
-	if q.After != "" {
-		v.Set("after", q.After)
-	}
-	return v
+	return values("limit", strconv.Itoa(q.Limit), "after", q.After)
 }
 
 // Events reads what one member saw, oldest first. Where the member does not reach back to After any
@@ -177,9 +170,7 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string, q EventQuery) ([]api.Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
 	defer cancel()
-	target := endpoint.JoinPath("/cluster/events")
-	target.RawQuery = q.values().Encode()
-	_, body, err := c.fetchFrom(ctx, member, target)
+	_, body, err := c.fetchFrom(ctx, member, resolve(endpoint, "/cluster/events", q.values()))
 	if err != nil {
 		return nil, err
 	}
@@ -196,10 +187,7 @@ func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string,
 
 // lostEvent returns an event that stands for those that a member no longer has.
 func lostEvent(member, after string, p *api.Problem) api.Event {
-	fields, err := json.Marshal(map[string]string{"after": after, "floor": p.Floor})
-	if err != nil { // strings cannot fail
-		panic(err)
-	}
+	fields, _ := json.Marshal(map[string]string{"after": after, "floor": p.Floor}) // strings cannot fail
 	return api.Event{ID: p.Floor, At: time.Now().UTC(), Member: member, Kind: api.EventsLost, Level: "warn", Text: p.Detail, Fields: fields}
 }
 
@@ -271,11 +259,9 @@ func (c *Client) stream(ctx context.Context, endpoint *url.URL, member string, q
 	idle := time.AfterFunc(streamIdle, func() { cancel(errStreamIdle) })
 	defer idle.Stop()
 
-	target := endpoint.JoinPath("/cluster/events")
 	v := q.values()
 	v.Set("follow", "true")
-	target.RawQuery = v.Encode()
-	resp, err := c.send(ctx, target, api.NDJSONType)
+	resp, err := c.send(ctx, resolve(endpoint, "/cluster/events", v), api.NDJSONType)
 	if err != nil {
 		return sentBy(member, nil, err)
 	}
@@ -298,11 +284,5 @@ func (c *Client) stream(ctx context.Context, endpoint *url.URL, member string, q
 			return err
 		}
 	}
-	switch cause := context.Cause(ctx); {
-	case cause != nil:
-		return cause
-	case lines.Err() != nil:
-		return lines.Err()
-	}
-	return errStreamEnded
+	return cmp.Or(context.Cause(ctx), lines.Err(), errStreamEnded)
 }

@@ -85,13 +85,13 @@ func (c *Client) healThere(ctx context.Context, raw []byte, endpoint *url.URL) *
 	probing.Go(func() {
 		ctx, stop := context.WithTimeout(ctx, hedgeAfter)
 		defer stop()
-		if _, _, err := c.fetch(ctx, endpoint.JoinPath("/healthz")); errors.Is(err, context.DeadlineExceeded) {
+		if errors.Is(c.ping(ctx, "", endpoint), context.DeadlineExceeded) {
 			cancel()
 		}
 	})
-	_, body, _, err := c.once(ctx, http.MethodPost, endpoint.JoinPath("/cluster/heal"), raw)
+	r, err := c.roundTrip(ctx, http.MethodPost, endpoint.JoinPath("/cluster/heal"), raw, "")
 	var a api.Healed
-	if err != nil || json.Unmarshal(body, &a) != nil {
+	if err != nil || json.Unmarshal(r.body, &a) != nil {
 		return nil
 	}
 	return &a

@@ -16,9 +16,7 @@ func (c *Client) CheckFeed(ctx context.Context, req api.FeedRequest) error {
 	}
 	query := values("limit", "1", "data", "none", "kind", strings.Join(req.Kinds, ","), "part", req.Part, "mode", req.Mode, "after", req.After)
 	_, _, err := race(ctx, c, func(ctx context.Context, endpoint *url.URL) (struct{}, Source, error) {
-		target := endpoint.JoinPath(feedPath(api.DefaultFeed), "events")
-		target.RawQuery = query.Encode()
-		_, _, err := c.fetch(ctx, target)
+		_, _, err := c.fetch(ctx, resolve(endpoint, feedPath(api.DefaultFeed)+"/events", query))
 		return struct{}{}, Source{}, err
 	})
 	return err

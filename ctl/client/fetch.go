@@ -36,6 +36,12 @@ func (c *Client) fetchFrom(ctx context.Context, member string, target *url.URL) 
 	return header, body, sentBy(member, header, err)
 }
 
+// ping returns nil if a member responds at an endpoint; empty: any member. Errors: those of fetchFrom.
+func (c *Client) ping(ctx context.Context, member string, endpoint *url.URL) error {
+	_, _, err := c.fetchFrom(ctx, member, endpoint.JoinPath("healthz"))
+	return err
+}
+
 // sentBy returns err, the result of a request to a member, or a *foreignError if another member has responded: some addresses,
 // such as that of a load balancer, lead to any of them.
 func sentBy(member string, header http.Header, err error) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"slices"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -30,14 +31,12 @@ func getCurrent[T any](ctx context.Context, c *Client, path string, query url.Va
 		return value, source, errCutOff
 	}
 	value, source, err := race(ctx, c, ask)
-	problem, refused := errors.AsType[*api.Problem](err)
-	behind := refused && problem.Code == api.CodeIndexTimeout
-	if err == nil || best == nil && !behind {
+	if err == nil || best == nil && !HasCode(err, api.CodeIndexTimeout) {
 		return value, source, err
 	}
 	if members := c.ofMembers(ctx); members != nil {
 		value, source, err := race(ctx, members, ask)
-		if p, ok := errors.AsType[*api.Problem](err); err == nil || ok && p.Code == api.CodeRestart {
+		if err == nil || HasCode(err, api.CodeRestart) {
 			return value, source, err
 		}
 	}
@@ -65,12 +64,7 @@ func (c *Client) ofMembers(ctx context.Context) *Client {
 		}
 	}
 	finding.Wait()
-	var found []*url.URL
-	for _, route := range routes {
-		if route != nil {
-			found = append(found, route)
-		}
-	}
+	found := slices.DeleteFunc(routes, func(route *url.URL) bool { return route == nil })
 	if len(found) == 0 {
 		return nil
 	}

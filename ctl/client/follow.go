@@ -202,17 +202,10 @@ func (c *Client) followAt(ctx context.Context, endpoint *url.URL, q FeedQuery, o
 	idle := time.AfterFunc(feedIdle+EndpointTimeout, func() { cancel(errFeedIdle) })
 	defer idle.Stop()
 
-	v := maps.Clone(q.Only)
-	if v == nil {
-		v = url.Values{}
-	}
-	v.Set("follow", "true")
-	if q.After != "" {
-		v.Set("after", q.After)
-	}
-	target := endpoint.JoinPath(feedPath(q.Feed), "events")
-	target.RawQuery = v.Encode()
-	resp, err := c.send(ctx, target, api.NDJSONType)
+	query := url.Values{}
+	maps.Copy(query, q.Only)
+	maps.Copy(query, values("follow", "true", "after", q.After))
+	resp, err := c.send(ctx, resolve(endpoint, feedPath(q.Feed)+"/events", query), api.NDJSONType)
 	if err != nil {
 		return err
 	}

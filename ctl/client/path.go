@@ -13,6 +13,13 @@ func segment(name string) string {
 	return url.PathEscape(name)
 }
 
+// resolve returns the URL of an escaped path at an endpoint.
+func resolve(endpoint *url.URL, path string, query url.Values) *url.URL {
+	target := endpoint.JoinPath(path)
+	target.RawQuery = query.Encode()
+	return target
+}
+
 // below returns the URL of a caller's path, which may have a query, at an endpoint. No path leads to another host or out of
 // the endpoint's own path.
 func below(endpoint *url.URL, path string) (*url.URL, error) {

@@ -69,9 +69,9 @@ func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.Recover
 	if err != nil {
 		return answer, err
 	}
-	_, body, sent, err := c.once(ctx, http.MethodPost, survivor.JoinPath("/cluster/recover"), raw)
+	r, err := c.roundTrip(ctx, http.MethodPost, survivor.JoinPath("/cluster/recover"), raw, "")
 	if err == nil {
-		err = json.Unmarshal(body, &answer)
+		err = json.Unmarshal(r.body, &answer)
 	}
 	p, refused := errors.AsType[*ProblemError](err)
 	switch {
@@ -79,7 +79,7 @@ func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.Recover
 		return answer, &LostError{Endpoint: addressOf(survivor), Err: err}
 	case err == nil, refused:
 		return answer, err
-	case sent:
+	case r.sent:
 		return answer, &LostError{Endpoint: addressOf(survivor), Err: cause(ctx, err)}
 	}
 	return answer, unreachable(plan.Survivor.Name, failure{address: addressOf(survivor), err: err})

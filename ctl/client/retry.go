@@ -36,9 +36,7 @@ type request struct {
 
 // attempt sends req to one endpoint.
 func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (response, error) {
-	target := endpoint.JoinPath(req.path)
-	target.RawQuery = req.query.Encode()
-	r, err := c.roundTrip(ctx, req.method, target, req.body, req.key)
+	r, err := c.roundTrip(ctx, req.method, resolve(endpoint, req.path, req.query), req.body, req.key)
 	if err == nil && r.status != http.StatusNoContent && !json.Valid(r.body) {
 		err = foreignErrorf("the response is not JSON")
 	}

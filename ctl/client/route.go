@@ -96,14 +96,6 @@ func (c *Client) besides(ctx context.Context, name string) *Client {
 	return nil
 }
 
-// probed is the result of trying to reach a member through one address.
-type probed struct {
-	index int // of the address
-	route *url.URL
-	err   error
-	took  time.Duration
-}
-
 // findRoute tries the addresses of p, then the relays, each routeStagger after the one before or as soon as that has failed,
 // so that an address that hangs costs little. When it returns, none of its requests is still running.
 func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
@@ -124,7 +116,7 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 			order = slices.Insert(slices.Delete(order, i, i+1), 0, i)
 		}
 	}
-	results := make(chan probed, len(addresses))
+	results := make(chan outcome[*url.URL], len(addresses))
 	stagger := time.NewTimer(routeStagger)
 	defer stagger.Stop()
 	pending := 0
@@ -138,7 +130,7 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 		running.Go(func() {
 			start := time.Now()
 			route, err := c.probe(ctx, addresses[i], p.Member, i < len(p.endpoints))
-			results <- probed{i, route, err, time.Since(start)}
+			results <- outcome[*url.URL]{endpoint: i, value: route, failure: failure{addresses[i].String(), err, time.Since(start)}}
 		})
 	}
 
@@ -155,11 +147,11 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 			pending--
 			switch {
 			case r.err != nil:
-				tried[r.index] = failure{addresses[r.index].String(), r.err, r.took}
-			case isRelayed(r.route), r.index == len(p.endpoints)-1, r.route == last:
-				return r.route, nil
+				tried[r.endpoint] = r.failure
+			case isRelayed(r.value), r.endpoint == len(p.endpoints)-1, r.value == last:
+				return r.value, nil
 			case unpinned == nil: // it may be a load balancer in front of members that do not relay, unlike the advertised address
-				unpinned, settle = r.route, time.After(unpinnedAfter)
+				unpinned, settle = r.value, time.After(unpinnedAfter)
 			}
 			next()
 		}
@@ -177,12 +169,11 @@ func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 // address, because that keeps requests on the member if the address is that of a load balancer.
 func (c *Client) probe(ctx context.Context, address *url.URL, member string, own bool) (*url.URL, error) {
 	route := relayTo(address, member)
-	_, _, err := c.fetchFrom(ctx, member, route.JoinPath("healthz"))
+	err := c.ping(ctx, member, route)
 	e, notRelayed := errors.AsType[*relayError](err)
 	_, foreign := errors.AsType[*foreignError](err) // a proxy may pass on only the paths that it knows
 	if own && (foreign || notRelayed && e.unsupported()) {
-		route = address
-		_, _, err = c.fetchFrom(ctx, member, route.JoinPath("healthz"))
+		return address, c.ping(ctx, member, address)
 	}
 	return route, err
 }

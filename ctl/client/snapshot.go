@@ -159,11 +159,12 @@ func (r *SnapshotReader) make(ctx context.Context, part string) error {
 			}
 		}
 	})
-	target := r.at.JoinPath("cluster", "snapshot")
-	if part != "" {
-		target.RawQuery = "of=" + part
-	}
-	body, err := r.get(ctx, target, "application/json")
+	return r.describe(ctx, values("of", part))
+}
+
+// describe requests a snapshot, and stores its description in r.
+func (r *SnapshotReader) describe(ctx context.Context, query url.Values) error {
+	body, err := r.get(ctx, resolve(r.at, "/cluster/snapshot", query), "application/json")
 	if err == nil {
 		err = errors.Join(json.NewDecoder(body).Decode(&r.Snapshot), body.Close())
 	}
@@ -177,8 +178,7 @@ func (r *SnapshotReader) make(ctx context.Context, part string) error {
 func (r *SnapshotReader) responds(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
 	defer cancel()
-	_, _, err := r.c.fetchFrom(ctx, r.member, r.at.JoinPath("healthz"))
-	return err
+	return r.c.ping(ctx, r.member, r.at)
 }
 
 // Open reads a file of the snapshot. The error, also that of a read, is a *SnapshotError.

@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -150,22 +149,18 @@ func (r *SnapshotReader) readLog(ctx context.Context, query url.Values, silence 
 	defer end(nil)
 	idle := time.AfterFunc(silence, func() { end(errLogSilent) })
 	defer idle.Stop()
-	target := r.at.JoinPath("cluster", "snapshot")
-	target.RawQuery = query.Encode()
-	body, err := r.get(ctx, target, "application/json")
-	if err == nil {
-		err = errors.Join(json.NewDecoder(body).Decode(&s), body.Close())
-	}
+	err = r.describe(ctx, query)
+	s = r.Snapshot
 	switch {
 	case err != nil:
-		return s, nil, cause(ctx, err)
+		return s, nil, err
 	case s.History == "" || s.Until.IsZero() || len(s.Files) != 1 || s.Bytes != s.Files[0].Bytes:
 		return s, nil, foreignErrorf("the response is not a snapshot of the log")
 	case !query.Has("max_bytes"):
 		return s, nil, nil
 	}
 	idle.Reset(silence)
-	body, err = r.get(ctx, r.at.JoinPath("cluster", "snapshot", s.ID, s.Files[0].Name), "application/octet-stream")
+	body, err := r.get(ctx, r.at.JoinPath("cluster", "snapshot", s.ID, s.Files[0].Name), "application/octet-stream")
 	if err != nil {
 		return s, nil, cause(ctx, err)
 	}

@@ -9,21 +9,17 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// sourcePath returns the escaped path of a source. Dots are escaped, because "." and ".." are names too.
-func sourcePath(name string) string {
-	return "/sources/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E")
-}
+func sourcePath(name string) string { return "/sources/" + segment(name) }
 
 // StoredSource returns how far a source is loaded, including every part that was acknowledged before the call. A source that
 // does not exist is at the zero position.
 func (c *Client) StoredSource(ctx context.Context, collection, name string) (api.Source, error) {
 	s, _, err := get[api.Source](ctx, c, sourcePath(name), url.Values{"collection": {collection}, "consistency": {api.ConsistencyLinearizable}})
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == api.CodeNotFound {
+	if IsNotFound(err) {
 		return api.Source{Name: name, Collection: collection}, nil
 	}
 	return s, err
@@ -87,8 +83,7 @@ func (c *Client) SendLines(ctx context.Context, query url.Values, lines []byte) 
 // attemptLines sends one request to the preferred endpoint, and returns the body of the response.
 func (c *Client) attemptLines(ctx context.Context, method, path string, query url.Values, lines []byte) ([]byte, error) {
 	endpoint := c.order()[0]
-	target := c.endpoints[endpoint].JoinPath(path)
-	target.RawQuery = query.Encode()
+	target := resolve(c.endpoints[endpoint], path, query)
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(lines))
 	if err != nil {
 		return nil, err

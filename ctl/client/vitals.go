@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"net/url"
-	"strconv"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -12,9 +10,5 @@ import (
 // api.VitalsSeconds, which 0 also means. A member of a version without vitals responds with a *ProblemError that has the code
 // api.CodeNoRoute.
 func (c *Client) Vitals(ctx context.Context, seconds int) (api.VitalsSeries, Source, error) {
-	query := url.Values{}
-	if seconds != 0 {
-		query.Set("seconds", strconv.Itoa(seconds))
-	}
-	return get[api.VitalsSeries](ctx, c, "/cluster/vitals", query)
+	return get[api.VitalsSeries](ctx, c, "/cluster/vitals", values("seconds", numberOr(seconds)))
 }

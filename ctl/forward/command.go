@@ -41,40 +41,35 @@ type CommandOptions struct {
 // JSON object a line. The program has the batch if it reads all of it and exits with 0. argv is its name and its arguments.
 // Command fails if there is no such program, or if an option is out of range.
 func Command(feed string, argv []string, o CommandOptions) (Target, error) {
-	switch {
-	case len(argv) == 0:
+	if len(argv) == 0 {
 		return nil, errors.New("a command must follow --")
-	case o.Timeout < 0:
-		return nil, fmt.Errorf("--request-timeout %s: expected a positive duration", o.Timeout)
-	case o.BatchSize < 0 || o.BatchSize > MaxBatchSize:
-		return nil, fmt.Errorf("--batch-size %d: expected 1 to %d", o.BatchSize, MaxBatchSize)
-	case o.BatchBytes < 0 || o.BatchBytes > MaxBatchBytes:
-		return nil, fmt.Errorf("--batch-bytes %d: expected 1 to %d", o.BatchBytes, MaxBatchBytes)
+	}
+	limits, err := makeLimits(o.Timeout, o.BatchSize, o.BatchBytes)
+	if err != nil {
+		return nil, err
 	}
 	if _, err := exec.LookPath(argv[0]); err != nil {
 		return nil, fmt.Errorf("the command cannot be run: %w", err)
 	}
-	o.Timeout = cmp.Or(o.Timeout, DefaultRequestTimeout)
-	o.BatchSize, o.BatchBytes = cmp.Or(o.BatchSize, DefaultBatchSize), cmp.Or(o.BatchBytes, DefaultBatchBytes)
-	o.Output = cmp.Or(o.Output, io.Discard)
-	return &command{feed: feed, argv: argv, options: o}, nil
+	return &command{feed: feed, argv: argv, output: cmp.Or(o.Output, io.Discard), limits: limits}, nil
 }
 
 // command gives changes to a program. Its errors are stored in the cluster, so they contain neither the program's arguments nor its
 // output: both may contain secrets.
 type command struct {
-	feed    string
-	argv    []string
-	options CommandOptions
+	feed   string
+	argv   []string
+	output io.Writer
+	limits
 }
 
 func (c *command) take(changes []api.Change) int {
-	changes = changes[:min(len(changes), c.options.BatchSize)]
+	changes = changes[:min(len(changes), c.batchSize)]
 	size := 0
 	for i := range changes {
 		line, _ := encodeLines(changes[i : i+1]) // send reports the error
 		size += len(line)
-		if size > c.options.BatchBytes {
+		if size > c.batchBytes {
 			return max(i, 1)
 		}
 	}
@@ -87,7 +82,7 @@ func (c *command) send(ctx context.Context, changes []api.Change) error {
 		return err
 	}
 	name := filepath.Base(c.argv[0])
-	ctx, cancel := context.WithTimeoutCause(ctx, c.options.Timeout, fmt.Errorf("it did not finish within %s (--request-timeout)", c.options.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("it did not finish within %s (--request-timeout)", c.timeout))
 	defer cancel()
 
 	// A small batch fits into the pipe, so a write succeeds even if nobody reads. We keep the reading end, and count what is left.
@@ -117,7 +112,7 @@ func (c *command) send(ctx context.Context, changes []api.Change) error {
 
 // run runs the program once. It ends the program when ctx ends, and leaves none of its children behind.
 func (c *command) run(ctx context.Context, stdin *os.File) error {
-	output := &cleanLines{to: c.options.Output}
+	output := &cleanLines{to: c.output}
 	defer output.flush()
 	cmd := exec.CommandContext(ctx, c.argv[0], c.argv[1:]...)
 	cmd.Env = append(os.Environ(), "TIDAL_FEED="+c.feed)

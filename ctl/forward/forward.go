@@ -8,9 +8,11 @@ package forward
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/url"
 	"path/filepath"
@@ -132,6 +134,25 @@ func (f Forwarder) retry(ctx context.Context, b client.Batch, step func() error)
 			return err
 		}
 	}
+}
+
+// limits bound one delivery to a webhook or a program.
+type limits struct {
+	timeout               time.Duration
+	batchSize, batchBytes int
+}
+
+// makeLimits checks the options of a target, and gives those that are 0 their defaults.
+func makeLimits(timeout time.Duration, batchSize, batchBytes int) (l limits, err error) {
+	switch {
+	case timeout < 0:
+		return l, fmt.Errorf("--request-timeout %s: expected a positive duration", timeout)
+	case batchSize < 0 || batchSize > MaxBatchSize:
+		return l, fmt.Errorf("--batch-size %d: expected 1 to %d", batchSize, MaxBatchSize)
+	case batchBytes < 0 || batchBytes > MaxBatchBytes:
+		return l, fmt.Errorf("--batch-bytes %d: expected 1 to %d", batchBytes, MaxBatchBytes)
+	}
+	return limits{cmp.Or(timeout, DefaultRequestTimeout), cmp.Or(batchSize, DefaultBatchSize), cmp.Or(batchBytes, DefaultBatchBytes)}, nil
 }
 
 // encodeLines returns changes as a feed has them, one JSON object a line.

@@ -62,8 +62,7 @@ type webhook struct {
 	feed                     string
 	secretFiles, headerFiles []*settingsFile
 	fixed                    http.Header
-	timeout                  time.Duration
-	batchSize, batchBytes    int
+	limits
 	// transport is used without a client, which would follow redirects and name the URL in its errors.
 	transport http.RoundTripper
 
@@ -89,18 +88,13 @@ func Webhook(feed, to string, o WebhookOptions) (Target, error) {
 		return nil, errors.New("the URL of a webhook must begin with http:// or https:// and a host")
 	case len(o.SecretFiles) == 0 || slices.Contains(o.SecretFiles, ""):
 		return nil, errors.New("a webhook needs --secret-file: its requests are signed")
-	case o.Timeout < 0:
-		return nil, fmt.Errorf("--request-timeout %s: expected a positive duration", o.Timeout)
-	case o.BatchSize < 0 || o.BatchSize > MaxBatchSize:
-		return nil, fmt.Errorf("--batch-size %d: expected 1 to %d", o.BatchSize, MaxBatchSize)
-	case o.BatchBytes < 0 || o.BatchBytes > MaxBatchBytes:
-		return nil, fmt.Errorf("--batch-bytes %d: expected 1 to %d", o.BatchBytes, MaxBatchBytes)
+	}
+	limits, err := makeLimits(o.Timeout, o.BatchSize, o.BatchBytes)
+	if err != nil {
+		return nil, err
 	}
 	w := &webhook{
-		url: u, feed: feed, fixed: http.Header{},
-		timeout:    cmp.Or(o.Timeout, DefaultRequestTimeout),
-		batchSize:  cmp.Or(o.BatchSize, DefaultBatchSize),
-		batchBytes: cmp.Or(o.BatchBytes, DefaultBatchBytes),
+		url: u, feed: feed, fixed: http.Header{}, limits: limits,
 		transport: &http.Transport{
 			Proxy:                  http.ProxyFromEnvironment,
 			IdleConnTimeout:        90 * time.Second,

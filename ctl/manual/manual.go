@@ -5,6 +5,7 @@
 package manual
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -81,6 +82,18 @@ func Write(dir string, pages []Page) error {
 	return nil
 }
 
+// Description returns the long text of a command, or else its short one as a sentence.
+func Description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+".") }
+
+// Usage returns the placeholder for the value of a flag, which may be empty, and its meaning with the default.
+func Usage(f *pflag.Flag) (value, usage string) {
+	value, usage = pflag.UnquoteUsage(f)
+	if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
+		usage += " (default " + f.DefValue + ")"
+	}
+	return value, usage
+}
+
 func pageName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
 
 // man writes one page.
@@ -101,11 +114,7 @@ func (m *man) command(cmd *cobra.Command, head func(string)) {
 	head("SYNOPSIS")
 	m.verbatim(cmd.UseLine())
 	head("DESCRIPTION")
-	long := cmd.Long
-	if long == "" {
-		long = cmd.Short + "."
-	}
-	m.verbatim(long)
+	m.verbatim(Description(cmd))
 	if m.note != nil {
 		if note := m.note(cmd); note != "" {
 			m.line(".P")
@@ -140,16 +149,13 @@ func (m *man) flag(f *pflag.Flag) {
 		return
 	}
 	m.line(".TP")
-	value, usage := pflag.UnquoteUsage(f)
+	value, usage := Usage(f)
 	spec := `\fB` + roff("--"+f.Name) + `\fR`
 	if f.Shorthand != "" {
 		spec = `\fB` + roff("-"+f.Shorthand) + `\fR, ` + spec
 	}
 	if value != "" {
 		spec += ` \fI` + roff(value) + `\fR`
-	}
-	if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
-		usage += " (default " + f.DefValue + ")"
 	}
 	m.line("%s", spec)
 	m.line("%s", roff(usage))

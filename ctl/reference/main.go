@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/manual"
 	"github.com/tidaldb/tidal/ctl/verbs"
 )
 
@@ -77,11 +78,7 @@ func (p *page) block(lines ...string) { p.blocks = append(p.blocks, strings.Join
 func (p *page) command(cmd *cobra.Command, level string) {
 	p.block(level + " " + cmd.CommandPath())
 	p.block("`" + cmd.UseLine() + "`")
-	if cmd.Long != "" {
-		p.help(cmd.Long)
-	} else {
-		p.help(cmd.Short + ".")
-	}
+	p.help(manual.Description(cmd))
 	if impact, ok := ctl.ImpactOf(cmd); ok && cmd.Runnable() && !cmd.HasSubCommands() {
 		p.block(fmt.Sprintf("Impact: [%s](#safety)", impact))
 	}
@@ -114,15 +111,10 @@ func (p *page) flags(flags *pflag.FlagSet) {
 		if f.Hidden {
 			return
 		}
-		value, usage := pflag.UnquoteUsage(f)
+		value, usage := manual.Usage(f)
 		name := strings.TrimSpace("--" + f.Name + " " + value)
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
-		}
-		switch f.DefValue {
-		case "", "0", "0s", "false", "[]":
-		default:
-			usage += " (default " + f.DefValue + ")"
 		}
 		rows = append(rows, fmt.Sprintf("| `%s` | %s |", strings.ReplaceAll(name, "|", `\|`), escape(strings.ReplaceAll(usage, "\n", " "))))
 	})

@@ -61,7 +61,7 @@ type evidence struct {
 
 func (e *evidence) add(line int, c *cell, opts *Options) {
 	text := bytes.TrimSpace(c.text)
-	if isMissing(text) {
+	if IsMissing(text) {
 		e.placeholders += min(len(text), 1)
 		e.words = e.words || isOneOf(text, "na", "none")
 		return

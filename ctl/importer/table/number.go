@@ -150,8 +150,8 @@ func isOneOf(b []byte, words ...string) bool {
 	return false
 }
 
-// isMissing recognizes the placeholders that databases, R, pandas and spreadsheets write for a missing value.
-func isMissing(b []byte) bool {
+// IsMissing recognizes the placeholders that databases, R, pandas and spreadsheets write for a missing value.
+func IsMissing(b []byte) bool {
 	return len(b) == 0 || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
 		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?")
 }

@@ -281,9 +281,6 @@ func (r *Reader) Peek() map[string]string {
 	return cells
 }
 
-// IsMissing reports whether text is a usual way to write that there is no value, such as NULL or N/A.
-func IsMissing(text []byte) bool { return isMissing(text) }
-
 func (r *Reader) fail(err error) (Row, error) {
 	r.err = err
 	if !errors.Is(err, io.EOF) {

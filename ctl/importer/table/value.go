@@ -24,7 +24,7 @@ var (
 // convert sets the value of f from a cell. It leaves f.JSON nil if the cell has no value.
 func (r *Reader) convert(f *Field, c *cell) error {
 	col, text := c.column, bytes.TrimSpace(c.text)
-	if col.Type == Empty && !isMissing(text) {
+	if col.Type == Empty && !IsMissing(text) {
 		var e evidence
 		e.add(1, c, &r.opts)
 		col.Type = e.infer(col.mark)
@@ -50,7 +50,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		if errors.Is(err, errNotNumber) || errors.Is(err, errCode) {
 			out, err = jsontext.AppendQuote(out, c.text)
 		}
-	case isMissing(text):
+	case IsMissing(text):
 		return nil
 	case t == Number:
 		if col.chosen {
