@@ -130,35 +130,24 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		c := newClient(o, i, &http.Client{Transport: transport}, &tallies[i], &sent)
 		wg.Go(func() { c.run(ctx) })
 	}
-	stopProgress := o.progress(ctx, start, &sent)
+	if o.Progress != nil {
+		wg.Go(func() {
+			for sleep(ctx, time.Second) {
+				o.Progress(sent.Load(), time.Since(start))
+			}
+		})
+	}
 	wg.Wait()
-	stopProgress()
 	return o.report(tallies, time.Since(start)), nil
 }
 
-// progress reports the progress to the caller until the returned func is called.
-func (o Options) progress(ctx context.Context, start time.Time, sent *atomic.Uint64) (stop func()) {
-	if o.Progress == nil {
-		return func() {}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-				o.Progress(sent.Load(), time.Since(start))
-			}
-		}
-	}()
-	return func() {
-		cancel()
-		<-done
+// sleep waits for d, and reports whether the run goes on.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }
 

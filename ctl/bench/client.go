@@ -59,10 +59,7 @@ func (c *client) run(ctx context.Context) {
 			continue // the end of the run is no failure
 		}
 		c.tally.fail(kindOf(err))
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		sleep(ctx, pause)
 	}
 }
 
@@ -100,12 +97,8 @@ func (c *client) request(ctx context.Context) error {
 		return err
 	}
 	defer resp.Body.Close()
-	raw, err := io.ReadAll(resp.Body)
-	if err != nil {
+	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
 		return fmt.Errorf("read a response: %w", err)
-	}
-	if resp.StatusCode >= 300 {
-		return problem(resp.StatusCode, raw)
 	}
 	c.tally.took.observe(time.Since(start))
 	c.sent.Add(1)
@@ -119,6 +112,7 @@ func (c *client) body() io.Reader {
 	return bytes.NewReader(c.record(nil))
 }
 
+// send returns the response with its body open, or the problem of a refusal.
 func (c *client) send(ctx context.Context, body io.Reader) (*http.Response, error) {
 	method, path := http.MethodPost, "/"+string(c.o.Op)
 	if c.o.Op == OpFeed {
@@ -136,15 +130,20 @@ func (c *client) send(ctx context.Context, body io.Reader) (*http.Response, erro
 	if c.o.Token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.o.Token)
 	}
-	return c.http.Do(req)
-}
-
-func problem(status int, raw []byte) error {
+	resp, err := c.http.Do(req)
+	if err != nil || resp.StatusCode < 300 {
+		return resp, err
+	}
+	defer resp.Body.Close()
+	raw, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return nil, fmt.Errorf("read a response: %w", err)
+	}
 	p := &api.Problem{}
 	if json.Unmarshal(raw, p) != nil || p.Code == "" {
-		return fmt.Errorf("status %d without a problem document", status)
+		return nil, fmt.Errorf("status %d without a problem document", resp.StatusCode)
 	}
-	return p
+	return nil, p
 }
 
 // stream runs one /ingest request until ctx ends: a writer keeps up to window lines on their way, this
@@ -168,13 +167,6 @@ func (c *client) stream(ctx context.Context) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode >= 300 {
-		raw, err := io.ReadAll(resp.Body)
-		if err != nil {
-			return fmt.Errorf("read a response: %w", err)
-		}
-		return problem(resp.StatusCode, raw)
-	}
 	return c.acknowledgements(resp.Body, slots)
 }
 

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -72,7 +73,7 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 				continue
 			}
 		}
-		r, err := c.roundTrip(ctx, method, endpoint.JoinPath(path), raw, "")
+		r, err := c.roundTrip(ctx, method, endpoint.JoinPath(path), raw, nil)
 		p, isProblem := errors.AsType[*ProblemError](err)
 		switch {
 		case err == nil:
@@ -156,8 +157,8 @@ func (r response) index() uint64 {
 	return n
 }
 
-// roundTrip sends one request, once, with an idempotency key unless that is empty.
-func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, body []byte, key string) (response, error) {
+// roundTrip sends one request, once. Its body is JSON unless header, which may be nil, says otherwise.
+func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, body []byte, header http.Header) (response, error) {
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(body))
@@ -166,9 +167,7 @@ func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, 
 	}
 	c.dress(ctx, req.Header, "application/json")
 	req.Header.Set("Content-Type", "application/json")
-	if key != "" {
-		req.Header.Set("Idempotency-Key", key)
-	}
+	maps.Copy(req.Header, header)
 	resp, err := c.patient.Do(req)
 	if err != nil {
 		return response{sent: connected.Load() && !misrouted(err)}, err

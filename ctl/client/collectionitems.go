@@ -33,11 +33,11 @@ type ListedItem[T any] struct {
 
 // List reads a page of items in the order of their ids. The list continues as long as a page has Next, even if it is empty.
 func (c *Collection[T]) List(ctx context.Context, q ListQuery) (page ItemPage[T], err error) {
-	query := values("collection", c.name, "filter", q.Filter, "limit", numberOr(q.Limit), "next", q.Next)
+	query := values("filter", q.Filter, "limit", numberOr(q.Limit), "next", q.Next)
 	if q.Fields != nil {
 		query.Set("fields", strings.Join(q.Fields, ","))
 	}
-	err = c.read(ctx, request{method: http.MethodGet, path: "/items", query: query}, &page)
+	err = c.get(ctx, "/items", query, &page)
 	return page, err
 }
 
@@ -47,8 +47,7 @@ func (c *Collection[T]) User(ctx context.Context, id string, limit int, next str
 	if err := api.CheckID("id", id); err != nil {
 		return history, err
 	}
-	query := values("collection", c.name, "limit", numberOr(limit), "next", next)
-	err = c.read(ctx, request{method: http.MethodGet, path: "/users/" + segment(id), query: query}, &history)
+	err = c.get(ctx, "/users/"+segment(id), values("limit", numberOr(limit), "next", next), &history)
 	return history, err
 }
 

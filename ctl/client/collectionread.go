@@ -67,7 +67,7 @@ func (c *Collection[T]) Item(ctx context.Context, id string) (item StoredItem[T]
 	if err := api.CheckID("id", id); err != nil {
 		return item, err
 	}
-	err = c.read(ctx, request{method: http.MethodGet, path: "/items/" + segment(id), query: url.Values{"collection": {c.name}}}, &item)
+	err = c.get(ctx, "/items/"+segment(id), url.Values{}, &item)
 	return item, err
 }
 
@@ -77,8 +77,7 @@ func (c *Collection[T]) Feed(ctx context.Context, q RankQuery) (page RankedPage[
 	if err != nil {
 		return page, err
 	}
-	query.Set("collection", c.name)
-	err = c.read(ctx, request{method: http.MethodGet, path: "/feed", query: query}, &page)
+	err = c.get(ctx, "/feed", query, &page)
 	return page, err
 }
 
@@ -91,6 +90,12 @@ func (c *Collection[T]) Search(ctx context.Context, q api.SearchRequest) (page S
 	}
 	err = c.read(ctx, request{method: http.MethodPost, path: "/search", query: url.Values{}, body: body}, &page)
 	return page, err
+}
+
+// get reads a route that takes the collection as a parameter.
+func (c *Collection[T]) get(ctx context.Context, path string, query url.Values, into any) error {
+	query.Set("collection", c.name)
+	return c.read(ctx, request{method: http.MethodGet, path: path, query: query}, into)
 }
 
 func (c *Collection[T]) read(ctx context.Context, req request, into any) error {

@@ -23,7 +23,7 @@ func (c *Client) WriteAt(ctx context.Context, at Place, method, path string, rec
 	if err != nil {
 		return 0, fmt.Errorf("make the URL of a write: %w", err)
 	}
-	r, err := c.roundTrip(ctx, method, target, raw, "")
+	r, err := c.roundTrip(ctx, method, target, raw, nil)
 	if err == nil {
 		return r.index(), nil
 	}

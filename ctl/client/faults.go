@@ -89,7 +89,7 @@ func (c *Client) healThere(ctx context.Context, raw []byte, endpoint *url.URL) *
 			cancel()
 		}
 	})
-	r, err := c.roundTrip(ctx, http.MethodPost, endpoint.JoinPath("/cluster/heal"), raw, "")
+	r, err := c.roundTrip(ctx, http.MethodPost, endpoint.JoinPath("/cluster/heal"), raw, nil)
 	var a api.Healed
 	if err != nil || json.Unmarshal(r.body, &a) != nil {
 		return nil

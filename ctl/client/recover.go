@@ -69,7 +69,7 @@ func (c *Client) Recover(ctx context.Context, plan api.RecoverPlan) (api.Recover
 	if err != nil {
 		return answer, err
 	}
-	r, err := c.roundTrip(ctx, http.MethodPost, survivor.JoinPath("/cluster/recover"), raw, "")
+	r, err := c.roundTrip(ctx, http.MethodPost, survivor.JoinPath("/cluster/recover"), raw, nil)
 	if err == nil {
 		err = json.Unmarshal(r.body, &answer)
 	}

@@ -36,7 +36,11 @@ type request struct {
 
 // attempt sends req to one endpoint.
 func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (response, error) {
-	r, err := c.roundTrip(ctx, req.method, resolve(endpoint, req.path, req.query), req.body, req.key)
+	header := http.Header{}
+	if req.key != "" {
+		header.Set("Idempotency-Key", req.key)
+	}
+	r, err := c.roundTrip(ctx, req.method, resolve(endpoint, req.path, req.query), req.body, header)
 	if err == nil && r.status != http.StatusNoContent && !json.Valid(r.body) {
 		err = foreignErrorf("the response is not JSON")
 	}

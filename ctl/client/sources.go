@@ -83,41 +83,24 @@ func (c *Client) SendLines(ctx context.Context, query url.Values, lines []byte) 
 // attemptLines sends one request to the preferred endpoint, and returns the body of the response.
 func (c *Client) attemptLines(ctx context.Context, method, path string, query url.Values, lines []byte) ([]byte, error) {
 	endpoint := c.order()[0]
-	target := resolve(c.endpoints[endpoint], path, query)
-	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(lines))
-	if err != nil {
-		return nil, err
-	}
-	c.dress(ctx, req.Header, "application/json, "+api.NDJSONType)
-	req.Header.Set("Content-Type", api.NDJSONType)
-	lost := func(err error) error {
-		c.avoid(endpoint)
-		return &LostError{Endpoint: addressOf(c.endpoints[endpoint]), Err: cause(ctx, err)}
-	}
-	resp, err := c.patient.Do(req)
-	if err != nil {
-		return nil, lost(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	var body []byte
-	err = checkAnswer(resp, target)
-	if err == nil {
-		body, err = readAnswer(resp)
-	}
+	at := c.endpoints[endpoint]
+	r, err := c.roundTrip(ctx, method, resolve(at, path, query), lines, http.Header{
+		"Content-Type": {api.NDJSONType},
+		"Accept":       {"application/json, " + api.NDJSONType + ", " + api.ProblemType},
+	})
 	p, refused := errors.AsType[*ProblemError](err)
 	other, foreign := errors.AsType[*foreignError](err)
 	switch {
-	case err == nil:
-		return body, nil
-	case refused:
-		if p.otherMayAnswer() {
-			c.avoid(endpoint)
-		}
-		return nil, err
-	case foreign && !other.busy && resp.StatusCode >= http.StatusMultipleChoices:
-		return nil, fmt.Errorf("%s refused a request of %d bytes: %w", addressOf(c.endpoints[endpoint]), len(lines), err) // a proxy
+	case err == nil, refused && !p.otherMayAnswer():
+		return r.body, err
+	case foreign && !other.busy && r.status >= http.StatusMultipleChoices:
+		return nil, fmt.Errorf("%s refused a request of %d bytes: %w", addressOf(at), len(lines), err) // a proxy
 	}
-	return nil, lost(err)
+	c.avoid(endpoint)
+	if refused {
+		return nil, err
+	}
+	return nil, &LostError{Endpoint: addressOf(at), Err: cause(ctx, err)}
 }
 
 // avoid makes the next endpoint the preferred one, unless another request has changed the preference already.

@@ -69,6 +69,27 @@ type measured struct {
 	command string // in the place of that of the check, if the check fails
 }
 
+// tally collects what a check counts. A member or a detail is listed once, however often it is found.
+type tally struct {
+	count            int64
+	members, details []string
+}
+
+// add counts one case. member and detail may be empty.
+func (t *tally) add(member, detail string) {
+	t.count++
+	if member != "" && !slices.Contains(t.members, member) {
+		t.members = append(t.members, member)
+	}
+	if detail != "" && !slices.Contains(t.details, detail) {
+		t.details = append(t.details, detail)
+	}
+}
+
+func (t *tally) measured() measured {
+	return measured{value: &t.count, members: t.members, detail: strings.Join(t.details, "; ")}
+}
+
 // Finding is the result of a check.
 type Finding struct {
 	Check    string   `json:"check"`
@@ -189,23 +210,13 @@ func spare(s Input) measured {
 // reasons counts what the members themselves found, and gave as a reason for the cluster's health.
 func reasons(codes ...string) func(Input) measured {
 	return func(s Input) measured {
-		var n int64
-		m := measured{value: &n}
-		var details []string
+		var found tally
 		for _, r := range s.Health.Reasons {
-			if !slices.Contains(codes, r.Code) {
-				continue
-			}
-			n++
-			if r.Member != "" && !slices.Contains(m.members, r.Member) {
-				m.members = append(m.members, r.Member)
-			}
-			if r.Detail != "" && !slices.Contains(details, r.Detail) {
-				details = append(details, r.Detail)
+			if slices.Contains(codes, r.Code) {
+				found.add(r.Member, r.Detail)
 			}
 		}
-		m.detail = strings.Join(details, "; ")
-		return m
+		return found.measured()
 	}
 }
 
@@ -286,14 +297,13 @@ func reseeds(s Input) measured {
 // settling counts the voters that a change of the voters waits for, and that do not respond. Without them, it takes
 // less than a second.
 func settling(s Input) measured {
-	m := measured{value: new(int64(0))}
+	var found tally
 	for _, r := range s.Regions {
 		if s.Settling != nil && !r.Reachable && slices.Contains(s.Settling.Missing, r.Name) {
-			*m.value++
-			m.members = append(m.members, r.Name)
+			found.add(r.Name, "")
 		}
 	}
-	return m
+	return found.measured()
 }
 
 func versions(s Input) measured {

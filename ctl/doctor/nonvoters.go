@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -29,8 +28,7 @@ func exceptNonVoters(measure func(Input) measured) func(Input) measured {
 
 // nonVoterReads counts the non-voters that serve no reads, or old ones.
 func nonVoterReads(s Input) measured {
-	m := measured{value: new(int64(0))}
-	var details []string
+	var impaired tally
 	found := false
 	for _, r := range s.Regions {
 		if r.Role != api.RoleNonVoter {
@@ -38,18 +36,15 @@ func nonVoterReads(s Input) measured {
 		}
 		found = true
 		if why := impairment(r); why != "" {
-			*m.value++
-			m.members = append(m.members, r.Name)
-			if !slices.Contains(details, why) {
-				details = append(details, why)
-			}
+			impaired.add(r.Name, why)
 		}
 	}
 	if !found {
 		return measured{unused: true, detail: "the cluster has no non-voters"}
 	}
-	if len(details) > 0 {
-		m.detail = strings.Join(details, "; ") + "; this affects reads there, not the majority"
+	m := impaired.measured()
+	if m.detail != "" {
+		m.detail += "; this affects reads there, not the majority"
 	}
 	return m
 }

@@ -54,20 +54,14 @@ func (s Input) region(name string) api.Region {
 
 // refusedFiles counts the changed files with keys or certificates that members cannot use.
 func refusedFiles(s Input) measured {
-	m := measured{value: new(int64(0)), command: "tidalctl explain reload_failed"}
-	var details []string
+	var found tally
 	for _, r := range s.Regions {
-		if len(r.Upkeep.RefusedFiles) > 0 {
-			m.members = append(m.members, r.Name)
-		}
 		for _, f := range r.Upkeep.RefusedFiles {
-			*m.value++
-			if detail := strings.ReplaceAll(f.Detail, "\n", "; "); !slices.Contains(details, detail) {
-				details = append(details, detail)
-			}
+			found.add(r.Name, strings.ReplaceAll(f.Detail, "\n", "; "))
 		}
 	}
-	m.detail = strings.Join(details, "; ")
+	m := found.measured()
+	m.command = "tidalctl explain reload_failed"
 	return m
 }
 
