@@ -46,7 +46,7 @@ func (f *Factory) Connect() (*client.Client, error) { return f.Client(f.Timeout(
 // Within returns a context that ends after --timeout, or else after limit. A limit of 0 is none.
 func (f *Factory) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if f.Timeout(limit) == 0 {
-		return context.WithCancel(ctx)
+		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, f.Timeout(limit))
 }
