@@ -110,19 +110,18 @@ func (s *writes) manage(w http.ResponseWriter, r *request, x command.Record) (pr
 }
 
 // pointToPatch adds the remedy to the refusal of a PUT that would change the half-life or a weight. The code of the refusal is part of
-// the replicated state and has other causes too, so it tries on a copy of the settings whether a PATCH would be accepted.
+// the replicated state and has other causes too, so it tries on a copy of the settings whether a PATCH would be refused as well. If this
+// member cannot read the settings, it assumes the usual cause.
 func (s *writes) pointToPatch(ctx context.Context, refusal error, want command.Collection) error {
 	p := api.ProblemOf(refusal)
 	if p.Code != api.CodeSchemaInUse || want.Sharded {
 		return refusal
 	}
-	have, err := s.data.Schema(ctx, want.Name)
-	if err == nil {
+	if have, err := s.data.Schema(ctx, want.Name); err == nil {
 		now := time.Now().UnixMilli()
-		_, err = have.Reweigh(want.Schema, now, now)
-	}
-	if err != nil {
-		return refusal
+		if _, err := have.Reweigh(want.Schema, now, now); err != nil {
+			return refusal
+		}
 	}
 	return api.NewProblem(p.Code, fmt.Sprintf("%s; use PATCH /collections/%s to change it from now on", p.Detail, want.Name))
 }
