@@ -11,7 +11,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 // FeedRequest asks for the items of a collection with the highest scores.
@@ -482,7 +481,7 @@ func push(top []Ranked, found Ranked, limit int) []Ranked {
 		const page = 128 // a larger limit may never be reached
 		top = make([]Ranked, 0, min(limit, page))
 	}
-	return heap.Keep(top, found, limit, Precedence)
+	return keep(top, found, limit, Precedence)
 }
 
 // settled reports whether last precedes every item that was not examined yet, that is every item from the

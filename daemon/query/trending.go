@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
-	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 // Trending orders items by the falling score of their entity.Trend, then by falling mass. It is the only key of its Sort.
@@ -88,7 +87,7 @@ func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
 			if bar.number != 0 && compare(x, bar) > 0 {
 				continue
 			}
-			top = heap.Keep(top, x, limit, compare)
+			top = keep(top, x, limit, compare)
 			if len(top) == limit {
 				bar = top[0]
 			}

@@ -1,8 +1,6 @@
 package recommend
 
-import (
-	"math/bits"
-)
+import "math/bits"
 
 // ordinals counts off item numbers from 0, in the order in which they are added, so that what is known about them can be kept in
 // slices. It is several times as fast as a map. The zero value is empty, and has no room.
@@ -44,4 +42,19 @@ func (o *ordinals) find(n uint32) int {
 		return -1
 	}
 	return int(*o.slot(n)) - 1
+}
+
+// sink restores a heap, whose greatest value is at the root, below i.
+func sink(heap []uint64, i int) {
+	value := heap[i]
+	for child := 2*i + 1; child < len(heap); i, child = child, 2*child+1 {
+		if child+1 < len(heap) && heap[child+1] > heap[child] {
+			child++
+		}
+		if heap[child] <= value {
+			break
+		}
+		heap[i] = heap[child]
+	}
+	heap[i] = value
 }

@@ -14,8 +14,6 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
-
-	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 const (
@@ -119,7 +117,7 @@ func (r *Ranking) At(place int) Scored {
 		r.unsorted--
 		r.order[0], r.order[r.unsorted] = r.order[r.unsorted], r.order[0]
 		if r.unsorted > 0 {
-			heap.Sink(r.order[:r.unsorted], 0, cmp.Compare)
+			sink(r.order[:r.unsorted], 0)
 		}
 	}
 	x, _ := r.Find(^uint32(r.order[at]))
@@ -203,7 +201,7 @@ func mostSimilar(members []*Member, shared []uint64, rarity *[MaxItems]uint64) [
 		}
 		u := sampled{items: items, shared: common, similarity: similarity(sum, len(items))}
 		similar, highest[0] = append(similar, u), ^u.similarity
-		heap.Sink(highest, 0, cmp.Compare)
+		sink(highest, 0)
 	}
 	similar = slices.DeleteFunc(similar, tooLow)
 	slices.SortFunc(similar, func(a, b sampled) int {
@@ -249,7 +247,9 @@ func (r *Ranking) scale(best uint64) {
 		}
 		r.scores[i], r.order[i] = scaled, scaled<<32|uint64(^r.scored.numbers[i])
 	}
-	heap.Init(r.order, cmp.Compare)
+	for i := len(r.order)/2 - 1; i >= 0; i-- {
+		sink(r.order, i)
+	}
 }
 
 // Because returns the numbers of the requesting user's items that contributed most to the score of item n: at most

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 // Estimated is an item, or a list, with the estimate of its code.
@@ -14,12 +12,9 @@ type Estimated struct {
 	Number   uint32
 }
 
-// compareEstimated orders by falling estimate, and then by rising number.
-func compareEstimated(x, y Estimated) int {
-	if x.Estimate != y.Estimate {
-		return cmp.Compare(y.Estimate, x.Estimate)
-	}
-	return cmp.Compare(x.Number, y.Number)
+// precedes orders by falling estimate, and then by rising number.
+func (x Estimated) precedes(y Estimated) bool {
+	return x.Estimate > y.Estimate || x.Estimate == y.Estimate && x.Number < y.Number
 }
 
 // Best keeps the items with the highest estimates and, among equal ones, the lowest numbers. The order in which they are added
@@ -35,23 +30,49 @@ func NewBest(limit int) *Best {
 }
 
 // Wants reports whether x would be kept.
-func (b *Best) Wants(x Estimated) bool {
-	return x.Estimate > b.last.Estimate || x.Estimate == b.last.Estimate && x.Number < b.last.Number
-}
+func (b *Best) Wants(x Estimated) bool { return x.precedes(b.last) }
 
 // Least returns an estimate below which no item would be kept.
 func (b *Best) Least() int64 { return b.last.Estimate }
 
 // Add adds an item that b wants.
 func (b *Best) Add(x Estimated) {
-	b.heap = heap.Keep(b.heap, x, cap(b.heap), compareEstimated)
 	if len(b.heap) == cap(b.heap) {
-		b.last = b.heap[0]
+		b.sink(0, x)
+	} else {
+		b.heap = append(b.heap, x)
+		if len(b.heap) < cap(b.heap) {
+			return
+		}
+		for i := len(b.heap)/2 - 1; i >= 0; i-- {
+			b.sink(i, b.heap[i])
+		}
 	}
+	b.last = b.heap[0]
+}
+
+// sink puts x at position i of the heap, or below it.
+func (b *Best) sink(i int, x Estimated) {
+	h := b.heap
+	for child := 2*i + 1; child < len(h); i, child = child, 2*child+1 {
+		if child+1 < len(h) && h[child].precedes(h[child+1]) {
+			child++
+		}
+		if !x.precedes(h[child]) {
+			break
+		}
+		h[i] = h[child]
+	}
+	h[i] = x
 }
 
 // Sorted returns the items, the best one first. b must not be used afterwards.
 func (b *Best) Sorted() []Estimated {
-	slices.SortFunc(b.heap, compareEstimated)
+	slices.SortFunc(b.heap, func(x, y Estimated) int {
+		if x.Estimate != y.Estimate {
+			return cmp.Compare(y.Estimate, x.Estimate)
+		}
+		return cmp.Compare(x.Number, y.Number)
+	})
 	return b.heap
 }

@@ -1,12 +1,10 @@
-package heap_test
+package query
 
 import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"github.com/tidaldb/tidal/daemon/vector/heap"
 )
 
 func TestKeep_HasTheFrontOfAFullSort(t *testing.T) {
@@ -18,7 +16,7 @@ func TestKeep_HasTheFrontOfAFullSort(t *testing.T) {
 			x := random.IntN(50)
 			all = append(all, x)
 			if len(top) < limit || x < top[0] {
-				top = heap.Keep(top, x, limit, cmp.Compare)
+				top = keep(top, x, limit, cmp.Compare)
 			}
 			slices.Sort(all)
 			want := all[:min(len(all), limit)]
