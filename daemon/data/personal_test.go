@@ -69,7 +69,7 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 				continue
 			}
 			got.Degraded = false // The copies of shards index their items on their own, and may be behind.
-			if got.Next != "" { // A cursor has a position for each shard, so only its presence is the same.
+			if got.Next != "" {  // A cursor has a position for each shard, so only its presence is the same.
 				got.Next = cmp.Or(want.Next, got.Next)
 			}
 			if got, want := compared(t, got, deleted), compared(t, want, deleted); got != want || !slices.Equal(s.unavailable(), down) {
