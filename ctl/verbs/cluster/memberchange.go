@@ -184,15 +184,15 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 // seenIn returns the role and the id of the member if the roster is as was asked for, and otherwise nothing.
 func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id string) {
 	name := req.Name
-	i := slices.IndexFunc(m.Roster.Members, func(m api.Member) bool { return m.Name == name })
+	i := slices.IndexFunc(m.Members, func(m api.Member) bool { return m.Name == name })
 	switch {
 	case m.Leader == nil:
-	case v.name == "promote" && i >= 0 && m.Roster.Members[i].Role == api.RoleVoter:
-		return api.RoleVoter, m.Roster.Members[i].ID
-	case v.name == "demote" && i >= 0 && m.Roster.Members[i].Role == api.RoleNonVoter && m.Roster.Members[i].HoldShards == req.HoldShards:
-		return api.RoleNonVoter, m.Roster.Members[i].ID
+	case v.name == "promote" && i >= 0 && m.Members[i].Role == api.RoleVoter:
+		return api.RoleVoter, m.Members[i].ID
+	case v.name == "demote" && i >= 0 && m.Members[i].Role == api.RoleNonVoter && m.Members[i].HoldShards == req.HoldShards:
+		return api.RoleNonVoter, m.Members[i].ID
 	case v.name == "remove" && i < 0:
-		for _, t := range m.Roster.Tombstones {
+		for _, t := range m.Tombstones {
 			if t.Name == name {
 				role, id = api.RoleRemoved, t.ID
 			}
