@@ -4,12 +4,14 @@
 //
 //	go run ./testenv/reads -peers DIRECTORY
 //	go run ./testenv/reads -items 1000000 -smaller 100000
+//	go run ./testenv/reads -smaller 100000 -before EARLIER_TIDALD
 //
 // It needs Linux, where a process can read the processor clock of another. Rows whose peer is not installed have Tidal's
 // time alone.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -43,7 +45,7 @@ func main() {
 	flag.IntVar(&o.rate, "rate", 50, "signals per second that are written to Tidal while it is measured, 0 to 10,000")
 	flag.DurationVar(&o.turn, "for", 500*time.Millisecond, "duration of each measurement")
 	flag.StringVar(&o.tidald, "tidald", "", "the tidald to measure (default: built from the current directory)")
-	flag.StringVar(&o.before, "before", "", "an earlier tidald, with which the personal feed is compared")
+	flag.StringVar(&o.before, "before", "", "an earlier tidald, with which the personal feed is compared; with -smaller, every row")
 	flag.StringVar(&o.peers, "peers", "", "directory with meilisearch, initdb and postgres (default: PATH)")
 	flag.StringVar(&o.pprofs, "profiles", "", "directory for a processor profile of Tidal for each row")
 	names := flag.String("rows", "text,vectors", "rows, separated by commas: "+rowNames())
@@ -147,7 +149,7 @@ func (b *bench) load(ctx context.Context) error {
 	b.tidal = &tidal{}
 	start("Tidal", b.tidald, b.tidal.load)
 	if b.small != nil {
-		start(peerSmaller, b.tidald, func(ctx context.Context, program string, _ *catalogue) error {
+		start(peerSmaller, cmp.Or(b.before, b.tidald), func(ctx context.Context, program string, _ *catalogue) error {
 			return b.small.tidal.load(ctx, program, b.small.data)
 		})
 	}
