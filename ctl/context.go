@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // contextsVersion is the newest version of the file that this program reads.
@@ -124,7 +124,7 @@ func (f *Factory) chooseContext() (*clusterContext, error) {
 	}
 	i := slices.IndexFunc(file.Contexts, func(c clusterContext) bool { return c.Name == name })
 	if i < 0 {
-		return nil, &NotFoundError{Kind: "context", Name: name, Nearest: output.Nearest(name, file.names()), Try: []string{"tidalctl help contexts"}}
+		return nil, &NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, file.names()), Try: []string{"tidalctl help contexts"}}
 	}
 	return &file.Contexts[i], nil
 }

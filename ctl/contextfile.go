@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // Contexts describes the file of contexts.
@@ -62,7 +62,7 @@ func (c Contexts) Named(name string) (ContextInfo, error) {
 		}
 		names = append(names, one.Name)
 	}
-	return ContextInfo{}, &NotFoundError{Kind: "context", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
+	return ContextInfo{}, &NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
 }
 
 // Overriding returns the variable of the environment that takes precedence over current_context; empty: none is set.

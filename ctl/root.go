@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // The groups of the help, by subject.
@@ -163,7 +164,7 @@ func noSuchCommand(cmd *cobra.Command, args []string) error {
 	e := &UsageError{Code: "unknown_command", Detail: fmt.Sprintf("%s has no command %q", cmd.CommandPath(), args[0])}
 	names := meant(cmd, args[0])
 	if len(names) == 0 {
-		names = output.Nearest(args[0], subcommands(cmd))
+		names = api.Nearest(args[0], subcommands(cmd))
 	}
 	if len(names) > 0 {
 		e.Detail += "; did you mean: " + strings.Join(names, ", ")
@@ -230,7 +231,7 @@ func flagError(cmd *cobra.Command, err error) error {
 		e.Code = "unknown_flag"
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		near := output.Nearest(unknown.GetSpecifiedName(), names)
+		near := api.Nearest(unknown.GetSpecifiedName(), names)
 		switch name := unknown.GetSpecifiedName(); {
 		case name != "yes" && name != "confirm" && name != "force":
 		case slices.Contains(names, "confirm"):

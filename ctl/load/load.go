@@ -58,8 +58,8 @@ type Job struct {
 	Aliases []string
 	// Again deletes the stored position first, so that all lines are applied again. It has no effect with From.
 	Again bool
-	// From is for inputs that can seek, such as a change feed. It is the result of Stored, and the lines are those after its Mark.
-	// The cluster then stores the Cursor of the last line instead of a digest.
+	// From is for inputs that can seek, such as a change feed. It is the stored position of Source, and the lines are those after its
+	// Mark. The cluster then stores the Cursor of the last line instead of a digest.
 	From *Position
 
 	// Feed says that the lines are those of a change feed. The cluster reads each part on its own, so the caller must leave out
@@ -130,16 +130,6 @@ type MovedError struct {
 func (e *MovedError) Error() string {
 	return fmt.Sprintf("another client has changed source %q of collection %q: it is at line %d, and this load was at line %d",
 		e.Stored.Name, e.Stored.Collection, e.Stored.Lines, e.Lines)
-}
-
-// Stored returns the position of a source, for Job.From. It is zero if the source does not exist, or if the cluster cannot store
-// positions.
-func Stored(ctx context.Context, c *client.Client, collection, source string) (Position, error) {
-	s, err := c.StoredSource(ctx, cmp.Or(collection, api.DefaultCollection), source)
-	if unsupported(err) {
-		return Position{}, nil
-	}
-	return s.SourcePosition, err
 }
 
 // Run sends lines, and returns when all are decided. If the iterator yields an error, Run sends the lines before it and returns that

@@ -322,7 +322,8 @@ func TestRun(t *testing.T) {
 		to := connect(t, x.proxy(lossy())...)
 		job := load.Job{Collection: x.name, Source: "copy/of ..", From: &load.Position{}}
 		for _, last := range []int{5000, 11_000} {
-			from, err := load.Stored(t.Context(), to, x.name, job.Source)
+			stored, err := to.StoredSource(t.Context(), x.name, job.Source)
+			from := stored.SourcePosition
 			if err != nil || from.Lines > 0 && from.Mark != fmt.Sprint(from.Lines) {
 				t.Fatalf("the position is %+v, %v", from, err)
 			}

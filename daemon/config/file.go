@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // document is the topology file as it is written.
@@ -245,8 +247,8 @@ func decode(text []byte, ps *problems) *document {
 			detail = fmt.Sprintf("unknown key %q", parts[1])
 			if replacement, ok := replacedKeys[parts[1]]; ok {
 				detail += ": use " + replacement
-			} else if near := nearest(parts[1], keys()); near != "" {
-				detail += fmt.Sprintf(": is %q meant?", near)
+			} else if near := api.Nearest(parts[1], keys()); len(near) > 0 {
+				detail += fmt.Sprintf(": is %q meant?", near[0])
 			}
 		}
 		if parts := wrongType.FindStringSubmatch(detail); parts != nil {
@@ -469,8 +471,8 @@ func (d *document) choose(name string, ps *problems) (string, int) {
 		ps.addOption("--name", "is required: which member of %s is this? It has %s", ps.file, strings.Join(names, ", "))
 	case name != "" && len(names) > 0:
 		detail := fmt.Sprintf("%s declares no member %q", ps.file, name)
-		if near := nearest(name, names); near != "" {
-			detail += fmt.Sprintf(": is %q meant?", near)
+		if near := api.Nearest(name, names); len(near) > 0 {
+			detail += fmt.Sprintf(": is %q meant?", near[0])
 		} else {
 			detail += "."
 		}
@@ -483,36 +485,4 @@ func (d *document) choose(name string, ps *problems) (string, int) {
 // declares reports whether the file lists a member of this name.
 func (d *document) declares(name string) bool {
 	return slices.ContainsFunc(d.Members, func(m declared) bool { return m.Name.value == name })
-}
-
-// nearest returns the candidate that is fewest edits away from s; empty: none is near.
-func nearest(s string, candidates []string) string {
-	best, at := "", max(2, len(s)/3)+1
-	for _, c := range candidates {
-		if d := edits(strings.ToLower(s), c); d < at {
-			best, at = c, d
-		}
-	}
-	return best
-}
-
-// edits is the Levenshtein distance between a and b, in bytes.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			change := diagonal
-			if a[i] != b[j] {
-				change++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(change, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

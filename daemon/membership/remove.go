@@ -16,9 +16,7 @@ func (e *UnknownMemberError) Error() string { return fmt.Sprintf("there is no me
 
 // Problem implements api.ClientError.
 func (e *UnknownMemberError) Problem() *api.Problem {
-	p := api.NewProblem(api.CodeNotFound, e.Error())
-	p.Try = "tidalctl members list"
-	return p
+	return (&api.NotFoundError{What: "member", Name: e.Name}).Problem()
 }
 
 // UnsafeError refuses a change for the checks that failed.

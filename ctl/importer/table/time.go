@@ -3,7 +3,6 @@ package table
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -23,18 +22,6 @@ var (
 	errRounded    = errors.New("was rounded by a spreadsheet; save the column with all its digits")
 	errZoneName   = errors.New("has an abbreviated time zone, which can mean several; write an offset, or remove it and use --time-zone")
 )
-
-// ParseTime reads one time and returns it in UTC. It uses the DateOrder, TimeUnit and Location of opts.
-func ParseTime(s string, opts Options) (time.Time, error) {
-	if err := opts.normalize(); err != nil {
-		return time.Time{}, err
-	}
-	t, err := parseTime(bytes.TrimSpace([]byte(s)), opts.DateOrder, &opts)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("%s %w", excerpt([]byte(s)), err)
-	}
-	return t, nil
-}
 
 func parseTime(b []byte, order string, opts *Options) (time.Time, error) {
 	t, err := parseEpoch(b, opts)

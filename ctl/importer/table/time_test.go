@@ -1,10 +1,24 @@
 package table
 
 import (
+	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 )
+
+// readTime reads one time and returns it in UTC. It uses the DateOrder, TimeUnit and Location of opts.
+func readTime(s string, opts Options) (time.Time, error) {
+	if err := opts.normalize(); err != nil {
+		return time.Time{}, err
+	}
+	t, err := parseTime(bytes.TrimSpace([]byte(s)), opts.DateOrder, &opts)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%s %w", excerpt([]byte(s)), err)
+	}
+	return t, nil
+}
 
 func TestParseTime_Spellings(t *testing.T) {
 	for want, spellings := range map[string][]string{
@@ -21,8 +35,8 @@ func TestParseTime_Spellings(t *testing.T) {
 		"2000-07-30T18:45:03Z":    {"964982703", "964982703000"},
 	} {
 		for _, s := range spellings {
-			if got, err := ParseTime(s, Options{}); err != nil || got.Format(time.RFC3339Nano) != want {
-				t.Errorf("ParseTime(%q) = %v, %v; want %s", s, got, err, want)
+			if got, err := readTime(s, Options{}); err != nil || got.Format(time.RFC3339Nano) != want {
+				t.Errorf("readTime(%q) = %v, %v; want %s", s, got, err, want)
 			}
 		}
 	}
@@ -56,13 +70,13 @@ func TestParseTime_OptionsAndErrors(t *testing.T) {
 		{"14:30", Options{}, "is not a time"},
 		{"Apr 2025", Options{}, "is not a time"},
 	} {
-		at, err := ParseTime(c.text, c.opts)
+		at, err := readTime(c.text, c.opts)
 		got := at.Format(time.RFC3339Nano)
 		if err != nil {
 			got = err.Error()
 		}
 		if !strings.Contains(got, c.want) {
-			t.Errorf("ParseTime(%q, %+v) = %s, want %s", c.text, c.opts, got, c.want)
+			t.Errorf("readTime(%q, %+v) = %s, want %s", c.text, c.opts, got, c.want)
 		}
 	}
 }

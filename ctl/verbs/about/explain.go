@@ -42,7 +42,7 @@ start. It works without a cluster.`,
 			}
 			i := slices.Index(names, args[0])
 			if i < 0 {
-				return ctl.Failed("the code was not found", &ctl.NotFoundError{Kind: "code", Name: args[0], Nearest: output.Nearest(args[0], names), Try: []string{"tidalctl explain"}})
+				return ctl.Failed("the code was not found", &ctl.NotFoundError{Kind: "code", Name: args[0], Nearest: api.Nearest(args[0], names), Try: []string{"tidalctl explain"}})
 			}
 			return f.Printer().Print(explanationDocument(all[i]))
 		},

@@ -172,7 +172,7 @@ func followError(err error) error {
 	switch {
 	case errors.Is(err, client.ErrLogGone):
 		return follow.ErrGap
-	case errors.Is(err, client.ErrLogUnsupported), kit.RefusedWith(err, api.CodeUnauthorized, api.CodeNotAllowed):
+	case errors.Is(err, client.ErrLogUnsupported), client.HasCode(err, api.CodeUnauthorized, api.CodeNotAllowed):
 		return &follow.FatalError{Err: err}
 	}
 	return err

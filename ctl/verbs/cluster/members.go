@@ -147,7 +147,7 @@ func readMember(ctx context.Context, c *client.Client, name string) (memberAnswe
 
 // noSuchMember refuses the name of a member, and suggests others.
 func noSuchMember(name string, names []string) error {
-	return &ctl.NotFoundError{Kind: "member", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl members list"}}
+	return &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl members list"}}
 }
 
 func memberNames(a membersAnswer) []string {

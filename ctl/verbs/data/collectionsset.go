@@ -218,7 +218,7 @@ settings are not replaced by mistake: change them with "collections set".`,
 func checkCollectionIsNew(ctx context.Context, c *client.Client, name string) error {
 	_, source, err := c.CurrentCollection(ctx, name)
 	switch {
-	case kit.RefusedWith(err, api.CodeUnknownCollection):
+	case client.HasCode(err, api.CodeUnknownCollection):
 		return nil
 	case err != nil:
 		return err

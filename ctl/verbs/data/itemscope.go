@@ -39,7 +39,7 @@ func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 		s.settings, s.source, err = s.client.Collection(ctx, cmp.Or(*name, api.DefaultCollection))
 		if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeUnknownCollection {
 			if all, _, unread := s.client.Collections(ctx); unread == nil {
-				if near := output.Nearest(*name, kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })); len(near) > 0 {
+				if near := api.Nearest(*name, kit.NamesOf(all.Collections, func(c api.CollectionSize) string { return c.Name })); len(near) > 0 {
 					refused.Problem.Detail += "; did you mean: " + near[0]
 				}
 			}

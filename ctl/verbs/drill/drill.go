@@ -161,7 +161,7 @@ func chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 			return nil, kit.BadArgument("the drill " + name + " is named twice")
 		}
 		if i < 0 {
-			return nil, ctl.Failed("no drill was run", &ctl.NotFoundError{Kind: "drill", Name: name, Nearest: output.Nearest(name, names), Try: []string{"tidalctl drill run --help"}})
+			return nil, ctl.Failed("no drill was run", &ctl.NotFoundError{Kind: "drill", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl drill run --help"}})
 		}
 		chosen = append(chosen, drills[i])
 	}

@@ -144,7 +144,7 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 			return changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 				warnOfCollections(ctx, f, c, req.Collections)
 				now, source, err := c.CurrentFeed(ctx, args[0])
-				if err != nil && !kit.RefusedWith(err, api.CodeNotFound) {
+				if err != nil && !client.HasCode(err, api.CodeNotFound) {
 					return now, source, err
 				}
 				req.Paused = now.Paused // Only "feeds resume" ends a pause.
@@ -257,7 +257,7 @@ func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(a
 			return api.Check{}, kit.BadArgument(fmt.Sprintf("--consumer has %d names, limit %d", n, api.MaxConsumers))
 		}
 		now, _, err := c.Feed(ctx, name)
-		isNew := creates && kit.RefusedWith(err, api.CodeNotFound)
+		isNew := creates && client.HasCode(err, api.CodeNotFound)
 		if err != nil && !isNew {
 			return api.Check{}, err
 		}

@@ -110,7 +110,7 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 		return nil
 	}
 	err = c.Follow(ctx, q, printBatch)
-	if implied && kit.RefusedWith(err, api.CodeBadRequest) { // 0.1.0 does not know the parameter
+	if implied && client.HasCode(err, api.CodeBadRequest) { // 0.1.0 does not know the parameter
 		q.Only.Del("include")
 		err = c.Follow(ctx, q, printBatch)
 	}

@@ -73,7 +73,7 @@ func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bo
 		return ctl.Failed(notDone, err)
 	}
 	now, _, err := c.Feed(ctx, name)
-	if kit.RefusedWith(err, api.CodeNotFound) {
+	if client.HasCode(err, api.CodeNotFound) {
 		return nil // It has nothing to skip.
 	}
 	if err == nil {
@@ -123,7 +123,7 @@ func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after strin
 	n, all, err := countChanges(ctx, c, feed.FeedSettings, from, to)
 	unread := words.Plural(n, "unread change")
 	switch {
-	case kit.RefusedWith(err, api.CodeCompacted):
+	case client.HasCode(err, api.CodeCompacted):
 		return "an unknown number of unread changes, of which the oldest are no longer stored", nil
 	case err != nil || all && n == 0:
 		return "", err
@@ -195,7 +195,7 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 // error: a feed may be created before the first write.
 func warnOfCollections(ctx context.Context, f *kit.Factory, c *client.Client, collections []string) {
 	for _, name := range collections {
-		if _, _, err := c.Collection(ctx, name); kit.RefusedWith(err, api.CodeUnknownCollection, api.CodeNotFound) {
+		if _, _, err := c.Collection(ctx, name); client.HasCode(err, api.CodeUnknownCollection, api.CodeNotFound) {
 			f.Note(fmt.Sprintf("warning: there is no collection %q; the feed has no changes of it until it is created", name))
 		}
 	}

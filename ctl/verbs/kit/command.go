@@ -34,7 +34,7 @@ func withNearest(cmd *cobra.Command, c *client.Client, err error) error {
 	}
 	m, _, unread := c.Members(cmd.Context())
 	names := NamesOf(m.Members, func(m api.Member) string { return m.Name })
-	if near := output.Nearest(cmd.Flags().Arg(0), names); unread == nil && len(near) > 0 {
+	if near := api.Nearest(cmd.Flags().Arg(0), names); unread == nil && len(near) > 0 {
 		refused.Problem.Detail += "; did you mean: " + strings.Join(near, ", ")
 	}
 	return err

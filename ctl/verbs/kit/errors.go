@@ -1,9 +1,6 @@
 package kit
 
 import (
-	"errors"
-	"slices"
-
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -33,12 +30,6 @@ func RefusedUnless(ok bool) error {
 // Refusal is the error of a request that the member at source would refuse with p.
 func Refusal(source client.Source, p *api.Problem) error {
 	return &client.ProblemError{Endpoint: source.Endpoint, Member: source.Member, Problem: p}
-}
-
-// RefusedWith reports whether err is a member's refusal with one of the codes.
-func RefusedWith(err error, codes ...api.Code) bool {
-	refused, ok := errors.AsType[*client.ProblemError](err)
-	return ok && slices.Contains(codes, refused.Problem.Code)
 }
 
 // Halfway is ctl.Failed for a command that has changed something before it failed. done says what.

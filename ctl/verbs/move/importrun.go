@@ -201,7 +201,7 @@ func (r *importRun) settings(ctx context.Context) (*api.CollectionAnswer, error)
 	ctx, cancel := r.f.Within(ctx, client.ReadTimeout)
 	defer cancel()
 	have, err := r.collection.Settings(ctx)
-	if kit.RefusedWith(err, api.CodeUnknownCollection, api.CodeNotFound) {
+	if client.HasCode(err, api.CodeUnknownCollection, api.CodeNotFound) {
 		return nil, nil
 	}
 	return &have, err

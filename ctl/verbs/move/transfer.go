@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/transfer"
@@ -40,7 +41,7 @@ func transferCluster(ctx context.Context, f *kit.Factory, meter *lineMeter, side
 // transferError gives an error of package transfer its exit code.
 func transferError(err error) error {
 	if e, ok := errors.AsType[*transfer.UnknownCollectionError](err); ok {
-		return &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: output.Nearest(e.Name, e.Known)}
+		return &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, e.Known)}
 	}
 	if e, ok := errors.AsType[*transfer.ConflictError](err); ok {
 		return &ctl.RefusedError{Code: e.Reason, Detail: e.Detail}
@@ -140,7 +141,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 // transferStopped returns the error of a job that has begun to write.
 func transferStopped(what string, err error) error {
 	stopped := &ctl.ActionError{What: what + " has stopped; the same command continues it", Err: transferError(err), Effect: api.EffectUnknown}
-	if kit.RefusedWith(err, api.CodeCompacted, api.CodeHistoryChanged) {
+	if client.HasCode(err, api.CodeCompacted, api.CodeHistoryChanged) {
 		stopped.What = what + " cannot continue, because the source no longer has the changes that it needs; delete the collections in the target, and copy them again"
 		stopped.Try = []string{}
 	}
