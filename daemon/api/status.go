@@ -175,6 +175,8 @@ type Region struct {
 	Links []Link `json:"links,omitempty"`
 	// UnnamedKeyLines are the lines of its file of API keys that have a key without a name, which permits everything.
 	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
+	// Identity is absent if the member does not respond, or runs a version without it.
+	Identity *Identity `json:"identity,omitempty"`
 	// Upkeep is absent if the member does not respond, or runs a version without it.
 	Upkeep *Upkeep `json:"upkeep,omitempty"`
 	// Vitals are those of the last whole second; absent: the member does not respond, has just started, or runs a version
@@ -272,6 +274,8 @@ type LocalStatus struct {
 	Outbox Outbox   `json:"outbox"`
 	// UnnamedKeyLines are the lines of the file of API keys that have a key without a name.
 	UnnamedKeyLines []int `json:"unnamed_key_lines,omitempty"`
+	// Identity is absent if the member runs a version without it.
+	Identity *Identity `json:"identity,omitempty"`
 	// Upkeep is absent if the member runs a version without it.
 	Upkeep *Upkeep `json:"upkeep,omitempty"`
 	// Faults are those that the member keeps up for a drill.
@@ -346,6 +350,8 @@ type Reseed struct {
 	Refused *string `json:"refused"`
 	Failure *string `json:"failure"`  // of the last attempt; null: none, or it is under way
 	InARow  int     `json:"in_a_row"` // reseeds since the state was verified last
+	// NeedBytes is the free space that the snapshot needs, if it does not fit even in place of the state; otherwise 0.
+	NeedBytes uint64 `json:"need_bytes,omitempty"`
 }
 
 // Install is a snapshot on its way in.
