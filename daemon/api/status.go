@@ -226,7 +226,7 @@ type Disk struct {
 	FreeBytes    uint64 `json:"free_bytes"`
 	ReserveBytes uint64 `json:"reserve_bytes"` // with less than this free, the member takes no client writes but deletions
 	Full         bool   `json:"full"`          // it takes none now
-	Exhausted    bool   `json:"exhausted"`     // it takes nothing else from the leader either, and falls behind
+	Exhausted    bool   `json:"exhausted"`     // it takes no deletions and no entries of the leader either, and falls behind
 	// NeedBytes is the free space that writes need now: the reserve or, while the disk is full, a quarter more. Deletions need
 	// a quarter of the reserve. Members of earlier versions leave it out.
 	NeedBytes uint64 `json:"need_bytes,omitempty"`

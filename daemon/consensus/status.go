@@ -51,6 +51,27 @@ type Progress struct {
 
 	State  tracker.StateType
 	Active bool // its replica answered within an election timeout, in this term
+
+	// NeedsSnapshot is set while the member is not known to have the entry before the first one of this log.
+	NeedsSnapshot bool
+	// Full is set if the member responds, and has reported that its disk has no room for writes. Package replica sets it.
+	Full bool
+}
+
+// Follows reports whether the member responds and can be sent entries.
+func (p Progress) Follows() bool { return p.Active && !p.NeedsSnapshot }
+
+// TakesWrites reports whether the member can store a write now.
+func (p Progress) TakesWrites() bool { return p.Follows() && !p.Full }
+
+// ProgressOf returns the progress of a member; zero if there is none.
+func (s *Status) ProgressOf(id ident.MemberID) Progress {
+	for _, p := range s.Progress {
+		if p.ID == id {
+			return p
+		}
+	}
+	return Progress{}
 }
 
 // hasResponded reports whether a member has responded to this leader within an election timeout. raft has a mark for
@@ -102,6 +123,8 @@ func (m *Machine) Status() Status {
 			Next:    pr.Next,
 			State:   pr.State,
 			Active:  m.hasResponded(id),
+
+			NeedsSnapshot: pr.Match+1 < s.First,
 		})
 	})
 	return s

@@ -157,7 +157,7 @@ func (d *Data) Begin(ctx context.Context, w proxy.Write) (wait func() (proxy.Wri
 			return nil, err
 		}
 	}
-	if err := d.Shards.admit(w.Data); err != nil {
+	if err := d.Shards.admit(r, w.Data); err != nil {
 		return nil, err
 	}
 	if err := d.checkDeletions(ctx, w.Data); err != nil {

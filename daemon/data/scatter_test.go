@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
@@ -24,7 +25,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -306,8 +309,11 @@ func shown(t *rapid.T, r query.SearchResult) string {
 // stored is a replica of which only the state is read.
 type stored struct {
 	Replica
-	store *state.Store
+	store  *state.Store
+	status replica.Status
 }
+
+func (s stored) Status() replica.Status { return s.status }
 
 func (s stored) View() *state.View { return s.store.NewView() }
 
@@ -334,7 +340,7 @@ func TestAdmit_RefusesWritesToASlowShard(t *testing.T) {
 		admit := func(collection string, refused map[int]shard.Pace) string {
 			s := &Shards{ShardOptions: ShardOptions{Copies: paced{refused: refused}}}
 			s.data = &Data{Shards: s, metrics: newMetrics(nil, nil), opts: Options{Member: viewer{}, Replica: func() (Replica, error) { return stored{store: x.store}, nil }}}
-			err := s.admit(command.EncodeWrite(command.Write{Records: []command.Record{
+			err := s.admit(stored{store: x.store}, command.EncodeWrite(command.Write{Records: []command.Record{
 				command.Signal{Collection: "whole", Item: id, Type: "view", Milli: 1000}, command.Item{Collection: collection, ID: id, Attrs: []byte("{}")},
 			}}))
 			if err == nil {
@@ -355,6 +361,35 @@ func TestAdmit_RefusesWritesToASlowShard(t *testing.T) {
 		} {
 			if got := admit(tc.collection, tc.refused); got != string(tc.want) {
 				t.Fatalf("a write to %s with %v: %q, want %q", tc.collection, tc.refused, got, tc.want)
+			}
+		}
+	})
+}
+
+// A shard whose holders are full refuses its own writes alone, and none that only deletes.
+func TestAdmit_RefusesWritesToAShardOnFullDisks(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		x := newTwins(t, 2)
+		defer x.close()
+		x.write(func(c string) command.Record {
+			return command.Collection{Name: c, Schema: entity.DefaultCollection().Schema, Sharded: c == "parts"}
+		})
+		id := fmt.Sprint("i", rapid.IntRange(0, 99).Draw(t, "id"))
+		r := stored{store: x.store, status: replica.Status{Rooms: map[ident.MemberID]space.Room{}}}
+		for _, holder := range x.p.Members(x.p.Of(shard.SlotOf("parts", id))) {
+			r.status.Progress = append(r.status.Progress, consensus.Progress{ID: holder, Active: true, Full: true})
+			r.status.Rooms[holder] = space.Room{Full: &space.FullError{FreeBytes: 1, NeedBytes: 2}}
+		}
+		s := &Shards{ShardOptions: ShardOptions{Copies: paced{}}, data: &Data{opts: Options{Member: viewer{}}}}
+		admit := func(record command.Record) error {
+			return s.admit(r, command.EncodeWrite(command.Write{Records: []command.Record{record}}))
+		}
+		if err := admit(command.Item{Collection: "parts", ID: id, Attrs: []byte("{}")}); err == nil || api.ProblemOf(err).Code != api.CodeDiskFull {
+			t.Fatalf("an item of the shard: %v, want %s", err, api.CodeDiskFull)
+		}
+		for _, record := range []command.Record{command.Item{Collection: "whole", ID: id, Attrs: []byte("{}")}, command.Delete{Collection: "parts", ID: id}} {
+			if err := admit(record); err != nil {
+				t.Fatalf("%+v: %v", record, err)
 			}
 		}
 	})

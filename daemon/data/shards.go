@@ -216,19 +216,18 @@ func (s *Shards) query(c entity.Collection, read Read, ref Reflected) ShardQuery
 	return q
 }
 
-// admit refuses a write to a shard that takes none, see shard.Pace. Error: *api.Problem.
-func (s *Shards) admit(write []byte) error {
+// admit refuses a write to a shard that takes none, see shard.Pace, or whose holders have no room for it. Deletions need no room on
+// the holders, because they are what makes room. Errors: *api.Problem, *space.FullError.
+func (s *Shards) admit(r Replica, write []byte) error {
 	if s.Copies == nil {
 		return nil
 	}
-	refused := s.Copies.Refused()
-	if refused == nil {
+	refused, status := s.Copies.Refused(), r.Status()
+	short := status.Rooms != nil && !command.OnlyDeletes(write)
+	if refused == nil && !short {
 		return nil
 	}
-	r, err := s.data.opts.Replica()
-	if err != nil {
-		return err
-	}
+	name := s.data.opts.Member.Roster().NameOf
 	view := r.View()
 	defer view.Close()
 	p, err := apply.Placement(view)
@@ -241,11 +240,15 @@ func (s *Shards) admit(write []byte) error {
 			continue
 		}
 		n := p.Of(shard.SlotOf(collection, item))
-		if refused[n] == shard.InTime {
+		full := status.ShardRefusal(p.Members(n), name)
+		if refused[n] == shard.InTime && (!short || full == nil) {
 			continue
 		}
 		if c, err := query.Collection(view, collection); err != nil || !c.Sharded {
 			continue // the state machine refuses a collection that does not exist
+		}
+		if short && full != nil {
+			return full
 		}
 		if refused[n] == shard.Lost {
 			return s.tooFewCopies(p, n)

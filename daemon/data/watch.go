@@ -153,7 +153,7 @@ func (d *Data) beginUnwritten(ctx context.Context, w *watch, key *command.Key, i
 		return nil, 0, errWritten
 	}
 	encoded := command.EncodeWrite(write)
-	if err := d.Shards.admit(encoded); err != nil {
+	if err := d.Shards.admit(r, encoded); err != nil {
 		return nil, 0, err
 	}
 	d.watches.note(encoded)

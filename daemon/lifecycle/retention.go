@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -154,11 +153,7 @@ func (s *supplier) shardsNeed(o *Opening, now replica.Status) uint64 {
 		return 0
 	}
 	if now.State == raft.StateLeader {
-		responds := func(id ident.MemberID) bool {
-			return id == s.opts.Self || slices.ContainsFunc(now.Progress, func(p consensus.Progress) bool {
-				return p.ID == id && p.Active && p.State != tracker.StateSnapshot
-			})
-		}
+		responds := func(id ident.MemberID) bool { return id == s.opts.Self || now.ProgressOf(id).Follows() }
 		longest := s.opts.Retention.PinBytes
 		log := shard.Log{
 			First: o.Log.FirstIndex(), Applied: view.Position().Applied.Index, Released: s.released.In(now.Term),
@@ -196,7 +191,7 @@ func (s *supplier) keepLog() {
 			if p.Active && p.State == tracker.StateReplicate {
 				f.Match[p.ID] = p.Match
 			}
-			if p.Active {
+			if p.Active && now.Rooms[p.ID].Spent == nil { // A log that waits for a full disk would fill this one too.
 				r.Live = append(r.Live, p.Match)
 			}
 		}

@@ -62,7 +62,10 @@ func (w *applier) applyRuns(queued []*consensus.Apply) (Stage, error) {
 		for _, c := range x.state.Conf {
 			x.apply.Conf = append(x.apply.Conf, consensus.ConfApplied{Change: c.Change, Want: c.State, Refused: c.Refused})
 		}
-		bytes := payloadBytes(x.apply.Entries)
+		var bytes uint64
+		for _, e := range x.apply.Entries {
+			bytes += uint64(len(e.GetData()))
+		}
 		w.unflushed += int64(bytes)
 		w.appliedBytes.Add(bytes)
 		for _, writes := range x.state.Outcomes {

@@ -84,7 +84,7 @@ func (r Inputs) Compacted(index uint64) { r.inbox.put(consensus.Input{Compacted:
 // refused, too, once there is no room for it.
 func (r Inputs) SetRoom(room space.Room) {
 	was := r.room.Swap(&room)
-	if room.Full != nil && (was == nil || was.Full == nil) {
+	if room.Full != nil && was.Full == nil {
 		beat.Wake(r.wake)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/space"
 )
 
 // loop is the one goroutine that uses the consensus machine. It takes what is in the inbox, steps the machine, and
@@ -31,7 +31,8 @@ type loop struct {
 	// Invariant: inflight <= Limits.InflightBatches.
 	pending  map[consensus.Token]*batch
 	inflight int
-	backlog  backlog
+	// rooms is Status.Rooms.
+	rooms map[ident.MemberID]space.Room
 	// pacer is nil under a Driver, which has no timers.
 	pacer *pacer
 
@@ -113,7 +114,6 @@ func (l *loop) handle(e any) {
 		}
 	case applyReport:
 		for _, a := range e {
-			l.backlog.applied(a)
 			l.applying = a
 			l.step(consensus.Input{Applied: a.apply})
 			l.applying = nil
@@ -121,7 +121,9 @@ func (l *loop) handle(e any) {
 	case delivery:
 		l.received.Add(-e.bytes)
 		for _, m := range e.msgs {
-			if l.takes(m) {
+			l.noteRoom(m)
+			// Raft sends dropped entries again. Heartbeats are always accepted, so there is no election.
+			if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 || l.room.Load().Spent == nil {
 				l.step(consensus.Input{Receive: m})
 			} else {
 				l.metrics.noRoom.Inc()
@@ -211,13 +213,15 @@ func (l *loop) step(in consensus.Input) {
 	}
 	if len(fx.Append) > 0 {
 		l.clock.follow(fx.Append)
-		l.backlog.appended(fx.Append)
 		l.unsynced.add(len(fx.Append), l.opts.Now())
 		l.appends.put(fx.Append...)
 	}
 	if len(fx.Send) > 0 {
 		if l.transfer != nil {
 			l.transfer.note(fx.Send)
+		}
+		for _, m := range fx.Send {
+			reportRoom(m, l.room.Load())
 		}
 		l.send(fx.Send)
 	}
@@ -301,6 +305,11 @@ func (l *loop) publish() {
 
 		UnsyncedSince: l.unsynced.since(),
 	}
+	for i, p := range s.Progress {
+		if p.Active && l.rooms[p.ID].Full != nil {
+			s.Progress[i].Full, s.Rooms = true, l.rooms
+		}
+	}
 	if l.role.Load() == nil {
 		l.role.Store(&s.Role)
 	}
@@ -356,27 +365,5 @@ func (l *loop) end() {
 		l.reads.close(cause)
 		l.applied.close(cause)
 		l.publish()
-	})
-}
-
-// takes reports whether there is room for the entries in m. Raft sends refused entries again. Heartbeats are always
-// accepted, so there is no election. Deletions are accepted for longer than other writes: they need a majority, whose disks
-// are usually as full as this one.
-func (l *loop) takes(m *pb.Message) bool {
-	if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 {
-		return true
-	}
-	if l.backlogged() {
-		// Entries that are not committed may need those in m to become so.
-		if s := l.machine.Status(); s.Applied < s.Commit {
-			return false
-		}
-	}
-	room := l.room.Load()
-	if room == nil || !room.Exhausted {
-		return true
-	}
-	return room.Spent == nil && !slices.ContainsFunc(m.GetEntries(), func(e *pb.Entry) bool {
-		return e.GetType() == pb.EntryNormal && command.AddsData(e.GetData())
 	})
 }

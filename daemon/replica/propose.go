@@ -52,7 +52,7 @@ func (l *loop) proposeBatches() {
 		return
 	}
 	for l.inflight < l.opts.Limits.InflightBatches && l.failed.Load() == nil {
-		if l.backlogged() || l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
+		if l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
 			return
 		}
 		b := l.newBatch()

@@ -123,8 +123,9 @@ type Options struct {
 	NonVoter       func() bool   // see consensus.Options; may be nil
 	HeartbeatTicks int           // 0: 1
 
-	FlushEvery time.Duration    // state is flushed at least this often; 0: 30 s
-	Now        func() time.Time // wall time, for status; nil: time.Now
+	Name       func(ident.MemberID) string // of a member, for errors; nil: its id
+	FlushEvery time.Duration               // state is flushed at least this often; 0: 30 s
+	Now        func() time.Time            // wall time, for status; nil: time.Now
 	// LogTime is the time of the log, from which entries get their stamps; last is the newest one. nil: Now.
 	LogTime func(last ident.Stamp) time.Time
 	Observe Observer              // may be zero
@@ -147,6 +148,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.FlushEvery == 0 {
 		o.FlushEvery = 30 * time.Second
+	}
+	if o.Name == nil {
+		o.Name = ident.MemberID.String
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -1,11 +1,10 @@
 package replica_test
 
 import (
-	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
@@ -14,7 +13,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/space"
 )
 
-var full = space.Room{Full: &space.FullError{FreeBytes: 10, NeedBytes: 20}}
+var (
+	full      = space.Room{Full: &space.FullError{FreeBytes: 10, NeedBytes: 20}}
+	exhausted = space.Room{Full: &space.FullError{FreeBytes: 1, NeedBytes: 20}, Spent: &space.FullError{FreeBytes: 1, NeedBytes: 5, Deletion: true}}
+)
 
 // A full disk refuses what is not proposed yet, and lets what is on its way arrive.
 func TestReplica_FullDiskRefusesWrites(t *testing.T) {
@@ -70,9 +72,7 @@ func TestReplica_ExhaustedFollowerFallsBehind(t *testing.T) {
 		follower := replicas[was.Leader%3+1]
 		eventually(t, "follower in step", func() bool { return follower.Status().Applied == leader.Status().Applied })
 
-		room := full
-		room.Exhausted = true
-		follower.SetRoom(room)
+		follower.SetRoom(exhausted)
 		at := follower.Status().Last
 		for range 20 {
 			if _, err := leader.Write(deadline(t), signal("a")); err != nil {
@@ -102,7 +102,7 @@ func TestReplica_FullDisksTakeDeletions(t *testing.T) {
 		leader := leads(t, all...)
 		deletion := command.EncodeWrite(command.Write{Records: []command.Record{command.Delete{ID: "a"}}})
 		spent := &space.FullError{FreeBytes: 1, NeedBytes: 5, Deletion: true}
-		for _, room := range []space.Room{full, {Full: full.Full, Exhausted: true}, {Full: full.Full, Exhausted: true, Spent: spent}} {
+		for _, room := range []space.Room{full, {Full: full.Full, Spent: spent}} {
 			for _, r := range all {
 				r.SetRoom(room)
 			}
@@ -116,35 +116,109 @@ func TestReplica_FullDisksTakeDeletions(t *testing.T) {
 	})
 }
 
-// With little room, the next entry waits until the one before it is applied, and can still be refused.
-func TestReplica_BacklogHoldsWritesBack(t *testing.T) {
+// The leader admits what a majority has room for, appends nothing else, and names the members that lack room.
+func TestReplica_AdmitsByTheRoomOfAMajority(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(1)
-		r := single(t, d, func(*replica.Options) {})
-		r.SetRoom(space.Room{BacklogBytes: 1})
-		d.appends.shut()
-		var waits []func(context.Context) (replica.Result, error)
-		for _, item := range []string{"a", "b"} {
-			wait, err := r.Begin(signal(item), consensus.AckQuorum)
-			if err != nil {
-				t.Fatal(err)
+		n := newNetwork(t)
+		var all []*replica.Replica
+		for id := ident.MemberID(1); id <= 3; id++ {
+			all = append(all, start(t, n, options(id, newDisk(1, 2, 3), n)))
+		}
+		leader := leads(t, all...)
+		a := leader.Status().Leader%3 + 1
+		b := a%3 + 1
+		deletion := command.EncodeWrite(command.Write{Records: []command.Record{command.Delete{ID: "a"}}})
+		check := func(write []byte, refusers ...ident.MemberID) {
+			t.Helper()
+			last := leader.Status().Last
+			_, err := leader.Write(deadline(t), write)
+			refusal, refused := errors.AsType[*space.FullError](err)
+			if len(refusers) == 0 && err == nil {
+				return
 			}
-			waits = append(waits, wait)
-			time.Sleep(time.Second) // longer than writes gather
+			if !refused || len(refusal.Members) != len(refusers) || leader.Status().Last != last {
+				t.Fatalf("got %v with the log at %d from %d, want a refusal for %v", err, leader.Status().Last, last, refusers)
+			}
+			for _, id := range refusers {
+				if !strings.Contains(refusal.Problem().Detail, id.String()+" has 1") {
+					t.Errorf("%q does not name %s and its free space", refusal.Problem().Detail, id)
+				}
+			}
 		}
-		r.SetRoom(full)
+		set := func(id ident.MemberID, room space.Room) {
+			t.Helper()
+			all[id-1].SetRoom(room)
+			eventually(t, "report", func() bool {
+				s := leader.Status()
+				return s.ProgressOf(id).TakesWrites() == (room.Full == nil) && (s.Rooms[id].Spent == nil) == (room.Spent == nil)
+			})
+		}
+		set(a, exhausted)
+		check(signal("a"))
+		set(b, full)
+		check(signal("a"), a, b)
+		check(deletion)
+		set(b, exhausted)
+		check(deletion, a, b)
+		set(b, space.Room{})
+		check(signal("a"))
+
+		// A voter that is down has no room either.
+		set(a, full)
+		if err := all[b-1].Close(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "silent follower", func() bool { s := leader.Status(); return !s.ProgressOf(b).Active })
+		check(signal("a"), a)
+		check(deletion)
+	})
+}
+
+// An entry that was admitted before the reports arrived does not block the deletions behind it.
+func TestReplica_FullFollowersTakeWhatWasAdmitted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		var all []*replica.Replica
+		for id := ident.MemberID(1); id <= 3; id++ {
+			all = append(all, start(t, n, options(id, newDisk(1, 2, 3), n)))
+		}
+		leader := leads(t, all...)
 		synctest.Wait()
-		d.appends.open()
-		if _, err := waits[0](deadline(t)); err != nil {
-			t.Errorf("the write on its way: %v", err)
+		for _, r := range all {
+			if r != leader {
+				r.SetRoom(full)
+			}
 		}
-		if _, err := waits[1](deadline(t)); !errors.Is(err, full.Full) {
-			t.Errorf("the write behind it: %v, want %v", err, full.Full)
-		}
-		r.SetRoom(space.Room{BacklogBytes: 1})
-		if _, err := r.Write(deadline(t), signal("c")); err != nil {
-			t.Errorf("a write after the backlog: %v", err)
+		if _, err := leader.Write(deadline(t), signal("a")); err != nil {
+			t.Error(err)
 		}
 	})
+}
+
+func TestStatus_ShardRefusal(t *testing.T) {
+	t.Parallel()
+	const leader, roomy, full1, full2, down = 1, 2, 3, 4, 5
+	s := replica.Status{Rooms: map[ident.MemberID]space.Room{full1: full, full2: full, down: full}}
+	s.Leader = leader
+	s.Progress = []consensus.Progress{
+		{ID: roomy, Active: true}, {ID: full1, Active: true, Full: true}, {ID: full2, Active: true, Full: true}, {ID: down},
+	}
+	for _, c := range []struct {
+		holders []ident.MemberID
+		refused bool
+	}{
+		{[]ident.MemberID{leader, roomy, full1}, false},
+		{[]ident.MemberID{leader, full1}, false},
+		{[]ident.MemberID{roomy, full1, down}, false},
+		{[]ident.MemberID{down}, false},
+		{[]ident.MemberID{full1}, true},
+		{[]ident.MemberID{full1, down}, true},
+		{[]ident.MemberID{roomy, full1, full2}, true},
+	} {
+		if err := s.ShardRefusal(c.holders, ident.MemberID.String); (err != nil) != c.refused {
+			t.Errorf("holders %v: %v, want a refusal: %t", c.holders, err, c.refused)
+		}
+	}
 }

@@ -37,7 +37,7 @@ type shared struct {
 	failed atomic.Pointer[FailedError]    // nil: sound
 	// stateless is why the state is out of use while the log continues; nil: the state is in use.
 	stateless atomic.Pointer[FailedError]
-	room      atomic.Pointer[space.Room] // nil: not set, there is room
+	room      atomic.Pointer[space.Room] // never nil
 
 	// synced counts the frames that a sync covers: written by the appender, checked by the loop.
 	synced atomic.Uint64
@@ -72,6 +72,7 @@ func newShared(opts Options, applied uint64) *shared {
 		applies: newMailbox[*consensus.Apply](make(chan struct{}, 1)),
 		stop:    make(chan struct{}),
 	}
+	x.room.Store(&space.Room{})
 	x.applied.mu.index = applied
 	x.applied.mu.waiting = map[*applyWaiter]struct{}{}
 	return x
@@ -129,14 +130,6 @@ func (x *shared) leads() error {
 	}
 	if role := x.role.Load(); role.State != raft.StateLeader {
 		return &NotLeaderError{Term: role.Term, Leader: role.Leader}
-	}
-	return nil
-}
-
-// full returns why there is no room for a write that only deletes or not, or nil.
-func (x *shared) full(deletes bool) error {
-	if room := x.room.Load(); room != nil {
-		return room.Refuses(deletes)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/space"
 )
 
 // Status returns the position of the replica. It never blocks, even if the loop does.
@@ -31,6 +33,9 @@ type Status struct {
 	consensus.Status
 
 	DurableTerm uint64 // of entry Durable
+
+	// Rooms has, on the leader, the last report of each other member whose disk is full; nil: there is none. Read-only.
+	Rooms map[ident.MemberID]space.Room
 
 	// LeaderLast is the highest index that the newest leader has, as far as this replica has received: on the leader
 	// its last index, elsewhere at least the commit index of the last append. 0: not known yet.

@@ -20,16 +20,13 @@ const (
 	refusedShare = 4
 )
 
-// above returns how much more than mark is free.
-func (d Disk) above(mark uint64) uint64 { return d.FreeBytes - min(d.FreeBytes, mark) }
-
 // TermBytesAtOnce returns the size of the terms that one write should remove from the search index or add to it, apart from those of
 // its last item; math.MaxUint64 on a disk of unknown size.
 func (d Disk) TermBytesAtOnce() uint64 {
 	if d.TotalBytes == 0 {
 		return math.MaxUint64
 	}
-	return d.above(reserveOf(d.TotalBytes).floor) / termShare
+	return (d.FreeBytes - min(d.FreeBytes, reserveOf(d.TotalBytes).floor)) / termShare
 }
 
 // ItemsAtOnce returns how many items of any size are within TermBytesAtOnce: at least 1.

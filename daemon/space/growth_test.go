@@ -9,34 +9,32 @@ import (
 )
 
 // diskOf returns a disk that had room before it was measured.
-func diskOf(total, free uint64) Disk {
-	r := reserveOf(total)
-	is := r.next(fullnessNone, free)
-	return Disk{TotalBytes: total, FreeBytes: free, ReserveBytes: r.low, Full: is >= fullnessFull, Exhausted: is == fullnessLast}
-}
+func diskOf(total, free uint64) Disk { return Disk{}.next(total, free, 0) }
 
 func TestRoomBeside_CountsWhatEntriesWillTake(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name             string
 		total, free, lag uint64
-		need, backlog    uint64 // need: 0 if writes are accepted
-		exhausted        bool
+		need, spent      uint64 // the free space that writes and deletions need; 0: they are accepted
 	}{
-		{"an unknown disk", 0, 0, gib, 0, 0, false},
-		{"no lag", 64 * mib, 20 * mib, 0, 0, 2 * mib, false},
-		{"a lag that fits", 64 * mib, 20 * mib, mib, 0, mib, false},
-		{"a lag that takes a part of the reserve", 64 * mib, 20 * mib, 2 * mib, 24 * mib, 1, false},
-		{"a lag that takes all of it", 64 * mib, 20 * mib, 3 * mib, 32 * mib, 1, true},
-		{"a long lag on a large disk", tib, 9 * gib, 10 * gib, 0, gib, false},
+		{"an unknown disk", 0, 0, gib, 0, 0},
+		{"no lag", 64 * mib, 20 * mib, 0, 0, 0},
+		{"a lag that fits", 64 * mib, 20 * mib, mib, 0, 0},
+		{"a lag that takes a part of the reserve", 64 * mib, 20 * mib, 2 * mib, 24 * mib, 0},
+		{"a lag that takes all of it", 64 * mib, 20 * mib, 3 * mib, 32 * mib, 26 * mib},
+		{"a long lag on a large disk", tib, 9 * gib, 10 * gib, 0, 0},
 	} {
 		room := diskOf(c.total, c.free).RoomBeside(c.lag)
-		var need uint64
+		var need, spent uint64
 		if room.Full != nil {
 			need = room.Full.NeedBytes
 		}
-		if need != c.need || room.BacklogBytes != c.backlog || room.Exhausted != c.exhausted || room.Spent != nil {
-			t.Errorf("%s: writes need %d, %+v; want %d, a backlog of %d, exhausted %t", c.name, need, room, c.need, c.backlog, c.exhausted)
+		if room.Spent != nil {
+			spent = room.Spent.NeedBytes
+		}
+		if need != c.need || spent != c.spent {
+			t.Errorf("%s: writes need %d and deletions %d, want %d and %d", c.name, need, spent, c.need, c.spent)
 		}
 	}
 }
@@ -49,8 +47,8 @@ func TestPace_LastsForTheReserve(t *testing.T) {
 	}{
 		{0, 0, diskEvery},
 		{tib, 100 * gib, diskRests},
-		{tib, gib, diskEvery},
-		{256 * mib, 80 * mib, diskEvery / 2},
+		{tib, 2 * gib, diskEvery},
+		{tib, gib, diskHurry},
 		{64 * mib, 9 * mib, diskHurry},
 		{64 * mib, mib, diskEvery},
 	} {
@@ -93,7 +91,7 @@ func TestSpace_IsFullWhileTheStateWaits(t *testing.T) {
 	s.Await(65 * mib)
 	s.Measure()
 	for _, deletes := range []bool{false, true} {
-		if refusal, ok := errors.AsType[*FullError](s.Now().Room().Refuses(deletes)); !ok || refusal.NeedBytes != 65*mib {
+		if refusal := s.Now().Room().Refuses(deletes); refusal == nil || refusal.NeedBytes != 65*mib {
 			t.Errorf("deletes %t: %v, want a refusal that names 65 MiB", deletes, refusal)
 		}
 	}

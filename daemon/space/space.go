@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,17 +23,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// How often the room on the disk is measured, which costs microseconds: seldom while there is far more
-// than the reserve. The reserve has to last for what is written between two measurements, and that of a
-// small disk lasts only for milliseconds.
+// How often the free space is measured, which costs microseconds. The reserve has to last for what is written in between.
 const (
-	diskHurry = 10 * time.Millisecond
+	diskHurry = 20 * time.Millisecond // below twice the reserve
 	diskEvery = 200 * time.Millisecond
-	diskRests = time.Second
-	farMore   = 10 // times the reserve
-
-	// fastestBytes is how much a member writes in diskEvery at most.
-	fastestBytes = 128 << 20
+	diskRests = time.Second // above farMore times the reserve
+	farMore   = 10
 )
 
 // reserve is the part of a disk that client writes may not use up: it is for votes, for deletions, for the entries
@@ -40,14 +36,12 @@ const (
 // a full disk, which copies the tail of its log. Running out is worse than refusing: a write of the log that fails
 // closes the replica.
 //
-//	free space   0 ........... floor ........... last ........... low ..... high ........... total
-//	accepted     | no entries  | only deletions  | deletions,     | as      | everything
-//	             |             |                 | and all entries| before  |
-//	             |             |                 | of a leader    |         |
+//	free space   0 ........... floor ........................... low ..... high ........... total
+//	accepted     | no entries  | deletions, and the entries      | as      | everything
+//	             |             | that a leader has admitted      | before  |
 type reserve struct {
 	low   uint64 // below it clients may only delete
 	high  uint64 // from it on they may write again
-	last  uint64 // below it only deletions are taken from a leader either; from 3/2 of it on everything is again
 	floor uint64 // below it not even deletions are taken
 }
 
@@ -56,39 +50,14 @@ type reserve struct {
 // measurements, two segments of the log (segmentBytes) and three memtables of state.
 func reserveOf(total uint64) reserve {
 	low := min(max(total/20, 256<<20), 1<<30, total/8)
-	return reserve{low: low, high: low + low/4, last: low / 2, floor: low / 4}
+	return reserve{low: low, high: low + low/4, floor: low / 4}
 }
 
-// segmentBytes is the size of a log's segments: 64 MiB, and less on a disk of less than 4 GiB, so that
+// segmentBytes is the size of a log's segments: 64 MiB, and less on a disk of less than 8 GiB, so that
 // a segment and its spare stay a small part of it.
 func segmentBytes(total uint64) int64 {
 	const most = 64 << 20
-	return int64(min(max(total/64&^(1<<20-1), 1<<20), most))
-}
-
-// fullness is what a disk has room for.
-type fullness int
-
-const (
-	fullnessNone fullness = iota // everything
-	fullnessFull                 // of clients, only deletions
-	fullnessLast                 // of a leader too
-)
-
-// next says how full a disk is that has free bytes left and was as full as was says. Between two marks
-// it stays what it was.
-func (r reserve) next(was fullness, free uint64) fullness {
-	switch {
-	case free < r.last:
-		return fullnessLast
-	case was == fullnessLast && free < r.last+r.last/2:
-		return fullnessLast
-	case free < r.low:
-		return fullnessFull
-	case was != fullnessNone && free < r.high:
-		return fullnessFull
-	}
-	return fullnessNone
+	return int64(min(max(total/128&^(1<<20-1), 1<<20), most))
 }
 
 // Disk is the disk that holds the data directory, as last measured.
@@ -96,7 +65,7 @@ type Disk struct {
 	TotalBytes, FreeBytes uint64
 	ReserveBytes          uint64 // below this much free, clients may only delete
 	Full                  bool   // they may only delete
-	Exhausted             bool   // nothing else is taken from a leader either
+	Exhausted             bool   // not even that, and no entries are taken from a leader
 	// AwaitedBytes is the free space that the state waits for to apply the next entries; 0: it does not wait.
 	AwaitedBytes uint64
 }
@@ -176,28 +145,30 @@ func (s *Space) Measure() {
 	if err != nil || usage.TotalBytes == 0 {
 		return
 	}
-	r := reserveOf(usage.TotalBytes)
 	s.mu.Lock()
-	was := s.disk.fullness()
-	is, awaited := r.next(was, usage.AvailBytes), s.awaited.Load()
-	if usage.AvailBytes < awaited {
-		is = fullnessLast
-	}
-	d := Disk{
-		TotalBytes: usage.TotalBytes, FreeBytes: usage.AvailBytes, ReserveBytes: r.low,
-		Full: is >= fullnessFull, Exhausted: is == fullnessLast, AwaitedBytes: awaited,
-	}
+	was := s.disk
+	d := was.next(usage.TotalBytes, usage.AvailBytes, s.awaited.Load())
 	s.disk = d
 	s.mu.Unlock()
-	if is == was {
+	if d.Full == was.Full && d.Exhausted == was.Exhausted {
 		return
 	}
 	level := slog.LevelInfo
-	if is != fullnessNone {
+	if d.Full {
 		level = slog.LevelWarn
 	}
 	s.opts.Logger.Log(context.Background(), level, "free disk space changed", slog.Bool("full", d.Full), slog.Bool("exhausted", d.Exhausted),
 		slog.Uint64("free_bytes", d.FreeBytes), slog.Uint64("reserve_bytes", d.ReserveBytes), slog.Uint64("need_bytes", d.NeedBytes()))
+}
+
+// next returns the disk after a new measurement.
+func (d Disk) next(total, free, awaited uint64) Disk {
+	r := reserveOf(total)
+	exhausted := free < max(r.floor, awaited)
+	return Disk{
+		TotalBytes: total, FreeBytes: free, ReserveBytes: r.low, AwaitedBytes: awaited,
+		Full: exhausted || free < r.low || d.Full && free < r.high, Exhausted: exhausted,
+	}
 }
 
 // Await notes that the state applies nothing until so many bytes are free; 0: it continues. From the next measurement on, a disk with
@@ -213,78 +184,57 @@ func (s *Space) Now() Disk {
 
 // pace is how soon to measure again: the reserve has to last for what is written until then.
 func (d Disk) pace() time.Duration {
-	if d.TotalBytes == 0 {
-		return diskEvery
-	}
-	usable := d.above(reserveOf(d.TotalBytes).last)
 	switch {
 	case d.FreeBytes/farMore > d.ReserveBytes:
 		return diskRests
-	case usable >= fastestBytes || d.Room().Spent != nil: // in the second case nothing is written
-		return diskEvery
+	case d.ShortBytes() > 0 && !d.Exhausted:
+		return diskHurry
 	}
-	return max((diskEvery * time.Duration(usable) / fastestBytes).Truncate(diskHurry), diskHurry)
+	return diskEvery
 }
 
 // StateRoom returns the free space that the state must leave for votes and for the log. It is below the mark at which the last
 // writes are refused, so that the state can apply those that were accepted.
 func (s *Space) StateRoom() uint64 { return reserveOf(s.Now().TotalBytes).floor / 2 }
 
-// FollowingRoom returns the free space that this member needs to accept entries from a leader.
-func (s *Space) FollowingRoom() uint64 { return reserveOf(s.Now().TotalBytes).last }
+// FollowingRoom returns the free space that a transfer must leave, so that this member still accepts entries from a leader.
+func (s *Space) FollowingRoom() uint64 { return s.Now().ReserveBytes / 2 }
 
 // SegmentBytes is the size of the log's segments on this disk.
 func (s *Space) SegmentBytes() int64 { return segmentBytes(cmp.Or(s.Now().TotalBytes, math.MaxUint64)) }
-
-func (d Disk) fullness() fullness {
-	switch {
-	case d.Exhausted:
-		return fullnessLast
-	case d.Full:
-		return fullnessFull
-	}
-	return fullnessNone
-}
 
 // Room says which writes there is room for.
 type Room struct {
 	// Full is why clients may not write; nil: they may. Deletions, votes, entries from the leader and flushes of the state
 	// continue, and use the reserve.
 	Full *FullError
-	// BacklogBytes is the size of the entries that are not applied yet above which the replica adds none to its log; 0: any.
-	BacklogBytes uint64
-	// Exhausted: half of the reserve is used up as well. The replica drops new entries of the leader, except for deletions,
-	// so it falls behind rather than fail closed. It still takes part in elections.
-	Exhausted bool
-	// Spent is why even deletions are refused, and all entries of the leader are dropped; nil: they are not.
+	// Spent is why even deletions are refused; nil: they are not. The replica then drops the entries of a leader, so it falls
+	// behind rather than fail closed. One mark decides both, so that no entry which a member refuses can block a deletion which
+	// it would accept.
 	Spent *FullError
 }
 
 // Refuses returns why there is no room for a write of a client, which only deletes or not; nil: there is room.
-func (r Room) Refuses(deletes bool) error {
-	switch {
-	case deletes && r.Spent != nil:
+func (r Room) Refuses(deletes bool) *FullError {
+	if deletes {
 		return r.Spent
-	case !deletes && r.Full != nil:
-		return r.Full
 	}
-	return nil
+	return r.Full
 }
 
 // Room returns which writes the disk has room for.
 func (d Disk) Room() Room { return d.RoomBeside(0) }
 
 // RoomBeside returns which writes the disk has room for beside entries of lagBytes that the copies of shards have yet to store.
-func (d Disk) RoomBeside(lagBytes uint64) Room {
+func (d Disk) RoomBeside(lagBytes uint64) (room Room) {
 	if d.TotalBytes == 0 {
-		return Room{}
+		return room
 	}
-	r, owed := reserveOf(d.TotalBytes), growth*min(lagBytes, maxLagBytes)
-	room := Room{Exhausted: d.Exhausted || d.FreeBytes < r.last+owed, BacklogBytes: max(d.above(r.last+owed)/growth, 1)}
+	owed := growth * min(lagBytes, maxLagBytes)
 	if need := d.NeedBytes() + owed; d.Full || d.FreeBytes < need {
 		room.Full = &FullError{FreeBytes: d.FreeBytes, NeedBytes: need}
 	}
-	if need := max(r.floor, d.AwaitedBytes); d.FreeBytes < need {
+	if need := max(d.ReserveBytes/4+owed, d.AwaitedBytes); d.FreeBytes < need {
 		room.Spent = &FullError{FreeBytes: d.FreeBytes, NeedBytes: need, Deletion: true}
 	}
 	return room
@@ -296,13 +246,18 @@ type FullError struct {
 	NeedBytes uint64 // with this much free, the write is accepted
 	Deletion  bool   // the write only deletes
 	TooMany   bool   // the same deletions are accepted in smaller writes
+	// Members has the name and the bytes of each member without room, if the leader refuses on their behalf. The numbers above are
+	// then those of the last one.
+	Members []string
 }
 
 func (e *FullError) Error() string {
-	if e.TooMany {
+	switch {
+	case e.Members != nil:
+		return "too few of the members that must store this write have room: " + strings.Join(e.Members, "; ")
+	case e.TooMany:
 		return fmt.Sprintf("the disk is almost full: %d bytes are free, and deleting these items at once needs %d; delete fewer in each request", e.FreeBytes, e.NeedBytes)
-	}
-	if e.Deletion {
+	case e.Deletion:
 		return fmt.Sprintf("the disk is full: %d bytes are free, even deletions need %d", e.FreeBytes, e.NeedBytes)
 	}
 	return fmt.Sprintf("the disk is almost full: %d bytes are free, writes need %d", e.FreeBytes, e.NeedBytes)

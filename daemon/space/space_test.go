@@ -1,9 +1,6 @@
 package space
 
-import (
-	"errors"
-	"testing"
-)
+import "testing"
 
 const (
 	mib = 1 << 20
@@ -22,7 +19,7 @@ func TestReserveOf(t *testing.T) {
 		{20 * gib, gib},
 		{4 * tib, gib},
 	} {
-		if r := reserveOf(c.total); r.low != c.low || r.last >= r.low || r.high <= r.low {
+		if r := reserveOf(c.total); r.low != c.low || r.floor >= r.low || r.high <= r.low {
 			t.Errorf("reserveOf(%d MiB) = %+v, want low %d MiB", c.total/mib, r, c.low/mib)
 		}
 	}
@@ -43,32 +40,26 @@ func TestSegmentBytes_FitIntoTheReserve(t *testing.T) {
 	}
 }
 
-func TestReserve_Next(t *testing.T) {
+func TestDisk_Next(t *testing.T) {
 	t.Parallel()
-	r := reserve{low: 100, high: 125, last: 50}
+	const total = 800 // The reserve is 100.
 	for _, c := range []struct {
-		was  fullness
-		free uint64
-		want fullness
+		wasFull         bool
+		free            uint64
+		full, exhausted bool
 	}{
-		{fullnessNone, 1000, fullnessNone},
-		{fullnessNone, 100, fullnessNone},
-		{fullnessNone, 99, fullnessFull},
-		{fullnessFull, 100, fullnessFull}, // until there is more than the reserve
-		{fullnessFull, 124, fullnessFull},
-		{fullnessFull, 125, fullnessNone},
-		{fullnessFull, 50, fullnessFull},
-		{fullnessFull, 49, fullnessLast},
-		{fullnessNone, 49, fullnessLast}, // filled up at once
-		{fullnessLast, 50, fullnessLast},
-		{fullnessLast, 74, fullnessLast},
-		{fullnessLast, 75, fullnessFull},
-		{fullnessLast, 110, fullnessFull}, // of two marks only one is passed
-		{fullnessLast, 125, fullnessNone},
-		{fullnessNone, 0, fullnessLast},
+		{false, 700, false, false},
+		{false, 100, false, false},
+		{false, 99, true, false},
+		{true, 100, true, false}, // until there is more than the reserve
+		{true, 124, true, false},
+		{true, 125, false, false},
+		{true, 25, true, false},
+		{true, 24, true, true},
+		{false, 0, true, true}, // filled up at once
 	} {
-		if got := r.next(c.was, c.free); got != c.want {
-			t.Errorf("next(%v, %d free) = %v, want %v", c.was, c.free, got, c.want)
+		if got := (Disk{Full: c.wasFull}).next(total, c.free, 0); got.Full != c.full || got.Exhausted != c.exhausted {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }
@@ -77,15 +68,11 @@ func TestReserve_Next(t *testing.T) {
 func TestRoom_NamesTheNumberThatDecides(t *testing.T) {
 	t.Parallel()
 	const total = 128 * mib
-	measured := func(was Disk, free uint64) Disk {
-		r := reserveOf(total)
-		is := r.next(was.fullness(), free)
-		return Disk{TotalBytes: total, FreeBytes: free, ReserveBytes: r.low, Full: is >= fullnessFull, Exhausted: is == fullnessLast}
-	}
+	measured := func(was Disk, free uint64) Disk { return was.next(total, free, 0) }
 	for deletes, free := range map[bool]uint64{false: 14 * mib, true: 3 * mib} {
 		d := measured(Disk{}, free)
-		refusal, ok := errors.AsType[*FullError](d.Room().Refuses(deletes))
-		if !ok || refusal.FreeBytes != free {
+		refusal := d.Room().Refuses(deletes)
+		if refusal == nil || refusal.FreeBytes != free {
 			t.Fatalf("deletes %t, %d free: %v", deletes, free, refusal)
 		}
 		if err := measured(d, refusal.NeedBytes).Room().Refuses(deletes); err != nil {

@@ -109,7 +109,7 @@ func TestSoak_DiskFullOnTheLeader(t *testing.T) {
 		})
 		l.WaitAcked(500)
 
-		leave(3 * mib)
+		leave(3 * mib / 2)
 		until(c, east, "an exhausted disk", func(s api.LocalStatus) bool { return s.Disk.Exhausted })
 		l.WaitAcked(500)
 		until(c, east, "no quarantine", func(s api.LocalStatus) bool { return s.Groups[0].Quarantine == nil })
