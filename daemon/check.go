@@ -15,7 +15,7 @@ import (
 // as the member itself, uses the ports or the data directory.
 func Check(c *config.Config) error {
 	problems := checkFiles(c)
-	namesCluster, err := datadir.Check(datadir.Options{Path: c.DataDir, Name: c.Name})
+	namesCluster, err := datadir.Check(datadir.Options{Path: c.DataDir, Name: c.Name, Cluster: c.ClusterID})
 	if err == nil {
 		err = canJoin(c, namesCluster)
 	}

@@ -81,6 +81,7 @@ type Daemon struct {
 	http     *httpd.Server
 
 	httpListener, grpcListener, metricsListener net.Listener
+	peersServed                                 sync.Once
 
 	// failed gets the first error of a part that should run until Stop.
 	failed chan error

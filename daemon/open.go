@@ -83,7 +83,7 @@ func (d *Daemon) Start() error {
 	if err := d.member.Start(); err != nil {
 		return err
 	}
-	d.run("peer network", func() error { return d.network.Serve(d.grpcListener) }, d.disconnect)
+	d.servePeers()
 	if d.metricsListener != nil {
 		d.serveMetrics()
 	}
@@ -104,6 +104,20 @@ func (d *Daemon) Start() error {
 	})
 	d.log.Info("listening", slog.String("http", d.httpListener.Addr().String()), slog.String("grpc", d.grpcListener.Addr().String()))
 	return nil
+}
+
+// servePeers lets peers reach the member. Only the first call has an effect.
+func (d *Daemon) servePeers() {
+	d.peersServed.Do(func() {
+		d.run("peer network", func() error { return d.network.Serve(d.grpcListener) }, d.disconnect)
+	})
+}
+
+// awaitCalls gives the members of an existing cluster time to call this one. The only declared member needs that before
+// its Start has returned.
+func (d *Daemon) awaitCalls(ctx context.Context) {
+	d.servePeers()
+	beat.Sleep(ctx, peer.CallWait)
 }
 
 // listen takes the ports before anything on the disk is touched: a port that is taken is the
@@ -128,7 +142,7 @@ func (d *Daemon) listen() (err error) {
 // and there are no seeds.
 func (d *Daemon) openDirectory() (err error) {
 	c := d.opts.Config
-	d.dir, err = datadir.Open(datadir.Options{Path: c.DataDir, Name: c.Name, FS: d.opts.FS, Logger: d.log})
+	d.dir, err = datadir.Open(datadir.Options{Path: c.DataDir, Name: c.Name, Cluster: c.ClusterID, FS: d.opts.FS, Logger: d.log})
 	if err != nil {
 		return fmt.Errorf("data directory (%s): %w", dataDirKeys, err)
 	}
@@ -198,12 +212,13 @@ func (d *Daemon) makeMember() error {
 	d.member = member.New(member.Options{
 		Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
-		Declared: declared(c), Topology: topology, Restore: from,
+		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		Join: member.JoinOptions{
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewRemote(d.proxy),
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		OnFatal:      func(err error) { d.fail("member", err) },
+		OnRemoved:    func() { d.http.Dismiss(member.ErrRemoved) },
 		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
 		OutboxBytes: c.Outbox.MaxBytes, OutboxRetention: c.Outbox.Retention,
 		Retention: lifecycle.Retention{
@@ -280,6 +295,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
 		Outboxes: h, Services: d.requests.Register,
 		OnStatus: h.PeerChanged, OnRefusedConnection: m.Leadership().PeerGone,
+		Introduce: h.Introduce, OnOtherCluster: h.OtherCluster,
 		OnDuplicate: h.PeerDuplicated, OnClock: m.PeerClock, Now: d.opts.Now,
 		Logger: d.log, Metrics: d.registry,
 	}

@@ -175,7 +175,7 @@ func restoreBackup() Runbook {
 				{Name: "read every file of the backups", Command: "tidalctl backup verify " + store, Within: joinWithin},
 				{Name: "stop the follower, if there is one, and any job that saves or prunes", Command: "systemctl stop tidal-backup-follow", Within: time.Minute},
 				{
-					Name:    "on every machine, before any member starts again, stop the member and move its data aside",
+					Name:    "on every machine, non-voters included, before any member starts again, remove the setting cluster_id, stop the member and move its data aside",
 					Command: "systemctl stop tidald && mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)", Within: time.Minute,
 				},
 			}

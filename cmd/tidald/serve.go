@@ -113,6 +113,7 @@ func withCode(err error) error {
 	_, file := errors.AsType[*datadir.NoDirectoryError](err)
 	_, foreign := errors.AsType[*datadir.ForeignError](err)
 	_, named := errors.AsType[*datadir.WrongNameError](err)
+	_, cluster := errors.AsType[*datadir.WrongClusterError](err)
 	_, copied := errors.AsType[*datadir.CopiedError](err)
 	_, corrupt := errors.AsType[*durable.CorruptError](err)
 	_, newer := errors.AsType[*durable.VersionError](err)
@@ -122,7 +123,7 @@ func withCode(err error) error {
 	_, unrestored := errors.AsType[*daemon.RestoreError](err)
 	listen, ok := errors.AsType[*reach.ListenError](err)
 	address := ok && !listen.Taken()
-	if invalid || file || errors.Is(err, fs.ErrPermission) || address || nothing || foreign || named || copied || corrupt || newer || lost || secret || unrestored {
+	if invalid || file || errors.Is(err, fs.ErrPermission) || address || nothing || foreign || named || cluster || copied || corrupt || newer || lost || secret || unrestored {
 		return &exitError{exitConfig, err}
 	}
 	return err

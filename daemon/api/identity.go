@@ -4,7 +4,7 @@ package api
 type Identity struct {
 	// Configured is the setting cluster_id; empty: it is not set.
 	Configured string `json:"configured,omitempty"`
-	// Declared is set if the topology file declares the member, so that it could create a cluster with an empty disk.
+	// Declared is set if the topology file declares the member as a voter, so that it could create a cluster with an empty disk.
 	Declared bool `json:"declared,omitempty"`
 	// Awaited is the id of the existing cluster that a member with an empty disk waits for; empty: it knows of none.
 	Awaited string `json:"awaited,omitempty"`

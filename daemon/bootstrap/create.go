@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -21,11 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
-const (
-	probeTimeout = time.Second
-	// conflictEvery is how often a member that never had a leader looks for another genesis.
-	conflictEvery = 2 * time.Second
-)
+const probeTimeout = time.Second
 
 // FirstMember is the id of the member declared first, which makes the cluster.
 const FirstMember ident.MemberID = 1
@@ -33,25 +28,9 @@ const FirstMember ident.MemberID = 1
 // FirstEntry is the position at which every replica begins.
 var FirstEntry = ident.EntryID{Term: 1, Index: 1}
 
-// watchForConflict looks for another genesis for as long as this member never had a leader.
-func (s *Seeker) watchForConflict(ctx context.Context, genesis membership.Genesis) {
-	for !s.opts.HadLeader() {
-		if !beat.Sleep(ctx, conflictEvery) {
-			return
-		}
-		if s.opts.HadLeader() {
-			break
-		}
-		if d := membership.DecideBootstrap(s.bootstrap(&genesis, s.askAll(ctx))); d.Act == membership.BootstrapRefuse {
-			s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: d.Refusal.Error() + "; to discard this directory, stop tidald and move " + s.opts.DataDir + " away"}})
-		}
-	}
-	s.setWaiting(nil)
-}
-
-func (s *Seeker) bootstrap(genesis *membership.Genesis, answers map[string]membership.Answer) membership.Bootstrap {
+func (s *Seeker) bootstrap(answers map[string]membership.Answer) membership.Bootstrap {
 	return membership.Bootstrap{
-		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation, Genesis: genesis,
+		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation,
 		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: answers, Capabilities: s.opts.Capabilities,
 	}
 }
@@ -87,8 +66,11 @@ func answerOf(r peer.ProbeReply, err error) membership.Answer {
 	}
 	a := membership.Answer{Kind: membership.AnswerInitialised, Name: r.Name, Incarnation: r.Incarnation, Topology: r.TopologyDigest, Genesis: r.Genesis}
 	a.Capabilities = r.Capabilities
-	if r.Fresh {
+	switch {
+	case r.Fresh:
 		a.Kind = membership.AnswerFresh
+	case r.ID == 0:
+		a.Kind = membership.AnswerAwaiting
 	}
 	return a
 }
@@ -178,8 +160,5 @@ func (s *Seeker) Resume(ctx context.Context, id datadir.Member) error {
 		}
 	}
 	s.opts.Serve(ctx, id, !hasData, nil)
-	if first && !s.opts.Foreground {
-		s.opts.Go(func() { s.watchForConflict(ctx, genesis) })
-	}
 	return nil
 }

@@ -54,7 +54,7 @@ type JoinResponse struct {
 
 // Invite replaces the seeds of this member, which belongs to no cluster yet. The error is an *api.Problem.
 func (s *Seeker) Invite(req api.SeedRequest) error {
-	if req.NonVoter && len(s.opts.Declared) > 0 && !s.declaredNonVoter() {
+	if req.NonVoter && s.DeclaredVoter() {
 		// The other declared members may create the cluster with this one as a voter at any moment.
 		return api.BadField("non_voter", "the topology file declares %s as a voter; set non_voter: true for it there, and restart it", s.opts.Name)
 	}
@@ -115,8 +115,11 @@ func (s *Seeker) waitForInvitation() {
 // joins reports whether this member looks for a cluster that exists, and never makes one: no file
 // declares it as a voter, or it was admitted before to a cluster that existed.
 func (s *Seeker) joins() bool {
-	return len(s.opts.Declared) == 0 || s.declaredNonVoter() || s.opts.Dir.Member().ID != 0
+	return !s.DeclaredVoter() || s.opts.Dir.Member().ID != 0
 }
+
+// DeclaredVoter reports whether the topology file declares this member as a voter.
+func (s *Seeker) DeclaredVoter() bool { return len(s.opts.Declared) > 0 && !s.declaredNonVoter() }
 
 func (s *Seeker) declaredNonVoter() bool {
 	return slices.ContainsFunc(s.opts.Declared, func(d membership.Declared) bool { return d.Name == s.opts.Name && d.NonVoter })
@@ -138,7 +141,7 @@ func (s *Seeker) declaredSeeds() (addrs []string) {
 // askSeeds finds out which clusters the seeds belong to, for a bootstrap that cannot go on without.
 func (s *Seeker) askSeeds(ctx context.Context) []membership.Answer {
 	var answers []membership.Answer
-	for _, seed := range s.invitation().Seeds {
+	for _, seed := range slices.Concat(s.invitation().Seeds, s.caller()) {
 		ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 		if l, err := s.opts.Remote.Locate(ctx, seed); err == nil && l.GRPCAddr != "" {
 			answers = append(answers, answerOf(s.opts.Probe(ctx, l.GRPCAddr)))
@@ -264,7 +267,7 @@ func (s *Seeker) ask(ctx context.Context, seed string, as api.SeedRequest) (Join
 	id := s.opts.Dir.Member()
 	in, err := s.opts.Remote.Join(ctx, seed, membership.Candidate{
 		Name: id.Name, Incarnation: id.Incarnation, GRPCAddr: s.opts.GRPCAddr, HTTPAddr: s.opts.HTTPAddr,
-		Capabilities: s.opts.Capabilities, Rejoin: as.Rejoin, NonVoter: as.NonVoter, HoldShards: as.HoldShards,
+		Capabilities: s.opts.Capabilities, Rejoin: as.Rejoin, NonVoter: as.NonVoter, HoldShards: as.HoldShards, Cluster: s.opts.Cluster,
 	})
 	switch {
 	case err != nil:

@@ -32,6 +32,9 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 	if err != nil {
 		return JoinResponse{}, err
 	}
+	if !who.Cluster.IsZero() && at.ClusterID != who.Cluster.String() {
+		return JoinResponse{}, fmt.Errorf("it does not belong to cluster %s, which cluster_id names", who.Cluster)
+	}
 	ask := proxy.Post("", "/cluster/join", api.JoinRequest{
 		Name: who.Name, Incarnation: who.Incarnation.String(), GRPCAddr: who.GRPCAddr, HTTPAddr: who.HTTPAddr,
 		Capabilities: strconv.FormatUint(uint64(who.Capabilities), 10), Rejoin: who.Rejoin, NonVoter: who.NonVoter, HoldShards: who.HoldShards,

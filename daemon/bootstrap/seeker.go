@@ -3,6 +3,7 @@
 //
 //	declared, all of them fresh → one genesis record, the same first data everywhere
 //	declared, the others belong to a cluster → joins it, like one that no file declares
+//	declared, called by a member of a cluster or configured with its id → joins it or waits, and never makes one
 //	declared as a non-voter → joins through the other declared members, once they have a cluster
 //	not declared → asks the seeds, receives a snapshot
 //
@@ -15,6 +16,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -53,6 +55,11 @@ type Options struct {
 	Topology [32]byte
 	Restore  *restore.Backup // that a new cluster begins with; nil: with no data
 
+	// Cluster is the setting cluster_id; zero: it is not set.
+	Cluster ident.ClusterID
+	// AwaitCalls returns when the members of an existing cluster have had time to call this one. It may be nil.
+	AwaitCalls func(context.Context)
+
 	Seeds  []string // URLs of members of a cluster to join; may be empty
 	Rejoin bool     // join although a member of this name was removed
 	// NonVoter asks for the role of a non-voter, and HoldShards for copies of shards in that role. A declared member must be
@@ -70,8 +77,6 @@ type Options struct {
 	Maintainer func() *lifecycle.Maintainer
 	// Serve opens the replica, whose state must satisfy verify; nil: any does. createdNow: its data was made in this boot.
 	Serve func(ctx context.Context, id datadir.Member, createdNow bool, verify func(*state.Store) error)
-	// HadLeader reports whether a leader ever committed an entry here.
-	HadLeader func() bool
 	// Leave stores that this member was removed, and Gone reports whether it was.
 	Leave func(datadir.Removed) error
 	Gone  func() bool
@@ -99,12 +104,15 @@ type Seeker struct {
 		joining    bool                 // a cluster that exists
 		waiting    []membership.Waiting // empty: for no one
 		waitLog    waitLog
+		calledBy   ident.ClusterID // see Called
+		caller     []string
 	}
 }
 
 // New makes a Seeker. It starts nothing.
 func New(opts Options) *Seeker {
 	s := &Seeker{opts: opts, log: opts.Logger, invited: make(chan struct{}, 1)}
+	s.mu.calledBy = opts.Dir.Awaited()
 	stored := opts.Dir.Invitation()
 	s.mu.invitation = api.SeedRequest{Seeds: stored.Seeds, NonVoter: stored.NonVoter, HoldShards: stored.HoldShards}
 	s.accept(api.SeedRequest{Seeds: opts.Seeds, Rejoin: opts.Rejoin, NonVoter: opts.NonVoter, HoldShards: opts.HoldShards})
@@ -114,7 +122,7 @@ func New(opts Options) *Seeker {
 // Start begins to look for the cluster of a member that has none, and returns.
 func (s *Seeker) Start(ctx context.Context) error {
 	seeds := s.invitation().Seeds
-	if len(s.opts.Declared) == 1 && len(seeds) == 0 { // it asks no one: it serves when Start returns
+	if len(s.opts.Declared) == 1 && len(seeds) == 0 && s.Awaited().IsZero() { // it asks no one: it serves when Start returns
 		if serves, err := s.Seek(ctx); serves || err != nil {
 			return err
 		}
@@ -168,15 +176,20 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 	if s.joins() {
 		return s.join(ctx, s.declaredSeeds())
 	}
-	b := s.bootstrap(nil, s.askAll(ctx))
-	d := membership.DecideBootstrap(b)
-	undecided := d.Act == membership.BootstrapWait || d.Act == membership.BootstrapMake
-	if undecided && len(s.invitation().Seeds) > 0 && s.opts.Remote != nil {
-		b.Seeds = s.askSeeds(ctx)
-		d = membership.DecideBootstrap(b)
+	b, d := s.decide(ctx)
+	if d.Act == membership.BootstrapMake && s.opts.AwaitCalls != nil && s.Awaited().IsZero() {
+		// All declared members listen now, but the last one may have started too recently to be called.
+		s.opts.AwaitCalls(ctx)
+		if ctx.Err() != nil || !s.Awaited().IsZero() {
+			return false, nil
+		}
+		b, d = s.decide(ctx)
 	}
 	switch d.Act {
 	case membership.BootstrapMake, membership.BootstrapAdopt:
+		if awaited := s.Awaited(); !awaited.IsZero() && awaited != d.Genesis.ClusterID() {
+			return s.join(ctx, s.caller())
+		}
 		id, err := s.makeCluster(ctx, d.Genesis, d.ID)
 		if err != nil {
 			waits(err.Error())
@@ -187,7 +200,7 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 		return true, nil
 	case membership.BootstrapRefuse:
 		if s.opts.Remote != nil && d.Refusal.JoinInstead() {
-			return s.join(ctx, s.initializedMembers(b.Answers))
+			return s.join(ctx, append(s.initializedMembers(b.Answers), s.caller()...))
 		}
 		waits(d.Refusal.Error())
 	default:
@@ -195,6 +208,18 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 		s.setWaiting(d.Waiting)
 	}
 	return false, nil
+}
+
+// decide asks the declared members, and the seeds if that is not enough.
+func (s *Seeker) decide(ctx context.Context) (membership.Bootstrap, membership.BootstrapDecision) {
+	b := s.bootstrap(s.askAll(ctx))
+	d := membership.DecideBootstrap(b)
+	undecided := d.Act == membership.BootstrapWait || d.Act == membership.BootstrapMake
+	if undecided && s.opts.Remote != nil {
+		b.Seeds = s.askSeeds(ctx)
+		d = membership.DecideBootstrap(b)
+	}
+	return b, d
 }
 
 // initializedMembers returns the addresses of the declared members that belong to a cluster.
@@ -242,6 +267,10 @@ func (s *Seeker) Found() { s.setWaiting(nil) }
 
 // setWaiting publishes what it waits for, and logs it.
 func (s *Seeker) setWaiting(w []membership.Waiting) {
+	if awaited := s.Awaited(); len(w) > 0 && !awaited.IsZero() && !s.joins() {
+		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: fmt.Sprintf("cluster %s exists, so this member creates none; "+
+			"to start over or to use --restore, stop all members of that cluster, unset cluster_id, and empty %s and the other data directories", awaited, s.opts.DataDir)})
+	}
 	s.mu.Lock()
 	s.mu.waiting = w
 	due := s.mu.waitLog.due(w, s.opts.Now())

@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // The defaults of a member without a topology file: a cluster of one on loopback, at the address that tidalctl tries
@@ -73,6 +75,9 @@ type Config struct {
 	Name    string
 	DataDir string
 	Restore string // DIRECTORY@ID of the backup that a new cluster begins with; empty: it begins without data
+
+	// ClusterID says that this cluster exists: the member creates none and joins no other. Zero: it is not set.
+	ClusterID ident.ClusterID
 
 	// HoldUpgrade keeps the way back to the release before open until the upgrade is finalized. It has no flag and no key in the
 	// file, because that release would refuse to start with either.
@@ -345,6 +350,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		},
 	}
 	c.HoldUpgrade = option{EnvHoldUpgrade, getenv(EnvHoldUpgrade)}.isTrue(ps)
+	c.ClusterID = doc.clusterID(getenv, ps)
 	c.TLS, c.Events = doc.tls(ps), doc.events(ps)
 	c.HTTP = doc.http(getenv, c.Auth.KeyFile != "" || c.Auth.APIKey != "", ps)
 	c.lines = map[string]int{
@@ -403,6 +409,21 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		return nil, &InvalidError{ps.sorted()}
 	}
 	return c, nil
+}
+
+// clusterID returns the cluster that the environment or the file names.
+func (doc *document) clusterID(getenv func(string) string, ps *problems) ident.ClusterID {
+	const env, detail = "TIDAL_CLUSTER_ID", "is %q; expected the 32 lower-case hex digits of an existing cluster"
+	text := cmp.Or(getenv(env), doc.ClusterID.value)
+	id, _ := ident.ParseClusterID(text) // The id is zero after an error.
+	switch {
+	case text == "" || !id.IsZero():
+	case getenv(env) != "":
+		ps.addOption(env, detail, text)
+	default:
+		ps.add(doc.ClusterID.line, "cluster_id", detail, text)
+	}
+	return id
 }
 
 // beside returns a path that file names: relative ones start where the file is.

@@ -34,6 +34,12 @@ func TestDocument_HasEverySettingWithItsDefault(t *testing.T) {
 	}
 
 	for section, keys := range settings(reflect.TypeFor[document]()) {
+		if keys[0] == "" { // It is a single setting, not a section.
+			if !strings.Contains("\n"+text, "\n# "+section+":") {
+				t.Errorf("the document lacks %s", section)
+			}
+			continue
+		}
 		_, block, found := strings.Cut("\n"+text, "\n"+section+":")
 		if end := regexp.MustCompile(`\n[a-z]`).FindStringIndex(block); end != nil {
 			block = block[:end[0]]

@@ -20,7 +20,8 @@ import (
 
 // document is the topology file as it is written.
 type document struct {
-	Members     []declared `yaml:"members"`
+	ClusterID   setting[string] `yaml:"cluster_id"`
+	Members     []declared      `yaml:"members"`
 	Replication struct {
 		Ack           setting[string]        `yaml:"ack"`
 		QuorumTimeout setting[time.Duration] `yaml:"quorum_timeout"`

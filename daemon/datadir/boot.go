@@ -179,7 +179,8 @@ type CopiedError struct {
 }
 
 func (e *CopiedError) Error() string {
-	return fmt.Sprintf("copied_data_dir: %s is a copy: its member file was written as %s and is %s", e.Path, e.Written, e.Found)
+	return fmt.Sprintf("copied_data_dir: %s is a copy: its member file was written as %s and is %s; "+
+		"if it was moved and the original is gone: tidald adopt --data-dir %[1]s", e.Path, e.Written, e.Found)
 }
 
 // WrongNameError says that the directory belongs to a member of another name.

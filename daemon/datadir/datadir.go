@@ -8,6 +8,7 @@
 //	  votes            term and vote of every group, see votes.go
 //	  witness          terms and votes that peers reported, see peerterms.go
 //	  operations       results of operations that it ran, see operations.go
+//	  awaited          the cluster that called this member while it had no data, see identity.go
 //	  outbox/          writes that are not in the log yet, see package outbox
 //	  shards/          copies of shards, see package copies
 //	  groups/0/
@@ -65,12 +66,14 @@ type Options struct {
 	Path string // required; absolute where FS has no working directory
 	// Name is the member's name, at most 255 bytes. Required. A directory belongs to one name for life.
 	Name string
+	// Cluster is the only cluster to which the directory may belong; zero: any.
+	Cluster ident.ClusterID
 
 	FS     vfs.FS    // nil: the operating system's
 	Rand   io.Reader // nil: the operating system's; the incarnation is drawn from it
 	Logger *slog.Logger
 	// FileID identifies a file, to detect that the directory was copied. nil: inode number and birth time where FS is
-	// backed by real files; elsewhere copies are not detected.
+	// backed by real files; elsewhere copies are detected only if FS is an Identifier.
 	FileID func(path string) (FileID, error)
 }
 
@@ -89,6 +92,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if fs, ok := o.FS.(Identifier); ok && o.FileID == nil {
+		o.FileID = fs.FileID
 	}
 	if o.FileID == nil {
 		o.FileID = func(path string) (FileID, error) { return statFile(o.FS, path) }
@@ -134,8 +140,8 @@ func (p paths) group(g ident.GroupID) string { return p.of(groupsName, g.String(
 // Open locks the directory, checks everything in it, and then raises the boot epoch. If the directory is missing or
 // empty, Open creates it, with an incarnation and without a member id.
 //
-// Open refuses a directory with *NoDirectoryError, *ForeignError, *LockedError, *WrongNameError, *CopiedError,
-// *LostGroupError, *durable.CorruptError or *durable.VersionError. It writes back what it has read before anything
+// Open refuses a directory with *NoDirectoryError, *ForeignError, *LockedError, *WrongNameError, *WrongClusterError,
+// *CopiedError, *LostGroupError, *durable.CorruptError or *durable.VersionError. It writes back what it has read before anything
 // relies on it: after a failed sync the page cache can hold data that is not on the disk.
 func Open(o Options) (*Dir, error) {
 	o, err := o.withDefaults()
@@ -185,6 +191,9 @@ func (d *Dir) judge() (found, verdict, error) {
 	var what verdict
 	if err == nil {
 		what, err = decide(d.opts.Name, f)
+	}
+	if has, asked := f.member.Cluster, d.opts.Cluster; err == nil && has != asked && !has.IsZero() && !asked.IsZero() {
+		err = &WrongClusterError{Cluster: has, Asked: asked}
 	}
 	return f, what, withWayOn(d.opts.Name, err)
 }
@@ -406,6 +415,11 @@ type FileID struct {
 	Birth int64
 	// Device is only shown to people: it can change when the machine restarts.
 	Device uint64
+}
+
+// Identifier is a file system without real files that can still distinguish a file from its copies.
+type Identifier interface {
+	FileID(path string) (FileID, error)
 }
 
 // same reports whether the file recorded as f can be the file that is now there.

@@ -22,7 +22,7 @@ func ownNames() map[string]ownName {
 		memberName: {marks: true}, votesName: {marks: true}, groupsName: {isDir: true, marks: true},
 		// What a member that died in its first start may leave, and what outlives a member file.
 		lockName: {}, memberName + durable.TempSuffix: {}, votesName + durable.TempSuffix: {},
-		witnessName: {}, operationsName: {}, removedName: {}, rosterName: {}, seedsName: {}, outboxName: {isDir: true},
+		witnessName: {}, operationsName: {}, removedName: {}, rosterName: {}, seedsName: {}, awaitedName: {}, outboxName: {isDir: true},
 		// A data directory may be a mount root, and a fresh file system has this one.
 		"lost+found": {isDir: true},
 	}

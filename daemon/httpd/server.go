@@ -120,6 +120,9 @@ type Server struct {
 	end  context.CancelCauseFunc
 	// draining ends when the server begins to stop.
 	draining context.Context
+	// removed ends with Dismiss.
+	removed context.Context
+	dismiss context.CancelCauseFunc
 
 	mu struct {
 		sync.Mutex
@@ -146,6 +149,7 @@ func New(opts Options) *Server {
 	s.base, s.end = context.WithCancelCause(context.Background())
 	draining, drain := context.WithCancel(s.base)
 	s.draining = draining
+	s.removed, s.dismiss = context.WithCancelCause(context.Background())
 
 	s.forward = &forwarder{opts.Self, opts.Cluster, proxy.NewRouter(proxy.RouterOptions{
 		Client: opts.Client, Leader: opts.Self.Leader, Cluster: func() string { return opts.Self.Cluster().String() },
@@ -215,6 +219,13 @@ func (s *Server) Stop(ctx context.Context) error {
 	s.mu.running.Wait()
 	s.forward.router.Stop(errStopping)
 	return err
+}
+
+// Dismiss sends clients to other members: it closes idle connections, ends streams with cause, and from now on closes
+// every connection after its response. New connections are still served, so that operators can ask for the status.
+func (s *Server) Dismiss(cause error) {
+	s.http.SetKeepAlivesEnabled(false)
+	s.dismiss(cause)
 }
 
 // ServeMember runs a request of another member, whose context package proxy has made. An error says that it did not

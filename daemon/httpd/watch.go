@@ -14,7 +14,7 @@ import (
 var errCertificate = api.NewError(api.CodeNotReady, "the client certificate of this connection has expired, or its authority is no longer trusted: connect again")
 
 // watch ends the context of a stream when its client may no longer use the route, because its key was removed or its
-// certificate is no longer valid: a stream may last for months. Members check their own clients.
+// certificate is no longer valid: a stream may last for months. Members check their own clients. Dismiss also ends it.
 func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func(), err error) {
 	if r.marked {
 		return func() {}, nil
@@ -36,6 +36,7 @@ func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func()
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	r.Request = r.WithContext(ctx)
+	forget := context.AfterFunc(s.removed, func() { cancel(context.Cause(s.removed)) })
 	var checks sync.WaitGroup
 	checks.Go(func() {
 		for range beat.New().Ticks(ctx, s.opts.Recheck) {
@@ -46,6 +47,7 @@ func (s *Server) watch(w http.ResponseWriter, r *request, rt route) (stop func()
 		}
 	})
 	return func() {
+		forget()
 		cancel(nil)
 		checks.Wait()
 	}, nil

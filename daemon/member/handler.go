@@ -36,11 +36,13 @@ type Handler struct {
 	// gate holds back messages of peers that have not accepted the handshake of this process.
 	gate      rollback.Gate
 	connected connected
+	met       meetings
 }
 
 // Hello decides whether the member that says h may open a stream to this one.
 func (s *Handler) Hello(h peer.Hello) (peer.Hello, *peer.Refusal) {
 	if r := s.verify(h); r != nil {
+		s.refused(h, r.Reason)
 		return peer.Hello{}, r
 	}
 	s.learn(h)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/tidaldb/tidal/daemon/bootstrap"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
@@ -24,6 +25,7 @@ type handshakes struct {
 	book     *AddressBook
 	local    *Local
 	removal  *removal
+	seeker   *bootstrap.Seeker
 	changes  *reconfig.Coordinator
 	rollback *rollback.Detector
 	space    *space.Space
@@ -40,6 +42,9 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0,
 		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
 		DiskFull: s.space.Now().Full, TakesDeletions: s.space.Now().Room().Spent == nil, Capabilities: s.book.capabilities,
+	}
+	if awaited := s.seeker.Awaited(); !awaited.IsZero() {
+		reply.Cluster, reply.Fresh = awaited, false // No version creates a cluster with a member that is not fresh.
 	}
 	k := s.local.maintainer()
 	if k == nil {

@@ -83,6 +83,9 @@ type Options struct {
 	Topology [32]byte // digest of that list
 	// Restore is the backup that the cluster begins with, which is part of Topology; nil: with no data.
 	Restore *restore.Backup
+	// Cluster and AwaitCalls are those of bootstrap.Options. Both may be zero.
+	Cluster    ident.ClusterID
+	AwaitCalls func(context.Context)
 	// Join is for a member that no file declares, whose Declared is empty, or that lost its disk.
 	Join JoinOptions
 
@@ -124,6 +127,8 @@ type Options struct {
 	// OnFatal is called, once, if this process should end so that another one can try: the disk failed before the
 	// member was initialized. nil: not called.
 	OnFatal func(error)
+	// OnRemoved is called when this member has left its cluster permanently, and at every later start. It may be nil.
+	OnRemoved func()
 
 	// HoldUpgrade keeps the cluster from using capabilities that the release before lacks, until the upgrade is finalized.
 	HoldUpgrade bool
@@ -189,6 +194,9 @@ func New(o Options) *Member {
 	if o.Beat == (beat.Beat{}) {
 		o.Beat = beat.New()
 	}
+	if o.OnRemoved == nil {
+		o.OnRemoved = func() {}
+	}
 	o.MaxDrift = cmp.Or(o.MaxDrift, 500*time.Millisecond)
 	if started := o.Now(); o.Clocks == nil {
 		o.Clocks = func() (time.Duration, time.Time) {
@@ -242,6 +250,7 @@ func New(o Options) *Member {
 	m.net = o.Connect(m)
 	m.prober.net = m.net
 	m.seeker = m.newSeeker()
+	m.handler.seeker = m.seeker
 	return m
 }
 
@@ -257,13 +266,9 @@ func (m *Member) newSeeker() *bootstrap.Seeker {
 	o := m.opts
 	return bootstrap.New(bootstrap.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Name: o.Name, GRPCAddr: o.GRPCAddr, HTTPAddr: o.HTTPAddr,
-		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities,
+		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities, Cluster: o.Cluster, AwaitCalls: o.AwaitCalls,
 		Seeds: o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
 		Probe: m.prober.Probe, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
-		HadLeader: func() bool {
-			r, err := m.Replica()
-			return err == nil && r.Status().Commit > bootstrap.FirstEntry.Index
-		},
 		Leave: m.removal.store, Gone: func() bool { return m.removal.gone() != nil },
 		Fatal: func(err error) {
 			if o.OnFatal != nil {

@@ -97,6 +97,7 @@ func (m *Member) findRemoval() (bool, error) {
 	removed, err := m.removal.load()
 	if removed {
 		m.Local.end(PhaseRemoved)
+		m.opts.OnRemoved()
 	}
 	return removed, err
 }
@@ -118,6 +119,9 @@ func (m *Member) carryOutRemoval() {
 	k, ended := m.Local.end(PhaseRemoved)
 	if !ended {
 		return
+	}
+	if !gone.Expired {
+		m.opts.OnRemoved()
 	}
 	m.seeker.Found()
 	m.connect()

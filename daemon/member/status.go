@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/bootstrap"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -45,6 +46,7 @@ type Status struct {
 	AsksNonVoter, AsksShards bool
 	// Capabilities are those that it reports to other members.
 	Capabilities ident.Capabilities
+	Identity     api.Identity
 }
 
 // Status returns what this member knows now.
@@ -56,6 +58,13 @@ func (m *Member) Status() Status {
 		Version: m.opts.Version, StartedAt: m.started, Phase: phase, WaitingFor: m.seeker.Waiting(),
 		GRPCAddr: m.opts.GRPCAddr, HTTPAddr: m.opts.HTTPAddr, Roster: m.Roster(), Ready: m.ready.Load(), Disk: m.space.Now(),
 		Removed: m.removal.gone(), Clocks: m.clocks.all(), MaxDrift: m.opts.MaxDrift, Capabilities: m.capabilities,
+	}
+	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
+	if !m.opts.Cluster.IsZero() {
+		s.Identity.Configured = m.opts.Cluster.String()
+	}
+	if awaited := m.seeker.Awaited(); !awaited.IsZero() {
+		s.Identity.Awaited = awaited.String()
 	}
 	s.AsksNonVoter, s.AsksShards = m.seeker.Asks()
 	if k != nil {

@@ -24,6 +24,7 @@ const (
 	AnswerNone        AnswerKind = iota // no response; the zero Answer
 	AnswerFresh                         // it never belonged to a cluster
 	AnswerInitialised                   // it belongs to one
+	AnswerAwaiting                      // it has no data, and waits for a cluster that exists
 )
 
 // Answer is the response of one declared member to this process. It always comes from that member itself, and is not
@@ -43,10 +44,6 @@ type Answer struct {
 type Bootstrap struct {
 	Name        string
 	Incarnation ident.Incarnation
-	// Genesis is the record in this member's data directory; nil: fresh.
-	Genesis *Genesis
-	// HadLeader reports whether this member ever had a leader. Only read if Genesis is set.
-	HadLeader bool
 	// Declared are the members of the topology file in its order, including this one. Without a topology file, a
 	// member declares only itself.
 	Declared []Declared
@@ -65,7 +62,6 @@ const (
 	BootstrapWait   BootstrapAct = iota // ask again later; see Waiting
 	BootstrapMake                       // create and store Genesis, start as voter ID
 	BootstrapAdopt                      // store the Genesis of another member, start as voter ID
-	BootstrapServe                      // open the existing data, without asking other members
 	BootstrapRefuse                     // do not start; see Refusal. Ask again later: an operator may correct it
 )
 
@@ -106,12 +102,10 @@ func (e *BootstrapError) JoinInstead() bool {
 	return e.Code == BootstrapLostDisk || e.Code == BootstrapNotDeclared
 }
 
-// DecideBootstrap decides how a member starts, from its own data and the responses of the others.
+// DecideBootstrap decides how a member without data starts, from the responses of the others.
 //
 //	this member                         | the others                                  | decision
 //	------------------------------------+---------------------------------------------+------------------------
-//	initialised                         | anything                                    | serves
-//	initialised, never had a leader     | a majority of its voters has another genesis| refuses genesis_conflict
 //	fresh                               | one genesis has its name and incarnation    | adopts it
 //	fresh                               | two of them do                              | refuses genesis_conflict
 //	fresh                               | a genesis has its name, another incarnation | refuses lost_disk
@@ -125,40 +119,11 @@ func (e *BootstrapError) JoinInstead() bool {
 // voter is silent, so that the members cannot form two separate clusters. No member waits for a declared non-voter, but the
 // genesis that one has counts: the cluster exists.
 func DecideBootstrap(b Bootstrap) BootstrapDecision {
-	if b.Genesis != nil {
-		return b.decideInitialised()
-	}
 	if d, found := b.findGenesis(); found {
 		return d
 	}
 	b.Declared = slices.DeleteFunc(slices.Clone(b.Declared), func(d Declared) bool { return d.NonVoter })
 	return b.decideFresh()
-}
-
-// decideInitialised opens the existing data, unless the other members formed another cluster before this one ever had
-// a leader.
-func (b Bootstrap) decideInitialised() BootstrapDecision {
-	if b.HadLeader {
-		return BootstrapDecision{Act: BootstrapServe}
-	}
-	own := b.Genesis.ClusterID()
-	others := make(map[ident.ClusterID]int)
-	for _, m := range b.Genesis.Members {
-		a := b.Answers[m.Name]
-		if a.Kind != AnswerInitialised || a.Name != m.Name {
-			continue
-		}
-		g, err := DecodeGenesis(a.Genesis)
-		if err != nil || g.ClusterID() == own {
-			continue
-		}
-		others[g.ClusterID()]++
-		if n := others[g.ClusterID()]; n >= Majority(len(b.Genesis.Members)) {
-			return refuse(BootstrapGenesisConflict, "this member was initialized in cluster %s and never had a leader, but %d of its %d voters are in cluster %s",
-				own, n, len(b.Genesis.Members), g.ClusterID())
-		}
-	}
-	return BootstrapDecision{Act: BootstrapServe}
 }
 
 // findGenesis decides by the genesis records that other members hold. found is false when no record
@@ -238,6 +203,8 @@ func (b Bootstrap) notFresh(name string, a Answer) string {
 		return "no response: " + a.Detail
 	case a.Name != name:
 		return fmt.Sprintf("the response from its address is from %q", a.Name)
+	case a.Kind == AnswerAwaiting:
+		return "it has no data, and waits for a cluster that already exists; see its /readyz"
 	case a.Kind == AnswerInitialised:
 		return "its record of the cluster's creation is unreadable"
 	case a.Incarnation.IsZero() || b.incarnationTaken(name, a.Incarnation):

@@ -56,8 +56,6 @@ func TestDecideBirth_Table(t *testing.T) {
 	for _, tc := range []struct {
 		name     string
 		self     string
-		genesis  *Genesis
-		led      bool
 		declared []Declared // default: a, b, c
 		answers  map[string]Answer
 		seeds    []Answer
@@ -77,6 +75,8 @@ func TestDecideBirth_Table(t *testing.T) {
 		{name: "two members with one incarnation", self: "a", answers: map[string]Answer{"b": fresh("b"), "c": copied},
 			want: "wait b (another member has the same incarnation 02020202020202020202020202020202: was a data directory copied?), " +
 				"c (another member has the same incarnation 02020202020202020202020202020202: was a data directory copied?)"},
+		{name: "one waits for an existing cluster", self: "a", answers: map[string]Answer{"b": fresh("b"), "c": {Kind: AnswerAwaiting, Name: "c"}},
+			want: "wait c (it has no data, and waits for a cluster that already exists; see its /readyz)"},
 		{name: "another file", self: "a", answers: map[string]Answer{"c": mismatch},
 			want: "refuse topology_mismatch: c has another topology file or another --restore (digest 08" + strings.Repeat("00", 31) +
 				") than this member (digest 07" + strings.Repeat("00", 31) + ")"},
@@ -104,26 +104,12 @@ func TestDecideBirth_Table(t *testing.T) {
 			want: "refuse not_declared: cluster " + foreign.ClusterID().String() + ", to which q belongs, was created without a member named a"},
 		{name: "a genesis that cannot be read", self: "a", answers: map[string]Answer{"b": unreadable, "c": fresh("c")},
 			want: "wait b (its record of the cluster's creation is unreadable)"},
-
-		// Data is there.
-		{name: "serves alone", self: "b", genesis: &own, answers: nil, want: "serve"},
-		{name: "serves though all others are fresh", self: "b", genesis: &own,
-			answers: map[string]Answer{"a": fresh("a"), "c": fresh("c")}, want: "serve"},
-		{name: "one other genesis is no majority", self: "a", genesis: &own, answers: map[string]Answer{"b": initialised("b", other)}, want: "serve"},
-		{name: "outvoted before its first leader", self: "a", genesis: &own,
-			answers: map[string]Answer{"b": initialised("b", other), "c": initialised("c", other)},
-			want: "refuse genesis_conflict: this member was initialized in cluster " + own.ClusterID().String() +
-				" and never had a leader, but 2 of its 3 voters are in cluster " + other.ClusterID().String()},
-		{name: "two, each in another cluster, are no majority", self: "a", genesis: &own,
-			answers: map[string]Answer{"b": initialised("b", other), "c": initialised("c", abc(lostB))}, want: "serve"},
-		{name: "had a leader", self: "a", genesis: &own, led: true,
-			answers: map[string]Answer{"b": initialised("b", other), "c": initialised("c", other)}, want: "serve"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.declared == nil {
 				tc.declared = declared("a", "b", "c")
 			}
-			in := Bootstrap{Name: tc.self, Incarnation: incOf(tc.self), Genesis: tc.genesis, HadLeader: tc.led,
+			in := Bootstrap{Name: tc.self, Incarnation: incOf(tc.self),
 				Declared: tc.declared, Topology: [32]byte{7}, Answers: tc.answers, Seeds: tc.seeds}
 			answers := maps.Clone(tc.answers)
 			d := DecideBootstrap(in)
@@ -158,8 +144,6 @@ func sentence(d BootstrapDecision) string {
 		return "make as " + d.ID.String() + ": " + strings.Join(names, " ")
 	case BootstrapAdopt:
 		return "adopt as " + d.ID.String() + ": " + strings.Join(names, " ")
-	case BootstrapServe:
-		return "serve"
 	}
 	return "refuse " + d.Refusal.Error()
 }

@@ -24,6 +24,8 @@ type Candidate struct {
 	// NonVoter asks for the role of a non-voter, and HoldShards for copies of shards in that role. Both only count for a
 	// name that the roster does not have.
 	NonVoter, HoldShards bool
+	// Cluster is the only cluster that the candidate asks; zero: any.
+	Cluster ident.ClusterID
 }
 
 // CandidateError refuses a candidate because of a field of its request.

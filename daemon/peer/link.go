@@ -30,6 +30,11 @@ const (
 	// A lost peer is dialled at once, then after pauses that double from minPause to maxPause.
 	minPause = 20 * time.Millisecond
 	maxPause = time.Second
+	// maxRefusedPause applies while the peer's port refuses connections. A process that starts there with an empty disk
+	// must be called within CallWait, and a refused attempt costs little.
+	maxRefusedPause = 150 * time.Millisecond
+	// CallWait is how long a member that has begun to listen waits for the calls of its former peers.
+	CallWait = 500 * time.Millisecond
 	// steadyAfter is how long a session must last to count as a success.
 	steadyAfter = time.Second
 )
@@ -179,6 +184,14 @@ func (l *link) run() {
 			reached = false
 			l.net.opts.OnRefusedConnection(l.peer.ID)
 		}
+		if err.Failure == FailureRefused {
+			pause.d = min(pause.d, maxRefusedPause)
+		}
+		if r := err.Refusal; r != nil && r.Reason == ReasonWrongCluster && l.net.opts.OnOtherCluster != nil {
+			if reply, err := l.net.Probe(l.life, err.Addr, ProbeRequest{}); err == nil {
+				l.net.opts.OnOtherCluster(l.peer.ID, reply)
+			}
+		}
 		timer := time.NewTimer(pause.next())
 		select {
 		case <-timer.C:
@@ -249,6 +262,9 @@ func (l *link) addr() string {
 // handshake opens the stream and changes hellos.
 func (l *link) handshake(ctx context.Context, c *Conn) (grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame], Hello, *ConnectError) {
 	self := l.net.opts.Self()
+	if l.net.opts.Introduce != nil {
+		l.net.opts.Introduce(l.peer.ID, &self)
+	}
 	stream, err := peerpb.NewPeerClient(c).Stream(l.net.dialer.Outgoing(ctx))
 	if err != nil {
 		return nil, Hello{}, c.Explain(ctx, err, nil)

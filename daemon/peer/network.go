@@ -69,6 +69,10 @@ type Options struct {
 	// OnDuplicate is called when two processes with the identity of one member were found alive, with
 	// the hello of the second. It may be nil and must not block.
 	OnDuplicate func(Hello)
+	// Introduce completes the handshake with which a peer is called. OnOtherCluster gets the identity of a member of
+	// another cluster that responds at the address of a peer. Both may be nil and must not block.
+	Introduce      func(ident.MemberID, *Hello)
+	OnOtherCluster func(ident.MemberID, ProbeReply)
 	// OnClock gets the clock of a peer after each ping. It may be nil and must not block.
 	OnClock func(ident.MemberID, Clock)
 

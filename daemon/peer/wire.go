@@ -31,6 +31,9 @@ type Hello struct {
 	// Empty: an older binary.
 	Booted  []GroupPosition
 	History ident.History
+
+	Callee string // the name that the caller's roster has for the callee; empty: a reply, or an older binary
+	Since  int64  // when the sender's directory first got data, in Unix milliseconds; 0: not known
 }
 
 // Report says how far a replica is.
@@ -66,8 +69,8 @@ type ProbeRequest struct {
 
 // ProbeReply has the identity of the member that answers, also before the cluster is initialized.
 type ProbeReply struct {
-	Cluster        ident.ClusterID
-	ID             ident.MemberID // 0: never admitted to a cluster
+	Cluster        ident.ClusterID // if ID is 0, the existing cluster that the member waits for, if any
+	ID             ident.MemberID  // 0: never admitted to a cluster
 	Name           string
 	Incarnation    ident.Incarnation
 	Fresh          bool
@@ -154,6 +157,7 @@ func encodeHello(h Hello) *peerpb.Hello {
 		RosterVersion: h.RosterVersion, Capabilities: uint64(h.Capabilities), Version: h.Version,
 		GrpcAddr: h.GRPCAddr, HttpAddr: h.HTTPAddr,
 		Life: h.Life, Booted: encodePositions(h.Booted), History: encodeHistory(h.History),
+		Callee: h.Callee, Since: h.Since,
 	}
 }
 
@@ -173,6 +177,7 @@ func decodeHello(p *peerpb.Hello) (Hello, error) {
 		RosterVersion: p.GetRosterVersion(), Capabilities: ident.Capabilities(p.GetCapabilities()), Version: p.GetVersion(),
 		GRPCAddr: p.GetGrpcAddr(), HTTPAddr: p.GetHttpAddr(),
 		Life: p.GetLife(), Booted: decodePositions(p.GetBooted()), History: ident.History{Epoch: p.GetHistory().GetEpoch(), Nonce: p.GetHistory().GetNonce()},
+		Callee: p.GetCallee(), Since: p.GetSince(),
 	}
 	if h.Member == 0 {
 		return Hello{}, errors.New("hello: no member id")

@@ -21,7 +21,7 @@ func (s *Self) Local() api.LocalStatus {
 		GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr,
 		Phase: string(m.Phase), WaitingFor: []string{},
 		Ready: m.Ready, Checks: readyChecks(m), Groups: []api.GroupStatus{},
-		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now), Samples: s.vitals.Samples(1),
+		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now), Samples: s.vitals.Samples(1), Identity: &m.Identity,
 	}
 	out.JoinsAs = joinsAs(m)
 	out.JoinsWithShards = out.JoinsAs != "" && m.AsksShards

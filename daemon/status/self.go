@@ -97,7 +97,7 @@ func NewSelf(o Options) *Self {
 	}
 	s := &Self{opts: o, name: o.Member.Status().Name, vitals: vitals.NewRecorder(o.Now())}
 	if o.Metrics != nil {
-		o.Metrics.MustRegister(append(s.shardGauges(), s.spareGauge(), newInfo(s))...)
+		o.Metrics.MustRegister(append(s.shardGauges(), s.spareGauge(), s.otherClusterGauge(), newInfo(s))...)
 	}
 	return s
 }

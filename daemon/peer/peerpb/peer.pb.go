@@ -514,6 +514,8 @@ type Hello struct {
 	Life          uint64                 `protobuf:"fixed64,12,opt,name=life,proto3" json:"life,omitempty"`     // drawn at every start of the process; 0: an older binary
 	History       *History               `protobuf:"bytes,13,opt,name=history,proto3" json:"history,omitempty"` // absent: 0
 	Booted        []*GroupPosition       `protobuf:"bytes,14,rep,name=booted,proto3" json:"booted,omitempty"`   // as this process found them; absent: an older binary
+	Callee        string                 `protobuf:"bytes,15,opt,name=callee,proto3" json:"callee,omitempty"`   // the name that the caller's roster has for the callee; empty: a reply, or an older binary
+	Since         int64                  `protobuf:"varint,16,opt,name=since,proto3" json:"since,omitempty"`    // when the sender's directory first got data, in Unix milliseconds; 0: not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -644,6 +646,20 @@ func (x *Hello) GetBooted() []*GroupPosition {
 		return x.Booted
 	}
 	return nil
+}
+
+func (x *Hello) GetCallee() string {
+	if x != nil {
+		return x.Callee
+	}
+	return ""
+}
+
+func (x *Hello) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
 }
 
 // History changes when a cluster has lost its majority permanently, and continues with
@@ -1999,7 +2015,7 @@ const file_peer_proto_rawDesc = "" +
 	"\breleased\x18\x14 \x01(\x04R\breleased\"J\n" +
 	"\x05Batch\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12+\n" +
-	"\bmessages\x18\x02 \x03(\v2\x0f.raftpb.MessageR\bmessages\"\xdf\x03\n" +
+	"\bmessages\x18\x02 \x03(\v2\x0f.raftpb.MessageR\bmessages\"\x8d\x04\n" +
 	"\x05Hello\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\x04R\x06member\x12 \n" +
@@ -2016,7 +2032,9 @@ const file_peer_proto_rawDesc = "" +
 	"\thttp_addr\x18\v \x01(\tR\bhttpAddr\x12\x12\n" +
 	"\x04life\x18\f \x01(\x06R\x04life\x120\n" +
 	"\ahistory\x18\r \x01(\v2\x16.tidal.peer.v1.HistoryR\ahistory\x124\n" +
-	"\x06booted\x18\x0e \x03(\v2\x1c.tidal.peer.v1.GroupPositionR\x06booted\"5\n" +
+	"\x06booted\x18\x0e \x03(\v2\x1c.tidal.peer.v1.GroupPositionR\x06booted\x12\x16\n" +
+	"\x06callee\x18\x0f \x01(\tR\x06callee\x12\x14\n" +
+	"\x05since\x18\x10 \x01(\x03R\x05since\"5\n" +
 	"\aHistory\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05nonce\x18\x02 \x01(\x06R\x05nonce\"\x81\x01\n" +

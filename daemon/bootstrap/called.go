@@ -1,0 +1,44 @@
+package bootstrap
+
+import (
+	"cmp"
+	"log/slog"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer"
+)
+
+// Called records that a member of an existing cluster has called this one, which belongs to none, by its name. From
+// then on this member creates no cluster, also after a restart, and the caller is one of its seeds.
+func (s *Seeker) Called(h peer.Hello) {
+	s.mu.Lock()
+	s.mu.calledBy = cmp.Or(s.mu.calledBy, h.Cluster)
+	first := s.mu.calledBy
+	if h.Cluster == cmp.Or(s.opts.Cluster, first) {
+		s.mu.caller = []string{h.HTTPAddr}
+	}
+	s.mu.Unlock()
+	if s.opts.Dir.Awaited() == first {
+		return
+	}
+	if err := s.opts.Dir.SetAwaited(first); err != nil { // The next call tries again.
+		s.log.Warn("the cluster of a caller was not stored", slog.Any("err", err))
+	}
+}
+
+// Awaited returns the existing cluster that this member waits for. It is zero if there is none, or the member was admitted.
+func (s *Seeker) Awaited() ident.ClusterID {
+	if s.opts.Dir.Member().ID != 0 {
+		return ident.ClusterID{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.opts.Cluster, s.mu.calledBy)
+}
+
+// caller returns the HTTP address of the latest caller from the awaited cluster, if there is one.
+func (s *Seeker) caller() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.caller
+}

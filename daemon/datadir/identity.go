@@ -1,0 +1,74 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// awaitedName names the file with the id of the cluster that called this member while it had no data.
+const awaitedName = "awaited"
+
+func awaitedFormat() durable.Format { return durable.Format{Magic: "tidalAWT", Version: 1} }
+
+// Awaited returns the cluster that SetAwaited stored, or zero if there is none or the file cannot be read.
+func (d *Dir) Awaited() (id ident.ClusterID) {
+	content, _, _ := maybeRead(d.path, awaitedName, durable.EnvelopeBytes+int64(len(id)))
+	if b, err := awaitedFormat().Decode(awaitedName, content); err == nil {
+		copy(id[:], b)
+	}
+	return id
+}
+
+// SetAwaited stores that a member of an existing cluster has called this one. After an error it may be tried again.
+func (d *Dir) SetAwaited(id ident.ClusterID) error {
+	return d.replace(awaitedName, awaitedFormat().Encode(id[:]))
+}
+
+// Since returns when the directory first got data, in Unix milliseconds, or 0 if that is not known. The directory of
+// the groups is modified only then.
+func (d *Dir) Since() int64 {
+	info, err := d.opts.FS.Stat(d.path.of(groupsName))
+	if err != nil {
+		return 0
+	}
+	return max(info.ModTime().UnixMilli(), 0)
+}
+
+// WrongClusterError says that the directory belongs to another cluster than the configured one.
+type WrongClusterError struct{ Cluster, Asked ident.ClusterID }
+
+func (e *WrongClusterError) Error() string {
+	return fmt.Sprintf("it belongs to cluster %s, but cluster_id is %s: correct the setting, or move the directory away", e.Cluster, e.Asked)
+}
+
+// Adopt makes a copy of a data directory the original, so that Open no longer refuses it with a *CopiedError. It needs
+// no Options.Name. The error is os.ErrNotExist if the directory never had a member, or one of the other refusals of Open.
+//
+// The boot epoch stays as it is, so peers still recognize a copy that is older than the original.
+func Adopt(o Options) (err error) {
+	x, err := Examine(o.FS, o.Path)
+	if err != nil || !x.Named {
+		return errors.Join(append(x.Problems, err)...)
+	}
+	o.Name = x.Member.Name
+	if o, err = o.withDefaults(); err != nil {
+		return err
+	}
+	d := &Dir{opts: o, path: paths{fs: o.FS, root: o.Path}}
+	if d.lock, err = lock(o.FS, d.path.of(lockName)); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.lock.Close()) }()
+	f, err := d.look()
+	if err != nil {
+		return err
+	}
+	f.member.File = f.file
+	if _, err := decide(o.Name, f); err != nil {
+		return err
+	}
+	return d.writeMember(&f.member)
+}

@@ -1,0 +1,81 @@
+package member
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer"
+)
+
+// meetingLasts is how long a member of another cluster is reported after the last contact. Callers try every second.
+const meetingLasts = 10 * time.Second
+
+// meetings has the members of other clusters that have called this member, or were called by it.
+type meetings struct {
+	mu  sync.Mutex
+	all []meeting
+}
+
+type meeting struct {
+	api.OtherCluster
+	at time.Time
+}
+
+// add records a contact. Only a call shows that a cluster is the original, so a response does not take that back.
+func (m *meetings) add(other api.OtherCluster, now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.expire(now)
+	for i, x := range m.all {
+		if x.ClusterID == other.ClusterID && x.Member == other.Member {
+			m.all[i].at, m.all[i].Original = now, x.Original || other.Original
+			return
+		}
+	}
+	m.all = append(m.all, meeting{other, now})
+}
+
+func (m *meetings) recent(now time.Time) (others []api.OtherCluster) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.expire(now)
+	for _, x := range m.all {
+		others = append(others, x.OtherCluster)
+	}
+	return others
+}
+
+// expire drops old contacts. REQUIRES: mu held.
+func (m *meetings) expire(now time.Time) {
+	m.all = slices.DeleteFunc(m.all, func(x meeting) bool { return now.Sub(x.at).Abs() >= meetingLasts })
+}
+
+// refused records what a refused call shows about the caller's cluster.
+func (s *Handler) refused(h peer.Hello, reason string) {
+	named := h.Callee == s.dir.Member().Name
+	switch {
+	case reason == peer.ReasonNotInitialized && named:
+		s.seeker.Called(h)
+	case reason == peer.ReasonWrongCluster:
+		// A cluster that calls this member by its name had that name first, unless its data is newer. If the ages are
+		// not known and both rosters have the other member, neither cluster counts as the original.
+		since, mutual := s.dir.Since(), len(s.book.Roster().AllNamed(h.Name)) > 0
+		original := named && (h.Since < since || h.Since == since && !mutual)
+		s.met.add(api.OtherCluster{ClusterID: h.Cluster.String(), Member: h.Name, HTTPAddr: h.HTTPAddr, Original: original}, s.now())
+	}
+}
+
+// Introduce completes the handshake with which this member calls member id.
+func (s *Handler) Introduce(id ident.MemberID, h *peer.Hello) {
+	h.Callee, h.Since = s.book.Roster().NameOf(id), s.dir.Since()
+}
+
+// OtherCluster records that a member of another cluster responds at the address of member id.
+func (s *Handler) OtherCluster(id ident.MemberID, r peer.ProbeReply) {
+	if x, _ := s.book.Roster().Member(id); r.ID != 0 && r.Cluster != s.dir.Member().Cluster {
+		s.met.add(api.OtherCluster{ClusterID: r.Cluster.String(), Member: r.Name, HTTPAddr: x.HTTPAddr}, s.now())
+	}
+}
