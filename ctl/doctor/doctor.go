@@ -116,6 +116,7 @@ func Checks() []Check {
 		{Name: "no_leader", Severity: Page, Unit: Count, Limit: 1, Least: true, Command: "tidalctl status", measure: leaders},
 		{Name: "requests_fail", Severity: Page, Unit: Count, Limit: failingMinutesLimit, Command: "tidalctl status", measure: exceptNonVoters(ofUpkeep(failingMinutes))},
 		{Name: "none_to_spare", Severity: Page, Unit: Count, Limit: 1, Least: true, Command: "tidalctl status", measure: spare},
+		{Name: "other_cluster", Severity: Page, Unit: Count, Command: "tidalctl explain other_cluster", measure: reasons("other_cluster")},
 		{Name: "unresolved", Severity: Page, Unit: Count, Command: "tidalctl verify", measure: reasons("divergence_unresolved")},
 		{Name: "disk_full", Severity: Page, Unit: Count, Command: "tidalctl status", measure: exceptNonVoters(reasons("disk_full"))},
 		{Name: "shard_unavailable", Severity: Page, Unit: Count, Command: "tidalctl shards", measure: reasons("shard_unavailable")},
@@ -146,6 +147,7 @@ func Checks() []Check {
 		{Name: "versions_differ", Severity: Ticket, Unit: Count, Limit: 1, Command: "tidalctl version", measure: versions},
 		{Name: "faults", Severity: Ticket, Unit: Count, Command: "tidalctl heal --all", measure: reasons("fault_injected")},
 		{Name: "unnamed_keys", Severity: Warning, Unit: Count, Command: "tidalctl explain unnamed_keys", measure: unnamedKeys},
+		{Name: "cluster_id", Severity: Warning, Unit: Count, Command: "tidalctl explain cluster_id", measure: withoutClusterID},
 	}
 }
 
@@ -197,14 +199,15 @@ func leaders(s Input) measured {
 	return measured{value: new(int64(1)), members: []string{*s.Leader}}
 }
 
-// spare counts the voters that can fail before writes stop or a shard has no copy.
+// spare counts the voters that can fail before writes stop or a shard has no copy. A healthy cluster without one to spare
+// was configured that way, so no repair helps.
 func spare(s Input) measured {
 	q := s.Quorum
 	detail := fmt.Sprintf("%d of %d voters up, need %d", q.Up, q.Voters, q.Needed)
 	if copies, limits := s.LimitingCopies(); limits {
 		detail += "; " + words.ShardCopies(copies)
 	}
-	return measured{value: new(int64(q.Spare)), detail: detail}
+	return measured{value: new(int64(q.Spare)), detail: detail, minor: s.Health.Level == api.HealthOK}
 }
 
 // reasons counts what the members themselves found, and gave as a reason for the cluster's health.
@@ -333,4 +336,15 @@ func unnamedKeys(s Input) measured {
 		}
 	}
 	return m
+}
+
+// withoutClusterID counts the members that could create a second cluster after they have lost their disks.
+func withoutClusterID(s Input) measured {
+	var found tally
+	for _, r := range s.Regions {
+		if id := r.Identity; id != nil && id.Declared && id.Configured == "" && s.ClusterID != "" {
+			found.add(r.Name, "set cluster_id: "+s.ClusterID)
+		}
+	}
+	return found.measured()
 }

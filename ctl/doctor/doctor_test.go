@@ -63,10 +63,16 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"nothing", func(*doctor.Input) {}, ""},
 		{"no leader", func(s *doctor.Input) { s.Leader = nil }, "no_leader page 0 tidalctl status\n"},
 		{"a voter is down", func(s *doctor.Input) {
-			s.Quorum.Up, s.Quorum.Spare = 2, 0
+			s.Quorum.Up, s.Quorum.Spare, s.Health.Level = 2, 0, api.HealthDegraded
 			s.Regions[1] = api.Region{Name: "b", Role: api.RoleVoter, LagEvents: new(uint64(5000))}
 			reason("member_unreachable")(s)
 		}, "none_to_spare page 0 tidalctl status\nunreachable ticket 1 tidalctl status\n"},
+		{"a single voter", func(s *doctor.Input) { s.Quorum = api.Quorum{Voters: 1, Up: 1, Needed: 1} }, "none_to_spare warning 0 tidalctl status\n"},
+		{"another cluster", reason("other_cluster"), "other_cluster page 1 tidalctl explain other_cluster\n"},
+		{"one declared voter lacks cluster_id", func(s *doctor.Input) {
+			s.ClusterID = "c1"
+			s.Regions[0].Identity, s.Regions[1].Identity, s.Regions[2].Identity = &api.Identity{Declared: true}, &api.Identity{Declared: true, Configured: "c1"}, &api.Identity{}
+		}, "cluster_id warning 1 tidalctl explain cluster_id\n"},
 		{"a non-voter is well", nonVoter(func(*api.Region) {}, ""), ""},
 		{"a non-voter is down", nonVoter(func(r *api.Region) { r.Reachable = false }, "member_unreachable"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"a non-voter is cut off", nonVoter(func(r *api.Region) { r.Partitioned = true }, "member_partitioned"), "non_voter_reads ticket 1 tidalctl status\n"},

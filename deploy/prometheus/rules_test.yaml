@@ -15,6 +15,22 @@ tests:
           - exp_labels: {severity: page, job: tidal}
             exp_annotations: {summary: "tidal has no leader: it takes no writes.", command: tidalctl status}
 
+  - name: one member is called by another cluster, until that is stopped
+    interval: 15s
+    input_series:
+      - {series: 'tidal_peer_other_cluster_members{job="tidal", instance="a"}', values: '0x3 1x11 0x8'}
+      - {series: 'tidal_peer_other_cluster_members{job="tidal", instance="b"}', values: '0x24'}
+    alert_rule_test:
+      - {eval_time: 90s, alertname: TidalOtherCluster}
+      - eval_time: 3m
+        alertname: TidalOtherCluster
+        exp_alerts:
+          - exp_labels: {severity: page, job: tidal}
+            exp_annotations:
+              summary: "tidal meets another cluster at the address of a member: clients may write to both."
+              command: tidalctl explain other_cluster
+      - {eval_time: 5m, alertname: TidalOtherCluster}
+
   - name: leadership moves
     interval: 15s
     input_series:

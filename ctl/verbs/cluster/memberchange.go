@@ -141,6 +141,9 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 						if lost := copiesAfter(s, v.name, name, holdShards); lost != "" {
 							lines = append(lines, "Warning: "+lost+".")
 						}
+						if advice := clusterIDAdvice(s, v.name, name); advice != "" {
+							lines = append(lines, "Warning: "+advice+".")
+						}
 						return append(lines, fmt.Sprintf(v.effect, name))
 					},
 					Do: func(ctx context.Context) (api.MemberChanged, client.Source, error) {
@@ -278,6 +281,9 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 		}
 		if lost := copiesAfter(s, c.Verb, c.Name, holdShards); lost != "" {
 			v.Notes = append(v.Notes, "warning: "+lost)
+		}
+		if advice := clusterIDAdvice(s, c.Verb, c.Name); advice != "" {
+			v.Notes = append(v.Notes, "warning: "+advice)
 		}
 		v.Sections = kit.ChecksTable(c.Checks)
 		return v

@@ -50,6 +50,14 @@ spec:
             summary: "One more failure stops the writes of {{ $labels.job }}, or leaves a shard without a copy."
             command: tidalctl status
 
+        - alert: TidalOtherCluster
+          expr: max by (job) (tidal_peer_other_cluster_members) > 0
+          for: 1m
+          labels: {severity: page}
+          annotations:
+            summary: "{{ $labels.job }} meets another cluster at the address of a member: clients may write to both."
+            command: tidalctl explain other_cluster
+
         - alert: TidalShardUnavailable
           expr: max by (job) (tidal_shard_unavailable) > 0
           for: 1m

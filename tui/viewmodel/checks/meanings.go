@@ -5,6 +5,7 @@ package checks
 var meanings = map[string]struct{ calm, text string }{
 	"no_leader":           {"the cluster has a leader", "Only a leader accepts writes. An election needs a majority of the voters, and normally takes about a second."},
 	"none_to_spare":       {"a member can fail", "Counts the members that can fail before writes stop or a shard has no copy. At 0, postpone restarts and upgrades."},
+	"other_cluster":       {"no second cluster responds", "Two clusters with one peer key meet at the address of a member. Clients may write to both, so stop the one that was created by mistake."},
 	"unresolved":          {"no states are in dispute", "Members have different states at the same log index, and no majority decides between them. An operator must choose the member to trust."},
 	"disk_full":           {"all disks accept writes", "A member whose free space is below its reserve accepts only deletions. It continues automatically when there is room again."},
 	"shard_unavailable":   {"every shard has a copy", "No copy of a shard responds, so feeds and searches lack its items. Start a member that has a copy."},
@@ -36,4 +37,5 @@ var meanings = map[string]struct{ calm, text string }{
 	"feed_expiring":       {"no change feed expires soon", "A feed has used 80% of the log that is kept for it. Let its consumer catch up, or raise feeds.retain_bytes."},
 	"feed_behind":         {"consumers of feeds keep up", "Measures the age of the oldest change that a consumer has not confirmed. Paused feeds do not count."},
 	"unnamed_keys":        {"no API key lacks a name", "An API key without a name permits everything, and events cannot say who used it."},
+	"cluster_id":          {"no member can start over", "Without the setting cluster_id, declared voters that lose their disks can create a second, empty cluster."},
 }

@@ -1,0 +1,29 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// clusterIDAdvice recommends the setting cluster_id if a demotion leaves no voter that the topology file declares, and a
+// declared member lacks the setting. It is empty otherwise, or if s is nil.
+func clusterIDAdvice(s *api.Status, verb, name string) string {
+	if s == nil || verb != "demote" {
+		return ""
+	}
+	unset := false
+	for _, r := range s.Regions {
+		if r.Identity == nil || !r.Identity.Declared {
+			continue
+		}
+		if r.Role == api.RoleVoter && r.Name != name {
+			return ""
+		}
+		unset = unset || r.Identity.Configured == ""
+	}
+	if !unset {
+		return ""
+	}
+	return fmt.Sprintf("no member of the topology file is known to remain a voter, so with empty disks they could create a second cluster; set cluster_id: %s there", s.ClusterID)
+}
