@@ -16,7 +16,7 @@ func (d *Daemon) makeFeedRounds(feeds *feed.Source, cluster *status.Cluster) {
 	feeds.KeepFrom = func(percent int64) uint64 {
 		c := d.opts.Config
 		kept := max(c.Feeds.RetainBytes, c.Replication.LogKeep)
-		if disk := d.member.Status().Disk; disk.FreeBytes < 2*disk.ReserveBytes { // Then no log is kept for feeds.
+		if d.member.Disk().ShortBytes() > 0 { // Then no log is kept for feeds.
 			kept = c.Replication.LogKeep
 		}
 		return d.member.LogKeepFrom(kept / 100 * percent)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/postings"
-	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -96,25 +95,6 @@ func (t *txn) setTerms(c *entity.Collection, number uint32, attrs []byte, create
 	}
 	t.terms.set(item, e)
 	return nil
-}
-
-// TermBytes returns the size of the terms under which an item is in the index; 0: it is not.
-func TermBytes(view *state.View, c entity.CollectionID, id string) (uint64, error) {
-	var row entity.Row
-	record, ok, err := view.Get(entity.AppendRowKey(nil, c, id))
-	if err == nil && ok {
-		err = row.Decode(record)
-	}
-	if err == nil && row.Number != 0 {
-		record, _, err = view.Get(entity.AppendTermsKey(nil, c, row.Number))
-		if err == nil {
-			return uint64(len(record)), nil
-		}
-	}
-	if err != nil {
-		return 0, fmt.Errorf("read the terms of item %q: %w", id, err)
-	}
-	return 0, nil
 }
 
 // commitTerms writes the terms of items that changed, and how that changes postings.

@@ -497,11 +497,11 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 		}
 		return true, nil
 	}
-	most, deletions := batchLimits(m.opts.free(), m.opts.Reserve())
-	if most == 0 || m.yields() {
+	free := m.opts.free()
+	if free < m.opts.Reserve()/2 { // the mark at which the member refuses all writes
 		return false, errNoRoom
 	}
-	entries, err := r.Entries(lo, end, most)
+	entries, err := r.Entries(lo, end, readBytes)
 	if err != nil {
 		return false, fmt.Errorf("read the log from index %d on: %w", lo, err)
 	}
@@ -510,7 +510,7 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 		return false, err
 	}
 	f := m.feeder(live...)
-	f.MaxDeletions = deletions
+	f.MaxDeletions = free/deletionBytes + 1
 	if !m.opts.Foreground {
 		f.Parallel = len(live)
 	}

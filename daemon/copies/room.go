@@ -4,35 +4,20 @@ import (
 	"errors"
 	"math"
 	"slices"
+
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// Copies apply entries after these were accepted, and index their items at once. So they take smaller steps on a disk that is almost full,
-// and stop before it overflows; the log keeps what they need meanwhile.
+// Copies apply entries after these were accepted, and index their items at once. So they stop before the disk overflows; the log keeps
+// what they need meanwhile.
 const (
-	// batchShare is the part of the free space that the entries of one batch may have. Their items take several times as much.
-	batchShare = 32
-	// deletionBytes is what a deletion counts for: the index notes the removal of each term of an item, which may be this large.
-	deletionBytes = 64 << 10
+	// deletionBytes is the free space for each deletion of an item in a batch: the index notes the removal of each of its terms.
+	deletionBytes = 2 << 20
 	// indexReserves is how many times Options.Reserve must be free for indexing that no entry waits for. Clients need as much to write.
 	indexReserves = 2
 )
 
 var errNoRoom = errors.New("the disk is almost full")
-
-// batchLimits returns about how much of the log the copies apply in one batch with so much free space, and how many deletions of items.
-// Both are 0 below the mark at which the member refuses all writes.
-func batchLimits(free, reserve uint64) (bytes, deletions uint64) {
-	if free < reserve/2 {
-		return 0, 0
-	}
-	return min(max(free/batchShare, 1), readBytes), max(free/batchShare/deletionBytes, 1)
-}
-
-// yields reports whether the copies must wait for the space of deleted data. On a full disk, the compactions that free it leave no room
-// for those of another copy.
-func (m *Manager) yields() bool {
-	return slices.ContainsFunc(m.all(), func(h *held) bool { return h.alive() && h.store.Reclaiming() }) && m.opts.below(indexReserves)
-}
 
 // LagBytes returns about the size of the entries that the replica has applied and the copies have not.
 func (m *Manager) LagBytes() uint64 {
@@ -45,6 +30,38 @@ func (m *Manager) LagBytes() uint64 {
 	}
 	applied := r.AppliedBytes()
 	return applied - min(applied, m.stored.Load())
+}
+
+// Bytes returns the size of the copies on this member.
+func (m *Manager) Bytes() (bytes uint64) {
+	for _, h := range m.all() {
+		bytes += uint64(m.opts.size(h.number))
+	}
+	return bytes
+}
+
+// GiveUp deletes the copies on this member. Those that the placement names are fetched again. REQUIRES: the replica is closed.
+func (m *Manager) GiveUp() (err error) {
+	m.turn.Lock()
+	defer m.turn.Unlock()
+	all := m.all()
+	m.keep(nil)
+	for _, h := range all {
+		err = errors.Join(err, h.close(), m.attempt(h.number, func() error { return m.opts.discard(h.number) }))
+	}
+	return err
+}
+
+// Covered reports whether each shard has a copy on a sound member that can continue with a log that begins at first. Copies that
+// were given up could not, so their last reports do not count.
+func (m *Manager) Covered(sound map[ident.MemberID]bool, first uint64) bool {
+	p := m.Placement()
+	for i := range p.Shards {
+		if !slices.ContainsFunc(m.Holders(p, i+1), func(h Holder) bool { return sound[h.Member] && !h.Late && h.Applied+1 >= first }) {
+			return false
+		}
+	}
+	return true
 }
 
 // free returns the free space of the disk in bytes; math.MaxUint64 if the file system does not say.

@@ -160,9 +160,6 @@ func (d *Data) Begin(ctx context.Context, w proxy.Write) (wait func() (proxy.Wri
 	if err := d.Shards.admit(r, w.Data); err != nil {
 		return nil, err
 	}
-	if err := d.checkDeletions(ctx, w.Data); err != nil {
-		return nil, err
-	}
 	ack := consensus.AckQuorum
 	if w.Ack == api.AckLeader && !facts.Keyed {
 		ack = consensus.AckLeader

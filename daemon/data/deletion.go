@@ -62,6 +62,14 @@ func (d *Data) deleteIDs(ctx context.Context, list ListRequest, key *[16]byte) (
 	return out, &res, err
 }
 
+// DeletionsAtOnce returns how many items one write should delete, see space.Disk.ItemsAtOnce.
+func (d *Data) DeletionsAtOnce() int {
+	if d.opts.Disk == nil {
+		return api.MaxRecords
+	}
+	return int(d.opts.Disk().ItemsAtOnce())
+}
+
 // deleteMatches deletes the items of one page of a list that still match when their records are queued.
 func (d *Data) deleteMatches(ctx context.Context, list ListRequest) (api.Deletion, *proxy.Written, error) {
 	w, err := d.watch(ctx, watched{collection: list.Collection})
@@ -70,13 +78,8 @@ func (d *Data) deleteMatches(ctx context.Context, list ListRequest) (api.Deletio
 	}
 	defer d.watches.remove(w)
 	list.Read = Read{MinIndex: w.barrier.Index}
+	list.Limit = min(list.Limit, d.DeletionsAtOnce())
 	found, _, err := d.Items(ctx, list)
-	if err == nil {
-		list.Limit, err = d.deletable(ctx, list.Collection, found.Items)
-	}
-	if err == nil && list.Limit < len(found.Items) {
-		found, _, err = d.Items(ctx, list) // for the cursor of the shorter page
-	}
 	if err != nil {
 		return api.Deletion{}, nil, err
 	}

@@ -144,6 +144,17 @@ func (g *Group) empty() error {
 	return durable.MkdirAll(fs, g.dir, dirPerm)
 }
 
+// Empty durably removes the files in dir. The directory stays, because the marker names it.
+func (g *Group) Empty(dir string) error {
+	fs := g.d.opts.FS
+	names, err := fs.List(dir)
+	slices.Sort(names)
+	for _, name := range names {
+		err = errors.Join(err, fs.RemoveAll(fs.PathJoin(dir, name)))
+	}
+	return errors.Join(err, durable.SyncDir(fs, dir))
+}
+
 // moveMarker makes gen the current generation: the one commit point.
 func (g *Group) moveMarker(gen Generation) (err error) {
 	marker, _, err := atomicfs.LocateMarker(markerFS{g.d.opts.FS}, g.dir, markerName)

@@ -37,7 +37,7 @@ func (g *Group) Kept() ([]Kept, error) {
 				k.Since, k.Reason = ms, reason
 			}
 		}
-		if k.Bytes, err = g.sizeOf(g.path(name)); err != nil {
+		if k.Bytes, err = g.SizeOf(g.path(name)); err != nil {
 			return nil, err
 		}
 		all = append(all, k)
@@ -46,8 +46,8 @@ func (g *Group) Kept() ([]Kept, error) {
 	return all, nil
 }
 
-// sizeOf adds up the files in a directory and below. It skips files that are removed at the same time.
-func (g *Group) sizeOf(dir string) (bytes int64, err error) {
+// SizeOf adds up the files in a directory and below. It skips files that are removed at the same time.
+func (g *Group) SizeOf(dir string) (bytes int64, err error) {
 	fs := g.d.opts.FS
 	names, err := fs.List(dir)
 	if err != nil {
@@ -61,7 +61,7 @@ func (g *Group) sizeOf(dir string) (bytes int64, err error) {
 		case err != nil:
 			return 0, fmt.Errorf("stat %s: %w", path, err)
 		case info.IsDir():
-			below, err := g.sizeOf(path)
+			below, err := g.SizeOf(path)
 			if err != nil {
 				return 0, err
 			}

@@ -238,20 +238,16 @@ func (st *stream) finish(err error) {
 	_ = st.write(st.end)
 }
 
-// read makes parts of the lines until they end. A part goes when it is full, when it deletes as much as the disk has
-// room for, or when the next line is not there yet: a lone line waits for nothing, and while parts are under way lines gather.
+// read makes parts of the lines until they end. A part goes when it is full, which is sooner on a disk that is short of
+// space, or when the next line is not there yet: a lone line waits for nothing, and while parts are under way lines gather.
 func (st *stream) read(ctx context.Context) error {
-	p, deletions := st.newPart(), st.s.data.Deletions()
+	p, most := st.newPart(), st.s.data.DeletionsAtOnce()
 	for {
-		records := p.out.Count()
 		err := st.readLine(p)
-		if p.out.Count() > records {
-			_ = deletions.Add(ctx, p.out.Last()) // Begin reads the same, and reports the error
-		}
 		if err != nil && p.last == 0 {
 			return ended(err)
 		}
-		if err == nil && p.out.Len() < partBytes && p.out.Count() < api.MaxRecords && len(p.refused) < api.MaxRecords && !deletions.Enough() && st.ready() {
+		if err == nil && p.out.Len() < partBytes && p.out.Count() < most && len(p.refused) < api.MaxRecords && st.ready() {
 			continue
 		}
 		st.room.enter()
@@ -263,7 +259,7 @@ func (st *stream) read(ctx context.Context) error {
 		if p.err != nil {
 			return errEnded
 		}
-		p, deletions = st.newPart(), st.s.data.Deletions()
+		p, most = st.newPart(), st.s.data.DeletionsAtOnce()
 	}
 }
 

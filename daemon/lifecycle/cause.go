@@ -22,6 +22,7 @@ type Cause string
 const (
 	CauseDivergent        Cause = "divergent"          // its state is not what a majority of the voters has
 	CauseStateError       Cause = "state_error"        // the state could not be read or written, or is not what was written
+	CauseNoRoom           Cause = "no_room"            // the state was deleted to make room for a snapshot
 	CauseUpgradeRequired  Cause = "upgrade_required"   // the log holds a record that this binary does not know
 	CauseLogCorrupt       Cause = "log_corrupt"        // a bad record before a good one, a hole, a missing segment
 	CauseLogWrite         Cause = "log_write"          // the log's writer failed: nothing more is acknowledged
@@ -52,7 +53,7 @@ func (c Cause) Conduct() Conduct {
 	switch c {
 	case CauseDivergent:
 		return Conduct{Votes: true, Applies: true, LastResort: true, Heals: true}
-	case CauseStateError:
+	case CauseStateError, CauseNoRoom:
 		return Conduct{Votes: true, LastResort: true, Heals: true}
 	case CauseUpgradeRequired: // the data is sound, the binary is old
 		return Conduct{Votes: true, LastResort: true}
@@ -93,7 +94,7 @@ func (c Cause) gravity() gravity {
 func Causes() []Cause {
 	return []Cause{
 		CauseDivergent, CauseStateError, CauseUpgradeRequired, CauseLogCorrupt, CauseLogWrite, CauseCommittedMissing,
-		CauseAmnesia, CauseVotesBehind, CauseDuplicate, CauseFormerHistory, CauseAssertion,
+		CauseAmnesia, CauseVotesBehind, CauseDuplicate, CauseFormerHistory, CauseAssertion, CauseNoRoom,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
 // Reasons for a reseed that are no quarantine.
@@ -28,7 +29,7 @@ const (
 //
 //	reason                                      an opening                ends with
 //	log_compacted, operator                     opens the replica         a reseed
-//	divergent                                   opens it, quarantined     a reseed
+//	divergent, no_room                          opens it, quarantined     a reseed
 //	state_error                                 reads the whole state     a sound state, or a reseed
 //	log_write                                   opens it if the log       that opening, or a reseed
 //	                                            holds what was durable
@@ -58,6 +59,7 @@ type decision struct {
 		phase   ReseedPhase    // of the reseed
 		refused string         // why the reseed waits for a permission; empty: it does not
 		failure string         // why the last attempt did not succeed
+		need    uint64         // see ReseedStatus.NeedBytes
 	}
 }
 
@@ -98,7 +100,7 @@ func (d *decision) take(reason, detail string, last ident.EntryID) error {
 		d.displaced = d.now()
 	}
 	d.set(&datadir.Reseed{
-		Reason: reason, Since: d.opts.Now().UnixMilli(), Term: d.opts.Dir.Vote(0).Term, Obsolete: gen, Keep: graver > gravityNone,
+		Reason: reason, Since: d.opts.Now().UnixMilli(), Term: d.opts.Dir.Vote(0).Term, Obsolete: gen, Keep: graver > gravityNone && reason != string(CauseNoRoom),
 		Last: last, Detail: detail,
 	}, false)
 	d.unsaved = true
@@ -331,7 +333,10 @@ func (d *decision) attempted(err error) {
 	}
 	d.mu.Lock()
 	pending := d.mu.is != nil
-	d.mu.refused, d.mu.failure = why, failure
+	d.mu.refused, d.mu.failure, d.mu.need = why, failure, 0
+	if noRoom, ok := errors.AsType[*snapshot.NoRoomError](err); ok {
+		d.mu.need = noRoom.Need
+	}
 	d.mu.Unlock()
 	refused := 0.0
 	if pending && why != "" {
@@ -345,7 +350,7 @@ func (d *decision) status() *ReseedStatus {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if r := d.mu.is; r != nil && Cause(r.Reason).gravity() < gravityForever {
-		return &ReseedStatus{Reason: r.Reason, Since: time.UnixMilli(r.Since), Phase: d.mu.phase, Refused: d.mu.refused, Failure: d.mu.failure}
+		return &ReseedStatus{Reason: r.Reason, Since: time.UnixMilli(r.Since), Phase: d.mu.phase, Refused: d.mu.refused, Failure: d.mu.failure, NeedBytes: d.mu.need}
 	}
 	return nil
 }

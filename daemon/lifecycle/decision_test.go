@@ -35,7 +35,7 @@ func TestDecision_TheGravestCounts(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if r, _, err := k.files.Reseed(); err != nil || r.Reason != string(want) || r.Keep != (want.gravity() > gravityNone) {
+			if r, _, err := k.files.Reseed(); err != nil || r.Reason != string(want) || r.Keep != (want.gravity() > gravityNone && want != CauseNoRoom) {
 				t.Errorf("%s, then %s: %+v, %v, want %s", first, then, r, err, want)
 			}
 		}
@@ -154,7 +154,7 @@ func TestReseed_MakesRoom(t *testing.T) {
 	if len(l.status().Kept) != 1 {
 		t.Fatalf("kept: %+v", l.status().Kept)
 	}
-	if err := makeRoom(l.Maintainer); err != nil || len(l.status().Kept) != 0 {
+	if err := l.reseeder.tidy(); err != nil || len(l.status().Kept) != 0 {
 		t.Errorf("a snapshot does not fit, and %+v is still kept, %v", l.status().Kept, err)
 	}
 }

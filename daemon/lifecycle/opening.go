@@ -183,6 +183,9 @@ func (m *Maintainer) tryOpen(o *Opening, verify func(*state.Store) error) error 
 	if err := m.restore(o, gen); err != nil {
 		return err
 	}
+	if store.IsStandIn() {
+		r.Fail(&storedError{CauseNoRoom, "it was deleted to make room for a snapshot"})
+	}
 	// Only now: the current generation opened.
 	if err := m.settle(gen); err != nil {
 		return err

@@ -88,8 +88,8 @@ func (p *permits) opened(id ident.MemberID) {
 	}
 }
 
-// Permit says whether the voter asker may close its replica to have its data replaced, as the leader sees it.
-func (s *supplier) Permit(ctx context.Context, asker ident.MemberID) (peer.PermitReply, error) {
+// Permit says whether a member may close its replica to have its data replaced, as the leader sees it.
+func (s *supplier) Permit(ctx context.Context, r peer.PermitRequest) (peer.PermitReply, error) {
 	o := s.current.Participating()
 	if o == nil {
 		return peer.PermitReply{}, fmt.Errorf("the replica is not open on %s", s.opts.Name)
@@ -98,7 +98,10 @@ func (s *supplier) Permit(ctx context.Context, asker ident.MemberID) (peer.Permi
 	if now.State != raft.StateLeader {
 		return peer.PermitReply{}, &replica.NotLeaderError{Term: now.Term, Leader: now.Leader}
 	}
-	p := permission{self: s.opts.Self, asker: asker, conf: now.Conf}
+	p := permission{self: s.opts.Self, asker: r.Hello.Member, conf: now.Conf}
+	if r.GiveUp && !s.dispensable(ctx, now, p.asker) {
+		return peer.PermitReply{Refused: "without its state, no majority would have all data, or a shard would have no copy", Term: now.Term}, nil
+	}
 	roster := s.opts.Cluster.Roster()
 	var others []ident.MemberID
 	for _, x := range now.Progress {

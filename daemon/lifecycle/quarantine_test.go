@@ -20,6 +20,7 @@ func TestCause_Conduct(t *testing.T) {
 		CauseDivergent:        {Votes: true, Applies: true, LastResort: true, Heals: true},
 		CauseStateError:       {Votes: true, Applies: false, LastResort: true, Heals: true},
 		CauseUpgradeRequired:  {Votes: true, Applies: false, LastResort: true, Heals: false},
+		CauseNoRoom:           {Votes: true, Applies: false, LastResort: true, Heals: true},
 		CauseLogCorrupt:       {Heals: true},
 		CauseLogWrite:         {Heals: true},
 		CauseCommittedMissing: {Heals: true},

@@ -72,6 +72,8 @@ type reseeder struct {
 	// away; unfit the snapshots in a row that were installed and did not open. Each attempt is one of them at most:
 	// counted twice, the turn would pass over every other member.
 	stuck, unfit int
+	// compacted is set if the leader has reported, during this reseed, that its log no longer reaches back to this member.
+	compacted bool
 	// tail is fetched after a snapshot that replaces the log.
 	tail tail
 	// failed: the last attempt did, since the last round.
@@ -152,7 +154,9 @@ func (r *reseeder) reseed(ctx context.Context) error {
 		return errReopens
 	}
 	o, pending := r.m.Current(), d.now()
-	if o == nil || !asked && pending == nil {
+	r.compacted = asked || r.compacted && pending != nil
+	starved := r.starved()
+	if o == nil || !asked && !starved && pending == nil {
 		return nil
 	}
 	if pending != nil && o.Quarantine == nil && r.m.opts.Cluster.Roster().Alone(r.m.opts.Self) {
@@ -166,7 +170,7 @@ func (r *reseeder) reseed(ctx context.Context) error {
 	}
 	d.enter(PhaseFindSource)
 	src, err := r.source(ctx, o)
-	if err == nil && pending == nil {
+	if err == nil && pending == nil && !starved {
 		var needed bool
 		if needed, err = snapshot.Needed(ctx, src, r.request(o, reasonCompacted)); err == nil && !needed {
 			return nil // a message from before the last install, or a leader that has changed
@@ -195,10 +199,14 @@ func (r *reseeder) reseed(ctx context.Context) error {
 func (r *reseeder) carryOut(ctx context.Context, o *Opening, pending *datadir.Reseed, src source) error {
 	q := r.request(o, pending.Reason)
 	forced := q.Always
-	if !o.TakesPart() {
-		if r.m.opts.Space.Now().Exhausted { // with room the data may be opened again, and without it nothing can replace it
+	if r.m.opts.Space.Now().Exhausted {
+		if !o.TakesPart() { // with room the data may be opened again, and without it nothing can replace it
 			return errDiskFull
 		}
+		// No snapshot is requested, because its source would keep the files of deleted data for as long as it offers one.
+		return r.makeRoom(ctx, src, 0)
+	}
+	if !o.TakesPart() {
 		if err := r.raiseBarrier(ctx, src); err != nil {
 			return err
 		}
@@ -212,10 +220,13 @@ func (r *reseeder) carryOut(ctx context.Context, o *Opening, pending *datadir.Re
 	}
 	r.m.decision.enter(PhaseFetch)
 	a, err := r.fetch(ctx, from, q)
+	if noRoom, ok := errors.AsType[*snapshot.NoRoomError](err); ok {
+		return r.makeRoom(ctx, src, noRoom.Need)
+	}
+	if vfs.IsNoSpaceError(err) {
+		return errors.Join(err, r.tidy())
+	}
 	if err != nil {
-		if _, noRoom := errors.AsType[*snapshot.NoRoomError](err); noRoom || vfs.IsNoSpaceError(err) {
-			err = errors.Join(err, makeRoom(r.m))
-		}
 		return err
 	}
 	if a == nil || !forced && r.overtook(a) {
@@ -231,13 +242,6 @@ func (r *reseeder) carryOut(ctx context.Context, o *Opening, pending *datadir.Re
 	}
 	r.m.decision.enter(PhaseInstall)
 	return r.install(a, src)
-}
-
-// makeRoom deletes the part of a snapshot that did not fit, and what earlier quarantines kept, for the next attempt.
-func makeRoom(m *Maintainer) error {
-	m.reseeder.endFetch()
-	_, err := m.ClearKept()
-	return err
 }
 
 // overtook reports whether the replica came further by the log, of a new leader, while the snapshot was fetched.
@@ -433,7 +437,12 @@ func (r *reseeder) permitted(ctx context.Context, leader source) error {
 	if s.Leader == r.m.opts.Self {
 		return r.yield(ctx, o)
 	}
-	reply, err := r.m.opts.Network.Permit(ctx, leader.Addr, peer.PermitRequest{Hello: r.m.opts.Cluster.Hello()})
+	return r.permit(ctx, leader, false)
+}
+
+// permit asks the leader for a permit. giveUp is as in peer.PermitRequest.
+func (r *reseeder) permit(ctx context.Context, leader source, giveUp bool) error {
+	reply, err := r.m.opts.Network.Permit(ctx, leader.Addr, peer.PermitRequest{Hello: r.m.opts.Cluster.Hello(), GiveUp: giveUp})
 	if err != nil {
 		return fmt.Errorf("ask for a permit: %w", err)
 	}

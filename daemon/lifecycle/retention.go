@@ -106,7 +106,7 @@ func (s *supplier) probeAgain(o *Opening, peer ident.MemberID) {
 // feedsNeed returns the first log entry that is kept for the consumers of change feeds, and for a backup that follows the
 // log; 0: none is. A disk that is almost full is for writes: the feeds expire before the member refuses any.
 func (s *supplier) feedsNeed(o *Opening) uint64 {
-	if d := s.opts.Space.Now(); d.FreeBytes < 2*d.ReserveBytes {
+	if s.opts.Space.Now().ShortBytes() > 0 {
 		return 0
 	}
 	index, needed, err := feed.NeedFrom(o.Replica, s.opts.ClusterID)
@@ -134,6 +134,11 @@ type Copies interface {
 	// Distrust replaces the copies of this member by those of others, if there are some: its state was divergent, and said which
 	// records had no effect.
 	Distrust()
+	// Covered reports whether each shard has a copy on a sound member that can continue with a log that begins at first.
+	Covered(sound map[ident.MemberID]bool, first uint64) bool
+	// Bytes returns the size of the copies on this member, and GiveUp deletes them.
+	Bytes() uint64
+	GiveUp() error
 }
 
 // paceBytes is how much log the most advanced copy of a shard may be behind the leader before the shard takes no writes.

@@ -37,6 +37,8 @@ type ReseedStatus struct {
 	Refused string // why it waits: the leader's word, or that an operator has to give his; empty: it does not
 	InARow  int    // reseeds since the state was verified last
 	Failure string // of the last attempt; empty: none, or it is under way
+	// NeedBytes is the free space at which the reseed continues, if the snapshot does not fit even in place of the state; otherwise 0.
+	NeedBytes uint64
 }
 
 // InstallStatus is a snapshot on its way in.

@@ -181,7 +181,7 @@ func (s *Handler) Permit(ctx context.Context, r peer.PermitRequest) (peer.Permit
 	if err != nil {
 		return peer.PermitReply{}, err
 	}
-	return k.Permit(ctx, r.Hello.Member)
+	return k.Permit(ctx, r)
 }
 
 // Opened makes raft try a member again whose replica was opened.

@@ -41,7 +41,7 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 	reply := peer.ProbeReply{
 		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0,
 		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
-		DiskFull: s.space.Now().Full, TakesDeletions: s.space.Now().Room().Spent == nil, Capabilities: s.book.capabilities,
+		DiskFull: s.space.Now().Full, TakesDeletions: !s.space.Now().Exhausted, Capabilities: s.book.capabilities,
 	}
 	if awaited := s.seeker.Awaited(); !awaited.IsZero() {
 		reply.Cluster, reply.Fresh = awaited, false // No version creates a cluster with a member that is not fresh.
@@ -55,6 +55,9 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 			reply.Leader, reply.Term = s.Leader, s.Term
 		}
 		reply.Quarantined, reply.Reseeds = o.Quarantine != nil, k.ReseedPending()
+		if reply.Leader == id.ID { // Only the leader is asked for it, and a disk that hangs can delay it.
+			reply.StateBytes = o.Store.Bytes()
+		}
 	}
 	return reply
 }

@@ -28,6 +28,9 @@ const labTick = 100 * time.Millisecond
 // lab is a cluster of members on disks in memory, all driven by one thread: the replicas by their drivers,
 // the duties by hand. Only raft's election timeouts are random.
 type lab struct {
+	// barriers: leaders give barriers, without which no closed replica is reseeded.
+	barriers bool
+
 	t      *testing.T
 	now    time.Time
 	steps  int

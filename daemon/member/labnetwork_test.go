@@ -267,8 +267,21 @@ func (t *labTransfer) Chunk(x peer.SnapshotChunk) error {
 	return nil
 }
 
-func (p labPort) Barrier(context.Context, string, peer.BarrierRequest) (peer.BarrierReply, error) {
-	return peer.BarrierReply{}, errors.New("no member gives barriers")
+func (p labPort) Barrier(_ context.Context, addr string, r peer.BarrierRequest) (peer.BarrierReply, error) {
+	l, o := p.n.lab, p.n.lab.at(addr)
+	if !l.barriers || o == nil || o.driver == nil {
+		return peer.BarrierReply{}, errors.New("no member gives barriers")
+	}
+	answer, err := o.driver.Barrier(r.Term)
+	if err != nil {
+		return peer.BarrierReply{}, err
+	}
+	l.exchange()
+	id, done, err := answer()
+	if !done {
+		err = errors.New("no answer")
+	}
+	return peer.BarrierReply{Term: id.Term, Index: id.Index}, err
 }
 
 func (p labPort) SendOutbox(ctx context.Context, addr string, r peer.OutboxRequest) error {

@@ -353,7 +353,7 @@ func TestReseed_LeavesTheRoomThatItsMemberNeeds(t *testing.T) {
 	x := l.other(l.leader())
 	x.stop()
 	const gib = 1 << 30
-	x.usage = &vfs.DiskUsage{TotalBytes: 10 * gib, AvailBytes: gib/4 + 10<<10} // a quarter of a GiB is for the log
+	x.usage = &vfs.DiskUsage{TotalBytes: 10 * gib, AvailBytes: gib/4 - 1<<20} // a quarter of a GiB is for the log
 	x.start()
 	l.write()
 	if err := x.m.Reseed(0); err != nil {

@@ -25,13 +25,14 @@ func (m *Member) runReclaim(ctx context.Context) {
 	var next, until time.Time
 	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
 		start, disk := time.Now(), m.space.Now()
-		if disk.Full {
-			next, until = start, start.Add(reclaimAfterFull)
+		// The snapshot for a full follower is only smaller once the leader has given back the space too.
+		if o := m.sound(); disk.Full || o != nil && o.Replica.Status().Rooms != nil {
+			until = start.Add(reclaimAfterFull)
 		}
-		if (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
+		if disk.Full || (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
 			m.reclaim(ctx, (*state.Store).Reclaim)
 			next = time.Now().Add(reclaimPause * time.Since(start))
-		} else if disk.ShortBytes() == 0 && !disk.Full { // only Reclaim checks that a compaction has room
+		} else if disk.ShortBytes() == 0 { // only Reclaim checks that a compaction has room
 			m.reclaim(ctx, (*state.Store).CompactVacated)
 		}
 	}

@@ -54,7 +54,7 @@ func decodeDigests(p []*peerpb.DigestReport) []DigestReport {
 
 // Permit asks the member at addr for a permit. Errors are *ConnectError; a refused permit is not an error.
 func (n *Network) Permit(ctx context.Context, addr string, r PermitRequest) (PermitReply, error) {
-	request := &peerpb.PermitRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group)}
+	request := &peerpb.PermitRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), GiveUp: r.GiveUp}
 	p, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.Permit, request)
 	if err != nil {
 		return PermitReply{}, err
@@ -71,7 +71,7 @@ func (s *server) Permit(ctx context.Context, p *peerpb.PermitRequest) (*peerpb.P
 	if s.net.opts.Snapshots == nil {
 		return nil, status.Error(codes.Unimplemented, "this member gives no permits")
 	}
-	reply, err := s.net.opts.Snapshots.Permit(ctx, PermitRequest{Hello: hello, Group: ident.GroupID(p.GetGroup())})
+	reply, err := s.net.opts.Snapshots.Permit(ctx, PermitRequest{Hello: hello, Group: ident.GroupID(p.GetGroup()), GiveUp: p.GetGiveUp()})
 	if err != nil {
 		return nil, unaryError(ctx, err)
 	}

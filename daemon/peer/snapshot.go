@@ -116,6 +116,8 @@ type BarrierReply struct{ Term, Index uint64 }
 type PermitRequest struct {
 	Hello Hello
 	Group ident.GroupID
+	// GiveUp is set if the caller deletes its state, and perhaps its copies of shards, before it has a snapshot.
+	GiveUp bool
 }
 
 // PermitReply is a leader's answer.

@@ -80,10 +80,11 @@ type ProbeReply struct {
 	Version        string
 	Leader         ident.MemberID // 0: none known
 	Term           uint64
-	DiskFull       bool // client writes are refused for lack of space
-	TakesDeletions bool // there is room for deletions; false also from an older binary
-	Quarantined    bool // its replica of group 0 is in quarantine
-	Reseeds        bool // its replica of group 0 waits to be installed again
+	DiskFull       bool   // client writes are refused for lack of space
+	StateBytes     uint64 // about the size of a snapshot; 0: unknown, or an older binary
+	TakesDeletions bool   // there is room for deletions; false also from an older binary
+	Quarantined    bool   // its replica of group 0 is in quarantine
+	Reseeds        bool   // its replica of group 0 waits to be installed again
 
 	Capabilities ident.Capabilities // 0: an older binary, which reports them only in a handshake
 }
@@ -202,7 +203,7 @@ func encodeProbeReply(r ProbeReply) *peerpb.ProbeReply {
 	return &peerpb.ProbeReply{
 		Cluster: r.Cluster[:], Member: uint64(r.ID), Name: r.Name, Incarnation: r.Incarnation[:], Fresh: r.Fresh,
 		TopologyDigest: r.TopologyDigest[:], Genesis: r.Genesis, RosterVersion: r.RosterVersion, Version: r.Version,
-		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull, TakesDeletions: r.TakesDeletions,
+		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull, TakesDeletions: r.TakesDeletions, StateBytes: r.StateBytes,
 		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities),
 	}
 }
@@ -211,7 +212,7 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 	r := ProbeReply{
 		ID: ident.MemberID(p.GetMember()), Name: p.GetName(), Fresh: p.GetFresh(), Genesis: p.GetGenesis(),
 		RosterVersion: p.GetRosterVersion(), Version: p.GetVersion(), Leader: ident.MemberID(p.GetLeader()), Term: p.GetTerm(),
-		DiskFull: p.GetDiskFull(), TakesDeletions: p.GetTakesDeletions(),
+		DiskFull: p.GetDiskFull(), TakesDeletions: p.GetTakesDeletions(), StateBytes: p.GetStateBytes(),
 		Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
 	}
 	return r, errors.Join(

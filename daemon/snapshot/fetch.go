@@ -15,9 +15,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/nice"
 )
 
-// reserveBytes is the minimum free space that an artifact must leave on the disk.
-const reserveBytes = 16 << 20
-
 // Source is a member from which artifacts are fetched.
 type Source interface {
 	// Open requests an artifact and returns the response. If an artifact is needed, the stream is not nil and must
@@ -81,8 +78,7 @@ type FetcherOptions struct {
 	// Prove returns an error unless the state in dir is the one that the manifest describes. No process has it
 	// open, and it is not durable yet. nil: no check.
 	Prove func(dir string, m *Manifest) error
-	// Reserve returns the free space that an artifact must leave on the disk for other uses. At least 16 MiB, also
-	// if nil.
+	// Reserve returns the free space that an artifact must leave on the disk for other uses. nil: none.
 	Reserve func() uint64
 	// Foreground uses no other goroutines, so that file operations have a fixed order.
 	Foreground bool
@@ -225,11 +221,9 @@ func (f *Fetcher) begin(h Header, r Request) error {
 // room returns a *NoRoomError if need bytes do not fit. If the file system does not report its free space, room
 // assumes that they fit.
 func (f *Fetcher) room(dir string, need uint64) error {
-	reserve := uint64(reserveBytes)
 	if f.opts.Reserve != nil {
-		reserve = max(reserve, f.opts.Reserve())
+		need += f.opts.Reserve()
 	}
-	need += reserve
 	usage, err := f.opts.FS.GetDiskUsage(dir)
 	if err == nil && usage.AvailBytes < need {
 		return &NoRoomError{Need: need, Free: usage.AvailBytes}

@@ -1,10 +1,10 @@
 package space
 
 import (
-	"errors"
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -58,27 +58,12 @@ func TestPace_LastsForTheReserve(t *testing.T) {
 	}
 }
 
-// What a stream deletes at once is never refused, and a refusal names the space that suffices.
-func TestRefusesDeleting(t *testing.T) {
+func TestDisk_ItemsAtOnce(t *testing.T) {
 	t.Parallel()
-	for _, d := range []Disk{diskOf(64*mib, 7*mib), diskOf(4*gib, 200*mib), diskOf(tib, 900*mib)} {
-		if err := d.RefusesDeleting(d.TermBytesAtOnce() + itemTermBytes); err != nil {
-			t.Errorf("on %+v: %v", d, err)
+	for d, want := range map[Disk]uint64{{}: api.MaxRecords, diskOf(4*gib, gib): api.MaxRecords, diskOf(4*gib, 200*mib): 101, diskOf(gib, 0): 1} {
+		if got := d.ItemsAtOnce(); got != want {
+			t.Errorf("on %+v: %d items, want %d", d, got, want)
 		}
-		more := d.FreeBytes / 2
-		refusal, ok := errors.AsType[*FullError](d.RefusesDeleting(more))
-		if !ok || !refusal.TooMany {
-			t.Fatalf("half of the free space of %+v: %v", d, refusal)
-		}
-		if err := diskOf(d.TotalBytes, refusal.NeedBytes).RefusesDeleting(more); err != nil {
-			t.Errorf("after %q, and with that much: %v", refusal, err)
-		}
-	}
-	if items := diskOf(64*mib, 0).ItemsAtOnce(); items != 1 {
-		t.Errorf("%d items at once without any space, want 1", items)
-	}
-	if err := (Disk{}).RefusesDeleting(tib); err != nil {
-		t.Errorf("on a disk of unknown size: %v", err)
 	}
 }
 

@@ -31,6 +31,19 @@ const (
 	farMore   = 10
 )
 
+// The search index makes the state grow by more than the entries that cause it. These estimates need not be bounds, because the state
+// waits for the room that it really needs.
+const (
+	// growth is how many times its size an entry is expected to take in the log and in the state together.
+	growth = 8
+	// maxLagBytes bounds the lag of the copies of shards that counts as used space. Shards refuse writes at that distance. A longer lag
+	// is that of a member that catches up, which must not seem full on a large disk.
+	maxLagBytes = 64 << 20
+	// itemBytes is the free space for each item that one write indexes or deletes. The terms of the largest item have 128 KiB, they are
+	// written by a flush and by a compaction, and a stream has eight writes under way.
+	itemBytes = 2 << 20
+)
+
 // reserve is the part of a disk that client writes may not use up: it is for votes, for deletions, for the entries
 // of a leader that has room, for the flushes and compactions of state, and for the start of a member on
 // a full disk, which copies the tail of its log. Running out is worse than refusing: a write of the log that fails
@@ -82,6 +95,15 @@ func (d Disk) NeedBytes() uint64 {
 // ShortBytes returns how much space the member should give back, of its log and of deleted data. It is above 0 well before the disk is
 // full.
 func (d Disk) ShortBytes() uint64 { return 2*d.ReserveBytes - min(2*d.ReserveBytes, d.FreeBytes) }
+
+// ItemsAtOnce returns how many items one write should index or delete: api.MaxRecords, and at least 1 on a disk that is short of space.
+// A deletion takes space before it frees any, because the index notes the removal of each term.
+func (d Disk) ItemsAtOnce() uint64 {
+	if d.ShortBytes() == 0 {
+		return api.MaxRecords
+	}
+	return d.FreeBytes/itemBytes + 1
+}
 
 // LogBytes returns how much of a log of have bytes is worth keeping on this disk, at most want.
 func (d Disk) LogBytes(have, want int64) int64 {
@@ -245,7 +267,6 @@ type FullError struct {
 	FreeBytes uint64
 	NeedBytes uint64 // with this much free, the write is accepted
 	Deletion  bool   // the write only deletes
-	TooMany   bool   // the same deletions are accepted in smaller writes
 	// Members has the name and the bytes of each member without room, if the leader refuses on their behalf. The numbers above are
 	// then those of the last one.
 	Members []string
@@ -255,8 +276,6 @@ func (e *FullError) Error() string {
 	switch {
 	case e.Members != nil:
 		return "too few of the members that must store this write have room: " + strings.Join(e.Members, "; ")
-	case e.TooMany:
-		return fmt.Sprintf("the disk is almost full: %d bytes are free, and deleting these items at once needs %d; delete fewer in each request", e.FreeBytes, e.NeedBytes)
 	case e.Deletion:
 		return fmt.Sprintf("the disk is full: %d bytes are free, even deletions need %d", e.FreeBytes, e.NeedBytes)
 	}

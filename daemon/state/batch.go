@@ -53,6 +53,9 @@ func (b *Batch) DeleteRange(lower, upper []byte) {
 	}
 }
 
+// StandIn marks the store permanently as one that has a position without the data of that position. It is for the fill of Create.
+func (b *Batch) StandIn() { b.s.positionKey = standInKey }
+
 // Len returns the size of the batch in bytes.
 func (b *Batch) Len() int { return b.b.Len() }
 
@@ -106,7 +109,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	if pos.Conf == nil {
 		return errors.New("a position without a configuration")
 	}
-	if err := b.b.Set(positionKey, EncodePosition(pos), nil); err != nil {
+	if err := b.b.Set(s.positionKey, EncodePosition(pos), nil); err != nil {
 		return err
 	}
 	size, pairs := b.Len(), int(b.b.Count())
@@ -124,7 +127,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		s.vacated.add(b.vacated.take())
 	}
 	s.metrics.committed.Add(float64(size))
-	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= flushAt(s.background.scaled(flushBytes), s.room.free) {
+	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= s.background.scaled(flushBytes) {
 		return s.startFlushLocked()
 	}
 	return s.noteFlushLocked()

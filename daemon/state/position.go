@@ -34,6 +34,10 @@ const table = 0x00
 // positionKey holds the position, in every batch.
 var positionKey = []byte{table, 'p'}
 
+// standInKey holds the position of a stand-in, see Batch.StandIn. Views, inspections and earlier releases find no position in
+// such a store, so none of them takes it for a state.
+var standInKey = []byte{table, 's'}
+
 // A position without a digest is of version 1, one with a digest of version 2.
 const (
 	positionVersion  = 1

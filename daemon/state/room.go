@@ -12,26 +12,19 @@ import (
 )
 
 // A commit needs disk space only later: once when it is flushed, and again while a compaction holds both its input and its output.
-// The size of a log entry says little about either, because an entry of a few bytes can index many items. So the store itself keeps
-// what it has yet to write in proportion to the free space. With plenty of room, none of these rules has an effect.
+// The size of a log entry says little about either, because an entry of a few bytes can index many items. So a commit waits until
+// the disk has room for both.
 const (
 	// measureBytes is how much is committed between two measurements of the free space.
 	measureBytes = 128 << 10
-	// flushShare is the part of the free space that a memtable may fill.
-	flushShare = 8
 	// inputFactor is how many times its own size a batch needs at most for the other input of its compaction.
 	inputFactor = 8
-	// compactionPoll is how often a commit that waits for compactions checks whether any is left, and roomPoll how often one that
-	// waits for room measures again.
-	compactionPoll = 10 * time.Millisecond
-	roomPoll       = 50 * time.Millisecond
+	// roomPoll is how often a commit that waits for room measures again.
+	roomPoll = 50 * time.Millisecond
 	// roomPatience is how long a commit waits for room before the owner is told. Most waits end with the running compaction.
 	roomPatience = time.Second
 	// newTableBytes is the size beyond which Pebble does not widen a compaction of new tables.
 	newTableBytes = 100 << 20
-
-	// plenty is the free space where the file system does not say, and in the foreground, where nothing could free space meanwhile.
-	plenty = math.MaxInt64
 )
 
 // ErrStopped is returned by a commit that waited for disk space when StopWaiting was called. Nothing was committed.
@@ -46,21 +39,13 @@ type room struct {
 	stopped chan struct{} // closed by StopWaiting
 	stop    func()
 
-	// Only the goroutine that commits uses these.
-	free       int64 // as last measured
-	unmeasured int64 // bytes that were committed since
+	unmeasured int64 // bytes that were committed since the last measurement; only the goroutine that commits uses it
 }
 
 func newRoom(o Options) room {
 	stopped := make(chan struct{})
-	return room{keep: int64(o.KeepFreeBytes), onWait: o.OnWait, free: plenty, stopped: stopped, stop: sync.OnceFunc(func() { close(stopped) })}
+	return room{keep: int64(o.KeepFreeBytes), onWait: o.OnWait, stopped: stopped, stop: sync.OnceFunc(func() { close(stopped) })}
 }
-
-// flushAt returns how many bytes of a memtable are flushed on a disk with so much free space, if usual bytes are with plenty.
-func flushAt(usual, free int64) int64 { return min(usual, max(free/flushShare, 2*measureBytes)) }
-
-// crowded reports whether compactions must catch up before the next flush, because their input would become too large for the free space.
-func crowded(free, input, unflushed int64) bool { return input+unflushed > free/2 }
 
 // needs returns the free space in which a batch and unflushed bytes can be flushed and then compacted together with input, so that keep
 // bytes stay free. A small batch answers for only a part of the input: most deletions are small, and they may use the reserve up.
@@ -79,16 +64,22 @@ func compactionInput(m *pebble.Metrics) (newest, below int64) {
 	return m.Levels[0].TablesSize, below
 }
 
-// freeBytes measures the free space of the disk.
+// freeBytes measures the free space of the disk; math.MaxInt64 if the file system does not say.
 func (s *Store) freeBytes() int64 {
-	if s.obsolete != nil {
-		return plenty
-	}
 	usage, err := s.fs.GetDiskUsage(s.dir)
 	if err != nil || usage.TotalBytes == 0 {
-		return plenty
+		return math.MaxInt64
 	}
-	return int64(min(usage.AvailBytes, plenty))
+	return int64(min(usage.AvailBytes, math.MaxInt64))
+}
+
+// Bytes returns about the size of a checkpoint; 0 if the store is closed.
+func (s *Store) Bytes() uint64 {
+	if s.enter() != nil {
+		return 0
+	}
+	defer s.leave()
+	return uint64(s.db.Metrics().Total().TablesSize + s.background.unflushed.Load() + 1)
 }
 
 // UnflushedBytes returns the size in memory of what was committed since the last flush began.
@@ -107,8 +98,8 @@ func (s *Store) awaitRoom(b *pebble.Batch) error {
 	if r.unmeasured < measureBytes {
 		return nil
 	}
-	r.free, r.unmeasured = s.freeBytes(), 0
-	if r.keep == 0 || r.free == plenty {
+	r.unmeasured = 0
+	if r.keep == 0 || s.obsolete != nil { // In the foreground, nothing could free space meanwhile.
 		return nil
 	}
 	need := func() int64 {
@@ -118,7 +109,7 @@ func (s *Store) awaitRoom(b *pebble.Batch) error {
 		input := max(min(newest, newTableBytes)+min(below, r.baseBytes)-m.Compact.InProgressBytes, 0)
 		return needs(r.keep, input, s.background.unflushed.Load(), size)
 	}
-	if r.free >= need() {
+	if s.freeBytes() >= need() {
 		return nil
 	}
 	// A batch that repeats the name of an attribute in each term is many times as large as its table, and must not wait for room
@@ -130,14 +121,13 @@ func (s *Store) awaitRoom(b *pebble.Batch) error {
 	defer s.background.hurry()()
 	defer r.onWait(0)
 	for began, told := time.Now(), false; ; {
-		want := need()
-		r.free = s.freeBytes()
-		if r.free >= want {
+		want, free := need(), s.freeBytes()
+		if free >= want {
 			return nil
 		}
 		if time.Since(began) >= roomPatience {
 			if r.onWait(uint64(want)); !told {
-				s.log.Warn("state waits for disk space", slog.Int64("free_bytes", r.free), slog.Int64("need_bytes", want))
+				s.log.Warn("state waits for disk space", slog.Int64("free_bytes", free), slog.Int64("need_bytes", want))
 			}
 			told = true
 		}

@@ -133,13 +133,14 @@ type Store struct {
 	// copies is the directory of the checkpoints; nil: none was made yet.
 	copies atomic.Pointer[string]
 
-	position   atomic.Pointer[Position]
-	flushed    atomic.Uint64
-	background background
-	room       room
-	derived    derived
-	reclaimed  atomic.Bool // no key was removed since Reclaim last succeeded
-	vacated    vacated
+	positionKey []byte // or standInKey
+	position    atomic.Pointer[Position]
+	flushed     atomic.Uint64
+	background  background
+	room        room
+	derived     derived
+	reclaimed   atomic.Bool // no key was removed since Reclaim last succeeded
+	vacated     vacated
 
 	// write is held during a commit or a flush.
 	write struct {
@@ -208,6 +209,10 @@ func (s *Store) findPosition() error {
 		return err
 	}
 	value, closer, err := s.db.Get(positionKey)
+	if errors.Is(err, pebble.ErrNotFound) {
+		s.positionKey = standInKey
+		value, closer, err = s.db.Get(standInKey)
+	}
 	if err != nil {
 		return fmt.Errorf("read the position: %w", err)
 	}
@@ -255,7 +260,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, fuse: newFuse(), compacted: make(chan struct{}, 1)}
+	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, positionKey: positionKey, fuse: newFuse(), compacted: make(chan struct{}, 1)}
 	s.background.bulky = o.Bulky
 	s.room = newRoom(o)
 	s.derived.budget = o.Budget
@@ -366,6 +371,9 @@ func (s *Store) listener() *pebble.EventListener {
 // Position returns the position of the newest commit.
 func (s *Store) Position() Position { return *s.position.Load() }
 
+// IsStandIn reports whether the store lacks the data of its position, see Batch.StandIn.
+func (s *Store) IsStandIn() bool { return slices.Equal(s.positionKey, standInKey) }
+
 // FlushedIndex returns an applied index that is durable: after a crash the store's position is there or
 // later, so the log must keep every entry after it. It never decreases.
 func (s *Store) FlushedIndex() uint64 { return s.flushed.Load() }
@@ -444,19 +452,14 @@ func (s *Store) startFlushLocked() error {
 	return nil
 }
 
-// awaitCompactionsLocked waits as long as throttle says, and while compactions run on a disk that is crowded. It returns the metrics
-// after that. REQUIRES: write held.
+// awaitCompactionsLocked waits as long as throttle says, and returns the metrics after that.
+// REQUIRES: write held.
 func (s *Store) awaitCompactionsLocked() (*pebble.Metrics, error) {
 	for began := time.Now(); ; {
 		m := s.db.Metrics()
 		left := throttle(m.Levels[0].Sublevels) - time.Since(began)
 		if left <= 0 {
-			newest, below := compactionInput(m)
-			done := m.Compact.NumInProgress == 0 || s.Reclaiming() // which takes long, and checks the room for each step
-			if done || !crowded(s.freeBytes(), newest+below, s.background.unflushed.Load()) {
-				return m, nil
-			}
-			left = compactionPoll
+			return m, nil
 		}
 		select {
 		case <-s.compacted:

@@ -45,7 +45,7 @@ func groupOf(g lifecycle.Status, role string, now time.Time) api.GroupStatus {
 		out.Digest = out.Check.Sum
 	}
 	if s := g.Reseed; s != nil {
-		out.ReseedRequired, out.Reseed = true, &api.Reseed{Reason: s.Reason, Since: s.Since.UTC(), Phase: string(s.Phase), InARow: s.InARow}
+		out.ReseedRequired, out.Reseed = true, &api.Reseed{Reason: s.Reason, Since: s.Since.UTC(), Phase: string(s.Phase), InARow: s.InARow, NeedBytes: s.NeedBytes}
 		if s.Refused != "" {
 			out.Reseed.Refused = &s.Refused
 		}

@@ -3,7 +3,6 @@ package status
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -66,9 +65,6 @@ func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target m
 }
 
 func progressOf(s replica.Status, id ident.MemberID) (p consensus.Progress, voter bool) {
-	i := slices.IndexFunc(s.Progress, func(p consensus.Progress) bool { return p.ID == id })
-	if i < 0 {
-		return consensus.Progress{}, false
-	}
-	return s.Progress[i], !s.Progress[i].Learner
+	p = s.ProgressOf(id)
+	return p, p.ID != 0 && !p.Learner
 }

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"bytes"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -26,11 +28,16 @@ const mib = 1 << 20
 // a function that fills that disk up to where free bytes are left; 0: empties it again.
 func smallDisk(t *testing.T) (dir string, leave func(free int64)) {
 	t.Helper()
+	dir = t.TempDir()
+	return dir, mountDisk(t, filepath.Join(dir, "us-east"))
+}
+
+// mountDisk mounts 64 MiB at disk, and returns the function of smallDisk.
+func mountDisk(t *testing.T, disk string) (leave func(free int64)) {
+	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("skipped: mounting a small disk needs root")
 	}
-	dir = t.TempDir()
-	disk := filepath.Join(dir, "us-east")
 	if err := os.Mkdir(disk, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +45,7 @@ func smallDisk(t *testing.T) (dir string, leave func(free int64)) {
 		t.Skipf("skipped: mount: %v", err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(disk, unix.MNT_DETACH) })
-	return dir, func(free int64) {
+	return func(free int64) {
 		t.Helper()
 		ballast := filepath.Join(disk, "ballast")
 		if err := os.RemoveAll(ballast); err != nil {
@@ -120,6 +127,47 @@ func TestSoak_DiskFullOnTheLeader(t *testing.T) {
 	})
 	healthy(c)
 	c.Audit(l)
+}
+
+// Two followers fill up at different times. The leader refuses writes for them and still deletes, and the fuller one catches up
+// with a snapshot that fits only in place of its state.
+func TestSoak_DisksFillUnevenly(t *testing.T) {
+	dir := t.TempDir()
+	leaveWest, leaveSouth := mountDisk(t, filepath.Join(dir, "us-west")), mountDisk(t, filepath.Join(dir, "ap-south"))
+	c := Start(t, Binary(t), Options{Dir: dir})
+	east, west, south := c.Member("us-east"), c.Member("us-west"), c.Member("ap-south")
+	c.Until("the leader", func() error {
+		_, err := c.promote(east, api.PromoteRequest{Region: east.Name})
+		return err
+	})
+	put := func(id string) error {
+		content := make([]byte, 30_000)
+		_, _ = rand.Read(content) // It never fails.
+		_, err := c.Do(http.MethodPost, east, "/items", map[string]any{"id": id, "content": content}, nil)
+		return err
+	}
+	const items = 400
+	for n := range items {
+		c.Until("a write", func() error { return put(strconv.Itoa(n)) })
+	}
+	leaveSouth(mib)
+	until(c, south, "an exhausted disk", func(s api.LocalStatus) bool { return s.Disk.Exhausted })
+	c.Until("a write beside one full disk", func() error { return put("last") })
+	leaveWest(6 * mib)
+	c.Until("a refusal that names both", func() error {
+		err := put("refused")
+		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != api.CodeDiskFull || !strings.Contains(p.Detail, west.Name) || !strings.Contains(p.Detail, south.Name) {
+			return fmt.Errorf("got %v", err)
+		}
+		return nil
+	})
+	for n := range items {
+		if _, err := c.Do(http.MethodDelete, east, "/items/"+strconv.Itoa(n), nil, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Until("the last item on the fuller member", func() error { return c.Get(south, "/items/last", new(api.ItemAnswer)) })
+	c.Until("a write", func() error { return put("again") })
 }
 
 // A cluster of one without disk space refuses writes with that reason, serves reads, restarts, and continues when

@@ -602,6 +602,9 @@ func (cl *clients) explain(err error) outcome {
 		c.sometimes("write refused while closing")
 	case errors.As(err, &full):
 		c.sometimes("write refused by a full disk")
+		if full.Members != nil {
+			c.sometimes("write refused for the disks of others")
+		}
 	default:
 		if _, ok := errors.AsType[*replica.NotLeaderError](err); ok {
 			c.sometimes("not leader")

@@ -383,6 +383,9 @@ func (c *cluster) fillDisk(m *member, span time.Duration) bool {
 	m.trouble = errors.New("full disk")
 	c.mayForget(m)
 	m.disk.SetQuota(m.disk.Used() + c.rng.Int64N(64<<10))
+	if c.opts.UnevenDisks {
+		span += c.fillByHalf(m)
+	}
 	disk := m.disk
 	m.c.after(span, func() { disk.SetQuota(0) })
 	return true

@@ -56,6 +56,8 @@ type Options struct {
 	Catalogue bool
 	// NonVoters adds machines that join as non-voters, and demotions and promotions.
 	NonVoters bool
+	// UnevenDisks makes a third of the faults full disks, many of which have no room for a snapshot beside the state.
+	UnevenDisks bool
 	// Restore is the backup with which the cluster begins, see SaveFormer; nil: it begins without data.
 	Restore *restore.Backup
 	// Each is called after every event with the hash of what happened so far, in the calls of every file
@@ -239,6 +241,7 @@ func newCluster(seed uint64, opts Options) *cluster {
 		c.plan.outlastCompactions()
 	}
 	c.nonVoters = newNonVoters(c)
+	c.planUnevenDisks()
 	c.oracle = newOracle(c)
 	c.net = newNetwork(c)
 	for i := range c.plan.members + c.plan.spares {

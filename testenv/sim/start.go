@@ -230,7 +230,10 @@ func (m *member) logGivenUp() bool {
 // excuse: a replica that was opened takes part in quarantine, as it did before its process ended.
 func (m *member) excuse(err error) {
 	_, pending, _ := m.dir.Group(0).Reseed()
+	q, _ := errors.AsType[*lifecycle.QuarantinedError](err)
 	switch {
+	case q != nil && q.Quarantine.Cause == lifecycle.CauseNoRoom:
+		m.c.sometimes("state given up")
 	case pending:
 		m.c.sometimes("quarantine found again after a start")
 	case m.trouble != nil: // its state could not be read, and its log could

@@ -861,6 +861,7 @@ type ProbeReply struct {
 	Quarantined    bool                   `protobuf:"varint,16,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                             // the replica of group 0 is in quarantine
 	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                                     // the replica of group 0 has a pending reseed
 	TakesDeletions bool                   `protobuf:"varint,18,opt,name=takes_deletions,json=takesDeletions,proto3" json:"takes_deletions,omitempty"` // the disk has room for deletions; false also from an older binary
+	StateBytes     uint64                 `protobuf:"varint,25,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`             // the size of a snapshot; 0: unknown, or an older binary, which does not know give_up
 	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                           // 0: an older binary
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -999,6 +1000,13 @@ func (x *ProbeReply) GetTakesDeletions() bool {
 		return x.TakesDeletions
 	}
 	return false
+}
+
+func (x *ProbeReply) GetStateBytes() uint64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
 }
 
 func (x *ProbeReply) GetCapabilities() uint64 {
@@ -1577,6 +1585,7 @@ type PermitRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Group         uint32                 `protobuf:"varint,2,opt,name=group,proto3" json:"group,omitempty"`
+	GiveUp        bool                   `protobuf:"varint,3,opt,name=give_up,json=giveUp,proto3" json:"give_up,omitempty"` // the caller deletes its state, and perhaps its copies of shards, before it has a snapshot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1623,6 +1632,13 @@ func (x *PermitRequest) GetGroup() uint32 {
 		return x.Group
 	}
 	return 0
+}
+
+func (x *PermitRequest) GetGiveUp() bool {
+	if x != nil {
+		return x.GiveUp
+	}
+	return false
 }
 
 type PermitReply struct {
@@ -2046,7 +2062,7 @@ const file_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12'\n" +
-	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\xe0\x03\n" +
+	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\x81\x04\n" +
 	"\n" +
 	"ProbeReply\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x16\n" +
@@ -2064,7 +2080,9 @@ const file_peer_proto_rawDesc = "" +
 	"\tdisk_full\x18\f \x01(\bR\bdiskFull\x12 \n" +
 	"\vquarantined\x18\x10 \x01(\bR\vquarantined\x12\x18\n" +
 	"\areseeds\x18\x11 \x01(\bR\areseeds\x12'\n" +
-	"\x0ftakes_deletions\x18\x12 \x01(\bR\x0etakesDeletions\x12\"\n" +
+	"\x0ftakes_deletions\x18\x12 \x01(\bR\x0etakesDeletions\x12\x1f\n" +
+	"\vstate_bytes\x18\x19 \x01(\x04R\n" +
+	"stateBytes\x12\"\n" +
 	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\"\xf6\x01\n" +
 	"\x0fSnapshotRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
@@ -2106,10 +2124,11 @@ const file_peer_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\fR\vincarnation\x12\x18\n" +
 	"\aexpired\x18\x04 \x01(\bR\aexpired\x12%\n" +
 	"\x0eroster_version\x18\x05 \x01(\x04R\rrosterVersion\"\x0f\n" +
-	"\rFarewellReply\"Q\n" +
+	"\rFarewellReply\"j\n" +
 	"\rPermitRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\rR\x05group\"r\n" +
+	"\x05group\x18\x02 \x01(\rR\x05group\x12\x17\n" +
+	"\agive_up\x18\x03 \x01(\bR\x06giveUp\"r\n" +
 	"\vPermitReply\x12\x18\n" +
 	"\agranted\x18\x01 \x01(\bR\agranted\x12\x18\n" +
 	"\arefused\x18\x02 \x01(\tR\arefused\x12\x12\n" +
