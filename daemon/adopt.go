@@ -13,10 +13,8 @@ import (
 // caller states that the original is gone. Errors: *copies.RefusedError for a directory of another user, and those of
 // datadir.Adopt.
 func Adopt(fs vfs.FS, dataDir string) error {
-	if fs == vfs.Default {
-		if refused, ok := errors.AsType[*copies.RefusedError](ownedByCaller(dataDir)); ok {
-			return refused
-		}
+	if refused, ok := errors.AsType[*copies.RefusedError](ownedByCaller(dataDir)); ok && fs == vfs.Default {
+		return refused
 	}
 	return datadir.Adopt(datadir.Options{FS: fs, Path: dataDir})
 }

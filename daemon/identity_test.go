@@ -266,6 +266,20 @@ func TestAdopt_OpensAMovedDirectoryButNotAnOldCopy(t *testing.T) {
 	b.says("quarantined (amnesia)")
 }
 
+func TestAdopt_DoesNotAllowTwoProcesses(t *testing.T) {
+	t.Parallel()
+	original := startVoters(t, "a")[0].join("b", true)
+	original.stop()
+	twin := newSite(t, joiner(t, original.copyDisk(), "b", config.Flags{AwaitJoin: true}))
+	if err := Adopt(vfs.Default, twin.DataDir); err != nil {
+		t.Fatal(err)
+	}
+	original.start()
+	soon(t, "b to be ready", func() bool { return original.local().Ready })
+	twin.start()
+	twin.says("quarantined (duplicate_identity)")
+}
+
 // send opens a connection, sends a request on it, and returns the response and the rest of the connection.
 func send(s *site, text string) (*http.Response, io.Reader) {
 	s.t.Helper()

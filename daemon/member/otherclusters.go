@@ -28,7 +28,6 @@ type meeting struct {
 func (m *meetings) add(other api.OtherCluster, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.expire(now)
 	for i, x := range m.all {
 		if x.ClusterID == other.ClusterID && x.Member == other.Member {
 			m.all[i].at, m.all[i].Original = now, x.Original || other.Original
@@ -38,19 +37,15 @@ func (m *meetings) add(other api.OtherCluster, now time.Time) {
 	m.all = append(m.all, meeting{other, now})
 }
 
+// recent drops the contacts that are older than meetingLasts, and returns the others.
 func (m *meetings) recent(now time.Time) (others []api.OtherCluster) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.expire(now)
+	m.all = slices.DeleteFunc(m.all, func(x meeting) bool { return now.Sub(x.at).Abs() >= meetingLasts })
 	for _, x := range m.all {
 		others = append(others, x.OtherCluster)
 	}
 	return others
-}
-
-// expire drops old contacts. REQUIRES: mu held.
-func (m *meetings) expire(now time.Time) {
-	m.all = slices.DeleteFunc(m.all, func(x meeting) bool { return now.Sub(x.at).Abs() >= meetingLasts })
 }
 
 // refused records what a refused call shows about the caller's cluster.

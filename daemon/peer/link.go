@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,8 +31,8 @@ const (
 	// A lost peer is dialled at once, then after pauses that double from minPause to maxPause.
 	minPause = 20 * time.Millisecond
 	maxPause = time.Second
-	// maxRefusedPause applies while the peer's port refuses connections. A process that starts there with an empty disk
-	// must be called within CallWait, and a refused attempt costs little.
+	// maxRefusedPause applies while no process, or none of this cluster, is at the peer's address. One that starts there
+	// with an empty disk must be called within CallWait, and a refused attempt costs little.
 	maxRefusedPause = 150 * time.Millisecond
 	// CallWait is how long a member that has begun to listen waits for the calls of its former peers.
 	CallWait = 500 * time.Millisecond
@@ -184,10 +185,9 @@ func (l *link) run() {
 			reached = false
 			l.net.opts.OnRefusedConnection(l.peer.ID)
 		}
-		if err.Failure == FailureRefused {
-			pause.d = min(pause.d, maxRefusedPause)
-		}
-		if r := err.Refusal; r != nil && r.Reason == ReasonWrongCluster && l.net.opts.OnOtherCluster != nil {
+		reason := cmp.Or(err.Refusal, &Refusal{}).Reason
+		pause.limit(err.Failure, reason)
+		if reason == ReasonWrongCluster && l.net.opts.OnOtherCluster != nil {
 			if reply, err := l.net.Probe(l.life, err.Addr, ProbeRequest{}); err == nil {
 				l.net.opts.OnOtherCluster(l.peer.ID, reply)
 			}
@@ -206,6 +206,13 @@ func (l *link) run() {
 type pause struct{ d time.Duration }
 
 func (p *pause) reset() { p.d = 0 }
+
+// limit keeps the next pause short if the last attempt found no member of this cluster at the address.
+func (p *pause) limit(f Failure, reason string) {
+	if f == FailureRefused || reason == ReasonNotInitialized || reason == ReasonWrongCluster {
+		p.d = min(p.d, maxRefusedPause)
+	}
+}
 
 // next returns nothing the first time, then a random part, at least half, of a pause that doubles.
 func (p *pause) next() time.Duration {
