@@ -55,6 +55,9 @@ type Forwarder struct {
 	Target Target
 	// Pause is the time between two attempts at first; it doubles up to a minute.
 	Pause time.Duration
+	// Patience is how long Run repeats its first requests to the cluster while they fail with a client.Retryable error. If it is
+	// not positive, Run returns the first failure.
+	Patience time.Duration
 	// Report receives failures that do not end the forwarding, with what did not happen.
 	Report func(what string, err error)
 }
@@ -69,6 +72,21 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 	if f.Report == nil {
 		f.Report = func(string, error) {}
 	}
+	retry := client.Retrier{Patience: f.Patience, Failing: func(err error) { f.Report("the cluster did not serve a request; trying again", err) }}
+	for {
+		begun := false
+		failure := f.run(ctx, from, &begun)
+		if begun || f.Patience <= 0 || !client.Retryable(failure) {
+			return failure
+		}
+		if err := retry.Pause(ctx, failure); err != nil {
+			return err
+		}
+	}
+}
+
+// run opens the target and follows the feed. It sets begun when the first batch arrives.
+func (f Forwarder) run(ctx context.Context, from Follower, begun *bool) error {
 	kept, _ := f.Target.(keeper)
 	if kept != nil {
 		if err := kept.open(ctx, f.Feed, from, f.Report); err != nil {
@@ -83,6 +101,7 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 		}
 	}, Stranded: func(err error) { f.Report("no member can send the newest changes; still trying", err) }}
 	return from.Follow(ctx, q, func(b client.Batch) error {
+		*begun = true
 		rest := b.Changes
 		if kept != nil {
 			err := f.retry(ctx, b, func() (err error) {

@@ -56,6 +56,16 @@ func (c *Cluster) retry(ctx context.Context, request func() error) error {
 	return err
 }
 
+// ID returns the id of the cluster.
+func (c *Cluster) ID(ctx context.Context) (id string, err error) {
+	err = c.retry(ctx, func() error {
+		members, _, err := c.Client.Members(ctx)
+		id = members.ClusterID
+		return err
+	})
+	return id, err
+}
+
 // committed returns a log index that includes every write that was acknowledged before the call.
 func (c *Cluster) committed(ctx context.Context) (index uint64, err error) {
 	err = c.retry(ctx, func() error {

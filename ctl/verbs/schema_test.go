@@ -124,7 +124,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl fleet forget":     {"fleet forget pg-17 --confirm=pg-17", "fleet forget pg-17"},
 		"tidalctl schema":           {"schema", "schema nothing"},
 		"tidalctl explain":          {"explain", "explain amnesia", "explain amnseia"},
-		"tidalctl backup save":      {"backup save " + t.TempDir()},
+		"tidalctl backup save":      {"backup save " + t.TempDir() + " --timeout 100ms"},
 		"tidalctl backup list":      {"backup list " + stored, "backup list " + t.TempDir()},
 		"tidalctl backup verify":    {"backup verify " + stored, "backup verify " + stored + " 01"},
 		"tidalctl backup copy":      {"backup copy " + stored + " " + t.TempDir(), "backup copy " + stored + "@ff " + t.TempDir()},
@@ -134,7 +134,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl recover apply":    {"recover apply --confirm us-west " + survivorPlan(t, "127.0.0.1:1"), "recover apply --confirm us-west " + survivorPlan(t, survivor(t).addr)},
 	}
 	lines["tidalctl export"] = []string{"export " + filepath.Join(t.TempDir(), "all.ndjson") + " --timeout 10ms"}
-	lines["tidalctl import export"] = []string{"import export testdata/import.csv --dry-run"}
+	lines["tidalctl import export"] = []string{"import export testdata/import.csv --dry-run --timeout 100ms"}
 	lines["tidalctl copy"] = []string{"copy --to nowhere", "copy --to nowhere --dry-run"}
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line := "import " + kind + " testdata/import.csv --timeout 100ms"

@@ -139,16 +139,18 @@ type followedCluster struct {
 	log   *client.LogReader
 	store backup.Store
 	saver *backup.Saver
+
+	responded bool // a member has served a request for the log
 }
 
 func (c *followedCluster) End(ctx context.Context) (api.Snapshot, error) {
 	s, err := c.log.End(ctx)
-	return s, followError(err)
+	return s, c.translate(err)
 }
 
 func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
 	s, file, err := c.log.Read(ctx, after, maxBytes)
-	return s, file, followError(err)
+	return s, file, c.translate(err)
 }
 
 // Save leaves it to the requests for the log to tell whether an error is fatal: they ask every member.
@@ -167,9 +169,15 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 	return saved.Backup, err
 }
 
-// followError translates an error of a client.LogReader.
-func followError(err error) error {
+// translate translates the result of a client.LogReader. A bad certificate is a mistake in the configuration only until a member has
+// responded: a follower runs for months, and has to outlast a renewal.
+func (c *followedCluster) translate(err error) error {
+	_, unreachable := errors.AsType[*client.UnreachableError](err)
 	switch {
+	case err == nil:
+		c.responded = true
+	case unreachable && !c.responded && !client.Retryable(err):
+		return &follow.FatalError{Err: err}
 	case errors.Is(err, client.ErrLogGone):
 		return follow.ErrGap
 	case errors.Is(err, client.ErrLogUnsupported), client.HasCode(err, api.CodeUnauthorized, api.CodeNotAllowed):

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
@@ -98,16 +99,38 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	return d, nil
 }
 
-// snapshot has the members make the snapshot that is saved.
+// snapshot has the members make the snapshot that is saved. It retries until the cluster serves the request, but does not wait for a
+// shard: the operator decides whether to save the rest.
 func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client.SnapshotReader, error) {
+	take := c.Snapshot
 	if o.Partial {
-		return c.PartialSnapshot(ctx)
+		take = c.PartialSnapshot
 	}
-	s, err := c.Snapshot(ctx)
-	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == api.CodeShardUnavailable {
-		p.Problem.Detail += "; --partial saves the rest"
+	retry := client.Retrier{Patience: o.f.Timeout(load.DefaultPatience), Failing: func(err error) {
+		o.f.Note("the cluster did not serve a request, trying again: " + err.Error())
+	}}
+	for {
+		s, failure := take(ctx)
+		if failure == nil {
+			return s, nil
+		}
+		if p, ok := errors.AsType[*client.ProblemError](failure); ok && p.Problem.Code == api.CodeShardUnavailable {
+			if !o.Partial {
+				p.Problem.Detail += "; --partial saves the rest"
+			}
+			return nil, failure
+		}
+		if holder, ok := errors.AsType[*client.UnreachableError](failure); ok && holder.Member != "" {
+			return nil, failure
+		}
+		err := retry.Pause(ctx, failure)
+		if errors.Is(err, context.DeadlineExceeded) { // The failure says more than the end of --timeout.
+			return nil, failure
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	return s, err
 }
 
 // lacks says which shards a partial backup lacks; empty: it is whole.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/forward"
+	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -77,7 +78,8 @@ on its standard input. It has the batch when it has read all of it and exits wit
 			}
 			from := &forwardProgress{Client: c}
 			report := func(what string, err error) { f.Report(from.failed(what, err), ctl.ImpactRead) }
-			if err := (forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Report: report}).Run(cmd.Context(), from); err != nil {
+			forwarder := forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Patience: f.Timeout(load.DefaultPatience), Report: report}
+			if err := forwarder.Run(cmd.Context(), from); err != nil {
 				if errors.Is(err, forward.ErrNoCheckpoint) {
 					return ctl.Failed("the feed "+args[0]+" was not forwarded", kit.BadArgument(err.Error(), "tidalctl feeds create --help"))
 				}

@@ -23,19 +23,16 @@ import (
 // maxShownRefusals bounds the notes about refused lines.
 const maxShownRefusals = 20
 
-// transferCluster returns the cluster of f and its id. Unlike later requests, this first one is not repeated, so that a wrong
-// address is reported at once. side names the cluster in notes.
+// transferCluster returns the cluster of f and its id. side names the cluster in notes.
 func transferCluster(ctx context.Context, f *kit.Factory, meter *lineMeter, side string) (*transfer.Cluster, string, error) {
 	c, err := f.Client(0)
 	if err != nil {
 		return nil, "", err
 	}
-	members, _, err := c.Members(ctx)
-	if err != nil {
-		return nil, "", err
-	}
 	lost := func(err error) { meter.note(fmt.Sprintf("%s did not serve a request, trying again: %v", side, err)) }
-	return &transfer.Cluster{Client: c, Patience: f.Timeout(0), Lost: lost}, members.ClusterID, nil
+	cluster := &transfer.Cluster{Client: c, Patience: f.Timeout(0), Lost: lost}
+	id, err := cluster.ID(ctx)
+	return cluster, id, err
 }
 
 // transferError gives an error of package transfer its exit code.
