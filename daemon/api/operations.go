@@ -16,6 +16,8 @@ type Check struct {
 	Unit      string   `json:"unit,omitempty"`
 	// Overridable says whether the request may override this check.
 	Overridable bool `json:"overridable"`
+	// Warning is set if the check lets the command continue, but predicts harm. Detail says which.
+	Warning bool `json:"warning,omitempty"`
 }
 
 // The checks of promote.

@@ -287,7 +287,7 @@ func (m *Member) newCoordinator() *reconfig.Coordinator {
 	}
 	return reconfig.New(reconfig.Options{
 		Contacts: m.contacts, Self: o.Dir.Member, Said: m.said, Applied: m.appliedRoster, Replica: m.serving,
-		Followers: m.prober.Followers, Successors: m.leadership.Successors, Unverified: m.unverified, Copies: m.copies,
+		Probe: m.prober.members, DiskFull: func() bool { return m.space.Now().Full }, Successors: m.leadership.Successors, Unverified: m.unverified, Copies: m.copies,
 		NotifyRemoval: func(ctx context.Context, addr string, r peer.RemovalNotice) error {
 			return m.net.NotifyRemoval(ctx, addr, r)
 		},

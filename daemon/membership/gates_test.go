@@ -53,6 +53,14 @@ func TestView_GatesGolden(t *testing.T) {
 		}, promotion(4)},
 		{"replace n3, which is reachable", 3, nil, replacement(3)},
 		{"replace n3, which is lost", 3, down(3), replacement(3)},
+		{"replace n3, n2 is down", 3, down(2), replacement(3)},
+		{"replace the only voter", 1, nil, replacement(1)},
+		{"remove n3 of 3, n2 is full", 3, func(v *View) { v.see(2, func(s *Seen) { s.Impaired = true }) }, removal(3)},
+		{"remove n3 of 3, n2 waits for a snapshot", 3, func(v *View) { v.see(2, func(s *Seen) { s.Installing = true }) }, removal(3)},
+		{"remove n3 of 3, it is down and n2 is full", 3, func(v *View) {
+			v.down(3)
+			v.see(2, func(s *Seen) { s.Impaired = true })
+		}, removal(3)},
 	} {
 		v := testView(tc.voters)
 		if tc.with != nil {
@@ -66,6 +74,8 @@ func TestView_GatesGolden(t *testing.T) {
 				verdict = "warn"
 			case !c.OK:
 				verdict = "FAIL"
+			case c.Warning:
+				verdict = "harm"
 			}
 			fmt.Fprintf(&b, "%s %-17s", verdict, c.Code)
 			if c.Unit != "" {

@@ -9,7 +9,7 @@ const retryAfterMS = 1000
 func Checks(in []Check) []api.Check {
 	out := make([]api.Check, 0, len(in))
 	for _, c := range in {
-		x := api.Check{Code: c.Code, OK: c.OK, Detail: c.Detail, Overridable: c.Overridable, Unit: c.Unit}
+		x := api.Check{Code: c.Code, OK: c.OK, Detail: c.Detail, Overridable: c.Overridable, Warning: c.Warning, Unit: c.Unit}
 		if c.Unit != "" {
 			x.Measured, x.Threshold = new(float64(c.Measured)), new(float64(c.Threshold))
 		}

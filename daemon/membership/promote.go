@@ -70,8 +70,8 @@ func (v View) Promotion(m Member) []Check {
 		},
 		verified,
 	}
-	checks = append(checks, v.majorities(v.after(m))...)
-	return append(checks, v.settled())
+	// Full disks prevent no promotion: a voter with room may be their cure.
+	return append(checks, v.presentMajority(), v.majority(GateNew, "after the change", v.after(m), impaired), v.settled())
 }
 
 // caughtUp reports whether a learner is close enough to the leader, or keeps up with a load under which no member

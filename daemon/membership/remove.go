@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -60,16 +61,15 @@ func (v View) Removal(ids ...ident.MemberID) []Check { return v.withoutVotes("re
 // withoutVotes returns the rules for a change after which members no longer vote. done says what happens to them.
 func (v View) withoutVotes(done string, ids ...ident.MemberID) []Check {
 	var stay []uint64
-	gone, alive := 0, false
+	best := unreachable // of the voters that leave
 	for _, id := range v.Conf.GetVoters() {
 		if slices.Contains(ids, ident.MemberID(id)) {
-			gone++
-			alive = alive || v.reachable(ident.MemberID(id))
+			best = max(best, v.fitness(ident.MemberID(id)))
 		} else {
 			stay = append(stay, id)
 		}
 	}
-	if gone == 0 {
+	if len(stay) == len(v.Conf.GetVoters()) {
 		return []Check{v.settled()}
 	}
 	last := Check{
@@ -79,48 +79,54 @@ func (v View) withoutVotes(done string, ids ...ident.MemberID) []Check {
 	if !last.OK {
 		last.Detail = "the last voter cannot be " + done
 	}
-	checks := append([]Check{last}, v.majorities(stay)...)
-	var down []uint64
-	for _, id := range stay {
-		if alive && !v.reachable(ident.MemberID(id)) {
-			down = append(down, id)
-		}
-	}
+	worse := v.below(best, stay)
 	rest := Check{
-		Code: GateRest, OK: len(down) == 0, Measured: uint64(len(down)), Threshold: 0, Unit: "voters", Overridable: true,
+		Code: GateRest, OK: len(worse) == 0, Measured: uint64(len(worse)), Threshold: 0, Unit: "voters", Overridable: true,
 		Detail: "no reachable voter is " + done + " while an unreachable one remains",
 	}
 	if !rest.OK {
-		rest.Detail = "the member responds, but these remaining voters do not: " + v.names(down) + "; remove or replace them first"
+		rest.Detail = "the member responds, but not all remaining voters are up" + v.troubles(worse) + "; repair, remove or replace them first"
 	}
-	return append(checks, rest, v.settled())
+	return []Check{last, v.presentMajority(), v.remainingMajority("after the change", stay, best), rest, v.settled()}
 }
 
-// majorities returns the rules for every change of the voters. The reachable members must be a majority of the
-// present voters, which commit the change, and of the new voters, which have to continue after it.
-func (v View) majorities(voters []uint64) []Check {
-	present := v.majority(GatePresent, "now", v.Conf.GetVoters())
-	return []Check{present, v.majority(GateNew, "after the change", voters)}
+// presentMajority is the rule for every change of the voters: a majority of the present ones has to commit it.
+func (v View) presentMajority() Check {
+	return v.majority(GatePresent, "now", v.Conf.GetVoters(), impaired)
 }
 
-func (v View) majority(code, when string, voters []uint64) Check {
-	q := countQuorum(voters, v.reachable)
-	c := Check{
-		Code: code, OK: len(voters) > 0 && q.Reached(), Measured: uint64(q.Up), Threshold: uint64(q.Needed), Unit: "voters",
-		Detail: fmt.Sprintf("voters %s: %d; %d respond, and %d are needed", when, q.Voters, q.Up, q.Needed),
-	}
-	if !c.OK {
-		var silent []uint64
-		for _, id := range voters {
-			if !v.reachable(ident.MemberID(id)) {
-				silent = append(silent, id)
-			}
-		}
-		if len(silent) > 0 {
-			c.Detail += "; no response from " + v.names(silent)
-		}
+// remainingMajority is the rule that a majority of voters can take writes without a member whose fitness is leaving. If
+// that member cannot take writes either, its loss does no harm and may be the cure, so full disks only cause a warning.
+func (v View) remainingMajority(when string, voters []uint64, leaving fitness) Check {
+	c := v.majority(GateNew, when, voters, up)
+	switch {
+	case c.OK && c.Measured == c.Threshold:
+		c.Warning = true
+		c.Detail += "; one more failure stops writes"
+	case !c.OK && leaving < up && v.majority(GateNew, when, voters, impaired).OK:
+		c.OK, c.Warning = true, true
+		c.Detail += "; writes cannot count on a majority"
 	}
 	return c
+}
+
+// majority is the rule that a majority of voters is at least as fit as least.
+func (v View) majority(code, when string, voters []uint64, least fitness) Check {
+	out := v.below(least, voters)
+	count, needed := len(voters)-len(out), Majority(len(voters))
+	return Check{
+		Code: code, OK: count >= needed, Measured: uint64(count), Threshold: uint64(needed), Unit: "voters",
+		Detail: fmt.Sprintf("voters %s: %d; %d are up, and %d are needed%s", when, len(voters), count, needed, v.troubles(out)),
+	}
+}
+
+// troubles continues a sentence with the reason for which each of these voters is not up.
+func (v View) troubles(voters []uint64) (text string) {
+	reasons := [up]string{" does not respond", " waits for a snapshot", " has a full disk or a state that is to be replaced"}
+	for _, id := range voters {
+		text += "; " + v.name(ident.MemberID(id)) + reasons[v.fitness(ident.MemberID(id))]
+	}
+	return text
 }
 
 // settled is the rule that only one change may be in progress.
@@ -138,7 +144,8 @@ func (v View) Remove(ids ...ident.MemberID) Record {
 	return Record{Roster: next, Conf: conf, Does: "removal"}
 }
 
-// Replacement returns the rules by which a member counts as lost when an operator says so.
+// Replacement returns the rules by which a member counts as lost when an operator says so. The other voters have to admit
+// and promote the new member without it.
 func (v View) Replacement(m Member) []Check {
 	ago := v.Now.Sub(v.lastContact(m.ID))
 	lost := Check{
@@ -149,5 +156,14 @@ func (v View) Replacement(m Member) []Check {
 	if !lost.OK {
 		lost.Detail = fmt.Sprintf("the last contact with %s was %s ago; it only counts as lost after %s", m.Name, max(ago, 0).Round(100*time.Millisecond), v.Policy.ReplaceGrace)
 	}
-	return []Check{lost}
+	if m.Role != RoleVoter {
+		return []Check{lost}
+	}
+	leaving := v.fitness(m.ID)
+	v.Seen = maps.Clone(v.Seen)
+	if v.Self == m.ID { // Another member will lead.
+		v.Self = 0
+	}
+	delete(v.Seen, m.ID)
+	return []Check{lost, v.remainingMajority("while it is replaced", v.Conf.GetVoters(), leaving)}
 }

@@ -46,6 +46,8 @@ type Seen struct {
 	Installing bool   // it needs an artifact first
 	Fetching   bool   // one is on its way to it, from the leader
 	Pace       Pace
+	// Impaired is set if its disk is full, or if its state is to be replaced. It is only known after the members were asked.
+	Impaired bool
 
 	// Applied and Committed are the positions that it reported last: applied to its state, and known to be committed
 	// on its disk.
@@ -123,6 +125,7 @@ type Check struct {
 	Measured, Threshold uint64
 	Unit                string
 	Overridable         bool // an operator may override it
+	Warning             bool // it passes, but Detail predicts harm
 }
 
 // Failed returns the first check that fails; with override, the first that cannot be overridden.
@@ -136,11 +139,12 @@ func Failed(checks []Check, override bool) (Check, bool) {
 }
 
 // InContact returns the members whose replicas responded to the leader within an election timeout, but for the
-// leader itself. No check counts a non-voter, so none has to wait for one: they are left out, unless also names them.
+// leader itself. No check counts a non-voter without shards, so none has to wait for one: they are left out, unless
+// also names them.
 func (v View) InContact(also ...ident.MemberID) []ident.MemberID {
 	var ids []ident.MemberID
 	for _, m := range v.Roster.Members {
-		if m.ID != v.Self && v.Seen[m.ID].Active && (m.Role != RoleNonVoter || slices.Contains(also, m.ID)) {
+		if m.ID != v.Self && v.Seen[m.ID].Active && (m.Role != RoleNonVoter || m.HoldShards || slices.Contains(also, m.ID)) {
 			ids = append(ids, m.ID)
 		}
 	}
@@ -160,9 +164,36 @@ func (v View) Confirmed(follow map[ident.MemberID]bool, also ...ident.MemberID) 
 	return v
 }
 
-// Away reports whether a member did not respond for so long that others get copies of its shards.
-func (v View) Away(id ident.MemberID) bool {
-	return !v.reachable(id) && v.Now.Sub(v.lastContact(id)) >= v.Policy.RecopyAfter
+// Silent reports whether a member has not responded to this leader for at least d.
+func (v View) Silent(id ident.MemberID, d time.Duration) bool {
+	return !v.reachable(id) && v.Now.Sub(v.lastContact(id)) >= d
+}
+
+// fitness orders members by their use to a majority.
+type fitness int
+
+const (
+	unreachable fitness = iota
+	installing          // it responds, but stores no entry before it has a snapshot
+	impaired            // it can commit a change of the membership, but the writes of clients cannot count on it
+	up
+)
+
+func (v View) fitness(id ident.MemberID) fitness {
+	switch seen := v.Seen[id]; {
+	case !v.reachable(id):
+		return unreachable
+	case seen.Installing:
+		return installing
+	case seen.Impaired:
+		return impaired
+	}
+	return up
+}
+
+// below returns the voters that are less fit than least.
+func (v View) below(least fitness, voters []uint64) []uint64 {
+	return slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return v.fitness(ident.MemberID(id)) >= least })
 }
 
 // reachable reports whether a replica responds; the leader's own always does.

@@ -169,7 +169,7 @@ func (o Membership) overridden(ctx context.Context, verb string, req api.MemberR
 	default:
 		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{DryRun: true})
 	}
-	if err != nil {
+	if err != nil || len(c.Checks) == 0 { // Without checks, the request is repeated and has had its effect.
 		return false, err
 	}
 	for _, name := range req.Override {

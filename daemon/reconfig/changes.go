@@ -96,8 +96,8 @@ func (c *Coordinator) Demote(ctx context.Context, name string, o DemoteOptions) 
 
 // Remove removes a member from the cluster. It succeeds if the member was removed before. If the member leads, it
 // transfers its leadership first, and Remove returns the *replica.NotLeaderError that names the new leader; the
-// caller has to repeat the request there. Its copies of shards move to other members before it is removed. Errors:
-// *membership.UnknownMemberError, *membership.UnsafeError, *ShardsMovingError, ErrHandOver.
+// caller has to repeat the request there. If it responds, its copies of shards move to other members before it is removed;
+// otherwise they are replaced afterwards. Errors: *membership.UnknownMemberError, *membership.UnsafeError, *ShardsMovingError, ErrHandOver.
 func (c *Coordinator) Remove(ctx context.Context, name string, o RemoveOptions) (Change, error) {
 	if end, ok := ctx.Deadline(); ok {
 		o.Until = c.opts.Now().Add(time.Until(end) * 9 / 10) // the rest is for the removal itself
@@ -254,15 +254,11 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 		if len(ids) == 0 {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
 		}
-		move, last := c.leader.shards.of(v, ids)
-		if len(move) > 0 && !o.DryRun {
-			out.Checks = v.Removal(ids...) // the others are asked once the copies have moved
-		} else {
-			out.Checks = c.confirmed(v).Removal(ids...)
+		if v.Now.After(c.leader.shards.leaving[out.Member.ID]) || o.DryRun || len(c.leader.shards.departure(v, ids).move) == 0 {
+			v = c.confirmed(v) // The others are asked before the copies begin to move, and again once they have moved.
 		}
-		if len(move)+len(last) > 0 {
-			out.Checks = append(out.Checks, lastCopy(move, last))
-		}
+		d := c.leader.shards.departure(v, ids)
+		out.Checks = c.leader.shards.checks(v.Removal(ids...), d)
 		switch failed, bad := membership.Failed(out.Checks, o.Override); {
 		case o.DryRun:
 			return membership.Record{}, errDryRun
@@ -273,17 +269,17 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 		case bad:
 			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: failed, Checks: out.Checks}
 		}
-		if len(last) > 0 && !o.LoseShards {
-			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: lastCopy(move, last), Checks: out.Checks}
+		if len(d.last) > 0 && !o.LoseShards {
+			return membership.Record{}, &membership.UnsafeError{Verb: "remove", Name: name, Failed: out.Checks[len(out.Checks)-1], Checks: out.Checks}
 		}
 		if leads {
 			return membership.Record{}, errMustHandOver
 		}
-		if len(move) > 0 {
+		if len(d.move) > 0 {
 			for _, id := range ids {
 				c.leader.shards.leaving[id] = v.Now.Add(leavingFor)
 			}
-			return membership.Record{}, &ShardsMovingError{Name: name, Shards: move}
+			return membership.Record{}, &ShardsMovingError{Name: name, Shards: d.move}
 		}
 		return v.Remove(ids...), nil
 	}})
@@ -308,10 +304,9 @@ func (c *Coordinator) BeginReplace(name string, o ReplaceOptions) (*Request, err
 		if !ok {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
 		}
-		out.Member, out.Checks = who, v.Replacement(who)
-		if last := c.leader.shards.onlyOn(v, who.ID); len(last) > 0 {
-			out.Checks = append(out.Checks, lastCopy(nil, last))
-		}
+		v = c.confirmed(v)
+		out.Member = who
+		out.Checks = c.leader.shards.checks(v.Replacement(who), departure{last: c.leader.shards.onlyOn(v, who.ID)})
 		failed, bad := membership.Failed(out.Checks, o.Override)
 		switch {
 		case o.DryRun:

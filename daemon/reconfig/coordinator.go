@@ -45,8 +45,10 @@ type Options struct {
 	Applied func() (membership.Roster, uint64)
 	// Replica returns the open replica with its data, or why it serves nothing.
 	Replica func() (*lifecycle.Opening, error)
-	// Followers asks members whether they follow this one, the leader, and returns those that do.
-	Followers func(ctx context.Context, ids []ident.MemberID) map[ident.MemberID]bool
+	// Probe asks members of a roster for their condition now, and returns the responses that arrive in time.
+	Probe func(context.Context, membership.Roster, []ident.MemberID) map[ident.MemberID]peer.ProbeReply
+	// DiskFull reports whether this member refuses the writes of clients for lack of space.
+	DiskFull func() bool
 	// Successors are the voters to which this leader could transfer its leadership, the best first.
 	Successors func(replica.Status) []ident.MemberID
 	// Unverified returns why the state of a member is not verified; empty: it is.
@@ -155,15 +157,26 @@ func (c *Coordinator) Reconcile() {
 	c.leader.reconcile(o, s)
 }
 
-// confirmed returns v after asking the members in contact whether they follow this leader. Members without recent
-// contact are not asked: they count as down, and asking them would only take time.
-func (c *Coordinator) confirmed(v membership.View) membership.View {
-	return v.Confirmed(c.opts.Followers(c.removals.life, v.InContact()))
+// confirmed returns v after asking the members in contact whether they follow this leader and can take writes. Members
+// without recent contact are not asked: they count as down, and asking them would only take time. also is as in View.InContact.
+func (c *Coordinator) confirmed(v membership.View, also ...ident.MemberID) membership.View {
+	follow := map[ident.MemberID]bool{}
+	impaired := map[ident.MemberID]bool{v.Self: c.opts.DiskFull()}
+	for id, reply := range c.opts.Probe(c.removals.life, v.Roster.AsSaid(v.Seen), v.InContact(also...)) {
+		follow[id] = reply.Leader == v.Self
+		impaired[id] = reply.DiskFull || reply.Quarantined || reply.Reseeds
+	}
+	v = v.Confirmed(follow, also...)
+	for id, seen := range v.Seen {
+		seen.Impaired = impaired[id]
+		v.Seen[id] = seen
+	}
+	return v
 }
 
 // promotion returns the rules for the promotion of who, which is asked like the voters although it may be a non-voter.
 func (c *Coordinator) promotion(v membership.View, who membership.Member) []membership.Check {
-	return v.Confirmed(c.opts.Followers(c.removals.life, v.InContact(who.ID)), who.ID).Promotion(who)
+	return c.confirmed(v, who.ID).Promotion(who)
 }
 
 // Gates returns every rule for the next change of a member: the promotion of a learner or a non-voter, or the removal of

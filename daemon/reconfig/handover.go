@@ -21,7 +21,7 @@ func isNew(v membership.View) bool { return v.Now.Sub(v.Led) < max(contactWithin
 // missesMembers reports whether a check fails because a member does not respond to the leader or does not follow it. While
 // the leadership moves, that says nothing about the member.
 func missesMembers(checks []membership.Check) bool {
-	gates := []string{membership.GateContact, membership.GatePresent, membership.GateNew, membership.GateRest}
+	gates := []string{membership.GateContact, membership.GatePresent, membership.GateNew, membership.GateRest, GateLastCopy}
 	return slices.ContainsFunc(checks, func(c membership.Check) bool { return !c.OK && slices.Contains(gates, c.Code) })
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -24,7 +25,7 @@ type leader struct {
 	observer  *observer
 	removals  *removals
 	refused   prometheus.Counter
-	confirmed func(membership.View) membership.View
+	confirmed func(membership.View, ...ident.MemberID) membership.View
 	shards    shards
 
 	term     uint64 // that this member leads; 0: none
@@ -76,6 +77,7 @@ func (l *leader) reconcile(o *lifecycle.Opening, s replica.Status) {
 		return // the roster of an entry is applied, but its configuration is not in force yet
 	}
 	l.shards.follow(placement, o.Store.Position().Applied.Index)
+	l.shards.first = o.Log.FirstIndex()
 	if p := l.proposed; p != nil && (!p.applied || s.ConfAsOf < p.index) {
 		if v.Now.Sub(p.began) > l.opts.Patience {
 			finishAll(l.requests.take(func(x *Request) bool { return !x.patient }), &membership.ChangeInProgressError{Waits: "waits to be committed: " + p.String()})
@@ -177,7 +179,7 @@ func (l *leader) next(o *lifecycle.Opening, v membership.View) {
 				record = l.confirmed(v).Duty()
 			}
 			if record.Empty() {
-				record = l.shards.next(v, o.Log.FirstIndex())
+				record = l.shards.next(v)
 			}
 			if record.Empty() {
 				l.handOverToPromote(o, v)

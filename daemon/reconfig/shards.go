@@ -20,6 +20,8 @@ const (
 	upToDate = 1024
 	// reportsWithin is how long a new leader waits for the members to report their copies before it believes that there is none.
 	reportsWithin = 5 * time.Second
+	// goneAfter is how long a member may be silent before a removal stops waiting for it, as a source or a target of copies.
+	goneAfter = 5 * time.Second
 	// leavingFor is how long the copies of a member move away after the last request to remove it.
 	leavingFor = time.Hour
 )
@@ -125,6 +127,7 @@ func (e *ShardRespondsError) Problem() *api.Problem {
 type shards struct {
 	placement shard.Placement // in force; zero: there are no shards
 	since     uint64          // the last entry that this member had applied when it found the placement
+	first     uint64          // the first index of the log
 	copies    func(p shard.Placement, number int) []copies.Holder
 	laggards  func() []ident.MemberID
 	offers    func(member ident.MemberID, number int) bool
@@ -141,14 +144,18 @@ func (s *shards) follow(p shard.Placement, applied uint64) {
 
 // mayHold returns the members that should hold copies of shards, and how many copies each shard should have. They are
 // the voters and the non-voters that were asked to, but for those that are about to be removed, or are away. If too few
-// are left, the latter stay: otherwise copies would be given up that nothing replaces.
-func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number int) {
+// are left, the latter stay: otherwise copies would be given up that nothing replaces. without counts as removed.
+func (s *shards) mayHold(v membership.View, without ...ident.MemberID) (members []ident.MemberID, number int) {
+	patience := v.Policy.RecopyAfter
+	if s.evacuates(v) { // A move to or beside a silent member would not end before that member returns.
+		patience = min(patience, goneAfter)
+	}
 	var away []ident.MemberID
 	for _, m := range v.Roster.Members {
-		if !m.MayHoldShards() || v.Now.Before(s.leaving[m.ID]) {
+		if !s.keeps(v, m.ID) || slices.Contains(without, m.ID) {
 			continue
 		}
-		if s.away(v, m.ID) {
+		if v.Silent(m.ID, patience) || s.away(v, m.ID) {
 			away = append(away, m.ID)
 		} else {
 			members = append(members, m.ID)
@@ -158,12 +165,30 @@ func (s *shards) mayHold(v membership.View) (members []ident.MemberID, number in
 	return append(members, away[:max(0, number-len(members))]...), number
 }
 
-// away reports whether other members should hold the copies of a member: it has not responded for long, or holds the log back
-// for too long. A member that does not respond and has no copies gets none, because they would hold the log back again.
-func (s *shards) away(v membership.View, id ident.MemberID) bool {
-	if v.Away(id) {
-		return true
+// keeps reports whether a member may keep copies: it is in the roster, has a role for them, and is not about to be removed.
+func (s *shards) keeps(v membership.View, id ident.MemberID) bool {
+	m, ok := v.Roster.Member(id)
+	return ok && m.MayHoldShards() && !v.Now.Before(s.leaving[id])
+}
+
+// evacuates reports whether a shard is placed on a member that may not keep it, and can be copied or rebuilt elsewhere.
+func (s *shards) evacuates(v membership.View) bool {
+	for i, x := range s.placement.Shards {
+		if slices.ContainsFunc(x.Members, func(id ident.MemberID) bool { return !s.keeps(v, id) }) && (s.inLog(i+1) || len(s.respond(v, i+1)) > 0) {
+			return true
+		}
 	}
+	return false
+}
+
+// inLog reports whether the log has all writes of a shard, so that a member can rebuild it.
+func (s *shards) inLog(number int) bool {
+	return s.first <= s.placement.Shards[number-1].Begin().Index+1
+}
+
+// away reports whether other members should hold the copies of a member, because it holds the log back for too long.
+// A member that does not respond and has no copies gets none, because they would hold the log back again.
+func (s *shards) away(v membership.View, id ident.MemberID) bool {
 	if s.placement.Version == 0 {
 		return false
 	}
@@ -171,8 +196,8 @@ func (s *shards) away(v membership.View, id ident.MemberID) bool {
 }
 
 // next returns the record by which the copies get closer to where they should be, or an empty one. It depends only on the
-// placement in force and on what the members report, so a new leader continues. first is the first index of the log.
-func (s *shards) next(v membership.View, first uint64) membership.Record {
+// placement in force and on what the members report, so a new leader continues.
+func (s *shards) next(v membership.View) membership.Record {
 	members, number := s.mayHold(v)
 	if s.placement.Version == 0 || len(members) == 0 {
 		return membership.Record{}
@@ -184,7 +209,7 @@ func (s *shards) next(v membership.View, first uint64) membership.Record {
 		for _, h := range s.respond(v, i+1) {
 			// It was up to date when it was reported, and has stored everything that is no longer in the log. Its member
 			// knows the placement: before, it may have deleted the copy since it was reported.
-			if h.Applied >= s.since && h.Applied+upToDate >= h.Last && h.Durable+1 >= first {
+			if h.Applied >= s.since && h.Applied+upToDate >= h.Last && h.Durable+1 >= s.first {
 				ready[i] = append(ready[i], h.Member)
 			}
 		}
@@ -193,7 +218,7 @@ func (s *shards) next(v membership.View, first uint64) membership.Record {
 	next, changed := s.placement.Next(target, func(n int, m ident.MemberID) bool { return slices.Contains(ready[n-1], m) })
 	if !changed && v.Now.Sub(v.Led) >= reportsWithin {
 		next, changed = s.placement.Rebuild(target, func(n int) bool {
-			return len(s.respond(v, n)) == 0 && first <= s.placement.Shards[n-1].Begin().Index+1
+			return len(s.respond(v, n)) == 0 && s.inLog(n)
 		})
 	}
 	if !changed {
@@ -222,19 +247,62 @@ func (s *shards) respond(v membership.View, number int) []copies.Holder {
 	return slices.DeleteFunc(s.copies(s.placement, number), func(h copies.Holder) bool { return h.Member != v.Self && !v.Seen[h.Member].Active })
 }
 
-// of returns the shards of which members that are to be removed hold copies: those that can move to other members, and
-// those without a copy that responds, which cannot.
-func (s *shards) of(v membership.View, ids []ident.MemberID) (move, last []int) {
+// departure is what the removal of members means for their copies of shards.
+type departure struct {
+	move []int // the shards whose copies move to other members first
+	last []int // the shards of which no copy responds
+	// stuck is set if the removal gives up a copy that responds, because only a silent member could take it over.
+	stuck bool
+}
+
+// departure decides what a removal of members waits for. It never waits for a silent member: such a member sends no copy, so
+// the others replace its copies just as well after its removal, and it takes none.
+func (s *shards) departure(v membership.View, ids []ident.MemberID) (d departure) {
+	gone := func(id ident.MemberID) bool { return v.Silent(id, goneAfter) }
+	holders, number := s.mayHold(v, ids...)
+	short := len(slices.DeleteFunc(holders, gone)) < number
 	for i, x := range s.placement.Shards {
+		leaving := slices.DeleteFunc(slices.Clone(x.Members), func(id ident.MemberID) bool { return !slices.Contains(ids, id) })
+		sources := s.respond(v, i+1)
 		switch {
-		case !slices.ContainsFunc(x.Members, func(m ident.MemberID) bool { return slices.Contains(ids, m) }):
-		case len(s.respond(v, i+1)) > 0:
-			move = append(move, i+1)
+		case len(leaving) == 0:
+		case len(sources) == 0:
+			d.last = append(d.last, i+1)
+		case len(slices.DeleteFunc(leaving, gone)) == 0:
+		case short && slices.ContainsFunc(sources, func(h copies.Holder) bool { return !slices.Contains(ids, h.Member) }):
+			d.stuck = true
 		default:
-			last = append(last, i+1)
+			d.move = append(d.move, i+1)
 		}
 	}
-	return move, last
+	return d
+}
+
+// checks adds the rules for the copies to those for the votes.
+func (s *shards) checks(votes []membership.Check, d departure) []membership.Check {
+	if s.placement.Version == 0 {
+		return votes
+	}
+	if d.stuck {
+		votes = slices.DeleteFunc(votes, func(c membership.Check) bool { return c.Code == membership.GateRest })
+		votes = append(votes, membership.Check{
+			Code: membership.GateRest, Overridable: true,
+			Detail: "the member responds, but the members that would take over its shards do not; remove or replace them first",
+		})
+	}
+	c := membership.Check{
+		Code: GateLastCopy, OK: len(d.last) == 0, Measured: uint64(len(d.last)), Unit: "shards", Overridable: true,
+		Detail: fmt.Sprintf("each shard keeps a copy; copies that move to other members first: %d", len(d.move)),
+	}
+	if !c.OK {
+		c.Detail = "no other copy of " + shard.Names(d.last) + " responds: "
+		if lost := slices.DeleteFunc(slices.Clone(d.last), s.inLog); len(lost) > 0 {
+			c.Detail += "the items of " + shard.Names(lost) + " would be lost, unless a backup has them"
+		} else {
+			c.Detail += "the items are unavailable until they are rebuilt from the log"
+		}
+	}
+	return append(votes, c)
 }
 
 // onlyOn returns the shards of a member of which no copy on another member responds.
@@ -242,18 +310,6 @@ func (s *shards) onlyOn(v membership.View, id ident.MemberID) []int {
 	return slices.DeleteFunc(s.placement.HeldBy(id), func(n int) bool {
 		return slices.ContainsFunc(s.respond(v, n), func(h copies.Holder) bool { return h.Member != id })
 	})
-}
-
-// lastCopy is the check that the copies of a member can move.
-func lastCopy(move, last []int) membership.Check {
-	c := membership.Check{
-		Code: GateLastCopy, OK: len(last) == 0, Measured: uint64(len(last)), Unit: "shards", Overridable: true,
-		Detail: fmt.Sprintf("copies of shards that move to other members first: %d", len(move)),
-	}
-	if !c.OK {
-		c.Detail = fmt.Sprintf("no other copy of %s responds: the items would be lost", shard.Names(last))
-	}
-	return c
 }
 
 // ShardsMovingError refuses the removal of a member whose copies of shards are on their way to other members.

@@ -38,7 +38,7 @@ func TestShards_GiveUpACopyForAnotherOne(t *testing.T) {
 		{"it was reported before its member knew the placement, and may be deleted", report(5_999, 5_999, 5_999), false},
 		{"the log no longer has what it has not stored", report(9_000, 4_000, 9_000), false},
 	} {
-		s := shards{placement: p, since: 6_000, laggards: func() []ident.MemberID { return nil }, copies: func(p shard.Placement, n int) (all []copies.Holder) {
+		s := shards{placement: p, since: 6_000, first: 5_000, laggards: func() []ident.MemberID { return nil }, copies: func(p shard.Placement, n int) (all []copies.Holder) {
 			for _, m := range p.Members(n) {
 				h := report(9_000, 9_000, 9_000)
 				if m == 3 && n == 1 {
@@ -49,7 +49,7 @@ func TestShards_GiveUpACopyForAnotherOne(t *testing.T) {
 			}
 			return all
 		}}
-		record := s.next(v, 5_000)
+		record := s.next(v)
 		if moves := record.Placement != nil; moves != tc.moves {
 			t.Errorf("%s: the shard gives up a copy: %t, want %t", tc.name, moves, tc.moves)
 		}

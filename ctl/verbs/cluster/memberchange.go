@@ -60,8 +60,10 @@ non-voter already, the command only sets whether it holds shards.`,
 		},
 		{
 			name: "remove", short: "Remove a member permanently", action: ctl.Action{On: "member", Rank: 90, Title: "Remove {}", Args: "{}"},
-			long: `Remove a member from the cluster permanently. The voters that respond now must be a
-majority before and after the removal. A leader transfers leadership first. The command
+			long: `Remove a member from the cluster permanently. The voters that are up now must be a
+majority before and after the removal. A leader transfers leadership first. Members that
+are gone can be removed in any order; their copies of shards are replaced afterwards. If a
+shard has no other copy, the command names it and needs --override=last_copy. The command
 returns when a majority of the remaining voters has applied the removal. The removed
 member stops as soon as it receives the notice, and its id is never used again. To join
 again, it needs an empty data directory and --rejoin.`,
@@ -81,7 +83,7 @@ its old process still responds. Start the new process before or after the comman
 			example: `  tidalctl members replace eu-west --dry-run
   tidalctl members replace eu-west --confirm=eu-west`,
 			impact: ctl.ImpactDestroy, notDone: "was not replaced", effect: "The old data directory of %s can no longer be used", fits: kit.AnyMember,
-			override: true, checks: []string{"lost"},
+			override: true, checks: []string{"lost", "last_copy"},
 		},
 	}
 }
@@ -130,8 +132,11 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 					Summary: func(ctx context.Context, s *api.Status) (lines []string) {
 						if dry, _, err := c.ChangeMember(ctx, v.name, api.MemberRequest{Name: name, DryRun: true, HoldShards: holdShards, TimeoutMS: api.MinMemberTimeoutMS * 20}); err == nil {
 							for _, check := range dry.Checks {
-								if !check.OK {
+								switch {
+								case !check.OK:
 									lines = append(lines, "check "+check.Code+" fails: "+check.Detail)
+								case check.Warning:
+									lines = append(lines, "Warning: "+check.Detail+".")
 								}
 							}
 						}
@@ -204,8 +209,11 @@ func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id strin
 	return role, id
 }
 
-// votersAfter ends a sentence with the number of voters after a promotion or a demotion, and how many of them can fail. No check
-// shows that a demotion from three voters to two costs all fault tolerance. It is empty if the voters stay, or s is nil.
+// noSpareVoter ends the result of votersAfter if no voter can fail.
+const noSpareVoter = "any failure stops writes"
+
+// votersAfter ends a sentence with the number of voters after a promotion or a demotion, and how many of them can fail.
+// It is empty if the voters stay, or s is nil.
 func votersAfter(s *api.Status, verb, name string) string {
 	has := func(role string) bool {
 		return s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Role == role })
@@ -220,32 +228,39 @@ func votersAfter(s *api.Status, verb, name string) string {
 		return ""
 	}
 	if voters <= 2 {
-		return fmt.Sprintf(": with %s, any failure stops writes", words.Plural(voters, "voter"))
+		return fmt.Sprintf(": with %s, %s", words.Plural(voters, "voter"), noSpareVoter)
 	}
 	return fmt.Sprintf(": of %d voters, %d can fail", voters, (voters-1)/2)
 }
 
-// copiesAfter warns if a demotion leaves fewer members that hold shards than a shard has copies. It is empty otherwise, or if s is nil.
+// copiesAfter warns if a demotion or a removal leaves fewer members that hold shards than a shard has copies. It is empty otherwise, or if s is nil.
 func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
-	if s == nil || verb != "demote" || holdShards {
+	if s == nil || verb != "demote" && verb != "remove" || holdShards {
 		return ""
 	}
-	holders, copies := map[string]bool{}, 0
+	holders, members, copies := map[string]bool{}, map[string]bool{}, 0
 	for _, r := range s.Regions {
+		members[r.Name] = true
 		if r.Role == api.RoleVoter {
 			holders[r.Name] = true
 		}
 	}
 	for _, shard := range s.Shards {
-		copies = max(copies, len(shard.Copies))
-		for _, c := range shard.Copies {
+		// The placement names a removed member until its copies are replaced.
+		placed := slices.DeleteFunc(slices.Clone(shard.Copies), func(c api.ShardCopy) bool { return !members[c.Member] })
+		copies = max(copies, len(placed))
+		for _, c := range placed {
 			holders[c.Member] = true
 		}
 	}
 	if delete(holders, name); len(holders) >= copies {
 		return ""
 	}
-	return fmt.Sprintf("the copies of each shard fall from %d to %d, because no other member can take those of %s; --hold-shards keeps them", copies, len(holders), name)
+	warning := fmt.Sprintf("the copies of each shard fall from %d to %d, because no other member can take those of %s", copies, len(holders), name)
+	if verb == "demote" {
+		warning += "; --hold-shards keeps them"
+	}
+	return warning
 }
 
 // memberChangeAnswer is the output of a change of the membership: the response, and the member that sent it.
@@ -260,7 +275,15 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 		role = nonVoterWith(holdShards)
 	}
 	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
-	c.Checks = kit.WithEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], votersAfter(s, c.Verb, c.Name))
+	lost := copiesAfter(s, c.Verb, c.Name, holdShards)
+	if c.DryRun && lost != "" {
+		c.Checks = append(slices.Clip(c.Checks), api.Check{Code: "shard_copies", OK: true, Warning: true, Detail: lost})
+	}
+	after := votersAfter(s, c.Verb, c.Name)
+	c.Checks = kit.WithEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], after)
+	if c.DryRun && c.OK && strings.HasSuffix(after, noSpareVoter) {
+		c.Checks[len(c.Checks)-1].Warning = true
+	}
 	return output.Document{Kind: "member-change", Value: memberChangeAnswer{c, kit.SeenBy(source, s)}, Names: []string{c.Name}, View: func(bool) output.View {
 		v := kit.Head(s)
 		switch {
@@ -279,7 +302,7 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 			}
 			v.Notes = append(v.Notes, note)
 		}
-		if lost := copiesAfter(s, c.Verb, c.Name, holdShards); lost != "" {
+		if lost != "" {
 			v.Notes = append(v.Notes, "warning: "+lost)
 		}
 		if advice := clusterIDAdvice(s, c.Verb, c.Name); advice != "" {

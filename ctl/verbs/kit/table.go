@@ -44,8 +44,11 @@ func ChecksTable(checks []api.Check) []output.Section {
 	}
 	for _, c := range checks {
 		ok := "yes"
-		if !c.OK {
+		switch {
+		case !c.OK:
 			ok = "NO"
+		case c.Warning:
+			ok = "WARN"
 		}
 		AddRow(&t, c.Code, ok, number(c.Measured, c.Unit), number(c.Threshold, c.Unit), c.Detail)
 	}
