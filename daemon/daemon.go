@@ -122,6 +122,18 @@ func (d *Daemon) run(name string, serve func() error, stop func(context.Context)
 	})
 }
 
+// runUntilStopped is run for a loop that returns when its context ends.
+func (d *Daemon) runUntilStopped(name string, loop func(context.Context)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	d.run(name, func() error {
+		loop(ctx)
+		return nil
+	}, func(context.Context) error {
+		cancel()
+		return nil
+	})
+}
+
 // fail reports that a part of the daemon has ended unexpectedly; the first report is enough.
 func (d *Daemon) fail(name string, err error) {
 	select {

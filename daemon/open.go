@@ -91,6 +91,7 @@ func (d *Daemon) Start() error {
 	d.runHub()
 	d.sampleVitals()
 	d.sampleUpkeep()
+	d.runUntilStopped("freshness", d.data.KeepFresh)
 	d.runFeedRounds()
 	d.run("HTTP", func() error { return d.http.Serve(d.httpListener) }, d.http.Stop)
 	d.onStop("leadership", func(ctx context.Context) error { // first, while requests can still be forwarded

@@ -24,12 +24,5 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 
 // sampleUpkeep follows the trend of the disk and the share of failed requests.
 func (d *Daemon) sampleUpkeep() {
-	ctx, cancel := context.WithCancel(context.Background())
-	d.run("upkeep", func() error {
-		d.upkeep.Run(ctx, d.self.Vitals().Samples)
-		return nil
-	}, func(context.Context) error {
-		cancel()
-		return nil
-	})
+	d.runUntilStopped("upkeep", func(ctx context.Context) { d.upkeep.Run(ctx, d.self.Vitals().Samples) })
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -24,6 +25,7 @@ type Collection[T any] struct {
 	name         string
 	minIndex     uint64
 	linearizable bool
+	maxLag       string // a duration; empty: there is no bound
 }
 
 // NewCollection returns the collection called name, or the default one if name is empty. It sends no request.
@@ -45,6 +47,15 @@ func (c *Collection[T]) Linearizable() *Collection[T] {
 	linearizable := *c
 	linearizable.linearizable = true
 	return &linearizable
+}
+
+// MaxLag returns the collection for reads that include every write that was acknowledged more than lag before they began. lag must
+// not be negative. A member that is up to date usually responds from its own state; one that is behind or cut off refuses with
+// api.CodeTooStale, and the read goes to another endpoint.
+func (c *Collection[T]) MaxLag(lag time.Duration) *Collection[T] {
+	bounded := *c
+	bounded.maxLag = lag.String()
+	return &bounded
 }
 
 // encode is json.Marshal without the escapes for HTML, which would count towards the size of an item.

@@ -102,6 +102,9 @@ func (c *Collection[T]) read(ctx context.Context, req request, into any) error {
 	if c.minIndex != 0 {
 		req.query.Set("min_index", strconv.FormatUint(c.minIndex, 10))
 	}
+	if c.maxLag != "" {
+		req.query.Set("max_lag", c.maxLag)
+	}
 	if c.linearizable {
 		req.query.Set("consistency", api.ConsistencyLinearizable)
 	}

@@ -67,6 +67,7 @@ const (
 	CodeIndexBehind        Code = "index_behind"
 	CodeIndexTimeout       Code = "index_timeout"
 	CodeReadTimeout        Code = "read_timeout"
+	CodeTooStale           Code = "too_stale"
 	CodeQuarantined        Code = "quarantined"
 	CodeDrillsDisabled     Code = "drills_disabled"
 	CodeQuorumAtStake      Code = "quorum_at_stake"
@@ -150,6 +151,7 @@ func Codes() []CodeSpec {
 		{CodeIndexBehind, http.StatusServiceUnavailable, 1, "Some items are not indexed yet", true, EffectNone},
 		{CodeIndexTimeout, http.StatusServiceUnavailable, 124, "This member did not apply the requested index in time", true, EffectNone},
 		{CodeReadTimeout, http.StatusServiceUnavailable, 8, "No quorum confirmed the read in time", true, EffectNone},
+		{CodeTooStale, http.StatusServiceUnavailable, 8, "This member may be further behind than max_lag allows", true, EffectNone},
 		{CodeQuarantined, http.StatusServiceUnavailable, 1, "This replica is quarantined", true, EffectNone},
 		{CodeDrillsDisabled, http.StatusConflict, 6, "Drills are disabled on the member", false, EffectNone},
 		{CodeQuorumAtStake, http.StatusConflict, 6, "No majority of the voters would be left", false, EffectNone},

@@ -24,6 +24,7 @@ type SearchRequest struct {
 	Require     string    `json:"require,omitempty"` // complete
 	Consistency string    `json:"consistency,omitempty"`
 	MinIndex    uint64    `json:"min_index,omitempty"`
+	MaxLag      string    `json:"max_lag,omitempty"` // a duration, such as 5s
 
 	Sort    string   `json:"sort,omitempty"`    // price:asc,year:desc
 	Order   string   `json:"order,omitempty"`   // new or trending

@@ -91,12 +91,13 @@ type Options struct {
 type Data struct {
 	Shards *Shards
 
-	opts     Options
-	name     string // of this member; constant
-	searches *searches
-	metrics  *metrics
-	watches  watches
-	turns    turns
+	opts      Options
+	name      string // of this member; constant
+	searches  *searches
+	metrics   *metrics
+	watches   watches
+	turns     turns
+	freshness freshness
 
 	listedLog atomic.Pointer[api.Snapshot] // the last result of logAfter; read-only
 }
@@ -116,6 +117,7 @@ func New(opts Options) *Data {
 		opts.LogTime = opts.Now
 	}
 	d := &Data{opts: opts, name: opts.Member.Status().Name, searches: newSearches(), turns: newTurns()}
+	d.freshness.wanted = make(chan struct{}, 1)
 	d.metrics = newMetrics(opts.Metrics, d.searches)
 	d.Shards = &Shards{ShardOptions: opts.Shards, data: d}
 	return d
@@ -242,12 +244,16 @@ type Read struct {
 	Linearizable bool
 	// MinIndex waits for this index (read your writes).
 	MinIndex uint64
+	// MaxLag waits for everything acknowledged more than this long before the read began. 0: there is no bound.
+	MaxLag time.Duration
 }
 
 // Reflected is the state that a read was answered from.
 type Reflected struct {
 	Term uint64
 	api.Reflects
+
+	fresh uint64 // the index that satisfies Read.MaxLag, which copies of shards must reflect too
 }
 
 // Item returns one item with its totals. Errors: those of package query, those of a read.
@@ -294,7 +300,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 }
 
 // read waits for the state that how asks for and calls from with a view of it and the time of the log in Unix
-// milliseconds. Errors: *ReadTimeoutError, *IndexTimeoutError, those of the replica
+// milliseconds. Errors: *ReadTimeoutError, *IndexTimeoutError, those of awaitFresh, of the replica
 // and of from.
 func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, now int64) error) (Reflected, error) {
 	now := d.opts.Now()
@@ -302,7 +308,14 @@ func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, n
 	if err != nil {
 		return Reflected{}, err
 	}
-	if how != (Read{}) {
+	var fresh uint64
+	if how.MaxLag > 0 && !how.Linearizable {
+		fresh, err = d.awaitFresh(ctx, r, how.MaxLag)
+		if err != nil {
+			return Reflected{}, err
+		}
+	}
+	if how.Linearizable || how.MinIndex > 0 {
 		if err := d.await(ctx, r, how); err != nil {
 			return Reflected{}, err
 		}
@@ -310,7 +323,7 @@ func (d *Data) read(ctx context.Context, how Read, from func(view *state.View, n
 	view := r.View()
 	defer view.Close()
 	s := r.Status()
-	ref := Reflected{Term: s.Term}
+	ref := Reflected{Term: s.Term, fresh: fresh}
 	ref.AppliedIndex = view.Position().Applied.Index
 	last, age := status.LastContact(s, now)
 	if ref.AgeMS = age; last != nil {

@@ -204,7 +204,7 @@ func (s *Shards) Acknowledged(ack string, index uint64) {
 // query returns what every query of a read has in common: the copies must reflect what the request asks for and, if possible,
 // what this member has applied or acknowledged.
 func (s *Shards) query(c entity.Collection, read Read, ref Reflected) ShardQuery {
-	q := ShardQuery{Collection: c.Name, Least: read.MinIndex, Hope: ref.AppliedIndex, Now: s.data.opts.LogTime().UnixMilli()}
+	q := ShardQuery{Collection: c.Name, Least: max(read.MinIndex, ref.fresh), Hope: ref.AppliedIndex, Now: s.data.opts.LogTime().UnixMilli()}
 	if read.Linearizable {
 		q.Least = ref.AppliedIndex
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -197,6 +198,13 @@ func (p params) read() (data.Read, error) {
 		read.Linearizable = true
 	default:
 		return read, api.BadField("consistency", "%s is neither local nor linearizable", quoted(v))
+	}
+	if v, ok := p["max_lag"]; ok {
+		lag, err := api.ParseDuration(v)
+		if err != nil || lag < 0 {
+			return read, api.BadField("max_lag", "%s is not a duration of at least 0, such as 500ms or 5s", quoted(v))
+		}
+		read.MaxLag = max(lag, time.Nanosecond) // 0 would be no bound
 	}
 	var err error
 	read.MinIndex, err = p.uint("min_index", 0, 0, math.MaxUint64)

@@ -93,7 +93,7 @@ const pathSubscribe = "/feeds/{name}/subscribe"
 const aStream = -1
 
 // readParams choose which state a read must reflect, and of which member.
-var readParams = []string{"consistency", "min_index", "region"}
+var readParams = []string{"consistency", "min_index", "max_lag", "region"}
 
 // rankedParams say what a feed is for.
 var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, readParams)

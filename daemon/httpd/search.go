@@ -32,6 +32,7 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 	p := params{
 		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
 		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
+		"max_lag": body.MaxLag,
 	}
 	maps.DeleteFunc(p, func(_, value string) bool { return value == "" })
 	for name, value := range r.params {

@@ -161,6 +161,7 @@ func parameters() map[string]object {
 		"consistency": choice("what state the answer must reflect", api.ConsistencyLocal, api.ConsistencyLinearizable),
 		"region":      text("the member that answers; default: the one that is asked"),
 		"min_index":   object{"description": "wait until this index is applied here", "schema": object{"type": "integer", "minimum": 0}},
+		"max_lag":     text("a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale"),
 		"after":       text("only what came after this id"),
 		"dry_run":     choice("say what would be done, and change nothing", "true", "false"),
 		"follow":      choice("go on with what comes", "true", "false"),

@@ -1,0 +1,103 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
+)
+
+// This file bounds the age of reads. The only evidence is a completed linearizable read: the state then has every write that was
+// acknowledged before that read began. Its beginning is measured here, before the request is sent, so a late response, a pause or a
+// slow apply makes the evidence older and never newer. Heartbeats prove nothing, because they may have been delayed.
+
+const (
+	// renewEvery is how often a member with bounded reads renews its confirmation, and renewFor how long after the last such read.
+	renewEvery = time.Second
+	renewFor   = 10 * time.Minute
+)
+
+// confirmation says that the state of replica has applied index, and so every write that was acknowledged before began.
+type confirmation struct {
+	replica Replica // A replica that is opened later may have an older state.
+	began   time.Time
+	index   uint64
+}
+
+// age returns the time since c began. The monotonic clock stops while a machine is suspended, so the wall clock may add to it.
+func (c *confirmation) age() time.Duration {
+	return max(time.Since(c.began), time.Since(c.began.Round(0)))
+}
+
+// freshness is what bounded reads share.
+type freshness struct {
+	latest atomic.Pointer[confirmation] // nil: there is none
+	used   atomic.Bool                  // a bounded read has arrived since KeepFresh last looked
+	wanted chan struct{}                // wakes KeepFresh; capacity 1
+}
+
+// awaitFresh returns an index that r has applied, and that includes every write acknowledged more than maxLag before the call.
+// Errors: *api.Problem with api.CodeTooStale, those of the replica.
+func (d *Data) awaitFresh(ctx context.Context, r Replica, maxLag time.Duration) (uint64, error) {
+	f := &d.freshness
+	f.used.Store(true)
+	c := f.latest.Load()
+	known := c != nil && c.replica == r
+	if !known || c.age() > min(maxLag/2, 2*renewEvery) {
+		beat.Wake(f.wanted)
+	}
+	if known && c.age() <= maxLag {
+		return c.index, nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, d.opts.QuorumTimeout, ErrQuorumTimeout)
+	defer cancel()
+	index, err := f.confirm(ctx, r)
+	if errors.Is(err, ErrQuorumTimeout) {
+		return 0, api.NewProblem(api.CodeTooStale, fmt.Sprintf("%s is cut off or behind, and may lack writes that are older than max_lag (%s); ask another member", d.name, maxLag))
+	}
+	return index, err
+}
+
+// confirm makes a linearizable read, stores its confirmation, and returns its index.
+func (f *freshness) confirm(ctx context.Context, r Replica) (uint64, error) {
+	began := time.Now()
+	index, err := r.ReadIndex(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if err := r.WaitApplied(ctx, index); err != nil {
+		return 0, err
+	}
+	f.latest.Store(&confirmation{r, began, index}) // If it replaces a newer one, that only costs a round trip.
+	return index, nil
+}
+
+// KeepFresh renews the confirmation while there are reads with a MaxLag, so that they need no round trip. It sends nothing
+// without them, and returns when ctx ends.
+func (d *Data) KeepFresh(ctx context.Context) {
+	f := &d.freshness
+	var until time.Time
+	var due <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.wanted:
+		case <-due:
+		}
+		if r, err := d.opts.Replica(); err == nil {
+			_, _ = f.confirm(ctx, r) // After a failure the confirmation ages, and reads report that.
+		}
+		if f.used.Swap(false) {
+			until = time.Now().Add(renewFor)
+		}
+		due = nil
+		if time.Now().Before(until) {
+			due = time.After(renewEvery)
+		}
+	}
+}
