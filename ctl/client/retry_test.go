@@ -234,12 +234,12 @@ func TestCollection_ReadsNameTheirConsistency(t *testing.T) {
 		queries = append(queries, r.URL.RawQuery)
 		return up("a", 1)(r)
 	}}, "a"), "films")
-	for _, c := range []*client.Collection[film]{films.After(7).After(5), films.Linearizable(), films} {
+	for _, c := range []*client.Collection[film]{films.After(7).After(5), films.Linearizable(), films.MaxLag(5 * time.Second), films} {
 		if _, err := c.Feed(t.Context(), client.RankQuery{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if want := []string{"collection=films&min_index=7", "collection=films&consistency=linearizable", "collection=films"}; !slices.Equal(queries, want) {
+	if want := []string{"collection=films&min_index=7", "collection=films&consistency=linearizable", "collection=films&max_lag=5s", "collection=films"}; !slices.Equal(queries, want) {
 		t.Errorf("queries %q, want %q", queries, want)
 	}
 }

@@ -39,8 +39,8 @@ type bounded struct {
 }
 
 func withDistantReplica(t *testing.T, test func(*bounded)) {
-	m := opstest.New(t, opstest.Genesis("a", "b", "c"), "a")
 	synctest.Test(t, func(t *testing.T) {
+		m := opstest.New(t, opstest.Genesis("a", "b", "c"), "a")
 		b := &bounded{T: t, replica: &distant{Replica: m.Replica()}}
 		b.data = data.New(data.Options{Member: m, Replica: func() (data.Replica, error) { return b.replica, nil }})
 		test(b)

@@ -419,7 +419,7 @@ func TestCoordinator_ReplacesALiveMember(t *testing.T) {
 	}
 	if c, err := l.do(func(m *Member) (*reconfig.Request, error) {
 		return m.Changes().BeginReplace(old.name, reconfig.ReplaceOptions{Override: true})
-	}).Change(); err != nil || len(c.Checks) != 1 || c.Checks[0].OK {
+	}).Change(); err != nil || len(c.Checks) != 2 || c.Checks[0].OK || !c.Checks[1].OK {
 		t.Fatalf("overridden: %+v, %v", c, err)
 	}
 	fresh := l.machine(old.name)

@@ -387,7 +387,7 @@ func TestView_RemovalExplains(t *testing.T) {
 	v := testView(3)
 	v.down(2)
 	c, _ := Failed(v.Removal(3), false)
-	if want := "voters after the change: 2; 1 respond, and 2 are needed; no response from n2"; c.Detail != want || c.Measured != 1 || c.Threshold != 2 || c.Unit != "voters" {
+	if want := "voters after the change: 2; 1 are up, and 2 are needed; n2 does not respond"; c.Detail != want || c.Measured != 1 || c.Threshold != 2 || c.Unit != "voters" {
 		t.Errorf("refused with %+v, want %q", c, want)
 	}
 }

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -122,7 +121,7 @@ func (v View) majority(code, when string, voters []uint64, least fitness) Check 
 
 // troubles continues a sentence with the reason for which each of these voters is not up.
 func (v View) troubles(voters []uint64) (text string) {
-	reasons := [up]string{" does not respond", " waits for a snapshot", " has a full disk or a state that is to be replaced"}
+	reasons := [up]string{" is to be replaced", " does not respond", " waits for a snapshot", " has a full disk or needs a reseed"}
 	for _, id := range voters {
 		text += "; " + v.name(ident.MemberID(id)) + reasons[v.fitness(ident.MemberID(id))]
 	}
@@ -160,10 +159,6 @@ func (v View) Replacement(m Member) []Check {
 		return []Check{lost}
 	}
 	leaving := v.fitness(m.ID)
-	v.Seen = maps.Clone(v.Seen)
-	if v.Self == m.ID { // Another member will lead.
-		v.Self = 0
-	}
-	delete(v.Seen, m.ID)
+	v.wiped = m.ID
 	return []Check{lost, v.remainingMajority("while it is replaced", v.Conf.GetVoters(), leaving)}
 }

@@ -32,6 +32,8 @@ type View struct {
 	Approved map[string]bool
 
 	Policy Policy
+
+	wiped ident.MemberID // the member that a check assumes to have lost its disk; 0: none
 }
 
 // Seen is what the leader has seen of a member in this term.
@@ -173,14 +175,17 @@ func (v View) Silent(id ident.MemberID, d time.Duration) bool {
 type fitness int
 
 const (
-	unreachable fitness = iota
-	installing          // it responds, but stores no entry before it has a snapshot
-	impaired            // it can commit a change of the membership, but the writes of clients cannot count on it
+	wiped fitness = iota
+	unreachable
+	installing // it responds, but stores no entry before it has a snapshot
+	impaired   // it can commit a change of the membership, but the writes of clients cannot count on it
 	up
 )
 
 func (v View) fitness(id ident.MemberID) fitness {
 	switch seen := v.Seen[id]; {
+	case id == v.wiped:
+		return wiped
 	case !v.reachable(id):
 		return unreachable
 	case seen.Installing:
