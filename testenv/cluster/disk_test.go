@@ -140,16 +140,27 @@ func TestSoak_DisksFillUnevenly(t *testing.T) {
 		_, err := c.promote(east, api.PromoteRequest{Region: east.Name})
 		return err
 	})
+	c.Until("a collection that indexes none of the content", func() error {
+		_, err := c.Do(http.MethodPut, east, "/collections/files", map[string]any{"search": map[string]any{"fields": map[string]int{"title": 1}}}, nil)
+		return err
+	})
 	put := func(id string) error {
 		content := make([]byte, 30_000)
 		_, _ = rand.Read(content) // It never fails.
-		_, err := c.Do(http.MethodPost, east, "/items", map[string]any{"id": id, "content": content}, nil)
+		_, err := c.Do(http.MethodPost, east, "/items", map[string]any{"collection": "files", "id": id, "content": content}, nil)
 		return err
 	}
 	const items = 400
 	for n := range items {
 		c.Until("a write", func() error { return put(strconv.Itoa(n)) })
 	}
+	// The first ballast makes the members shorten their logs, which would otherwise free space later.
+	leaveWest(6 * mib)
+	leaveSouth(6 * mib)
+	for _, m := range []api.DevMember{west, south} {
+		until(c, m, "a shortened log", func(s api.LocalStatus) bool { return s.Groups[0].FirstIndex > items*3/4 })
+	}
+	leaveWest(0)
 	leaveSouth(mib)
 	until(c, south, "an exhausted disk", func(s api.LocalStatus) bool { return s.Disk.Exhausted })
 	c.Until("a write beside one full disk", func() error { return put("last") })
@@ -162,11 +173,12 @@ func TestSoak_DisksFillUnevenly(t *testing.T) {
 		return nil
 	})
 	for n := range items {
-		if _, err := c.Do(http.MethodDelete, east, "/items/"+strconv.Itoa(n), nil, nil); err != nil {
+		if _, err := c.Do(http.MethodDelete, east, "/items/"+strconv.Itoa(n)+"?collection=files", nil, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.Until("the last item on the fuller member", func() error { return c.Get(south, "/items/last", new(api.ItemAnswer)) })
+	c.Until("the last item on the fuller member", func() error { return c.Get(south, "/items/last?collection=files", new(api.ItemAnswer)) })
+	until(c, south, "a snapshot", func(s api.LocalStatus) bool { return s.Groups[0].Reseeds > 0 })
 	c.Until("a write", func() error { return put("again") })
 }
 
