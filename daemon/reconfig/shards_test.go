@@ -84,3 +84,18 @@ func TestShards_HaveEnoughMembersForTheirCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestShards_TheLastCopyNamesWhatIsLost(t *testing.T) {
+	p := shard.New(2, []ident.MemberID{1, 2}, 1)
+	p.Shards[0].First.Index, p.Shards[1].First.Index = 10, 500 // shard 2 was reset
+	for first, want := range map[uint64]string{
+		11:  "no other copy of the shards 1, 2 responds: the items are unavailable until they are rebuilt from the log",
+		12:  "no other copy of the shards 1, 2 responds: the items of shard 1 would be lost, unless a backup has them",
+		502: "no other copy of the shards 1, 2 responds: the items of the shards 1, 2 would be lost, unless a backup has them",
+	} {
+		s := shards{placement: p, first: first}
+		if c := s.checks(nil, departure{last: []int{1, 2}})[0]; c.OK || !c.Overridable || c.Detail != want {
+			t.Errorf("with a log from %d: %+v, want a refusal that says %q", first, c, want)
+		}
+	}
+}
