@@ -28,13 +28,6 @@ const FirstMember ident.MemberID = 1
 // FirstEntry is the position at which every replica begins.
 var FirstEntry = ident.EntryID{Term: 1, Index: 1}
 
-func (s *Seeker) bootstrap(answers map[string]membership.Answer) membership.Bootstrap {
-	return membership.Bootstrap{
-		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation,
-		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: answers, Capabilities: s.opts.Capabilities,
-	}
-}
-
 // askAll probes every other declared member at once. One that does not respond delays the others by at most
 // probeTimeout.
 func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {

@@ -212,7 +212,10 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 
 // decide asks the declared members, and the seeds if that is not enough.
 func (s *Seeker) decide(ctx context.Context) (membership.Bootstrap, membership.BootstrapDecision) {
-	b := s.bootstrap(s.askAll(ctx))
+	b := membership.Bootstrap{
+		Name: s.opts.Name, Incarnation: s.opts.Dir.Member().Incarnation,
+		Declared: s.opts.Declared, Topology: s.opts.Topology, Answers: s.askAll(ctx), Capabilities: s.opts.Capabilities,
+	}
 	d := membership.DecideBootstrap(b)
 	undecided := d.Act == membership.BootstrapWait || d.Act == membership.BootstrapMake
 	if undecided && s.opts.Remote != nil {
