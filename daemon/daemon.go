@@ -48,6 +48,9 @@ type Options struct {
 	FS     vfs.FS
 	Now    func() time.Time
 	Logger *slog.Logger
+	// Listen and Dial are the network between members and to their clients. Dial is not used for HTTPS to a seed.
+	Listen func(addr string) (net.Listener, error)
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Daemon is one member. New opens its data directory and its listeners, Start lets it serve, Stop

@@ -126,7 +126,12 @@ func (d *Daemon) awaitCalls(ctx context.Context) {
 func (d *Daemon) listen() (err error) {
 	into := []*net.Listener{&d.httpListener, &d.grpcListener, &d.metricsListener}
 	for i, l := range listeners(d.opts.Config) {
-		if *into[i], err = reach.Listen(l.what, l.addr, l.where); err != nil {
+		if d.opts.Listen != nil {
+			*into[i], err = d.opts.Listen(l.addr)
+		} else {
+			*into[i], err = reach.Listen(l.what, l.addr, l.where)
+		}
+		if err != nil {
 			return err
 		}
 		d.onStop(l.what+" listener", func(context.Context) error {
@@ -291,7 +296,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 	})
 	h := m.Handler()
 	o := peer.Options{
-		Beat: d.beat,
+		Beat: d.beat, Dial: d.opts.Dial,
 		Self: h.SelfHello, Handler: h, Keys: d.peerKeys,
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
 		Outboxes: h, Services: d.requests.Register,
@@ -327,8 +332,8 @@ func (d *Daemon) makeClient() error {
 
 func newClient(d *Daemon) *proxy.Client {
 	c := d.opts.Config
-	dial := peer.DialOptions{Name: func() string { return c.Name }, Keys: d.peerKeys, Faults: d.faults, Idle: time.Minute}
-	web := proxy.WebOptions{Name: c.Name, Keys: d.peerKeys, HTTPAddr: d.httpAddr}
+	dial := peer.DialOptions{Name: func() string { return c.Name }, Keys: d.peerKeys, Faults: d.faults, Idle: time.Minute, Dial: d.opts.Dial}
+	web := proxy.WebOptions{Name: c.Name, Keys: d.peerKeys, HTTPAddr: d.httpAddr, Dial: d.opts.Dial}
 	if d.tls != nil {
 		dial.TLS, web.TLS = d.tls.Dial, d.tls.Dial
 	}

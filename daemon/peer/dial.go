@@ -94,7 +94,8 @@ type DialOptions struct {
 	// Idle is how long a connection stays open without a call. 0: forever.
 	Idle time.Duration
 
-	Resolve func(ctx context.Context, host string) ([]string, error) // as in Options
+	Resolve func(ctx context.Context, host string) ([]string, error)          // as in Options
+	Dial    func(ctx context.Context, network, addr string) (net.Conn, error) // as in Options
 }
 
 // Dialer connects to other members, with the credentials of this one and under its faults.
@@ -104,6 +105,9 @@ type Dialer struct{ opts DialOptions }
 func NewDialer(opts DialOptions) *Dialer {
 	if opts.Resolve == nil {
 		opts.Resolve = net.DefaultResolver.LookupHost
+	}
+	if opts.Dial == nil {
+		opts.Dial = new(net.Dialer).DialContext
 	}
 	return &Dialer{opts: opts}
 }
@@ -127,7 +131,7 @@ func (d *Dialer) connect(ctx context.Context, addr string) (*Conn, *ConnectError
 // Dial resolves addr and connects to it. Close what it returns. Resolving and dialling here, not inside gRPC, keeps
 // one place that waits between attempts and says exactly why one failed.
 func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, *ConnectError) {
-	tcp, failed := dial(ctx, d.opts.Resolve, addr)
+	tcp, failed := d.dial(ctx, addr)
 	if failed != nil {
 		return nil, failed
 	}
@@ -191,7 +195,7 @@ func (c *Conn) Close() {
 
 // dial resolves the host of addr now and connects to the first of its addresses that answers. The
 // failure is "refused" only if all of them refuse.
-func dial(ctx context.Context, resolve func(context.Context, string) ([]string, error), addr string) (net.Conn, *ConnectError) {
+func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, *ConnectError) {
 	fail := func(f Failure, err error) (net.Conn, *ConnectError) {
 		return nil, &ConnectError{Addr: addr, Failure: f, Err: reach.Worded(err)}
 	}
@@ -202,7 +206,7 @@ func dial(ctx context.Context, resolve func(context.Context, string) ([]string, 
 	ips := []string{host}
 	if net.ParseIP(host) == nil {
 		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-		ips, err = resolve(ctx, host)
+		ips, err = d.opts.Resolve(ctx, host)
 		cancel()
 		if err != nil {
 			return fail(FailureUnresolved, err)
@@ -210,8 +214,9 @@ func dial(ctx context.Context, resolve func(context.Context, string) ([]string, 
 	}
 	worst := &ConnectError{Addr: addr, Failure: FailureUnresolved, Err: errors.New("the name has no address")}
 	for i, ip := range ips {
-		d := net.Dialer{Timeout: tcpTimeout}
-		tcp, err := d.DialContext(ctx, "tcp", net.JoinHostPort(ip, port))
+		ctx, cancel := context.WithTimeout(ctx, tcpTimeout)
+		tcp, err := d.opts.Dial(ctx, "tcp", net.JoinHostPort(ip, port))
+		cancel()
 		if err == nil {
 			return tcp, nil
 		}

@@ -100,9 +100,10 @@ type Options struct {
 
 	// The seams; nil means the real thing.
 	Resolve func(ctx context.Context, host string) ([]string, error) // to IP addresses, at every dial
-	Now     func() time.Time                                         // wall time, which peers receive
-	Logger  *slog.Logger                                             // nil: none
-	Metrics prometheus.Registerer                                    // nil: kept but not exported
+	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
+	Now     func() time.Time      // wall time, which peers receive
+	Logger  *slog.Logger          // nil: none
+	Metrics prometheus.Registerer // nil: kept but not exported
 }
 
 func (o Options) withDefaults() Options {
@@ -210,7 +211,7 @@ type Network struct {
 // New returns a network that has no peers and does not serve yet.
 func New(opts Options) *Network {
 	n := &Network{opts: opts.withDefaults(), metrics: newMetrics(opts.Metrics), start: time.Now()}
-	dial := DialOptions{Name: func() string { return n.opts.Self().Name }, Keys: opts.Keys, TLS: opts.DialTLS, Faults: opts.Faults, Resolve: opts.Resolve}
+	dial := DialOptions{Name: func() string { return n.opts.Self().Name }, Keys: opts.Keys, TLS: opts.DialTLS, Faults: opts.Faults, Resolve: opts.Resolve, Dial: opts.Dial}
 	if opts.DialTLS == nil && opts.TLS != nil {
 		dial.TLS = func() *tls.Config { return opts.TLS }
 	}

@@ -29,6 +29,8 @@ type WebOptions struct {
 	TLS  func() *tls.Config // asked at every dial; nil: plain text
 	// HTTPAddr returns the HTTP address of the member whose peers reach it at addr; empty: it is not known.
 	HTTPAddr func(addr string) string
+	// Dial makes connections without TLS; nil: the network of the system.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 func (o WebOptions) scheme() string {
@@ -40,8 +42,12 @@ func (o WebOptions) scheme() string {
 
 func newTransport(opts Options) *http.Transport {
 	d := &net.Dialer{Timeout: opts.ConnectTimeout}
+	dial := opts.Web.Dial
+	if dial == nil {
+		dial = d.DialContext
+	}
 	return &http.Transport{
-		DialContext: d.DialContext,
+		DialContext: dial,
 		DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(addr)
 			if err != nil {
