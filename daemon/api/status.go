@@ -95,16 +95,37 @@ type Health struct {
 	Reasons []Reason `json:"reasons"`
 }
 
-// Reason is one finding. Codes, worst first: no_leader, no_quorum, shard_unavailable, member_quarantined, member_unreachable,
-// member_partitioned, divergence_unresolved, disk_full, outbox_failed, leaders_disagree, fault_injected, clock_skew, member_not_ready,
-// shard_differs, shard_short, member_behind.
+// Reason is one finding. Its code is one of the constants whose names begin with Reason.
 type Reason struct {
 	Code   string `json:"code"`
 	Member string `json:"member,omitempty"`
 	Detail string `json:"detail,omitempty"`
 }
 
-// Quorum counts voters. Spare is how many more may be lost before writes stop, or a shard has no copy; see CanLose.
+// The codes of reasons, worst first. The first four make the health critical.
+const (
+	ReasonNoLeader     = "no_leader"
+	ReasonNoQuorum     = "no_quorum"
+	ReasonOtherCluster = "other_cluster"
+	ReasonNoCopy       = "shard_unavailable"
+	ReasonQuarantined  = "member_quarantined"
+	ReasonUnreachable  = "member_unreachable"
+	ReasonEmpty        = "member_empty"
+	ReasonPartitioned  = "member_partitioned"
+	ReasonLinkDown     = "link_down"
+	ReasonUnresolved   = "divergence_unresolved"
+	ReasonDiskFull     = "disk_full"
+	ReasonOutbox       = "outbox_failed"
+	ReasonDisagree     = "leaders_disagree"
+	ReasonFault        = "fault_injected"
+	ReasonClockSkew    = "clock_skew"
+	ReasonNotReady     = "member_not_ready"
+	ReasonCopyDiffers  = "shard_differs"
+	ReasonFewCopies    = "shard_short"
+	ReasonBehind       = "member_behind"
+)
+
+// Quorum counts voters. Up are those that can take a write now. Spare is how many more may be lost before writes stop, or a shard has no copy; see CanLose.
 type Quorum struct {
 	Voters int `json:"voters"`
 	Up     int `json:"up"`
@@ -120,11 +141,13 @@ type Region struct {
 	IsLeader bool   `json:"is_leader"`
 	// AppliedEvents, LagEvents and Partitioned have the worst case for a member that does not respond: 0, the
 	// leader's last index, true. LagEvents is null if there was no contact with a leader.
-	AppliedEvents uint64    `json:"applied_events"`
-	LagEvents     *uint64   `json:"lag_events"`
-	Partitioned   bool      `json:"partitioned"`
-	Reachable     bool      `json:"reachable"`
-	Error         *RowError `json:"error,omitempty"`
+	AppliedEvents uint64  `json:"applied_events"`
+	LagEvents     *uint64 `json:"lag_events"`
+	Partitioned   bool    `json:"partitioned"`
+	Reachable     bool    `json:"reachable"`
+	// Up is set for a voter that counts in Quorum.Up. Members of earlier versions leave it out.
+	Up    *bool     `json:"up,omitempty"`
+	Error *RowError `json:"error,omitempty"`
 	// LastSeen is the last contact of any responding member with this one; null: none since they started. For a
 	// member that responds it is now.
 	LastSeen *time.Time `json:"last_seen"`
@@ -198,6 +221,12 @@ type RowError struct {
 	Code   string `json:"code"`
 	Detail string `json:"detail"`
 }
+
+// The codes of a RowError that mean that a process responds.
+const (
+	RowWrongMember     = "wrong_member"
+	RowUnauthenticated = "unauthenticated"
+)
 
 // Quarantine says why a replica's data must not be served.
 type Quarantine struct {
@@ -338,6 +367,9 @@ type GroupStatus struct {
 
 	Reseeds uint64 `json:"reseeds"` // installs of this replica since the process started
 }
+
+// ReseedCompacted is the Reason of a replica that takes no entries until it has a snapshot.
+const ReseedCompacted = "log_compacted"
 
 // Reseed says why a replica will be installed again from another member.
 type Reseed struct {

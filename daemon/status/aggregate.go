@@ -4,16 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/membership"
 )
 
 const (
@@ -28,32 +22,14 @@ const (
 // clockTime is the layout of a time of today in texts, in UTC.
 const clockTime = "15:04:05Z"
 
-// The reasons of a verdict, worst first. Those before reasonDegraded make it critical.
-const (
-	reasonNoLeader    = "no_leader"
-	reasonNoQuorum    = "no_quorum"
-	reasonNoCopy      = "shard_unavailable"
-	reasonQuarantined = "member_quarantined"
-	reasonUnreachable = "member_unreachable"
-	reasonPartitioned = "member_partitioned"
-	reasonUnresolved  = "divergence_unresolved"
-	reasonDiskFull    = "disk_full"
-	reasonOutbox      = "outbox_failed"
-	reasonDisagree    = "leaders_disagree"
-	reasonFault       = "fault_injected"
-	reasonClockSkew   = "clock_skew"
-	reasonNotReady    = "member_not_ready"
-	reasonFewCopies   = "shard_short"
-	reasonCopyDiffers = "shard_differs"
-	reasonBehind      = "member_behind"
-)
-
 // Report is what one member reports of itself, or why there is no report.
 type Report struct {
 	Member api.Member       // from the roster; before the cluster is initialized from the topology file, without an id
 	Local  *api.LocalStatus // nil: it did not respond
 	Err    *api.RowError    // why it did not
 	Took   time.Duration
+	// Empty is set if the process at the member's address has its name, and another disk than the roster has.
+	Empty bool
 }
 
 // Sound reports whether the replica of the member takes part and its data can be trusted.
@@ -185,7 +161,12 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 	v.changes(&s)
 	addVitals(&s, rows)
 	s.Views, s.Consistent = v.views()
-	q := v.quorum()
+	q, pivot := v.quorum()
+	for i := range rows {
+		if rows[i].Member.Role == api.RoleVoter {
+			s.Regions[i].Up = new(v.takesWrites(&rows[i], pivot))
+		}
+	}
 	s.Shards = v.shards()
 	lost, short := judgeShards(s.Shards, v.copiesWanted(q.Voters))
 	q.Spare = api.CanLose(q.Spare, api.ReadyCopies(s.Shards))
@@ -317,6 +298,9 @@ func (v *view) partitioned(r *Report) (why string, cut bool) {
 			return why, true
 		}
 	}
+	if l := v.leading(); l != nil && unlinked(r, l) && r.Local.UptimeMS > contactLost.Milliseconds() {
+		return "no connection to the leader", true
+	}
 	return "no contact with a leader for more than " + contactLost.String(), r.cutOff()
 }
 
@@ -400,7 +384,7 @@ func (v *view) region(r *Report) api.Region {
 	took := r.Took.Milliseconds()
 	_, out.Partitioned = v.partitioned(r)
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
-	out.Upkeep = a.Upkeep
+	out.Upkeep, out.Identity = a.Upkeep, a.Identity
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links
@@ -423,210 +407,4 @@ func (v *view) region(r *Report) api.Region {
 		out.LagEvents = &lag
 	}
 	return out
-}
-
-// quorum counts the voters that can take part: with the leader or, where there is none or it is cut off, with the one that
-// most of them reach.
-func (v *view) quorum() membership.Quorum {
-	together := func(_, _ *Report) bool { return false }
-	if v.leader != "" && v.electing == nil {
-		return v.side(v.leading(), together)
-	}
-	q, _ := v.largestSide(together)
-	return q
-}
-
-// largestSide counts the voters that can take part with the voter that most of them reach, the pivot. apart names pairs
-// that do not reach each other, beside those that a fault separates already.
-func (v *view) largestSide(apart func(a, b *Report) bool) (best membership.Quorum, pivot *Report) {
-	best = membership.QuorumOf(v.voters(), func(ident.MemberID) bool { return false })
-	for _, pos := range v.voters().Voters {
-		if r := &v.rows[pos-1]; v.takesPart(r, nil) {
-			if q := v.side(r, apart); q.Up > best.Up {
-				best, pivot = q, r
-			}
-		}
-	}
-	return best, pivot
-}
-
-// LargestSide counts the voters of the largest part of a cluster whose members reach each other. apart names pairs that
-// do not, beside those that a fault separates already.
-func LargestSide(reports []Report, apart func(a, b string) bool) membership.Quorum {
-	v := newView(reports)
-	q, _ := v.largestSide(func(a, b *Report) bool { return apart(a.Member.Name, b.Member.Name) })
-	return q
-}
-
-// side counts the voters that can take part together with pivot. A quarantined voter may vote, but it does not serve,
-// so the last sound one never counts as spare.
-func (v *view) side(pivot *Report, apart func(a, b *Report) bool) membership.Quorum {
-	up := func(pos ident.MemberID) bool {
-		r := &v.rows[pos-1]
-		return v.takesPart(r, pivot) && !apart(r, pivot)
-	}
-	sound := membership.QuorumOf(v.voters(), func(pos ident.MemberID) bool {
-		g := v.rows[pos-1].group()
-		return up(pos) && (g == nil || g.Quarantine == nil)
-	})
-	q := membership.QuorumOf(v.voters(), up)
-	q.Spare = min(q.Spare, max(sound.Up-1, 0))
-	return q
-}
-
-// voters returns the rows of voters by position, from 1, because they have no ids before the cluster is initialized.
-func (v *view) voters() *pb.ConfState {
-	conf := &pb.ConfState{}
-	for i := range v.rows {
-		if v.rows[i].Member.Role == api.RoleVoter {
-			conf.Voters = append(conf.Voters, uint64(i)+1)
-		}
-	}
-	return conf
-}
-
-// takesPart reports whether r can be in one majority with pivot; nil: with any member. A member that responds over HTTP
-// but is cut off from the leader of the others can't. During the bootstrap, responding is enough.
-func (v *view) takesPart(r, pivot *Report) bool {
-	if !v.initialized {
-		return r.Local != nil
-	}
-	if r.group() == nil || r.closed() || v.leader != "" && r.cutOff() {
-		return false
-	}
-	if pivot == nil || pivot == r {
-		return true
-	}
-	_, apart := separation(r, pivot)
-	return !apart
-}
-
-// health is the verdict: critical when nothing can be written, or some items cannot be read, degraded when something is lost that
-// redundancy still covers, unknown when no member responded.
-func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region, lost, short string) api.Health {
-	h := api.Health{Level: api.HealthOK, Reasons: []api.Reason{}}
-	if !slices.ContainsFunc(v.rows, func(r Report) bool { return r.Local != nil }) {
-		h.Level = api.HealthUnknown
-		return h
-	}
-	find := func(level string, reason api.Reason) {
-		h.Reasons = append(h.Reasons, reason)
-		if h.Level != api.HealthCritical {
-			h.Level = level
-		}
-	}
-	if v.leader == "" {
-		detail := "no member that responds knows a leader"
-		if !v.initialized {
-			detail = "the cluster is not initialized yet"
-		}
-		find(api.HealthCritical, api.Reason{Code: reasonNoLeader, Detail: detail})
-	}
-	if !q.Reached() {
-		find(api.HealthCritical, api.Reason{Code: reasonNoQuorum, Detail: fmt.Sprintf("%d of %d voters are up, and %d are needed", q.Up, q.Voters, q.Needed)})
-	}
-	if lost != "" {
-		find(api.HealthCritical, api.Reason{Code: reasonNoCopy, Detail: lost})
-	}
-	members := func(code string, finding func(*api.Region) (detail string, found bool)) {
-		for i := range regions {
-			if detail, found := finding(&regions[i]); found {
-				find(api.HealthDegraded, api.Reason{Code: code, Member: regions[i].Name, Detail: detail})
-			}
-		}
-	}
-	members(reasonQuarantined, func(r *api.Region) (string, bool) {
-		if r.Quarantine == nil {
-			return "", false
-		}
-		return r.Quarantine.Cause, true
-	})
-	if slices.ContainsFunc(regions, func(r api.Region) bool { return r.IsLeader && r.Quarantine != nil }) {
-		h.Level = api.HealthCritical // it takes no writes
-	}
-	members(reasonUnreachable, func(r *api.Region) (string, bool) {
-		if r.Reachable {
-			return "", false
-		}
-		if r.Error == nil {
-			return "", true
-		}
-		return r.Error.Code, true
-	})
-	for i := range v.rows {
-		if why, cut := v.partitioned(&v.rows[i]); cut && v.rows[i].Local != nil {
-			find(api.HealthDegraded, api.Reason{Code: reasonPartitioned, Member: regions[i].Name, Detail: why})
-		}
-	}
-	members(reasonUnresolved, func(r *api.Region) (string, bool) {
-		return "the voters have different states, and none has a majority: tidalctl verify", r.Check != nil && r.Check.State == integrity.Unresolved
-	})
-	for i := range regions {
-		r := &regions[i]
-		if r.Disk == nil || !r.Disk.Full {
-			continue
-		}
-		level := api.HealthDegraded
-		if r.IsLeader { // no member with free space can lead: nothing can be written
-			level = api.HealthCritical
-		}
-		find(level, api.Reason{Code: reasonDiskFull, Member: r.Name, Detail: fullText(*r.Disk)})
-	}
-	members(reasonOutbox, func(r *api.Region) (string, bool) {
-		if r.Outbox == nil || r.Outbox.Error == nil {
-			return "", false
-		}
-		return *r.Outbox.Error, true
-	})
-	if !consistent {
-		find(api.HealthDegraded, api.Reason{Code: reasonDisagree, Detail: "the members report different leaders"})
-	}
-	members(reasonFault, func(r *api.Region) (string, bool) {
-		if len(r.Faults) == 0 {
-			return "", false
-		}
-		return faultsText(r.Faults), true
-	})
-	members(reasonClockSkew, func(r *api.Region) (string, bool) { return clockOff(r, v.leads()) })
-	members(reasonNotReady, func(r *api.Region) (string, bool) {
-		return "", r.Ready != nil && !*r.Ready && r.Quarantine == nil
-	})
-	if numbers := differing(v.shards()); numbers != "" {
-		find(api.HealthDegraded, api.Reason{Code: reasonCopyDiffers, Detail: "the copies of these shards differ: " + numbers})
-	}
-	if short != "" {
-		find(api.HealthDegraded, api.Reason{Code: reasonFewCopies, Detail: short})
-	}
-	behind := v.shardsBehind()
-	members(reasonBehind, func(r *api.Region) (string, bool) {
-		if r.AppliedIndex == nil || r.LagEvents == nil || *r.LagEvents <= behindEvents {
-			return behind[r.Name], behind[r.Name] != ""
-		}
-		return strconv.FormatUint(*r.LagEvents, 10) + " entries behind", true
-	})
-	return h
-}
-
-// fullText says how much a full disk lacks. It rounds so that the amount it names is enough.
-func fullText(d api.Disk) string {
-	need := cmp.Or(d.NeedBytes, d.ReserveBytes+d.ReserveBytes/4) // an earlier version has the same rule
-	return fmt.Sprintf("%d MiB are free, and client writes need %d MiB", d.FreeBytes>>20, (need+1<<20-1)>>20)
-}
-
-// faultsText says what a member keeps up: "f-1 against us-west, ap-south until 12:00:20Z".
-func faultsText(faults []api.Fault) string {
-	var ids, peers []string
-	var end time.Time
-	for _, f := range faults {
-		if !slices.Contains(ids, f.ID) {
-			ids = append(ids, f.ID)
-		}
-		if !slices.Contains(peers, f.Peer) {
-			peers = append(peers, f.Peer)
-		}
-		if f.ExpiresAt.After(end) {
-			end = f.ExpiresAt
-		}
-	}
-	return fmt.Sprintf("%s against %s until %s", strings.Join(ids, ", "), strings.Join(peers, ", "), end.Format(clockTime))
 }

@@ -174,12 +174,12 @@ func TestAggregate(t *testing.T) {
 		{
 			name: "a follower's disk is full",
 			rows: []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, sec), with(says("3", "c", "1", 7, 9, sec), crammed)},
-			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "degraded", reasons: []string{"disk_full:c"}, quorum: q(3, 3, 2, 1), rows: []string{"9/0", "9/0", "9/0"}, consistent: true},
+			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "degraded", reasons: []string{"disk_full:c"}, quorum: q(3, 2, 2, 0), rows: []string{"9/0", "9/0", "9/0"}, consistent: true},
 		},
 		{
 			name: "the leader's disk is full: no member with free space leads",
 			rows: []Report{with(says("1", "a", "1", 7, 9, 0), crammed), says("2", "b", "1", 7, 9, sec), says("3", "c", "1", 7, 9, sec)},
-			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "critical", reasons: []string{"disk_full:a"}, quorum: q(3, 3, 2, 1), rows: []string{"9/0", "9/0", "9/0"}, consistent: true},
+			want: want{leader: "a", term: 7, relay: new(uint64(9)), level: "critical", reasons: []string{"disk_full:a"}, quorum: q(3, 2, 2, 0), rows: []string{"9/0", "9/0", "9/0"}, consistent: true},
 		},
 		{
 			name: "the leader is quarantined, and takes no writes",
@@ -410,7 +410,7 @@ func TestAggregate_NonVotersDoNotCount(t *testing.T) {
 			t.Errorf("a voter is blamed: %+v", r)
 		}
 	}
-	if codes[reasonUnreachable] != 4 || codes[reasonClockSkew] != 4 {
+	if codes[api.ReasonUnreachable] != 4 || codes[api.ReasonClockSkew] != 4 {
 		t.Errorf("reasons: %+v", s.Health.Reasons)
 	}
 }

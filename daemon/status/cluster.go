@@ -96,6 +96,11 @@ func (c *Cluster) askAllAt(ctx context.Context, path string, local api.LocalStat
 		asked.Go(func() { c.ask(ctx, path, local.ClusterID, r) })
 	}
 	asked.Wait()
+	for i := range rows {
+		if r := &rows[i]; r.Local != nil && r.Local.ID == "" && r.Member.Incarnation != "" {
+			r.Empty = r.Local.Incarnation != r.Member.Incarnation
+		}
+	}
 	return rows
 }
 
@@ -129,11 +134,12 @@ func (c *Cluster) ask(ctx context.Context, path, cluster string, r *Report) {
 	case err != nil:
 		r.Err = rowError(err)
 	case local.Name != r.Member.Name:
-		r.Err = &api.RowError{Code: "wrong_member", Detail: fmt.Sprintf("%q responds at %s", local.Name, r.Member.GRPCAddr)}
+		r.Err = &api.RowError{Code: api.RowWrongMember, Detail: fmt.Sprintf("%q responds at %s", local.Name, r.Member.GRPCAddr)}
 	case local.ClusterID != cluster && local.ClusterID != "" && cluster != "":
-		r.Err = &api.RowError{Code: "wrong_member", Detail: fmt.Sprintf("a member of cluster %s responds at %s", local.ClusterID, r.Member.GRPCAddr)}
+		r.Err = &api.RowError{Code: api.RowWrongMember, Detail: fmt.Sprintf("a member of cluster %s responds at %s", local.ClusterID, r.Member.GRPCAddr)}
 	case r.Member.ID != "" && local.ID != "" && local.ID != r.Member.ID:
-		r.Err = &api.RowError{Code: "wrong_member", Detail: fmt.Sprintf("%s responds there as member %s", local.Name, local.ID)}
+		r.Err = &api.RowError{Code: api.RowWrongMember, Detail: fmt.Sprintf("%s responds there as member %s", local.Name, local.ID)}
+		r.Empty = true
 	default:
 		r.Local = &local
 		if r.Member.ID == "" { // initialized while this member still waits: it knows its own id

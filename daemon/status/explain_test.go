@@ -40,8 +40,8 @@ func TestExplanations_CoverWhatIsNamed(t *testing.T) {
 			peer.ReasonUnknownMember, peer.ReasonNotInitialized, peer.ReasonWrongCluster, peer.ReasonRemoved, peer.ReasonExpired,
 		},
 		api.AboutHealth: {
-			reasonNoLeader, reasonNoQuorum, reasonQuarantined, reasonUnreachable, reasonPartitioned, reasonUnresolved, reasonDiskFull, reasonDisagree,
-			reasonFault, reasonClockSkew, reasonNotReady, reasonBehind,
+			api.ReasonNoLeader, api.ReasonNoQuorum, api.ReasonQuarantined, api.ReasonUnreachable, api.ReasonPartitioned, api.ReasonUnresolved, api.ReasonDiskFull, api.ReasonDisagree,
+			api.ReasonFault, api.ReasonClockSkew, api.ReasonNotReady, api.ReasonBehind,
 		},
 		api.AboutStart: {"copied_data_dir", "corrupt_data_dir", "lost_group", "locked", "foreign_data_dir"},
 	} {

@@ -17,7 +17,7 @@ func TestAggregate_AnIsolatedMemberIsTheOneThatIsCutOff(t *testing.T) {
 		keeps("c", "drop", "both")(rows[0].Local, nil)
 		s := aggregate("a", rows, testNow)
 		if s.Health.Level != api.HealthDegraded || s.Quorum.Up != 2 || s.Quorum.Spare != 0 ||
-			s.Health.Reasons[0] != (api.Reason{Code: reasonPartitioned, Member: "a", Detail: want}) {
+			s.Health.Reasons[0] != (api.Reason{Code: api.ReasonPartitioned, Member: "a", Detail: want}) {
 			t.Errorf("leader %s: %+v, %+v; want degraded, 2 voters up and %q", leader, s.Health, s.Quorum, want)
 		}
 

@@ -58,7 +58,7 @@ func TestShards_CopiesThatDifferAreReported(t *testing.T) {
 		{Member: "a", State: api.CopyReady, Differs: true}, {Member: "b", State: api.CopyUnreachable},
 	}}}}
 	s := aggregate("a", []Report{{Member: api.Member{Name: "a"}, Local: &local}}, time.Time{})
-	if !slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Code == reasonCopyDiffers }) {
+	if !slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Code == api.ReasonCopyDiffers }) {
 		t.Errorf("the health is %+v", s.Health)
 	}
 	if q := whyCopies(local); len(q) != 1 || q[0].OK || len(q[0].Checks) != 1 {

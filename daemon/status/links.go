@@ -41,6 +41,32 @@ func links(peers []peer.PeerStatus, roster membership.Roster, now time.Time) []a
 	return out
 }
 
+// unlinked reports whether two members with open replicas lack a connection in either direction. Raft needs both.
+func unlinked(a, b *Report) bool {
+	open := func(r *Report) bool { return r.group() != nil && !r.closed() }
+	lacks := func(from, to *Report) bool {
+		down := func(l api.Link) bool { return l.Peer == to.Member.Name && !l.Up }
+		// A link has only a name, which a voter shares with the learner that replaces it.
+		return to.Member.Role == api.RoleVoter && slices.ContainsFunc(from.Local.Links, down)
+	}
+	return open(a) && open(b) && (lacks(a, b) || lacks(b, a))
+}
+
+// unlinkedFrom returns the names of the voters to which r has no connection, unless a drill is the cause. A pair of voters is
+// reported by the later one.
+func (v *view) unlinkedFrom(r *Report) (names []string) {
+	for i := range v.rows {
+		other := &v.rows[i]
+		if other == r && r.Member.Role == api.RoleVoter {
+			break
+		}
+		if _, drill := separation(r, other); !drill && other.Member.Role == api.RoleVoter && unlinked(r, other) {
+			names = append(names, other.Member.Name)
+		}
+	}
+	return names
+}
+
 // heardMS returns how many milliseconds ago the last contact with each peer was, by id; a peer without one is left out.
 func heardMS(peers []peer.PeerStatus, now time.Time) map[string]int64 {
 	out := map[string]int64{}

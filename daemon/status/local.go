@@ -35,8 +35,8 @@ func (s *Self) Local() api.LocalStatus {
 		out.Upkeep = s.opts.Upkeep()
 	}
 	if s.opts.Peers != nil {
-		peers := s.opts.Peers()
-		out.HeardMS, out.Links = heardMS(peers, now), links(peers, m.Roster, now)
+		peers, at := s.opts.Peers(), time.Now() // The times of contact are not those of Options.Now.
+		out.HeardMS, out.Links = heardMS(peers, at), links(peers, m.Roster, at)
 	}
 	out.Clocks, out.ClockLimitMS = clocks(m.Clocks), m.MaxDrift.Milliseconds()
 	if !m.Cluster.IsZero() {

@@ -1,0 +1,39 @@
+package status
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func TestAggregate_UpMeansAbleToTakeAWrite(t *testing.T) {
+	cutFrom := func(peer string) func(*Report) {
+		return func(r *Report) { r.Local.Links = []api.Link{{Peer: peer}} }
+	}
+	reseeds := func(reason string) func(*Report) {
+		return func(r *Report) { r.Local.Groups[0].Reseed = &api.Reseed{Reason: reason} }
+	}
+	for name, c := range map[string]struct {
+		harm      func(*Report) // happens to c; a leads
+		up, spare int
+		reason    string
+	}{
+		"it waits for a snapshot":       {reseeds(api.ReseedCompacted), 2, 0, api.ReasonBehind},
+		"it follows during a reseed":    {reseeds("operator"), 3, 1, ""},
+		"it cannot dial the leader":     {cutFrom("a"), 2, 0, api.ReasonPartitioned},
+		"it cannot dial a follower":     {cutFrom("b"), 3, 0, api.ReasonLinkDown},
+		"it runs with an empty disk":    {func(r *Report) { r.Local.Groups, r.Empty = nil, true }, 2, 0, api.ReasonEmpty},
+		"it has met a second cluster":   {func(r *Report) { r.Local.Identity = &api.Identity{Others: make([]api.OtherCluster, 1)} }, 3, 1, api.ReasonOtherCluster},
+		"it cannot dial a removed peer": {cutFrom("d"), 3, 1, ""},
+	} {
+		rows := []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, time.Second), says("3", "c", "1", 7, 9, time.Second)}
+		c.harm(&rows[2])
+		s := aggregate("a", rows, testNow)
+		named := slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Code == c.reason && r.Member == "c" })
+		if s.Quorum.Up != c.up || s.Quorum.Spare != c.spare || *s.Regions[2].Up != (c.up == 3) || named == (s.Health.Level == api.HealthOK) || named != (c.reason != "") {
+			t.Errorf("%s: %+v, %+v; want %d up, %d to spare and the reason %q", name, s.Quorum, s.Health, c.up, c.spare, c.reason)
+		}
+	}
+}
