@@ -13,11 +13,6 @@ import (
 // What follows are the requests that one member answers: reads go to the endpoint that responds first, changes are sent
 // once.
 
-// Status reads the cluster as one member sees it.
-func (c *Client) Status(ctx context.Context) (api.Status, Source, error) {
-	return get[api.Status](ctx, c, "/cluster/status", nil)
-}
-
 // Members reads the roster as one member has applied it.
 func (c *Client) Members(ctx context.Context) (api.Members, Source, error) {
 	return get[api.Members](ctx, c, "/cluster/members", nil)

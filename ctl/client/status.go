@@ -1,0 +1,189 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
+)
+
+const (
+	// opinionGrace is how long other members are waited for once a status with a majority is known. A member that is cut off
+	// needs 500 ms for its response.
+	opinionGrace = 800 * time.Millisecond
+
+	// mostOpinions bounds the advertised addresses that are asked, because a cluster may have hundreds of non-voters.
+	mostOpinions = 16
+)
+
+// opinion is the status of the cluster as one member sees it.
+type opinion struct {
+	api.Status
+	source   Source
+	endpoint int // index in Client.endpoints; beyond them for an advertised address
+}
+
+// Status reads the status of the cluster. A member that does not reach all others may be the one that is cut off. Status then also
+// asks the other endpoints and the members that were not reached, and returns the status with the highest term that has a
+// majority. Members that respond only to the client are in it as partitioned, and as a side in Views.
+func (c *Client) Status(ctx context.Context) (api.Status, Source, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	s, source, err := get[api.Status](ctx, c, "/cluster/status", nil)
+	if err != nil || complete(s) {
+		return s, source, err
+	}
+	asked := slices.IndexFunc(c.endpoints, func(u *url.URL) bool { return addressOf(u) == source.Endpoint })
+	best := decide(c.opinions(ctx, opinion{s, source, asked}))
+	if best.endpoint < len(c.endpoints) {
+		c.prefer(best.endpoint)
+	}
+	return best.Status, best.source, nil
+}
+
+// complete reports whether no other member can know more.
+func complete(s api.Status) bool { return hasRoster(s) && !slices.ContainsFunc(s.Regions, unreported) }
+
+// unreported reports whether the row of a member says nothing about its connections: it does not respond, or has no open replica.
+func unreported(r api.Region) bool { return !r.Reachable || r.AppliedIndex == nil }
+
+// hasRoster reports whether the observer belongs to a cluster. Otherwise it lists the members of its topology file.
+func hasRoster(s api.Status) bool {
+	return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.ID == "" })
+}
+
+// hasMajority reports whether the observer sees a leader with enough voters.
+func hasMajority(s api.Status) bool { return s.Leader != nil && s.Quorum.Up >= s.Quorum.Needed }
+
+// opinions returns first, and the statuses of the other members that respond in time.
+func (c *Client) opinions(ctx context.Context, first opinion) []opinion {
+	addresses := slices.Clone(c.endpoints)
+	for _, r := range first.Regions {
+		// Without the id of a cluster, nothing shows whether an advertised address belongs to it on this network.
+		wanted := first.ClusterID != "" && r.HTTPAddr != "" && r.Name != first.Observer && (unreported(r) || r.IsLeader || !hasRoster(first.Status))
+		if wanted && len(addresses) < len(c.endpoints)+mostOpinions {
+			addresses = with(addresses, c.advertisedURL(c.endpoints[first.endpoint].Scheme, r.HTTPAddr, first.ClusterID))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
+	defer cancel()
+	grace := time.AfterFunc(EndpointTimeout, cancel)
+	defer grace.Stop()
+	hurry := sync.OnceFunc(func() { grace.Reset(opinionGrace) })
+	if hasMajority(first.Status) {
+		hurry()
+	}
+	responses := make([]*opinion, len(addresses))
+	var asking sync.WaitGroup
+	for i, address := range addresses {
+		if i == first.endpoint {
+			continue
+		}
+		asking.Go(func() {
+			s, source, err := getAt[api.Status](ctx, c, address, "/cluster/status", nil)
+			if err != nil || first.ClusterID != "" && s.ClusterID != "" && s.ClusterID != first.ClusterID {
+				return
+			}
+			responses[i] = &opinion{s, source, i}
+			if hasMajority(s) {
+				hurry()
+			}
+		})
+	}
+	asking.Wait()
+	all := []opinion{first}
+	for _, o := range responses {
+		if o != nil {
+			all = append(all, *o)
+		}
+	}
+	return all
+}
+
+// decide returns the best of the opinions, completed by the others. Of equal ones it takes the first.
+func decide(all []opinion) opinion {
+	rank := func(b bool) int {
+		if b {
+			return 1
+		}
+		return 0
+	}
+	best := slices.MaxFunc(all, func(a, b opinion) int {
+		return cmp.Or(
+			cmp.Compare(rank(hasMajority(a.Status) && hasRoster(a.Status)), rank(hasMajority(b.Status) && hasRoster(b.Status))),
+			cmp.Compare(rank(hasRoster(a.Status)), rank(hasRoster(b.Status))),
+			cmp.Compare(a.Term, b.Term),
+			cmp.Compare(a.Quorum.Up, b.Quorum.Up),
+		)
+	})
+	for _, other := range all {
+		addLinks(&best.Status, other.Status)
+	}
+	for _, other := range all {
+		addSide(&best.Status, other.Status)
+	}
+	return best
+}
+
+// addLinks adds a reason to s if the observer of other has no links to report, and cannot reach members that respond in s.
+// A refused connection does not count, because the process may have ended between the two statuses.
+func addLinks(s *api.Status, other api.Status) {
+	responds := func(name string) bool {
+		return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Reachable })
+	}
+	if !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == other.Observer && r.Reachable && unreported(r) }) {
+		return
+	}
+	var names []string
+	for _, r := range other.Regions {
+		if r.Error != nil && r.Error.Code == string(reach.Timeout) && responds(r.Name) {
+			names = append(names, r.Name)
+		}
+	}
+	reason := api.Reason{Code: api.ReasonLinkDown, Member: other.Observer, Detail: "no connection to " + strings.Join(names, ", ")}
+	if len(names) > 0 && !slices.Contains(s.Health.Reasons, reason) {
+		s.Health.Reasons = append(s.Health.Reasons, reason)
+	}
+}
+
+// addSide adds to s the members that its observer has not reached, and the observer of other has.
+func addSide(s *api.Status, other api.Status) {
+	side := api.View{Leader: other.Leader, Term: other.Term}
+	near := api.View{Leader: s.Leader, Term: s.Term}
+	for i, r := range s.Regions {
+		if r.Reachable {
+			near.Members = append(near.Members, r.Name)
+			continue
+		}
+		at := slices.IndexFunc(other.Regions, func(o api.Region) bool { return o.Reachable && o.Name == r.Name && (o.ID == r.ID || o.ID == "") })
+		// A member that refuses the observer, or has been replaced, is not cut off, and its row says what is wrong.
+		if at < 0 || r.Error != nil && (r.Error.Code == api.RowUnauthenticated || r.Error.Code == api.RowWrongMember) {
+			continue
+		}
+		found := other.Regions[at]
+		found.ID, found.Role, found.IsLeader, found.Up, found.LagEvents, found.Partitioned = r.ID, r.Role, r.IsLeader, r.Up, r.LagEvents, true
+		if s.RelayLogLen != nil && found.AppliedIndex != nil {
+			found.LagEvents = new(*s.RelayLogLen - min(*s.RelayLogLen, *found.AppliedIndex))
+		}
+		s.Regions[i] = found
+		side.Members = append(side.Members, r.Name)
+		for j, reason := range s.Health.Reasons {
+			if reason.Code == api.ReasonUnreachable && reason.Member == r.Name {
+				s.Health.Reasons[j] = api.Reason{Code: api.ReasonPartitioned, Member: r.Name, Detail: "it runs, but " + s.Observer + " cannot reach it"}
+			}
+		}
+	}
+	if len(side.Members) == 0 {
+		return
+	}
+	if len(s.Views) == 0 {
+		s.Views = []api.View{near}
+	}
+	s.Views = append(s.Views, side)
+}

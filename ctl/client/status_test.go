@@ -1,0 +1,88 @@
+package client
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// seenBy returns the status of the voters a, b and c at an observer that reaches only these members.
+func seenBy(observer, leader string, term uint64, reached ...string) api.Status {
+	s := api.Status{ClusterID: "ours", Observer: observer, Term: term, Quorum: api.Quorum{Voters: 3, Up: len(reached), Needed: 2}}
+	if leader != "" {
+		s.Leader = &leader
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		r := api.Region{Name: name, ID: name, Role: api.RoleVoter, HTTPAddr: name, IsLeader: name == leader, Reachable: slices.Contains(reached, name)}
+		if r.Reachable {
+			r.AppliedIndex = new(uint64(1))
+		} else {
+			r.Error = &api.RowError{Code: "timeout"}
+			s.Health.Reasons = append(s.Health.Reasons, api.Reason{Code: api.ReasonUnreachable, Member: name})
+		}
+		s.Regions = append(s.Regions, r)
+	}
+	return s
+}
+
+// statuses responds for the members in it, by host. All others are silent.
+type statuses map[string]api.Status
+
+func (all statuses) RoundTrip(req *http.Request) (*http.Response, error) {
+	s, responds := all[req.URL.Host]
+	if !responds {
+		<-req.Context().Done()
+		return nil, req.Context().Err()
+	}
+	w := httptest.NewRecorder()
+	w.Header().Set(api.HeaderMember, s.Observer)
+	w.Header().Set(api.HeaderCluster, s.ClusterID)
+	err := json.NewEncoder(w).Encode(s)
+	return w.Result(), err
+}
+
+func TestStatus_AsksForASecondOpinion(t *testing.T) {
+	t.Parallel()
+	cutOff, majority := seenBy("a", "", 2, "a"), seenBy("b", "b", 3, "b", "c")
+	foreign := seenBy("b", "b", 9, "a", "b", "c")
+	foreign.ClusterID = "theirs"
+	for name, c := range map[string]struct {
+		endpoints []string
+		members   statuses
+		observer  string
+		sides     int
+		within    time.Duration
+	}{
+		"all are reached":                {[]string{"http://a", "http://b"}, statuses{"a": seenBy("a", "b", 3, "a", "b", "c")}, "a", 0, 0},
+		"the first is cut off":           {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
+		"the only one is cut off":        {[]string{"http://a"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
+		"another is cut off":             {[]string{"http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, 0},
+		"a deposed leader":               {[]string{"http://a"}, statuses{"a": seenBy("a", "a", 2, "a", "c"), "b": majority}, "b", 2, 0},
+		"another is silent":              {[]string{"http://b"}, statuses{"b": majority}, "b", 0, opinionGrace},
+		"only the minority responds":     {[]string{"http://a", "http://b"}, statuses{"a": cutOff}, "a", 0, EndpointTimeout},
+		"another cluster is an endpoint": {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": foreign}, "a", 0, EndpointTimeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				members, err := New(Options{Endpoints: c.endpoints, Transport: c.members})
+				if err != nil {
+					t.Fatal(err)
+				}
+				start := time.Now()
+				s, source, err := members.Status(t.Context())
+				if took := time.Since(start); err != nil || s.Observer != c.observer || source.Member != c.observer || len(s.Views) != c.sides || took > c.within {
+					t.Fatalf("after %s: %+v, %v", took, s, err)
+				}
+				if a := s.Regions[0]; c.sides > 0 && (!a.Reachable || !a.Partitioned || s.Health.Reasons[0].Code != api.ReasonPartitioned) {
+					t.Errorf("the member that is cut off: %+v, %+v", a, s.Health)
+				}
+			})
+		})
+	}
+}
