@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
@@ -103,11 +104,12 @@ func orUnknown(s *string) string {
 }
 
 func healthy(s api.Status) (bool, string) {
-	seen := words.Or(s.Health.Level) + ", " + viewmodel.Voters(s.Quorum)
+	v := verdict.OfStatus(s)
+	seen := words.Or(v.Level) + ", " + viewmodel.Voters(s.Quorum)
 	if lines := viewmodel.Reasons(s.Health.Reasons); len(lines) > 0 {
 		seen += " (" + strings.ReplaceAll(strings.Join(lines, "; "), "  ", " ") + ")"
 	}
-	return s.Health.Level == api.HealthOK, seen
+	return v.Healthy, seen
 }
 
 func ready(r api.Region) (bool, string) {

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 )
 
 // maxRetry is the longest pause between two looks while no member answers.
@@ -258,10 +259,16 @@ func (m model) draw() model {
 	if m.moment.still() {
 		e.Now, state = m.moment.at, m.moment.state
 	}
+	polled, known := m.checks()
+	if known {
+		e.Backups = checks.Tab{}.Backups(polled)
+	}
 	m.screen = viewmodel.Build(state, m.choices, e)
 	labels := m.labels()
 	m.screen.Admit(labels)
-	m.screen.Recovery = m.recoveryPoint()
+	if known && m.current == 0 && !m.screen.Old {
+		m.screen.Recovery = checks.Tab{}.RecoveryPoint(polled)
+	}
 	if m.current > 0 {
 		m.page = viewmodel.BuildTab(m.tabs[m.current].Tab, m.input(m.current, false), &m.screen, e)
 		m.screen.Typing, m.screen.Filter = m.page.Filtering, m.page.Filter

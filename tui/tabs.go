@@ -76,16 +76,14 @@ func (m model) labels() []viewmodel.TabLabel {
 	return labels
 }
 
-// recoveryPoint returns the recovery point for the first tab, from the polls of the tab Checks.
-func (m model) recoveryPoint() viewmodel.Cell {
+// checks returns the input of the tab Checks, which polls the backups; false while there is no status.
+func (m model) checks() (in viewmodel.TabInput, known bool) {
 	for i, t := range m.tabs {
-		if tab, ok := t.Tab.(checks.Tab); ok && m.current == 0 && !m.screen.Old {
-			if in := m.input(i, false); in.Status != nil {
-				return tab.RecoveryPoint(in)
-			}
+		if _, ok := t.Tab.(checks.Tab); ok {
+			in = m.input(i, false)
 		}
 	}
-	return viewmodel.Cell{}
+	return in, in.Status != nil
 }
 
 // bodyHeight is the height below the bar of tabs.

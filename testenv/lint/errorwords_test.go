@@ -12,10 +12,9 @@ import (
 
 // mayMatch has the functions that may match the text of an error, each with the reason.
 var mayMatch = map[string]string{
-	"ctl.usageArgs":        "cobra gives its errors no types",
-	"ctl/client.classify":  "net/http and crypto/tls give these errors no types",
-	"daemon/peer.worded":   "gRPC has one code for all failures of its transport",
-	"tui/viewmodel.advice": "the detail of the reason member_unreachable is a reach.Code",
+	"ctl.usageArgs":       "cobra gives its errors no types",
+	"ctl/client.classify": "net/http and crypto/tls give these errors no types",
+	"daemon/peer.worded":  "gRPC has one code for all failures of its transport",
 }
 
 // The wording of an error may change in any version, so code tells errors apart by their codes and types.

@@ -237,7 +237,7 @@ func TestFrame_ShowsEveryBrokenMember(t *testing.T) {
 	for height := 23; height < 60; height++ {
 		for _, width := range []int{80, 109, 110, 120, 200} {
 			frame := view.Frame(two, width, height, theme.New(theme.Options{ASCII: true}))
-			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "members replace") {
+			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "members remove") {
 				t.Fatalf("%dx%d has the rows of %d of 2 broken members:\n%s", width, height, n, frame)
 			}
 		}

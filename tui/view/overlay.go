@@ -142,8 +142,11 @@ func (f *frame) dialogChecks(checks []api.Check, width int) []string {
 	var failed, passed []string
 	for _, check := range checks {
 		to, state, style := &passed, viewmodel.StepPassed, f.Dim
-		if !check.OK {
+		switch {
+		case !check.OK:
 			to, state, style = &failed, viewmodel.StepFailed, f.Crit
+		case check.Warning:
+			to, state, style = &failed, viewmodel.StepDoubtful, f.Warn
 		}
 		lead := f.stepMark(state, 0) + " " + style.Render(f.cell(check.Code, code)) + "  "
 		*to = hang(*to, lead, f.wrap(check.Detail, width-code-4))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -18,7 +19,8 @@ type builder struct {
 	State
 	Choices
 	Setting
-	age     time.Duration // of the good sample
+	age     time.Duration   // of the good sample
+	verdict verdict.Verdict // on the good sample
 	history history
 	out     Screen
 }
@@ -35,6 +37,7 @@ func Build(s State, c Choices, e Setting) Screen {
 	if s.Known() {
 		b.age = max(0, e.Now.Sub(s.good.At))
 		b.out.Old = s.failing > 0 && b.age > 2*e.Interval || b.age > max(maxAge, 3*e.Interval)
+		b.verdict = b.judged()
 	}
 	b.charts()
 	if s.Known() {
@@ -46,7 +49,7 @@ func Build(s State, c Choices, e Setting) Screen {
 	b.source()
 	b.out.Headline = b.headline()
 	b.out.Next = b.advice()
-	b.feeds()
+	b.admit()
 	if e.Commands != nil {
 		b.connect(e.Commands)
 	}
@@ -106,10 +109,15 @@ func (b *builder) cluster() {
 	if b.out.Old {
 		return // what follows is about now
 	}
-	b.out.Level = strings.ToUpper(words.Or(st.Health.Level))
-	switch st.Health.Level {
+	b.out.Level = strings.ToUpper(words.Or(b.verdict.Level))
+	switch b.verdict.Level {
 	case api.HealthOK:
 		b.out.Severity = Info
+	case verdict.Attention:
+		b.out.Severity, b.out.Admitted = Info, Warn
+		if b.verdict.Pages() {
+			b.out.Admitted = Crit
+		}
 	case api.HealthCritical:
 		b.out.Severity = Crit
 	}

@@ -12,7 +12,8 @@ type Question struct {
 	Checks []Check
 }
 
-// Check is one condition. Mark is MarkUp if it holds, MarkDown if it does not, and MarkUnknown if no member can tell.
+// Check is one condition. Mark is MarkUp if it holds, MarkSlow if it holds and predicts harm, MarkDown if it does not hold, and
+// MarkUnknown if no member can tell.
 type Check struct {
 	Name, Detail string
 	Mark         Mark
@@ -37,7 +38,11 @@ func (b *builder) questions(member string) []Question {
 			if !c.OK && c.Measured != nil && c.Threshold != nil {
 				detail += fmt.Sprintf(" (%s, limit %s)", words.Quantity(*c.Measured, c.Unit), words.Quantity(*c.Threshold, c.Unit))
 			}
-			question.Checks = append(question.Checks, Check{c.Code, detail, mark[c.OK]})
+			check := Check{c.Code, detail, mark[c.OK]}
+			if c.OK && c.Warning {
+				check.Mark = MarkSlow
+			}
+			question.Checks = append(question.Checks, check)
 		}
 		out = append(out, question)
 	}

@@ -83,6 +83,8 @@ func worstOf(r *api.Region, found condition, leader *string) condition {
 		return cutOff
 	case found >= fullDisk:
 		return found
+	case r.Reseed != nil && r.Reseed.NeedBytes > 0:
+		return fullDisk
 	case r.ReseedRequired:
 		return reseeding
 	case r.PromotionPending != nil && !catchesUp(r.PromotionPending.Reason):
@@ -126,9 +128,11 @@ func findings(s *api.Status) map[string]condition {
 	}
 	voters, up := ballot(s)
 	for _, r := range voters[up:] { // a row must not look well while the picture leaves the voter out
-		if r.AppliedIndex != nil && s.Quorum.Voters > 0 {
+		switch {
+		case found[r.Name] == fullDisk, r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted: // its row says why
+		case r.AppliedIndex != nil && s.Quorum.Voters > 0:
 			find(r.Name, cutOff)
-		} else if r.Reachable && r.AppliedIndex == nil {
+		case r.Reachable && r.AppliedIndex == nil:
 			find(r.Name, notReady)
 		}
 	}

@@ -87,13 +87,3 @@ func TestBuild_TransferInProgress(t *testing.T) {
 		}
 	}
 }
-
-func TestNext_FitsTheTime(t *testing.T) {
-	for look, want := range map[int]string{0: "tidalctl wait --for=healthy --timeout 2m", 11: "tidalctl wait --for=healthy --timeout 2m", 12: "tidalctl members replace ap-south"} {
-		s := scenes.Status(scenes.Members(3), look)
-		scenes.Lose(&s, "ap-south", "refused", 0)
-		if got := viewmodel.Next(s).Command; got != want {
-			t.Errorf("after %d s: %s, want %s", 5*look, got, want)
-		}
-	}
-}

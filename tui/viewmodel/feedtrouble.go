@@ -4,18 +4,21 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
-// feedLevel takes the place of OK in the badge while the members are healthy and a change feed is not.
-const feedLevel = "FEED"
-
-// feeds puts the worst trouble of a change feed into the badge, the headline and the advice, unless the cluster itself has
-// trouble. It uses the status, so it works without the tab Feeds, as in plain output.
-func (b *builder) feeds() {
+// admit puts a check that fails into a headline that would say that all is well. The trouble of a change feed comes first.
+func (b *builder) admit() {
 	if !b.Known() || b.out.Old {
 		return
 	}
+	b.feeds()
+	if failed := b.verdict.Failed; len(failed) > 0 {
+		b.out.Admit([]TabLabel{{Problem: Problem{Severity: Warn, Sentence: "The check " + failed[0].Check + " fails."}}})
+	}
+}
+
+// feeds admits the worst trouble of a change feed.
+func (b *builder) feeds() {
 	s := b.good.Status.FeedSummary()
 	if s == nil {
 		return
@@ -32,16 +35,13 @@ func (b *builder) feeds() {
 		if kind.Count == 0 {
 			continue
 		}
-		sentence, command := "The change feed "+kind.First+" "+kind.one+".", "tidalctl feeds show "+words.Quote(kind.First)
+		sentence := "The change feed " + kind.First + " " + kind.one + "."
 		if kind.Count > 1 {
-			sentence, command = fmt.Sprintf("%d change feeds %s.", kind.Count, kind.many), "tidalctl feeds list"
+			sentence = fmt.Sprintf("%d change feeds %s.", kind.Count, kind.many)
 		}
 		b.out.Admit([]TabLabel{{Problem: Problem{Severity: kind.severity, Sentence: sentence}}})
-		if b.out.Level == "OK" {
-			b.out.Level, b.out.Admitted = feedLevel, kind.severity
-		}
-		if b.out.Next == (Advice{}) {
-			b.out.Next = Advice{sentence + " To see why:", command}
+		if b.verdict.Healthy {
+			b.out.Admitted = max(b.out.Admitted, kind.severity)
 		}
 		return
 	}

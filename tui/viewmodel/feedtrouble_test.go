@@ -16,9 +16,9 @@ func TestBuild_AFeedInTroubleIsNotWell(t *testing.T) {
 		level, headline string
 	}{
 		{api.FeedSummary{Feeds: 1}, "OK", "All is well."},
-		{api.FeedSummary{Expired: one, Failing: one}, "FEED", "The change feed search has expired."},
-		{api.FeedSummary{Failing: api.FeedCount{Count: 2}}, "FEED", "2 change feeds are failing."},
-		{api.FeedSummary{Expiring: one}, "FEED", "The change feed search is about to expire."},
+		{api.FeedSummary{Feeds: 1, Expired: one, Failing: one}, "ATTENTION", "The change feed search has expired."},
+		{api.FeedSummary{Feeds: 2, Failing: api.FeedCount{Count: 2}}, "ATTENTION", "2 change feeds are failing."},
+		{api.FeedSummary{Feeds: 1, Expiring: one}, "ATTENTION", "The change feed search is about to expire."},
 	} {
 		st := api.Status{
 			At: time.Unix(1, 0), Leader: new("a"), Health: api.Health{Level: api.HealthOK}, Quorum: api.Quorum{Voters: 1, Up: 1, Needed: 1},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -28,6 +29,10 @@ func (b *builder) headline() []string {
 		return []string{fmt.Sprintf("%s was left behind in term %d.", st.Observer, st.Term), "Ask another member."}
 	case q.Voters == 0:
 		return []string{"The cluster has not been initialized yet."}
+	case b.verdict.Next.Code == api.ReasonOtherCluster:
+		return []string{"There is a second cluster.", "Clients may get the wrong data."}
+	case b.verdict.MinorityView && !refusedByAll(st):
+		return []string{"Writes have stopped here.", fmt.Sprintf("%d of %d voters are up; others may be working.", q.Up, q.Voters)}
 	case q.Up < q.Needed:
 		return []string{"Writes have stopped.", fmt.Sprintf("%d of %d voters are up, %d are needed.", q.Up, q.Voters, q.Needed)}
 	case b.successor() != "":
@@ -41,6 +46,13 @@ func (b *builder) headline() []string {
 		}
 	}
 	return []string{b.trouble(), b.outlook()}
+}
+
+// refusedByAll reports whether every voter that does not respond refuses connections, so that its process has ended.
+func refusedByAll(st *api.Status) bool {
+	return !slices.ContainsFunc(st.Regions, func(r api.Region) bool {
+		return r.Role == api.RoleVoter && r.Error != nil && r.Error.Code != string(reach.Refused)
+	})
 }
 
 // successor returns the member to which leadership is being transferred, if that transfer is all that the status
@@ -186,19 +198,16 @@ func (b *builder) outlook() string {
 	if st.Quorum.Up == st.Quorum.Voters {
 		more = ""
 	}
-	found := func(code, member string) bool {
-		return slices.ContainsFunc(st.Health.Reasons, func(r api.Reason) bool { return r.Code == code && r.Member == member })
-	}
 	_, byCopies := st.LimitingCopies()
 	noun := "member"
 	if _, nonVoters := NonVoters(st); nonVoters > 0 {
 		noun = "voter"
 	}
 	switch {
-	case st.Health.Level == api.HealthCritical && found("shard_unavailable", "") && !found("disk_full", *st.Leader):
-		return "Some items cannot be read."
-	case st.Health.Level == api.HealthCritical:
+	case !b.verdict.AcceptsWrites:
 		return "Writes have stopped."
+	case st.Health.Level == api.HealthCritical:
+		return "Some items cannot be read."
 	case st.Quorum.Voters == 1:
 		return "It has one voter, so any failure stops writes."
 	case st.Quorum.Spare == 0 && byCopies:

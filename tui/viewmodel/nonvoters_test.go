@@ -75,7 +75,7 @@ func TestBuild_NonVoters(t *testing.T) {
 		"one is quarantined and a voter is down": {func(s *api.Status) {
 			quarantine(s)
 			lose("us-south")(s)
-		}, "us-south does not respond. One more failure stops writes.", "tidalctl members replace us-south", "us-south", viewmodel.Crit},
+		}, "us-south does not respond. One more failure stops writes.", "tidalctl members remove us-south", "us-south", viewmodel.Crit},
 	} {
 		s := scenes.WithNonVoters(40)
 		c.harm(&s)

@@ -20,6 +20,9 @@ func ballot(st *api.Status) (voters []*api.Region, up int) {
 		}
 	}
 	able := func(r *api.Region) bool {
+		if r.Up != nil {
+			return *r.Up
+		}
 		return r.Reachable && (r.AppliedIndex != nil || st.ClusterID == "") && (st.Leader == nil || !r.Partitioned)
 	}
 	// Without a leader, the status counts the side of the voter that most of the others reach.
@@ -75,6 +78,8 @@ func (b *builder) quorum() {
 		switch {
 		case i < up:
 			v.Mark, v.Leads = MarkUp, r.IsLeader
+		case r.Reachable && !r.Partitioned && (r.ReseedRequired || r.Disk != nil && r.Disk.Full):
+			v.Mark = MarkBusy
 		case r.Reachable && r.AppliedIndex != nil:
 			v.Mark = MarkCut
 		case r.Reachable && r.ReseedRequired:

@@ -1,6 +1,10 @@
 package viewmodel
 
-import "time"
+import (
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+)
 
 // Choices is what the user chose.
 type Choices struct {
@@ -24,10 +28,11 @@ const (
 
 // Setting is what a screen is shown in.
 type Setting struct {
-	Now       time.Time     // that ages are measured at
-	Interval  time.Duration // between two looks
-	Endpoints []string      // that are asked
-	Cluster   string        // its name; empty: the screen shows the beginning of its id
+	Now       time.Time      // that ages are measured at
+	Interval  time.Duration  // between two looks
+	Endpoints []string       // that are asked
+	Cluster   string         // its name; empty: the screen shows the beginning of its id
+	Backups   doctor.Backups // as far as they are known
 	// Commands makes the commands in a text reach the cluster of the screen when they are pasted. nil: they do.
 	Commands func(string) string
 	Mode     string // "REC", "PAUSED", "3m12s AGO"; empty: live

@@ -523,16 +523,3 @@ func TestBuild_NoMemberIsCutOffFromNoLeader(t *testing.T) {
 		t.Errorf("%+v", m)
 	}
 }
-
-// Data of an earlier quarantine is the first thing that a full disk can do without.
-func TestNext_FullDisk(t *testing.T) {
-	s := scenes.Status(scenes.Members(3), 0)
-	scenes.Because(&s, api.HealthDegraded, "disk_full", "us-west", "")
-	if got := viewmodel.Next(s).Command; got != "tidalctl members show us-west" {
-		t.Error(got)
-	}
-	scenes.Row(&s, "us-west").Kept = []api.Kept{{Name: "kept-1", Bytes: 3 << 30}}
-	if got := viewmodel.Next(s); got.Command != "tidalctl quarantine clear us-west" || !strings.Contains(got.Text, "3.0 GiB") {
-		t.Error(got)
-	}
-}

@@ -13,11 +13,11 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -44,28 +44,26 @@ is critical or unknown.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()
-			found := make(chan checks.BackupsReport, 1)
-			go func() { // ends with ctx or, if the server of a mounted directory is gone, with the process: nothing ends such a read
-				found <- stores.Report(ctx, f.Backups())
-			}()
+			store := stores.Read(ctx, f.Backups())
 			s, source, err := readStatus(cmd.Context(), f, true)
 			if err != nil {
 				return err
 			}
-			var backups doctor.Backups
 			limit := f.Timeout(client.ReadTimeout)
-			select {
-			case report := <-found:
-				backups = report.For(s.ClusterID)
-			case <-time.After(limit):
+			backups := store.Within(limit, s.ClusterID)
+			if backups.Pending {
 				backups = doctor.Backups{Store: f.Backups(), Err: fmt.Errorf("%s has not responded for %s", f.Backups(), limit)}
 			}
-			a := doctorAnswer{Checks: doctor.Examine(doctor.Input{Status: s, Backups: backups}), RecoveryPoint: backups.RecoveryPoint().UTC(), Observed: kit.SeenBy(source, &s)}
+			a := doctorAnswer{
+				Checks: doctor.Examine(doctor.Input{Status: s, Backups: backups}), RecoveryPoint: backups.RecoveryPoint().UTC(),
+				Observed: kit.SeenBy(source, &s), Judgement: f.Judge(s, backups).Judgement,
+			}
 			for i := range a.Checks {
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
 			}
 			d := doctorDocument(a, &s)
-			if d.Exit = healthExit(s.Health.Level); d.Exit == ctl.ExitOK && slices.ContainsFunc(a.Checks, doctor.Finding.Fails) {
+			d.Exit = healthExit(a.Verdict.Level)
+			if a.Verdict.Level == verdict.Attention {
 				d.Exit = ctl.ExitDegraded
 			}
 			return f.Finish(d)
@@ -79,6 +77,7 @@ type doctorAnswer struct {
 	// RecoveryPoint is the latest moment to which the context's store can restore the cluster.
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
 	kit.Observed
+	kit.Judgement
 }
 
 func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
@@ -115,7 +114,12 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 			}
 			kit.AddRow(&t, f.Check, result, measured, bound+quantity(&f.Limit, f.Unit), detail, try)
 		}
-		return kit.Head(s, t)
+		v := kit.Head(s, t)
+		v.Level = words.Or(a.Verdict.Level) // with the backups
+		if next := a.Verdict.Next; next.Command != "" {
+			v.Notes = []string{"next: " + next.Text + " " + next.Command}
+		}
+		return v
 	}}
 }
 

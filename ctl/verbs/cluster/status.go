@@ -16,9 +16,11 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -28,7 +30,7 @@ const minWatch = 200 * time.Millisecond
 
 // NewStatusCmd makes "tidalctl status".
 func NewStatusCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("status", "The status of the cluster: status, top --once.", api.Status{})
+	f.Prints("status", "The status of the cluster: status, top --once.", kit.Judged{})
 	var exitCode bool
 	var watch time.Duration // 0: one look
 	cmd := &cobra.Command{
@@ -38,13 +40,16 @@ func NewStatusCmd(f *kit.Factory) *cobra.Command {
 		Long: `Show the health of the cluster and how many more voters it can lose.
 
 The first line shows the health, and how many more voters can fail before writes stop
-or a shard has no copy: seven voters with three copies of each shard can lose two.
+or a shard has no copy: seven voters with three copies of each shard can lose two. A
+voter is up if it can take a write now. The health is "attention" if all members work
+and a check of doctor fails. "next" is the next step: to wait, to run a command, or to do
+something outside of tidalctl. With -o json, "verdict" and "next" have this as data.
 Every known member has a row, whether it responded or not. "?" is an unknown value, and
 "<=125" means that at most 125 entries are missing on that member. CONTACT is the time
 since the member's last contact with the leader.
 
 The exit code is 0 if there was a response. With --exit-code, it is the health: 0 for
-ok, 10 for degraded, 11 for critical or unknown.`,
+ok or attention, 10 for degraded, 11 for critical or unknown.`,
 		Example: `  tidalctl status
   tidalctl status --exit-code -o json
   tidalctl status --watch=5s`,
@@ -58,13 +63,17 @@ ok, 10 for degraded, 11 for critical or unknown.`,
 			case watch > 0:
 				return watchStatus(cmd.Context(), f, watch)
 			}
-			s, _, err := readStatus(cmd.Context(), f, exitCode)
+			ctx, cancel := context.WithCancel(cmd.Context())
+			defer cancel()
+			store := stores.Read(ctx, f.Backups())
+			s, _, err := readStatus(ctx, f, exitCode)
 			if err != nil {
 				return err
 			}
-			d := statusDocument(s)
+			j := f.Judge(s, store.Within(stores.Grace, s.ClusterID))
+			d := statusDocument(j)
 			if exitCode {
-				d.Exit = healthExit(s.Health.Level)
+				d.Exit = healthExit(j.Verdict.Level)
 			}
 			return f.Finish(d)
 		},
@@ -102,7 +111,7 @@ func unknownHealth(notRead string, err error) error {
 // healthExit is what --exit-code makes of a level. What could not be found out is taken for the worst.
 func healthExit(level string) int {
 	switch level {
-	case api.HealthOK:
+	case api.HealthOK, verdict.Attention:
 		return ctl.ExitOK
 	case api.HealthDegraded:
 		return ctl.ExitDegraded
@@ -123,11 +132,14 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 	redraw := f.IO.OutTTY && (out.Format.Name == output.Table || out.Format.Name == output.Wide)
 	var last []byte
 	var retry client.Retrier
+	store := stores.Read(ctx, f.Backups())
 	for {
-		s, _, err := c.Status(ctx)
+		store = store.Refreshed(ctx, time.Minute)
+		status, _, err := c.Status(ctx)
 		if retry.Check(err) != nil {
 			return ctl.Failed(kit.StatusNotRead, err)
 		}
+		s := f.Judge(status, store.Within(stores.Grace, status.ClusterID))
 		switch key := changeKey(s, err); {
 		case redraw:
 			if err := redrawStatus(f.IO, out, s, err, every); err != nil {
@@ -150,7 +162,7 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 }
 
 // redrawStatus paints one look over the one before.
-func redrawStatus(to *iostreams.Streams, out *output.Printer, s api.Status, failed error, every time.Duration) error {
+func redrawStatus(to *iostreams.Streams, out *output.Printer, s kit.Judged, failed error, every time.Duration) error {
 	view := unreachableView(failed)
 	if failed == nil {
 		view = statusView(s, out.Format.Name == output.Wide)
@@ -202,7 +214,7 @@ func unreachableView(err error) output.View {
 }
 
 // changeKey is equal for two looks between which nothing but ages and times changed.
-func changeKey(s api.Status, failed error) []byte {
+func changeKey(j kit.Judged, failed error) []byte {
 	if e, ok := errors.AsType[*client.UnreachableError](failed); ok {
 		key := []byte("unreachable")
 		for _, a := range e.Tried {
@@ -213,6 +225,7 @@ func changeKey(s api.Status, failed error) []byte {
 	if failed != nil {
 		return []byte(failed.Error())
 	}
+	s := j.Status
 	s.At, s.RelayLogAgeMS = time.Time{}, nil
 	rows := make([]api.Region, len(s.Regions))
 	for i, r := range s.Regions {
@@ -224,7 +237,7 @@ func changeKey(s api.Status, failed error) []byte {
 		rows[i] = r
 	}
 	s.Regions = rows
-	key, err := json.Marshal(s)
+	key, err := json.Marshal([]any{s, j.Verdict.Level, j.Verdict.Next.Code})
 	if err != nil {
 		return nil // never equal to what was printed: it is printed again
 	}

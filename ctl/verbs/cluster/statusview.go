@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/output"
@@ -12,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-func statusDocument(s api.Status) output.Document {
+func statusDocument(s kit.Judged) output.Document {
 	return output.Document{
 		Kind: "status", Value: s, Names: kit.RegionNames(s.Regions),
 		View: func(wide bool) output.View { return statusView(s, wide) },
@@ -21,11 +22,20 @@ func statusDocument(s api.Status) output.Document {
 
 // statusView is the status for people. Members that disagree about the leader are shown as sides, a
 // table each, and never averaged.
-func statusView(s api.Status, wide bool) output.View {
+func statusView(j kit.Judged, wide bool) output.View {
+	s := j.Status
 	v := output.View{
-		Level:    words.Or(s.Health.Level),
+		Level:    words.Or(j.Verdict.Level),
 		Headline: kit.Headline(s.Quorum, s.Leader, s.Term),
 		Notes:    viewmodel.Reasons(s.Health.Reasons),
+	}
+	if j.Verdict.Healthy { // otherwise the checks repeat the reasons
+		for _, f := range j.Verdict.Failed {
+			v.Notes = append(v.Notes, viewmodel.Reasons([]api.Reason{{Code: f.Check, Member: strings.Join(f.Members, ", "), Detail: f.Detail}})...)
+		}
+	}
+	if j.Verdict.MinorityView {
+		v.Notes = append(v.Notes, "this is the view of the members that respond; the others are a majority, and may be working")
 	}
 	if s.RelayLogAgeMS != nil {
 		v.Notes = append(v.Notes, fmt.Sprintf("the last known index of the leader is %s, from %s ago", words.CountOf(s.RelayLogLen), words.AgeOf(s.RelayLogAgeMS)))
@@ -45,7 +55,7 @@ func statusView(s api.Status, wide bool) output.View {
 	for _, t := range s.Tombstones {
 		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t)))
 	}
-	if next := viewmodel.Next(s); next.Command != "" {
+	if next := j.Verdict.Next; next.Command != "" {
 		v.Notes = append(v.Notes, "next: "+next.Text+" "+next.Command)
 	}
 	v.Notes = append(v.Notes, "seen from "+words.Or(s.Observer)+", cluster "+words.Or(s.ClusterID)+", last index "+words.CountOf(s.RelayLogLen))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -85,7 +86,7 @@ func nextFor(s *api.Status, member string) []string {
 	if len(about.Health.Reasons) == 0 {
 		return nil
 	}
-	next := viewmodel.Next(about)
+	next := verdict.OfStatus(about).Next
 	if next.Command == "" {
 		return nil
 	}

@@ -17,8 +17,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/tui"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
@@ -243,7 +245,10 @@ func fullScreen(ctx context.Context, show func(context.Context) error) error {
 
 // once prints one view: of the cluster as it is, or as a recording left it.
 func (o *topOptions) once(ctx context.Context, t tui.Options) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var state viewmodel.State
+	var backups doctor.Backups
 	now := time.Now()
 	if t.Replay != nil {
 		for _, sample := range t.Replay {
@@ -251,6 +256,7 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 		}
 		now = state.Tried().At
 	} else {
+		store := stores.Read(ctx, o.f.Backups())
 		sample, err := t.Source.Look(ctx)
 		if err != nil {
 			return ctl.Failed("the update was not recorded", err)
@@ -258,13 +264,13 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 		if sample.Status == nil {
 			return ctl.Failed(kit.StatusNotRead, sample.Err)
 		}
-		state, now = state.Add(sample), sample.At
+		state, now, backups = state.Add(sample), sample.At, store.Within(stores.Grace, sample.Status.ClusterID)
 	}
 	good := state.Good()
 	if good.Status != nil && o.f.Printer().Format.Name != output.Table && o.f.Printer().Format.Name != output.Wide {
-		return o.f.Printer().Print(output.Document{Kind: "status", Value: good.Status, Names: kit.RegionNames(good.Status.Regions)})
+		return o.f.Printer().Print(output.Document{Kind: "status", Value: o.f.Judge(*good.Status, backups), Names: kit.RegionNames(good.Status.Regions)})
 	}
-	screen := viewmodel.Build(state, viewmodel.Choices{}, viewmodel.Setting{Now: now, Interval: t.Interval, Endpoints: t.Endpoints, Cluster: t.Cluster, Commands: t.Commands})
+	screen := viewmodel.Build(state, viewmodel.Choices{}, viewmodel.Setting{Now: now, Interval: t.Interval, Endpoints: t.Endpoints, Cluster: t.Cluster, Backups: backups, Commands: t.Commands})
 	if _, err := io.WriteString(o.f.IO.Out, view.Plain(screen, o.f.Printer().ASCII)); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -159,7 +160,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		}
 		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member"))))
 	}
-	summary := []string{kit.HealthLine(s)}
+	summary := append([]string{kit.HealthLine(s)}, warnings(healthCheck(s))...)
 	for _, step := range steps {
 		summary = append(summary, step.Name+": "+step.Command)
 	}
@@ -215,13 +216,32 @@ func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
 		for _, s := range r.Steps {
 			kit.AddRow(&t, s.Name, s.Command)
 		}
-		return output.View{Notes: []string{"dry run: nothing changed"}, Sections: []output.Section{t}}
+		return output.View{Notes: append(warnings(checks...), "dry run: nothing changed"), Sections: []output.Section{t}}
 	}}
 }
 
 // healthCheck is what a runbook waits for before its first step.
 func healthCheck(s api.Status) api.Check {
-	return api.Check{Code: "healthy", OK: s.Health.Level == api.HealthOK, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
+	v := verdict.OfStatus(s)
+	check := api.Check{Code: "healthy", OK: v.Healthy, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
+	switch {
+	case !v.Healthy:
+	case v.CanLose == 0:
+		check.Warning, check.Detail = true, check.Detail+"; writes or shards are unavailable during each restart"
+	case len(v.Failed) > 0:
+		check.Warning, check.Detail = true, check.Detail+"; the check "+v.Failed[0].Check+" fails"
+	}
+	return check
+}
+
+// warnings returns a line for each check that predicts harm.
+func warnings(checks ...api.Check) (lines []string) {
+	for _, c := range checks {
+		if c.Warning {
+			lines = append(lines, "warning: "+c.Detail)
+		}
+	}
+	return lines
 }
 
 // notHealthy refuses a rolling restart for now.

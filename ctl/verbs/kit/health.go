@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -50,6 +51,7 @@ func Head(s *api.Status, sections ...output.Section) output.View {
 	v := HealthView(nil, nil, nil, 0)
 	if s != nil {
 		v = HealthView(&s.Health, &s.Quorum, s.Leader, s.Term)
+		v.Level = words.Or(verdict.OfStatus(*s).Level)
 	}
 	v.Sections = sections
 	return v
@@ -78,7 +80,7 @@ func Headline(q api.Quorum, leader *string, term uint64) string {
 
 // HealthLine describes the health of the cluster, for the first line above a question.
 func HealthLine(s api.Status) string {
-	return s.Health.Level + ", " + Headline(s.Quorum, s.Leader, s.Term)
+	return verdict.OfStatus(s).Level + ", " + Headline(s.Quorum, s.Leader, s.Term)
 }
 
 // StateOf is one word for what is wrong with a member, worst first. leader is that of the cluster.
@@ -94,6 +96,10 @@ func StateOf(r api.Region, leader *string) string {
 		return "partitioned"
 	case r.Ready != nil && !*r.Ready:
 		return "not-ready"
+	case r.Disk != nil && r.Disk.Full:
+		return "full"
+	case r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted:
+		return "behind"
 	}
 	return "up"
 }

@@ -81,6 +81,9 @@ func backupsOf(in viewmodel.TabInput) doctor.Backups {
 	return b
 }
 
+// Backups returns what the last poll found, for the verdict.
+func (Tab) Backups(in viewmodel.TabInput) doctor.Backups { return backupsOf(in) }
+
 // recoveryAge says how old the recovery point is. The end of a copied log moves on between two reads of the store, so its age
 // is that at the last read.
 func recoveryAge(b doctor.Backups, now time.Time) string {

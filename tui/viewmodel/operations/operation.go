@@ -95,8 +95,11 @@ func operationDetail(op api.Operation) []viewmodel.Section {
 		checks := viewmodel.Section{Title: "checks"}
 		for _, c := range answer.Checks {
 			cell := viewmodel.Cell{Mark: viewmodel.MarkUp, Text: c.Detail, Tone: viewmodel.ToneOK}
-			if !c.OK {
+			switch {
+			case !c.OK:
 				cell.Mark, cell.Tone = viewmodel.MarkDown, viewmodel.ToneCrit
+			case c.Warning:
+				cell.Mark, cell.Tone = viewmodel.MarkSlow, viewmodel.ToneWarn
 			}
 			checks.AddCell(c.Code, cell)
 		}

@@ -1,6 +1,7 @@
-package viewmodel
+package verdict
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -15,16 +16,17 @@ func TestNext_MissingShards(t *testing.T) {
 		first, second []api.ShardCopy
 		want          string
 	}{
-		"its members were removed":     {[]api.ShardCopy{ready, removed}, []api.ShardCopy{removed}, "tidalctl shards reset 2 --dry-run"},
+		"its members were removed":     {[]api.ShardCopy{ready, removed}, []api.ShardCopy{removed}, "tidalctl shards reset 2"},
 		"one of its members is down":   {[]api.ShardCopy{ready}, []api.ShardCopy{removed, down}, "tidalctl shards"},
 		"another shard may come back":  {[]api.ShardCopy{removed}, []api.ShardCopy{down}, "tidalctl shards"},
 		"it is being rebuilt from log": {[]api.ShardCopy{ready}, []api.ShardCopy{removed, {Member: "us-east", State: api.CopyMissing}}, "tidalctl shards"},
 	} {
-		got := Next(api.Status{
-			Regions: []api.Region{{Name: "us-east", Role: api.RoleVoter, Reachable: true}, {Name: "us-west", Role: api.RoleVoter}},
+		got := OfStatus(api.Status{
+			ClusterID: "c", Leader: new("us-east"),
+			Regions: []api.Region{{Name: "us-east", Role: api.RoleVoter, Reachable: true}, {Name: "us-west", Role: api.RoleVoter, Reachable: !slices.Contains(tc.second, down)}},
 			Health:  api.Health{Level: api.HealthCritical, Reasons: []api.Reason{{Code: "shard_unavailable"}}},
 			Shards:  []api.Shard{{Shard: 1, Copies: tc.first}, {Shard: 2, Copies: tc.second}},
-		})
+		}).Next
 		if got.Command != tc.want {
 			t.Errorf("%s: the advice is %+v, want %s", name, got, tc.want)
 		}

@@ -1,11 +1,11 @@
-package viewmodel_test
+package verdict_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -37,7 +37,7 @@ func TestNext_WithoutALeader(t *testing.T) {
 			change(&s.Regions[i+1])
 		}
 		scenes.Because(&s, api.HealthCritical, "no_leader", "", "")
-		if got := viewmodel.Next(s); got.Command != c.command || !strings.Contains(got.Text, c.text) {
+		if got := verdict.OfStatus(s).Next; got.Command != c.command || !strings.Contains(got.Text, c.text) {
 			t.Errorf("%s: %+v, want %q and %s", name, got, c.text, c.command)
 		}
 	}
@@ -59,8 +59,31 @@ func TestNext_Quarantine(t *testing.T) {
 		s := scenes.Status(c.members, 0)
 		scenes.Row(&s, "a").Quarantine = &api.Quarantine{Cause: "state_error", Votes: true, EndsWith: c.ends}
 		scenes.Because(&s, api.HealthDegraded, "member_quarantined", "a", "")
-		if got := viewmodel.Next(s); got.Command != c.command || !strings.Contains(got.Text, c.text) {
+		if got := verdict.OfStatus(s).Next; got.Command != c.command || !strings.Contains(got.Text, c.text) {
 			t.Errorf("%s among %v: %+v, want %q and %s", c.ends, c.members, got, c.text, c.command)
 		}
+	}
+}
+
+func TestNext_FitsTheTime(t *testing.T) {
+	for look, want := range map[int]string{0: "tidalctl wait --for=healthy --timeout 2m", 11: "tidalctl wait --for=healthy --timeout 2m", 12: "tidalctl members remove ap-south"} {
+		s := scenes.Status(scenes.Members(3), look)
+		scenes.Lose(&s, "ap-south", "refused", 0)
+		if got := verdict.OfStatus(s).Next.Command; got != want {
+			t.Errorf("after %d s: %s, want %s", 5*look, got, want)
+		}
+	}
+}
+
+// Data of an earlier quarantine is the first thing that a full disk can do without.
+func TestNext_FullDisk(t *testing.T) {
+	s := scenes.Status(scenes.Members(3), 0)
+	scenes.Because(&s, api.HealthDegraded, "disk_full", "us-west", "")
+	if got := verdict.OfStatus(s).Next.Command; got != "tidalctl members show us-west" {
+		t.Error(got)
+	}
+	scenes.Row(&s, "us-west").Kept = []api.Kept{{Name: "kept-1", Bytes: 3 << 30}}
+	if got := verdict.OfStatus(s).Next; got.Command != "tidalctl quarantine clear us-west" || !strings.Contains(got.Text, "3.0 GiB") {
+		t.Error(got)
 	}
 }

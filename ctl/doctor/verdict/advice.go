@@ -1,0 +1,119 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// Kind says who has to act.
+type Kind string
+
+// The kinds of advice.
+const (
+	Wait    Kind = "wait"    // the cluster heals automatically, within a bound
+	Run     Kind = "run"     // a command of tidalctl cures it
+	Outside Kind = "outside" // a person has to do what tidalctl cannot
+)
+
+// Advice is the next step towards a healthy cluster. After it, there may be another.
+type Advice struct {
+	Kind Kind `json:"kind"`
+	// Code names the symptom, and with it what has to be done. docs/troubleshooting.md has all codes.
+	Code    string   `json:"code"`
+	Members []string `json:"members"` // that have the symptom
+	// Text is for people, and introduces Command.
+	Text string `json:"text"`
+	// Command is the cure if Kind is Run. Otherwise it waits, shows more, or is IfGone.
+	Command string `json:"command"`
+	// WithinMS bounds a Wait. By then the advice has changed, unless the status shows progress.
+	WithinMS int64 `json:"within_ms,omitempty"`
+	// IfGone is the command to run instead if none of Members will ever be back.
+	IfGone string `json:"if_gone,omitempty"`
+}
+
+// A Remedy is a row of the table of advice. In its texts, {members} stands for the members that have the symptom, {member} for the
+// first of them, and {value} for what else was found, such as an amount of space.
+type Remedy struct {
+	Code    string
+	Kind    Kind
+	Symptom string // as an operator sees it
+	Text    string
+	Command string
+	IfGone  string
+	Within  time.Duration // of a Wait, unless the case has its own bound
+	Example string        // stands for {value} in the manual
+
+	find func(*situation) *found
+}
+
+// found is a case of a symptom.
+type found struct {
+	members []string
+	value   string
+	within  time.Duration
+	command string // in place of that of the remedy
+}
+
+// among returns the case of a symptom that these members have; nil if there are none.
+func among(members []string) *found {
+	if len(members) == 0 {
+		return nil
+	}
+	return &found{members: members}
+}
+
+// when returns f if condition holds, and otherwise nil.
+func when(condition bool, f *found) *found {
+	if !condition {
+		return nil
+	}
+	return f
+}
+
+// advice returns the first remedy whose symptom the cluster has. A non-voter is repaired after all other members.
+func (s *situation) advice() Advice {
+	for _, pass := range []struct {
+		remedies []Remedy
+		of       *situation
+	}{{blockers(), s}, {repairs(), s.withoutNonVoters()}, {repairs(), s}, {recoveries(), s}, {upkeep(), s}} {
+		for _, r := range pass.remedies {
+			if f := r.find(pass.of); f != nil {
+				return r.apply(*f)
+			}
+		}
+	}
+	return Advice{}
+}
+
+// Remedies returns the table, in the order in which its rows are tried.
+func Remedies() []Remedy {
+	return slices.Concat(blockers(), repairs(), recoveries(), upkeep())
+}
+
+func (r Remedy) apply(f found) Advice {
+	first := ""
+	if len(f.members) > 0 {
+		first = f.members[0]
+	}
+	text := strings.NewReplacer("{members}", list(f.members), "{member}", first, "{value}", f.value)
+	command := strings.NewReplacer("{member}", words.Quote(first), "{value}", words.Quote(f.value))
+	return Advice{
+		Kind: r.Kind, Code: r.Code, Members: append([]string{}, f.members...),
+		Text: text.Replace(r.Text), Command: cmp.Or(f.command, command.Replace(r.Command)), IfGone: command.Replace(r.IfGone),
+		WithinMS: cmp.Or(f.within, r.Within).Milliseconds(),
+	}
+}
+
+// list names up to three members, and counts the rest.
+func list(names []string) string {
+	const most = 3
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}

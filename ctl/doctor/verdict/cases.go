@@ -1,0 +1,192 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// drillFault finds the fault of a drill that lasts longest.
+func drillFault(s *situation) *found {
+	var faults []api.Fault
+	for _, r := range s.Regions {
+		faults = append(faults, r.Faults...)
+	}
+	if len(faults) == 0 {
+		return nil
+	}
+	f := slices.MaxFunc(faults, func(a, b api.Fault) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
+	left := time.Duration(f.LeftMS) * time.Millisecond
+	return &found{members: []string{f.Member}, value: words.WholeSeconds(left.Truncate(time.Second)), within: max(left, time.Second), command: "tidalctl heal " + words.Quote(f.ID)}
+}
+
+// secondCluster finds the members of the cluster that was created by mistake. The value is the id of the original one.
+func secondCluster(s *situation) *found {
+	var others []string
+	for _, r := range s.Regions {
+		if r.Identity == nil {
+			continue
+		}
+		for _, other := range r.Identity.Others {
+			if other.Original {
+				return &found{members: s.members(), value: other.ClusterID}
+			}
+			if !slices.Contains(others, other.Member) {
+				others = append(others, other.Member)
+			}
+		}
+	}
+	return when(len(others) > 0, &found{members: others, value: s.ClusterID})
+}
+
+// awaitedCluster finds members with empty disks of which none has reached the cluster that they belong to.
+func awaitedCluster(s *situation) *found {
+	for _, r := range s.Regions {
+		if s.ClusterID == "" && r.Identity != nil && r.Identity.Awaited != "" {
+			return &found{members: s.members()}
+		}
+	}
+	return nil
+}
+
+// wrongKey finds the members that refuse the observer. Without a majority on its side, the observer may have the wrong key itself.
+func wrongKey(s *situation) *found {
+	names := s.members(refusesKey)
+	if len(names) == 0 {
+		return nil
+	}
+	if s.Quorum.Up < s.Quorum.Needed {
+		names = append(names, s.Observer)
+	}
+	return &found{members: names}
+}
+
+// keptData finds a full member that has kept the data of a quarantine.
+func keptData(s *situation) *found {
+	for _, name := range s.members(full) {
+		var bytes int64
+		for _, k := range s.row(name).Kept {
+			bytes += k.Bytes
+		}
+		if bytes > 0 {
+			return &found{members: []string{name}, value: words.Bytes(bytes)}
+		}
+	}
+	return nil
+}
+
+// lackOfRoom finds the members that need space. The value is what the first one needs.
+func lackOfRoom(s *situation) *found {
+	f := among(s.members(full))
+	if f == nil {
+		return nil
+	}
+	r := s.row(f.members[0])
+	var need uint64
+	if r.Disk != nil {
+		need = r.Disk.NeedBytes
+	}
+	if r.Reseed != nil {
+		need = max(need, r.Reseed.NeedBytes)
+	}
+	f.value = "more"
+	if need > 0 {
+		f.value = words.Bytes(int64(need))
+	}
+	return f
+}
+
+// failedDisks returns the function that finds members whose disks have failed in the way p says.
+func failedDisks(p property) func(*situation) *found {
+	return func(s *situation) *found {
+		f := among(s.members(p))
+		if f != nil && (len(f.members) > 1 || s.Leader == nil) {
+			f.command = "tidalctl quarantine show"
+		}
+		return f
+	}
+}
+
+// silentHolders finds the members that do not respond and hold a shard without a ready copy.
+func silentHolders(s *situation) *found {
+	away := s.everyone().members(silent)
+	for i, ready := range api.ReadyCopies(s.Shards) {
+		var holders []string
+		for _, c := range s.Shards[i].Copies {
+			if ready == 0 && slices.Contains(away, c.Member) {
+				holders = append(holders, c.Member)
+			}
+		}
+		if len(holders) > 0 {
+			return &found{members: holders, value: strconv.Itoa(s.Shards[i].Shard)}
+		}
+	}
+	return nil
+}
+
+// lostShard finds a shard of which no member has a copy or is making one. A reset loses writes, so it is not advised while a member
+// that may have a copy of any missing shard could come back.
+func lostShard(s *situation) *found {
+	mayReturn := func(c api.ShardCopy) bool {
+		r := s.row(c.Member)
+		underWay := c.State == api.CopyFetching || c.State == api.CopyMissing && c.AppliedIndex > 0
+		return underWay || c.State == api.CopyUnreachable && r.Name != "" || r.Reachable && uptime(r) < restartTime
+	}
+	var f *found
+	for i, ready := range api.ReadyCopies(s.Shards) {
+		switch shard := s.Shards[i]; {
+		case ready > 0:
+		case slices.ContainsFunc(shard.Copies, mayReturn):
+			return nil
+		case f == nil:
+			f = &found{value: strconv.Itoa(shard.Shard)}
+		}
+	}
+	return f
+}
+
+// catchingUp finds the members that only need time. If a snapshot is on its way, the bound covers it.
+func catchingUp(s *situation) *found {
+	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind)))
+	if f == nil {
+		return nil
+	}
+	if i := s.row(f.members[0]).Install; i != nil && i.ETAMS != nil {
+		f.within = 2*time.Duration(*i.ETAMS)*time.Millisecond + 5*time.Minute
+	}
+	return f
+}
+
+// failing returns the function that finds a check of doctor that fails. The command is that of the finding.
+func failing(check string) func(*situation) *found {
+	return func(s *situation) *found {
+		i := slices.IndexFunc(s.failed, func(f doctor.Finding) bool { return f.Check == check })
+		if i < 0 {
+			return nil
+		}
+		return &found{members: s.failed[i].Members, command: s.failed[i].Command}
+	}
+}
+
+// commandOf returns the command that doctor has for a check.
+func commandOf(check string) string {
+	checks := doctor.Checks()
+	return checks[slices.IndexFunc(checks, func(c doctor.Check) bool { return c.Name == check })].Command
+}
+
+// pastFailures finds members on which requests have failed in the last minutes, if none has failed in the newest one.
+func pastFailures(s *situation) *found {
+	f := cmp.Or(failing("requests_fail")(s), failing("non_voter_reads")(s))
+	failsNow := func(r api.Region) bool {
+		return r.Upkeep != nil && len(r.Upkeep.Minutes) > 0 && r.Upkeep.Minutes[0].Failed > 0
+	}
+	if f == nil || slices.ContainsFunc(s.Regions, failsNow) {
+		return nil
+	}
+	return &found{members: f.members}
+}

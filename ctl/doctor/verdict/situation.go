@@ -1,0 +1,186 @@
+package verdict
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
+)
+
+const (
+	// restartTime is how long a member may be gone, or run with an empty disk, before the advice is to do something about it.
+	restartTime = time.Minute
+
+	// connectTime is how long a member that has started may take to connect to the others.
+	connectTime = 10 * time.Second
+)
+
+// situation is a status with the checks that fail on it.
+type situation struct {
+	api.Status
+	failed []doctor.Finding
+	// concerned are the rows that remedies look at.
+	concerned []api.Region
+}
+
+func newSituation(in doctor.Input) *situation {
+	failed := slices.DeleteFunc(doctor.Examine(in), func(f doctor.Finding) bool { return !f.Fails() })
+	return &situation{Status: in.Status, failed: failed, concerned: in.Regions}
+}
+
+func (s *situation) withoutNonVoters() *situation {
+	narrow := *s
+	narrow.concerned = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool { return r.Role == api.RoleNonVoter })
+	return &narrow
+}
+
+func (s *situation) everyone() *situation {
+	wide := *s
+	wide.concerned = s.Regions
+	return &wide
+}
+
+// A property is something that may be wrong with a member.
+type property func(*situation, api.Region) bool
+
+// members returns the names of the members that have all these properties.
+func (s *situation) members(all ...property) (names []string) {
+	for _, r := range s.concerned {
+		has := !slices.ContainsFunc(all, func(p property) bool { return !p(s, r) })
+		if has && r.Role != api.RoleRemoved && !slices.Contains(names, r.Name) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// voters is members for the voters alone.
+func (s *situation) voters(p property) []string {
+	return s.members(p, func(_ *situation, r api.Region) bool { return r.Role == api.RoleVoter })
+}
+
+// row returns the row of a member. Of two with one name, it is that of the process that responds.
+func (s *situation) row(name string) (row api.Region) {
+	for _, r := range s.Regions {
+		if r.Name == name && !row.Reachable {
+			row = r
+		}
+	}
+	return row
+}
+
+// has reports whether the health has a reason with this code.
+func (s *situation) has(code string) bool {
+	return slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Code == code })
+}
+
+// acceptsWrites reports whether there is a leader that can take a write, with a majority.
+func (s *situation) acceptsWrites() bool {
+	if s.Leader == nil || s.Quorum.Up < s.Quorum.Needed {
+		return false
+	}
+	leader := s.row(*s.Leader)
+	return leader.Quarantine == nil && !full(s, leader)
+}
+
+// outvoted reports whether the voters that have one of these properties leave no majority.
+func (s *situation) outvoted(some ...property) bool {
+	missing := s.voters(func(s *situation, r api.Region) bool {
+		return slices.ContainsFunc(some, func(p property) bool { return p(s, r) })
+	})
+	return s.Quorum.Up < s.Quorum.Needed && len(missing) > s.Quorum.Voters-s.Quorum.Needed
+}
+
+// absence returns for how long a member has not responded. If no other member has had contact with it since they started,
+// their longest uptime is a lower bound.
+func (s *situation) absence(member api.Region) time.Duration {
+	if member.LastSeen != nil {
+		return s.At.Sub(*member.LastSeen)
+	}
+	var longest time.Duration
+	for _, r := range s.Regions {
+		longest = max(longest, uptime(r))
+	}
+	return longest
+}
+
+func uptime(r api.Region) time.Duration {
+	if r.UptimeMS == nil {
+		return 0
+	}
+	return time.Duration(*r.UptimeMS) * time.Millisecond
+}
+
+// because returns the property of the members that a reason of the health names with one of these codes.
+func because(codes ...string) property {
+	return func(s *situation, r api.Region) bool {
+		return slices.ContainsFunc(s.Health.Reasons, func(x api.Reason) bool { return x.Member == r.Name && slices.Contains(codes, x.Code) })
+	}
+}
+
+func not(p property) property { return func(s *situation, r api.Region) bool { return !p(s, r) } }
+
+// failsWith returns the property of the members whose row has an error with this code.
+func failsWith(code string) property {
+	return func(_ *situation, r api.Region) bool { return r.Error != nil && r.Error.Code == code }
+}
+
+// endsWith returns the property of the members whose quarantine ends in this way.
+func endsWith(way string) property {
+	return func(_ *situation, r api.Region) bool { return r.Quarantine != nil && r.Quarantine.EndsWith == way }
+}
+
+func refusesKey(s *situation, r api.Region) bool { return failsWith(api.RowUnauthenticated)(s, r) }
+
+// stopped reports whether no process listens at the address of a member.
+func stopped(s *situation, r api.Region) bool { return failsWith(string(reach.Refused))(s, r) }
+
+// silent reports whether nothing is known of a member's process: it may have ended, hang, or be cut off.
+func silent(s *situation, r api.Region) bool {
+	return !r.Reachable && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
+}
+
+// empty reports whether a member of the roster runs with another disk.
+func empty(s *situation, r api.Region) bool { return because(api.ReasonEmpty)(s, r) }
+
+// lost reports whether a member can vote again only with data from a leader.
+func lost(s *situation, r api.Region) bool {
+	q := r.Quarantine
+	return empty(s, r) || q != nil && !q.Votes && !reopens(s, r) && q.EndsWith != api.EndsWithUpgrade
+}
+
+// reopens reports whether a quarantine ends once the disk works.
+func reopens(s *situation, r api.Region) bool {
+	return endsWith(api.EndsWithReopen)(s, r) || needsRestart(s, r)
+}
+
+// needsRestart reports whether the log has failed on a member of an earlier version, which verifies it only when it starts.
+func needsRestart(s *situation, r api.Region) bool {
+	return endsWith("")(s, r) && r.Quarantine.Cause == "log_write"
+}
+
+func full(s *situation, r api.Region) bool {
+	return r.Disk != nil && r.Disk.Full || because(api.ReasonDiskFull)(s, r) || r.Reseed != nil && r.Reseed.NeedBytes > 0
+}
+
+// restarting reports whether a member went away so recently that it may be back soon, and the cluster can afford to wait.
+func restarting(s *situation, r api.Region) bool {
+	return silent(s, r) && s.absence(r) < restartTime && s.Quorum.Up >= s.Quorum.Needed && !s.has(api.ReasonNoCopy)
+}
+
+// disconnected reports whether a member runs, and the network between it and other members does not work.
+func disconnected(s *situation, r api.Region) bool {
+	// Without a leader, no member has contact with one, which says nothing about its network.
+	onOtherSide := len(s.Views) > 1 && !slices.Contains(s.Views[0].Members, r.Name)
+	cutOff := because(api.ReasonPartitioned)(s, r) && (s.Leader != nil || onOtherSide)
+	return r.Reachable && r.Quarantine == nil && (cutOff || because(api.ReasonLinkDown)(s, r))
+}
+
+// starting reports whether any member has started so recently that its connections may not be open yet.
+func (s *situation) starting() bool {
+	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
+		return r.Role != api.RoleNonVoter && r.UptimeMS != nil && uptime(r) < connectTime
+	})
+}
