@@ -249,6 +249,10 @@ stage_scenarios() {
   for package in $packages; do
     case $package in
       ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./daemon/events/mysql) ;;
+      ./testenv/operator)
+        soak -skip Soak "$package" -seed "$CI_SEED" -seeds 500 || failed=1
+        soak -run Soak -parallel 6 "$package" -seed "$CI_SEED" -seeds 30 || failed=1
+        ;;
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac

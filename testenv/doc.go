@@ -2,6 +2,8 @@
 //
 //   - lint: the rules of this repository that a compiler does not check
 //   - sim: a deterministic cluster on one thread, replayed by its seed
+//   - operator: drawn incidents, on which the verdict of tidalctl must be true and its advice must cure
+//   - simnet: a simulated network for whole members
 //   - simfs: a simulated disk with power failures, errors and damaged data
 //   - sweep: a crash and an error at every disk call of a member
 //   - mutants: known bugs, kept as patches, that the tests must find

@@ -1,0 +1,230 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/config"
+)
+
+// The peer keys.
+const (
+	rightKey = "0123456789abcdef0123456789abcdef"
+	wrongKey = "fedcba9876543210fedcba9876543210"
+)
+
+// machine is what is true of a machine, whatever the verdict says.
+type machine struct {
+	name, http, grpc string
+	declared         bool // in the topology file; otherwise it joins as a non-voter
+
+	running, paused bool
+	gone            bool // it will never be back
+	wiped           bool // its disk was lost during the incident
+	filled          bool
+	wrongKey        bool
+	skew            time.Duration
+	unseen          bool // the operator's own network does not reach it
+	rejoin          bool
+	clusterID       string // the setting
+}
+
+// cluster is the cluster of one incident.
+type cluster struct {
+	Incident
+	t        *testing.T
+	site     Site
+	dir      string // for configurations, keys and plans
+	random   *rand.Rand
+	began    time.Time
+	machines []*machine // in the order of Fault.Machine
+	file     string     // the members of the topology file
+	cuts     map[[2]*machine]bool
+	web      *http.Client
+	ledger   ledger
+	id       string
+}
+
+// newCluster starts the cluster, and returns when it is healthy and has data.
+func newCluster(t *testing.T, site Site, in Incident) *cluster {
+	c := &cluster{
+		Incident: in, t: t, site: site, dir: t.TempDir(), random: rand.New(rand.NewPCG(in.Seed, 2)), began: time.Now(),
+		file: "members:\n", cuts: map[[2]*machine]bool{},
+	}
+	c.web = &http.Client{Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
+	for i := range in.Voters + in.NonVoters {
+		m := &machine{name: fmt.Sprintf("m%d", i+1), declared: i < in.Voters}
+		m.http, m.grpc = site.Add(m.name)
+		if m.declared {
+			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.grpc, m.http)
+		}
+		c.machines = append(c.machines, m)
+	}
+	for _, m := range c.machines {
+		c.mustStart(m)
+	}
+	var s kit.Judged
+	healthy := func() bool {
+		s = c.status()
+		return s.Verdict.Healthy && len(s.Regions) == len(c.machines)
+	}
+	c.until("a healthy cluster", healthy)
+	c.ledger.begin(c)
+	c.until("a healthy cluster with data", healthy)
+	c.id = s.ClusterID
+	leader := slices.Index(c.machines, c.named(*s.Leader))
+	c.machines[0], c.machines[leader] = c.machines[leader], c.machines[0]
+	return c
+}
+
+func (c *cluster) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	if slices.ContainsFunc(c.machines, func(m *machine) bool { return m.http == addr && m.unseen }) {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
+	}
+	return c.site.Dial(ctx, network, addr)
+}
+
+func (c *cluster) named(name string) *machine {
+	i := slices.IndexFunc(c.machines, func(m *machine) bool { return m.name == name })
+	if i < 0 {
+		c.fail("there is no machine %q", name)
+	}
+	return c.machines[i]
+}
+
+func (c *cluster) note(format string, args ...any) {
+	c.t.Logf("%6.1fs  %s", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+// fail ends the test, with the status and the logs.
+func (c *cluster) fail(format string, args ...any) {
+	_, status := c.tidalctl("status", "-o", "wide")
+	c.note("the status:\n%s", status)
+	for _, m := range c.machines {
+		c.t.Logf("the log of %s:\n%s", m.name, c.site.Log(m.name))
+	}
+	c.t.Fatalf("%s: %s", c.Incident, fmt.Sprintf(format, args...))
+}
+
+// until waits for something that needs no operator.
+func (c *cluster) until(what string, holds func() bool) {
+	if !within(2*time.Minute, 500*time.Millisecond, holds) {
+		c.fail("waited in vain for %s", what)
+	}
+}
+
+// within reports whether a condition, which is checked at intervals, holds within limit.
+func within(limit, interval time.Duration, holds func() bool) bool {
+	for end := time.Now().Add(limit); ; time.Sleep(interval) {
+		late := time.Now().After(end)
+		if holds() {
+			return true
+		}
+		if late {
+			return false
+		}
+	}
+}
+
+func (c *cluster) write(name, text string) string {
+	path := filepath.Join(c.dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+	return path
+}
+
+func (c *cluster) writeKey(m *machine) string {
+	if m.wrongKey {
+		return c.write(m.name+".key", wrongKey)
+	}
+	return c.write(m.name+".key", rightKey)
+}
+
+// start starts the member of a machine. The error is its refusal.
+func (c *cluster) start(m *machine) error {
+	settings := c.file + fmt.Sprintf("auth: {peer_key_file: %q}\nreplication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\n", c.writeKey(m))
+	if m.clusterID != "" {
+		settings += fmt.Sprintf("cluster_id: %q\n", m.clusterID)
+	}
+	flags := config.Flags{Config: c.write(m.name+".yaml", settings), Name: m.name, Rejoin: m.rejoin}
+	if !m.declared {
+		flags.NonVoter, flags.AdvertiseHTTP, flags.AdvertiseGRPC = true, m.http, m.grpc
+	}
+	for _, other := range c.machines {
+		if other != m && (!m.declared || m.rejoin) {
+			flags.Seeds = append(flags.Seeds, "http://"+other.http)
+		}
+	}
+	err := c.site.Start(flags, m.skew)
+	m.running = err == nil
+	return err
+}
+
+func (c *cluster) mustStart(m *machine) {
+	if err := c.start(m); err != nil {
+		c.fail("%s does not start: %v", m.name, err)
+	}
+}
+
+func (c *cluster) kill(m *machine) {
+	if m.running {
+		c.site.Kill(m.name)
+	}
+	m.running, m.paused = false, false
+}
+
+func (c *cluster) setCut(from, to *machine, cut bool) {
+	if from == to {
+		return
+	}
+	c.site.SetCut(from.name, to.name, cut)
+	c.cuts[[2]*machine{from, to}] = cut
+}
+
+// endpoints returns the URLs of all machines in a random order.
+func (c *cluster) endpoints() (urls []string) {
+	for _, i := range c.random.Perm(len(c.machines)) {
+		urls = append(urls, "http://"+c.machines[i].http)
+	}
+	return urls
+}
+
+// tidalctl runs a command, and returns its exit code and its output or, if it has none, its errors.
+func (c *cluster) tidalctl(args ...string) (exit int, output string) {
+	streams, out, errs := iostreams.Test()
+	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ",")}
+	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web.Transport}
+	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
+	if exit != ctl.ExitOK {
+		return exit, out.String() + errs.String()
+	}
+	return exit, cmp.Or(out.String(), errs.String())
+}
+
+// status returns what tidalctl status prints. If no member responds, the observer is empty.
+func (c *cluster) status() (s kit.Judged) {
+	exit, output := c.tidalctl("status", "-o", "json")
+	if exit != ctl.ExitOK {
+		return s
+	}
+	if err := json.Unmarshal([]byte(output), &s); err != nil {
+		c.t.Fatalf("the status is not JSON: %v\n%s", err, output)
+	}
+	return s
+}

@@ -1,0 +1,160 @@
+package operator
+
+import (
+	"slices"
+	"time"
+)
+
+// Kind is a kind of fault.
+type Kind string
+
+// The kinds.
+const (
+	Killed       Kind = "killed"
+	Gone         Kind = "gone" // the machine, for good
+	Paused       Kind = "paused"
+	Isolated     Kind = "isolated"
+	Deaf         Kind = "deaf"      // the others cannot dial it
+	Mute         Kind = "mute"      // it cannot dial the others
+	LinkCut      Kind = "link-cut"  // between it and one other member
+	Marooned     Kind = "marooned"  // it is isolated together with the operator
+	DiskLost     Kind = "disk-lost" // and the member starts again at once
+	DiskFull     Kind = "disk-full" // by another program
+	DiskHalfFull Kind = "disk-half-full"
+	LongAbsence  Kind = "long-absence"
+	WrongKey     Kind = "wrong-key"
+	Moved        Kind = "moved"
+	Demoted      Kind = "demoted"
+	WrongClock   Kind = "wrong-clock"
+)
+
+// reserveBytes is what a member reserves of its disk.
+const reserveBytes = diskBytes / 8
+
+// fault is how a kind of fault happens.
+type fault struct {
+	kind   Kind
+	inject func(*cluster, *machine)
+}
+
+func faults() []fault {
+	return []fault{
+		{Killed, (*cluster).kill},
+		{Gone, func(c *cluster, m *machine) {
+			if c.othersHaveData(m) {
+				c.kill(m)
+				m.gone = true
+			}
+		}},
+		{Paused, func(c *cluster, m *machine) {
+			if m.running {
+				c.site.Pause(m.name)
+				m.paused = true
+			}
+		}},
+		{Isolated, func(c *cluster, m *machine) { c.isolate(m, true, true) }},
+		{Deaf, func(c *cluster, m *machine) { c.isolate(m, true, false) }},
+		{Mute, func(c *cluster, m *machine) { c.isolate(m, false, true) }},
+		{LinkCut, func(c *cluster, m *machine) {
+			other := c.machines[c.random.IntN(len(c.machines))]
+			c.setCut(m, other, true)
+			c.setCut(other, m, c.random.IntN(2) == 0)
+		}},
+		{Marooned, func(c *cluster, m *machine) {
+			c.isolate(m, true, true)
+			for _, other := range c.machines {
+				other.unseen = other != m
+			}
+		}},
+		{DiskLost, func(c *cluster, m *machine) {
+			if c.othersHaveData(m) {
+				c.kill(m)
+				c.site.Wipe(m.name)
+				m.wiped, m.filled = true, false
+				c.mustStart(m)
+			}
+		}},
+		{DiskFull, func(c *cluster, m *machine) {
+			// At these depths a member refuses writes, then entries, and then deletions.
+			c.fill(m, []int64{reserveBytes * 3 / 4, reserveBytes * 3 / 8, reserveBytes / 8}[c.random.IntN(3)])
+		}},
+		{DiskHalfFull, func(c *cluster, m *machine) {
+			// The disk is not full, and a snapshot does not fit beside the state.
+			if c.ledger.load(20) {
+				c.absence(m, func() { c.fill(m, reserveBytes*11/8) })
+			}
+		}},
+		{LongAbsence, func(c *cluster, m *machine) { c.absence(m, func() {}) }},
+		{WrongKey, func(c *cluster, m *machine) {
+			// If most members had it, it would be the right key.
+			if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.wrongKey }) {
+				c.restart(m, func() { m.wrongKey = true })
+			}
+		}},
+		{Moved, func(c *cluster, m *machine) { c.restart(m, func() { c.site.Move(m.name) }) }},
+		{Demoted, func(c *cluster, m *machine) { c.tidalctl("members", "demote", m.name, "--yes", "--timeout", "20s") }},
+		{WrongClock, func(c *cluster, m *machine) {
+			c.restart(m, func() {
+				m.skew = []time.Duration{-time.Hour, -5 * time.Second, 5 * time.Second, time.Hour}[c.random.IntN(4)]
+			})
+		}},
+	}
+}
+
+// suffer injects the faults of the incident, with writes in between.
+func (c *cluster) suffer() {
+	all := faults()
+	for i, f := range c.Faults {
+		m := c.machines[f.Machine]
+		if m.gone {
+			continue
+		}
+		// A fault that repeats has a common cause, and happens at the same time.
+		if i > 0 && f.Kind != c.Faults[i-1].Kind {
+			time.Sleep(time.Duration(c.random.Int64N(int64(3 * time.Second))))
+			c.ledger.write(replicated)
+		}
+		c.note("%s: %s", m.name, f.Kind)
+		all[slices.IndexFunc(all, func(x fault) bool { return x.kind == f.Kind })].inject(c, m)
+	}
+}
+
+// othersHaveData reports whether the cluster outlives the disk of m. Otherwise only a backup helps.
+func (c *cluster) othersHaveData(m *machine) bool {
+	return slices.ContainsFunc(c.machines, func(other *machine) bool { return other != m && !other.gone && !other.wiped })
+}
+
+func (c *cluster) isolate(m *machine, inward, outward bool) {
+	for _, other := range c.machines {
+		if inward {
+			c.setCut(other, m, true)
+		}
+		if outward {
+			c.setCut(m, other, true)
+		}
+	}
+}
+
+func (c *cluster) fill(m *machine, free int64) {
+	c.site.Fill(m.name, free)
+	m.filled = true
+}
+
+// restart kills a member, and starts it after meanwhile. It may refuse to start.
+func (c *cluster) restart(m *machine, meanwhile func()) {
+	c.kill(m)
+	meanwhile()
+	if err := c.start(m); err != nil {
+		c.note("%s does not start: %v", m.name, err)
+	}
+}
+
+// absence keeps a member away until the others, if they accept writes, have dropped the log that it needs.
+func (c *cluster) absence(m *machine, meanwhile func()) {
+	c.restart(m, func() {
+		if c.ledger.load(6) {
+			time.Sleep(10 * time.Second)
+		}
+		meanwhile()
+	})
+}

@@ -1,0 +1,47 @@
+package operator
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+)
+
+// Incident is a cluster and what happens to it.
+type Incident struct {
+	Seed      uint64 // of the choices that are made on the way
+	Voters    int
+	NonVoters int
+	Shards    bool
+	Faults    []Fault
+}
+
+// Fault is one thing that happens to a machine.
+type Fault struct {
+	Kind Kind
+	// Machine counts from 0. The machine of the leader at the beginning is 0, the other voters follow, and then the non-voters.
+	Machine int
+}
+
+// Draw returns the incident of a seed.
+func Draw(seed uint64) Incident {
+	r := rand.New(rand.NewPCG(seed, 1))
+	in := Incident{Seed: seed, Voters: []int{1, 3, 3, 3, 5, 5}[r.IntN(6)], NonVoters: []int{0, 0, 1, 2}[r.IntN(4)], Shards: r.IntN(2) == 0}
+	all := faults()
+	kind := all[r.IntN(len(all))].kind
+	for range 1 + r.IntN(3) {
+		in.Faults = append(in.Faults, Fault{kind, r.IntN(in.Voters + in.NonVoters)})
+		if r.IntN(3) > 0 { // Otherwise the fault repeats, as faults with a common cause do.
+			kind = all[r.IntN(len(all))].kind
+		}
+	}
+	return in
+}
+
+func (in Incident) String() string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%d voters, %d non-voters, shards %t", in.Voters, in.NonVoters, in.Shards)
+	for _, f := range in.Faults {
+		fmt.Fprintf(&text, "; %s on %d", f.Kind, f.Machine)
+	}
+	return text.String()
+}

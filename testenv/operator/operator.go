@@ -1,0 +1,223 @@
+package operator
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// mostSteps is how many pieces of advice an incident may take.
+	mostSteps = 20
+
+	// settleTime is how long the cluster has after a fault or a repair, before the verdict has to be true. It covers an election,
+	// and the detection of a dead connection.
+	settleTime = 15 * time.Second
+)
+
+// Play fails t unless the verdict is true throughout an incident, and its advice cures it. It returns the codes of the advice.
+func Play(t *testing.T, site Site, in Incident) (codes []string) {
+	t.Log(in)
+	c := newCluster(t, site, in)
+	c.suffer()
+	time.Sleep(settleTime)
+	spareChecks := 2 // They take long. The first is during the incident, if its verdict has members to spare.
+	for step := range mostSteps {
+		s := c.checkWrites()
+		if s.Verdict.CanLose > 0 && spareChecks > 0 && (step == 0 || c.random.IntN(3) == 0) {
+			spareChecks--
+			c.checkSpare(s)
+			s = c.checkWrites()
+		}
+		if s.Verdict.Healthy {
+			c.checkCured(s)
+			return codes
+		}
+		next := c.adviceOf(s)
+		codes = append(codes, next.Code)
+		c.note("%s, can lose %d; next: %s %s %v", s.Verdict.Level, s.Verdict.CanLose, next.Kind, next.Code, next.Members)
+		c.obey(next, s)
+	}
+	c.fail("the cluster is not healthy after %d steps: %v", mostSteps, codes)
+	return nil
+}
+
+// adviceOf returns the advice of a status. If no member responds, a person looks at all machines.
+func (c *cluster) adviceOf(s kit.Judged) verdict.Advice {
+	if s.Observer == "" {
+		all := verdict.Advice{Kind: verdict.Outside, Code: "no_response"}
+		for _, m := range c.machines {
+			all.Members = append(all.Members, m.name)
+		}
+		return all
+	}
+	if s.Next == nil {
+		c.fail("the cluster is %s, and there is no advice", s.Verdict.Level)
+	}
+	return *s.Next
+}
+
+// checkWrites checks that a write succeeds if and only if the verdict says so, and returns the newest status.
+func (c *cluster) checkWrites() kit.Judged {
+	before := c.status()
+	written := c.ledger.write(replicated)
+	after := c.status()
+	if said := before.Verdict.AcceptsWrites; said == after.Verdict.AcceptsWrites && before.Term == after.Term && said != written {
+		c.fail("the verdict says accepts_writes %t, and a write gives %t", said, written)
+	}
+	if after.Observer != "" && !after.Verdict.AcceptsWrites && !after.Verdict.MinorityView && c.worksUnseen(after) {
+		c.fail("a majority that the operator cannot reach is working, and the verdict does not say that it may")
+	}
+	return after
+}
+
+// worksUnseen reports whether a majority of the voters runs beyond the operator's network.
+func (c *cluster) worksUnseen(s kit.Judged) bool {
+	unseen := slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
+		m := c.named(r.Name)
+		return r.Role != api.RoleVoter || r.Reachable || !m.unseen || !m.running || m.wiped || m.wrongKey
+	})
+	return len(unseen) >= s.Quorum.Needed
+}
+
+// checkSpare stops as many of the voters that are up as the verdict allows, checks that the cluster works, and starts them again.
+func (c *cluster) checkSpare(s kit.Judged) {
+	up := slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool { return r.Up == nil || !*r.Up })
+	c.random.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
+	// The worst losses are those of the leader and of the members to which nothing has happened.
+	harmless := func(r api.Region) int {
+		m := c.named(r.Name)
+		troubled := m.filled || slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
+		if troubled {
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(up, func(a, b api.Region) int { return harmless(a) - harmless(b) })
+	victims := kit.RegionNames(up[:s.Verdict.CanLose])
+	c.note("%s, can lose %d; stopping %v", s.Verdict.Level, s.Verdict.CanLose, victims)
+	for _, name := range victims {
+		c.kill(c.named(name))
+	}
+	if !within(settleTime, time.Second, func() bool { return c.ledger.write(replicated) && c.ledger.shardsServe() }) {
+		c.fail("the verdict says can lose %d, and without %v writes or shards have stopped", s.Verdict.CanLose, victims)
+	}
+	for _, name := range victims {
+		c.mustStart(c.named(name))
+	}
+	time.Sleep(settleTime)
+}
+
+// checkCured checks a cluster that the verdict calls healthy.
+func (c *cluster) checkCured(s kit.Judged) {
+	if s.ClusterID != c.id {
+		c.fail("the healthy cluster is %s, and the data is in %s", s.ClusterID, c.id)
+	}
+	if want := (s.Quorum.Voters - 1) / 2; s.Verdict.CanLose != want {
+		c.fail("a healthy cluster of %d voters can lose %d, want %d", s.Quorum.Voters, s.Verdict.CanLose, want)
+	}
+	if c.Shards && !c.ledger.write(sharded) {
+		c.fail("a healthy cluster refuses a write to a shard")
+	}
+	c.ledger.audit()
+	c.note("cured")
+}
+
+// obey does what the advice says.
+func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
+	switch next.Kind {
+	case verdict.Wait:
+		c.wait(next)
+	case verdict.Run:
+		c.run(next.Command, s)
+		time.Sleep(settleTime)
+	case verdict.Outside:
+		if !c.act(next) {
+			allGone := !slices.ContainsFunc(next.Members, func(name string) bool { return !c.named(name).gone })
+			if next.IfGone == "" || !allGone {
+				c.fail("there is nothing to do for the advice %s: %s", next.Code, next.Text)
+			}
+			c.run(next.IfGone, s)
+		}
+		time.Sleep(settleTime)
+	default:
+		c.fail("the advice has the kind %q", next.Kind)
+	}
+}
+
+// wait returns when the advice has changed.
+func (c *cluster) wait(next verdict.Advice) {
+	bound := time.Duration(next.WithinMS) * time.Millisecond
+	changed := within(bound, 5*time.Second, func() bool {
+		now := c.status().Next
+		return now == nil || now.Code != next.Code || !slices.Equal(now.Members, next.Members)
+	})
+	if !changed {
+		c.fail("waiting for %s has not helped: %s", bound, next.Text)
+	}
+}
+
+// run runs a command of the advice, and gives the confirmation that it asks for.
+func (c *cluster) run(command string, s kit.Judged) {
+	args := strings.Fields(command)[1:]
+	switch {
+	case args[0] == "recover":
+		c.recover(s)
+		return
+	case args[0] == "shards":
+		c.requireDestroyed("a shard is reset", 1)
+		c.ledger.shardsReset = true
+	}
+	confirmation := "--confirm=" + args[len(args)-1]
+	if args[0] == "verify" {
+		confirmation = "--yes"
+	}
+	c.mustRun(append(args, confirmation)...)
+}
+
+func (c *cluster) mustRun(args ...string) {
+	c.note("tidalctl %s", strings.Join(args, " "))
+	if exit, output := c.tidalctl(args...); exit != ctl.ExitOK {
+		c.fail("tidalctl %s exits with %d:\n%s", strings.Join(args, " "), exit, output)
+	}
+}
+
+// requireDestroyed fails unless at least so many machines have lost their data. Without that, a loss is needless.
+func (c *cluster) requireDestroyed(loss string, least int) {
+	destroyed := slices.DeleteFunc(slices.Clone(c.machines), func(m *machine) bool { return !m.gone && !m.wiped })
+	if len(destroyed) < least {
+		c.fail("%s, although only %d machines have lost their data", loss, len(destroyed))
+	}
+}
+
+// recover makes a plan and applies it, as the output of the plan says.
+func (c *cluster) recover(s kit.Judged) {
+	c.requireDestroyed("the cluster is recovered", s.Quorum.Voters-s.Quorum.Needed+1)
+	file := filepath.Join(c.dir, fmt.Sprintf("plan-%d.json", time.Since(c.began)))
+	c.mustRun("recover", "plan", "--out", file)
+	text, err := os.ReadFile(file)
+	var plan api.RecoverPlan
+	if err == nil {
+		err = json.Unmarshal(text, &plan)
+	}
+	if err != nil {
+		c.fail("the plan cannot be read: %v", err)
+	}
+	for _, lost := range plan.GivesUp {
+		if m := c.named(lost.Name); !m.gone && !m.wiped {
+			c.fail("the recovery gives up %s, which has its data", m.name)
+		}
+	}
+	c.ledger.recovered(plan.Last.Index)
+	c.mustRun("recover", "apply", file, "--confirm="+plan.Survivor.Name)
+}

@@ -1,0 +1,69 @@
+package operator
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/tidaldb/tidal/testenv"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed")
+	seeds     = flag.Uint64("seeds", 10, "how many seeds to play")
+)
+
+// reported are incidents in which the verdict or its advice was once wrong, each with advice that it has to give.
+var reported = map[string]struct {
+	Incident
+	advice string
+}{
+	"CutOffEndpoint":       {Incident{Voters: 3, Faults: []Fault{{Isolated, 1}}}, "cut_off"},
+	"CutBetweenFollowers":  {Incident{Voters: 3, Faults: []Fault{{Mute, 2}}}, "cut_off"},
+	"OperatorWithMinority": {Incident{Voters: 3, Faults: []Fault{{Marooned, 1}}}, "majority_down"},
+	"HalfFullDisk":         {Incident{Voters: 3, Faults: []Fault{{DiskHalfFull, 2}}}, ""},
+	"FullFollower":         {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}}}, "no_room"},
+	"TwoFullFollowers":     {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}, {DiskFull, 2}}}, "no_room"},
+	"TwoLostDisks":         {Incident{Voters: 3, Faults: []Fault{{DiskLost, 1}, {DiskLost, 2}}}, "majority_lost"},
+	"EmptyVoters":          {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{DiskLost, 0}, {DiskLost, 1}, {DiskLost, 2}}}, "majority_lost"},
+	"MovedDirectory":       {Incident{Voters: 1, Faults: []Fault{{Moved, 0}}}, "no_response"},
+	"TwoGoneWithShards":    {Incident{Voters: 5, Shards: true, Faults: []Fault{{Gone, 3}, {Gone, 4}}}, "down"},
+}
+
+// simulate plays an incident in fake time.
+func simulate(t *testing.T, in Incident) (codes []string) {
+	// Pools of the libraries hold timers and channels, which must not pass from one bubble to the next.
+	runtime.GC()
+	runtime.GC()
+	synctest.Test(t, func(t *testing.T) { codes = Play(t, NewSimulated(t), in) })
+	return codes
+}
+
+func TestOperator_CuresTheReportedIncidents(t *testing.T) {
+	testenv.Long(t)
+	for _, name := range slices.Sorted(maps.Keys(reported)) {
+		t.Run(name, func(t *testing.T) {
+			want := reported[name].advice
+			if codes := simulate(t, reported[name].Incident); want != "" && !slices.Contains(codes, want) {
+				t.Errorf("the advice was %v, want %s", codes, want)
+			}
+		})
+	}
+}
+
+func TestOperator_CuresDrawnIncidents(t *testing.T) {
+	testenv.Long(t)
+	advised := map[string]int{}
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			for _, code := range simulate(t, Draw(seed)) {
+				advised[code]++
+			}
+		})
+	}
+	t.Logf("advice that was followed: %v", advised)
+}

@@ -1,0 +1,130 @@
+package operator
+
+import (
+	"errors"
+
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+)
+
+// act plays the person for advice of the kind outside. It looks only at the machines that the advice names, and repairs only
+// what the advice names. It reports whether there was anything to do.
+func (c *cluster) act(next verdict.Advice) (acted bool) {
+	repair, known := map[string]func(*machine) bool{
+		"down":                 c.startAgain,
+		"first_start":          c.revive,
+		"majority_down":        c.revive,
+		"down_before_recovery": c.revive,
+		"shard_down":           c.revive,
+		"no_response":          c.revive,
+		"cut_off":              c.reconnect,
+		"no_room":              c.makeRoom,
+		"disk_failed":          c.makeRoom,
+		"wrong_key":            c.correctKey,
+		"wrong_clock":          c.correctClock,
+		"other_cluster":        c.startEmpty,
+		"new_disk":             c.startEmpty,
+	}[next.Code]
+	if next.Code == "data_elsewhere" { // The advice cannot name the members that have the data.
+		for _, m := range c.machines {
+			acted = c.revive(m) || acted
+		}
+		return acted
+	}
+	if !known {
+		c.fail("no fault of the incident calls for the advice %s: %s", next.Code, next.Text)
+	}
+	for _, name := range next.Members {
+		acted = repair(c.named(name)) || acted
+	}
+	return acted
+}
+
+// startAgain starts a member that does not run, and does what its refusal says.
+func (c *cluster) startAgain(m *machine) bool {
+	if m.running || m.gone {
+		return false
+	}
+	err := c.start(m)
+	if errors.Is(err, errMoved) {
+		c.note("adopting the directory of %s", m.name)
+		err = c.site.Adopt(m.name)
+		if err == nil {
+			err = c.start(m)
+		}
+	}
+	if err != nil {
+		c.fail("%s does not start: %v", m.name, err)
+	}
+	return true
+}
+
+// revive repairs whatever keeps a member from responding.
+func (c *cluster) revive(m *machine) bool {
+	if m.gone {
+		return false
+	}
+	if m.paused {
+		c.kill(m)
+	}
+	reconnected := c.reconnect(m)
+	return c.startAgain(m) || reconnected
+}
+
+// reconnect repairs the network of a machine.
+func (c *cluster) reconnect(m *machine) (repaired bool) {
+	for _, other := range c.machines {
+		repaired = repaired || c.cuts[[2]*machine{m, other}] || c.cuts[[2]*machine{other, m}]
+		c.setCut(m, other, false)
+		c.setCut(other, m, false)
+	}
+	repaired = repaired || m.unseen
+	m.unseen = false
+	return repaired
+}
+
+func (c *cluster) makeRoom(m *machine) bool {
+	if !m.filled {
+		return false
+	}
+	c.site.Fill(m.name, 0)
+	m.filled = false
+	return true
+}
+
+func (c *cluster) correctKey(m *machine) bool {
+	if !m.wrongKey {
+		return false
+	}
+	m.wrongKey = false
+	c.writeKey(m)
+	return true
+}
+
+// correctClock sets the clock of a machine to the right time. It takes a restart here, because a site cannot change a running clock.
+func (c *cluster) correctClock(m *machine) bool {
+	if m.skew == 0 {
+		// If most clocks are wrong, the verdict cannot know which. The person sees that this one is right, and looks at the others.
+		corrected := false
+		for _, other := range c.machines {
+			corrected = other.skew != 0 && c.correctClock(other) || corrected
+		}
+		return corrected
+	}
+	m.skew = 0
+	if m.running {
+		c.restart(m, func() {})
+	}
+	return true
+}
+
+// startEmpty starts a member with an empty directory in the original cluster. It refuses to destroy data of that cluster.
+func (c *cluster) startEmpty(m *machine) bool {
+	if !m.wiped {
+		return false
+	}
+	c.restart(m, func() {
+		c.site.Wipe(m.name)
+		m.clusterID, m.filled = c.id, false
+	})
+	return true
+}

@@ -1,0 +1,192 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv/ports"
+)
+
+// Programs are the paths of two builds of tidald.
+type Programs struct {
+	Tidald string
+	// Skewed has a wall clock that is ahead by the duration in the variable CLOCK_SKEW.
+	Skewed string
+}
+
+// Processes is a Site of real processes on this machine. Each has a tmpfs as its disk, and a gate in front of its peer port.
+type Processes struct {
+	t        *testing.T
+	programs Programs
+	gates    *gates
+	machines map[string]*realMachine
+}
+
+type realMachine struct {
+	disk, dir          string
+	http, grpc, behind string // behind is where the process listens for peers
+	log                tail
+	process            *os.Process // nil: none runs
+	ended              chan struct{}
+	closeGate          func()
+}
+
+// NewProcesses returns a site without machines, which ends with the test. It skips the test if it may not mount file systems.
+func NewProcesses(t *testing.T, programs Programs) *Processes {
+	if os.Geteuid() != 0 {
+		t.Skip("skipped: mounting small disks needs root")
+	}
+	return &Processes{t: t, programs: programs, gates: newGates(), machines: map[string]*realMachine{}}
+}
+
+func (p *Processes) check(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// Add implements Site.
+func (p *Processes) Add(name string) (http, grpc string) {
+	m := &realMachine{disk: p.t.TempDir(), http: ports.Addr(p.t), grpc: ports.Addr(p.t), behind: ports.Addr(p.t)}
+	m.dir, p.machines[name] = filepath.Join(m.disk, "data"), m
+	if err := unix.Mount("tidal", m.disk, "tmpfs", 0, fmt.Sprint("size=", diskBytes)); err != nil {
+		p.t.Skipf("skipped: mount: %v", err)
+	}
+	p.t.Cleanup(func() {
+		p.Kill(name)
+		p.check(unix.Unmount(m.disk, unix.MNT_DETACH))
+	})
+	return m.http, m.grpc
+}
+
+// Dial implements Site.
+func (p *Processes) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, network, addr)
+}
+
+// Start implements Site. It returns when the member responds, or its process has ended.
+func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
+	m := p.machines[flags.Name]
+	cmd := exec.Command(p.programs.Tidald)
+	if skew != 0 {
+		cmd = exec.Command(p.programs.Skewed)
+		cmd.Env = append(os.Environ(), "CLOCK_SKEW="+skew.String())
+	}
+	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind)
+	if flags.NonVoter {
+		cmd.Args = append(cmd.Args, "--non-voter", "--advertise-http", flags.AdvertiseHTTP, "--advertise-grpc", flags.AdvertiseGRPC)
+	}
+	if flags.Rejoin {
+		cmd.Args = append(cmd.Args, "--rejoin")
+	}
+	for _, seed := range flags.Seeds {
+		cmd.Args = append(cmd.Args, "--seed", seed)
+	}
+	var said tail
+	cmd.Stderr, cmd.SysProcAttr = &teeLines{to: []*tail{&m.log, &said}}, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.check(cmd.Start())
+	ended := make(chan struct{})
+	go func() { // ends with the process, for which Kill waits
+		defer close(ended)
+		_ = cmd.Wait() // Its output says why.
+	}()
+	closeGate, err := p.gates.open(flags.Name, cmd.Process.Pid, m.grpc, m.behind)
+	m.process, m.ended, m.closeGate = cmd.Process, ended, closeGate
+	p.check(err)
+	for !strings.Contains(said.String(), "listening") {
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ended:
+			p.Kill(flags.Name)
+			if strings.Contains(said.String(), "tidald adopt") {
+				return fmt.Errorf("%w: %s", errMoved, &said)
+			}
+			return errors.New(said.String())
+		}
+	}
+	return nil
+}
+
+// teeLines writes each line to several tails.
+type teeLines struct{ to []*tail }
+
+func (w *teeLines) Write(text []byte) (int, error) {
+	for line := range strings.Lines(string(text)) {
+		for _, t := range w.to {
+			_, _ = t.Write([]byte(line)) // It never fails.
+		}
+	}
+	return len(text), nil
+}
+
+// Kill implements Site.
+func (p *Processes) Kill(name string) {
+	if m := p.machines[name]; m.process != nil {
+		_ = m.process.Kill() // It may have ended.
+		<-m.ended
+		m.closeGate()
+		m.process = nil
+	}
+}
+
+// Pause implements Site.
+func (p *Processes) Pause(name string) { p.check(p.machines[name].process.Signal(syscall.SIGSTOP)) }
+
+// SetCut implements Site.
+func (p *Processes) SetCut(from, to string, cut bool) { p.gates.setCut(from, to, cut) }
+
+// Wipe implements Site.
+func (p *Processes) Wipe(name string) {
+	p.Fill(name, 0)
+	p.check(os.RemoveAll(p.machines[name].dir))
+}
+
+// Fill implements Site.
+func (p *Processes) Fill(name string, free int64) {
+	disk := p.machines[name].disk
+	ballast := filepath.Join(disk, "ballast")
+	p.check(os.RemoveAll(ballast))
+	var usage unix.Statfs_t
+	p.check(unix.Statfs(disk, &usage))
+	size := int64(usage.Bavail)*usage.Bsize - free
+	if free == 0 || size <= 0 {
+		return
+	}
+	f, err := os.Create(ballast)
+	p.check(err)
+	p.check(errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, size), f.Close()))
+}
+
+// Move implements Site. The copy passes through another file system, because the disk may be full.
+func (p *Processes) Move(name string) {
+	m, aside := p.machines[name], filepath.Join(p.t.TempDir(), "data")
+	for _, way := range [][2]string{{m.dir, aside}, {aside, m.dir}} {
+		if out, err := exec.Command("mv", way[0], way[1]).CombinedOutput(); err != nil {
+			p.t.Fatalf("mv: %v: %s", err, out)
+		}
+	}
+}
+
+// Adopt implements Site.
+func (p *Processes) Adopt(name string) error {
+	if out, err := exec.Command(p.programs.Tidald, "adopt", "--data-dir", p.machines[name].dir).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
+}
+
+// Log implements Site.
+func (p *Processes) Log(name string) string { return p.machines[name].log.String() }

@@ -1,0 +1,224 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/tidaldb/tidal/daemon"
+	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/testenv/simfs"
+	"github.com/tidaldb/tidal/testenv/simnet"
+)
+
+const simulatedDir = "/data"
+
+// Simulated is a Site in memory. It must be made in a bubble of testing/synctest.
+type Simulated struct {
+	t        *testing.T
+	network  *simnet.Network
+	client   *simnet.Process
+	machines map[string]*simulatedMachine
+}
+
+type simulatedMachine struct {
+	disk    *disk
+	log     tail
+	process *simnet.Process
+	stop    func() // kills the daemon; nil: none runs
+}
+
+// NewSimulated returns a site without machines, which ends with the test.
+func NewSimulated(t *testing.T) *Simulated {
+	network := simnet.New()
+	s := &Simulated{t: t, network: network, client: network.Process("client"), machines: map[string]*simulatedMachine{}}
+	t.Cleanup(func() {
+		s.client.Kill()
+		for name := range s.machines {
+			s.Kill(name)
+		}
+		time.Sleep(time.Minute) // Timers of the libraries run out, because the bubble must end without goroutines.
+	})
+	return s
+}
+
+// Add implements Site.
+func (s *Simulated) Add(name string) (http, grpc string) {
+	s.machines[name] = &simulatedMachine{}
+	s.Wipe(name)
+	host := fmt.Sprint("127.0.0.", len(s.machines))
+	return host + ":9501", host + ":9601"
+}
+
+// Dial implements Site.
+func (s *Simulated) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return s.client.Dial(ctx, network, addr)
+}
+
+// Start implements Site.
+func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
+	m := s.machines[flags.Name]
+	flags.DataDir = simulatedDir
+	settings, err := config.Load(flags, func(string) string { return "" })
+	if err != nil {
+		return err
+	}
+	// Members that start in the same nanosecond would tick, and campaign, in step.
+	time.Sleep(13 * time.Millisecond)
+	m.process = s.network.Process(flags.Name)
+	d, err := daemon.New(daemon.Options{
+		Config: settings, Version: "simulated", FS: m.disk, Listen: m.process.Listen, Dial: m.process.Dial,
+		Now: func() time.Time { return time.Now().Add(skew) }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
+	})
+	if _, moved := errors.AsType[*datadir.CopiedError](err); moved {
+		return fmt.Errorf("%w: %w", errMoved, err)
+	} else if err != nil {
+		return err
+	}
+	process, ended := m.process, make(chan struct{})
+	var watching sync.WaitGroup
+	m.stop = func() {
+		close(ended)
+		watching.Wait()
+		process.Kill()
+		m.disk = m.disk.afterKill()
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = d.Stop(ctx) // What it does reaches neither the network nor the disk of the next process.
+	}
+	if err := d.Start(); err != nil {
+		s.Kill(flags.Name)
+		return err
+	}
+	watching.Go(func() {
+		select {
+		case err := <-d.Failed():
+			s.t.Errorf("the process of %s has ended: %v", flags.Name, err)
+		case <-ended:
+		}
+	})
+	return nil
+}
+
+// Kill implements Site.
+func (s *Simulated) Kill(name string) {
+	if m := s.machines[name]; m.stop != nil {
+		m.stop()
+		m.stop = nil
+	}
+}
+
+// Pause implements Site. The timers of the daemon continue, which no other member can tell.
+func (s *Simulated) Pause(name string) { s.machines[name].process.Pause() }
+
+// SetCut implements Site.
+func (s *Simulated) SetCut(from, to string, cut bool) { s.network.SetCut(from, to, cut) }
+
+// Wipe implements Site.
+func (s *Simulated) Wipe(name string) {
+	s.machines[name].disk = &disk{FS: simfs.New()}
+	s.Fill(name, 0)
+	s.Move(name)
+}
+
+// Fill implements Site.
+func (s *Simulated) Fill(name string, free int64) {
+	d := s.machines[name].disk
+	quota := int64(diskBytes)
+	if free > 0 {
+		quota = d.Used() + free
+	}
+	d.quota.Store(quota)
+	d.SetQuota(quota)
+}
+
+// Move implements Site.
+func (s *Simulated) Move(name string) {
+	inode, err := os.CreateTemp(s.t.TempDir(), "inode")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = inode.Close() })
+	s.machines[name].disk.inode = inode
+}
+
+// Adopt implements Site.
+func (s *Simulated) Adopt(name string) error { return daemon.Adopt(s.machines[name].disk, simulatedDir) }
+
+// Log implements Site.
+func (s *Simulated) Log(name string) string { return s.machines[name].log.String() }
+
+// disk is a file system that shares its space with other programs.
+type disk struct {
+	*simfs.FS
+	quota atomic.Int64
+	// inode lends its identity to the member's file, by which a member recognizes a directory that was moved.
+	inode *os.File
+}
+
+// afterKill returns the disk as the next process finds it.
+func (d *disk) afterKill() *disk {
+	next := &disk{FS: d.Kill(), inode: d.inode}
+	next.quota.Store(d.quota.Load())
+	next.SetQuota(d.quota.Load())
+	d.Forget()
+	return next
+}
+
+// GetDiskUsage implements vfs.FS.
+func (d *disk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	free := uint64(max(d.quota.Load()-d.Used(), 0))
+	return vfs.DiskUsage{TotalBytes: diskBytes, AvailBytes: free, UsedBytes: diskBytes - free}, nil
+}
+
+// Open implements vfs.FS.
+func (d *disk) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := d.FS.Open(name, opts...)
+	if err != nil || !strings.HasPrefix(path.Base(name), "member") {
+		return f, err
+	}
+	return identified{f, d.inode.Fd()}, nil
+}
+
+// identified is a simulated file with the descriptor of a real one.
+type identified struct {
+	vfs.File
+	fd uintptr
+}
+
+// Fd implements vfs.File.
+func (f identified) Fd() uintptr { return f.fd }
+
+// tail keeps the last lines of a log. Each write is a line.
+type tail struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+// tailLines is how many lines of each member a failure shows.
+const tailLines = 25
+
+func (t *tail) Write(line []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lines = append(t.lines[max(0, len(t.lines)-tailLines+1):], string(line))
+	return len(line), nil
+}
+
+func (t *tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return strings.Join(t.lines, "")
+}

@@ -1,0 +1,191 @@
+// Package simnet is TCP in memory, for whole members in the fake time of testing/synctest.
+//
+// A connection belongs to the direction in which it was dialled, as it does for a firewall. While that direction is cut, dials
+// get no response and nothing arrives at either end. What was sent meanwhile arrives after the cut, as TCP sends it again.
+//
+// Callers: testenv/operator. No binary links this package.
+package simnet
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// dialTime is how long a dial takes. A loop that dials again at once must let fake time pass.
+const dialTime = time.Millisecond
+
+// Network connects processes. Its methods are safe for concurrent use.
+type Network struct {
+	mu        sync.Mutex // guards everything in this package
+	listeners map[string]*listener
+	conns     map[*conn]bool
+	cuts      map[[2]string]bool // by the machine that dials and the one that is dialled
+	machines  map[string]string  // by address
+	changed   chan struct{}      // closed and replaced when a cut or a process has changed
+}
+
+// New returns a network without machines.
+func New() *Network {
+	return &Network{
+		listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[[2]string]bool{}, machines: map[string]string{},
+		changed: make(chan struct{}),
+	}
+}
+
+// SetCut cuts or repairs the connections that the machine from dials to the machine to.
+func (n *Network) SetCut(from, to string, cut bool) {
+	n.change(func() { n.cuts[[2]string{from, to}] = cut })
+}
+
+// change applies do, and wakes everything that waits.
+func (n *Network) change(do func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	do()
+	close(n.changed)
+	n.changed = make(chan struct{})
+	for c := range n.conns {
+		c.wake.Broadcast()
+	}
+}
+
+// Process has the sockets of one process.
+type Process struct {
+	net          *Network
+	machine      string
+	paused, dead bool
+}
+
+// Process returns a new process on a machine.
+func (n *Network) Process(machine string) *Process { return &Process{net: n, machine: machine} }
+
+// Pause stops the process from sending and receiving. Its ports still accept connections, as the kernel does.
+func (p *Process) Pause() { p.net.change(func() { p.paused = true }) }
+
+// Kill closes all sockets of the process. It can open no others.
+func (p *Process) Kill() {
+	p.net.change(func() {
+		p.dead = true
+		for _, l := range p.net.listeners {
+			if l.owner == p {
+				l.close()
+			}
+		}
+		for c := range p.net.conns {
+			if c.owner == p {
+				c.close()
+			}
+		}
+	})
+}
+
+// Listen listens at an address, IP:PORT.
+func (p *Process) Listen(addr string) (net.Listener, error) {
+	at, err := netip.ParseAddrPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	n := p.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.listeners[addr] != nil {
+		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: syscall.EADDRINUSE}
+	}
+	l := &listener{owner: p, addr: net.TCPAddrFromAddrPort(at), wake: sync.NewCond(&n.mu)}
+	n.listeners[addr], n.machines[addr] = l, p.machine
+	return l, nil
+}
+
+// Dial connects to an address. Its errors are those of net.Dialer.
+func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	n := p.net
+	fail := func(err error) (net.Conn, error) { return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} }
+	for first := true; ; first = false {
+		n.mu.Lock()
+		changed, dead := n.changed, p.dead
+		blocked := p.paused || n.cuts[[2]string{p.machine, n.machines[addr]}]
+		var c *conn
+		if l := n.listeners[addr]; l != nil && !first && !blocked && !dead {
+			c = l.connect(p)
+		}
+		n.mu.Unlock()
+		var travelled <-chan time.Time
+		switch {
+		case c != nil:
+			return c, nil
+		case dead:
+			return fail(net.ErrClosed)
+		case first:
+			travelled = time.After(dialTime)
+		case !blocked:
+			return fail(os.NewSyscallError("connect", syscall.ECONNREFUSED))
+		}
+		select {
+		case <-travelled:
+		case <-changed:
+		case <-ctx.Done():
+			return fail(ctx.Err())
+		}
+	}
+}
+
+type listener struct {
+	owner   *Process
+	addr    *net.TCPAddr
+	wake    *sync.Cond
+	backlog []*conn
+	closed  bool
+}
+
+// connect returns the dialler's end of a new connection.
+func (l *listener) connect(from *Process) *conn {
+	n := l.owner.net
+	way, near := [2]string{from.machine, l.owner.machine}, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 49152}
+	client := &conn{owner: from, way: way, local: near, remote: l.addr, wake: sync.NewCond(&n.mu)}
+	server := &conn{owner: l.owner, way: way, local: l.addr, remote: near, wake: sync.NewCond(&n.mu), peer: client}
+	client.peer = server
+	n.conns[client], n.conns[server] = true, true
+	l.backlog = append(l.backlog, server)
+	l.wake.Broadcast()
+	return client
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	l.wake.L.Lock()
+	defer l.wake.L.Unlock()
+	for len(l.backlog) == 0 && !l.closed {
+		l.wake.Wait()
+	}
+	if l.closed {
+		return nil, &net.OpError{Op: "accept", Net: "tcp", Err: net.ErrClosed}
+	}
+	c := l.backlog[0]
+	l.backlog = l.backlog[1:]
+	return c, nil
+}
+
+func (l *listener) Close() error {
+	l.wake.L.Lock()
+	defer l.wake.L.Unlock()
+	l.close()
+	return nil
+}
+
+func (l *listener) close() {
+	if l.closed {
+		return
+	}
+	l.closed = true
+	delete(l.owner.net.listeners, l.addr.String())
+	for _, c := range l.backlog {
+		c.close()
+	}
+	l.wake.Broadcast()
+}
+
+func (l *listener) Addr() net.Addr { return l.addr }

@@ -1,0 +1,62 @@
+package simnet
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestNetwork_CutsOneDirectionOfDialling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		n := New()
+		a, b := n.Process("a"), n.Process("b")
+		dial := func(p *Process, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return p.Dial(ctx, "tcp", addr)
+		}
+		_, err := a.Listen("127.0.0.1:1")
+		check(err)
+		l, err := b.Listen("127.0.0.2:1")
+		check(err)
+		near, err := dial(a, "127.0.0.2:1")
+		check(err)
+		far, err := l.Accept()
+		check(err)
+
+		n.SetCut("a", "b", true)
+		_, err = near.Write([]byte("late"))
+		check(err)
+		check(far.SetReadDeadline(time.Now().Add(time.Second)))
+		if _, err := far.Read(make([]byte, 4)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("a read during the cut: %v", err)
+		}
+		if _, err := dial(a, "127.0.0.2:1"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a dial during the cut: %v", err)
+		}
+		_, err = dial(b, "127.0.0.1:1")
+		check(err)
+
+		n.SetCut("a", "b", false)
+		a.Kill()
+		check(far.SetReadDeadline(time.Time{}))
+		if got, err := io.ReadAll(far); string(got) != "late" || err != nil {
+			t.Errorf("after the cut: %q, %v", got, err)
+		}
+		if _, err := dial(b, "127.0.0.1:1"); !errors.Is(err, syscall.ECONNREFUSED) {
+			t.Errorf("a dial to a process that has ended: %v", err)
+		}
+	})
+}
