@@ -473,11 +473,13 @@ func TestSoak_ReseedWithoutRoom(t *testing.T) {
 	for c.Leader() == east.Name {
 		c.transferTo(c.besides(east.Name).Name)
 	}
-	fillDistinct(c, c.Member(c.Leader()), 512)
 	healthy(c)
 	id, before := c.idOf(east.Name), group(c, east.Name).Reseeds
+	// The disk fills before the data arrives, so the member has neither a log nor a state whose space would be enough.
+	leave(3 * mib / 2)
+	until(c, east, "an exhausted disk", func(s api.LocalStatus) bool { return s.Disk.Exhausted })
+	fillDistinct(c, c.Member(c.Leader()), 512)
 	l.During(func() {
-		leave(18 * mib) // less than an artifact and what it must leave
 		c.reseed(east.Name, "")
 		c.Until("the reason why it waits", func() error {
 			g := group(c, east.Name)
