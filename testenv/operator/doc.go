@@ -4,7 +4,7 @@
 //
 //  1. It runs `tidalctl status -o json`, with the endpoints in a random order.
 //  2. It checks the prediction: a write succeeds if and only if the verdict says so, and it still does after as many more
-//     members have stopped as the verdict allows.
+//     members have stopped as the verdict allows. No read with max_lag is older than that.
 //  3. It does what `next` says, and nothing else. For advice of the kind outside, it plays the person, and fails if the
 //     members that the advice names do not have that fault. It fails too if a wait does not help within its bound.
 //

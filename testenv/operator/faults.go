@@ -56,7 +56,7 @@ func faults() []fault {
 		{Deaf, func(c *cluster, m *machine) { c.isolate(m, true, false) }},
 		{Mute, func(c *cluster, m *machine) { c.isolate(m, false, true) }},
 		{LinkCut, func(c *cluster, m *machine) {
-			other := c.machines[c.random.IntN(len(c.machines))]
+			other := c.machines[(slices.Index(c.machines, m)+1+int(c.Seed%2))%len(c.machines)]
 			c.setCut(m, other, true)
 			c.setCut(other, m, c.random.IntN(2) == 0)
 		}},

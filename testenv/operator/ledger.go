@@ -10,6 +10,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,6 +31,7 @@ const requestLimit = 4 * time.Second
 type item struct {
 	collection, id string
 	index          uint64
+	at             time.Time
 }
 
 // ledger has the acknowledged writes, and the losses that commands have announced.
@@ -103,7 +105,7 @@ func (l *ledger) write(collection string) bool {
 	if err != nil {
 		l.c.fail("a write was acknowledged without an index: %v", err)
 	}
-	l.items = append(l.items, item{collection, id, index})
+	l.items = append(l.items, item{collection, id, index, time.Now()})
 	return true
 }
 
@@ -132,6 +134,22 @@ func (l *ledger) find(it item) int {
 		}
 	}
 	return 0
+}
+
+// checkAge fails if a read with max_lag lacks the newest write that is older than that, at any member.
+func (l *ledger) checkAge() {
+	const maxLag = 2 * time.Second
+	for _, it := range slices.Backward(l.items) {
+		if it.collection != replicated || it.index > l.safeUpTo || time.Since(it.at) <= maxLag {
+			continue
+		}
+		for _, endpoint := range l.c.endpoints() {
+			if status, _ := l.request(http.MethodGet, endpoint+"/items/"+it.id+"?max_lag="+maxLag.String(), nil); status == http.StatusNotFound {
+				l.c.fail("%s lacks %s in a read with max_lag=%s, %s after its acknowledgement", endpoint, it.id, maxLag, time.Since(it.at))
+			}
+		}
+		return
+	}
 }
 
 // shardsServe reports whether every item of the sharded collection can be looked up.

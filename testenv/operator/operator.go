@@ -39,6 +39,11 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			c.checkSpare(s)
 			s = c.checkWrites()
 		}
+		if step == 0 {
+			time.Sleep(3 * time.Second) // The write of the check becomes older than max_lag.
+			c.ledger.checkAge()
+			s = c.status()
+		}
 		if s.Verdict.Healthy {
 			c.checkCured(s)
 			return codes

@@ -23,7 +23,7 @@ var reported = map[string]struct {
 	advice string
 }{
 	"CutOffEndpoint":       {Incident{Voters: 3, Faults: []Fault{{Isolated, 1}}}, "cut_off"},
-	"CutBetweenFollowers":  {Incident{Voters: 3, Faults: []Fault{{Mute, 2}}}, "cut_off"},
+	"CutBetweenFollowers":  {Incident{Voters: 3, Faults: []Fault{{LinkCut, 1}}}, "cut_off"},
 	"OperatorWithMinority": {Incident{Voters: 3, Faults: []Fault{{Marooned, 1}}}, "majority_down"},
 	"HalfFullDisk":         {Incident{Voters: 3, Faults: []Fault{{DiskHalfFull, 2}}}, ""},
 	"FullFollower":         {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}}}, "no_room"},

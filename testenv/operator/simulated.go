@@ -155,7 +155,9 @@ func (s *Simulated) Move(name string) {
 }
 
 // Adopt implements Site.
-func (s *Simulated) Adopt(name string) error { return daemon.Adopt(s.machines[name].disk, simulatedDir) }
+func (s *Simulated) Adopt(name string) error {
+	return daemon.Adopt(s.machines[name].disk, simulatedDir)
+}
 
 // Log implements Site.
 func (s *Simulated) Log(name string) string { return s.machines[name].log.String() }
