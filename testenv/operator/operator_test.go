@@ -17,7 +17,8 @@ var (
 	seeds     = flag.Uint64("seeds", 10, "how many seeds to play")
 )
 
-// reported are incidents in which the verdict or its advice was once wrong, each with advice that it has to give.
+// reported are incidents in which the verdict or its advice was once wrong, each with advice that it has to give. Without
+// any, the cluster has to heal with no help but time.
 var reported = map[string]struct {
 	Incident
 	advice string
@@ -48,8 +49,10 @@ func TestOperator_CuresTheReportedIncidents(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(reported)) {
 		t.Run(name, func(t *testing.T) {
 			want := reported[name].advice
-			if codes := simulate(t, reported[name].Incident); want != "" && !slices.Contains(codes, want) {
-				t.Errorf("the advice was %v, want %s", codes, want)
+			codes := simulate(t, reported[name].Incident)
+			helped := slices.ContainsFunc(codes, func(code string) bool { return code != "catching_up" })
+			if want == "" && helped || want != "" && !slices.Contains(codes, want) {
+				t.Errorf("the advice was %v, want %q", codes, want)
 			}
 		})
 	}
