@@ -158,7 +158,7 @@ func repairs() []Remedy {
 		{
 			Code: "wrong_clock", Kind: Outside, Symptom: "The clock of a member is wrong.",
 			Text: "Correct the clock of {members}. What depends on it:", Command: "tidalctl explain clock_skew",
-			find: with(because(api.ReasonClockSkew)),
+			find: with(because(api.ReasonClockSkew), not(silent)),
 		},
 		{
 			Code: "outbox_failed", Kind: Outside, Symptom: "A member accepts no writes with `ack=local`.",
