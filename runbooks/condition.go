@@ -146,6 +146,9 @@ func hasRole(name, role string) func(api.Status) (bool, string) {
 		if role == "leader" {
 			return r.IsLeader && s.Consistent, seen
 		}
+		if r.Identity != nil && r.Identity.Awaited != "" {
+			return false, name + " has an empty disk"
+		}
 		return r.Role == role && s.Consistent, seen
 	}
 }

@@ -340,6 +340,9 @@ func unnamedKeys(s Input) measured {
 
 // withoutClusterID counts the members that could create a second cluster after they have lost their disks.
 func withoutClusterID(s Input) measured {
+	if *reasons(api.ReasonOtherCluster)(s).value > 0 {
+		return measured{detail: "there are two clusters, and this may be the wrong one"}
+	}
 	var found tally
 	for _, r := range s.Regions {
 		if id := r.Identity; id != nil && id.Declared && id.Configured == "" && s.ClusterID != "" {

@@ -8,6 +8,8 @@ type Identity struct {
 	Declared bool `json:"declared,omitempty"`
 	// Awaited is the id of the existing cluster that a member with an empty disk waits for; empty: it knows of none.
 	Awaited string `json:"awaited,omitempty"`
+	// Callers has the HTTP address of the member of that cluster that has called it last, if any has.
+	Callers []string `json:"callers,omitempty"`
 	// Others are the members of other clusters with the same peer key that it has recently met at an address of a roster.
 	Others []OtherCluster `json:"other_clusters,omitempty"`
 }

@@ -36,8 +36,8 @@ func (s *Seeker) Awaited() ident.ClusterID {
 	return cmp.Or(s.opts.Cluster, s.mu.calledBy)
 }
 
-// caller returns the HTTP address of the latest caller from the awaited cluster, if there is one.
-func (s *Seeker) caller() []string {
+// Caller returns the HTTP address of the latest caller from the awaited cluster, if there is one.
+func (s *Seeker) Caller() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.caller

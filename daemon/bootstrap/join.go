@@ -141,7 +141,7 @@ func (s *Seeker) declaredSeeds() (addrs []string) {
 // askSeeds finds out which clusters the seeds belong to, for a bootstrap that cannot go on without.
 func (s *Seeker) askSeeds(ctx context.Context) []membership.Answer {
 	var answers []membership.Answer
-	for _, seed := range slices.Concat(s.invitation().Seeds, s.caller()) {
+	for _, seed := range slices.Concat(s.invitation().Seeds, s.Caller()) {
 		ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 		if l, err := s.opts.Remote.Locate(ctx, seed); err == nil && l.GRPCAddr != "" {
 			answers = append(answers, answerOf(s.opts.Probe(ctx, l.GRPCAddr)))

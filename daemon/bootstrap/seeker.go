@@ -188,7 +188,7 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 	switch d.Act {
 	case membership.BootstrapMake, membership.BootstrapAdopt:
 		if awaited := s.Awaited(); !awaited.IsZero() && awaited != d.Genesis.ClusterID() {
-			return s.join(ctx, s.caller())
+			return s.join(ctx, s.Caller())
 		}
 		id, err := s.makeCluster(ctx, d.Genesis, d.ID)
 		if err != nil {
@@ -200,7 +200,7 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 		return true, nil
 	case membership.BootstrapRefuse:
 		if s.opts.Remote != nil && d.Refusal.JoinInstead() {
-			return s.join(ctx, append(s.initializedMembers(b.Answers), s.caller()...))
+			return s.join(ctx, append(s.initializedMembers(b.Answers), s.Caller()...))
 		}
 		waits(d.Refusal.Error())
 	default:

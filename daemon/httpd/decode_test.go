@@ -14,7 +14,7 @@ func TestParams(t *testing.T) {
 		{query: ""},
 		{query: "limit=20&user=u&consistency=linearizable&min_index=18446744073709551615"},
 		{query: "diversity=a:b:1000&ack=leader"},
-		{query: "colour=us", wantErr: `bad_request: colour: this route has no such parameter; it has ["limit" "user" "diversity" "ack" "consistency" "min_index" "region"]`},
+		{query: "colour=us", wantErr: `bad_request: colour: this route has no such parameter; it has ["limit" "user" "diversity" "ack" "consistency" "min_index" "max_lag" "region"]`},
 		{query: "diversity=genre", wantErr: `bad_request: diversity: "genre" has no number; expected attribute:number`},
 		{query: "diversity=genre:0", wantErr: `bad_request: diversity: 0 is below the least, 1`},
 		{query: "diversity=:2", wantErr: `bad_request: diversity: is empty; an id has 1 to 256 bytes`},

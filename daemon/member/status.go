@@ -64,7 +64,7 @@ func (m *Member) Status() Status {
 		s.Identity.Configured = m.opts.Cluster.String()
 	}
 	if awaited := m.seeker.Awaited(); !awaited.IsZero() {
-		s.Identity.Awaited = awaited.String()
+		s.Identity.Awaited, s.Identity.Callers = awaited.String(), m.seeker.Caller()
 	}
 	s.AsksNonVoter, s.AsksShards = m.seeker.Asks()
 	if k != nil {

@@ -93,10 +93,11 @@ func (v *view) voters() *pb.ConfState {
 }
 
 // takesPart reports whether r can be in one majority with pivot; nil: with any member. A member that responds over HTTP
-// but is cut off from the leader of the others can't. During the bootstrap, responding is enough.
+// but is cut off from the leader of the others can't. During the bootstrap, responding is enough, unless the member has
+// lost the data of an existing cluster.
 func (v *view) takesPart(r, pivot *Report) bool {
 	if !v.initialized {
-		return r.Local != nil
+		return r.Local != nil && (r.Local.Identity == nil || r.Local.Identity.Awaited == "")
 	}
 	if r.group() == nil || r.closed() || v.leader != "" && r.cutOff() {
 		return false

@@ -8,6 +8,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
+func TestAggregate_VotersThatAwaitTheirClusterAreNotUp(t *testing.T) {
+	rows := []Report{uninitialized("a", true), uninitialized("b", true), uninitialized("c", true)}
+	for _, r := range rows {
+		r.Local.Identity = &api.Identity{Awaited: "c1"}
+	}
+	if q := aggregate("a", rows, testNow).Quorum; q.Up != 0 || q.Spare != 0 {
+		t.Errorf("three empty disks: %+v", q)
+	}
+}
+
 func TestAggregate_UpMeansAbleToTakeAWrite(t *testing.T) {
 	cutFrom := func(peer string) func(*Report) {
 		return func(r *Report) { r.Local.Links = []api.Link{{Peer: peer}} }

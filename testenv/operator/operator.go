@@ -44,7 +44,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			c.ledger.checkAge()
 			s = c.status()
 		}
-		if s.Verdict.Healthy {
+		if s.Verdict.Healthy && (s.Next == nil || s.Next.Code != "given_up" || c.allGone(s.Next.Members)) {
 			c.checkCured(s)
 			return codes
 		}
@@ -148,8 +148,7 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 		time.Sleep(settleTime)
 	case verdict.Outside:
 		if !c.act(next) {
-			allGone := !slices.ContainsFunc(next.Members, func(name string) bool { return !c.named(name).gone })
-			if next.IfGone == "" || !allGone {
+			if next.IfGone == "" || !c.allGone(next.Members) {
 				c.fail("there is nothing to do for the advice %s: %s", next.Code, next.Text)
 			}
 			c.run(next.IfGone, s)
@@ -158,6 +157,10 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 	default:
 		c.fail("the advice has the kind %q", next.Kind)
 	}
+}
+
+func (c *cluster) allGone(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !c.named(name).gone })
 }
 
 // wait returns when the advice has changed.

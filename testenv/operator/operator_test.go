@@ -29,7 +29,7 @@ var reported = map[string]struct {
 	"HalfFullDisk":         {Incident{Voters: 3, Faults: []Fault{{DiskHalfFull, 2}}}, ""},
 	"FullFollower":         {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}}}, "no_room"},
 	"TwoFullFollowers":     {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}, {DiskFull, 2}}}, "no_room"},
-	"TwoLostDisks":         {Incident{Voters: 3, Faults: []Fault{{DiskLost, 1}, {DiskLost, 2}}}, "majority_lost"},
+	"TwoLostDisks":         {Incident{Voters: 3, Faults: []Fault{{DiskLost, 1}, {DiskLost, 2}}}, "given_up"},
 	"EmptyVoters":          {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{DiskLost, 0}, {DiskLost, 1}, {DiskLost, 2}}}, "majority_lost"},
 	"MovedDirectory":       {Incident{Voters: 1, Faults: []Fault{{Moved, 0}}}, "no_response"},
 	"TwoGoneWithShards":    {Incident{Voters: 5, Shards: true, Faults: []Fault{{Gone, 3}, {Gone, 4}}}, "down"},

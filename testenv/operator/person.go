@@ -22,6 +22,7 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		"wrong_key":            c.correctKey,
 		"wrong_clock":          c.correctClock,
 		"other_cluster":        c.startEmpty,
+		"given_up":             c.rejoin,
 		"new_disk":             c.startEmpty,
 	}[next.Code]
 	if next.Code == "data_elsewhere" { // The advice cannot name the members that have the data.
@@ -127,4 +128,10 @@ func (c *cluster) startEmpty(m *machine) bool {
 		m.clusterID, m.filled = c.id, false
 	})
 	return true
+}
+
+// rejoin adds a member again that a recovery has given up.
+func (c *cluster) rejoin(m *machine) bool {
+	m.rejoin = true
+	return !m.gone && c.startEmpty(m)
 }

@@ -44,14 +44,31 @@ func secondCluster(s *situation) *found {
 	return when(len(others) > 0, &found{members: others, value: s.ClusterID})
 }
 
-// awaitedCluster finds members with empty disks of which none has reached the cluster that they belong to.
-func awaitedCluster(s *situation) *found {
+// awaitedCluster finds members with empty disks of which none has reached the cluster that they belong to. If a member of that
+// cluster has called, the command asks it.
+func awaitedCluster(s *situation) (f *found) {
 	for _, r := range s.Regions {
-		if s.ClusterID == "" && r.Identity != nil && r.Identity.Awaited != "" {
-			return &found{members: s.members()}
+		if s.ClusterID != "" || r.Identity == nil || r.Identity.Awaited == "" {
+			continue
+		}
+		f = &found{members: s.members()}
+		if len(r.Identity.Callers) > 0 {
+			f.command = "tidalctl --endpoint " + words.Quote("http://"+r.Identity.Callers[0]) + " status"
+			break
 		}
 	}
-	return nil
+	return f
+}
+
+// givenUp finds the members that were removed in their absence, if the remaining voters can lose none. A recovery leaves that state.
+func givenUp(s *situation) *found {
+	var names []string
+	for _, t := range s.Tombstones {
+		if !t.Expired && s.row(t.Name).Name == "" && !slices.Contains(names, t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	return when(s.Quorum.Voters < 3, among(names))
 }
 
 // wrongKey finds the members that refuse the observer. Without a majority on its side, the observer may have the wrong key itself.

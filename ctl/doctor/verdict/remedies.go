@@ -43,7 +43,7 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "data_elsewhere", Kind: Outside, Symptom: "All members that respond have empty disks, and wait for an existing cluster.",
-			Text:    "These disks are empty. Restore a backup, or ask a member that has the data:",
+			Text:    "These disks are empty. Ask a member with the data; if there is none, restore:",
 			Command: "tidalctl --endpoint http://HOST:9501 status",
 			find:    awaitedCluster,
 		},
@@ -242,6 +242,11 @@ func recoveries() []Remedy {
 			},
 		},
 		{
+			Code: "given_up", Kind: Outside, Symptom: "After a recovery, fewer than three voters are left.",
+			Text: "Start {members} with empty directories, --seed and --rejoin. Then:", Command: "tidalctl wait --for=member={member}:voter",
+			find: givenUp,
+		},
+		{
 			Code: "stuck_learner", Kind: Outside, Symptom: "A learner cannot become a voter.",
 			Text: "{member} cannot become a voter at the moment. To see the reason:", Command: "tidalctl why {member}",
 			find: with(func(_ *situation, r api.Region) bool {
@@ -276,7 +281,7 @@ func upkeep() []Remedy {
 		row(Outside, "certificate_expires", "A certificate expires within 14 days.", "Renew the certificate of {members}. The steps:"),
 		row(Outside, "hub_not_copied", "The event hub does not read MySQL.", "Repair the connection of the event hub to MySQL. To see its error:"),
 		row(Outside, "backup_store", "The backup store has a problem.", "Repair the backup store. To see what it has:"),
-		row(Run, "backup_age", "There is no recent backup.", "There is no recent backup. Next:"),
+		row(Run, "backup_age", "There is no recent backup.", "There is no recent backup. Continue with:"),
 		row(Outside, "recovery_point", "The log is not copied to the backup store.", "Start the follower of the log again, as a service:"),
 		row(Outside, "versions_differ", "Members run different versions.", "Finish the upgrade, or take it back. To see the versions:"),
 		{
