@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
@@ -128,9 +129,13 @@ func (c *cluster) until(what string, holds func() bool) {
 	}
 }
 
+// pass lets time pass. That is part of an incident, whose faults last and whose verdict has a time by which it must be true.
+// On a simulated site, the time is fake.
+func pass(d time.Duration) { beat.Sleep(context.Background(), d) }
+
 // within reports whether a condition, which is checked at intervals, holds within limit.
 func within(limit, interval time.Duration, holds func() bool) bool {
-	for end := time.Now().Add(limit); ; time.Sleep(interval) {
+	for end := time.Now().Add(limit); ; pass(interval) {
 		late := time.Now().After(end)
 		if holds() {
 			return true

@@ -111,7 +111,7 @@ func (c *cluster) suffer() {
 		}
 		// A fault that repeats has a common cause, and happens at the same time.
 		if i > 0 && f.Kind != c.Faults[i-1].Kind {
-			time.Sleep(time.Duration(c.random.Int64N(int64(3 * time.Second))))
+			pass(time.Duration(c.random.Int64N(int64(3 * time.Second))))
 			c.ledger.write(replicated)
 		}
 		c.note("%s: %s", m.name, f.Kind)
@@ -153,7 +153,7 @@ func (c *cluster) restart(m *machine, meanwhile func()) {
 func (c *cluster) absence(m *machine, meanwhile func()) {
 	c.restart(m, func() {
 		if c.ledger.load(6) {
-			time.Sleep(10 * time.Second)
+			pass(10 * time.Second)
 		}
 		meanwhile()
 	})

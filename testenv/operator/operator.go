@@ -30,7 +30,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 	t.Log(in)
 	c := newCluster(t, site, in)
 	c.suffer()
-	time.Sleep(settleTime)
+	pass(settleTime)
 	spareChecks := 2 // They take long. The first is during the incident, if its verdict has members to spare.
 	for step := range mostSteps {
 		s := c.checkWrites()
@@ -40,7 +40,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			s = c.checkWrites()
 		}
 		if step == 0 {
-			time.Sleep(3 * time.Second) // The write of the check becomes older than max_lag.
+			pass(3 * time.Second) // The write of the check becomes older than max_lag.
 			c.ledger.checkAge()
 			s = c.status()
 		}
@@ -120,7 +120,7 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	for _, name := range victims {
 		c.mustStart(c.named(name))
 	}
-	time.Sleep(settleTime)
+	pass(settleTime)
 }
 
 // checkCured checks a cluster that the verdict calls healthy.
@@ -145,7 +145,7 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 		c.wait(next)
 	case verdict.Run:
 		c.run(next.Command, s)
-		time.Sleep(settleTime)
+		pass(settleTime)
 	case verdict.Outside:
 		if !c.act(next) {
 			if next.IfGone == "" || !c.allGone(next.Members) {
@@ -153,7 +153,7 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 			}
 			c.run(next.IfGone, s)
 		}
-		time.Sleep(settleTime)
+		pass(settleTime)
 	default:
 		c.fail("the advice has the kind %q", next.Kind)
 	}

@@ -50,7 +50,7 @@ func NewSimulated(t *testing.T) *Simulated {
 			s.Kill(name)
 		}
 		clear(s.machines)       // Cobra keeps every command that has run, and with it this site.
-		time.Sleep(time.Minute) // Timers of the libraries run out, because the bubble must end without goroutines.
+		pass(time.Minute) // Timers of the libraries run out, because the bubble must end without goroutines.
 	})
 	return s
 }
@@ -77,7 +77,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 		return err
 	}
 	// Members that start in the same nanosecond would tick, and campaign, in step.
-	time.Sleep(13 * time.Millisecond)
+	pass(13 * time.Millisecond)
 	m.process = s.network.Process(flags.Name)
 	d, err := daemon.New(daemon.Options{
 		Config: settings, Version: "simulated", FS: m.disk, Listen: m.process.Listen, Dial: m.process.Dial,
