@@ -54,11 +54,13 @@ func Adopt(o Options) (err error) {
 		return errors.Join(append(x.Problems, err)...)
 	}
 	o.Name = x.Member.Name
-	if o, err = o.withDefaults(); err != nil {
+	o, err = o.withDefaults()
+	if err != nil {
 		return err
 	}
 	d := &Dir{opts: o, path: paths{fs: o.FS, root: o.Path}}
-	if d.lock, err = lock(o.FS, d.path.of(lockName)); err != nil {
+	d.lock, err = lock(o.FS, d.path.of(lockName))
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.lock.Close()) }()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/membership"
 )
 
@@ -75,10 +76,11 @@ func (v *view) takesWrites(r, pivot *Report) bool {
 	return !full && !r.awaitsSnapshot()
 }
 
-// awaitsSnapshot reports whether the log of the leader no longer reaches back to that of r.
+// awaitsSnapshot reports whether the log of the leader no longer reaches back to that of r, or r has given up its state for
+// a snapshot.
 func (r *Report) awaitsSnapshot() bool {
 	g := r.group()
-	return g != nil && g.Reseed != nil && g.Reseed.Reason == api.ReseedCompacted
+	return g != nil && g.Reseed != nil && (g.Reseed.Reason == api.ReseedCompacted || g.Reseed.Reason == string(lifecycle.CauseNoRoom))
 }
 
 // voters returns the rows of voters by position, from 1, because they have no ids before the cluster is initialized.

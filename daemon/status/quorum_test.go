@@ -30,7 +30,11 @@ func TestAggregate_UpMeansAbleToTakeAWrite(t *testing.T) {
 		up, spare int
 		reason    string
 	}{
-		"it waits for a snapshot":       {reseeds(api.ReseedCompacted), 2, 0, api.ReasonBehind},
+		"it waits for a snapshot": {reseeds(api.ReseedCompacted), 2, 0, api.ReasonBehind},
+		"it has given up its state": {func(r *Report) {
+			reseeds("no_room")(r)
+			r.Local.Groups[0].Quarantine = &api.Quarantine{Cause: "no_room", Votes: true}
+		}, 2, 0, api.ReasonQuarantined},
 		"it follows during a reseed":    {reseeds("operator"), 3, 1, ""},
 		"it cannot dial the leader":     {cutFrom("a"), 2, 0, api.ReasonPartitioned},
 		"it cannot dial a follower":     {cutFrom("b"), 3, 0, api.ReasonLinkDown},

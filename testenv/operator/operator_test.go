@@ -27,6 +27,7 @@ var reported = map[string]struct {
 	"CutBetweenFollowers":  {Incident{Voters: 3, Faults: []Fault{{LinkCut, 1}}}, "cut_off"},
 	"OperatorWithMinority": {Incident{Voters: 3, Faults: []Fault{{Marooned, 1}}}, "majority_down"},
 	"HalfFullDisk":         {Incident{Voters: 3, Faults: []Fault{{DiskHalfFull, 2}}}, ""},
+	"KeyOfTheOnlyVoter":    {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{WrongKey, 0}}}, "wrong_key"},
 	"FullFollower":         {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}}}, "no_room"},
 	"TwoFullFollowers":     {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}, {DiskFull, 2}}}, "no_room"},
 	"TwoLostDisks":         {Incident{Voters: 3, Faults: []Fault{{DiskLost, 1}, {DiskLost, 2}}}, "given_up"},

@@ -71,13 +71,14 @@ func givenUp(s *situation) *found {
 	return when(s.Quorum.Voters < 3, among(names))
 }
 
-// wrongKey finds the members that refuse the observer. Without a majority on its side, the observer may have the wrong key itself.
+// wrongKey finds the members that refuse the observer. Unless other voters accept it and form a majority with it, the observer
+// may have the wrong key itself.
 func wrongKey(s *situation) *found {
 	names := s.members(refusesKey)
 	if len(names) == 0 {
 		return nil
 	}
-	if s.Quorum.Up < s.Quorum.Needed {
+	if s.Quorum.Up < max(s.Quorum.Needed, 2) {
 		names = append(names, s.Observer)
 	}
 	return &found{members: names}
