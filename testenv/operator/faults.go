@@ -71,6 +71,9 @@ func faults() []fault {
 				c.kill(m)
 				c.site.Wipe(m.name)
 				m.wiped, m.filled = true, false
+				if !c.mayBeCalled(m) { // Then only the setting that doctor recommends prevents a second cluster.
+					m.clusterID = c.id
+				}
 				c.mustStart(m)
 			}
 		}},
@@ -122,6 +125,13 @@ func (c *cluster) suffer() {
 // othersHaveData reports whether the cluster outlives the disk of m. Otherwise only a backup helps.
 func (c *cluster) othersHaveData(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(other *machine) bool { return other != m && !other.gone && !other.wiped })
+}
+
+// mayBeCalled reports whether a member with data can connect to m.
+func (c *cluster) mayBeCalled(m *machine) bool {
+	return slices.ContainsFunc(c.machines, func(o *machine) bool {
+		return o.running && !o.paused && !o.wiped && o.wrongKey == m.wrongKey && !c.cuts[[2]*machine{o, m}]
+	})
 }
 
 func (c *cluster) isolate(m *machine, inward, outward bool) {

@@ -37,7 +37,7 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster.", Example: "ID",
-			Text:    "Start {members} with empty directories and cluster_id: {value}. The steps:",
+			Text:    "Back up the data of {members}; restart empty with cluster_id: {value}. Steps:",
 			Command: "tidalctl explain other_cluster",
 			find:    secondCluster,
 		},
