@@ -1,12 +1,15 @@
 package operator
 
 import (
+	"encoding/binary"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
+
+	"golang.org/x/sys/unix"
 )
 
 // gates carry the connections between real members, and stall those that are cut. The members cannot tell them from a network.
@@ -98,17 +101,15 @@ func (g *gates) pass(from, to string) bool {
 
 // dialler returns the member whose process has the other end of a connection; empty if it has closed that already.
 func (g *gates) dialler(c net.Conn) string {
-	table, _ := os.ReadFile("/proc/net/tcp") // Without it, no connection passes.
-	ends := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
-	socket := ""
-	for line := range strings.Lines(string(table)) {
-		if row := strings.Fields(line); len(row) > 9 && strings.HasSuffix(row[1], ends(c.RemoteAddr())) && strings.HasSuffix(row[2], ends(c.LocalAddr())) {
-			socket = "socket:[" + row[9] + "]"
-		}
+	inode, err := socketInode(c.RemoteAddr().(*net.TCPAddr), c.LocalAddr().(*net.TCPAddr))
+	if err != nil {
+		return ""
 	}
+	socket := fmt.Sprintf("socket:[%d]", inode)
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	for name, pid := range g.pids {
+	pids := maps.Clone(g.pids)
+	g.mu.Unlock()
+	for name, pid := range pids {
 		descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // The pattern is valid.
 		for _, descriptor := range descriptors {
 			if target, err := os.Readlink(descriptor); err == nil && target == socket {
@@ -117,4 +118,55 @@ func (g *gates) dialler(c net.Conn) string {
 		}
 	}
 	return ""
+}
+
+// socketInode asks the kernel for the inode of one TCP socket, see sock_diag(7). Reading /proc/net/tcp for each connection takes
+// so long that members give up and dial again.
+func socketInode(local, remote *net.TCPAddr) (uint32, error) {
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = unix.Close(fd) }()
+	type socketID struct {
+		Ports     [4]byte // big-endian
+		Addresses [2][16]byte
+		Interface uint32
+		Cookie    uint64
+	}
+	var request struct {
+		Header           unix.NlMsghdr
+		Family, Protocol uint8
+		_                uint16
+		States           uint32
+		ID               socketID
+	}
+	request.Header = unix.NlMsghdr{Len: uint32(binary.Size(request)), Type: unix.SOCK_DIAG_BY_FAMILY, Flags: unix.NLM_F_REQUEST}
+	request.Family, request.Protocol, request.States, request.ID.Cookie = unix.AF_INET, unix.IPPROTO_TCP, ^uint32(0), ^uint64(0)
+	for i, end := range []*net.TCPAddr{local, remote} {
+		binary.BigEndian.PutUint16(request.ID.Ports[2*i:], uint16(end.Port))
+		copy(request.ID.Addresses[i][:], end.IP.To4())
+	}
+	message, err := binary.Append(nil, binary.NativeEndian, request)
+	if err != nil {
+		return 0, err
+	}
+	if _, err := unix.Write(fd, message); err != nil {
+		return 0, err
+	}
+	var response struct {
+		Header unix.NlMsghdr
+		_      uint32
+		_      socketID
+		_      [4]uint32
+		Inode  uint32
+	}
+	message = make([]byte, 1024)
+	if _, err := unix.Read(fd, message); err != nil {
+		return 0, err
+	}
+	if _, err := binary.Decode(message, binary.NativeEndian, &response); err != nil || response.Header.Type != unix.SOCK_DIAG_BY_FAMILY {
+		return 0, os.ErrNotExist
+	}
+	return response.Inode, nil
 }
