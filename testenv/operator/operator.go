@@ -178,11 +178,11 @@ func (c *cluster) wait(next verdict.Advice) {
 // run runs a command of the advice, and gives the confirmation that it asks for.
 func (c *cluster) run(command string, s kit.Judged) {
 	args := strings.Fields(command)[1:]
-	switch {
-	case args[0] == "recover":
+	switch args[0] {
+	case "recover":
 		c.recover(s)
 		return
-	case args[0] == "shards":
+	case "shards":
 		c.requireDestroyed("a shard is reset", 1)
 		c.ledger.shardsReset = true
 	}
