@@ -341,7 +341,7 @@ func unnamedKeys(s Input) measured {
 // withoutClusterID counts the members that could create a second cluster after they have lost their disks.
 func withoutClusterID(s Input) measured {
 	if *reasons(api.ReasonOtherCluster)(s).value > 0 {
-		return measured{detail: "there are two clusters, and this may be the wrong one"}
+		return measured{unused: true, detail: "there are two clusters, and this may be the wrong one"}
 	}
 	var found tally
 	for _, r := range s.Regions {
