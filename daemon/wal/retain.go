@@ -1,10 +1,10 @@
 package wal
 
 // KeepFrom returns the highest index for DropHead that keeps at least the given number of bytes of
-// frames: the first index of a segment, or FirstIndex(). It waits for an Append in progress.
+// frames: the first index of a segment, or FirstIndex().
 func (l *Log) KeepFrom(bytes int64) uint64 {
-	l.writer.Lock()
-	defer l.writer.Unlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	x := &l.mu.index
 	for n := len(x.segments) - 1; n > 0; n-- {
 		if bytes -= x.segments[n].end; bytes <= 0 {
@@ -15,10 +15,10 @@ func (l *Log) KeepFrom(bytes int64) uint64 {
 }
 
 // BytesAfter returns about how many bytes of frames follow entry index; it may count up to one segment
-// too many. It waits for an Append in progress.
+// too many.
 func (l *Log) BytesAfter(index uint64) int64 {
-	l.writer.Lock()
-	defer l.writer.Unlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	x := &l.mu.index
 	if index >= x.lastIndex() {
 		return 0

@@ -349,7 +349,9 @@ func (l *Log) writeFrame(s *segment, f frame, entries []*pb.Entry) error {
 	}
 	l.metrics.fsync.Observe(time.Since(start).Seconds())
 	l.metrics.appended.Add(float64(n))
+	l.mu.Lock() // Retention measures the log without waiting for the disk.
 	s.end += int64(n)
+	l.mu.Unlock()
 	if n > gatherBytes {
 		w.buf = nil
 	}
