@@ -57,7 +57,7 @@ func (d *Data) awaitFresh(ctx context.Context, r Replica, maxLag time.Duration) 
 	defer cancel()
 	index, err := f.confirm(ctx, r)
 	if errors.Is(err, ErrQuorumTimeout) {
-		return 0, api.NewProblem(api.CodeTooStale, fmt.Sprintf("%s is cut off or behind, and may lack writes that are older than max_lag (%s); ask another member", d.name, maxLag))
+		return 0, api.NewProblem(api.CodeTooStale, fmt.Sprintf("%s is cut off or behind, and may lack writes that are older than max_lag (%s); ask another member", d.name, maxLag.Round(time.Microsecond)))
 	}
 	return index, err
 }

@@ -156,6 +156,9 @@ func writePlan(path string, p api.RecoverPlan) error {
 		return err
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		return fmt.Errorf("%s exists, and may be the record of an earlier recovery; name another file with --out", path)
+	}
 	if err != nil {
 		return err
 	}
