@@ -121,7 +121,7 @@ func Checks() []Check {
 		{Name: "disk_full", Severity: Page, Unit: Count, Command: "tidalctl status", measure: exceptNonVoters(reasons("disk_full"))},
 		{Name: "shard_unavailable", Severity: Page, Unit: Count, Command: "tidalctl shards", measure: reasons("shard_unavailable")},
 		{Name: "not_measured", Severity: Page, Unit: MS, Limit: (5 * time.Minute).Milliseconds(), Command: "tidalctl status", measure: ofUpkeep(scrapes)},
-		{Name: "unreachable", Severity: Ticket, Unit: Count, Command: "tidalctl status", measure: exceptNonVoters(reasons("member_unreachable", "member_partitioned", "link_down"))},
+		{Name: "unreachable", Severity: Ticket, Unit: Count, Command: "tidalctl status", measure: exceptNonVoters(reasons("member_unreachable", "member_partitioned", "link_down", "disk_hangs"))},
 		{Name: "quarantined", Severity: Ticket, Unit: Count, Command: "tidalctl quarantine show", measure: quarantines},
 		{Name: "shard_short", Severity: Ticket, Unit: Count, Command: "tidalctl shards", measure: reasons("shard_short")},
 		{Name: "shard_differs", Severity: Ticket, Unit: Count, Command: "tidalctl verify", measure: reasons("shard_differs")},

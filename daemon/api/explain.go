@@ -86,6 +86,8 @@ func healthExplanations() []Explanation {
 				"if the cluster to keep has no majority: tidalctl recover plan --out plan.json", "if the two are unrelated: tidalctl members remove NAME, and give each its own peer key"}},
 		{"member_empty", nil, "A voter responds with an empty disk", "It does not count until it has been replaced, which needs a leader.",
 			[]string{why, "without a majority: tidalctl recover plan --out plan.json"}},
+		{"disk_hangs", nil, "A member responds, but its disk stores nothing", "It does not count until the disk works again.",
+			[]string{"repair the disk or its network storage", "if that takes long, stop the member: tidalctl members remove NAME"}},
 		{"link_down", nil, "Two voters have no working connection to each other", "Both respond, but neither can follow the other as the leader.",
 			[]string{"tidalctl members show NAME", "repair the network between them, or the advertised peer address"}},
 		{"shard_unavailable", nil, "No copy of a shard responds", "Feeds and searches of sharded collections lack its items, and name it.",

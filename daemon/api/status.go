@@ -115,6 +115,7 @@ const (
 	ReasonLinkDown     = "link_down"
 	ReasonUnresolved   = "divergence_unresolved"
 	ReasonDiskFull     = "disk_full"
+	ReasonDiskHangs    = "disk_hangs"
 	ReasonOutbox       = "outbox_failed"
 	ReasonDisagree     = "leaders_disagree"
 	ReasonFault        = "fault_injected"
@@ -346,6 +347,8 @@ type GroupStatus struct {
 	DurableIndex uint64  `json:"durable_index"`
 	CommitIndex  uint64  `json:"commit_index"`
 	AppliedIndex uint64  `json:"applied_index"`
+	// UnsyncedMS is how long the oldest append that is not durable has waited for the disk; absent: none waits.
+	UnsyncedMS int64 `json:"unsynced_ms,omitempty"`
 	// AppliedWrites counts the client writes applied since the replica was opened.
 	AppliedWrites uint64 `json:"applied_writes"`
 	// AckedIndex, on the leader, is up to where the log of each other member is known to be durable, by id.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -73,7 +74,16 @@ func (v *view) takesWrites(r, pivot *Report) bool {
 		return false
 	}
 	full := r.Local.Disk != nil && r.Local.Disk.Full
-	return !full && !r.awaitsSnapshot()
+	return !full && !r.awaitsSnapshot() && !r.diskHangs()
+}
+
+// hangsAfter is how long an append may take before the disk counts as hanging. By then its writes have timed out.
+const hangsAfter = 5 * time.Second
+
+// diskHangs reports whether r responds to the leader, and does not store what it receives.
+func (r *Report) diskHangs() bool {
+	g := r.group()
+	return g != nil && g.UnsyncedMS >= hangsAfter.Milliseconds()
 }
 
 // awaitsSnapshot reports whether the log of the leader no longer reaches back to that of r, or r has given up its state for

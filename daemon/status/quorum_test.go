@@ -35,6 +35,8 @@ func TestAggregate_UpMeansAbleToTakeAWrite(t *testing.T) {
 			reseeds("no_room")(r)
 			r.Local.Groups[0].Quarantine = &api.Quarantine{Cause: "no_room", Votes: true}
 		}, 2, 0, api.ReasonQuarantined},
+		"its disk hangs":                {func(r *Report) { r.Local.Groups[0].UnsyncedMS = 5000 }, 2, 0, api.ReasonDiskHangs},
+		"its disk is busy":              {func(r *Report) { r.Local.Groups[0].UnsyncedMS = 900 }, 3, 1, ""},
 		"it follows during a reseed":    {reseeds("operator"), 3, 1, ""},
 		"it cannot dial the leader":     {cutFrom("a"), 2, 0, api.ReasonPartitioned},
 		"it cannot dial a follower":     {cutFrom("b"), 3, 0, api.ReasonLinkDown},

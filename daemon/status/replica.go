@@ -25,6 +25,9 @@ func groupOf(g lifecycle.Status, role string, now time.Time) api.GroupStatus {
 		FirstIndex: r.First, LastIndex: r.Last, DurableIndex: r.Durable, CommitIndex: r.Commit, AppliedIndex: r.Applied,
 		AppliedWrites: r.AppliedWrites,
 	}
+	if !r.UnsyncedSince.IsZero() && !g.Closed {
+		out.UnsyncedMS = millisSince(r.UnsyncedSince, now)
+	}
 	for _, p := range r.Progress {
 		if p.Match == 0 { // a new leader does not know it yet
 			continue

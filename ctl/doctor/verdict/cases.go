@@ -53,7 +53,11 @@ func awaitedCluster(s *situation) (f *found) {
 		}
 		f = &found{members: s.members()}
 		if len(r.Identity.Callers) > 0 {
-			f.command = "tidalctl --endpoint " + words.Quote("http://"+r.Identity.Callers[0]) + " status"
+			scheme := "http://"
+			if r.Upkeep != nil && r.Upkeep.CertificateExpiresAt != nil {
+				scheme = "https://"
+			}
+			f.command = "tidalctl --endpoint " + words.Quote(scheme+r.Identity.Callers[0]) + " status"
 			break
 		}
 	}

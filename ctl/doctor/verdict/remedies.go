@@ -117,6 +117,11 @@ func repairs() []Remedy {
 			find: lackOfRoom,
 		},
 		{
+			Code: "disk_hangs", Kind: Outside, Symptom: "A member responds, but its disk stores nothing.",
+			Text: "Repair the disk of {members}, which hangs; no restart is needed. Details:", Command: "tidalctl why {member}",
+			find: with(because(api.ReasonDiskHangs)),
+		},
+		{
 			Code: "disk_failed", Kind: Outside, Symptom: "A member is quarantined after an error of its disk.",
 			Text: "Repair the disk of {members}; no restart is needed. To see the error:", Command: showEvidence,
 			find: failedDisks(endsWith(api.EndsWithReopen)),
