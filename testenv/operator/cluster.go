@@ -37,7 +37,10 @@ type machine struct {
 	running, paused bool
 	gone            bool // it will never be back
 	wiped           bool // its disk was lost during the incident
+	removed         bool // it runs, and is no longer a member; it counts as gone
+	hangs           bool // its disk does
 	filled          bool
+	spent           bool // its disk has no room even for a deletion
 	wrongKey        bool
 	skew            time.Duration
 	unseen          bool // the operator's own network does not reach it
@@ -59,6 +62,8 @@ type cluster struct {
 	web      *http.Client
 	ledger   ledger
 	id       string
+
+	twoClusters bool // the incident has created a second one
 }
 
 // newCluster starts the cluster, and returns when it is healthy and has data.
@@ -191,7 +196,7 @@ func (c *cluster) kill(m *machine) {
 	if m.running {
 		c.site.Kill(m.name)
 	}
-	m.running, m.paused = false, false
+	m.running, m.paused, m.hangs = false, false, false
 }
 
 func (c *cluster) setCut(from, to *machine, cut bool) {

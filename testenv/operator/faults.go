@@ -1,8 +1,12 @@
 package operator
 
 import (
+	"maps"
+	"net/http"
 	"slices"
 	"time"
+
+	"github.com/tidaldb/tidal/ctl"
 )
 
 // Kind is a kind of fault.
@@ -21,6 +25,9 @@ const (
 	DiskLost     Kind = "disk-lost" // and the member starts again at once
 	DiskFull     Kind = "disk-full" // by another program
 	DiskHalfFull Kind = "disk-half-full"
+	DiskHangs    Kind = "disk-hangs"
+	Forgotten    Kind = "forgotten" // all voters lose their disks while no member can call them
+	Removed      Kind = "removed"   // while it runs
 	LongAbsence  Kind = "long-absence"
 	WrongKey     Kind = "wrong-key"
 	Moved        Kind = "moved"
@@ -79,8 +86,21 @@ func faults() []fault {
 		}},
 		{DiskFull, func(c *cluster, m *machine) {
 			// At these depths a member refuses writes, then entries, and then deletions.
-			c.fill(m, []int64{reserveBytes * 3 / 4, reserveBytes * 3 / 8, reserveBytes / 8}[c.random.IntN(3)])
+			depth := c.random.IntN(3)
+			c.fill(m, []int64{reserveBytes * 3 / 4, reserveBytes * 3 / 8, reserveBytes / 8}[depth])
+			m.spent = depth == 2
 		}},
+		{DiskHangs, func(c *cluster, m *machine) {
+			// Nothing shows that a disk hangs until there is something to store. Fake time stands still while a compaction
+			// waits for the lock of the log, so the log has to be short.
+			if m.running && !c.ledger.loaded && c.status().Verdict.Healthy {
+				c.site.SetHanging(m.name, true)
+				m.hangs = true
+				c.ledger.write(replicated)
+			}
+		}},
+		{Forgotten, (*cluster).forget},
+		{Removed, (*cluster).remove},
 		{DiskHalfFull, func(c *cluster, m *machine) {
 			// The disk is not full, and a snapshot does not fit beside the state.
 			if c.ledger.load(20) {
@@ -119,7 +139,67 @@ func (c *cluster) suffer() {
 		}
 		c.note("%s: %s", m.name, f.Kind)
 		all[slices.IndexFunc(all, func(x fault) bool { return x.kind == f.Kind })].inject(c, m)
+		// Only the members with the data know of a second cluster, so no verdict is true if they fail too.
+		if c.twoClusters || m.hangs {
+			return
+		}
 	}
+}
+
+// forget lets the voters create a second cluster, if a non-voter has the data of the first.
+func (c *cluster) forget(*machine) {
+	s := c.status()
+	harmed := func(m *machine) bool { return m.gone || m.wiped || m.filled || m.hangs || m.skew != 0 }
+	if c.NonVoters == 0 || s.Quorum.Voters != c.Voters || !s.Verdict.Healthy || slices.ContainsFunc(c.machines, harmed) || !c.connected() {
+		return
+	}
+	voters, others := c.machines[:c.Voters], c.machines[c.Voters:]
+	for _, m := range others {
+		c.isolate(m, true, true)
+	}
+	for _, m := range voters {
+		c.kill(m)
+		c.site.Wipe(m.name)
+		m.wiped = true
+	}
+	for _, m := range voters {
+		c.mustStart(m)
+	}
+	pass(settleTime)
+	for _, m := range others {
+		c.reconnect(m)
+	}
+	c.twoClusters, c.ledger.strayFrom = true, len(c.ledger.items)
+}
+
+// remove removes a member of a cluster that works, and checks that it sends its clients away.
+func (c *cluster) remove(m *machine) {
+	troubled := func(m *machine) bool { return !m.running || m.paused || m.wiped || m.filled || m.hangs || m.wrongKey }
+	if slices.ContainsFunc(c.machines, troubled) || !c.connected() || !c.status().Verdict.Healthy {
+		return
+	}
+	if exit, _ := c.tidalctl("members", "remove", m.name, "--confirm="+m.name); exit != ctl.ExitOK {
+		return // It is the only voter.
+	}
+	m.gone, m.removed = true, true
+	c.until("the end of the connections to the removed "+m.name, func() bool { return !c.keepsConnections(m) })
+}
+
+// keepsConnections reports whether a client can send a second request on its connection to m.
+func (c *cluster) keepsConnections(m *machine) bool {
+	transport := &http.Transport{DialContext: c.dial}
+	defer transport.CloseIdleConnections()
+	resp, err := (&http.Client{Transport: transport, Timeout: requestLimit}).Get("http://" + m.http + "/readyz")
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close() // The header decides.
+	return !resp.Close
+}
+
+// connected reports whether the network has no fault.
+func (c *cluster) connected() bool {
+	return !slices.Contains(slices.Collect(maps.Values(c.cuts)), true) && !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.unseen })
 }
 
 // othersHaveData reports whether the cluster outlives the disk of m. Otherwise only a backup helps.
@@ -130,7 +210,7 @@ func (c *cluster) othersHaveData(m *machine) bool {
 // mayBeCalled reports whether a member with data can connect to m.
 func (c *cluster) mayBeCalled(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(o *machine) bool {
-		return o.running && !o.paused && !o.wiped && o.wrongKey == m.wrongKey && !c.cuts[[2]*machine{o, m}]
+		return o.running && !o.paused && !o.removed && !o.wiped && o.wrongKey == m.wrongKey && !c.cuts[[2]*machine{o, m}]
 	})
 }
 

@@ -38,10 +38,12 @@ type item struct {
 type ledger struct {
 	c       *cluster
 	written int
+	loaded  bool // the log is long enough to be compacted
 	items   []item
 
 	safeUpTo    uint64 // index; a recovery has given up the entries after it
 	shardsReset bool
+	strayFrom   int // position in items; a second cluster may have acknowledged those from here on
 }
 
 func (l *ledger) begin(c *cluster) {
@@ -109,8 +111,12 @@ func (l *ledger) write(collection string) bool {
 	return true
 }
 
+// deletes reports whether the deletion of an item that does not exist was acknowledged.
+func (l *ledger) deletes() bool { return l.send(http.MethodDelete, "/items/absent", nil) != nil }
+
 // load writes so many megabytes that do not compress, always to the same items. It reports whether all were acknowledged.
 func (l *ledger) load(megabytes int) bool {
+	l.loaded = true
 	noise, content := rand.NewChaCha8([32]byte{byte(l.written)}), make([]byte, 37_500)
 	for megabyte := range megabytes {
 		var items []map[string]string

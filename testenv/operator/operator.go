@@ -39,10 +39,11 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			c.checkSpare(s)
 			s = c.checkWrites()
 		}
-		if step == 0 {
+		if step == 0 && !c.twoClusters {
 			pass(3 * time.Second) // The write of the check becomes older than max_lag.
 			c.ledger.checkAge()
-			s = c.status()
+			c.checkDeletions()
+			s = c.checkOneVerdict()
 		}
 		if s.Verdict.Healthy && (s.Next == nil || s.Next.Code != "given_up" || c.allGone(s.Next.Members)) {
 			c.checkCured(s)
@@ -86,6 +87,32 @@ func (c *cluster) checkWrites() kit.Judged {
 	return after
 }
 
+// checkDeletions checks that full disks do not stop deletions, for which the members keep a reserve.
+func (c *cluster) checkDeletions() {
+	otherFault := slices.ContainsFunc(c.Faults, func(f Fault) bool { return f.Kind != DiskFull })
+	if !otherFault && !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.spent }) && !c.ledger.deletes() {
+		c.fail("a deletion is refused, although every disk has its reserve for deletions")
+	}
+}
+
+// checkOneVerdict checks that doctor and wait agree with the status, and returns the newest one.
+func (c *cluster) checkOneVerdict() kit.Judged {
+	before := c.status()
+	doctor, findings := c.tidalctl("doctor")
+	wait, _ := c.tidalctl("wait", "--for=healthy", "--timeout", "5s")
+	after := c.status()
+	if before.Verdict.Level != after.Verdict.Level || before.Observer == "" {
+		return after
+	}
+	if after.Verdict.Level == api.HealthOK && doctor != ctl.ExitOK {
+		c.fail("the verdict is ok, and doctor exits with %d:\n%s", doctor, findings)
+	}
+	if !after.Verdict.Healthy && wait == ctl.ExitOK {
+		c.fail("the verdict is %s, and wait --for=healthy passes", after.Verdict.Level)
+	}
+	return after
+}
+
 // worksUnseen reports whether a majority of the voters runs beyond the operator's network.
 func (c *cluster) worksUnseen(s kit.Judged) bool {
 	unseen := slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
@@ -102,7 +129,7 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	// The worst losses are those of the leader and of the members to which nothing has happened.
 	harmless := func(r api.Region) int {
 		m := c.named(r.Name)
-		troubled := m.filled || slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
+		troubled := m.filled || m.hangs || slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
 		if troubled {
 			return 1
 		}
@@ -134,6 +161,7 @@ func (c *cluster) checkCured(s kit.Judged) {
 	if c.Shards && !c.ledger.write(sharded) {
 		c.fail("a healthy cluster refuses a write to a shard")
 	}
+	c.checkOneVerdict()
 	c.ledger.audit()
 	c.note("cured")
 }

@@ -32,6 +32,9 @@ var reported = map[string]struct {
 	"TwoFullFollowers":     {Incident{Voters: 3, Faults: []Fault{{DiskFull, 1}, {DiskFull, 2}}}, "no_room"},
 	"TwoLostDisks":         {Incident{Voters: 3, Faults: []Fault{{DiskLost, 1}, {DiskLost, 2}}}, "given_up"},
 	"EmptyVoters":          {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{DiskLost, 0}, {DiskLost, 1}, {DiskLost, 2}}}, "majority_lost"},
+	"HangingDisk":          {Incident{Voters: 3, Faults: []Fault{{DiskHangs, 1}}}, "disk_hangs"},
+	"SecondCluster":        {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{Forgotten, 0}}}, "other_cluster"},
+	"RemovedFollower":      {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{Removed, 3}}}, ""},
 	"MovedDirectory":       {Incident{Voters: 1, Faults: []Fault{{Moved, 0}}}, "no_response"},
 	"TwoGoneWithShards":    {Incident{Voters: 5, Shards: true, Faults: []Fault{{Gone, 3}, {Gone, 4}}}, "down"},
 }

@@ -19,6 +19,7 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		"cut_off":              c.reconnect,
 		"no_room":              c.makeRoom,
 		"disk_failed":          c.makeRoom,
+		"disk_hangs":           c.repairDisk,
 		"wrong_key":            c.correctKey,
 		"wrong_clock":          c.correctClock,
 		"other_cluster":        c.startEmpty,
@@ -33,6 +34,9 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 	}
 	if !known {
 		c.fail("no fault of the incident calls for the advice %s: %s", next.Code, next.Text)
+	}
+	if next.Code == "other_cluster" && c.twoClusters { // The advice begins with a backup of what the second cluster has.
+		c.ledger.items = c.ledger.items[:c.ledger.strayFrom]
 	}
 	for _, name := range next.Members {
 		acted = repair(c.named(name)) || acted
@@ -64,7 +68,7 @@ func (c *cluster) revive(m *machine) bool {
 	if m.gone {
 		return false
 	}
-	if m.paused {
+	if m.paused || m.hangs {
 		c.kill(m)
 	}
 	reconnected := c.reconnect(m)
@@ -88,7 +92,16 @@ func (c *cluster) makeRoom(m *machine) bool {
 		return false
 	}
 	c.site.Fill(m.name, 0)
-	m.filled = false
+	m.filled, m.spent = false, false
+	return true
+}
+
+func (c *cluster) repairDisk(m *machine) bool {
+	if !m.hangs {
+		return false
+	}
+	c.site.SetHanging(m.name, false)
+	m.hangs = false
 	return true
 }
 

@@ -170,6 +170,9 @@ func (p *Processes) Fill(name string, free int64) {
 	p.check(errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, size), f.Close()))
 }
 
+// SetHanging implements Site. It ends the test, so only Simulated plays such incidents.
+func (p *Processes) SetHanging(string, bool) { p.t.Skip("skipped: a tmpfs cannot hang") }
+
 // Move implements Site. The copy passes through another file system, because the disk may be full.
 func (p *Processes) Move(name string) {
 	m, aside := p.machines[name], filepath.Join(p.t.TempDir(), "data")

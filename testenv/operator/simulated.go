@@ -38,6 +38,7 @@ type simulatedMachine struct {
 	log     tail
 	process *simnet.Process
 	stop    func() // kills the daemon; nil: none runs
+	release func() // lets the syncs continue; nil: the disk does not hang
 }
 
 // NewSimulated returns a site without machines, which ends with the test.
@@ -95,6 +96,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 		watching.Wait()
 		process.Kill()
 		m.disk = m.disk.afterKill()
+		s.SetHanging(flags.Name, false)
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = d.Stop(ctx) // What it does reaches neither the network nor the disk of the next process.
@@ -143,6 +145,27 @@ func (s *Simulated) Fill(name string, free int64) {
 	}
 	d.quota.Store(quota)
 	d.SetQuota(quota)
+}
+
+// SetHanging implements Site.
+func (s *Simulated) SetHanging(name string, hangs bool) {
+	m := s.machines[name]
+	if m.release != nil {
+		m.disk.SetFault(nil)
+		m.release()
+		m.release = nil
+	}
+	if !hangs {
+		return
+	}
+	released := make(chan struct{})
+	m.release = func() { close(released) }
+	m.disk.SetFault(func(op simfs.Op) (f simfs.Fault) {
+		if op.Kind == simfs.OpSync && path.Ext(op.Path) == ".wal" {
+			f.Before = func() { <-released }
+		}
+		return f
+	})
 }
 
 // Move implements Site.

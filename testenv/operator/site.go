@@ -33,6 +33,8 @@ type Site interface {
 	Wipe(name string)
 	// Fill fills a disk until so many bytes are free. 0 removes what it was filled with.
 	Fill(name string, free int64)
+	// SetHanging makes the syncs of the log of a running member wait, or lets them continue. A kill ends that too.
+	SetHanging(name string, hangs bool)
 	// Move copies the data directory of a member that does not run, and deletes the original. Adopt states that.
 	Move(name string)
 	Adopt(name string) error
