@@ -66,12 +66,15 @@ const CapNotes Capabilities = 1 << 14
 // the roster has it and every leader obeys it. See Withheld.
 const CapHold Capabilities = 1 << 15
 
+// CapCatalog is the settings of the panel in a schema, and what members ask of shards beyond the feeds and searches of 0.2.0.
+const CapCatalog Capabilities = 1 << 16
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters | CapNotes
+const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters | CapNotes | CapCatalog
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -99,7 +102,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold",
+	"non_voters", "notes", "hold", "catalog",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".
