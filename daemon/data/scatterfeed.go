@@ -1,0 +1,157 @@
+package data
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/vector"
+)
+
+// feedShards returns the feed over all shards, in the order that req asks for. It is the feed that a replicated collection with the
+// items of the responding shards has. Error: *query.NoItemError.
+func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking, error) {
+	interactions := c.InteractionsFrom != 0 && !c.NoInteractions // then no member is too old for ShardQuery.Overlap
+	if len(req.Like) > 0 {
+		return likeShards(x, req, interactions)
+	}
+	if interactions && req.User != "" && !req.ByScore {
+		if out, ok := recommendShards(x, req, byRating); ok {
+			return out, nil
+		}
+	}
+	out := rankShards(x, req)
+	for i := range out.Items {
+		out.Items[i].Score = c.Score(out.Items[i].Mass, x.common.Now)
+	}
+	return out, nil
+}
+
+// rankShards returns the feed over all shards by signals.
+func rankShards(x *scatter, req FeedRequest) query.Ranking {
+	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
+}
+
+// recommendShards ranks the items of all shards by similar users, in the three rounds of package recommend; false: the user has
+// interacted with too few items.
+func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) (query.Ranking, bool) {
+	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain}
+	var common query.Common
+	overlaps, items := make([]recommend.Overlap, x.shards), 0
+	var averse []recommend.Averse
+	dislikes := 0
+	got := x.ask(ShardQuery{Overlap: &r}, x.all(0))
+	for i := range overlaps {
+		if o := got[i+1].Overlap; o != nil {
+			overlaps[i], items = o.Overlap, items+len(o.Items)
+			averse, dislikes = append(averse, o.Averse...), dislikes+o.Dislikes
+			if o.Most.Compare(common.Most) > 0 {
+				common.Most = o.Most
+			}
+		}
+	}
+	if len(req.Like) == 0 && items < query.MinInteractions && dislikes == 0 {
+		return query.Ranking{}, false
+	}
+	common.Neighbours = recommend.Combine(overlaps)
+	r.Common = &common
+	for _, part := range x.ask(ShardQuery{Feed: &r}, x.all(0)) {
+		common.Best = max(common.Best, part.Feed.Best)
+	}
+	if len(averse) > 0 {
+		common.Aversion = common.AversionOf(averse)
+	}
+	r.Unseen, r.Filter = !req.Seen, req.Filter
+	out := feedList(x, r, req, order)
+	out.Order = query.ByUser
+	for _, item := range out.Items {
+		if e := item.Explanation; e != nil {
+			e.Because = common.Because(item.ID, e.Users)
+		}
+	}
+	return out, true
+}
+
+// feedList returns what all shards return for r in one order, with the limit and diversity of req.
+func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
+	r.Without = req.Without
+	exhausted := false
+	front(x, ShardQuery{Feed: &r}, req.Limit, order, func(part ShardPart) []query.Hit {
+		exhausted = exhausted || part.Feed.Exhausted
+		hits := make([]query.Hit, len(part.Feed.Items))
+		for i, item := range part.Feed.Items {
+			hits[i].Ranked = item
+		}
+		return hits
+	}, func(items []query.Hit, ended bool) (need int) {
+		out, need = query.Select(itemsOf(items), ended, req.Limit, req.Diversity)
+		return need
+	})
+	out.Exhausted = out.Exhausted || exhausted && len(out.Items) < req.Limit
+	return out
+}
+
+func itemsOf(hits []query.Hit) []query.Ranked {
+	items := make([]query.Ranked, len(hits))
+	for i := range hits {
+		items[i] = hits[i].Ranked
+	}
+	return items
+}
+
+// likeShards returns the items of all shards that are most similar to given items: by their texts, by their embeddings and, if
+// the shards store interactions, by their users. Error: *query.NoItemError.
+func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranking, err error) {
+	var tops []ShardTop
+	for _, id := range req.Like {
+		if top := (ShardTop{Shard: x.shardOf(id)}); !slices.Contains(tops, top) {
+			tops = append(tops, top)
+		}
+	}
+	var parts []query.Traits
+	for _, part := range x.ask(ShardQuery{Traits: req.Like}, tops) {
+		parts = append(parts, *part.Traits)
+	}
+	if len(x.missing) > 0 || x.refused != nil {
+		return out, nil
+	}
+	words, vectors, err := query.Given(req.Like, parts)
+	if err != nil {
+		return out, err
+	}
+	var common query.Statistics
+	if len(words) > 0 {
+		var counts ShardQuery
+		for _, w := range words {
+			counts.Terms = append(counts.Terms, w.Term)
+		}
+		common = x.statistics(counts)
+	}
+	for i, n := range common.Counts {
+		words[i].Items = n
+	}
+	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen, Common: &common}
+	var texts, near []query.Hit
+	if r.Alike = query.Rarest(words, common.Stats); len(r.Alike) > 0 {
+		texts = searchList(x, r, byText).Hits
+	}
+	if r.Alike = nil; len(vectors) > 0 {
+		r.Vector = vector.Mean(vectors)
+		near = searchList(x, r, byVector).Hits
+	}
+	var users query.Ranking
+	if interactions {
+		all := req
+		all.Limit, all.Diversity = query.FusedItems, query.Diversity{}
+		users, _ = recommendShards(x, all, byText) // by score, then by age
+	}
+	out, _ = query.Select(query.FuseLike(users.Items, itemsOf(texts), itemsOf(near)), true, req.Limit, req.Diversity)
+	out.Order = query.ByLikeness
+	if !req.Explain {
+		for i := range out.Items {
+			out.Items[i].Explanation = nil
+		}
+	}
+	return out, nil
+}
