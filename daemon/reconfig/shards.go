@@ -162,7 +162,8 @@ func (s *shards) mayHold(v membership.View, without ...ident.MemberID) (members 
 		}
 	}
 	number = shard.Wanted(v.Policy.ShardCopies, len(members)+len(away))
-	return append(members, away[:max(0, number-len(members))]...), number
+	lacking := min(number-len(members), len(away)) // One copy is wanted even if no member is left.
+	return append(members, away[:max(0, lacking)]...), number
 }
 
 // keeps reports whether a member may keep copies: it is in the roster, has a role for them, and is not about to be removed.

@@ -35,6 +35,7 @@ var reported = map[string]struct {
 	"HangingDisk":          {Incident{Voters: 3, Faults: []Fault{{DiskHangs, 1}}}, "disk_hangs"},
 	"SecondCluster":        {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{Forgotten, 0}}}, "other_cluster"},
 	"RemovedFollower":      {Incident{Voters: 3, NonVoters: 1, Faults: []Fault{{Removed, 3}}}, ""},
+	"RemovedOnlyVoter":     {Incident{Voters: 1, Faults: []Fault{{Removed, 0}}}, ""},
 	"MovedDirectory":       {Incident{Voters: 1, Faults: []Fault{{Moved, 0}}}, "no_response"},
 	"TwoGoneWithShards":    {Incident{Voters: 5, Shards: true, Faults: []Fault{{Gone, 3}, {Gone, 4}}}, "down"},
 }
