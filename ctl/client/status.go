@@ -53,6 +53,16 @@ func complete(s api.Status) bool { return hasRoster(s) && !slices.ContainsFunc(s
 // unreported reports whether the row of a member says nothing about its connections: it does not respond, or has no open replica.
 func unreported(r api.Region) bool { return !r.Reachable || r.AppliedIndex == nil }
 
+// reached returns the number of members that respond to the observer.
+func reached(s api.Status) (n int) {
+	for _, r := range s.Regions {
+		if r.Reachable {
+			n++
+		}
+	}
+	return n
+}
+
 // hasRoster reports whether the observer belongs to a cluster. Otherwise it lists the members of its topology file.
 func hasRoster(s api.Status) bool {
 	return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.ID == "" })
@@ -120,6 +130,7 @@ func decide(all []opinion) opinion {
 			cmp.Compare(rank(hasRoster(a.Status)), rank(hasRoster(b.Status))),
 			cmp.Compare(a.Term, b.Term),
 			cmp.Compare(a.Quorum.Up, b.Quorum.Up),
+			cmp.Compare(reached(a.Status), reached(b.Status)),
 		)
 	})
 	for _, other := range all {

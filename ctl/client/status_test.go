@@ -52,6 +52,8 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 	cutOff, majority := seenBy("a", "", 2, "a"), seenBy("b", "b", 3, "b", "c")
 	foreign := seenBy("b", "b", 9, "a", "b", "c")
 	foreign.ClusterID = "theirs"
+	partly := seenBy("a", "b", 3, "a", "b") // as a non-voter sees it that cannot reach another
+	partly.Quorum.Up = 3
 	for name, c := range map[string]struct {
 		endpoints []string
 		members   statuses
@@ -64,6 +66,7 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 		"the only one is cut off":        {[]string{"http://a"}, statuses{"a": cutOff, "b": majority}, "b", 2, opinionGrace},
 		"another is cut off":             {[]string{"http://b"}, statuses{"a": cutOff, "b": majority}, "b", 2, 0},
 		"a deposed leader":               {[]string{"http://a"}, statuses{"a": seenBy("a", "a", 2, "a", "c"), "b": majority}, "b", 2, 0},
+		"another reaches more":           {[]string{"http://a"}, statuses{"a": partly, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
 		"another is silent":              {[]string{"http://b"}, statuses{"b": majority}, "b", 0, opinionGrace},
 		"only the minority responds":     {[]string{"http://a", "http://b"}, statuses{"a": cutOff}, "a", 0, EndpointTimeout},
 		"another cluster is an endpoint": {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": foreign}, "a", 0, EndpointTimeout},

@@ -42,6 +42,7 @@ type machine struct {
 	filled          bool
 	spent           bool // its disk has no room even for a deletion
 	wrongKey        bool
+	brokenKey       bool
 	skew            time.Duration
 	unseen          bool // the operator's own network does not reach it
 	rejoin          bool
@@ -160,6 +161,7 @@ func (c *cluster) write(name, text string) string {
 }
 
 func (c *cluster) writeKey(m *machine) string {
+	m.brokenKey = false
 	if m.wrongKey {
 		return c.write(m.name+".key", wrongKey)
 	}

@@ -30,6 +30,7 @@ const (
 	Removed      Kind = "removed"   // while it runs
 	LongAbsence  Kind = "long-absence"
 	WrongKey     Kind = "wrong-key"
+	BrokenKey    Kind = "broken-key" // its file, while the member runs
 	Moved        Kind = "moved"
 	Demoted      Kind = "demoted"
 	WrongClock   Kind = "wrong-clock"
@@ -86,7 +87,7 @@ func faults() []fault {
 		}},
 		{DiskFull, func(c *cluster, m *machine) {
 			// At these depths a member refuses writes, then entries, and then deletions.
-			depth := c.random.IntN(3)
+			depth := (int(c.Seed) + slices.Index(c.machines, m)) % 3
 			c.fill(m, []int64{reserveBytes * 3 / 4, reserveBytes * 3 / 8, reserveBytes / 8}[depth])
 			m.spent = depth == 2
 		}},
@@ -113,6 +114,10 @@ func faults() []fault {
 			if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.wrongKey }) {
 				c.restart(m, func() { m.wrongKey = true })
 			}
+		}},
+		{BrokenKey, func(c *cluster, m *machine) {
+			c.write(m.name+".key", "too short")
+			m.brokenKey = true
 		}},
 		{Moved, func(c *cluster, m *machine) { c.restart(m, func() { c.site.Move(m.name) }) }},
 		{Demoted, func(c *cluster, m *machine) { c.tidalctl("members", "demote", m.name, "--yes", "--timeout", "20s") }},

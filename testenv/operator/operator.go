@@ -45,7 +45,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			c.checkDeletions()
 			s = c.checkOneVerdict()
 		}
-		if s.Verdict.Healthy && (s.Next == nil || s.Next.Code != "given_up" || c.allGone(s.Next.Members)) {
+		if s.Verdict.Healthy && !c.hasWork(s.Next) {
 			c.checkCured(s)
 			return codes
 		}
@@ -56,6 +56,11 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 	}
 	c.fail("the cluster is not healthy after %d steps: %v", mostSteps, codes)
 	return nil
+}
+
+// hasWork reports whether the advice for a healthy cluster concerns a fault of the incident.
+func (c *cluster) hasWork(next *verdict.Advice) bool {
+	return next != nil && (next.Code == "reload_failed" || next.Code == "given_up" && !c.allGone(next.Members))
 }
 
 // adviceOf returns the advice of a status. If no member responds, a person looks at all machines.

@@ -21,6 +21,7 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		"disk_failed":          c.makeRoom,
 		"disk_hangs":           c.repairDisk,
 		"wrong_key":            c.correctKey,
+		"reload_failed":        c.correctKey,
 		"wrong_clock":          c.correctClock,
 		"other_cluster":        c.startEmpty,
 		"given_up":             c.rejoin,
@@ -106,7 +107,7 @@ func (c *cluster) repairDisk(m *machine) bool {
 }
 
 func (c *cluster) correctKey(m *machine) bool {
-	if !m.wrongKey {
+	if !m.wrongKey && !m.brokenKey {
 		return false
 	}
 	m.wrongKey = false
