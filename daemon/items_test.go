@@ -132,6 +132,8 @@ func TestItems_AreManaged(t *testing.T) {
 		run("races", patchesAtomically)
 		run("list", listsItems)
 		run("delete", deletesItems)
+		run("merge", mergesItems)
+		run("merge races", mergesAtomically)
 	}
 }
 

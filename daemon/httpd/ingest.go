@@ -47,6 +47,14 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 	if _, err := r.params.nested(); err != nil {
 		return err
 	}
+	merge, err := r.params.flag("merge")
+	if err != nil {
+		return err
+	}
+	put := s.data.Begin
+	if merge {
+		put = s.data.Merge
+	}
 	if r.Header.Get("Idempotency-Key") != "" {
 		return api.BadField("Idempotency-Key", "a stream takes none; its lines have a key each")
 	}
@@ -58,11 +66,11 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 	defer context.AfterFunc(s.draining, func() { in.interrupt(errStopping) })()
 	defer context.AfterFunc(r.Context(), func() { in.interrupt(context.Cause(r.Context())) })() // also if its key was removed
 	return s.router.OnLeader(r.Context(), r.marked, func() error {
-		s.newStream(w, r, in, ack, lines != "", s.data.Begin).run(r)
+		s.newStream(w, r, in, ack, lines != "", put).run(r)
 		return nil
 	}, func(l proxy.Leader) error {
 		err := s.relayStream(w, r, l, in)
-		if errors.Is(err, proxy.ErrEarlier) {
+		if errors.Is(err, proxy.ErrEarlier) && !merge {
 			s.newStream(w, r, in, ack, lines != "", s.writesTo(l)).run(r)
 			return nil
 		}

@@ -116,7 +116,7 @@ func (s *Server) routes() []route {
 		{"POST", "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one signal: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindSignal, s.writes.records(api.KindSignal, noContent))},
 		{"POST", "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one embedding: 204; an array: 200", s.writes.records(api.KindEmbedding, noContent)},
 		{"POST", "/hardnegs", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "one: 204; an array: 200; 202 with ack=local", s.writes.orLocal(api.KindHardNeg, s.writes.records(api.KindHardNeg, noContent))},
-		{"POST", pathIngest, writeOnLeader, append([]string{"lines"}, itemParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.anyDuplex(s.writes.ingest)},
+		{"POST", pathIngest, writeOnLeader, append([]string{"lines", "merge"}, itemParams...), aStream, auth.Write, "200, a stream of acknowledgements", s.anyDuplex(s.writes.ingest)},
 		{"POST", "/sources/{name}", writeOnLeader, []string{"collection", "from", "from_mark", "mark", "lines", "attrs"}, api.MaxBodyBytes, auth.Write, "200; 409 if the source is not at from", s.sources.post},
 		{"GET", "/sources", inRegion, append([]string{"collection", "after", "limit"}, readParams...), 0, auth.Read, "200", s.sources.list},
 		{"GET", "/sources/{name}", inRegion, append([]string{"collection"}, readParams...), 0, auth.Read, "200", s.sources.get},

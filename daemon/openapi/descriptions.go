@@ -176,6 +176,7 @@ func parameters() map[string]object {
 		"include":     text("interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds; all: that, and the exact scores in totals"),
 		"prefix":      text("only changes of items whose ids begin with this"),
 		"attrs":       choice("nested: an item has its attributes in the object attrs, where id, collection, kind and key are names like any other", "flat", "nested"),
+		"merge":       choice("the lines are items, whose attributes are JSON Merge Patches", "true", "false"),
 		"lines":       choice("feed: the lines are those of a change feed, to copy a cluster", "feed"),
 		"from":        number("the number of lines of the source before these; default: 0", 0, 1<<53),
 		"from_mark":   text("the mark that the source has before these lines"),
