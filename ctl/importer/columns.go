@@ -1,11 +1,13 @@
-// Package importer turns the rows of a table into lines of POST /ingest. It decides what each column means and which
-// settings the collection needs. It sends no requests.
+// Package importer turns the rows of a table into lines of POST /ingest. It decides what each column means, which
+// settings the collection needs, and what the rows do to its items. Its only requests read and store notes about earlier imports.
 //
 // Callers: the commands below `tidalctl import`.
 package importer
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,6 +41,8 @@ const (
 	Vector Role = "vector"
 )
 
+func (r Role) flag() string { return string(r) + "-column" }
+
 // Roles returns the roles of the columns of a kind. The first is required.
 func (k Kind) Roles() []Role {
 	switch k {
@@ -58,7 +62,7 @@ func usualNames(k Kind, role Role) [][]string {
 		listingid contentid documentid docid asin isbn stockcode productcode itemcode itemno itemnumber`)
 	switch role {
 	case ID:
-		return [][]string{{"id"}, item, product, {"uuid", "objectid"}}
+		return [][]string{{"id"}, item, product, {"uuid", "objectid"}, {"handle", "urlhandle"}}
 	case Item:
 		if k == Embeddings {
 			return usualNames(k, ID)
@@ -94,6 +98,15 @@ type Choices struct {
 	Signal string
 	// DislikeUpTo is the highest rating that is a dislike. If it is nil, it follows from the highest rating of the file.
 	DislikeUpTo *float64
+
+	// Repeats is RepeatsVariants or RepeatsLast. If it is empty, a row continues the item above it if it has its id, and leaves
+	// one of its attributes empty.
+	Repeats string
+	// Merge says that items keep the attributes that the file does not give, and DeleteMissing that other items are deleted.
+	Merge, DeleteMissing bool
+
+	// Earlier are the decisions about earlier files. They hold where no flag says otherwise.
+	Earlier Guesses
 }
 
 // ColumnError reports that the columns of a file do not fit. Its text names the flag that helps.
@@ -130,6 +143,9 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		free = append(free, c.Name)
 	}
 	all := quoted(free)
+	if paths := r.Paths(); paths != nil && kind != Embeddings {
+		all += ", and within them " + quoted(paths)
+	}
 	take := func(role Role, name string) {
 		m.Columns[role] = name
 		free = slices.DeleteFunc(free, func(s string) bool { return s == name })
@@ -149,8 +165,21 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		return nil, columnError("--signal, --signal-column and --rating-column each decide the type of the signals; pass only one of them")
 	}
 	for _, role := range kind.Roles() {
-		typed := choices.Signal != "" || m.has(Signal) || m.has(Rating)
-		if _, given := choices.Columns[role]; given || typed && (role == Signal || role == Rating) {
+		earlier := choices.Earlier[role.flag()]
+		if earlier == "" || m.decided(role) {
+			continue
+		}
+		name, ok := r.Find(earlier)
+		if !ok || slices.Contains(slices.Collect(maps.Values(m.Columns)), name) {
+			continue
+		}
+		if fit := fitting(free, usualNames(kind, role)); len(fit) == 1 && fit[0] != name {
+			m.Warnings = append(m.Warnings, fmt.Sprintf("the %s is the column %q, as in earlier files, and not %q (--%s)", role, name, fit[0], role.flag()))
+		}
+		take(role, name)
+	}
+	for _, role := range kind.Roles() {
+		if m.decided(role) {
 			continue
 		}
 		fit := fitting(free, usualNames(kind, role))
@@ -188,6 +217,16 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 }
 
 func (m *Mapping) has(role Role) bool { return m.Columns[role] != "" }
+
+// decided reports whether a role has its column, or cannot have one.
+func (m *Mapping) decided(role Role) bool {
+	_, given := m.choices.Columns[role]
+	typed := m.choices.Signal != "" || m.has(Signal) || m.has(Rating)
+	return given || m.has(role) || typed && (role == Signal || role == Rating)
+}
+
+// idColumn returns the column with the id of the item.
+func (m *Mapping) idColumn() string { return cmp.Or(m.Columns[ID], m.Columns[Item]) }
 
 // mayHaveRating reports whether one of the columns is a rating by its name, and no flag says otherwise.
 func (m *Mapping) mayHaveRating(columns []string) bool {

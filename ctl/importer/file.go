@@ -18,6 +18,10 @@ type File struct {
 	reader *table.Reader
 	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
 	cells  []string  // Those of the last row, if it came from ahead.
+
+	catalog        *Catalog    // Nil: each row stands for itself.
+	group          []table.Row // The rows of an item so far, if it has several.
+	rows, groupEnd uint64      // The numbers of the last row that nextItem has read, and of the last row of the group.
 }
 
 type readRow struct {
@@ -28,6 +32,7 @@ type readRow struct {
 
 // Open reads the beginning of a file and finds its columns. The errors are those of table.Open and Map.
 func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choices) (*File, error) {
+	form.Earlier = choices.Earlier
 	r, err := table.Open(in, name, form)
 	if err != nil {
 		return nil, err
@@ -44,6 +49,13 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 
 // Form reports how the file is read.
 func (f *File) Form() table.Description { return f.reader.Describe() }
+
+// KeepTypes gives columns the types of their earlier values, see table.Reader.KeepType. Call it before the first row is read.
+func (f *File) KeepTypes(types map[string]table.Type) {
+	for name, t := range types {
+		f.reader.KeepType(name, t)
+	}
+}
 
 func (f *File) next() (table.Row, error) {
 	if len(f.ahead) == 0 {
@@ -66,9 +78,9 @@ func (f *File) lastCells() []string {
 // sampleReach is the number of rows in which Sample looks for good ones.
 const sampleReach = 100
 
-// Sample returns up to n of the first rows that can be imported, and the first row before them that cannot. It does not
-// consume them. Call it once, before Survey and Lines.
-func (f *File) Sample(n int) (rows []table.Row, bad *table.RowError, _ error) {
+// Sample returns up to n of the first rows that can be imported. It does not consume them. Call it once, before the other
+// methods that read rows.
+func (f *File) Sample(n int) (rows []table.Row, _ error) {
 	for len(rows) < n && len(f.ahead) < sampleReach {
 		row, err := f.reader.Next()
 		row = row.Clone()
@@ -77,18 +89,16 @@ func (f *File) Sample(n int) (rows []table.Row, bad *table.RowError, _ error) {
 			f.ahead[len(f.ahead)-1].cells = f.reader.Cells()
 			err = f.check(row)
 		}
-		switch refused, ok := errors.AsType[*table.RowError](err); {
+		switch _, refused := errors.AsType[*table.RowError](err); {
 		case err == nil:
 			rows = append(rows, row)
 		case errors.Is(err, io.EOF):
-			return rows, bad, nil
-		case !ok:
-			return nil, nil, err
-		case bad == nil:
-			bad = refused
+			return rows, nil
+		case !refused:
+			return nil, err
 		}
 	}
-	return rows, bad, nil
+	return rows, nil
 }
 
 // Lines returns the rows as lines of POST /ingest?attrs=nested, and passes those that cannot be imported to refuse. A line
@@ -97,7 +107,7 @@ func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Lin
 	return func(yield func(load.Line, error) bool) {
 		e := newEncoder(f.Mapping, types)
 		for {
-			row, err := f.next()
+			row, err := f.nextItem()
 			var text []byte
 			if err == nil {
 				text, err = e.line(row)

@@ -47,7 +47,7 @@ func convert(t *testing.T, text string, kind Kind, choices Choices) (lines []str
 		_, types = survey(t, text, choices, nil)
 	}
 	f := open(t, text, kind, choices)
-	if _, _, err := f.Sample(2); err != nil {
+	if _, err := f.Sample(2); err != nil {
 		t.Fatal(err)
 	}
 	for line, err := range f.Lines(types, func(r Refusal) error {

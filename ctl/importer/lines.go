@@ -140,17 +140,23 @@ func (e *encoder) appendItem(b []byte, row table.Row) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b = append(appendQuoted(append(b, `,"id":`...), id), `,"attrs":{`...)
-	empty, idColumn := len(b), e.Columns[ID]
+	b, idColumn := append(appendQuoted(append(b, `,"id":`...), id), `,"attrs":`...), e.Columns[ID]
+	return appendObject(b, row, func(name string) bool { return name != idColumn }), nil
+}
+
+// appendObject appends a JSON object with the fields whose names are wanted.
+func appendObject(b []byte, row table.Row, wanted func(name string) bool) []byte {
+	b = append(b, '{')
+	empty := len(b)
 	for i := range row.Fields {
-		if f := &row.Fields[i]; f.Name != idColumn {
+		if f := &row.Fields[i]; wanted(f.Name) {
 			if len(b) > empty {
 				b = append(b, ',')
 			}
 			b = append(append(appendQuoted(b, f.Name), ':'), f.JSON...)
 		}
 	}
-	return append(b, '}'), nil
+	return append(b, '}')
 }
 
 // leastMillis is the smallest number that a member takes for milliseconds and not for seconds.
@@ -221,15 +227,16 @@ func appendQuoted[T string | []byte](b []byte, s T) []byte {
 	return b
 }
 
-// Preview returns up to n of the rows of Sample as they are sent: JSON objects, without the kind and the collection.
-func (f *File) Preview(rows []table.Row, types Types, n int) (lines []string) {
-	e := newEncoder(f.Mapping, types)
-	for _, row := range rows {
-		if line, err := e.line(row); err == nil && len(lines) < n { // Sample does not know the outliers.
-			lines = append(lines, "{"+string(line[e.start+1:]))
+// Preview reads up to n of the first lines, and returns them as JSON objects without the kind and the collection.
+func (f *File) Preview(types Types, n int) (lines []string, _ error) {
+	start := newEncoder(f.Mapping, types).start
+	for line, err := range f.Lines(types, func(Refusal) error { return nil }) {
+		if err != nil || len(lines) == n {
+			return lines, err
 		}
+		lines = append(lines, "{"+string(line.Text[start+1:]))
 	}
-	return lines
+	return lines, nil
 }
 
 // RefusalOf returns the row of a line that the cluster has refused. Of a time in the future, the cluster says only how far it is ahead.

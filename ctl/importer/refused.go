@@ -61,11 +61,9 @@ func (f *RefusedFile) cells(row string) []string {
 	if f.Form.Delimiter == "" {
 		return []string{row}
 	}
-	r := csv.NewReader(strings.NewReader(row))
-	r.Comma = f.csv.Comma
-	cells := []string{row}
-	if all, err := r.ReadAll(); err == nil && len(all) == 1 {
-		cells = all[0]
+	cells := f.Form.Split(row)
+	if cells == nil {
+		cells = []string{row}
 	}
 	return append(cells, make([]string, max(0, len(f.Form.Columns)-len(cells)))...)
 }

@@ -3,6 +3,7 @@ package importer
 import (
 	"fmt"
 	"math"
+	"strconv"
 )
 
 // A band is a range of ratings that all usual scales either include or exclude.
@@ -36,16 +37,52 @@ type ratingBand struct {
 // scale is the range of bands, both included, that the ratings of a file belong to.
 type scale struct{ low, high int }
 
-// scaleOf returns the smallest scale that leaves out only outliers: one rating of at least three, or at most 1 % of them.
-func scaleOf(ratings *[bands]ratingBand) scale {
-	count := func(from, to int) (n uint64) {
-		for _, b := range ratings[from:to] {
-			n += b.Count
-		}
-		return n
+// The keys of Guesses for the highest rating that is a dislike, and for the scale, which is empty if a flag has given that limit.
+const (
+	limitKey = "dislike-up-to"
+	scaleKey = "scale"
+)
+
+// String returns the scale as Guesses has it.
+func (s *scale) String() string {
+	if s == nil {
+		return ""
 	}
-	all := count(0, bands)
-	few := func(n uint64) bool { return n <= all/100 || n == 1 && all > 2 }
+	return fmt.Sprintf("%d %d", s.low, s.high)
+}
+
+// earlierScale returns the limit of earlier files, if there is one, and their scale, which is nil if any rating is taken.
+func earlierScale(earlier Guesses) (limit *float64, s *scale) {
+	if n, err := strconv.ParseFloat(earlier[limitKey], 64); err == nil {
+		limit = &n
+	}
+	s = new(scale)
+	if _, err := fmt.Sscan(earlier[scaleKey], &s.low, &s.high); err != nil || s.low < 0 || s.low > s.high || s.high >= bands {
+		s = nil
+	}
+	return limit, s
+}
+
+// ratingBands summarizes the ratings of a file.
+type ratingBands [bands]ratingBand
+
+// count returns the number of ratings in the bands [from, to).
+func (r *ratingBands) count(from, to int) (n uint64) {
+	for _, b := range r[from:to] {
+		n += b.Count
+	}
+	return n
+}
+
+// few reports whether n ratings are outliers: one of at least three, or at most 1 % of them.
+func (r *ratingBands) few(n uint64) bool {
+	all := r.count(0, bands)
+	return n <= all/100 || n == 1 && all > 2
+}
+
+// scaleOf returns the smallest scale that leaves out only outliers.
+func scaleOf(ratings *ratingBands) scale {
+	count, few := ratings.count, ratings.few
 	s := scale{low: negative, high: upToOne}
 	// Thumbs have ratings up and down. Without both, a higher rating shows that the others are stars.
 	if count(negative, upToOne) == 0 || ratings[upToOne].Count == 0 {

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"math/rand/v2"
@@ -60,8 +61,12 @@ type Survey struct {
 	// Aliases are the names that an import of the file leaves, and Probes those that an earlier import of it may have left.
 	Aliases, Probes []string
 
-	ratings [bands]ratingBand
-	scale   *scale // nil: any rating is taken
+	// Warnings are sentences about ratings that alone would be read differently.
+	Warnings []string
+
+	ratings ratingBands
+	limit   float64 // the highest rating that is a dislike
+	scale   *scale  // nil: any rating is taken
 	now     time.Time
 	timed   uint64
 	ages    [40 * ageSteps]uint64 // by the logarithm of the age in seconds
@@ -80,8 +85,7 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			e, err = f.event(row)
 		}
 		if errors.Is(err, io.EOF) {
-			s.settleRatings(f.Mapping)
-			return s, nil
+			return s, s.settleRatings(f.Mapping)
 		} else if err != nil {
 			bad, ok := errors.AsType[*table.RowError](err)
 			if !ok {
@@ -128,11 +132,39 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 	}
 }
 
-// settleRatings finds the scale, and counts the ratings outside of it as refused. With a limit from the user, no scale is needed.
-func (s *Survey) settleRatings(m *Mapping) {
-	if m.has(Rating) && m.choices.DislikeUpTo == nil {
-		s.scale = new(scaleOf(&s.ratings))
+// settleRatings finds the scale and the limit. A short file need not show its whole scale, so those of earlier files hold. The
+// error is a *ColumnError if the ratings exceed that scale.
+func (s *Survey) settleRatings(m *Mapping) error {
+	if !m.has(Rating) {
+		return nil
 	}
+	limit, kept := earlierScale(m.choices.Earlier)
+	switch {
+	case m.choices.DislikeUpTo != nil:
+		limit = m.choices.DislikeUpTo
+	case limit == nil:
+		s.scale = new(scaleOf(&s.ratings))
+	case kept != nil && !s.ratings.few(s.ratings.count(0, kept.low)+s.ratings.count(kept.high+1, bands)):
+		s.refuseOutliers(m)
+		return columnError("the ratings are from %v to %v, which is another scale than that of earlier files, where a dislike is a rating up to %v; pass --dislike-up-to with the limit for this file",
+			s.MinRating, s.MaxRating, *limit)
+	default:
+		s.scale = kept
+	}
+	s.refuseOutliers(m)
+	s.limit = dislikeLimit(s.MinRating, s.MaxRating)
+	if limit == nil {
+		return nil
+	}
+	if m.choices.DislikeUpTo == nil && s.scale != nil && s.limit != *limit && s.Events > 0 {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("a dislike is a rating up to %v, as in earlier files; for this file alone the limit would be %v (--dislike-up-to)", *limit, s.limit))
+	}
+	s.limit = *limit
+	return nil
+}
+
+// refuseOutliers counts the ratings outside of the scale as refused, and finds the range of the others.
+func (s *Survey) refuseOutliers(m *Mapping) {
 	for i, b := range s.ratings {
 		switch {
 		case b.Count == 0:

@@ -47,10 +47,7 @@ func (m *Mapping) Types(s *Survey, declared map[string]api.SignalType) Types {
 			use(value)
 		}
 	case m.has(Rating):
-		t.dislikeUpTo = dislikeLimit(s.MinRating, s.MaxRating)
-		if m.choices.DislikeUpTo != nil {
-			t.dislikeUpTo = *m.choices.DislikeUpTo
-		}
+		t.dislikeUpTo = s.limit
 		if s.MaxRating > t.dislikeUpTo {
 			use(typeRating)
 		}

@@ -67,6 +67,8 @@ type Job struct {
 	Feed bool
 	// Nested says that items have their attributes in the field attrs.
 	Nested bool
+	// Merge says that the lines are items whose attributes are JSON Merge Patches. It needs an empty Source.
+	Merge bool
 
 	// Patience is how long the load may fail without any progress. 0: DefaultPatience; negative: forever.
 	Patience time.Duration

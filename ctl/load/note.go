@@ -21,8 +21,13 @@ func Note(ctx context.Context, c *client.Client, job Job) (string, error) {
 // SetNote stores a text of at most api.MaxMarkBytes as the mark of a source of empty lines, so it is deleted with job.Collection.
 // It writes nothing if Note returns that text already, or if the cluster cannot store positions. Errors: those of package client.
 func SetNote(ctx context.Context, c *client.Client, job Job, text string) error {
+	return UpdateNote(ctx, c, job, func(string) string { return text })
+}
+
+// UpdateNote is SetNote with a text that depends on the stored one. It calls update again if another load has changed the note.
+func UpdateNote(ctx context.Context, c *client.Client, job Job, update func(stored string) string) error {
 	job = job.withDefaults()
-	err := updateMark(ctx, c, job.retrier(), job.Collection, job.Source, func(api.Source) string { return text })
+	err := updateMark(ctx, c, job.retrier(), job.Collection, job.Source, func(old api.Source) string { return update(old.Mark) })
 	if unsupported(err) {
 		return nil
 	}

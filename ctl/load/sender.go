@@ -251,6 +251,9 @@ func (s *sender) query() url.Values {
 	if s.job.Nested {
 		query.Set("attrs", "nested")
 	}
+	if s.job.Merge {
+		query.Set("merge", "true")
+	}
 	return query
 }
 

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 // splitter divides delimited text into cells. Unlike encoding/csv, it accepts CR as a line ending, keeps the raw text,
 // does not allocate, and confines a stray quote to its line.
 type splitter struct {
+	dialect
 	delimiter byte
 	cells     []cell
 	unescaped []byte
@@ -25,26 +27,34 @@ func (s *splitter) split(b []byte) (end int, multiline bool, problem string) {
 		start := i
 		i = s.skipPadding(b, i)
 		c := cell{padded: i > start}
-		opens := i < len(b) && b[i] == '"'
+		opens := i < len(b) && b[i] == s.quote && s.quote != 0
 		if opens {
-			if closing, plain := closingQuote(b, i+1); closing >= 0 {
+			if closing, plain := s.closingQuote(b, i+1); closing >= 0 {
 				if after := s.skipPadding(b, closing+1); after == len(b) || s.endsCell(b[after]) {
 					c.text, i, c.quoted = b[i+1:closing], after, true
 					if !plain {
 						multiline = multiline || lineEnd(c.text) < len(c.text)
-						c.text = s.unescape(c.text)
+						c.text = s.unescape(c.text, true)
 					}
 				}
 			}
 		}
 		if !c.quoted {
-			for start = i; i < len(b) && !s.endsCell(b[i]); {
-				i++
+			escaped := false
+			for start = i; i < len(b) && !s.endsCell(b[i]); i++ {
+				if b[i] == '\\' && s.backslash && i+1 < len(b) {
+					i, escaped = afterLineEnd(b, i+1)-1, true
+				}
 			}
 			c.text = bytes.TrimSpace(b[start:i])
 			// Programs write tab-separated text without quoting. Elsewhere only a pair, as in "Weird Al" Yankovic, is text.
-			if opens && s.delimiter != '\t' && (bytes.Count(c.text, []byte(`"`))%2 == 1 || c.text[len(c.text)-1] == '"') {
+			if opens && (s.delimiter != '\t' || bytes.Contains(c.text, []byte{'\\', s.quote})) &&
+				(bytes.Count(c.text, []byte{s.quote})%2 == 1 || c.text[len(c.text)-1] == s.quote) {
 				return lineEnd(b), false, fmt.Sprintf("cell %d has a stray quote; close it, and double each quote within a quoted cell", len(s.cells)+1)
+			}
+			if escaped {
+				multiline = multiline || lineEnd(b[start:i]) < i-start
+				c.text = bytes.TrimSpace(s.unescape(b[start:i], false))
 			}
 		}
 		if len(s.cells) == maxColumns {
@@ -66,45 +76,12 @@ func (s *splitter) skipPadding(b []byte, i int) int {
 	return i
 }
 
-// closingQuote returns the index of the first quote from i on that is not doubled, or -1. The text before it is plain
-// if it has no quotes and no line breaks.
-func closingQuote(b []byte, i int) (index int, plain bool) {
-	for plain = true; i < len(b); i++ {
-		switch b[i] {
-		case '"':
-			if i+1 == len(b) || b[i+1] != '"' {
-				return i, plain
-			}
-			i, plain = i+1, false
-		case '\r', '\n':
-			plain = false
-		}
-	}
-	return -1, false
-}
-
-// unescape undoubles quotes and turns each line ending into LF.
-func (s *splitter) unescape(text []byte) []byte {
-	start := len(s.unescaped)
-	for i := 0; i < len(text); i++ {
-		c := text[i]
-		switch c {
-		case '"':
-			i++
-		case '\r':
-			c, i = '\n', afterLineEnd(text, i)-1
-		}
-		s.unescaped = append(s.unescaped, c)
-	}
-	return s.unescaped[start:]
-}
-
 // delimited reads the records of a CSV or TSV file.
 type delimited struct {
 	window
 	splitter
 	charset *charset
-	unguard bool
+	opts    *Options
 	header  []string // The cells of the header as the file has them, or nil.
 	columns []*column
 	units   int // The line of a second header row, or 0.
@@ -112,7 +89,7 @@ type delimited struct {
 
 func (d *delimited) lookAhead() source {
 	c := *d
-	c.window, c.splitter = d.preview(), splitter{delimiter: d.delimiter}
+	c.window, c.splitter = d.preview(), splitter{delimiter: d.delimiter, dialect: d.dialect}
 	return &c
 }
 
@@ -134,13 +111,19 @@ func (d *delimited) scan() (record, error) {
 	if end > MaxRow {
 		return record{}, d.refuseLongLine(b)
 	}
+	if d.columns != nil && (problem != "" || len(d.cells) != len(d.columns) && !isComment(b)) {
+		if flags, whole := d.otherDialect(within, problem != ""); flags != "" {
+			problem = cmp.Or(problem, fmt.Sprintf("the row has %d cells, but there are %d columns", len(d.cells), len(d.columns)))
+			end, multiline, problem = whole, false, problem+"; with "+flags+" the row fits"
+		}
+	}
 	d.advance(afterLineEnd(b, end))
 	raw, converted, err := d.charset.decode(line, b[:end], b)
 	if err != nil {
 		return record{}, err
 	}
 	if multiline && d.enclosesRows(raw) {
-		problem = "a quoted cell encloses lines that look like rows; remove the stray quotes at its ends"
+		problem = "a quoted cell encloses lines that look like rows; remove the stray quotes at its ends, or pass --quote none if all quotes are text"
 	}
 	if problem != "" {
 		return record{}, refuse(line, raw, problem)
@@ -148,7 +131,7 @@ func (d *delimited) scan() (record, error) {
 	if converted {
 		d.split(raw)
 	}
-	if d.unguard {
+	if d.opts.Unguard {
 		for i := range d.cells {
 			d.cells[i].removeGuards()
 		}
@@ -162,7 +145,7 @@ func (d *delimited) pairsStrayQuotes(raw []byte) bool {
 	if len(d.cells) == len(d.columns) {
 		return false
 	}
-	second, s := raw[afterLineEnd(raw, lineEnd(raw)):], splitter{delimiter: d.delimiter}
+	second, s := raw[afterLineEnd(raw, lineEnd(raw)):], splitter{delimiter: d.delimiter, dialect: d.dialect}
 	_, _, problem := s.split(second[:lineEnd(second)])
 	return problem == "" && len(s.cells) == len(d.columns) && len(d.columns) > 1
 }

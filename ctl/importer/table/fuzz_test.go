@@ -18,11 +18,16 @@ func FuzzReader(f *testing.F) {
 		f.Add([]byte("a;b\n\"[1, 2e3]\";1\n13/04/2025 2:30 PM +02;x\n['a'];\n1743690600,5"), uint8(i+1))
 		f.Add([]byte(`{"a":[1]}`+"\n"+`{"a":"Thu Apr 3 14:30:00 2025"}`+"\n"+`{"a":-1e9}`), uint8(i+1))
 	}
+	f.Add([]byte(`{"a":{"b":["x"]}}`), uint8(0))
+	f.Add([]byte("a,b\n'x\\'y',\\\r\nz\n"), uint8(0x50))
 	f.Fuzz(func(t *testing.T, file []byte, choice uint8) {
-		r, err := Open(bytes.NewReader(file), "f", Options{Unguard: choice > 127})
+		r, err := Open(bytes.NewReader(file), "f", Options{
+			Unguard: choice > 127, Quote: []string{"", "single", "none", "double"}[choice>>4&3], Escape: []string{"", "backslash"}[choice>>6&1],
+		})
 		if err != nil {
 			return
 		}
+		r.Find("a.b.0")
 		if i, columns := int(choice%16)-1, r.Describe().Columns; i >= 0 && i < len(types) && len(columns) > 0 {
 			if err := r.SetType(columns[0].Name, types[i]); err != nil {
 				t.Fatal(err)

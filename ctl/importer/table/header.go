@@ -32,9 +32,8 @@ type shape struct {
 	beforeEmpty bool
 }
 
-func shapes(w window, delimiter byte, fromLine int) []shape {
+func shapes(w window, s splitter, fromLine int) []shape {
 	var rows []shape
-	s := splitter{delimiter: delimiter}
 	for len(rows) < layoutRows {
 		b, err := w.rest()
 		if err != nil {
@@ -128,7 +127,7 @@ func findHeader(rows []shape) int {
 func findLayout(w window, candidates string, opts Options) (delimiter byte, header shape) {
 	best := -1.0
 	for _, d := range []byte(candidates) {
-		rows := shapes(w.preview(), d, opts.HeaderLine)
+		rows := shapes(w.preview(), splitter{delimiter: d, dialect: dialectOf(opts.Quote, opts.Escape)}, opts.HeaderLine)
 		if len(rows) == 0 {
 			continue
 		}
@@ -194,7 +193,8 @@ func (r *Reader) openDelimited(w window) error {
 	case head.line == 0:
 		return errEmpty
 	}
-	d := &delimited{window: w, splitter: splitter{delimiter: delimiter}, charset: r.charset, unguard: r.opts.Unguard}
+	d := &delimited{window: w, splitter: splitter{delimiter: delimiter, dialect: dialectOf(r.opts.Quote, r.opts.Escape)}, charset: r.charset, opts: &r.opts}
+	r.desc.Quote, r.desc.Escape = r.opts.Quote, r.opts.Escape
 	r.source, r.delimiter = d, delimiter
 	r.desc.Format, r.desc.Delimiter = "csv", string(delimiter)
 	if delimiter == '\t' {
@@ -256,6 +256,9 @@ func (r *Reader) readHeader(d *delimited, head shape) error {
 	if head.values > 0 && !head.usual && r.opts.HeaderLine == 0 {
 		return fmt.Errorf("line %d: %s looks like data, not like a header; name the columns with --header, or give the header's line with --header-line",
 			rec.line, excerpt(rec.raw))
+	}
+	if i := slices.IndexFunc(rec.cells, cell.inSingleQuotes); i >= 0 && r.opts.Quote == "" {
+		return fmt.Errorf("line %d: the name %s %w", rec.line, excerpt(rec.cells[i].text), errSingleQuotes)
 	}
 	for _, c := range rec.cells {
 		d.header = append(d.header, string(c.text))

@@ -18,6 +18,12 @@ type column struct {
 	mark    byte   // The decimal mark, or 0 while it is unknown.
 	order   string // The order of dates, or empty while it is unknown.
 	seen    evidence
+
+	kept      bool   // The type is that of earlier values.
+	inherited string // The flag and the value that the column has from earlier files, if any.
+
+	within *column // The column whose JSON has this one, or nil.
+	path   string  // The place in that JSON.
 }
 
 // example is the first cell of its kind in a column.
@@ -31,6 +37,9 @@ func (e *example) keep(line int, text []byte) {
 		*e = example{line, string(text[:min(len(text), 2*maxTimeLength)])}
 	}
 }
+
+// or returns e, or other if e is none.
+func (e example) or(other example) example { return cmp.Or(e, other) }
 
 func (e example) String() string {
 	return fmt.Sprintf("%s on line %d", excerpt([]byte(e.text)), e.line)
@@ -57,6 +66,12 @@ type evidence struct {
 	dayFirst, monthFirst        example
 	eitherOrder                 example
 	notTime, noOffset           example
+	separator                   byte // That of the dates whose spelling does not show their order, or 0.
+
+	code                codeEvidence
+	singles             int // Cells in single quotes.
+	single, escaped     example
+	bareQuote, inQuotes example // A cell with a quote as text, and a quoted cell.
 }
 
 func (e *evidence) add(line int, c *cell, opts *Options) {
@@ -67,6 +82,7 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 		return
 	}
 	e.values++
+	e.addQuoting(line, c)
 	amount, priced := withoutCurrency(text)
 	switch {
 	case c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, amount):
@@ -82,6 +98,21 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	e.addTime(line, text, opts)
 }
 
+func (e *evidence) addQuoting(line int, c *cell) {
+	switch {
+	case c.quoted:
+		e.inQuotes.keep(line, c.text)
+	case c.inSingleQuotes():
+		e.singles++
+		e.single.keep(line, c.text)
+	case bytes.IndexByte(c.text, '"') >= 0:
+		e.bareQuote.keep(line, c.text)
+	}
+	if c.hasEscape() {
+		e.escaped.keep(line, c.text)
+	}
+}
+
 func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
 	var a, b [maxTimeLength]byte
 	point, byPoint := appendNumber(a[:0], text, '.')
@@ -94,6 +125,7 @@ func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
 		return false
 	}
 	e.numbers++
+	e.code.add(line, text)
 	if bytes.HasSuffix(text, []byte(".0")) || bytes.Contains(text, []byte("E+")) {
 		e.fractional.keep(line, text)
 	}
@@ -135,6 +167,9 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 	if d.order == "ymd" && d.separator == '-' {
 		e.isoDates++
 	}
+	if d.order == "" {
+		e.separator = d.separator
+	}
 	if !d.hasOffset {
 		e.noOffset.keep(line, text)
 	}
@@ -168,14 +203,14 @@ func (e *evidence) order() string {
 	return ""
 }
 
-// infer returns the type that fits every value.
-func (e *evidence) infer(mark byte) Type {
+// infer returns the type that fits every value of the named column.
+func (e *evidence) infer(name string, mark byte) Type {
 	switch n := e.values; {
 	case n == 0 && e.words:
 		return Text
 	case n == 0:
 		return Empty
-	case e.priced.line > 0:
+	case e.priced.line > 0, e.code.areCodes(name):
 	case e.point == n && mark != ',', e.comma == n && mark != '.':
 		return Number
 	case e.booleans == n:
@@ -191,7 +226,7 @@ func (e *evidence) infer(mark byte) Type {
 func (r *Reader) settle() {
 	marks, orders := map[byte]bool{}, map[string]bool{}
 	for _, c := range r.columns {
-		if r.delimiter != 0 && c.seen.infer(0) == Number {
+		if r.delimiter != 0 && c.seen.infer(c.Name, 0) == Number {
 			marks[c.seen.mark()] = true
 		}
 		if c.seen.times == c.seen.values && c.seen.dates > 0 {
@@ -226,8 +261,9 @@ func (r *Reader) settle() {
 			c.mark = mark
 		}
 		c.order = cmp.Or(r.opts.DateOrder, c.seen.order(), order)
+		r.inherit(c)
 		if c.Type == Empty {
-			c.Type = c.seen.infer(c.mark)
+			c.Type = c.seen.infer(c.Name, c.mark)
 		}
 	}
 }
@@ -238,6 +274,8 @@ func (r *Reader) ambiguity(c *column) error {
 	var at example
 	var err error
 	switch {
+	case e.singles > 0 && e.singles == e.values && c.Type != Skip && r.opts.Quote == "":
+		return fmt.Errorf("line %d: each value of column %q, such as %s, %w", e.single.line, c.Name, excerpt([]byte(e.single.text)), errSingleQuotes)
 	case c.Type == Number && c.mark == 0 && e.eitherMark.line > 0:
 		at = e.eitherMark
 		probe := *c
@@ -260,6 +298,9 @@ func (r *Reader) ambiguity(c *column) error {
 // explain words the failure of a cell.
 func (c *column) explain(text []byte, err error) string {
 	reason := fmt.Sprintf("column %q: %s %v", c.Name, excerpt(text), err)
+	if c.kept {
+		reason += ", unlike the earlier values of the column"
+	}
 	if !c.chosen {
 		reason += "; --text " + flagValue(c.Name) + " keeps the column as text"
 	}
@@ -274,8 +315,17 @@ func (c *column) notes(opts *Options) []string {
 	if c.renamed && c.Type != Skip {
 		add("A column whose name is missing or repeated is named %q.", c.Name)
 	}
+	if c.inherited != "" && (c.Type == Number || c.Type == Time || c.Type == Date) {
+		add("Column %q is read with %s, like earlier files.", c.Name, c.inherited)
+	}
 	inferredText := c.Type == Text && !c.chosen
 	switch {
+	case c.kept:
+		add("Column %q has the type %s, like its earlier values; --text, --number and --list choose another.", c.Name, c.Type)
+	case inferredText && e.numbers == e.values && e.code.areCodes(c.Name):
+		add("Column %q is text because %s looks like a code; --number %s reads numbers.", c.Name, e.code.first, name)
+	case c.Type == Number && !c.chosen && e.code.first.line > 0 && !e.code.measured:
+		add("Column %q has numbers such as %s; --text %s keeps them as codes.", c.Name, e.code.first, name)
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
 		add("Column %q is text because %s is not a number; --number %s reads numbers and refuses such rows.", c.Name, e.notNumber, name)
 	case inferredText && e.numbers == e.values && e.priced.line > 0:

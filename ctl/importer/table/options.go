@@ -14,6 +14,8 @@ type Options struct {
 	Format    string // --format: csv, tsv, json or ndjson.
 	Delimiter string // --delimiter: one ASCII character, or "tab".
 	Encoding  string // --encoding: for example utf-8, utf-16le or windows-1252.
+	Quote     string // --quote: double, single or none.
+	Escape    string // --escape: backslash or none.
 
 	// HeaderLine (--header-line) is the line of the column names, counted from 1.
 	HeaderLine int
@@ -32,10 +34,13 @@ type Options struct {
 	Text          []string // --text: columns that stay text.
 	Numbers       []string // --number: columns of numbers. A row with any other value in them is refused.
 	Lists         []string // --list: columns whose cells are lists of text.
-	ListSeparator string   // --list-separator: "|" if empty.
+	ListSeparator string   // --list-separator: if empty, that of earlier files, or "|".
 
 	// Unguard (--unguard) removes the apostrophe that protects a cell such as '=1+1 from being run as a formula.
 	Unguard bool
+
+	// Earlier has the values of the guesses about earlier files by Guess.Key. They decide what this file leaves open.
+	Earlier map[string]string
 
 	zoneGiven bool
 }
@@ -44,13 +49,16 @@ type Options struct {
 func (o *Options) normalize() error {
 	o.Format = strings.Replace(strings.ToLower(o.Format), "jsonl", "ndjson", 1)
 	o.DateOrder, o.TimeUnit = strings.ToLower(o.DateOrder), strings.ToLower(o.TimeUnit)
-	characters := map[string]string{"tab": "\t", `\t`: "\t", "comma": ",", "semicolon": ";", "point": "."}
+	characters := map[string]string{"tab": "\t", `\t`: "\t", "comma": ",", "semicolon": ";", "point": ".", `"`: "double", "'": "single", `\`: "backslash"}
+	o.Quote, o.Escape = cmp.Or(characters[o.Quote], o.Quote), cmp.Or(characters[o.Escape], o.Escape)
 	o.Delimiter, o.Decimal = cmp.Or(characters[o.Delimiter], o.Delimiter), cmp.Or(characters[o.Decimal], o.Decimal)
 	for _, f := range []struct {
 		flag, value string
 		allowed     []string
 	}{
 		{"--format", o.Format, []string{"csv", "tsv", "json", "ndjson"}},
+		{"--quote", o.Quote, []string{"double", "single", "none"}},
+		{"--escape", o.Escape, []string{"backslash", "none"}},
 		{"--decimal", o.Decimal, []string{".", ","}},
 		{"--date-order", o.DateOrder, []string{"dmy", "mdy", "ymd"}},
 		{"--time-unit", o.TimeUnit, []string{"s", "ms", "us", "ns", "excel"}},
@@ -69,6 +77,6 @@ func (o *Options) normalize() error {
 		o.Delimiter = cmp.Or(o.Delimiter, "\t")
 	}
 	o.zoneGiven = o.Location != nil
-	o.Location, o.ListSeparator = cmp.Or(o.Location, time.UTC), cmp.Or(o.ListSeparator, "|")
+	o.Location, o.ListSeparator = cmp.Or(o.Location, time.UTC), cmp.Or(o.ListSeparator, o.Earlier["list-separator"], "|")
 	return nil
 }

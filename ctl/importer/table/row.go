@@ -37,6 +37,8 @@ type Description struct {
 	Gzip       bool     `json:"gzip,omitempty"`
 	Encoding   string   `json:"encoding"`
 	Delimiter  string   `json:"delimiter,omitempty"`
+	Quote      string   `json:"quote,omitempty"`  // As Options.Quote.
+	Escape     string   `json:"escape,omitempty"` // As Options.Escape.
 	Decimal    string   `json:"decimal,omitempty"`
 	HeaderLine int      `json:"header_line,omitempty"` // Zero if the file has no header.
 	Columns    []Column `json:"columns"`               // For JSON, the members that occur in the look-ahead.

@@ -14,6 +14,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 const (
@@ -64,6 +66,10 @@ type Reader struct {
 	delimiter byte // Zero for JSON.
 	source    source
 	columns   []*column
+	paths     []*column // The columns that lie within others.
+
+	nested      jsontext.Decoder // Reads the cells in which paths lie.
+	nestedInput bytes.Buffer
 
 	started bool
 	err     error  // The final error.
@@ -122,6 +128,7 @@ func (r *Reader) open(in io.Reader) error {
 		return err
 	}
 	r.settle()
+	r.quotingNotes()
 	return r.applyTypes()
 }
 
@@ -174,7 +181,9 @@ func (r *Reader) Describe() Description {
 	d := r.desc
 	d.Encoding, d.Columns, d.Notes = cmp.Or(r.charset.name, nameUTF8), []Column{}, slices.Clone(d.Notes)
 	for _, c := range r.columns {
-		if !c.renamed || c.Type != Empty {
+		if c.within != nil {
+			d.Notes = append(d.Notes, c.notes(&r.opts)...)
+		} else if !c.renamed || c.Type != Empty {
 			d.Columns, d.Notes = append(d.Columns, c.Column), append(d.Notes, c.notes(&r.opts)...)
 		}
 	}
@@ -182,7 +191,8 @@ func (r *Reader) Describe() Description {
 }
 
 // Find returns the name of the column that matches the earliest of the given names. An exact match is preferred;
-// otherwise letter case, spaces, hyphens and underscores are ignored, so user_id finds userId and "User ID".
+// otherwise letter case, spaces, hyphens and underscores are ignored, so user_id finds userId and "User ID". A name that no
+// column has may be a path into the JSON of a column, such as properties.sku, which then becomes a column.
 func (r *Reader) Find(names ...string) (string, bool) {
 	for _, name := range names {
 		if c := r.find(name); c != nil {
@@ -193,6 +203,13 @@ func (r *Reader) Find(names ...string) (string, bool) {
 }
 
 func (r *Reader) find(name string) *column {
+	if c := r.findNamed(name); c != nil {
+		return c
+	}
+	return r.findPath(name)
+}
+
+func (r *Reader) findNamed(name string) *column {
 	loose := looseName(name)
 	for _, matches := range []func(*column) bool{
 		func(c *column) bool { return c.Name == name },
@@ -225,7 +242,8 @@ func (r *Reader) SetType(name string, t Type) error {
 }
 
 // Next returns the next row, or io.EOF after the last. After a *RowError the caller may go on; any other error is final.
-// The first call fails if the look-ahead leaves the values of a column ambiguous.
+// With a *RowError, the row has the fields that could be read, if any. The first call fails if the look-ahead leaves the
+// values of a column ambiguous.
 func (r *Reader) Next() (Row, error) {
 	if !r.started {
 		r.started = true
@@ -245,17 +263,23 @@ func (r *Reader) Next() (Row, error) {
 		return r.fail(err)
 	}
 	r.cells, r.fields, r.values = rec.cells, r.fields[:0], r.values[:0]
+	for _, c := range r.paths {
+		if nested, ok := r.nestedCell(c, r.cells); ok {
+			rec.cells = append(rec.cells, nested)
+		}
+	}
+	var refusal error
 	for i := range rec.cells {
 		c := &rec.cells[i]
 		f := Field{Name: c.column.Name, Text: c.text}
-		if err := r.convert(&f, c); err != nil {
-			return Row{}, refuse(rec.line, rec.raw, c.column.explain(c.text, err))
+		if err := r.convert(&f, c); err != nil && refusal == nil {
+			refusal = refuse(rec.line, rec.raw, c.column.explain(c.text, err))
 		}
 		if f.JSON != nil {
 			r.fields = append(r.fields, f)
 		}
 	}
-	return Row{Line: rec.line, Raw: rec.raw, Fields: r.fields}, nil
+	return Row{Line: rec.line, Raw: rec.raw, Fields: r.fields}, refusal
 }
 
 // Cells returns the filled cells of the row that Next has just returned, as they are written and with those of skipped columns.

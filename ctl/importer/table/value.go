@@ -12,13 +12,14 @@ import (
 
 // The errors continue a sentence that begins with the value.
 var (
-	errNotNumber  = errors.New("is not a number")
-	errCode       = errors.New("would not keep its digits as a number")
-	errEitherMark = errors.New(`can have a decimal mark or a thousands separator; choose with --decimal . or --decimal ,`)
-	errNotBoolean = errors.New("is neither true nor false")
-	errNotDate    = errors.New("is not a date")
-	errNotScalar  = errors.New("is an object or an array, where text is expected")
-	errNotVector  = errors.New("is not a list of numbers")
+	errNotNumber    = errors.New("is not a number")
+	errCode         = errors.New("would not keep its digits as a number")
+	errEitherMark   = errors.New(`can have a decimal mark or a thousands separator; choose with --decimal . or --decimal ,`)
+	errNotBoolean   = errors.New("is neither true nor false")
+	errNotDate      = errors.New("is not a date")
+	errNotScalar    = errors.New("is an object or an array, where text is expected; name a value within it by a path, such as user.id")
+	errSingleQuotes = errors.New("is in single quotes; pass --quote single, or --quote double if they are text")
+	errNotVector    = errors.New("is not a list of numbers")
 )
 
 // convert sets the value of f from a cell. It leaves f.JSON nil if the cell has no value.
@@ -27,7 +28,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	if col.Type == Empty && !IsMissing(text) {
 		var e evidence
 		e.add(1, c, &r.opts)
-		col.Type = e.infer(col.mark)
+		col.Type = e.infer(col.Name, col.mark)
 	}
 	out := r.values
 	var err error
@@ -53,8 +54,11 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case IsMissing(text):
 		return nil
 	case t == Number:
-		if col.chosen {
+		if col.chosen || col.kept {
 			text, _ = withoutCurrency(text)
+		}
+		if !col.chosen && col.seen.code.rejects(col.Name, text) {
+			return errCode
 		}
 		out, err = r.appendQuantity(out, col, text)
 	case t == Boolean:

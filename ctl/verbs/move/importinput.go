@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// tableInput is the file of an import. A file of signals is read more than once.
+// tableInput is the file of an import. It is read more than once.
 type tableInput struct {
 	name string
 	size int64 // -1 while it is unknown
@@ -53,13 +53,10 @@ func openTableInput(f *kit.Factory, path string) (*tableInput, error) {
 	return in, nil
 }
 
-// first returns the bytes for the first pass. If again is set, a stream is copied to a temporary file as it is read.
-func (in *tableInput) first(again bool) (_ io.Reader, err error) {
-	switch {
-	case in.stream == nil:
+// first returns the bytes for the first pass. A stream is copied to a temporary file as it is read.
+func (in *tableInput) first() (_ io.Reader, err error) {
+	if in.stream == nil {
 		return io.NewSectionReader(in.file, 0, in.size), nil
-	case !again:
-		return in.stream, nil
 	}
 	in.spool, err = os.CreateTemp("", "tidalctl-import-")
 	if err != nil {

@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/importer"
+	tabular "github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -41,6 +43,11 @@ type importRun struct {
 	plan    importer.Plan
 	earlier api.Source // the import that this one continues; zero: there is none
 	answer  importAnswer
+
+	catalog    *importer.Catalog    // nil if the file has signals
+	comparison *importer.Comparison // nil unless the file has items that were compared with the collection
+	kept       map[string]tabular.Type
+	guesses    importer.Guesses // those of earlier files and of this one
 }
 
 // run understands the file, shows the preview, and imports the file if that is confirmed.
@@ -75,50 +82,68 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 		}
 		summary = ctl.Lines()
 	}
-	if err := f.Confirm(ctx, t.yes, fmt.Sprintf("Import the %s into %q?", t.kind, t.choices.Collection), summary); err != nil {
-		return err
+	deletes := r.comparison != nil && len(r.comparison.Missing) > 0
+	if deletes {
+		err = r.confirmDeletion(ctx, summary)
+	} else {
+		err = f.Confirm(ctx, t.yes || t.confirmed != "", r.question(), summary)
 	}
-	if err := r.send(ctx, path); err != nil {
+	if err == nil {
+		err = r.send(ctx, path)
+	}
+	if err == nil && deletes {
+		err = r.deleteMissing(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	return f.Finish(importDocument(r.answer))
 }
 
-// understand reads the beginning of the file, or all of a file of signals, and plans the import. It changes nothing.
+func (r *importRun) question() string {
+	question := fmt.Sprintf("Import the %s into %q", r.kind, r.choices.Collection)
+	if c := r.comparison; c != nil && c.Losing > 0 {
+		question += ", and drop attributes of " + words.Plural(c.Losing, "item")
+	}
+	return question + "?"
+}
+
+// understand reads the whole file, compares it with the collection, and plans the import. It changes nothing.
 func (r *importRun) understand(ctx context.Context) error {
-	bytes, err := r.in.first(r.kind == importer.Signals)
-	if err != nil {
+	if err := r.open(ctx); err != nil {
 		return err
 	}
-	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
-	r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
+	rows, err := r.file.Sample(sampleRows)
 	if err != nil {
 		return r.unreadable(err)
 	}
-	rows, bad, err := r.file.Sample(sampleRows)
-	if err != nil {
-		return r.unreadable(err)
+	r.meter.start(r.f, "phase 1 of 2, checking")
+	if r.kind == importer.Signals {
+		r.survey, err = r.file.Survey(time.Now())
+	} else {
+		r.catalog, err = r.file.Catalog()
 	}
+	if r.meter.clear(); err != nil {
+		return err
+	}
+	var warnings []string
+	if r.kind == importer.Items {
+		warnings, err = r.checkCatalog(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	// The plan replaces all settings, so it must not start from those before a long survey.
 	have, err := r.settings(ctx)
 	if err != nil {
 		return err
 	}
-	if r.kind == importer.Signals {
-		r.meter.start(r.f, "phase 1 of 2, checking")
-		r.survey, err = r.file.Survey(time.Now())
-		if r.meter.clear(); err != nil {
-			return err
-		}
-		// The plan replaces all settings, so it must not start from those before a long survey.
-		have, err = r.settings(ctx)
-		if err != nil {
-			return err
-		}
+	if r.survey != nil {
 		var declared map[string]api.SignalType
 		if have != nil {
 			declared = have.Signals
 		}
-		r.types, bad = r.file.Types(r.survey, declared), r.survey.FirstRefused
+		r.types = r.file.Types(r.survey, declared)
 	}
 	r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife)
 	if err != nil {
@@ -129,21 +154,90 @@ func (r *importRun) understand(ctx context.Context) error {
 			return err
 		}
 	}
-	r.answer = r.describe(rows, bad)
-	if r.survey != nil {
-		return r.checkItems(ctx)
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
 	}
-	return nil
+	sample, err := file.Preview(r.types, previewRows)
+	if err != nil {
+		return err
+	}
+	var contradictions []string
+	r.guesses, contradictions = r.choices.Earlier.With(r.file.Guesses(r.survey, r.types))
+	r.answer = r.describe(rows, sample, append(warnings, contradictions...))
+	if r.survey == nil {
+		return nil
+	}
+	if err := r.checkOverlap(ctx); err != nil {
+		return err
+	}
+	return r.checkItems(ctx)
 }
 
-// reopen begins another pass over a file of signals.
+// open begins the first pass. The file is read as the earlier files of the collection were.
+func (r *importRun) open(ctx context.Context) error {
+	have, err := r.settings(ctx)
+	if err == nil && have != nil {
+		r.choices.Earlier, err = importer.StoredGuesses(ctx, r.client, r.choices.Collection, r.kind)
+	}
+	if err != nil {
+		return err
+	}
+	bytes, err := r.in.first()
+	if err != nil {
+		return err
+	}
+	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
+	r.file, err = importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
+	if err != nil {
+		return r.unreadable(err)
+	}
+	if have != nil && r.kind == importer.Items && r.file.Form().Delimiter != "" {
+		r.kept, err = r.earlierTypes(ctx, have)
+		r.file.KeepTypes(r.kept)
+	}
+	return err
+}
+
+// reopen begins another pass over the file.
 func (r *importRun) reopen(ctx context.Context) (*importer.File, error) {
 	bytes, err := r.in.second()
 	if err != nil {
 		return nil, err
 	}
 	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
-	return importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
+	file, err := importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
+	if err == nil {
+		file.KeepTypes(r.kept)
+		file.Follow(r.catalog)
+	}
+	return file, err
+}
+
+// checkOverlap warns of events in the periods of earlier files. Those files may have them too, and signals cannot be taken back.
+func (r *importRun) checkOverlap(ctx context.Context) error {
+	if r.plan.Create || r.survey.Newest.IsZero() || r.earlier.Lines >= r.survey.Events {
+		return nil
+	}
+	periods, err := r.survey.Period().Overlapping(ctx, r.client, r.choices.Collection, r.earlier.Lines > 0)
+	if err != nil || len(periods) == 0 {
+		return err
+	}
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	r.meter.start(r.f, "phase 1 of 2, comparing")
+	defer r.meter.clear()
+	t, err := file.Within(periods, r.types, r.earlier.Lines)
+	if t.Count > 0 {
+		until := slices.MaxFunc(periods, func(a, b importer.Period) int { return cmp.Compare(a.To, b.To) }).To
+		at := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
+			"%s of %s events overlap in time with those imported before, from %s to %s; an event that is in both files counts twice; the first is line %d with %q",
+			words.Count(t.Count), words.Count(r.survey.Events), at(periods[0].From), at(until), t.Line, t.Value))
+	}
+	return err
 }
 
 // findEarlier compares a file of signals with earlier imports. With --source, the user has said which one it continues.
@@ -257,22 +351,23 @@ func (r *importRun) withRemedy(err error) error {
 	return refused
 }
 
-// send declares the collection and streams the rows. It completes r.answer.
+// send prepares the collection and streams the rows. It completes r.answer.
 func (r *importRun) send(ctx context.Context, path string) error {
-	phase := "importing"
-	job := load.Job{Collection: r.choices.Collection, Nested: r.kind == importer.Items, Again: r.again, Interrupt: r.in.interrupt}
-	if r.kind == importer.Signals {
-		phase, job.Source = "phase 2 of 2, importing", cmp.Or(r.source, r.earlier.Name, load.ByContent)
-		file, err := r.reopen(ctx)
-		if err != nil {
-			return err
-		}
-		r.file, r.meter.total, job.Aliases = file, r.survey.Events, r.survey.Aliases
+	job := load.Job{Collection: r.choices.Collection, Nested: r.kind == importer.Items, Merge: r.choices.Merge, Again: r.again}
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
 	}
-	if r.plan.Declare {
-		if _, err := r.collection.Declare(ctx, r.plan.Schema); err != nil {
-			return err
-		}
+	r.file = file
+	var repeated uint64
+	if r.survey != nil {
+		job.Source, job.Aliases, r.meter.total = cmp.Or(r.source, r.earlier.Name, load.ByContent), r.survey.Aliases, r.survey.Events
+	} else {
+		repeated = r.catalog.Repeated.Count
+		r.meter.total = r.catalog.Len() + repeated
+	}
+	if err := r.prepare(ctx); err != nil {
+		return err
 	}
 
 	refused := &importer.RefusedFile{Path: cmp.Or(r.refused, refusedName(path, r.kind)), Replace: r.refused != "", Form: r.file.Form()}
@@ -289,7 +384,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		r.f.Note("warning: " + warning)
 	}
 	start := time.Now()
-	r.meter.start(r.f, phase)
+	r.meter.start(r.f, "phase 2 of 2, importing")
 	var tail importer.Tail
 	result, err := load.Run(ctx, r.client, job, tail.Lines(r.file, r.types, refuse))
 	if err == nil && result.Source != "" {
@@ -300,8 +395,28 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if err != nil {
 		return r.stopped(err, result, refused)
 	}
+	result.Applied -= min(repeated, result.Applied) // An item counts once, however many rows have its id.
 	r.answer.complete(result, refused, time.Since(start))
 	return nil
+}
+
+// prepare declares the collection, and stores what later files are compared with. It precedes the rows, so that they are also
+// compared with an import that was interrupted.
+func (r *importRun) prepare(ctx context.Context) error {
+	if r.plan.Declare {
+		if _, err := r.collection.Declare(ctx, r.plan.Schema); err != nil {
+			return err
+		}
+	}
+	if r.meter.total == 0 {
+		return nil
+	}
+	if r.survey != nil && !r.survey.Newest.IsZero() {
+		if err := r.survey.Period().Store(ctx, r.client, r.choices.Collection); err != nil {
+			return err
+		}
+	}
+	return r.guesses.Store(ctx, r.client, r.choices.Collection, r.kind)
 }
 
 // stopped explains an import that ended early.

@@ -26,9 +26,16 @@ code is then 3. The collection is created if it does not exist.`
 			Short: "Load items from a table",
 			Long: `Load an item from each row. The id is the column id, or one such as item_id, movieId or
 SKU, and stays exactly as it is written. The other columns are the attributes. Numbers
-become numbers, but 007 stays text. An item that exists is replaced.` + refused,
+become numbers, but 007 stays text. Further rows with the same id, as shops export
+them for variants and pictures, continue the item.
+
+An item that exists is replaced, and the preview names the attributes that it loses.
+--merge changes only those that the file gives. --delete-missing also deletes the items
+that the file lacks; confirm it with their number, which --dry-run shows.` + refused,
 			Example: `  tidalctl import items movies.csv --collection movies --list genres
-  tidalctl import items products.csv.gz --id-column ean --text zip --dry-run`,
+  tidalctl import items products.csv.gz --id-column ean --text zip --dry-run
+  tidalctl import items prices.csv --merge
+  tidalctl import items products.csv --delete-missing --confirm=12`,
 		}),
 		newImportTableCmd(f, importer.Signals, &cobra.Command{
 			Short: "Load events or ratings from a table, each of them once",
@@ -40,6 +47,7 @@ The cluster stores how far it has got in the file. Run the command again after a
 interruption, or after rows were appended: each event counts once.` + refused,
 			Example: `  tidalctl import signals ratings.csv --collection movies
   tidalctl import signals orders.csv --signal purchase --date-order dmy --half-life 90d
+  tidalctl import signals events.ndjson --item-column properties.product_id
   zcat events-*.ndjson.gz | tidalctl import signals - --yes`,
 		}),
 		newImportTableCmd(f, importer.Embeddings, &cobra.Command{
@@ -58,8 +66,8 @@ type tableImport struct {
 	choices  importer.Choices
 	halfLife time.Duration // 0: not given
 
-	source, refused    string
-	again, dryRun, yes bool
+	source, refused, confirmed string
+	again, dryRun, yes         bool
 }
 
 func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *cobra.Command {
@@ -85,15 +93,17 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags.BoolVar(&t.dryRun, "dry-run", false, "show what was understood, and change nothing")
 	flags.BoolVar(&t.yes, "yes", false, "do not ask for a confirmation")
 	for i, role := range kind.Roles() {
-		usage := fmt.Sprintf("the column of the %s (default: by its name)", role)
+		usage := fmt.Sprintf("the column or JSON path of the %s (default: by its name)", role)
 		if i > 0 {
-			usage = fmt.Sprintf(`the column of the %s, or "" for none (default: by its name)`, role)
+			usage = fmt.Sprintf(`the column or JSON path of the %s, or "" for none (default: by its name)`, role)
 		}
 		flags.String(string(role)+"-column", "", usage)
 	}
 
 	flags.StringVar(&t.form.Format, "format", "", "csv, tsv, json or ndjson (default: detected)")
 	flags.StringVar(&t.form.Delimiter, "delimiter", "", "the character between cells, or tab (default: detected)")
+	flags.StringVar(&t.form.Quote, "quote", "", "the quotes around cells: double, single, or none if they are text (default: double)")
+	flags.StringVar(&t.form.Escape, "escape", "", `backslash if cells have escapes such as \" and \n, or none (default: none)`)
 	flags.StringVar(&t.form.Encoding, "encoding", "", "such as utf-8, utf-16le or windows-1252 (default: detected)")
 	flags.StringVar(&t.form.Decimal, "decimal", "", `the decimal mark, "." or "," (default: detected)`)
 	flags.IntVar(&t.form.HeaderLine, "header-line", 0, "the line with the names of the columns (default: detected)")
@@ -103,6 +113,8 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	f.OfferCollections().Complete(cmd, "collection")
 	kit.FlagFiles(cmd, "refused")
 	kit.FlagWords(cmd, "format", "csv", "tsv", "json", "ndjson")
+	kit.FlagWords(cmd, "quote", "double", "single", "none")
+	kit.FlagWords(cmd, "escape", "backslash", "none")
 	if kind != importer.Embeddings {
 		flags.StringVar(&t.form.DateOrder, "date-order", "", "dmy, mdy or ymd, for dates such as 03/04/2025")
 		flags.String("time-zone", "UTC", "the zone of times without an offset, such as Europe/Berlin or Local")
@@ -110,6 +122,11 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	}
 	switch kind {
 	case importer.Items:
+		flags.BoolVar(&t.choices.Merge, "merge", false, "change only the attributes that the file gives, and keep the others")
+		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete the items of the collection that the file lacks")
+		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
+		flags.StringVar(&t.choices.Repeats, "repeated-ids", "", "rows with the same id are variants of one item, or the last counts (default: by their empty cells)")
+		kit.FlagWords(cmd, "repeated-ids", importer.RepeatsVariants, importer.RepeatsLast)
 		flags.StringSliceVar(&t.form.Lists, "list", nil, "columns whose cells are lists such as Drama|Crime, separated by commas")
 		flags.StringVar(&t.form.ListSeparator, "list-separator", "|", "the text between the elements of a list")
 		flags.StringSliceVar(&t.form.Text, "text", nil, "columns that stay text, separated by commas")
@@ -137,6 +154,15 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		if err := api.CheckID("--signal", t.choices.Signal); err != nil {
 			return kit.BadArgument(api.ProblemOf(err).Detail)
 		}
+	}
+	if r := t.choices.Repeats; r != "" && r != importer.RepeatsVariants && r != importer.RepeatsLast {
+		return kit.BadArgument(fmt.Sprintf("--repeated-ids: %q is unknown; use variants or last", r))
+	}
+	if flags.Changed("confirm") && !t.choices.DeleteMissing {
+		return kit.BadArgument("--confirm is for --delete-missing; other imports take --yes")
+	}
+	if !flags.Changed("list-separator") {
+		t.form.ListSeparator = "" // That of earlier files holds.
 	}
 	t.choices.Columns = map[importer.Role]string{}
 	for _, role := range t.kind.Roles() {

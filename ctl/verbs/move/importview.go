@@ -37,6 +37,7 @@ type importAnswer struct {
 	Changes  []string `json:"changes"`
 	Warnings []string `json:"warnings"`
 
+	Items  *importItems  `json:"items"`  // null unless the file has items that were compared with the collection
 	Result *importResult `json:"result"` // null in a dry run
 }
 
@@ -45,6 +46,7 @@ type importResult struct {
 	Imported uint64 `json:"imported"`
 	Skipped  uint64 `json:"skipped"` // an earlier import has sent them
 	Refused  uint64 `json:"refused"`
+	Deleted  uint64 `json:"deleted"` // by --delete-missing
 	// RefusedEarlier counts the skipped rows that the cluster refused then. They are not in RefusedFile.
 	RefusedEarlier uint64             `json:"refused_earlier"`
 	RefusedFile    *string            `json:"refused_file"` // null: there is none
@@ -53,13 +55,13 @@ type importResult struct {
 	TookMS         int64              `json:"took_ms"`
 }
 
-// describe returns the answer of a dry run. bad is the first row that is known to be refused, or nil.
-func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAnswer {
+// describe returns the answer of a dry run. rows are the first ones of the file, and sample the first lines that are sent.
+func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) importAnswer {
 	m, s := r.file.Mapping, r.survey
 	a := importAnswer{
 		OK: true, DryRun: r.dryRun, Kind: string(r.kind), File: r.in.name, Collection: r.choices.Collection, Created: r.plan.Create,
 		HalfLifeMS: r.plan.HalfLife.Milliseconds(), Form: r.file.Form(), Columns: map[string]string{}, Unused: append([]string{}, m.Unused...),
-		Sample: append([]string{}, r.file.Preview(rows, r.types, previewRows)...), Notes: []string{},
+		Sample: append([]string{}, sample...), Notes: []string{},
 		Changes: append([]string{}, r.plan.Changes...), Warnings: append([]string{}, r.plan.Warnings...),
 	}
 	for role, column := range m.Columns {
@@ -73,17 +75,24 @@ func (r *importRun) describe(rows []tabular.Row, bad *tabular.RowError) importAn
 	for _, column := range r.file.LikelyLists(rows) {
 		note("%s stays one text; --list %s would make it a list", column, words.Quote(column))
 	}
-	a.Warnings = append(a.Warnings, m.Warnings...)
-	if len(rows) == 0 && bad == nil {
-		warn("the file has no rows")
+	a.Warnings = append(append(a.Warnings, m.Warnings...), warnings...)
+	warnOfRefused := func(refused, all uint64, first *tabular.RowError) {
+		if all == 0 {
+			warn("the file has no rows")
+		} else if refused > 0 {
+			warn("%s of %s rows will be refused; the first is %v", words.Count(refused), words.Count(all), first)
+		}
 	}
-	switch {
-	case bad != nil && s != nil:
-		warn("%s of %s rows will be refused; the first is %v", words.Count(s.Refused), words.Count(s.Refused+s.Events), bad)
-	case bad != nil:
-		warn("rows will be refused; the first is %v", bad)
+	if c := r.catalog; c != nil {
+		warnOfRefused(c.Refused, c.Rows, c.FirstRefused)
+		a.Warnings = append(a.Warnings, c.Warnings()...)
+	}
+	if r.comparison != nil {
+		a.Items = r.describeItems()
 	}
 	if s != nil {
+		warnOfRefused(s.Refused, s.Refused+s.Events, s.FirstRefused)
+		a.Warnings = append(a.Warnings, s.Warnings...)
 		if s.Newest.IsZero() {
 			note("%s events", words.Count(s.Events))
 		} else {
@@ -187,6 +196,9 @@ func (a *importAnswer) preview() (lines []string) {
 	}
 	collection += ", half-life " + importer.Duration(time.Duration(a.HalfLifeMS)*time.Millisecond)
 	part("collection", append([]string{collection}, a.Changes...)...)
+	if a.Items != nil {
+		part("items", a.Items.preview()...)
+	}
 	for _, warning := range a.Warnings {
 		part("warning", warning)
 	}
@@ -200,6 +212,12 @@ func importDocument(a importAnswer) output.Document {
 			return output.View{Headline: kit.DryRunNote("import", true), Sections: []output.Section{{Lines: a.preview()}}}
 		}
 		v := output.View{Headline: fmt.Sprintf("imported %s %s into %q in %s", words.Count(r.Imported), a.Kind, a.Collection, kit.Age(r.TookMS))}
+		if a.Items != nil && a.Items.Losing > 0 {
+			v.Notes = append(v.Notes, "dropped attributes of "+words.Plural(a.Items.Losing, "item"))
+		}
+		if r.Deleted > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("deleted %s that the file lacks", words.Plural(r.Deleted, "item")))
+		}
 		if r.Skipped > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that were imported before (--again counts them once more)", words.Count(r.Skipped)))
 		}

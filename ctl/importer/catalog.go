@@ -1,0 +1,203 @@
+package importer
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unique"
+
+	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// The values of Choices.Repeats.
+const (
+	// RepeatsVariants makes each row continue the row before it if both have the same id.
+	RepeatsVariants = "variants"
+	// RepeatsLast makes each row an item, so the last row of an id counts.
+	RepeatsLast = "last"
+)
+
+// shape is a set of attributes. It has one rune for each, so that rows with the same attributes can share it.
+type shape string
+
+// firstRune stands for the first attribute of a file. No surrogate follows it.
+const firstRune = 0x10000
+
+func (s shape) has(attribute rune) bool { return strings.ContainsRune(string(s), attribute) }
+
+// without returns the attributes of s that other lacks.
+func (s shape) without(other shape) shape {
+	return shape(strings.Map(func(r rune) rune {
+		if other.has(r) {
+			return -1
+		}
+		return r
+	}, string(s)))
+}
+
+// entry is an item of a file.
+type entry struct {
+	line  int
+	shape unique.Handle[shape]
+}
+
+// Catalog summarizes a whole file of items or embeddings. It stores the id of each item, and none of its values.
+type Catalog struct {
+	// Rows counts all rows. Refused counts those that cannot be imported, and FirstRefused is the first of them.
+	Rows, Refused uint64
+	FirstRefused  *table.RowError
+	// Continued counts the rows that continue the item above them, and Repeated the other rows with an id of an earlier row.
+	// Their Value is the id.
+	Continued, Repeated Tally
+
+	mapping *Mapping
+	items   map[string]entry
+	runes   map[string]rune // by the name of the attribute
+	kinds   Stock
+
+	// Rows are numbered from 1, with the refused ones, because rows of JSON can share a line.
+	lastRow map[uint64]uint64 // of an item that has several, by its first row
+	strays  map[uint64]string // the reason for each row that only other rows make a refused one
+}
+
+// head is the row that began the latest item.
+type head struct {
+	id                 string
+	row                uint64
+	entry                   // Its shape is that of this row alone.
+	refused, continued bool // The row is refused, or a further row has continued it.
+}
+
+// Catalog reads all rows of a file of items or embeddings.
+func (f *File) Catalog() (*Catalog, error) {
+	c := &Catalog{
+		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
+	}
+	var above head
+	e := newEncoder(f.Mapping, Types{})
+	for {
+		row, err := f.next()
+		if errors.Is(err, io.EOF) {
+			return c, nil
+		}
+		c.Rows++
+		if err == nil {
+			_, err = e.line(row)
+		}
+		bad, refused := errors.AsType[*table.RowError](err)
+		if err != nil && !refused {
+			return nil, err
+		}
+		if id := row.Field(f.idColumn()); id != nil {
+			now := head{id: string(id.Text), row: c.Rows, entry: entry{row.Line, c.shapeOf(row)}, refused: refused}
+			if reason := c.add(&above, now, row); reason != "" {
+				c.strays[c.Rows], bad = reason, &table.RowError{Line: row.Line, Reason: reason}
+			}
+		}
+		if bad != nil {
+			c.Refused++
+			if c.FirstRefused == nil {
+				c.FirstRefused = bad
+			}
+		}
+	}
+}
+
+// shapeOf returns the attributes of a row, and counts the kinds of their values.
+func (c *Catalog) shapeOf(row table.Row) unique.Handle[shape] {
+	var s strings.Builder
+	for _, f := range row.Fields {
+		if c.mapping.Kind == Items && f.Name != c.mapping.idColumn() {
+			s.WriteRune(c.runeOf(f.Name))
+			c.kinds.addValue(f.Name, f.JSON)
+		}
+	}
+	return unique.Make(shape(s.String()))
+}
+
+func (c *Catalog) runeOf(attribute string) rune {
+	if c.runes[attribute] == 0 {
+		c.runes[attribute] = firstRune + rune(len(c.runes))
+	}
+	return c.runes[attribute]
+}
+
+// add decides whether a row begins an item or continues the one above it. It returns a reason if it can do neither.
+func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
+	choices, given := &c.mapping.choices, now.shape.Value()
+	earlier, repeated := c.items[now.id]
+	folds := c.mapping.Kind == Items && choices.Repeats != RepeatsLast
+	switch {
+	case folds && now.id == above.id && (above.continued || choices.Repeats == RepeatsVariants || above.shape.Value().without(given) != ""):
+		above.continued = true
+		switch {
+		case now.refused:
+		case above.refused:
+			return fmt.Sprintf("the row continues the item %q of line %d, which is refused", now.id, above.line)
+		case c.kinds.Has(variantsName):
+			return fmt.Sprintf("the row continues the item %q, but the file has a column %q for such rows already; rename it", now.id, variantsName)
+		default:
+			c.Continued.add(row, c.mapping.idColumn())
+			all := earlier.shape.Value() + (given + shape(c.runeOf(variantsName))).without(earlier.shape.Value())
+			c.lastRow[above.row], c.items[now.id] = now.row, entry{earlier.line, unique.Make(all)}
+		}
+		return ""
+	case now.refused:
+	case !repeated:
+		c.items[now.id] = now.entry
+	case folds && !choices.Merge && (choices.Repeats == RepeatsVariants || earlier.shape.Value().without(given) != ""):
+		now.refused = true
+		reason = fmt.Sprintf("the id %q is repeated from line %d, and the row would erase attributes of that item; "+
+			"move it below that line to continue the item, or pass --repeated-ids last", now.id, earlier.line)
+	default:
+		c.Repeated.add(row, c.mapping.idColumn())
+		c.items[now.id] = now.entry
+	}
+	*above = now
+	return reason
+}
+
+// Len returns the number of different ids that are imported.
+func (c *Catalog) Len() uint64 { return uint64(len(c.items)) }
+
+// count returns the items that have or lack an attribute. Value is the id of the first.
+func (c *Catalog) count(attribute string, has bool) (t Tally) {
+	for id, e := range c.items {
+		if e.shape.Value().has(c.runes[attribute]) == has {
+			t.Count++
+			if t.Count == 1 || e.line < t.Line || e.line == t.Line && id < t.Value {
+				t.Line, t.Value = e.line, api.Shortened(id)
+			}
+		}
+	}
+	return t
+}
+
+// Warnings returns sentences about the rows that are not one item each, and about items that look like parts of others.
+func (c *Catalog) Warnings() (warnings []string) {
+	warn := func(t Tally, noun, format string, args ...any) {
+		if t.Count > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s (the first is %q on line %d): ", words.Plural(t.Count, noun), t.Value, t.Line)+fmt.Sprintf(format, args...))
+		}
+	}
+	warn(c.Continued, "continuation row", "each adds to the item above it; the first value of a column is the attribute, and further ones are in %q (--repeated-ids)", variantsName)
+	if c.mapping.Kind != Items {
+		warn(c.Repeated, "repeated id", "only the last row of an item counts")
+	} else {
+		warn(c.Repeated, "repeated id", "the later row replaces the values of the earlier one; --repeated-ids variants keeps those of adjacent rows")
+	}
+	for _, name := range c.kinds.names() {
+		switch bare(name) {
+		case "title", "name":
+			if other := c.runes["title"]; !c.mapping.choices.Merge && (other == 0 || other == c.runes[name]) {
+				warn(c.count(name, false), "item", "the column %q is empty; if such rows are variants, pass the column of their product as --id-column", name)
+			}
+		case "parent", "parentsku", "itemgroupid":
+			warn(c.count(name, true), "variant", "the column %q names another product, and each such row becomes an item of its own", name)
+		}
+	}
+	return warnings
+}

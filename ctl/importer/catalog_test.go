@@ -1,0 +1,79 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func catalog(t *testing.T, text string, choices Choices) *Catalog {
+	t.Helper()
+	c, err := open(t, text, Items, choices).Catalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestCatalog_RowsWithTheSameID(t *testing.T) {
+	const header = "id,title,price,size\n"
+	for name, c := range map[string]struct {
+		text    string
+		choices Choices
+		want    []string // the lines, and the beginnings of refusals
+		counts  string   // items, continued, repeated, refused
+	}{
+		"variants": {header + "a,A,30,S\na,,32,L\na,,,XL\nb,B,5,\n", Choices{}, []string{
+			`"a","attrs":{"title":"A","price":30,"size":"S","variants":[{"price":30,"size":"S"},{"price":32,"size":"L"},{"size":"XL"}]}}`,
+			`"b","attrs":{"title":"B","price":5}}`,
+		}, "2 2 0 0"},
+		"further cells": {header + "a,A,,\na,,7,\n", Choices{}, []string{`"a","attrs":{"title":"A","price":7}}`}, "1 1 0 0"},
+		"whole rows":    {header + "a,A,1,\na,B,2,\n", Choices{}, []string{`"a","attrs":{"title":"A"`, `"a","attrs":{"title":"B"`}, "1 0 1 0"},
+		"whole variants": {header + "a,A,1,\na,A,2,\n", Choices{Repeats: RepeatsVariants},
+			[]string{`"a","attrs":{"title":"A","price":1,"variants":[{"title":"A","price":1},{"title":"A","price":2}]}}`}, "1 1 0 0"},
+		"the last": {header + "a,A,1,\na,,2,\n", Choices{Repeats: RepeatsLast}, []string{`"a"`, `"a","attrs":{"price":2}}`}, "1 0 1 0"},
+		"apart": {header + "a,A,1,\nb,B,1,\na,,2,\na,,3,\n", Choices{},
+			[]string{`"a"`, `"b"`, `4: the id "a" is repeated from line 2`, `5: the id "a" is repeated from line 2`}, "2 0 0 2"},
+		"apart in a merge": {header + "a,A,1,\nb,B,1,\na,,2,\n", Choices{Merge: true}, []string{`"a"`, `"b"`, `"a","attrs":{"price":2}}`}, "2 0 1 0"},
+		"a refused row between": {header + "a,A,1,\n,,9,\na,,2,\n", Choices{},
+			[]string{"3: the id", `"a","attrs":{"title":"A","price":1,"variants":[{"price":1},{"price":2}]}}`}, "1 1 0 1"},
+		"one line of JSON": {`[{"id":1,"t":"A","n":1},{"id":1,"n":2},{"id":2}]`, Choices{},
+			[]string{`"1","attrs":{"t":"A","n":1,"variants":[{"n":1},{"n":2}]}}`, `"2"`}, "2 1 0 0"},
+		"a column variants": {"id,title,variants\na,A,x\na,,y\n", Choices{}, []string{`"a"`, `3: the row continues the item "a", but`}, "1 0 0 1"},
+	} {
+		all := catalog(t, c.text, c.choices)
+		f := open(t, c.text, Items, c.choices)
+		f.Follow(all)
+		var got []string
+		for line, err := range f.Lines(Types{}, func(r Refusal) error { got = append(got, fmt.Sprintf("%d: %s", r.Line, r.Reason)); return nil }) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, rest, _ := strings.Cut(string(line.Text), `"id":`)
+			got = append(got, rest)
+		}
+		counts := fmt.Sprint(all.Len(), all.Continued.Count, all.Repeated.Count, all.Refused)
+		if !slices.EqualFunc(got, c.want, strings.HasPrefix) || counts != c.counts {
+			t.Errorf("%s: %s\n%s\nwant %s\n%s", name, counts, strings.Join(got, "\n"), c.counts, strings.Join(c.want, "\n"))
+		}
+	}
+}
+
+func TestComparison_WarnsOfEachDifference(t *testing.T) {
+	for text, want := range map[string]string{
+		"id,title,price\na,A,1\nc,C,2\n":     "",
+		"id,price\na,1\nb,2\n":               `"title" from 2 items; --merge`,
+		"id,title,price\na,A,\nb,B,2\n":      `"price" from 1 item;`,
+		"id,price\n0a,1\n":                   `1 new item without "title"`,
+		`{"id":"c","title":"C","price":"1"}`: `"price" has the type number in the collection, but text`,
+		`{"id":"c","Title":"C","price":1}`:   `"Title" becomes another attribute than "title"`,
+	} {
+		c := catalog(t, text, Choices{}).Compare()
+		c.Add("a", []byte(`{"price":5,"title":"A","gone":null}`))
+		c.Add("b", []byte(`{"price":5,"title":"B"}`))
+		if got := c.Warnings(); len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%q: the warnings are %q, want %q", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// Comparison is the effect of a file of items on the items of a collection that were passed to Add.
+type Comparison struct {
+	// Existing counts the items of the file that the collection has, and Losing those of them that lose an attribute.
+	Existing, Losing uint64
+	// Dropped counts the items that lose each attribute.
+	Dropped map[string]uint64
+	// Missing has the ids that the file lacks, if Choices.DeleteMissing is set.
+	Missing []string
+
+	file  *Catalog
+	stock Stock
+}
+
+// Compare returns the comparison of c with a collection that has no items yet.
+func (c *Catalog) Compare() *Comparison { return &Comparison{file: c, Dropped: map[string]uint64{}} }
+
+// IDs returns the ids of the file that are greater than after, in no order.
+func (c *Catalog) IDs(after string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for id := range c.items {
+			if id > after && !yield(id) {
+				return
+			}
+		}
+	}
+}
+
+// Add compares an item of the collection with the file. Call it at most once for an id.
+func (c *Comparison) Add(id string, attrs []byte) {
+	choices := &c.file.mapping.choices
+	e, listed := c.file.items[id]
+	if !listed {
+		if choices.DeleteMissing {
+			c.Missing = append(c.Missing, id)
+		}
+		if c.stock.items < api.MaxListLimit { // A sample shows what is usual.
+			c.stock.Add(attrs)
+		}
+		return
+	}
+	c.Existing++
+	loses := false
+	for name := range c.stock.Add(attrs) {
+		if !choices.Merge && !e.shape.Value().has(c.file.runes[name]) {
+			c.Dropped[name]++
+			loses = true
+		}
+	}
+	if loses {
+		c.Losing++
+	}
+}
+
+// loss returns a sentence about the attributes that existing items lose, or "" if they lose none.
+func (c *Comparison) loss() string {
+	const most = 10
+	names := slices.SortedFunc(maps.Keys(c.Dropped), func(a, b string) int { return cmp.Or(cmp.Compare(c.Dropped[b], c.Dropped[a]), cmp.Compare(a, b)) })
+	if len(names) == 0 {
+		return ""
+	}
+	var parts []string
+	for _, name := range names[:min(len(names), most)] {
+		parts = append(parts, fmt.Sprintf("%q from %s", api.Shortened(name), words.Plural(c.Dropped[name], "item")))
+	}
+	if len(names) > most {
+		parts = append(parts, fmt.Sprintf("and %d more", len(names)-most))
+	}
+	return "the import drops attributes that the file does not give: " + strings.Join(parts, ", ") + "; --merge keeps them"
+}
+
+// Warnings returns sentences about the ways in which the items of the file differ from those of the collection.
+func (c *Comparison) Warnings() (warnings []string) {
+	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	if loss := c.loss(); loss != "" {
+		warn("%s", loss)
+	}
+	spellings := map[string]string{}
+	for _, name := range c.file.kinds.names() {
+		if !c.stock.Has(name) {
+			spellings[bare(name)] = name
+		}
+	}
+	var lacking []string
+	for _, name := range c.stock.names() {
+		before, values := c.stock.usual(name)
+		switch now, given := c.file.kinds.usual(name); {
+		case given > 0 && before != "" && now != before:
+			warn("the attribute %q has the type %s in the collection, but %s in the file (--text, --number, --list)", name, before, cmp.Or(now, "several"))
+		case given > 0:
+		case spellings[bare(name)] != "":
+			warn("the column %q becomes another attribute than %q, which the collection has; rename it, or see --keep-case", spellings[bare(name)], name)
+		case 2*values > c.stock.items && name != variantsName:
+			lacking = append(lacking, name)
+		}
+	}
+	if n := c.file.Len() - c.Existing; n > 0 && lacking != nil {
+		warn("the file adds %s without %s, which most items have; check that it spells ids as the collection does", words.Plural(n, "new item"), quoted(lacking))
+	}
+	return warnings
+}
+
+// Deletions returns the lines of POST /ingest that delete the missing items.
+func (c *Comparison) Deletions() iter.Seq2[load.Line, error] {
+	return func(yield func(load.Line, error) bool) {
+		start := append(appendQuoted([]byte(`{"kind":"delete","collection":`), c.file.mapping.choices.Collection), `,"item":`...)
+		for _, id := range c.Missing {
+			if !yield(load.Line{Text: append(appendQuoted(start, id), '}'), Raw: []byte(id)}, nil) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package importer
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// maxGuessBytes bounds the value of a stored guess, so that all of them fit into one note.
+const maxGuessBytes = 128
+
+// Guesses are the decisions about the files of one kind that a collection has, by table.Guess.Key. A value is empty if the files
+// have differed, so that a later file must decide.
+type Guesses map[string]string
+
+// guessesJob names the note with the guesses. Like the keys in it, the name must not change.
+func guessesJob(collection string, kind Kind) load.Job {
+	return load.Job{Collection: collection, Source: "import-guesses-" + string(kind)}
+}
+
+// StoredGuesses returns the guesses of earlier imports. Errors: those of package client.
+func StoredGuesses(ctx context.Context, c *client.Client, collection string, kind Kind) (g Guesses, _ error) {
+	text, err := load.Note(ctx, c, guessesJob(collection, kind))
+	_ = json.Unmarshal([]byte(text), &g) // Without a note there are none.
+	return g, err
+}
+
+// Store stores g in a collection. Errors: those of package client.
+func (g Guesses) Store(ctx context.Context, c *client.Client, collection string, kind Kind) error {
+	text, _ := json.Marshal(g) // Strings can always be encoded.
+	return load.SetNote(ctx, c, guessesJob(collection, kind), string(text))
+}
+
+// With returns the guesses after a further file, and a warning for each guess about it that contradicts g. A flag replaces a
+// guess without a warning.
+func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
+	next = Guesses{}
+	maps.Copy(next, g)
+	for _, guess := range file {
+		key := guess.Key()
+		switch earlier, known := next[key]; {
+		case len(guess.Value) > maxGuessBytes:
+		case guess.Given || !known:
+			next[key] = guess.Value
+		case earlier == "" || earlier == guess.Value || bare(earlier) == bare(guess.Value) && guess.Flag != "decimal":
+		default:
+			if g[key] != "" {
+				warnings = append(warnings, fmt.Sprintf("this file is read with --%s %s, but earlier files of the collection with --%[1]s %[3]s; pass the one that is right",
+					guess.Flag, words.Quote(guess.Value), words.Quote(earlier)))
+			}
+			if guess.Scope != "" { // These guesses decide later files that are ambiguous.
+				next[key] = ""
+			}
+		}
+	}
+	return next, slices.Compact(warnings)
+}
+
+// Guesses returns the decisions about a file that has been read. s is nil unless it has signals.
+func (f *File) Guesses(s *Survey, types Types) []table.Guess {
+	guesses := f.reader.Guesses()
+	for i, role := range f.Kind.Roles() {
+		// Another column for the item or the user would give other ids. The other roles follow from their names.
+		if name, given := f.choices.Columns[role]; given && name != "" || f.has(role) && (i == 0 || role == User) {
+			guesses = append(guesses, table.Guess{Flag: role.flag(), Value: f.Columns[role], Given: given})
+		}
+	}
+	switch {
+	case s == nil || s.Events == 0:
+	case types.only != "":
+		guesses = append(guesses, table.Guess{Flag: "signal", Value: types.only, Given: f.choices.Signal != ""})
+	case f.has(Rating):
+		// Survey has compared both with those of earlier files.
+		guesses = append(guesses,
+			table.Guess{Flag: limitKey, Value: fmt.Sprint(types.dislikeUpTo), Given: true},
+			table.Guess{Flag: scaleKey, Value: s.scale.String(), Given: true})
+	}
+	return guesses
+}

@@ -1,0 +1,109 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/load"
+)
+
+// maxPeriods is the number of periods that fit into a note.
+const maxPeriods = 32
+
+// Period is the time from the oldest to the newest event of a file, both included, in Unix milliseconds.
+type Period struct {
+	File string `json:"file,omitempty"` // A hash of the first event; empty if the period covers several files.
+	From int64  `json:"from"`
+	To   int64  `json:"to"`
+}
+
+// periodsJob names the note with the periods of a collection. The name must not change.
+func periodsJob(collection string) load.Job {
+	return load.Job{Collection: collection, Source: "import-periods"}
+}
+
+func parsePeriods(note string) (periods []Period) {
+	_ = json.Unmarshal([]byte(note), &periods) // Without a note there are none.
+	return periods
+}
+
+// Period returns the period of a file that has times.
+func (s *Survey) Period() Period {
+	p := Period{From: s.Oldest.UnixMilli(), To: s.Newest.UnixMilli()}
+	if len(s.Aliases) > 1 {
+		p.File = s.Aliases[1][len(s.Aliases[1])-8:]
+	}
+	return p
+}
+
+// Overlapping returns the stored periods that overlap with p. If continued is set, the file continues an earlier import, whose
+// period is left out. Errors: those of package client.
+func (p Period) Overlapping(ctx context.Context, c *client.Client, collection string, continued bool) ([]Period, error) {
+	note, err := load.Note(ctx, c, periodsJob(collection))
+	return slices.DeleteFunc(parsePeriods(note), func(other Period) bool {
+		return other.To < p.From || other.From > p.To || continued && other.File == p.File
+	}), err
+}
+
+// Store adds p to the periods of a collection. Errors: those of package client.
+func (p Period) Store(ctx context.Context, c *client.Client, collection string) error {
+	return load.UpdateNote(ctx, c, periodsJob(collection), func(note string) string {
+		text, _ := json.Marshal(p.addTo(parsePeriods(note))) // Strings and integers can always be encoded.
+		return string(text)
+	})
+}
+
+// addTo returns the periods with p, by their beginnings. Beyond maxPeriods, the two that are closest become one.
+func (p Period) addTo(periods []Period) []Period {
+	if i := slices.IndexFunc(periods, func(other Period) bool { return other.File == p.File && p.File != "" }); i >= 0 {
+		periods[i].From, periods[i].To = min(periods[i].From, p.From), max(periods[i].To, p.To)
+	} else {
+		periods = append(periods, p)
+	}
+	slices.SortStableFunc(periods, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	if len(periods) <= maxPeriods {
+		return periods
+	}
+	gap := func(i int) int64 { return periods[i+1].From - periods[i].To }
+	closest := -1
+	for i := range len(periods) - 1 {
+		// The period of p stays its own, so that an interrupted import can go on without a warning.
+		if periods[i] != p && periods[i+1] != p && (closest < 0 || gap(i) < gap(closest)) {
+			closest = i
+		}
+	}
+	closest = max(closest, 0)
+	both := Period{From: periods[closest].From, To: max(periods[closest].To, periods[closest+1].To)}
+	return slices.Replace(periods, closest, closest+2, both)
+}
+
+// Within reads a file of signals with times, and counts the events within the periods, except for the first skip events.
+func (f *File) Within(periods []Period, types Types, skip uint64) (t Tally, _ error) {
+	e := newEncoder(f.Mapping, types)
+	for {
+		row, err := f.next()
+		if err == nil {
+			_, err = e.line(row)
+		}
+		switch _, refused := errors.AsType[*table.RowError](err); {
+		case refused:
+		case errors.Is(err, io.EOF):
+			return t, nil
+		case err != nil:
+			return t, err
+		case skip > 0:
+			skip--
+		default:
+			at := row.Field(f.Columns[Time]).Time.UnixMilli()
+			if slices.ContainsFunc(periods, func(p Period) bool { return p.From <= at && at <= p.To }) {
+				t.add(row, f.Columns[Time])
+			}
+		}
+	}
+}

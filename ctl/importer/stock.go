@@ -1,0 +1,87 @@
+package importer
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/importer/table"
+)
+
+// objectKind is the kind of a JSON object, which no column of a delimited file has.
+const objectKind table.Type = "object"
+
+// Stock counts the kinds of the values of each attribute. The zero value has no items.
+type Stock struct {
+	items uint64
+	kinds map[string]map[table.Type]uint64
+}
+
+// Add counts the attributes of an item, and returns them.
+func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
+	_ = json.Unmarshal(attrs, &values) // A member sends an object.
+	maps.DeleteFunc(values, func(_ string, v json.RawMessage) bool { return v[0] == 'n' })
+	s.items++
+	for name, v := range values {
+		s.addValue(name, v)
+	}
+	return values
+}
+
+func (s *Stock) addValue(name string, v []byte) {
+	kind := table.Number
+	switch v[0] {
+	case '"':
+		kind = table.Text
+		if len(v) >= len(`"2025-04-03"`) && v[5] == '-' && v[8] == '-' && len(bytes.Trim(v[1:11], "-0123456789")) == 0 {
+			kind = table.Date
+		}
+	case 't', 'f':
+		kind = table.Boolean
+	case '[':
+		kind = table.List
+	case '{':
+		kind = objectKind
+	}
+	if s.kinds == nil {
+		s.kinds = map[string]map[table.Type]uint64{}
+	}
+	if s.kinds[name] == nil {
+		s.kinds[name] = map[table.Type]uint64{}
+	}
+	s.kinds[name][kind]++
+}
+
+func (s *Stock) names() []string { return slices.Sorted(maps.Keys(s.kinds)) }
+
+// Has reports whether an item has the attribute.
+func (s *Stock) Has(name string) bool { return s.kinds[name] != nil }
+
+// usual returns the kind that nine of ten values of an attribute have, or nothing, and the number of the values.
+func (s *Stock) usual(name string) (usual table.Type, values uint64) {
+	for _, n := range s.kinds[name] {
+		values += n
+	}
+	for kind, n := range s.kinds[name] {
+		if 10*n >= 9*values {
+			usual = kind
+		}
+	}
+	return usual, values
+}
+
+// Types returns the types that keep the columns of a file consistent with the items of s, and with the declared attributes.
+func (s *Stock) Types(columns []table.Column, declared map[string]string) map[string]table.Type {
+	types := map[string]table.Type{}
+	for _, c := range columns {
+		kind, _ := s.usual(c.Name)
+		if t, ok := declared[c.Name]; ok && c.Type != table.Date {
+			kind = map[string]table.Type{"string": table.Text, "number": table.Number, "bool": table.Boolean, "strings": table.List}[t]
+		}
+		if kind != "" && kind != table.Date && kind != objectKind {
+			types[c.Name] = kind
+		}
+	}
+	return types
+}

@@ -1,0 +1,55 @@
+package table
+
+import (
+	"bytes"
+	"regexp"
+)
+
+// Article numbers such as 2E10 and 116 408 are also spellings of numbers, so the other values of their column decide.
+
+var (
+	codeSpelling = regexp.MustCompile(`^(?:\d+[eE]\d+|\d{1,3}(?: \d{3})+)$`)
+	codeName     = regexp.MustCompile(`(?i:code|nummer|(?:^|[ _.-])(?:id|sku|ean|upc|gtin|isbn|mpn|ref|reference|no|nr|number|zip|phone|article|part|model))$|[a-z](?:Id|No|Number)$`)
+)
+
+// mayBeCode reports whether a number is spelled like 2E10 or 116 408.
+func mayBeCode(text []byte) bool { return bytes.ContainsAny(text, " eE") && codeSpelling.Match(text) }
+
+// codeEvidence summarizes the numbers of a column for the question whether they are codes.
+type codeEvidence struct {
+	first     example // A number that may be a code.
+	measured  bool    // A number has a sign or a mark, which codes lack.
+	exponent  bool    // A number is spelled like 2E10.
+	ungrouped bool    // A number has five digits or more without spaces.
+	unround   bool    // A number with spaces does not end in 0.
+	// The range of the lengths of the numbers.
+	shortest, longest int
+}
+
+func (e *codeEvidence) add(line int, text []byte) {
+	if e.longest == 0 {
+		e.shortest = len(text)
+	}
+	e.shortest, e.longest = min(e.shortest, len(text)), max(e.longest, len(text))
+	switch {
+	case countDigits(text) == len(text):
+		e.ungrouped = e.ungrouped || len(text) >= 5
+	case mayBeCode(text):
+		e.first.keep(line, text)
+		e.exponent = e.exponent || bytes.IndexByte(text, ' ') < 0
+		e.unround = e.unround || text[len(text)-1] != '0'
+	default:
+		e.measured = true
+	}
+}
+
+// areCodes reports whether the numbers of the named column would lose their meaning as quantities.
+func (e *codeEvidence) areCodes(name string) bool {
+	oneWidth := e.shortest == e.longest && e.shortest >= len("116 408")
+	return e.first.line > 0 && (codeName.MatchString(name) || !e.measured && (e.exponent || e.ungrouped || oneWidth && e.unround))
+}
+
+// rejects reports whether text is a code in a column of numbers, which happens after the look-ahead, or if the type was kept.
+func (e *codeEvidence) rejects(name string, text []byte) bool {
+	return mayBeCode(text) && (codeName.MatchString(name) || e.areCodes(name) || !e.measured && e.first.line == 0)
+}

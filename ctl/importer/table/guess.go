@@ -1,0 +1,73 @@
+package table
+
+import (
+	"cmp"
+	"strings"
+)
+
+// Guess is a decision about the meaning of a file that another file could lead to differently.
+type Guess struct {
+	Flag  string // The flag that makes the decision, without hyphens.
+	Scope string // The spelling that it applies to, such as the separator of dates; empty: any.
+	Value string // As the flag takes it.
+	Given bool   // The user has passed the flag.
+}
+
+// Key identifies the question that g answers.
+func (g Guess) Key() string { return g.Flag + g.Scope }
+
+// decimalGuess has the delimiter as its scope, because a file with another delimiter comes from another program.
+func (r *Reader) decimalGuess(mark byte) Guess {
+	return Guess{"decimal", string(r.delimiter), string(mark), r.opts.Decimal != ""}
+}
+
+func (r *Reader) orderGuess(c *column) Guess {
+	order := c.order
+	if c.seen.separator == '.' {
+		order = cmp.Or(order, "dmy")
+	}
+	return Guess{"date-order", string(c.seen.separator), order, r.opts.DateOrder != ""}
+}
+
+// Guesses returns the decisions on which the values of the file depend, as far as it is read.
+func (r *Reader) Guesses() (guesses []Guess) {
+	if name := r.charset.name; name != "" && !strings.HasPrefix(name, "utf") {
+		guesses = append(guesses, Guess{"encoding", "", name, r.opts.Encoding != ""})
+	}
+	for _, c := range r.columns {
+		e := &c.seen
+		if c.Type == Number && e.byPoint.or(e.byComma).or(e.eitherMark).line > 0 {
+			guesses = append(guesses, r.decimalGuess(cmp.Or(c.mark, '.')))
+		}
+		if g := r.orderGuess(c); (c.Type == Time || c.Type == Date) && e.separator != 0 && g.Value != "" {
+			guesses = append(guesses, g)
+		}
+		if c.Type == Time && e.noOffset.line > 0 {
+			guesses = append(guesses, Guess{"time-zone", "", r.opts.Location.String(), r.opts.zoneGiven})
+		}
+		if c.Type == List && !c.kept {
+			guesses = append(guesses, Guess{"list-separator", "", r.opts.ListSeparator, true})
+		}
+	}
+	return guesses
+}
+
+// inherit gives a column the decimal mark and the order of dates of earlier files, where this file does not show its own.
+func (r *Reader) inherit(c *column) {
+	if mark := r.opts.Earlier[r.decimalGuess(0).Key()]; c.mark == 0 && c.seen.eitherMark.line > 0 && (mark == "." || mark == ",") {
+		c.mark, c.inherited = mark[0], "--decimal "+mark
+	}
+	if order := r.opts.Earlier[r.orderGuess(c).Key()]; c.order == "" && c.seen.separator != 0 && order != "" {
+		c.order, c.inherited = order, "--date-order "+order
+	}
+}
+
+// KeepType gives a column of a delimited file the type that its values have had before: Text, Number, Boolean or List. It has no
+// effect if an option or SetType has chosen a type. Call it before the first Next.
+func (r *Reader) KeepType(name string, t Type) {
+	c := r.findNamed(name)
+	if r.delimiter == 0 || c == nil || c.chosen || c.Type == t {
+		return
+	}
+	c.Type, c.kept = t, true
+}

@@ -1,0 +1,211 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/importer"
+	tabular "github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const (
+	// readsPerPage is about how many reads of single items cost as much as a page of a list.
+	readsPerPage = 32
+	// itemReaders is the number of single items that are read at a time.
+	itemReaders = 8
+	// typeSample is the number of values from which the type of a rare attribute is taken.
+	typeSample = 50
+)
+
+// earlierTypes returns the types that the columns of a delimited file have in the collection.
+func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer) (map[string]tabular.Type, error) {
+	var stock importer.Stock
+	sample := func(q client.ListQuery) (more bool, _ error) {
+		page, err := r.collection.List(ctx, q)
+		for _, item := range page.Items {
+			stock.Add(item.Attrs)
+		}
+		return page.Next != "", err
+	}
+	columns := r.file.Form().Columns
+	more, err := sample(client.ListQuery{Limit: api.MaxListLimit})
+	for _, c := range columns {
+		if more && err == nil && !stock.Has(c.Name) && c.Type != tabular.Empty && c.Name != r.file.Columns[importer.ID] {
+			_, err = sample(client.ListQuery{Filter: client.Quote(c.Name) + ":*", Limit: typeSample})
+		}
+	}
+	if cannotList(err) {
+		err = nil // checkCatalog reports it.
+	}
+	return stock.Types(columns, have.Attributes), err
+}
+
+// cannotList reports that a member is of a release that does not list items.
+func cannotList(err error) bool {
+	return client.HasCode(err, api.CodeNoRoute, api.CodeMethodNotAllowed)
+}
+
+// compare compares the file with the items of the collection. It lists them, until that has cost as much as reading the items of
+// the file one by one. So a short file does not take longer with a large collection.
+func (r *importRun) compare(ctx context.Context) error {
+	meter := &tableMeter{total: r.catalog.Len()}
+	meter.start(r.f, "phase 1 of 2, comparing")
+	defer meter.clear()
+	q, last := client.ListQuery{Limit: api.MaxListLimit}, ""
+	for pages := uint64(0); r.choices.DeleteMissing || pages <= r.catalog.Len()/readsPerPage; pages++ {
+		page, err := r.collection.List(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, item := range page.Items {
+			r.comparison.Add(item.ID, item.Attrs)
+			last = item.ID
+		}
+		meter.settled(r.comparison.Existing)
+		if page.Next == "" {
+			return nil
+		}
+		q.Next = page.Next
+	}
+	var mu sync.Mutex
+	readers, reading := errgroup.WithContext(ctx)
+	readers.SetLimit(itemReaders)
+	for id := range r.catalog.IDs(last) {
+		if reading.Err() != nil {
+			break
+		}
+		readers.Go(func() error {
+			item, err := r.collection.Item(reading, id)
+			if client.IsNotFound(err) {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			r.comparison.Add(id, item.Attrs)
+			meter.settled(r.comparison.Existing)
+			return nil
+		})
+	}
+	if err := readers.Wait(); err != nil {
+		return err
+	}
+	return context.Cause(ctx)
+}
+
+// checkCatalog compares a file of items with the collection, and returns the warnings.
+func (r *importRun) checkCatalog(ctx context.Context) (warnings []string, _ error) {
+	if r.choices.DeleteMissing {
+		if err := r.checkComplete(); err != nil {
+			return nil, err
+		}
+	}
+	r.comparison = r.catalog.Compare()
+	switch err := r.compare(ctx); {
+	case cannotList(err) && (r.choices.Merge || r.choices.DeleteMissing):
+		return nil, &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: "a member is of an earlier release, without --merge and --delete-missing; upgrade it first"}
+	case cannotList(err):
+		r.comparison = nil
+		return []string{"a member is of an earlier release and cannot list items, so the attributes that existing items lose are not known"}, nil
+	case err != nil && !client.HasCode(err, api.CodeUnknownCollection):
+		return nil, err
+	}
+	return r.comparison.Warnings(), nil
+}
+
+// checkComplete refuses --delete-missing for a file that may list more items than could be read.
+func (r *importRun) checkComplete() error {
+	cause := "the file has no rows"
+	switch c := r.catalog; {
+	case c.Refused > 0:
+		cause = fmt.Sprintf("%s would be refused, and the first is %v", words.Plural(c.Refused, "row"), c.FirstRefused)
+	case c.Len() > 0:
+		return nil
+	}
+	return &ctl.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
+}
+
+// confirmDeletion asks for the number of the missing items, so that a script with a file that was cut off deletes nothing.
+func (r *importRun) confirmDeletion(ctx context.Context, summary ctl.Summary) error {
+	n := len(r.comparison.Missing)
+	sentence := fmt.Sprintf("%s that the file lacks will be deleted permanently, with signals and embeddings", words.Plural(n, "item"))
+	err := r.f.ConfirmName(ctx, r.confirmed, strconv.Itoa(n), func(ctx context.Context) []string { return append(summary(ctx), sentence) })
+	if usage, ok := errors.AsType[*ctl.UsageError](err); ok {
+		if usage.Code == "confirmation_wrong" {
+			usage.Detail = fmt.Sprintf("--confirm=%s is another number", r.confirmed)
+		}
+		usage.Detail = sentence + "; " + usage.Detail
+	}
+	return err
+}
+
+// deleteMissing deletes the items that the collection had at the comparison and that the file lacks.
+func (r *importRun) deleteMissing(ctx context.Context) error {
+	meter := &tableMeter{total: uint64(len(r.comparison.Missing))}
+	meter.start(r.f, "deleting")
+	defer meter.clear()
+	result, err := load.Run(ctx, r.client, load.Job{
+		Collection: r.choices.Collection,
+		Progress:   func(so load.Result) { meter.settled(so.Lines) },
+		Refused: func(line load.Refusal) error {
+			return api.NewProblem(line.Code, fmt.Sprintf("item %q: %s", line.Raw, line.Detail))
+		},
+	}, r.comparison.Deletions())
+	if err != nil {
+		what := fmt.Sprintf("the items were imported, but the deletion stopped after %s; it is safe to run it again", words.Plural(result.Applied, "item"))
+		return &ctl.ActionError{What: what, Err: err, Effect: api.EffectApplied}
+	}
+	r.answer.Result.Deleted, r.answer.Result.Index = result.Applied, max(r.answer.Result.Index, result.Index)
+	return nil
+}
+
+// importItems is what a file of items does to the collection.
+type importItems struct {
+	Rows      uint64 `json:"rows"`
+	Continued uint64 `json:"continued"` // rows that continue the item above them
+	Repeated  uint64 `json:"repeated"`  // other rows with the id of an earlier row
+	Merge     bool   `json:"merge"`
+
+	New      uint64            `json:"new"`
+	Existing uint64            `json:"existing"` // they are replaced, or merged
+	Losing   uint64            `json:"losing"`   // existing items that lose an attribute
+	Dropped  map[string]uint64 `json:"dropped"`  // the number of items that lose each attribute
+	// Missing counts the items that --delete-missing deletes, and FirstMissing has the first of their ids.
+	Missing      uint64   `json:"missing"`
+	FirstMissing []string `json:"first_missing"`
+}
+
+func (r *importRun) describeItems() *importItems {
+	file, c := r.catalog, r.comparison
+	return &importItems{
+		Rows: file.Rows, Continued: file.Continued.Count, Repeated: file.Repeated.Count, Merge: r.choices.Merge,
+		New: file.Len() - c.Existing, Existing: c.Existing, Losing: c.Losing, Dropped: c.Dropped,
+		Missing: uint64(len(c.Missing)), FirstMissing: append([]string{}, c.Missing[:min(len(c.Missing), previewRows)]...),
+	}
+}
+
+// preview returns the lines of the preview.
+func (i *importItems) preview() []string {
+	existing := "replaced"
+	if i.Merge {
+		existing = "merged; empty cells change nothing"
+	}
+	lines := []string{fmt.Sprintf("%s in %s: %s new, %s %s",
+		words.Plural(i.New+i.Existing, "item"), words.Plural(i.Rows, "row"), words.Count(i.New), words.Count(i.Existing), existing)}
+	if i.Missing > 0 {
+		lines = append(lines, fmt.Sprintf("%s that the file lacks will be deleted, such as %s", words.Plural(i.Missing, "item"), strings.Join(i.FirstMissing, ", ")))
+	}
+	return lines
+}
