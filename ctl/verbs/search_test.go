@@ -30,14 +30,15 @@ func search(t *testing.T, found api.SearchAnswer, args ...string) (query, out st
 func TestSearch_FlagsBecomeParameters(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"chair":                             "limit=10&q=chair", // members of the last release refuse later parameters
-		"--typos=false --highlight title":   "highlight=title&limit=10&typos=false",
-		"--order trending --offset 20":      "limit=10&offset=20&order=trending",
-		"--sort price:asc --next AQ":        "limit=10&next=AQ&sort=price%3Aasc",
-		`--exclude a,b" --exclude c`:        "exclude=a%2Cb%22%2Cc&limit=10",
-		"--facets brand --filter price:..9": "facets=brand&filter=price%3A..9&limit=10",
-		"--fields=":                         "fields=&limit=10",
-		"--fields a,b --highlight b,c":      "fields=a%2Cb%2Cc&highlight=b%2Cc&limit=10",
+		"chair":                                                   "limit=10&q=chair", // members of the last release refuse later parameters
+		"--typos=false --highlight title":                         "highlight=title&limit=10&typos=false",
+		"--order trending --offset 20":                            "limit=10&offset=20&order=trending",
+		"--sort price:asc --next AQ":                              "limit=10&next=AQ&sort=price%3Aasc",
+		`--exclude a,b" --exclude c`:                              "exclude=a%2Cb%22%2Cc&limit=10",
+		"--facets brand --filter price:..9":                       "facets=brand&filter=price%3A..9&limit=10",
+		"--match all --bounds price --selectable --facet-limit 5": "bounds=price&facet_limit=5&limit=10&match=all&selectable=true",
+		"--fields=":                                               "fields=&limit=10",
+		"--fields a,b --highlight b,c":                            "fields=a%2Cb%2Cc&highlight=b%2Cc&limit=10",
 	} {
 		if got, _ := search(t, api.SearchAnswer{}, strings.Fields(line)...); got != want {
 			t.Errorf("search %s asks for %s, want %s", line, got, want)
@@ -57,12 +58,15 @@ func TestSearch_TableShowsFieldsHighlightsFacetsAndTheCursor(t *testing.T) {
 			},
 			Explanation: &api.SearchExplanation{Trend: &api.TrendExplanation{Recent: 12, Expected: 3}},
 		}},
-		Facets: map[string]map[string]int{"wood": {"ash": 1, "oak": 3}},
-		Next:   "AQID",
+		Facets:  map[string]map[string]int{"wood": {"ash": 1, "oak": 3}},
+		Next:    "AQID",
+		Bounds:  map[string]api.Bounds{"width": {Min: 0.5, Max: 12}},
+		Relaxed: true, Truncated: []string{"facets.wood"},
 	}
 	_, out := search(t, found, "oak", "--fields", "price,brand.name", "--highlight", "title,tags")
 	for _, want := range []string{
 		"p1 4.5 9007199254740993 Nord Caf", " [oak] red, null, 7, [oak] ", "recent 12.0, expected 3.0", "wood oak 3 wood ash 1", "--next AQID",
+		"width 0.5 12", "--match all", "wood has further values",
 	} {
 		if !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
 			t.Errorf("the output is %q, want %q in it and no control character", out, want)

@@ -3,7 +3,7 @@ package api
 // Limits of highlights.
 const (
 	MaxHighlighted = 16  // attributes in a request
-	MaxHighlights  = 100 // places in one attribute of a result; later ones are left out
+	MaxHighlights  = 100 // places in one attribute of a result; later ones are left out unless the limit of the search is 1
 )
 
 // Highlight is the place of a word that matches a search, in a text of an item. Ends are exclusive.

@@ -5,6 +5,30 @@ import "encoding/json"
 // MaxFacets bounds the attributes whose values a search counts.
 const MaxFacets = 16
 
+// Limits of a search.
+const (
+	DefaultFacetLimit = 100
+	MaxFacetLimit     = 10_000   // values of a facet
+	MaxDepth          = 10_000   // items of a list by vector
+	MaxQueryBytes     = 64 << 10 // of q, and of filter
+)
+
+// The values of the parameter match.
+const (
+	MatchAny = "any" // items that lack words follow those that have all
+	MatchAll = "all" // only items with every word are found
+)
+
+// The parts of a response that SearchAnswer.Truncated names, and how to get the rest.
+const (
+	TruncatedResults     = "results"     // the list ends early: raise depth with a vector, or narrow the filter
+	TruncatedFacet       = "facets."     // followed by an attribute: raise facet_limit
+	TruncatedCompletions = "completions" // more words begin with the last one than are searched: type on
+	TruncatedCorrections = "corrections" // more words may be similar to an unknown one: correct it, or search for fewer words
+	TruncatedSynonyms    = "synonyms"    // more synonyms apply than are searched: search for fewer words
+	TruncatedHighlights  = "highlights"  // a result has more places: request it with limit=1
+)
+
 // RequireComplete makes a search fail unless all items are indexed.
 const RequireComplete = "complete"
 
@@ -32,20 +56,34 @@ type SearchRequest struct {
 	Next    string   `json:"next,omitempty"`    // from the response with the previous page
 	Fields  []string `json:"fields,omitzero"`   // attributes to return; default: all
 	Exclude []string `json:"exclude,omitempty"` // ids of items to leave out
+
+	Match      string   `json:"match,omitempty"`       // all or any; default: any
+	Depth      uint64   `json:"depth,omitempty"`       // length of the list by vector: at most 10,000; default 200, or limit if that is more
+	FacetLimit uint64   `json:"facet_limit,omitempty"` // values of each facet: at most 10,000; default 100
+	Bounds     []string `json:"bounds,omitempty"`      // attributes whose lowest and highest numbers are returned
+	Selectable bool     `json:"selectable,omitempty"`  // facets and bounds ignore the filter's choices for their own attribute
 }
 
 // SearchAnswer is the body of GET and POST /search.
 type SearchAnswer struct {
 	Results []SearchItem `json:"results"`
 	// Matches is how many items contain every word or, if there is none, any word; null: not known, which happens only with a
-	// range on a sharded collection while a member lacks the capability finding.
+	// range on a sharded collection while a member lacks the capability finding. With a vector, it is the length of the list.
 	Matches *int `json:"matches"`
+	// PartialMatches is how many items that lack a word follow the matches in the list.
+	PartialMatches int `json:"partial_matches,omitempty"`
+	// Relaxed says that a result on this page, or an item that Matches counts, lacks a word. match=all prevents that.
+	Relaxed bool `json:"relaxed,omitempty"`
+	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights.
+	Truncated []string `json:"truncated,omitempty"`
 	// Exhausted says that results are few because diversity has passed over too many items.
 	Exhausted bool `json:"exhausted"`
 	// Corrections has the words that were found instead of words that no item contains.
 	Corrections map[string][]string `json:"corrections,omitempty"`
-	// Facets has the number of matches by attribute and value: the 100 most frequent values.
+	// Facets has the number of matches by attribute and value: the most frequent values, see facet_limit.
 	Facets map[string]map[string]int `json:"facets,omitempty"`
+	// Bounds has the lowest and highest number among the matches by attribute, unless no match has a number there.
+	Bounds map[string]Bounds `json:"bounds,omitempty"`
 	// Indexing is there while some items are not indexed yet, or not with the settings in force.
 	Indexing *Indexing `json:"indexing,omitempty"`
 	Reflects
@@ -53,6 +91,12 @@ type SearchAnswer struct {
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
 	// Next is the cursor of the next page; left out: this page is the last one.
 	Next string `json:"next,omitempty"`
+}
+
+// Bounds are the lowest and the highest number of an attribute.
+type Bounds struct {
+	Min float64 `json:"min"`
+	Max float64 `json:"max"`
 }
 
 // Indexing says how far the search index is behind.
@@ -81,7 +125,7 @@ type SearchExplanation struct {
 	Trend *TrendExplanation `json:"trend,omitempty"`
 }
 
-// SearchRanks are the ranks of an item, from 1, by text and by vector; left out: it is not among the best 200.
+// SearchRanks are the ranks of an item, from 1, by text and by vector; left out: it is not within the depth.
 type SearchRanks struct {
 	Text   int `json:"text,omitempty"`
 	Vector int `json:"vector,omitempty"`

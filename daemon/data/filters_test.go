@@ -112,8 +112,9 @@ func (s *shop) facet(path string, ids []string) query.Facet {
 	for value, n := range counts {
 		f.Values = append(f.Values, query.FacetValue{Value: value, Count: n})
 	}
-	f.Cut()
-	return f
+	cut := query.SearchResult{Facets: []query.Facet{f}}
+	cut.CutFacets(&query.SearchRequest{})
+	return cut.Facets[0]
 }
 
 // finder reads one of the twins.

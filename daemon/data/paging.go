@@ -55,7 +55,7 @@ func (p Page) open(limit, depth int, d query.Diversity, shards *scatter) (w wind
 		w.drop = positions[0]
 	}
 	if depth > 0 && w.drop >= depth {
-		return w, api.BadField("offset", "%d is above the limit %d of a list with vector, like or diversity", w.drop, depth-1).
+		return w, api.BadField("offset", "%d is above the limit %d of a list with vector, like or diversity; depth extends a search with vector", w.drop, depth-1).
 			Exceeds(float64(w.drop), float64(depth-1), "")
 	}
 	return w, nil
@@ -105,10 +105,18 @@ func cut[T any](w window, items []T, ranked func(*T) *query.Ranked) (page []T, n
 }
 
 // searchPage returns the page of a search, and the cursor of the next one. search returns the first hits of the list.
-func searchPage(p Page, r query.SearchRequest, shards *scatter, search func(query.SearchRequest) (query.SearchResult, error)) (query.SearchResult, string, error) {
+func searchPage(p Page, r query.SearchRequest, shards *scatter, search searcher) (query.SearchResult, string, error) {
 	depth := 0
 	if len(r.Vector) > 0 {
-		depth = query.FusedItems // a longer list compares more embeddings exactly, and may begin differently
+		// A longer list compares more embeddings exactly, and may begin differently, so the limit of a later page does not extend it.
+		if r.Depth == 0 && (p.Offset > 0 || p.Next != "") {
+			r.Depth = query.FusedItems
+		}
+		r.Depth = r.ListDepth()
+		depth = r.Depth
+		if r.Text != "" { // two lists are merged
+			depth *= 2
+		}
 	}
 	w, err := p.open(r.Limit, depth, r.Diversity, shards)
 	if err != nil {
@@ -118,6 +126,9 @@ func searchPage(p Page, r query.SearchRequest, shards *scatter, search func(quer
 	found, err := search(r)
 	if err != nil {
 		return found, "", err
+	}
+	if w.diverse && depth == 0 && len(found.Hits) >= w.depth && found.Matches+found.Partial > w.depth {
+		found.Truncated.Add(api.TruncatedResults)
 	}
 	page, next, short := cut(w, found.Hits, func(h *query.Hit) *query.Ranked { return &h.Ranked })
 	found.Hits, found.Exhausted = page, short || found.Exhausted && len(page) < w.limit
@@ -185,6 +196,7 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 		}
 		return compare(a.Ranked, b.Ranked)
 	})
+	out.Partial = 0
 	for out.Full && len(out.Hits) > 0 && !out.Hits[len(out.Hits)-1].Full {
 		out.Hits = out.Hits[:len(out.Hits)-1]
 	}

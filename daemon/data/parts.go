@@ -20,11 +20,12 @@ import (
 type plan struct {
 	collection string
 	Read
-	waiting outbox.Pending     // the writes with ack=local that the read includes, see Data.waiting
-	needs   ident.Capabilities // that the log must use, whichever collection is read
-	partial bool               // the result may lack shards, and items that are not indexed yet
-	bounded bool               // the read of the replicated state ends with its context
-	queued  bool               // the read waits for a core, and is bounded too
+	waiting    outbox.Pending     // the writes with ack=local that the read includes, see Data.waiting
+	needs      ident.Capabilities // that the log must use, whichever collection is read
+	shardsNeed ident.Capabilities // that the log must use if the collection is sharded
+	partial    bool               // the result may lack shards, and items that are not indexed yet
+	bounded    bool               // the read of the replicated state ends with its context
+	queued     bool               // the read waits for a core, and is bounded too
 }
 
 // partSet is the stores that have the items of a collection, during one read. A replicated collection has one part, which is the view
@@ -67,6 +68,11 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 			p.older = d.checkFeatures(view, ident.CapFinding)
 			if _, missing := errors.AsType[*membership.CapabilityMissingError](p.older); p.older != nil && !missing {
 				return p.older
+			}
+			if how.shardsNeed != 0 {
+				if err := d.checkFeatures(view, how.shardsNeed); err != nil {
+					return err
+				}
 			}
 			placement, err = apply.Placement(view)
 			return err

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // scatter is one read of all shards, in one or more rounds.
@@ -136,7 +137,10 @@ func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items f
 					if n := len(x.Items); n > 0 && q.Search != nil && q.Search.Sort == nil && x.Items[n-1].Score == h.Score && x.Items[n-1].Full == h.Full {
 						// A shard breaks ties by number, which follows age only roughly. The merge must keep the order of each shard,
 						// or it would depend on where a page ends.
-						h.Created = max(h.Created, x.Items[n-1].Created)
+						h.Order = min(h.Order, x.Items[n-1].Order)
+						if h.Order == x.Items[n-1].Order {
+							h.Created = max(h.Created, x.Items[n-1].Created)
+						}
 					}
 					x.Items = append(x.Items, hit{h, top.Shard, len(x.Items)})
 				}
@@ -189,7 +193,7 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 	return query.Combine(all)
 }
 
-// The orders of the hits of several shards. In a shard, items with equal scores by text are ordered by age.
+// The orders of the hits of several shards. In a shard, items with equal scores by text are ordered by the order of their words, then by age.
 func byText(a, b hit) int {
 	if a.Full != b.Full {
 		if a.Full {
@@ -197,7 +201,8 @@ func byText(a, b hit) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Created, b.Created), cmp.Compare(a.shard, b.shard), cmp.Compare(a.place, b.place))
+	return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(b.Order, a.Order), cmp.Compare(a.Created, b.Created),
+		cmp.Compare(a.shard, b.shard), cmp.Compare(a.place, b.place))
 }
 
 func byVector(a, b hit) int { return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID)) }
@@ -213,26 +218,71 @@ func bySignals(a, b hit) int { return query.Precedence(a.Ranked, b.Ranked) }
 // the responding shards finds.
 func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
 	common := x.statistics(ShardQuery{Words: &r.Text})
-	r.Common = &common
+	recount(x, common.Corrected())
+	r.Common, r.Depth = &common, r.ListDepth()
 	var out query.SearchResult
 	switch {
 	case len(r.Sort) > 0:
 		out = sortedList(x, r)
 	case len(common.Words) == 0 && len(r.Vector) == 0:
 		out = searchList(x, r, bySignals)
-	case len(common.Words) == 0:
-		out = searchList(x, r, byVector)
 	case len(r.Vector) == 0:
 		out = searchList(x, r, byText)
 	default:
-		words, vector := r, r
-		words.Vector, words.Limit, words.Diversity = nil, query.FusedItems, query.Diversity{}
-		vector.Text, vector.Facets, vector.Limit, vector.Diversity = "", nil, query.FusedItems, query.Diversity{}
-		out = searchList(x, words, byText)
-		fused := query.Fuse(out.Hits, searchList(x, vector, byVector).Hits, r.Explain)
-		out.Hits, out.Exhausted, _ = pick(fused, true, r.Limit, r.Diversity)
+		out = vectorList(x, r)
 	}
-	out.Unindexed = common.Unindexed
+	out.Unindexed, out.Words = common.Unindexed, len(common.Words)
+	out.Truncated.Add(common.Truncated...)
+	return out
+}
+
+// recount sets the Items of terms to their number in all shards.
+func recount(x *scatter, terms []*query.DictionaryTerm) {
+	if len(terms) == 0 {
+		return
+	}
+	var q ShardQuery
+	for _, t := range terms {
+		q.Terms = append(q.Terms, string(text.AppendWordTerm(nil, t.Term)))
+	}
+	for i, items := range x.statistics(q).Counts {
+		terms[i].Items = items
+	}
+}
+
+// vectorList is searchList for a search with a vector. Its list is the front of the lists of all shards, so its items are counted
+// here, and not by the shards.
+func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
+	front := func(part query.SearchRequest, order func(a, b hit) int) query.SearchResult {
+		part.Facets, part.Bounds, part.Diversity = nil, nil, query.Diversity{}
+		out := searchList(x, part, order)
+		if out.Matches+out.Partial > r.Depth {
+			out.Truncated.Add(api.TruncatedResults)
+		}
+		out.Matches = min(out.Matches, r.Depth)
+		return out
+	}
+	words, vector, hybrid := r, r, len(r.Common.Words) > 0
+	if !hybrid && len(r.Facets)+len(r.Bounds) == 0 && r.Diversity == (query.Diversity{}) {
+		vector.Limit = min(r.Limit, r.Depth)
+		out := front(vector, byVector)
+		out.Exhausted = len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
+		return out
+	}
+	words.Vector, words.Limit, vector.Limit, vector.ByVector = nil, r.Depth, r.Depth, hybrid && r.AllWords
+	if !vector.ByVector {
+		vector.Text = ""
+	}
+	out := front(vector, byVector)
+	if hybrid {
+		near := out
+		out = front(words, byText)
+		out.Hits = query.Fuse(out.Hits, near.Hits, r.Explain)
+		out.Truncated.Add(near.Truncated...)
+	}
+	out.DescribeHits(&r, out.Hits)
+	out.Hits, out.Exhausted, _ = pick(out.Hits, true, r.Limit, r.Diversity)
+	out.Exhausted = out.Exhausted || !hybrid && len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 	return out
 }
 
@@ -251,6 +301,7 @@ func searchList(x *scatter, r query.SearchRequest, order func(a, b hit) int) que
 		return need
 	})
 	out := total(found)
+	out.CutFacets(&r)
 	out.Hits, out.Exhausted = hits, exhausted || out.Exhausted && len(hits) < r.Limit
 	return out
 }
@@ -270,7 +321,7 @@ func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked []
 	return picked, ranking.Exhausted, need
 }
 
-// total returns what shards have counted for the same search together: the matches, the facets and the corrections. Exhausted
+// total returns what shards have counted for the same search together: the matches, facets, bounds and corrections. Exhausted
 // says that one of them is. It has no hits.
 func total(shards []query.SearchResult) (all query.SearchResult) {
 	for _, s := range shards {
@@ -297,7 +348,13 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 			}
 		}
 		if s.Full == all.Full { // otherwise no item here contains all words
-			all.Matches += s.Matches
+			all.Matches, all.Partial = all.Matches+s.Matches, all.Partial+s.Partial
+			for attribute, b := range s.Bounds {
+				all.Widen(attribute, b)
+			}
+			all.Truncated.Add(s.Truncated...)
+		} else {
+			all.Partial += max(s.Matches, 0)
 		}
 	}
 	if slices.ContainsFunc(shards, func(s query.SearchResult) bool { return s.Matches < 0 }) {
@@ -307,23 +364,7 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 		all.Corrections[i].Distinct()
 	}
 	for i := range all.Facets {
-		sum(&all.Facets[i])
+		all.Facets[i].Sum()
 	}
 	return all
-}
-
-// sum adds up the counts of equal values, and leaves the most frequent ones.
-func sum(f *query.Facet) {
-	slices.SortFunc(f.Values, func(x, y query.FacetValue) int { return cmp.Compare(x.Value, y.Value) })
-	n := 0
-	for _, v := range f.Values {
-		if n > 0 && f.Values[n-1].Value == v.Value {
-			f.Values[n-1].Count += v.Count
-			continue
-		}
-		f.Values[n] = v
-		n++
-	}
-	f.Values = f.Values[:n]
-	f.Cut()
 }

@@ -293,7 +293,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 // shown returns what users see of a result.
 func shown(t *rapid.T, r query.SearchResult) string {
 	for i := range r.Hits {
-		r.Hits[i].Created, r.Hits[i].Full = 0, false
+		r.Hits[i].Created, r.Hits[i].Full, r.Hits[i].Order = 0, false, 0
 	}
 	for i := range r.Corrections {
 		r.Corrections[i].Since = nil

@@ -19,6 +19,8 @@ type SearchRequest struct {
 	query.SearchRequest
 	Read
 	Page Page
+	// Selectable computes each facet and bound without the filter's choices for its own attribute.
+	Selectable bool
 }
 
 // Search returns the items that match. Errors: *BusyError, *ShardUnavailableError, those of query.SearchOf and of a read.
@@ -35,13 +37,20 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.Sort.Trending() {
 		how.needs = ident.CapFinding // before that, rows keep no recent signals
 	}
+	if req.AllWords || len(req.Bounds) > 0 {
+		how.shardsNeed = ident.CapCatalog // an older member would ignore them
+	}
 	ref, missing, err := d.readParts(ctx, how, func(p partSet) error {
 		r := req.SearchRequest
 		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err
 		}
-		found, next, err := searchPage(req.Page, r, p.shards, p.search)
+		search := p.search
+		if req.Selectable {
+			search = selectable(search)
+		}
+		found, next, err := searchPage(req.Page, r, p.shards, search)
 		if err != nil {
 			return err
 		}
@@ -94,7 +103,13 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 			out.Results[i].Explanation = x
 		}
 		explainTrend(&out.Results[i], h.Trend)
+		out.Relaxed = out.Relaxed || found.Words > 0 && !h.Full
+		if h.MorePlaces {
+			found.Truncated.Add(api.TruncatedHighlights)
+		}
 	}
+	out.Relaxed = out.Relaxed || found.Words > 0 && found.Matches > 0 && !found.Full
+	out.PartialMatches, out.Bounds, out.Truncated = found.Partial, found.Bounds, found.Truncated
 	if out.Exhausted = found.Exhausted; found.Matches >= 0 {
 		out.Matches = &found.Matches
 	}

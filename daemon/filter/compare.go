@@ -41,6 +41,12 @@ func scalarOf(raw []byte) scalar {
 	return read(string(raw))
 }
 
+// Number returns the value of a scalar in canonical JSON that is a finite number, or a text that is one.
+func Number(raw []byte) (float64, bool) {
+	v := scalarOf(raw)
+	return v.number, v.kind == kindNumber && !math.IsInf(v.number, 0)
+}
+
 // boundOf is read for a bound, which may also be an infinity such as -Inf.
 func boundOf(text string) scalar {
 	if f, err := strconv.ParseFloat(text, 64); err == nil && math.IsInf(f, 0) {

@@ -17,7 +17,10 @@ import (
 var pageParams = []string{"sort", "offset", "next", "fields", "exclude"}
 
 // presentationParams may change between the pages of a list. All other parameters select or order its items.
-var presentationParams = []string{"limit", "offset", "next", "fields", "facets", "explain", "highlight", "require", "consistency", "min_index", "max_lag", "region"}
+var presentationParams = []string{
+	"limit", "offset", "next", "fields", "facets", "facet_limit", "bounds", "selectable", "explain", "highlight",
+	"require", "consistency", "min_index", "max_lag", "region",
+}
 
 // listing is what a request says about sorting and pages.
 type listing struct {

@@ -16,7 +16,10 @@ import (
 )
 
 // searchParams say what a search is for.
-var searchParams = []string{"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require"}
+var searchParams = []string{
+	"q", "vector", "filter", "user", "collection", "limit", "facets", "diversity", "explain", "typos", "highlight", "require",
+	"match", "depth", "facet_limit", "bounds", "selectable",
+}
 
 func (s *reads) getSearch(w http.ResponseWriter, r *request) error {
 	return s.search(w, r, r.params, &api.SearchRequest{})
@@ -32,7 +35,17 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 	p := params{
 		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
 		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
-		"max_lag": body.MaxLag,
+		"max_lag": body.MaxLag, "match": body.Match,
+	}
+	for name, n := range map[string]uint64{"depth": body.Depth, "facet_limit": body.FacetLimit} {
+		if n != 0 {
+			p[name] = strconv.FormatUint(n, 10)
+		}
+	}
+	for _, name := range []string{"q", "filter"} { // the body is large only for the sake of vectors
+		if n := len(p[name]); n > api.MaxQueryBytes {
+			return api.BadField(name, "has %d bytes, limit %d", n, api.MaxQueryBytes).Exceeds(float64(n), api.MaxQueryBytes, "bytes")
+		}
 	}
 	maps.DeleteFunc(p, func(_, value string) bool { return value == "" })
 	for name, value := range r.params {
@@ -76,6 +89,12 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 0, api.MaxFeedLimit)
 	facets := p.names("facets", body.Facets)
 	badFacets := checkAttributes("facets", facets, api.MaxFacets, "whose values are to be counted", "*", filter.ID)
+	facetLimit, badFacetLimit := p.uint("facet_limit", api.DefaultFacetLimit, 1, api.MaxFacetLimit)
+	bounds := p.names("bounds", body.Bounds)
+	badBounds := checkAttributes("bounds", bounds, api.MaxFacets, "whose lowest and highest numbers are to be returned", "*", filter.ID)
+	selectable, badSelectable := p.flag("selectable")
+	match, badMatch := p.choice("match", api.MatchAny, api.MatchAll)
+	depth, badDepth := p.uint("depth", 0, 1, api.MaxDepth)
 	diversity, badDiversity := p.diversity()
 	typos, badTypos := p.flag("typos") // true also for an empty value
 	highlight := p.names("highlight", body.Highlight)
@@ -104,11 +123,12 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	l, badListing := p.listing("search", body)
 
 	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacets, badDiversity, badTypos, badHighlight, badExplain,
-		badRequire, badRead, badDimension, badOrder, badListing)
-	return data.SearchRequest{Read: read, Page: l.page, SearchRequest: query.SearchRequest{
+		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth)
+	return data.SearchRequest{Read: read, Page: l.page, Selectable: selectable || body.Selectable, SearchRequest: query.SearchRequest{
 		Collection: collection, Text: strings.ToValidUTF8(p["q"], " "), Vector: vector, Filter: conditions, User: user, Limit: int(limit),
 		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
-		Complete: require != "", Sort: l.sort, Without: l.without,
+		Complete: require != "", Sort: l.sort, Without: l.without, AllWords: match == api.MatchAll, Depth: int(depth),
+		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1,
 	}}, err
 }
 

@@ -2,119 +2,142 @@ package query
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"unicode/utf8"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// requestScan bounds the terms of the dictionary that a search compares with all its unknown words; similarScan bounds those with
-// one first letter. They count terms and not time, so every member stops at the same term.
-const requestScan = 400_000
+const (
+	// requestScan bounds the terms of the dictionary that a search compares with its unknown words; each word has an equal share.
+	// It counts terms and not time, so every member stops at the same term.
+	requestScan = 400_000
+	// firstLetterWords is the length from which the first letter of a word is corrected. Shorter words have too many rhymes.
+	firstLetterWords = 5
+)
 
-// unknown is a term that no item has, and how many typing errors it may have.
-type unknown struct {
-	term  string
-	typos int
-}
-
-// spelling is what a search has found for its unknown words.
+// spelling is the search for the corrections of one word.
 type spelling struct {
-	similar map[unknown][]DictionaryTerm
-	scanned int
+	*search
+	found []DictionaryTerm
+	scan  int // how many more terms may be compared
 }
 
-// similar returns at most most terms that differ from term by at most so many typing errors and have its first letter. The first
-// call looks for all unknown words of the text, in one pass for each first letter.
-func (s *search) similar(term string, typos, most int) ([]DictionaryTerm, error) {
-	if s.r.NoTypos {
+// similar returns the corrections of a folded word with its term, which no item has. It tries the kinds of errors by falling
+// weight, and stops at the first one that explains the word, so the common single error is also the cheapest.
+func (s *search) similar(plain, term string, typos int) ([]DictionaryTerm, error) {
+	if s.r.NoTypos || typos == 0 {
 		return nil, nil
 	}
-	asked := unknown{term, typos}
-	if found, ok := s.spelling.similar[asked]; ok {
-		return slices.Clone(found), nil
+	x := spelling{search: s, scan: requestScan / len(s.words)}
+	err := x.asWritten(plain, 1, oneTypoWeight)
+	if x.goesOn(err) {
+		err = x.firstLetter([]rune(plain))
 	}
-	words := []unknown{asked}
-	if s.spelling.similar == nil {
-		s.spelling.similar = map[unknown][]DictionaryTerm{}
-		for word, term := range s.analyzer.Terms(s.r.Text) {
-			u := unknown{term, text.Typos(utf8.RuneCountInString(text.Fold(word)))}
-			if u.typos == 0 || slices.Contains(words, u) {
-				continue
-			}
-			h, err := s.postings.Head(text.AppendWordTerm(nil, term))
-			if err != nil {
-				return nil, err
-			}
-			if h.Items == 0 {
-				words = append(words, u)
-			}
+	if x.goesOn(err) && term != plain { // the items may have the word only with another ending
+		err = x.walk(term, false, 1, stemTypoWeight)
+	}
+	if x.goesOn(err) && typos > 1 {
+		err = x.asWritten(plain, typos, twoTyposWeight)
+		if err == nil && term != plain {
+			err = x.walk(term, false, typos, twoTyposWeight)
 		}
 	}
-	byLetter := map[string][]unknown{}
-	for _, u := range words {
-		_, n := utf8.DecodeRuneInString(u.term)
-		byLetter[u.term[:n]] = append(byLetter[u.term[:n]], u)
-	}
-	for i, letter := range slices.Sorted(maps.Keys(byLetter)) {
-		share := (requestScan - s.spelling.scanned) / (len(byLetter) - i)
-		if err := s.spell(letter, byLetter[letter], min(share, similarScan), most); err != nil {
-			return nil, err
-		}
-	}
-	return slices.Clone(s.spelling.similar[asked]), nil
+	return x.found, err
 }
 
-// spell finds the terms that are similar to words, which begin with letter. It compares at most scan terms, and skips those whose
-// beginning is too far from every word.
-func (s *search) spell(letter string, words []unknown, scan, most int) error {
-	spellers := make([]*text.Speller, len(words))
-	for i, u := range words {
-		spellers[i], s.spelling.similar[u] = text.NewSpeller(u.term, u.typos), nil
+// goesOn reports whether less likely errors are still worth trying.
+func (x *spelling) goesOn(err error) bool {
+	return err == nil && !slices.ContainsFunc(x.found, func(t DictionaryTerm) bool { return t.Weight != dividedWeight })
+}
+
+// asWritten compares word with the words of items as they are written. The index has each of them as a term or as a form.
+func (x *spelling) asWritten(word string, typos int, weight uint64) error {
+	if err := x.walk(word, false, typos, weight); err != nil {
+		return err
 	}
-	if scan <= 0 {
-		return nil
+	return x.walk(word, true, typos, weight)
+}
+
+// walk adds the terms, or the forms, that have the first letter of word and differ from it by at most so many typing errors. It
+// skips those whose beginning is too far from the word.
+func (x *spelling) walk(word string, forms bool, typos int, weight uint64) error {
+	_, n := utf8.DecodeRuneInString(word)
+	prefix := word[:n]
+	if forms {
+		prefix = text.FormPrefix(prefix)
 	}
+	key := text.AppendWordTerm(nil, prefix)
+	speller := text.NewSpeller(word, typos)
 	var letters []rune
-	return s.postings.Walk(text.AppendWordTerm(nil, letter), func(indexed []byte, head func() (text.Head, error)) (skip int, more bool, err error) {
-		term, _ := text.Word(indexed)
-		var shared int
-		letters, shared = text.Letters(letters, term)
-		hopeless := 0 // so many letters of the term rule out all words; more than it has: none do
-		for i, speller := range spellers {
-			typos, ok, dead := speller.Next(letters, shared)
-			if dead == 0 {
-				dead = len(letters) + 1
-			}
-			hopeless = max(hopeless, dead)
-			if !ok {
-				continue
-			}
-			h, err := head()
-			if err != nil {
-				return 0, false, fmt.Errorf("read term %q: %w", term, err)
-			}
-			d := DictionaryTerm{Term: string(term), Typos: typos, Weight: twoTyposWeight, Items: h.Items, head: h}
-			if typos == 1 {
-				d.Weight = oneTypoWeight
-			}
-			all := s.spelling.similar[words[i]]
-			if at, _ := slices.BinarySearchFunc(all, d, DictionaryTerm.compare); at < most && h.Items > 0 {
-				d.head.Newest = slices.Clone(h.Newest)
-				s.spelling.similar[words[i]] = slices.Insert(all[:min(len(all), most-1)], at, d)
-			}
+	return x.postings.Walk(key, func(indexed []byte, _ func() (text.Head, error)) (skip int, more bool, err error) {
+		if x.scan == 0 {
+			x.truncate(api.TruncatedCorrections)
+			return 0, false, nil
 		}
-		if hopeless <= len(letters) {
-			skip = len(indexed) - len(term)
-			for _, r := range letters[:hopeless] {
+		x.scan--
+		term, _ := text.Word(indexed)
+		form, isForm := text.ParseForm(term)
+		if !isForm {
+			form.Text = term
+		}
+		var shared int
+		letters, shared = text.Letters(letters, form.Text)
+		_, ok, dead := speller.Next(letters, shared)
+		switch {
+		case dead > 0:
+			skip = len(key) - n
+			for _, r := range letters[:dead] {
 				skip += utf8.RuneLen(r)
 			}
+		case !ok:
+		case !isForm:
+			err = x.add(string(term), typos, weight)
+		case !form.Joined: // the correction finds what the right word finds
+			err = x.add(x.analyzer.Term(string(form.Text)), typos, weight)
+		case typos == 1:
+			err = x.add(string(term), typos, dividedWeight)
 		}
-		s.spelling.scanned++
-		scan--
-		return skip, scan > 0, nil
+		return skip, true, err
 	})
+}
+
+// firstLetter adds the words that differ from word by one error at its beginning. They are spread over the whole dictionary, so
+// it looks up each of them.
+func (x *spelling) firstLetter(word []rune) error {
+	if len(word) < firstLetterWords {
+		return nil
+	}
+	whole, rest := string(word), string(word[1:])
+	guesses := []string{rest, string(word[1]) + string(word[0]) + string(word[2:])}
+	first, last := 'a', 'z'
+	if word[1] >= utf8.RuneSelf { // the letters of an alphabet are neighbours in Unicode
+		first, last = word[1]-40, word[1]+40
+	}
+	for letter := first; letter <= last; letter++ {
+		guesses = append(guesses, string(letter)+whole, string(letter)+rest)
+	}
+	for _, guess := range guesses {
+		for _, term := range x.analyzer.Terms(guess) {
+			if err := x.add(term, 1, firstLetterWeight); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// add adds a term if items have it.
+func (x *spelling) add(term string, typos int, weight uint64) error {
+	h, err := x.postings.Head(text.AppendWordTerm(nil, term))
+	if err != nil {
+		return fmt.Errorf("read term %q: %w", term, err)
+	}
+	if h.Items > 0 && !slices.ContainsFunc(x.found, func(t DictionaryTerm) bool { return t.Term == term }) {
+		x.found = append(x.found, DictionaryTerm{term, typos, weight, h.Items, h})
+	}
+	return nil
 }
 
 // permitted returns the terms for a word without corrections, if the request has switched them off or has the word in quotes.

@@ -87,7 +87,9 @@ func checkSortAndFacet(t *testing.T, g *group, f filter.Filter, selected []query
 	for value, count := range counts {
 		want.Values = append(want.Values, query.FacetValue{Value: value, Count: count})
 	}
-	want.Cut()
+	cut := query.SearchResult{Facets: []query.Facet{want}}
+	cut.CutFacets(&query.SearchRequest{})
+	want = cut.Facets[0]
 	for _, attribute := range []string{"price", "even", ""} {
 		sort := query.Sort{{Attribute: attribute, Descending: descending}, {Attribute: "brand"}}
 		slices.SortFunc(selected, sort.Comparer())

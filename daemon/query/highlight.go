@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -50,12 +51,16 @@ func (s *search) highlight(hits []Hit) {
 			}
 		}
 	}
+	most := api.MaxHighlights
+	if s.r.AllPlaces {
+		most = math.MaxInt
+	}
 	for i := range hits {
 		for _, path := range s.r.Highlight {
 			var all []api.Highlight
 			element := 0
 			for v := range filter.Values(hits[i].Attrs, path) {
-				if part, isText, _ := entity.Value(v); isText && len(all) < api.MaxHighlights {
+				if part, isText, _ := entity.Value(v); isText && len(all) <= most {
 					value := entity.Unescaped(part)
 					all = appendHighlights(all, value, element, s.places(value, &m))
 				}
@@ -67,7 +72,8 @@ func (s *search) highlight(hits []Hit) {
 			if hits[i].Highlights == nil {
 				hits[i].Highlights = map[string][]api.Highlight{}
 			}
-			hits[i].Highlights[path] = all[:min(len(all), api.MaxHighlights)]
+			hits[i].Highlights[path] = all[:min(len(all), most)]
+			hits[i].MorePlaces = hits[i].MorePlaces || len(all) > most
 		}
 	}
 }

@@ -17,11 +17,11 @@ const (
 	maxDividedBytes = 32
 )
 
-// matchingWord returns the terms that match word number i of the text: at most so many longer and similar ones.
-func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) {
+// matchingWord returns the terms that match word number i of the text: at most so many longer ones.
+func (s *search) matchingWord(i, longer int) ([]DictionaryTerm, error) {
 	word, term, last := s.words[i].word, s.words[i].terms[0].term, i == len(s.words)-1
 	if s.c.Analysis == text.Version1 {
-		return s.matching(word, term, last, longer, similar)
+		return s.matching(word, term, last, longer)
 	}
 	plain, unspaced := s.analyzer.Fold(word), text.Unspaced(word)
 	var all []DictionaryTerm
@@ -53,11 +53,10 @@ func (s *search) matchingWord(i, longer, similar int) ([]DictionaryTerm, error) 
 	if err != nil {
 		return nil, err
 	}
-	typos := text.Typos(utf8.RuneCountInString(plain))
-	if typos == 0 || text.HasDigit(plain) { // 2025 is not a misspelt 2024
+	if text.HasDigit(plain) { // 2025 is not a misspelt 2024
 		return all, nil
 	}
-	corrected, err := s.similar(term, typos, similar)
+	corrected, err := s.similar(plain, term, text.Typos(utf8.RuneCountInString(plain)))
 	return append(all, corrected...), err
 }
 

@@ -82,7 +82,7 @@ func TestMatching_FindsWhatReadersType(t *testing.T) {
 		`{"plot":"a lunar base"}`: {"lunarbase"},
 		`{"by":{"name":"Quillfeather"},"in":[{"c":"crimson"},[["teal"]]]}`: {"quillfeather", "crimson", "teal"},
 	}
-	titles := []string{"Stargate", "Learning C", "Calendar 2024", "Model 2.5"}
+	titles := []string{"Stargate", "Learning C", "Calendar 2024", "Model 7.5"}
 	for title := range cases {
 		titles = append(titles, title)
 	}
@@ -97,7 +97,7 @@ func TestMatching_FindsWhatReadersType(t *testing.T) {
 	if got := withAllWords(g, titles, "c learning"); !slices.Equal(got, []string{"Learning C"}) {
 		t.Errorf("c learning finds %q", got)
 	}
-	for _, words := range []string{"???", "🎸", "2025", "25", "xb78z", "犬"} {
+	for _, words := range []string{"???", "🎸", "2025", "75", "xb78z", "犬"} {
 		if got := g.search(query.SearchRequest{Text: words, Limit: 10}); got.Matches != 0 || len(got.Hits) != 0 {
 			t.Errorf("%q has %d matches and the hits %q", words, got.Matches, ids(got))
 		}

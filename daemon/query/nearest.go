@@ -34,28 +34,51 @@ func (a near) compare(b near) int {
 }
 
 // nearest returns the items whose embeddings are most similar to v, best first, without excluded ones: at most limit.
-func (f *feed) nearest(v []byte, limit int) ([]near, error) { return f.firstNearest(v, limit, 0) }
+func (f *feed) nearest(v []byte, limit int) ([]near, error) {
+	n, err := f.estimate(v, limit)
+	if err != nil {
+		return nil, err
+	}
+	return f.firstNearest(n, 0)
+}
 
-// firstNearest is nearest for a caller that needs only the first few of the limit items; 0: all of them.
-//
-// Reading embeddings is most of the cost of a search, so it stops where the ceilings of the estimates show that no further
-// candidate is among the first ones. The rare item whose cosine is above its ceiling is ordered by the ceiling. That makes the
-// result for any few the beginning of one and the same list, so pages neither repeat nor skip an item.
-func (f *feed) firstNearest(v []byte, limit, few int) (top []near, err error) {
+// neighbourhood has the items with the highest estimates for a vector.
+type neighbourhood struct {
+	vector     []byte
+	query      *vector.Query
+	candidates []vector.Estimated // the best one first
+	more       bool               // there are further items
+}
+
+// estimate returns the neighbourhood of v, without excluded items: at most limit.
+func (f *feed) estimate(v []byte, limit int) (neighbourhood, error) {
 	q, ok := vector.NewQuery(v)
 	if !ok {
-		return nil, nil
+		return neighbourhood{}, nil
 	}
-	r := codes.Request{Collection: f.c, Dimension: len(v) / entity.FloatBytes, Query: q, Limit: limit, Selects: f.selects, Admits: f.admitsCode}
+	r := codes.Request{Collection: f.c, Dimension: len(v) / entity.FloatBytes, Query: q, Limit: limit + 1, Selects: f.selects, Admits: f.admitsCode}
 	if f.members != nil {
 		r.Only = f.members.set
 	}
 	candidates, err := codes.Search(f.view, r)
 	if err != nil {
-		return nil, fmt.Errorf("estimate embeddings: %w", err)
+		return neighbourhood{}, fmt.Errorf("estimate embeddings: %w", err)
 	}
-	ceiling := func(x vector.Estimated) float64 { return q.Ceiling(x.Estimate, r.Dimension) }
-	if few == 0 || len(candidates) < limit {
+	return neighbourhood{v, q, candidates[:min(len(candidates), limit)], len(candidates) > limit}, nil
+}
+
+// firstNearest returns the first few items of a neighbourhood by their cosines; 0: all of them.
+//
+// Reading embeddings is most of the cost of a search, so it stops where the ceilings of the estimates show that no further
+// candidate is among the first ones. The rare item whose cosine is above its ceiling is ordered by the ceiling. That makes the
+// result for any few the beginning of one and the same list, so pages neither repeat nor skip an item.
+func (f *feed) firstNearest(around neighbourhood, few int) (top []near, err error) {
+	v, candidates := around.vector, around.candidates
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+	ceiling := func(x vector.Estimated) float64 { return around.query.Ceiling(x.Estimate, len(v)/entity.FloatBytes) }
+	if few == 0 || !around.more {
 		few, ceiling = len(candidates), func(vector.Estimated) float64 { return math.Inf(1) }
 	}
 	c := comparer{feed: f, angles: vector.NewAngles(v), ids: f.view.Iter(nil, nil), embeddings: f.view.Iter(nil, nil)}
@@ -174,17 +197,32 @@ func (e *DimensionError) Problem() *api.Problem {
 	return api.NewProblem(api.CodeDimensionMismatch, e.Error())
 }
 
+// neighbours returns the neighbourhood of the request's vector among the items that the filter selects. f ranks it.
+func (s *search) neighbours() (f *feed, around neighbourhood, err error) {
+	f = &feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending}
+	s.restrict(f)
+	around, err = f.estimate(s.r.Vector, s.r.ListDepth())
+	if around.more {
+		s.truncate(api.TruncatedResults)
+	}
+	return f, around, err
+}
+
 // byVector returns the items that the filter selects by falling similarity of their embeddings. The score is the cosine.
-func (s *search) byVector() (SearchResult, error) {
-	f, out, err := s.selected()
+func (s *search) byVector() (out SearchResult, err error) {
+	f, around, err := s.neighbours()
 	if err != nil {
+		return out, err
+	}
+	out.Matches = len(around.candidates)
+	if err := describeList(s, &out, around.candidates, func(x vector.Estimated) uint32 { return x.Number }); err != nil {
 		return out, err
 	}
 	few := max(s.r.Limit, 1)
 	if s.r.Diversity != (Diversity{}) || s.r.Common != nil { // the lists of shards are merged by their cosines
 		few = 0
 	}
-	all, err := f.firstNearest(s.r.Vector, max(FusedItems, s.r.Limit), few)
+	all, err := f.firstNearest(around, few)
 	if err != nil {
 		return out, err
 	}
@@ -193,7 +231,7 @@ func (s *search) byVector() (SearchResult, error) {
 		if len(out.Hits) >= s.r.Limit {
 			break
 		}
-		hit := Hit{Ranked: Ranked{ID: x.id, Score: x.cosine, number: x.number}}
+		hit := Hit{Ranked: Ranked{ID: x.id, Score: x.cosine, number: x.number}, Full: s.r.ByVector}
 		if err := f.document(&hit.Ranked); err != nil {
 			return out, err
 		}
@@ -202,40 +240,44 @@ func (s *search) byVector() (SearchResult, error) {
 		}
 		out.Hits = append(out.Hits, hit)
 	}
-	out.Exhausted = len(out.Hits) < s.r.Limit && len(all) >= FusedItems
+	out.Exhausted = len(out.Hits) < s.r.Limit && around.more
 	return out, nil
 }
 
-// merge merges the best candidates by text with the items with the most similar embeddings.
-func (s *search) merge(candidates []candidate) ([]candidate, error) {
-	f := feed{view: s.view, c: s.c.ID, schema: s.c}
-	s.restrict(&f)
-	all, err := f.nearest(s.r.Vector, FusedItems)
+// byBoth completes out with the best items by text, merged with the items with the most similar embeddings.
+func (s *search) byBoth(out SearchResult) (SearchResult, error) {
+	depth := s.r.ListDepth()
+	words, full, some, err := s.best(depth)
 	if err != nil {
-		return nil, err
+		return out, err
 	}
-	words, vectors := make([]candidate, 0, FusedItems), make([]candidate, len(all))
-	for _, c := range candidates {
-		if len(words) == FusedItems {
-			break
-		}
-		_, exists, err := f.itemOf(c.number)
-		if err != nil {
-			return nil, err
-		}
-		if exists {
-			words = append(words, c)
-		}
+	if some > depth {
+		s.truncate(api.TruncatedResults)
 	}
+	f, around, err := s.neighbours()
+	if err != nil {
+		return out, err
+	}
+	all, err := f.firstNearest(around, 0)
+	if err != nil {
+		return out, err
+	}
+	vectors := make([]candidate, len(all))
 	for i, x := range all {
-		vectors[i].number = x.number
+		vectors[i] = candidate{number: x.number, all: s.r.AllWords}
 	}
-	s.merged, candidates = map[uint32]fused[candidate]{}, candidates[:0]
-	for _, x := range fuse(nil, words, vectors, 1, func(c *candidate) uint32 { return c.number }) {
+	var candidates []candidate
+	s.merged = map[uint32]fused[candidate]{}
+	for _, x := range fuse(nil, words[:min(len(words), depth)], vectors, 1, func(c *candidate) uint32 { return c.number }) {
 		s.merged[x.item.number] = x
 		candidates = append(candidates, *x.item)
 	}
-	return candidates, nil
+	out.Matches, out.Full = len(candidates), full > 0
+	if err := describeList(s, &out, candidates, func(c candidate) uint32 { return c.number }); err != nil {
+		return out, err
+	}
+	err = s.hits(&out, candidates, len(candidates))
+	return out, err
 }
 
 // embedding returns the vector of an item; nil: it has none. The result is valid until the next read of the view.

@@ -46,6 +46,7 @@ type phrase struct {
 	// joined is the phrase as one word, if it has no spaces. The items in otherwise have that word, whole or divided.
 	joined    string
 	otherwise text.Set
+	typed     string // otherwise also has the items that it identifies
 }
 
 // analysed is a word of a phrase or of an item. Its variant is its term, unless it has another one when typed without accents.
@@ -91,7 +92,7 @@ func (s *search) analysePhrases() (all []*phrase, err error) {
 	words := len(s.words)
 	s.quoted = map[string]bool{}
 	for _, given := range s.r.Phrases {
-		p := &phrase{not: given.Not, terms: s.appendWords(nil, given.Text)}
+		p := &phrase{not: given.Not, typed: strings.TrimSpace(given.Text), terms: s.appendWords(nil, given.Text)}
 		if given.Not {
 			words += len(p.terms)
 		} else { // its words are part of the text
@@ -133,10 +134,21 @@ func (s *search) asOneWord(written string, words []analysed) (joined string) {
 	return joined
 }
 
-// havingJoined returns the items that have a folded word, also divided as in "Spider-Man".
-func (s *search) havingJoined(word string) (text.Set, error) {
-	term := s.analyzer.Term(word)
-	items, err := s.havingAll([]analysed{{word, term, term}})
+// havingOtherwise returns the items that p identifies, and those that have it as one word, also divided as in "Spider-Man".
+func (s *search) havingOtherwise(p *phrase) (text.Set, error) {
+	items, word := text.NewSet(s.index.Next), p.joined
+	identified, err := s.identified(p.typed)
+	if err == nil && isCode(p.typed) {
+		err = items.AddPostings(identified.Newest)
+	}
+	if err != nil || word == "" {
+		return items, err
+	}
+	term := text.AppendWordTerm(nil, s.analyzer.Term(word))
+	h, err := s.postings.Head(term)
+	if err == nil {
+		err = s.postings.Each(term, h, items.AddPostings)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -177,11 +189,9 @@ func (s *search) keepPhrases() error {
 		if err != nil {
 			return err
 		}
-		if p.joined != "" {
-			p.otherwise, err = s.havingJoined(p.joined)
-			if err != nil {
-				return err
-			}
+		p.otherwise, err = s.havingOtherwise(p)
+		if err != nil {
+			return err
 		}
 		if !p.not || !p.needsItems() {
 			s.narrow(p.having(), p.not)

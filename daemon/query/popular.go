@@ -9,8 +9,8 @@ import (
 )
 
 // popular raises the scores of candidates by their popularity: of the popularText best ones, and of all matches among the
-// popularItems most popular items, which it adds. It returns the candidates in their new order, at least as many as are examined.
-func (s *search) popular(candidates []candidate) ([]candidate, error) {
+// popularItems most popular items, which it adds. It returns the candidates in their new order, at least so many places.
+func (s *search) popular(candidates []candidate, places int) ([]candidate, error) {
 	settings := s.c.Searched()
 	if settings.Popularity == 0 || len(candidates) == 0 {
 		return candidates, nil
@@ -28,14 +28,6 @@ func (s *search) popular(candidates []candidate) ([]candidate, error) {
 	raised := func(c candidate, rank entity.Mass) candidate {
 		c.score = uint64(c.text) + uint64(c.text)*uint64(rank.Popularity(most))*uint64(settings.Popularity)/(entity.MilliPerWeight<<16)
 		return c
-	}
-	// The last place that matters: that of the last one examined or, in an order that is merged with another one, of the last one there.
-	places := s.examined()
-	if len(s.r.Vector) > 0 {
-		places = max(places, FusedItems)
-	}
-	if places <= 0 {
-		return candidates, nil
 	}
 	best := slices.Clone(candidates[:min(len(candidates), places)])
 	last := &best[len(best)-1]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -54,16 +55,45 @@ type SearchRequest struct {
 
 	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
 	Sort Sort `json:"Sort,omitempty"`
+	// AllWords admits only the items that contain every word, also to the list by Vector.
+	AllWords bool `json:"AllWords,omitempty"`
+	// ByVector makes a shard return the list by Vector alone. The text then only serves AllWords.
+	ByVector bool `json:"ByVector,omitempty"`
+	// Depth is the length of the list by Vector, and of the list by text that is merged with it; 0: see ListDepth.
+	Depth int `json:"Depth,omitempty"`
+	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
+	Bounds     []string `json:"Bounds,omitempty"`
+	FacetLimit int      `json:"-"`                   // values of each facet; 0: api.DefaultFacetLimit
+	AllPlaces  bool     `json:"AllPlaces,omitempty"` // highlights are not cut at api.MaxHighlights
+
 	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
 	Skip int `json:"-"`
+}
+
+// ListDepth returns Depth or its default.
+func (r *SearchRequest) ListDepth() int { return cmp.Or(r.Depth, max(FusedItems, r.Limit)) }
+
+// Truncated names the parts of a result that a limit has cut, in order and each once. See api.SearchAnswer.Truncated.
+type Truncated []string
+
+// Add adds parts.
+func (t *Truncated) Add(parts ...string) {
+	for _, part := range parts {
+		if at, known := slices.BinarySearch(*t, part); !known {
+			*t = slices.Insert(slices.Clip(*t), at, part)
+		}
+	}
 }
 
 // SearchResult is the result of SearchOf.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
 	// Matches is the number of items that contain all words or, if there is none, any word; -1: not known, because a
-	// member without ident.CapFinding has searched a shard with a range.
+	// member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
 	Matches int `json:"Matches"`
+	// Partial is the number of items that lack a word and follow the Matches.
+	Partial int `json:"Partial,omitempty"`
+	Words   int `json:"-"` // of the text
 	// Full reports that Matches counts the items that contain all words.
 	Full bool `json:"Full"`
 	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
@@ -71,6 +101,9 @@ type SearchResult struct {
 	Exhausted   bool         `json:"Exhausted"`
 	Corrections []Correction `json:"Corrections"`
 	Facets      []Facet      `json:"Facets"` // in the order of the request
+	// Bounds lacks the attributes in which no match has a number.
+	Bounds    map[string]api.Bounds `json:"Bounds,omitempty"`
+	Truncated Truncated             `json:"Truncated,omitempty"`
 	// Unindexed is about how many items are not indexed yet, or with former settings.
 	Unindexed uint64 `json:"Unindexed"`
 }
@@ -81,6 +114,9 @@ type Hit struct {
 	Explanation *TextExplanation `json:"Explanation"` // nil: not requested, or there is no text
 	// Highlights has the places of matches by attribute; nil: not requested, or there are none.
 	Highlights map[string][]api.Highlight `json:"Highlights,omitempty"`
+	MorePlaces bool                       `json:"MorePlaces,omitempty"` // Highlights is cut
+	// Order ranks hits of shards that have equal scores, the highest first. See orderMeter.
+	Order uint8 `json:"Order,omitempty"`
 	// In a search by text, Full reports that the item contains all words.
 	Full bool `json:"Full"`
 	// Trend explains the score in the order Trending; nil: not requested.
@@ -157,8 +193,8 @@ func (e *IndexBehindError) Problem() *api.Problem {
 }
 
 // SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. Items that contain
-// all words precede the others; otherwise they are ordered by score, then by age. Errors: *TooManyWordsError,
-// *FacetError, *IndexBehindError, or those of the store.
+// all words precede the others; otherwise they are ordered by score, by the order of their words, and by age. Errors:
+// *TooManyWordsError, *FacetError, *IndexBehindError, or those of the store.
 func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchResult, error) {
 	s := search{view: view, c: &c, r: r, analyzer: c.Analyzer()}
 	if n := len(r.Vector) / entity.FloatBytes; n > 0 && c.Dimension > 0 && n != c.Dimension {
@@ -178,7 +214,8 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 		return SearchResult{}, fmt.Errorf("search collection %q: %w", c.Name, err)
 	}
 	s.highlight(out.Hits)
-	out.Unindexed = s.index.Unindexed()
+	out.Unindexed, out.Words = s.index.Unindexed(), len(s.words)
+	out.Truncated.Add(s.truncated...)
 	return out, nil
 }
 
@@ -214,10 +251,10 @@ type search struct {
 	resident *columns.Columns // nil: ranks and ids are read from the store
 	analyzer *text.Analyzer
 
-	spelling spelling
-	quoted   map[string]bool      // the words of phrases
-	synonyms map[int][]string     // by the number of a word; nil: not looked up yet
-	joined   map[string]text.Head // of synonyms with several terms
+	truncated Truncated
+	quoted    map[string]bool      // the words of phrases
+	synonyms  map[int][]string     // by the number of a word; nil: not looked up yet
+	joined    map[string]text.Head // of synonyms with several terms, and of identifiers
 
 	words   []queryWord
 	only    text.Set         // the items that the filter selects; nil: all
@@ -229,9 +266,12 @@ type search struct {
 	unlisted int // matches that are not in the sums, see shortlist
 }
 
+func (s *search) truncate(part string) { s.truncated.Add(part) }
+
 // queryWord is a word of the text, with the terms that match it.
 type queryWord struct {
 	word  string
+	code  string // the part of the text between spaces that has the word, if that is a code
 	terms []match
 }
 
@@ -286,24 +326,33 @@ func (s *search) run() (out SearchResult, err error) {
 			out.Corrections = append(out.Corrections, correction)
 		}
 	}
-	if len(s.r.Sort) > 0 {
+	if s.only != nil || s.without != nil {
+		s.sums.Keep(s.selects)
+	}
+	if s.r.AllWords && len(s.words) > 1 {
+		s.sums.Keep(s.matches(true).Has)
+	}
+	if s.r.AllWords && len(s.r.Vector) > 0 {
+		s.narrow(s.matches(true), false)
+	}
+	switch {
+	case s.r.ByVector:
+		return s.byVector()
+	case len(s.r.Sort) > 0:
 		return s.sortMatches(out)
+	case len(s.r.Vector) > 0:
+		return s.byBoth(out)
 	}
-	candidates, all, some := s.best()
-	if out.Matches, out.Full = all, all > 0; all == 0 {
-		out.Matches = some
-	}
-	if candidates, err = s.popular(candidates); err != nil {
+	candidates, all, some, err := s.best(s.examined())
+	if err != nil {
 		return out, err
 	}
-	if out.Facets, err = s.facets(s.matches(all > 0)); err != nil {
-		return out, err
-	}
-	if len(s.r.Vector) > 0 {
-		if candidates, err = s.merge(candidates); err != nil {
+	out.Matches, out.Full = cmp.Or(all, some), all > 0
+	out.Partial = some - out.Matches
+	if len(s.r.Facets)+len(s.r.Bounds) > 0 {
+		if err := s.describe(&out, s.matches(all > 0)); err != nil {
 			return out, err
 		}
-		some = len(candidates)
 	}
 	return out, s.hits(&out, candidates, some)
 }
@@ -311,9 +360,15 @@ func (s *search) run() (out SearchResult, err error) {
 // split finds the words of the text. Error: *TooManyWordsError.
 func (s *search) split() error {
 	words := 0
-	for word, term := range s.analyzer.Terms(s.r.Text) {
-		if words++; words <= MaxWords {
-			s.words = append(s.words, queryWord{word: word, terms: []match{{term: term}}})
+	for field := range strings.FieldsSeq(s.r.Text) {
+		code := ""
+		if isCode(field) {
+			code = field
+		}
+		for word, term := range s.analyzer.Terms(field) {
+			if words++; words <= MaxWords {
+				s.words = append(s.words, queryWord{word: word, code: code, terms: []match{{term: term}}})
+			}
 		}
 	}
 	if words > MaxWords {
@@ -372,7 +427,8 @@ func (s *search) addPostings(w *queryWord, terms []DictionaryTerm) error {
 // candidate is an item that may be among the hits.
 type candidate struct {
 	number uint32
-	all    bool // it contains all words
+	all    bool  // it contains all words
+	order  uint8 // see orderMeter; 0 also if it was not measured
 	text   uint32
 	score  uint64 // with popularity
 }
@@ -405,25 +461,30 @@ func (s *search) examined() int {
 	return s.r.Limit
 }
 
-// best removes the items from the sums that may not be found, and returns the best other ones by text, in order. all and some count
-// the items that contain all words, and any.
-func (s *search) best() (candidates []candidate, all, some int) {
-	if s.only != nil || s.without != nil {
-		s.sums.Keep(s.selects)
+// best returns the best items of the sums, in order: at least so many places, if there are enough. all and some count the items
+// that contain all words, and any.
+func (s *search) best(places int) (candidates []candidate, all, some int, err error) {
+	places = max(places, 0)
+	for _, n := range []int{places + 1, places + maxTied} { // more are needed only if a tie crosses the last place
+		var numbers []uint32
+		numbers, all = s.sums.Best(len(s.words), max(n, popularText))
+		candidates = make([]candidate, len(numbers))
+		for i, number := range numbers {
+			candidates[i] = makeCandidate(number, s.sums.Get(number), len(s.words))
+		}
+		candidates, err = s.popular(candidates, n)
+		if err != nil {
+			return nil, 0, 0, err
+		}
+		if places == 0 || len(candidates) <= places || !s.tied(candidates[places-1], candidates[places]) {
+			break
+		}
 	}
-	numbers, all := s.sums.Best(len(s.words), max(s.examined(), popularText))
-	candidates = make([]candidate, len(numbers))
-	for i, number := range numbers {
-		candidates[i] = makeCandidate(number, s.sums.Get(number), len(s.words))
-	}
-	return candidates, all + s.unlisted, s.sums.Len() + s.unlisted
+	return candidates, all + s.unlisted, s.sums.Len() + s.unlisted, s.breakTies(candidates, places)
 }
 
 // matches returns the items that contain all words, or any.
 func (s *search) matches(all bool) text.Set {
-	if len(s.r.Facets) == 0 && len(s.r.Sort) == 0 {
-		return nil
-	}
 	set := text.NewSet(s.index.Next)
 	for number, sum := range s.sums.All() {
 		if !all || int(sum/text.OneWord) == len(s.words) {
@@ -466,6 +527,7 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 			continue
 		}
 		hit.Version, hit.Attrs, hit.Full, hit.Created = doc.Version, doc.Attrs, c.all, doc.Created
+		hit.Order = c.order
 		if s.r.Explain {
 			if hit.Explanation, err = s.explain(c, doc.Attrs); err != nil {
 				return err

@@ -305,7 +305,7 @@ func (s *search) selected() (f feed, out SearchResult, err error) {
 	s.restrict(&f)
 	items := s.only
 	if items == nil {
-		if s.without == nil && len(s.r.Facets) == 0 && s.index.Unindexed() == 0 {
+		if s.without == nil && len(s.r.Facets)+len(s.r.Bounds) == 0 && s.index.Unindexed() == 0 {
 			return f, SearchResult{Matches: int(s.index.Items)}, nil
 		}
 		table, err := s.table()
@@ -318,7 +318,7 @@ func (s *search) selected() (f feed, out SearchResult, err error) {
 		}
 	}
 	out.Matches = items.Len()
-	out.Facets, err = s.facets(items)
+	err = s.describe(&out, items)
 	return f, out, err
 }
 

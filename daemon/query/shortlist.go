@@ -35,7 +35,7 @@ func (s *search) addWord(w *queryWord, terms []DictionaryTerm) error {
 		postings += int(terms[i].Items)
 	}
 	if postings < shortlistedPostings || len(s.words) > 1 || s.only != nil || s.without != nil || s.examined() > popularText ||
-		len(s.r.Facets)+len(s.r.Sort)+len(s.r.Vector) > 0 {
+		len(s.r.Facets)+len(s.r.Bounds)+len(s.r.Sort)+len(s.r.Vector) > 0 {
 		return s.addPostings(w, terms)
 	}
 	popular, ok, err := s.contenders()

@@ -272,17 +272,13 @@ func (s *search) bySort() (SearchResult, error) {
 // sortMatches completes out with the first items that contain all words or, if there is none, any, in the order of
 // SearchRequest.Sort. Popularity is not part of their scores.
 func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
-	if s.only != nil || s.without != nil {
-		s.sums.Keep(s.selects)
-	}
 	items := s.matches(true)
 	out.Matches = items.Len()
 	out.Full = out.Matches > 0
 	if !out.Full {
 		items, out.Matches = s.matches(false), s.sums.Len()
 	}
-	out.Facets, err = s.facets(items)
-	if err != nil {
+	if err := s.describe(&out, items); err != nil {
 		return out, err
 	}
 	var top []*sortable

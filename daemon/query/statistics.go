@@ -21,6 +21,7 @@ type Statistics struct {
 	Unindexed uint64             `json:"Unindexed"` // about how many items are not indexed yet
 	Words     [][]DictionaryTerm `json:"Words"`     // for each word of a text
 	Counts    []uint32           `json:"Counts"`    // the numbers of items that have given terms
+	Truncated Truncated          `json:"Truncated,omitempty"`
 }
 
 // StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for a text. Errors: *TooManyWordsError,
@@ -35,15 +36,13 @@ func StatisticsOf(view *state.View, c entity.Collection, words string) (out Stat
 		return out, err
 	}
 	for i, w := range s.words {
-		all, err := s.matchingWord(i, math.MaxInt, math.MaxInt)
-		if err == nil {
-			all, err = s.withSynonyms(i, all)
-		}
+		all, err := s.possibleTerms(i, math.MaxInt)
 		if err != nil {
 			return out, fmt.Errorf("terms for %q: %w", w.word, err)
 		}
 		out.Words = append(out.Words, all)
 	}
+	out.Truncated = s.truncated
 	return out, nil
 }
 
@@ -64,10 +63,24 @@ func CountsOf(view *state.View, c entity.Collection, terms []string) (out Statis
 	return out, nil
 }
 
+// Corrected returns the corrections among the Words that are terms of the index. A shard that has such a term only from words
+// with other endings has not reported it, so their Items must be counted again.
+func (s *Statistics) Corrected() (all []*DictionaryTerm) {
+	for _, terms := range s.Words {
+		for i := range terms {
+			if t := &terms[i]; t.Typos > 0 && t.Weight != dividedWeight {
+				all = append(all, t)
+			}
+		}
+	}
+	return all
+}
+
 // Combine returns the statistics of all shards, given those of each for the same text or terms.
 func Combine(shards []Statistics) (all Statistics) {
 	for _, s := range shards {
 		all.Items, all.Length, all.Unindexed = all.Items+s.Items, all.Length+s.Length, all.Unindexed+s.Unindexed
+		all.Truncated.Add(s.Truncated...)
 		if s.Most.Compare(all.Most) > 0 {
 			all.Most = s.Most
 		}
@@ -86,7 +99,7 @@ func Combine(shards []Statistics) (all Statistics) {
 	}
 	for i, terms := range all.Words {
 		slices.SortFunc(terms, func(x, y DictionaryTerm) int {
-			return cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Typos, y.Typos))
+			return cmp.Or(cmp.Compare(x.Term, y.Term), x.compare(y))
 		})
 		n := 0
 		for _, t := range terms {
@@ -97,7 +110,7 @@ func Combine(shards []Statistics) (all Statistics) {
 			terms[n] = t
 			n++
 		}
-		all.Words[i] = chosen(terms[:n])
+		all.Words[i] = chosen(terms[:n], &all.Truncated)
 	}
 	return all
 }

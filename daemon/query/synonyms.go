@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -66,6 +67,9 @@ func (s *search) findSynonyms() map[int][]string {
 			}
 			for _, other := range others {
 				to := s.termsOf(other)
+				if len(to) > room {
+					s.truncate(api.TruncatedSynonyms)
+				}
 				if len(to) == 0 || len(to) > room {
 					continue
 				}
@@ -88,6 +92,9 @@ func (s *search) termsOf(words string) (terms []string) {
 
 // head returns the head of a DictionaryTerm. That of several terms holds the postings of the first one in the items that have all.
 func (s *search) head(term string) (text.Head, error) {
+	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
+		return s.identified(typed)
+	}
 	first := text.AppendWordTerm(nil, firstTerm(term))
 	if firstTerm(term) == term {
 		return s.postings.Head(first)
@@ -116,16 +123,21 @@ func (s *search) head(term string) (text.Head, error) {
 		})
 	})
 	slices.SortFunc(postings, func(a, b text.Posting) int { return cmp.Compare(a.Number, b.Number) })
+	return s.join(term, postings), err
+}
+
+// join makes and keeps the head of a DictionaryTerm that the index does not have. The postings are in order.
+func (s *search) join(term string, postings []text.Posting) text.Head {
 	if s.joined == nil {
 		s.joined = map[string]text.Head{}
 	}
 	s.joined[term] = text.Head{Items: uint32(len(postings)), Newest: text.AppendPostings(nil, postings)}
-	return s.joined[term], err
+	return s.joined[term]
 }
 
 // firstTerm returns the term by which an item with a DictionaryTerm is scored.
 func firstTerm(term string) string {
-	if _, ok := text.ParseForm([]byte(term)); ok {
+	if _, ok := text.ParseForm([]byte(term)); ok || strings.HasPrefix(term, identifierMark) {
 		return term
 	}
 	first, _, _ := strings.Cut(term, termSeparator)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/postings"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -19,11 +20,12 @@ const (
 	oneTypoWeight  = 600
 	twoTyposWeight = 300
 
+	// Single errors that are less likely than those with oneTypoWeight: in the first letter, and together with another ending.
+	firstLetterWeight, stemTypoWeight = 450, 400
+
 	// Bounds on how many terms of the dictionary are read to complete or correct a word, and how many of those are used.
 	completionScan, completions = 1_000, 2_000 // stems and forms: all that are read, or a rare word would vanish
-	similarScan, similars       = 200_000, 20
-	// shownTerms is how many terms a Correction has.
-	shownTerms = 5
+	similars                    = 20
 	// dictionaryTermBytes is the size of a DictionaryTerm.
 	dictionaryTermBytes = 96
 )
@@ -41,11 +43,8 @@ type DictionaryTerm struct {
 // terms returns the terms that match word number i of the text.
 func (s *search) terms(i int) (all []DictionaryTerm, err error) {
 	if s.r.Common == nil {
-		all, err = s.matchingWord(i, completions, similars)
-		if err == nil {
-			all, err = s.withSynonyms(i, all)
-		}
-		return chosen(all), err
+		all, err = s.possibleTerms(i, completions)
+		return chosen(all, &s.truncated), err
 	}
 	if len(s.r.Common.Words) != len(s.words) {
 		return nil, fmt.Errorf("statistics of %d words for a text of %d", len(s.r.Common.Words), len(s.words))
@@ -59,9 +58,21 @@ func (s *search) terms(i int) (all []DictionaryTerm, err error) {
 	return all, nil
 }
 
-// matching returns the terms that match a word in version 1: its own term; for the last word also those that begin with it; and if there is
-// none, those that differ by few typing errors: at most longer and similar ones.
-func (s *search) matching(word, term string, last bool, longer, similar int) (all []DictionaryTerm, err error) {
+// possibleTerms returns the terms of this store that match word number i of the text, with at most so many longer ones.
+func (s *search) possibleTerms(i, longer int) ([]DictionaryTerm, error) {
+	all, err := s.matchingWord(i, longer)
+	if err == nil {
+		all, err = s.withSynonyms(i, all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.withIdentifiers(i, all)
+}
+
+// matching returns the terms that match a word in version 1: its own term; for the last word also at most longer ones that begin
+// with it; and if there is none, those that differ by few typing errors.
+func (s *search) matching(word, term string, last bool, longer int) (all []DictionaryTerm, err error) {
 	h, err := s.postings.Head(text.AppendWordTerm(nil, term))
 	if err != nil {
 		return nil, err
@@ -77,11 +88,7 @@ func (s *search) matching(word, term string, last bool, longer, similar int) (al
 	if len(all) > 0 {
 		return all, nil
 	}
-	typos := text.Typos(utf8.RuneCountInString(text.Fold(word)))
-	if typos == 0 {
-		return nil, nil
-	}
-	return s.similar(term, typos, similar)
+	return s.similar(term, term, text.Typos(utf8.RuneCountInString(text.Fold(word))))
 }
 
 // withBegun adds to all at most most other terms that begin with prefix, those of more items first.
@@ -105,9 +112,18 @@ next:
 // the order of DictionaryTerm.compare. Searches share the result: kind and prefix determine weigh, and callers change nothing.
 func (s *search) dictionary(kind, prefix string, weigh func(term []byte) uint64) ([]DictionaryTerm, error) {
 	key := text.AppendWordTerm(nil, prefix)
-	return postings.Remember(s.postings, kind, key, func() (all []DictionaryTerm, size int, err error) {
+	type listed struct {
+		terms []DictionaryTerm
+		cut   bool
+	}
+	l, err := postings.Remember(s.postings, kind, key, func() (_ listed, size int, err error) {
+		var all []DictionaryTerm
 		scan := completionScan
 		err = s.postings.Terms(key, func(indexed []byte, head func() (text.Head, error)) (bool, error) {
+			scan--
+			if scan < 0 {
+				return false, nil
+			}
 			term, _ := text.Word(indexed)
 			if weight := weigh(term); weight > 0 {
 				h, err := head()
@@ -119,12 +135,15 @@ func (s *search) dictionary(kind, prefix string, weigh func(term []byte) uint64)
 					all, size = append(all, DictionaryTerm{string(term), 0, weight, h.Items, h}), size+len(term)+h.Size()
 				}
 			}
-			scan--
-			return scan > 0, nil
+			return true, nil
 		})
 		slices.SortFunc(all, DictionaryTerm.compare)
-		return all, size + cap(all)*dictionaryTermBytes, err
+		return listed{all, scan < 0}, size + cap(all)*dictionaryTermBytes, err
 	})
+	if l.cut {
+		s.truncate(api.TruncatedCompletions)
+	}
+	return l.terms, err
 }
 
 // compare orders terms that match a word: those with fewer typing errors first, then the word's own term, then those of more items.
@@ -136,21 +155,28 @@ func (t DictionaryTerm) compare(o DictionaryTerm) int {
 }
 
 // chosen returns those of the terms that match a word which are searched: the word's own term, and the most frequent ones
-// that begin with it or, if there is neither, those with the fewest typing errors.
-func chosen(all []DictionaryTerm) []DictionaryTerm {
+// that begin with it or, if there is neither, those with the likeliest kind of typing error. It notes in t if there are too many.
+func chosen(all []DictionaryTerm, t *Truncated) []DictionaryTerm {
 	slices.SortFunc(all, DictionaryTerm.compare)
-	most := similars
+	most, what := similars, api.TruncatedCorrections
 	if len(all) > 0 && all[0].Typos == 0 {
 		all = slices.DeleteFunc(all, func(m DictionaryTerm) bool { return m.Typos > 0 })
-		if most = completions; all[0].Weight == text.Full {
-			most++
-		}
+		most, what = completions+1, api.TruncatedCompletions
+	} else if i := slices.IndexFunc(all, func(m DictionaryTerm) bool { return m.Weight != dividedWeight }); i >= 0 {
+		likeliest := all[i].Weight // each shard has stopped at its own likeliest kind
+		all = slices.DeleteFunc(all, func(m DictionaryTerm) bool { return m.Weight != likeliest && m.Weight != dividedWeight })
+	}
+	if len(all) > most {
+		t.Add(what)
 	}
 	return all[:min(len(all), most)]
 }
 
 // written returns a word of an item whose term is term, in lower case; the term itself if there is none.
 func (s *search) written(attrs []byte, term string) string {
+	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
+		return typed
+	}
 	if first, rest, several := strings.Cut(term, termSeparator); several {
 		return s.written(attrs, first) + " " + s.written(attrs, rest)
 	}
@@ -179,7 +205,7 @@ func (s *search) written(attrs []byte, term string) string {
 // correction returns the words that were found instead of w, as the first item that has each writes it.
 func (s *search) correction(w queryWord) (Correction, error) {
 	c := Correction{Word: w.word}
-	for _, m := range w.terms[:min(len(w.terms), shownTerms)] {
+	for _, m := range w.terms {
 		since := uint64(math.MaxUint64)
 		first, err := s.firstItem(m.term)
 		if err != nil {
@@ -261,7 +287,16 @@ func (s *search) explain(c candidate, attrs []byte) (*TextExplanation, error) {
 	for _, w := range s.words {
 		best, score := match{}, uint32(0)
 		for _, m := range w.terms {
-			if weight, ok := weights[firstTerm(m.term)]; ok {
+			weight, ok := weights[firstTerm(m.term)]
+			if strings.HasPrefix(m.term, identifierMark) {
+				err := text.EachPosting(s.joined[m.term].Newest, func(number uint32, w text.Weight) {
+					weight, ok = w, ok || number == c.number
+				})
+				if err != nil {
+					return nil, err
+				}
+			}
+			if ok {
 				if n := m.adds[weight] - text.OneWord; n > score {
 					best, score = m, n
 				}

@@ -17,15 +17,16 @@ import (
 // NewSearchCmd makes "tidalctl search".
 func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("search", "Items that were found: search.", api.SearchAnswer{})
-	var filter, user, collection, sort, order, next string
-	var fields, exclude, facets, highlight []string
-	var limit, offset int
-	var explain, typos bool
+	var filter, user, collection, sort, order, next, match string
+	var fields, exclude, facets, bounds, highlight []string
+	var limit, offset, facetLimit int
+	var explain, typos, selectable bool
 	cmd := &cobra.Command{
 		Use:   "search [WORDS]",
 		Short: "Find items by their text and attributes",
 		Long: `Find items that contain words, the best ones first. Typing errors are corrected, and the
-last word may be incomplete. Without words, items are ordered by their signals.
+last word may be incomplete. An id or a SKU finds its item. Without words, items are
+ordered by their signals.
 
 Words in double quotes are a phrase, and a hyphen before a word leaves out the items that
 contain it. Put such a search in single quotes for the shell.`,
@@ -33,6 +34,7 @@ contain it. Put such a search in single quotes for the shell.`,
   tidalctl search dark ni --filter 'genre:Drama|Crime,rating:7..'
   tidalctl search 'star -wars' --highlight title --typos=false
   tidalctl search --filter rating:7..8 --facets genre --sort rating:desc --fields title,rating
+  tidalctl search dark night --match all --filter genre:Drama --facets genre --bounds rating --selectable
   tidalctl search --order trending --explain
   tidalctl search night --explain -o json`,
 		Annotations: ctl.ImpactRead.Annotation(),
@@ -41,6 +43,7 @@ contain it. Put such a search in single quotes for the shell.`,
 			query := kit.Query(map[string]string{
 				"q": strings.Join(args, " "), "filter": filter, "user": user, "collection": collection, "sort": sort, "order": order, "next": next,
 				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","), "limit": strconv.Itoa(limit),
+				"match": match, "bounds": strings.Join(bounds, ","),
 			})
 			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
 			columns.chosen = cmd.Flags().Changed("fields")
@@ -50,6 +53,12 @@ contain it. Put such a search in single quotes for the shell.`,
 			}
 			if offset != 0 {
 				query.Set("offset", strconv.Itoa(offset))
+			}
+			if cmd.Flags().Changed("facet-limit") {
+				query.Set("facet_limit", strconv.Itoa(facetLimit))
+			}
+			if selectable {
+				query.Set("selectable", "true")
 			}
 			if !typos {
 				query.Set("typos", "false")
@@ -75,10 +84,15 @@ contain it. Put such a search in single quotes for the shell.`,
 	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
 	flags.StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
 	flags.StringArrayVar(&facets, "facets", nil, "count the values of these attributes among all matches, separated by commas")
+	flags.IntVar(&facetLimit, "facet-limit", api.DefaultFacetLimit, "print at most this many values of each facet, up to 10000")
+	flags.StringArrayVar(&bounds, "bounds", nil, "print the lowest and highest number of these attributes among all matches, separated by commas")
+	flags.BoolVar(&selectable, "selectable", false, "compute each facet and bound without the filter's choice for its own attribute")
+	flags.StringVar(&match, "match", "", "all: only items with every word; any: items that lack words follow them (default any)")
 	flags.StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
 	flags.BoolVar(&typos, "typos", true, "correct typing errors; --typos=false switches that off")
 	flags.BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
 	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending)
+	kit.FlagWords(cmd, "match", api.MatchAll, api.MatchAny)
 	f.OfferCollections().Complete(cmd, "collection")
 	return cmd
 }

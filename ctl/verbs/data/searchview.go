@@ -67,17 +67,51 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 		if len(found.Facets) > 0 {
 			v.Sections = append(v.Sections, facetsTable(found.Facets))
 		}
+		if len(found.Bounds) > 0 {
+			v.Sections = append(v.Sections, boundsTable(found.Bounds))
+		}
 		for _, word := range slices.Sorted(maps.Keys(found.Corrections)) {
 			v.Notes = append(v.Notes, fmt.Sprintf("no item contains %q; these contain %s", word, strings.Join(found.Corrections[word], ", ")))
 		}
 		if found.Matches != nil {
 			v.Notes = append(v.Notes, fmt.Sprintf("%d matches", *found.Matches))
 		}
+		if found.Relaxed {
+			v.Notes = append(v.Notes, "some of these items lack a word; --match all leaves them out")
+		}
+		for _, part := range found.Truncated {
+			v.Notes = append(v.Notes, truncatedNote(part))
+		}
 		if found.Next != "" && len(found.Results) > 0 {
 			v.Notes = append(v.Notes, "next page: --next "+found.Next)
 		}
 		return v
 	}}
+}
+
+// truncatedNote says what a limit has cut, and how to get the rest.
+func truncatedNote(part string) string {
+	if attribute, ok := strings.CutPrefix(part, api.TruncatedFacet); ok {
+		return fmt.Sprintf("%s has further values; --facet-limit prints more, except those above 128 bytes", attribute)
+	}
+	switch part {
+	case api.TruncatedCompletions:
+		return "more words begin with the last one than were searched; type more of it"
+	case api.TruncatedHighlights:
+		return "some matching words are not marked; --limit 1 marks all"
+	}
+	return fmt.Sprintf("the %s are incomplete; search for fewer or more exact words", part)
+}
+
+// boundsTable lists the lowest and the highest number of each attribute.
+func boundsTable(bounds map[string]api.Bounds) output.Section {
+	t := kit.Table("attribute", "lowest>", "highest>")
+	t.Verbatim = true
+	for _, attribute := range slices.Sorted(maps.Keys(bounds)) {
+		b := bounds[attribute]
+		kit.AddRow(&t, attribute, strconv.FormatFloat(b.Min, 'f', -1, 64), strconv.FormatFloat(b.Max, 'f', -1, 64))
+	}
+	return t
 }
 
 func resultsTable(results []api.SearchItem, columns searchColumns) output.Section {

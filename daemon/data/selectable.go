@@ -1,0 +1,65 @@
+package data
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// searcher returns the first hits of a search.
+type searcher = func(query.SearchRequest) (query.SearchResult, error)
+
+// selectable returns a searcher whose facets and bounds say what another choice for their attribute would find. For each
+// attribute with a choice in the filter, it searches once more without that choice. Negated conditions are no choices.
+func selectable(search searcher) searcher {
+	return func(r query.SearchRequest) (query.SearchResult, error) {
+		out, err := search(r)
+		if err != nil {
+			return out, err
+		}
+		for _, attribute := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Facets, r.Bounds)))) {
+			open := r
+			open.Filter, open.Limit, open.Skip, open.Sort, open.Depth = nil, 0, 0, nil, r.ListDepth()
+			var chosen []string
+			for _, c := range r.Filter {
+				if c.Attribute == attribute && !c.Not {
+					chosen = append(chosen, c.Values...)
+				} else {
+					open.Filter = append(open.Filter, c)
+				}
+			}
+			if len(open.Filter) == len(r.Filter) {
+				continue
+			}
+			other := func(name string) bool { return name != attribute }
+			open.Facets, open.Bounds = slices.DeleteFunc(slices.Clone(r.Facets), other), slices.DeleteFunc(slices.Clone(r.Bounds), other)
+			wide, err := search(open)
+			if err != nil {
+				return out, err
+			}
+			for _, b := range wide.Bounds {
+				out.Widen(attribute, b)
+			}
+			for i := range out.Facets {
+				if f := &out.Facets[i]; f.Attribute == attribute && len(wide.Facets) > 0 {
+					f.Values = withChosen(wide.Facets[0].Values, f.Values, chosen)
+				}
+			}
+			if part := api.TruncatedFacet + attribute; slices.Contains(wide.Truncated, part) {
+				out.Truncated.Add(part)
+			}
+		}
+		return out, nil
+	}
+}
+
+// withChosen adds to the wide values those narrow ones that are chosen and missing, so that a page can always show its choice.
+func withChosen(wide, narrow []query.FacetValue, chosen []string) []query.FacetValue {
+	for _, v := range narrow {
+		if slices.Contains(chosen, v.Value) && !slices.ContainsFunc(wide, func(w query.FacetValue) bool { return w.Value == v.Value }) {
+			wide = append(wide, v)
+		}
+	}
+	return wide
+}
