@@ -77,13 +77,27 @@ func recall(ctx context.Context, s side, truth [][]neighbour) (float64, error) {
 func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err error) {
 	s := vectortest.NewSpace(dimension)
 	var queries [][]float32
-	ours, theirs := side{server: b.tidal}, side{server: b.postgres}
 	for q := range vectorQueries {
-		v := s.Vector(b.items + q)
-		queries = append(queries, v)
-		ours.requests = append(ours.requests, request{path: "/search", body: fmt.Sprintf(`{"limit":%d,"vector":%s}`, neighbours, literal(v))})
-		theirs.requests = append(theirs.requests, request{body: fmt.Sprintf("select id, attributes from embeddings order by v <#> '%s' limit %d", literal(v), neighbours)})
+		queries = append(queries, s.Vector(b.items+q))
 	}
+	// A vector that is searched again finds its neighbours in the caches, so only the recall uses fixed ones.
+	sideOf := func(to server, ask func(v []float32) request) side {
+		last := b.items + vectorQueries
+		x := side{server: to, fresh: func() request {
+			last++
+			return ask(s.Vector(last))
+		}}
+		for _, v := range queries {
+			x.requests = append(x.requests, ask(v))
+		}
+		return x
+	}
+	ours := sideOf(b.tidal, func(v []float32) request {
+		return request{path: "/search", body: fmt.Sprintf(`{"limit":%d,"vector":%s}`, neighbours, literal(v))}
+	})
+	theirs := sideOf(b.postgres, func(v []float32) request {
+		return request{path: fmt.Sprint("select id, attributes from embeddings order by v <#> $1 limit ", neighbours), body: literal(v)}
+	})
 	log.Print("loading vectors")
 	group, loading := errgroup.WithContext(ctx)
 	group.Go(func() error { return b.tidal.loadVectors(loading, b.data, s) })

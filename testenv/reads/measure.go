@@ -31,6 +31,16 @@ type server interface {
 type side struct {
 	server   server
 	requests []request
+	// fresh returns a request that the server has not seen. If it is set, measurements use it instead of requests.
+	fresh func() request
+}
+
+// request returns the request with a number.
+func (s side) request(n int) request {
+	if s.fresh != nil {
+		return s.fresh()
+	}
+	return s.requests[n%len(s.requests)]
 }
 
 // sides returns Tidal and, if it runs, the peer, with a note on their results.
@@ -165,7 +175,7 @@ func (b *bench) during(ctx context.Context, s server, work func() (requests int,
 func (b *bench) read(ctx context.Context, s side, first int, d time.Duration) (usage, error) {
 	return b.during(ctx, s.server, func() (n int, err error) {
 		for end := time.Now().Add(d); err == nil && (n == 0 || time.Now().Before(end)); n++ {
-			err = s.server.send(ctx, s.requests[(first+n)%len(s.requests)])
+			err = s.server.send(ctx, s.request(first+n))
 		}
 		return n, err
 	})

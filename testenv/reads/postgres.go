@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -20,12 +21,13 @@ import (
 // nobody is the user and group of PostgreSQL if this program runs as root, which PostgreSQL refuses to be.
 const nobody = 65534
 
-// postgres is a server and one session with it, in the simple query protocol.
+// postgres is a server and one session with it.
 type postgres struct {
 	process
-	conn    net.Conn
-	in      *bufio.Reader
-	backend int // the process that serves the session
+	conn     net.Conn
+	in       *bufio.Reader
+	backend  int               // the process that serves the session
+	prepared map[string]string // the names of the prepared statements, by their text
 }
 
 func (p *postgres) load(ctx context.Context, program string, c *catalogue) error {
@@ -100,7 +102,7 @@ func (p *postgres) connect(ctx context.Context, addr string) (err error) {
 	if err != nil {
 		return err
 	}
-	p.in = bufio.NewReaderSize(p.conn, 64<<10)
+	p.in, p.prepared = bufio.NewReaderSize(p.conn, 64<<10), map[string]string{}
 	// The first message has no type. It asks for version 3.0 of the protocol.
 	_, err = p.conn.Write(message(0, "\x00\x03\x00\x00user\x00postgres\x00\x00")[1:])
 	if err == nil {
@@ -142,11 +144,36 @@ func (p *postgres) answer(ctx context.Context) (column []string, failure error) 
 	}
 }
 
+// ids runs the statement in r.path as an application does: it is prepared once, and r.body is its parameter, if it has one. A request
+// without a path has statements in its body that run only once.
 func (p *postgres) ids(ctx context.Context, r request) ([]string, error) {
-	if _, err := p.conn.Write(message('Q', r.body+"\x00")); err != nil {
+	out := message('Q', r.body+"\x00")
+	if r.path != "" {
+		out = p.execution(r.path, r.body)
+	}
+	if _, err := p.conn.Write(out); err != nil {
 		return nil, err
 	}
 	return p.answer(ctx)
+}
+
+// execution returns the messages of the extended query protocol that run a statement, with its parameter and its rows as text.
+func (p *postgres) execution(statement, parameter string) (out []byte) {
+	const none = "\x00\x00" // an empty list: of types, of formats or of parameters
+	name, ok := p.prepared[statement]
+	if !ok {
+		name = fmt.Sprint("s", len(p.prepared))
+		p.prepared[statement] = name
+		out = message('P', name+"\x00"+statement+"\x00"+none) // Parse
+	}
+	parameters := none
+	if parameter != "" {
+		parameters = string(binary.BigEndian.AppendUint32([]byte{0, 1}, uint32(len(parameter)))) + parameter
+	}
+	return slices.Concat(out,
+		message('B', "\x00"+name+"\x00"+none+parameters+none), // Bind to the unnamed portal
+		message('E', "\x00\x00\x00\x00\x00"),                  // Execute it without a limit of rows
+		message('S', ""))                                      // Sync
 }
 
 func (p *postgres) send(ctx context.Context, r request) error {

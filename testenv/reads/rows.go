@@ -20,7 +20,7 @@ const (
 	rowRequests = 2000
 )
 
-// request is a GET of path, or a POST if it has a body. For PostgreSQL the body is a statement.
+// request is a GET of path, or a POST if it has a body. For PostgreSQL, see postgres.ids.
 type request struct{ path, body string }
 
 // row is a kind of request.
@@ -61,7 +61,7 @@ var rows = []row{
 		return page("/search", "q", q, "sort", "price:asc"), meiliPage(object{"q": q, "sort": []string{"price:asc"}})
 	}},
 	{"feed", peerPostgres, func(*rand.Rand, *catalogue) (request, request) {
-		return page("/feed"), request{body: fmt.Sprint("select id, score, attributes from items order by score desc limit ", pageItems)}
+		return page("/feed"), request{path: fmt.Sprint("select id, score, attributes from items order by score desc limit ", pageItems)}
 	}},
 	{"personal", peerFormer, func(r *rand.Rand, c *catalogue) (request, request) {
 		feed := page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
