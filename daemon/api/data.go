@@ -108,6 +108,10 @@ type Schema struct {
 	PersonalFeeds *bool `json:"personal_feeds,omitempty"`
 	// NewItemScore is the score that an item has when it is created. It fades with the half-life. 0 to 1e6, kept to 0.001; default: 0.
 	NewItemScore float64 `json:"new_item_score,omitempty"`
+	// PanelEntries is the number of interests of users from which personal feeds are made. 10,000 to 1e8; default: 4e6.
+	PanelEntries int `json:"panel_entries,omitempty"`
+	// LikeMinUsers is the number of users that an item needs to be like others by their interests. 1 to 100; default: 2.
+	LikeMinUsers int `json:"like_min_users,omitempty"`
 	// Sharded makes a collection of which only some members store each item. It is decided when the collection is made.
 	Sharded bool `json:"sharded,omitempty"`
 }
@@ -136,6 +140,9 @@ type CollectionAnswer struct {
 	Sharded       bool `json:"sharded"` // only some members store each item
 	// NewItemScore is the score that an item has when it is created; left out: 0.
 	NewItemScore float64 `json:"new_item_score,omitempty"`
+	// PanelEntries and LikeMinUsers are as in Schema; left out: not set.
+	PanelEntries int `json:"panel_entries,omitempty"`
+	LikeMinUsers int `json:"like_min_users,omitempty"`
 	// ID differs between collections that have had the same name. Older members leave it out.
 	ID uint32 `json:"id,omitempty"`
 	Reflects

@@ -45,7 +45,13 @@ func (g *group) tastes(t fataler, user string) (interests, dislikes, all []strin
 		}
 		return ids
 	}
-	return ids(p.Interests), ids(p.Dislikes), slices.Sorted(slices.Values(ids(p.Items)))
+	given := func(items []panel.Given) (numbers []uint32) {
+		for _, x := range items {
+			numbers = append(numbers, x.Number)
+		}
+		return numbers
+	}
+	return ids(given(p.Interests)), ids(given(p.Dislikes)), slices.Sorted(slices.Values(ids(p.Items)))
 }
 
 // A user's items follow from the times of the signals alone, not from when signals and items arrive or how they are batched.

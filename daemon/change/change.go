@@ -163,6 +163,7 @@ func Settings(c *entity.Collection) *api.Schema {
 func schema(s entity.Schema) *api.Schema {
 	out := &api.Schema{HalfLife: s.HalfLife.String(), Signals: map[string]api.SignalType{}, Dimension: s.Dimension}
 	out.NewItemScore = float64(s.NewItemMilli) / entity.MilliPerWeight
+	out.PanelEntries, out.LikeMinUsers = s.PanelEntries, s.LikeMinUsers
 	if s.NoInteractions {
 		out.PersonalFeeds = new(false)
 	}

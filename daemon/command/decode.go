@@ -380,6 +380,9 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapManage
 		case RecordAmend:
 			f.Needs |= ident.CapManage | ident.CapSearch | ident.CapFinding
+			if amend := r.Amend(); amend.Collection.Schema.NeedsCatalog() {
+				f.Needs |= ident.CapCatalog
+			}
 		case RecordCollection, RecordSharded:
 			c := r.Collection()
 			if !c.Sharded && c.Schema.NeedsSearch() {
@@ -387,6 +390,9 @@ func Inspect(write []byte) Facts {
 			}
 			if c.Schema.Extras() != nil {
 				f.Needs |= ident.CapFinding
+			}
+			if c.Schema.NeedsCatalog() {
+				f.Needs |= ident.CapCatalog
 			}
 		}
 		if r.kind != RecordSignal {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -286,6 +287,14 @@ type FeedRequest struct {
 	Page    Page
 }
 
+// exact reports whether the feed must reflect what other users have done up to the index that it is read at.
+func (r *FeedRequest) exact() bool { return r.Complete || r.Linearizable || r.MinIndex > 0 }
+
+// errBuilding ends the read of an exact feed while a panel of users is being built. It is repeated after buildingPoll.
+var errBuilding = errors.New("the panel of users is being built")
+
+const buildingPoll = 50 * time.Millisecond
+
 // Feed returns the best ranked items. Errors: those of package query, those of a read.
 func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, ref Reflected, err error) {
 	if len(req.Sort) > 0 {
@@ -293,7 +302,14 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	}
 	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, bounded: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	ref, missing, err := d.readParts(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
+	read := func(p partSet) error { return readFeed(&out, p, req) }
+	ref, missing, err := d.readParts(ctx, how, read)
+	for errors.Is(err, errBuilding) { // The read waits without a view, and without using up the time of the shards.
+		if !beat.Sleep(ctx, buildingPoll) {
+			return out, ref, context.Cause(ctx)
+		}
+		ref, missing, err = d.readParts(ctx, how, read)
+	}
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
 	out.Degraded = out.Degraded || len(missing) > 0
 	return out, ref, overdue(ctx, err)
@@ -377,8 +393,14 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if err != nil {
 		return err
 	}
+	switch former := p.shards != nil && p.shards.former; {
+	case former && req.Complete:
+		return api.NewProblem(api.CodeShardUnavailable, "a member with a shard runs an earlier version, which cannot take part in this feed; finish the upgrade")
+	case feed.Building && req.exact() && !former:
+		return errBuilding
+	}
 	out.Next = next
-	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0
+	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0 || feed.Building
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {
 		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs}
@@ -435,6 +457,8 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 		ID:            uint32(c.ID),
 		PersonalFeeds: !c.NoInteractions,
 		NewItemScore:  float64(c.NewItemMilli) / entity.MilliPerWeight,
+		PanelEntries:  c.PanelEntries,
+		LikeMinUsers:  c.LikeMinUsers,
 		Signals:       make(map[string]api.SignalType, len(c.Types)),
 		Attributes:    make(map[string]string, len(c.Attributes)),
 		Search:        searchSettings(c.Searched(), c.Synonyms),

@@ -131,7 +131,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 		return query.FeedOf(p.view, p.c, query.FeedRequest{
 			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
-			Complete: req.Complete, Without: req.Without, Skip: skip,
+			Complete: req.Complete, Exact: req.exact(), Without: req.Without, Skip: skip,
 		})
 	}
 	out, err := feedShards(x, p.c, req)

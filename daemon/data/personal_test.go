@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,13 +17,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
-	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // A sharded collection has the personal feeds of a replicated one, and the same items like others: order, scores and explanations.
 // If a shard does not respond, they are those of a collection that never had its items. docs/shards.md lists where the two may
-// differ: the test stays below 64 items of a user and 100 users, in one generation, and creates each item in its own entry.
+// differ: the test has few items and users, each with several interests at different times, and creates each item in its own entry.
 func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -34,7 +34,7 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 		}
 		lost := func(id string) bool { return slices.Contains(down, x.p.Of(shard.SlotOf("parts", id))) }
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)) // evenly, so that users have items in common
-		deleted := x.interact(rng, rapid.IntRange(5, 30).Draw(t, "writes"), lost)
+		x.interact(rng, rapid.IntRange(5, 30).Draw(t, "writes"), lost)
 		whole, parts, done := x.views()
 		defer done()
 		c := *x.schemas(whole)["parts"]
@@ -72,7 +72,7 @@ func TestFeedShards_IsPersonalAsAReplicatedCollection(t *testing.T) {
 			if got.Next != "" {  // A cursor has a position for each shard, so only its presence is the same.
 				got.Next = cmp.Or(want.Next, got.Next)
 			}
-			if got, want := compared(t, got, deleted), compared(t, want, deleted); got != want || !slices.Equal(s.unavailable(), down) {
+			if got, want := compared(t, got), compared(t, want); got != want || !slices.Equal(s.unavailable(), down) {
 				t.Fatalf("feed %+v without shards %v is\n%s\nwant, without %v\n%s", req, s.unavailable(), got, down, want)
 			}
 		}
@@ -84,8 +84,8 @@ const someItems = 14
 func someItem(rng *rand.Rand) string { return fmt.Sprint("m", rng.IntN(someItems)) }
 func someUser(rng *rand.Rand) string { return fmt.Sprint("u", rng.IntN(8)) }
 
-// interact writes items and what users do with them, and reports whether it has deleted an item. The replicated collection does not get the lost items.
-func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) (deleted bool) {
+// interact writes items and what users do with them. The replicated collection does not get the lost items, nor their signals.
+func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) {
 	x.entry(command.EncodeFeature(ident.CapInteractions))
 	types := []string{"view"}
 	declare := func(off bool) {
@@ -112,19 +112,28 @@ func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) 
 	for i := range someItems {
 		create(fmt.Sprint("m", i))
 	}
-	finding := rng.IntN(writes + 3) // the write before which the log begins to use the capability, if any
-	for n := range writes {
-		if n == finding {
-			x.entry(command.EncodeFeature(ident.CapFinding))
-			index := command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 1024}}}) // by the new analysis
-			x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{index}))
-			types = []string{"view", "view", "view", "view", "shown", "no"}
-			declare(false)
+	x.entry(command.EncodeFeature(ident.CapFinding))
+	index := command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 1024}}}) // by the new analysis
+	x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{index}))
+	types = []string{"view", "view", "view", "view", "shown", "no"}
+	declare(false)
+	hours := rng.Perm(256)
+	signal := func(w *command.Write, id, user, typ string) {
+		at := noon - int64(hours[0])*3_600_000
+		hours = hours[1:]
+		for _, c := range []string{"whole", "parts"} {
+			if c == "parts" || !lost(id) {
+				w.Records = append(w.Records, command.Signal{Collection: c, Item: id, User: user, Type: typ, Milli: 1000, At: at})
+			}
 		}
+	}
+	send := func(w command.Write) {
+		x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
+	}
+	for range writes {
 		id, user := someItem(rng), someUser(rng)
 		switch rng.IntN(24) {
 		case 0:
-			deleted = true
 			x.write(func(c string) command.Record { return command.Delete{Collection: c, ID: id} })
 		case 1:
 			create(id)
@@ -141,32 +150,29 @@ func (x *twins) interact(rng *rand.Rand, writes int, lost func(id string) bool) 
 		default:
 			var w command.Write
 			for range 6 {
-				id, user := someItem(rng), someUser(rng)
-				typ, at := types[rng.IntN(len(types))], noon-rng.Int64N(3)*1000
-				for _, c := range []string{"whole", "parts"} {
-					w.Records = append(w.Records, command.Signal{Collection: c, Item: id, User: user, Type: typ, Milli: 1000, At: at})
-				}
+				signal(&w, someItem(rng), someUser(rng), types[rng.IntN(len(types))])
 			}
-			x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
+			send(w)
 		}
 	}
-	return deleted
+	// Only a shard keeps users with one interest.
+	var w command.Write
+	for u := range 8 {
+		for n, added := rng.IntN(4), 0; added < 2; n++ {
+			if id := fmt.Sprint("absent", n); !lost(id) {
+				signal(&w, id, fmt.Sprint("u", u), "view")
+				added++
+			}
+		}
+	}
+	send(w)
 }
 
-// compared returns a feed without what may differ in its explanations. Equally strong reasons have another order, so a full list
-// of reasons, which can include deleted items, may have other ones; package panel compares such lists.
-func compared(t *rapid.T, f api.FeedAnswer, deleted bool) string {
+// compared returns a feed without what may differ in its explanations.
+func compared(t *rapid.T, f api.FeedAnswer) string {
 	for _, r := range f.Results {
-		switch e := r.Explanation; {
-		case e == nil:
-		case e.Rank != nil && e.Rank.Users == 0: // users add nothing to the score
+		if e := r.Explanation; e != nil && e.Rank != nil && e.Rank.Users == 0 { // users add nothing to the score
 			e.Because, e.Neighbours = nil, 0
-		case deleted && e.Rank == nil:
-			e.Because = nil
-		case len(e.Because) == recommend.MaxReasons:
-			clear(e.Because)
-		default:
-			slices.Sort(e.Because)
 		}
 	}
 	b, err := json.Marshal(f)
@@ -174,4 +180,43 @@ func compared(t *rapid.T, f api.FeedAnswer, deleted bool) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+// While a shard has no panel, a feed has the order by signals and says so, unless it must be exact.
+func TestFeedShards_WithoutAPanel(t *testing.T) {
+	t.Parallel()
+	x := newTwins(t, 2)
+	defer x.close()
+	x.interact(rand.New(rand.NewPCG(1, 2)), 0, func(string) bool { return false })
+	whole, parts, done := x.views()
+	defer done()
+	c := *x.schemas(whole)["parts"]
+	for name, tc := range map[string]struct {
+		overlap query.Overlap
+		request FeedRequest
+		want    api.Code // empty: a degraded feed
+		waits   bool
+	}{
+		"it is built":                     {overlap: query.Overlap{Building: true}},
+		"it is built, and the read waits": {overlap: query.Overlap{Building: true}, request: FeedRequest{Read: Read{MinIndex: 1}}, waits: true},
+		"an earlier version":              {request: FeedRequest{Read: Read{MinIndex: 1}}},
+		"an earlier version, complete":    {request: FeedRequest{Complete: true}, want: api.CodeShardUnavailable},
+	} {
+		s := newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart {
+			got := readAll(t, parts, c, q)
+			if q.Overlap != nil {
+				got[2] = ShardPart{Shard: 2, Applied: 1, Overlap: &tc.overlap}
+			}
+			return got
+		})
+		tc.request.User, tc.request.Limit = "u1", 3
+		var feed api.FeedAnswer
+		err := readFeed(&feed, partSet{c: c, shards: s}, tc.request)
+		switch {
+		case errors.Is(err, errBuilding) != tc.waits, tc.want != "" && (err == nil || api.ProblemOf(err).Code != tc.want):
+			t.Errorf("%s: error %v", name, err)
+		case !tc.waits && tc.want == "" && (err != nil || !feed.Degraded || feed.Order != api.OrderScore || len(feed.Results) != 3):
+			t.Errorf("%s: %+v, %v", name, feed, err)
+		}
+	}
 }

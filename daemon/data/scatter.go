@@ -27,6 +27,7 @@ type scatter struct {
 	missing map[int]bool   // shards that did not respond in some round
 	behind  map[int]uint64 // how many items of each shard are not indexed yet
 	refused *api.Problem   // what is wrong with the request
+	former  bool           // a shard has responded that runs a version without panels of users
 	from    []int          // how many items of each shard's list were on earlier pages; nil: none
 }
 

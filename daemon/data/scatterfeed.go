@@ -1,6 +1,7 @@
 package data
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -16,12 +17,16 @@ func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking
 	if len(req.Like) > 0 {
 		return likeShards(x, req, interactions)
 	}
+	var out query.Ranking
 	if interactions && req.User != "" && !req.ByScore {
-		if out, ok := recommendShards(x, req, byRating); ok {
-			return out, nil
-		}
+		out = recommendShards(x, req, byRating)
 	}
-	out := rankShards(x, req)
+	if out.Order == query.ByUser {
+		return out, nil
+	}
+	building := out.Building
+	out = rankShards(x, req)
+	out.Building = building
 	for i := range out.Items {
 		out.Items[i].Score = c.Score(out.Items[i].Mass, x.common.Now)
 	}
@@ -33,52 +38,45 @@ func rankShards(x *scatter, req FeedRequest) query.Ranking {
 	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
 }
 
-// recommendShards ranks the items of all shards by similar users, in the three rounds of package recommend; false: the user has
-// interacted with too few items.
-func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) (query.Ranking, bool) {
-	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain}
-	var common query.Common
-	overlaps, items := make([]recommend.Overlap, x.shards), 0
-	var averse []recommend.Averse
-	dislikes := 0
-	got := x.ask(ShardQuery{Overlap: &r}, x.all(0))
-	for i := range overlaps {
-		if o := got[i+1].Overlap; o != nil {
-			overlaps[i], items = o.Overlap, items+len(o.Items)
-			averse, dislikes = append(averse, o.Averse...), dislikes+o.Dislikes
-			if o.Most.Compare(common.Most) > 0 {
-				common.Most = o.Most
+// recommendShards ranks the items of all shards by the neighbours that the steps of package recommend find. The result has no order
+// if the user has interacted with too few items, or if a shard has no panel.
+func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) query.Ranking {
+	common := &query.Common{}
+	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain, Exact: req.exact(), Shards: x.shards, Common: common}
+	for step := range recommend.Steps {
+		var parts []*query.Overlap
+		if step == 0 || common.Liked.Len()+common.Disliked.Len() > 0 {
+			got := x.ask(ShardQuery{Overlap: &r}, x.all(0))
+			for _, number := range slices.Sorted(maps.Keys(got)) {
+				parts = append(parts, got[number].Overlap)
 			}
 		}
-	}
-	if len(req.Like) == 0 && items < query.MinInteractions && dislikes == 0 {
-		return query.Ranking{}, false
-	}
-	common.Neighbours = recommend.Combine(overlaps)
-	r.Common = &common
-	for _, part := range x.ask(ShardQuery{Feed: &r}, x.all(0)) {
-		common.Best = max(common.Best, part.Feed.Best)
-	}
-	if len(averse) > 0 {
-		common.Aversion = common.AversionOf(averse)
+		if i := slices.IndexFunc(parts, func(o *query.Overlap) bool { return o.Liked == nil }); i >= 0 {
+			x.former = !parts[i].Building
+			return query.Ranking{Building: true}
+		}
+		common.Add(parts)
+		if len(req.Like) == 0 && !common.Personal() {
+			return query.Ranking{}
+		}
 	}
 	r.Unseen, r.Filter = !req.Seen, req.Filter
 	out := feedList(x, r, req, order)
 	out.Order = query.ByUser
 	for _, item := range out.Items {
 		if e := item.Explanation; e != nil {
-			e.Because = common.Because(item.ID, e.Users)
+			e.Because = common.Liked.Because(e.Reasons)
 		}
 	}
-	return out, true
+	return out
 }
 
 // feedList returns what all shards return for r in one order, with the limit and diversity of req.
 func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
 	r.Without = req.Without
-	exhausted := false
+	exhausted, building := false, false
 	front(x, ShardQuery{Feed: &r}, req.Limit, order, func(part ShardPart) []query.Hit {
-		exhausted = exhausted || part.Feed.Exhausted
+		exhausted, building = exhausted || part.Feed.Exhausted, building || part.Feed.Building
 		hits := make([]query.Hit, len(part.Feed.Items))
 		for i, item := range part.Feed.Items {
 			hits[i].Ranked = item
@@ -89,6 +87,7 @@ func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b 
 		return need
 	})
 	out.Exhausted = out.Exhausted || exhausted && len(out.Items) < req.Limit
+	out.Building = building
 	return out
 }
 
@@ -144,10 +143,10 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	if interactions {
 		all := req
 		all.Limit, all.Diversity = query.FusedItems, query.Diversity{}
-		users, _ = recommendShards(x, all, byText) // by score, then by age
+		users = recommendShards(x, all, byText) // by score, then by age
 	}
 	out, _ = query.Select(query.FuseLike(users.Items, itemsOf(texts), itemsOf(near)), true, req.Limit, req.Diversity)
-	out.Order = query.ByLikeness
+	out.Order, out.Building = query.ByLikeness, users.Building
 	if !req.Explain {
 		for i := range out.Items {
 			out.Items[i].Explanation = nil

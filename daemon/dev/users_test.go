@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -22,15 +23,20 @@ func TestUsers_GetDifferentFilms(t *testing.T) {
 			seen[s.User] = append(seen[s.User], n)
 		}
 	}
+	p, requests := recommend.NewPanel(recommend.Limits{Entries: 1 << 20, Least: 2}), map[string]recommend.Request{}
+	for i, user := range slices.Sorted(maps.Keys(seen)) {
+		h := recommend.History{User: recommend.User(i)}
+		r := recommend.Request{Requester: &h.User, Own: seen[user]}
+		for _, n := range slices.Backward(seen[user]) {
+			h.Items, r.Given = append(h.Items, recommend.Interest{Item: n}), append(r.Given, recommend.Given{Item: n})
+		}
+		p.Update(h)
+		requests[user] = r
+	}
+	p.Index()
 	suggested := map[uint32]bool{}
 	for _, user := range []string{"u1", "u2", "u3", "u4", "u5", "u6", "u7", "u8"} {
-		var others []*recommend.Member
-		for other, items := range seen {
-			if other != user {
-				others = append(others, &recommend.Member{Items: items})
-			}
-		}
-		ranking := recommend.ForUser(seen[user]).Rank(recommend.Cohort{}.With(others))
+		ranking := p.Rank(requests[user], &recommend.Neighbours{})
 		unseen := slices.DeleteFunc(slices.Collect(ranking.All()), func(x recommend.Scored) bool { return slices.Contains(seen[user], x.Number) })
 		for _, x := range unseen[:10] {
 			suggested[x.Number] = true

@@ -81,6 +81,8 @@ type Schema struct {
 	NoInteractions bool
 	// NewItemMilli is the score that an item has when it is created, in thousandths: 0 to MaxMilli. It decays like a signal.
 	NewItemMilli uint64
+	// PanelEntries and LikeMinUsers concern only reads; 0: the default. See PanelLimit and UsersForLike.
+	PanelEntries, LikeMinUsers int
 }
 
 // SignalType is one kind of signal.

@@ -25,6 +25,8 @@ var extras = []extra{
 	{1, encodeSynonyms, decodeSynonyms},
 	meaningsExtra,
 	startExtra,
+	countExtra(5, MinPanelEntries, MaxPanelEntries, func(s *Schema) *int { return &s.PanelEntries }),
+	countExtra(6, 1, MaxLikeMinUsers, func(s *Schema) *int { return &s.LikeMinUsers }),
 }
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.

@@ -61,6 +61,8 @@ func rules() map[string]rule {
 
 		"Schema.attributes":         values(words("string", "number", "bool", "strings")),
 		"Schema.dimension":          between(1, api.MaxDimension),
+		"Schema.panel_entries":      between(10_000, 100_000_000),
+		"Schema.like_min_users":     between(1, 100),
 		"Schema.new_item_score":     between(0, api.MaxWeight),
 		"SignalType.weight":         between(0, api.MaxWeight),
 		"SignalType.means":          words("seen", "dislike"),

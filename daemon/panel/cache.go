@@ -2,11 +2,13 @@ package panel
 
 import (
 	"encoding/binary"
+	"errors"
 	"iter"
 	"math"
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
@@ -15,15 +17,22 @@ import (
 )
 
 const (
-	// maxChanges bounds watch.log. Reading a sample anew costs less than looking up half as many users.
-	maxChanges = 2048
-	// watchBytes is what a watch counts without its sample: a full log.
-	watchBytes = maxChanges*32 + 1024
+	// updateDelay is how long changes are collected. A user who sends many signals is then read once.
+	updateDelay = 500 * time.Millisecond
+	// maxChanges bounds watch.log. A panel that is further behind is built again.
+	maxChanges  = 1 << 20
+	changeBytes = 32
+
+	// A reader builds a panel from at most smallBytes of histories, and reads at most smallChanges users for a panel of at most
+	// smallEntries. Each takes milliseconds.
+	smallBytes   = 2 << 20
+	smallEntries = 200_000
+	smallChanges = 4096
 )
 
-// cache holds the samples of one store. A commit only notes whom it changes. The next reader reads these users from its view, and
-// makes a sample that shares all others with the former one. That works for an earlier view, too.
+// cache holds the panels of one store.
 type cache struct {
+	tasks   state.Tasks
 	aliases byte // their table
 
 	// account guards the rest, and the watches. Commits need it, so it is never held while the store is read.
@@ -32,20 +41,23 @@ type cache struct {
 	watches  map[entity.CollectionID]*watch
 }
 
-// watch has the newest sample of a collection, and the changes that may concern it.
+// watch has the panel of a collection, and the changes that it lacks.
 type watch struct {
-	// making is held while a sample is made, so that readers share the work. It guards the next three fields.
-	making   sync.Mutex
-	sample   *sample // nil: none yet
-	revision uint64
-	rent     int // members that readers had to read one by one since the last index was made
+	cache      *cache
+	collection entity.CollectionID
+	shape      shape
 
-	// log has, in order, all changes after the revision since: of the users up to the position reach, and of aliases. In a large
-	// collection, nearly all signals are from other users.
-	log          []change
-	since, reach uint64
+	making   sync.Mutex   // held during an update, and while a reader builds the panel
+	changing sync.RWMutex // guards the content of the panel
 
-	entry memory.Entry
+	panel    *recommend.Panel // nil: it is not built yet
+	revision uint64           // of the panel; before it is built, the first one from which it can be
+	log      []change         // all changes after revision, in order
+	erased   uint64           // the revision of the last deletion of a user
+	large    bool             // the work is left to the task
+	started  bool             // the task waits or runs
+	failed   error            // of the task; the next reader gets it
+	entry    memory.Entry
 }
 
 // change is a write of the interactions of a user or, with isBlock, of a block of aliases.
@@ -56,14 +68,8 @@ type change struct {
 	isBlock  bool
 }
 
-// changes are what may differ between two revisions.
-type changes struct {
-	users  []entity.User
-	blocks map[uint32]bool
-}
-
-func newCache(account *memory.Account, revision uint64) *cache {
-	return &cache{account: account, aliases: entity.AliasCountKey(0)[0], revision: revision, watches: map[entity.CollectionID]*watch{}}
+func newCache(account *memory.Account, revision uint64, tasks state.Tasks) *cache {
+	return &cache{tasks: tasks, account: account, aliases: entity.AliasCountKey(0)[0], revision: revision, watches: map[entity.CollectionID]*watch{}}
 }
 
 // Committing implements state.Derived.
@@ -80,24 +86,14 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		if write.Op == state.OpDeleteRange {
 			c.dropWithin(write)
 		} else if collection, _, ok := entity.ParseInteractionsKey(key); ok {
-			if w, user := c.watches[collection], entity.InteractionsUser(key); w != nil && position(user) <= w.reach {
-				w.note(change{revision: revision, user: user})
-			}
+			c.watches[collection].note(change{revision: revision, user: entity.InteractionsUser(key)}, write.Op == state.OpDelete)
 		} else if key[0] == c.aliases && len(key) == blockKeyBytes {
 			w, block := c.watches[entity.CollectionID(binary.BigEndian.Uint32(key[1:]))], binary.BigEndian.Uint32(key[1+4:])
-			if w != nil && block < entity.FirstAlias {
-				w.note(change{revision: revision, block: block, isBlock: true})
+			if block < entity.FirstAlias {
+				w.note(change{revision: revision, block: block, isBlock: true}, false)
 			}
 		}
 	}
-}
-
-func (w *watch) note(x change) {
-	if len(w.log) == maxChanges {
-		w.since = max(w.since, w.log[maxChanges/2-1].revision)
-		w.log = slices.Delete(w.log, 0, maxChanges/2)
-	}
-	w.log = append(w.log, x)
 }
 
 // dropWithin drops the watches of the collections that may have interactions or aliases in a deleted range.
@@ -110,101 +106,146 @@ func (c *cache) dropWithin(write state.Write) {
 	}
 }
 
-// load returns the sample of the view.
-func (p *Panel) load() (*sample, error) {
-	c, err := state.CacheOf(p.view, memory.Samples, newCache)
-	if err != nil {
-		return nil, err
-	}
-	revision := p.view.Revision()
-	w := c.use(p.c, revision)
-	if w == nil {
-		return p.build()
-	}
-	w.making.Lock()
-	defer w.making.Unlock()
-	var s *sample
-	if changed, ok := c.between(p.c, w, revision); ok && slices.Equal(w.sample.generations, p.generations) {
-		s, err = p.refresh(w.sample, changed)
-	} else {
-		s, err = p.build()
-	}
-	if err != nil || revision < w.revision {
-		return s, err
-	}
-	// The index is made once its lack has cost as much as that. A sample that changes faster than it is read thus gets none.
-	w.rent += s.cohort.Unindexed()
-	if w.rent > recommend.IndexCost*len(s.users) {
-		s = new(*s)
-		s.cohort, w.rent = s.cohort.Indexed(), 0
-	}
-	w.revision = revision
-	if s != w.sample {
-		w.sample = s
-		c.keep(p.c, w)
-	}
-	return s, nil
-}
-
-// use returns the watch of a collection, and begins one if there is none; nil: a sample of this revision cannot be kept.
-func (c *cache) use(id entity.CollectionID, revision uint64) *watch {
+// watchOf returns the watch of a collection, and begins one if there is none with this shape.
+func (c *cache) watchOf(id entity.CollectionID, s shape) *watch {
 	c.account.Lock()
 	defer c.account.Unlock()
 	w := c.watches[id]
-	if w == nil {
-		w = &watch{since: c.revision, reach: math.MaxUint64, entry: c.account.NewEntry(func() { delete(c.watches, id) })}
-		c.watches[id] = w
-		w.entry.Resize(watchBytes)
+	if w != nil && w.shape == s {
+		w.entry.Touch()
+		return w
 	}
-	w.entry.Touch()
-	if c.watches[id] != w || revision < w.since {
-		return nil
+	if w != nil {
+		w.entry.Drop()
 	}
+	w = &watch{cache: c, collection: id, shape: s, revision: c.revision, entry: c.account.NewEntry(func() { delete(c.watches, id) })}
+	c.watches[id] = w
 	return w
 }
 
-// between returns what separates the sample of w from a revision, which may be earlier; false: it is not known, or too much.
-// REQUIRES: w.making held.
-func (c *cache) between(id entity.CollectionID, w *watch, revision uint64) (changed changes, ok bool) {
-	c.account.Lock()
-	defer c.account.Unlock()
-	from, to := min(w.revision, revision), max(w.revision, revision)
-	if w.sample == nil || c.watches[id] != w || from < w.since || w.sample.reach() > w.reach {
-		return changed, false
-	}
-	after := func(revision uint64) int {
-		return sort.Search(len(w.log), func(i int) bool { return w.log[i].revision > revision })
-	}
-	log := w.log[after(from):after(to)]
-	if len(log) > maxChanges/2 {
-		return changed, false
-	}
-	for _, x := range log {
-		if !x.isBlock {
-			changed.users = append(changed.users, x.user)
-			continue
-		}
-		if changed.blocks == nil {
-			changed.blocks = map[uint32]bool{}
-		}
-		changed.blocks[x.block] = true
-	}
-	return changed, true
-}
+// kept reports whether commits note their changes in w. REQUIRES: account held.
+func (w *watch) kept() bool { return w.cache.watches[w.collection] == w }
 
-// keep adapts a watch to its new sample. REQUIRES: w.making held.
-func (c *cache) keep(id entity.CollectionID, w *watch) {
-	size, reach := w.sample.bytes(), w.sample.reach()
-	c.account.Lock()
-	defer c.account.Unlock()
-	if c.watches[id] != w {
+// note adds a change to the log of w, which may be nil. REQUIRES: account held.
+func (w *watch) note(x change, erases bool) {
+	if w == nil {
 		return
 	}
-	// The sample moves on when users are deleted, so the watch reaches a little further.
-	ahead := reach + min(reach/8, math.MaxUint64-reach)
-	if reach > w.reach { // changes of its last users were not noted
-		w.since, w.reach = c.revision, ahead
+	if len(w.log) == maxChanges {
+		w.entry.Drop()
+		return
 	}
-	w.reach = min(w.reach, ahead)
-	w.entry.Resize(watchBytes + size)
+	w.log = append(w.log, x)
+	if erases {
+		w.erased = x.revision
+	}
+	w.start(updateDelay)
+}
+
+// start starts the task, unless it is started already. REQUIRES: account held.
+func (w *watch) start(delay time.Duration) {
+	if !w.started && w.kept() {
+		w.started = true
+		w.cache.tasks.Start(delay, w.work)
+	}
+}
+
+// changesUntil returns the changes that the panel lacks of a revision. REQUIRES: account held.
+func (w *watch) changesUntil(revision uint64) []change {
+	return w.log[:sort.Search(len(w.log), func(i int) bool { return w.log[i].revision > revision })]
+}
+
+// panelFor returns the panel for a reader; nil: the task builds it.
+func (w *watch) panelFor(view *state.View, exact bool) (*recommend.Panel, error) {
+	account := w.cache.account
+	account.Lock()
+	p, failed, lacking := w.panel, w.failed, len(w.changesUntil(view.Revision()))
+	small := !w.large && lacking <= smallChanges
+	works := p == nil && !w.large || p != nil && lacking > 0 && (exact || small || w.erased > w.revision)
+	if failed != nil && w.kept() {
+		w.entry.Drop()
+	}
+	account.Unlock()
+	if !works || failed != nil {
+		return p, failed
+	}
+	w.making.Lock()
+	defer w.making.Unlock()
+	return w.advance(view)
+}
+
+// advance brings the panel up to a view, or builds it if it is small. REQUIRES: making held.
+func (w *watch) advance(view *state.View) (*recommend.Panel, error) {
+	account := w.cache.account
+	account.Lock()
+	p, large, changes := w.panel, w.large, w.changesUntil(view.Revision())
+	account.Unlock()
+	var err error
+	switch {
+	case p != nil:
+		err = update(view, w.collection, w.shape, changes, func(do func(*recommend.Panel)) {
+			w.changing.Lock()
+			defer w.changing.Unlock()
+			do(p)
+		})
+	case large:
+		return nil, nil
+	default:
+		p, err = build(view, w.collection, w.shape, smallBytes)
+	}
+	account.Lock()
+	defer account.Unlock()
+	if errors.Is(err, errLarge) {
+		w.large = true
+		w.start(0)
+		return nil, nil
+	}
+	if err == nil {
+		w.keep(p, view.Revision())
+	}
+	return p, err
+}
+
+// keep notes that a panel reflects a revision. It does nothing if w lacks the changes after that. REQUIRES: account held, and
+// that the panel does not change.
+func (w *watch) keep(p *recommend.Panel, revision uint64) {
+	if revision < w.revision {
+		return
+	}
+	w.log = slices.Clone(w.log[len(w.changesUntil(revision)):])
+	w.panel, w.revision, w.large = p, revision, p.Entries() > smallEntries
+	switch {
+	case !w.kept():
+	case p.Exhausted():
+		w.entry.Drop()
+	default:
+		w.entry.Resize(min(p.Bytes()+changeBytes*int64(1+cap(w.log)), w.cache.account.Largest()))
+	}
+}
+
+// work is the background task. It starts itself again while there is work left.
+func (w *watch) work(view *state.View) {
+	account := w.cache.account
+	account.Lock()
+	builds := w.panel == nil && w.large
+	account.Unlock()
+	var built *recommend.Panel
+	var err error
+	if builds { // Readers must not wait for this.
+		built, err = build(view, w.collection, w.shape, math.MaxInt)
+	}
+	w.making.Lock()
+	defer w.making.Unlock()
+	if !builds {
+		_, err = w.advance(view)
+	}
+	account.Lock()
+	defer account.Unlock()
+	if built != nil {
+		w.keep(built, view.Revision())
+	}
+	w.started, w.failed = false, err
+	if err == nil && (w.panel == nil || len(w.log) > 0) {
+		w.start(updateDelay)
+	}
 }

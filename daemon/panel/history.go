@@ -8,14 +8,77 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/state"
 )
+
+// Requester is what a view has about the user of a request.
+type Requester struct {
+	User recommend.User
+	// Items has the numbers of all items that they have sent a signal for.
+	Items []uint32
+	// Interests and Dislikes have their latest ones among the items that have a number, at most recommend.MaxGiven.
+	Interests, Dislikes []Given
+
+	view    *state.View
+	c       entity.CollectionID
+	aliases map[uint32][]byte // the blocks that were read
+}
+
+// Given is an item of a request, without its id.
+type Given struct {
+	recommend.Given
+	Number uint32
+}
+
+// Read returns the history of a user; empty: no user. Errors: those of the store.
+func Read(view *state.View, c entity.CollectionID, user string) (*Requester, error) {
+	p := &Requester{view: view, c: c}
+	if user == "" {
+		return p, nil
+	}
+	record, ok, err := view.Get(entity.SaltKey())
+	if err != nil || !ok {
+		return p, err
+	}
+	salt, err := entity.DecodeSalt(record)
+	if err != nil {
+		return p, err
+	}
+	hash := salt.User(user)
+	p.User = shortened(hash)
+	h, err := p.historyOf(hash)
+	if err == nil {
+		p.Items, err = p.all(h)
+	}
+	if err == nil {
+		p.Interests, err = p.latest(h, entity.Interest)
+	}
+	if err == nil {
+		p.Dislikes, err = p.latest(h, entity.Dislike)
+	}
+	return p, err
+}
+
+// generationsOf returns the stored generations of the interactions of a collection, the current one first.
+func generationsOf(view *state.View, c entity.CollectionID) ([]uint32, error) {
+	record, ok, err := view.Get(entity.GenerationsKey(c))
+	if err != nil || !ok {
+		return nil, err
+	}
+	g, err := entity.DecodeGenerations(record)
+	return g.Stored(), err
+}
 
 // history is the interactions of one user: those of the current generation, and those of the one before it.
 type history [2]entity.Interactions
 
 // historyOf reads the interactions of a user.
-func (p *Panel) historyOf(user entity.User) (h history, err error) {
-	for i, generation := range p.generations {
+func (p *Requester) historyOf(user entity.User) (h history, err error) {
+	generations, err := generationsOf(p.view, p.c)
+	if err != nil {
+		return h, err
+	}
+	for i, generation := range generations {
 		record, ok, err := p.view.Get(entity.AppendInteractionsKey(nil, p.c, generation, user))
 		if err == nil && ok {
 			h[i], err = entity.ReadInteractions(bytes.Clone(record))
@@ -28,7 +91,7 @@ func (p *Panel) historyOf(user entity.User) (h history, err error) {
 }
 
 // all returns the numbers of all items of h, each once.
-func (p *Panel) all(h history) (items []uint32, err error) {
+func (p *Requester) all(h history) (items []uint32, err error) {
 	var known numbers
 	for _, r := range h {
 		for ; !r.Empty(); r = r.Rest() {
@@ -44,14 +107,28 @@ func (p *Panel) all(h history) (items []uint32, err error) {
 	return items, nil
 }
 
-// appendLatest appends the numbers of the latest items that have this meaning, at most recommend.MaxItems. If an item is both
-// liked and disliked, the later signal holds.
-func (p *Panel) appendLatest(items []uint32, h history, meaning entity.Meaning) ([]uint32, error) {
-	both := !h[0].Empty() && !h[1].Empty() // one record has each item once
-	if both {
-		p.known = numbers{list: p.known.list[:0]}
+// latest returns the latest items that have this meaning and a number, at most recommend.MaxGiven.
+func (p *Requester) latest(h history, meaning entity.Meaning) (all []Given, err error) {
+	for _, x := range h.appendLatest(nil, meaning, recommend.MaxKept) {
+		n, err := p.number(x.Item)
+		if err != nil {
+			return nil, err
+		}
+		if n != 0 && len(all) < recommend.MaxGiven {
+			all = append(all, Given{recommend.Given{Item: x.Item, At: x.At}, n})
+		}
 	}
-	for limit := len(items) + recommend.MaxItems; len(items) < limit; {
+	return all, nil
+}
+
+// appendLatest appends the latest interactions that have this meaning, at most so many. If an item is both liked and disliked, the
+// later signal holds.
+func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, most int) []entity.Interaction {
+	var known *numbers // nil: there is one record, which has each item once
+	if !h[0].Empty() && !h[1].Empty() {
+		known = new(numbers)
+	}
+	for limit := len(all) + most; len(all) < limit; {
 		r := &h[0]
 		if r.Empty() || !h[1].Empty() && h[1].First().At > r.First().At {
 			r = &h[1]
@@ -61,31 +138,19 @@ func (p *Panel) appendLatest(items []uint32, h history, meaning entity.Meaning) 
 		}
 		x := r.First()
 		*r = r.Rest()
-		if x.Meaning == entity.Seen || both && !p.known.add(x.Item) || x.Meaning != meaning {
-			continue
-		}
-		n := x.Item
-		if n >= entity.FirstAlias {
-			var err error
-			n, err = p.number(n)
-			if err != nil {
-				return nil, err
-			}
-		}
-		if n != 0 {
-			items = append(items, n)
+		if x.Meaning != entity.Seen && (known == nil || known.add(x.Item)) && x.Meaning == meaning {
+			all = append(all, x)
 		}
 	}
-	return items, nil
+	return all
 }
 
 // number returns the number of the item that a record names by its number or its alias; 0: there is no such item.
-func (p *Panel) number(item uint32) (uint32, error) {
+func (p *Requester) number(item uint32) (uint32, error) {
 	if item < entity.FirstAlias {
 		return item, nil
 	}
 	at, offset := entity.AliasPlace(item)
-	p.blocks = append(p.blocks, at)
 	block, ok := p.aliases[at]
 	if !ok {
 		var err error

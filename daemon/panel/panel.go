@@ -1,8 +1,9 @@
-// Package panel reads what the users of a collection have interacted with, from a replicated state or from a copy of a shard,
-// and passes it to package recommend.
+// Package panel keeps a recommend.Panel for each collection that gets personal requests, in a replicated state or in a copy of a
+// shard, and reads the history of the requesting user.
 //
-// Users are ordered by a salted hash, so the first ones are a random sample, and the same in all shards (sample.go).
-// The sample is kept in memory, and a reader sees it exactly as its view has it (cache.go).
+// A panel is derived from the state. It is built by one scan when it is first needed. From then on a commit only notes which users it
+// changes, and they are read again later (cache.go). The panel of a small collection is built and updated by its readers. That of a
+// large one is left to a background task, so it may be up to a second behind a view, and is missing while it is built.
 //
 // Callers: query.
 package panel
@@ -11,132 +12,49 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
-// Panel is the users of a collection in one view.
-type Panel struct {
-	// Items has the numbers of all items that the requesting user has sent a signal for.
-	Items []uint32
-	// Interests has the numbers of the items with which users are compared: the latest ones that the requesting user has shown
-	// interest in, or those given to Like. Dislikes has the latest disliked ones.
-	Interests, Dislikes []uint32
+// leastEntries is the size below which no budget makes a panel smaller.
+const leastEntries = 100_000
 
-	view        *state.View
-	c           entity.CollectionID
-	generations []uint32 // current one first
-	user        entity.User
-	like        bool
-	sample      *sample           // nil: not needed yet
-	blocks      []uint32          // the blocks of aliases that number has used since it was emptied
-	aliases     map[uint32][]byte // the blocks that were read
-	known       numbers           // scratch
+// Options say which panel a reader needs.
+type Options struct {
+	Shards int  // of the collection; 0: it is replicated
+	Exact  bool // the panel must reflect every write that the view does
 }
 
-// Read returns the panel for a user, who is not part of its sample; empty: no user.
-func Read(view *state.View, c entity.CollectionID, user string) (*Panel, error) {
-	p := &Panel{view: view, c: c}
-	record, ok, err := view.Get(entity.GenerationsKey(c))
-	if err != nil || !ok {
-		return p, err
+// shape is what a panel depends on beside the interactions.
+type shape struct {
+	recommend.Limits
+	kept int // the number of a user's newest interests
+}
+
+// shapeOf divides the entries of a collection among its shards. room is the most memory that a panel may take, in bytes.
+func shapeOf(entries, shards int, room int64) shape {
+	entries = int(min(int64(entries), max(room/recommend.MostEntryBytes, leastEntries)))
+	if shards <= 1 {
+		return shape{recommend.Limits{Entries: entries, Least: 2}, recommend.MaxKept}
 	}
-	g, err := entity.DecodeGenerations(record)
+	return shape{recommend.Limits{Entries: entries / shards, Least: 1}, recommend.Share(recommend.MaxKept, shards)}
+}
+
+// Use calls read with the panel of a collection, unless that is being built. The panel does not change until read returns, and never
+// has a user whose deletion the view reflects. Errors: those of the store.
+func Use(view *state.View, c *entity.Collection, o Options, read func(*recommend.Panel)) (ready bool, err error) {
+	all, err := state.CacheOf(view, memory.Samples, func(account *memory.Account, revision uint64) *cache {
+		return newCache(account, revision, view.Tasks())
+	})
 	if err != nil {
-		return p, err
+		return false, err
 	}
-	p.generations = g.Stored()
-	if user == "" {
-		return p, nil
+	w := all.watchOf(c.ID, shapeOf(c.PanelLimit(), o.Shards, all.account.Largest()))
+	p, err := w.panelFor(view, o.Exact)
+	if p == nil || err != nil {
+		return false, err
 	}
-	if record, ok, err = view.Get(entity.SaltKey()); err != nil || !ok {
-		return p, err
-	}
-	salt, err := entity.DecodeSalt(record)
-	if err != nil {
-		return p, err
-	}
-	p.user = salt.User(user)
-	h, err := p.historyOf(p.user)
-	if err != nil {
-		return p, err
-	}
-	if p.Items, err = p.all(h); err != nil {
-		return p, err
-	}
-	if p.Interests, err = p.appendLatest(nil, h, entity.Interest); err != nil {
-		return p, err
-	}
-	p.Dislikes, err = p.appendLatest(nil, h, entity.Dislike)
-	return p, err
-}
-
-// Like makes the panel find what goes with items. The requesting user then counts as any other.
-func (p *Panel) Like(items []uint32) { p.Interests, p.Dislikes, p.like = items, nil, true }
-
-// Rank scores the items of the users that are most similar.
-func (p *Panel) Rank() (*recommend.Ranking, error) {
-	c, err := p.cohort()
-	return p.newSample().Rank(c), err
-}
-
-// Overlap compares the users of a shard with Interests. All ids in the result are empty.
-func (p *Panel) Overlap() (recommend.Overlap, error) {
-	c, err := p.cohort()
-	return p.newSample().Overlap(c), err
-}
-
-// RankShard scores the items that the neighbours have in a shard.
-func (p *Panel) RankShard(n *recommend.Neighbours) (r *recommend.Ranking, err error) {
-	items := make([][]uint32, min(len(n.Users), recommend.MaxSimilar))
-	for i := range items {
-		h, err := p.historyOf(n.Users[i].User)
-		if err == nil {
-			items[i], err = p.appendLatest(nil, h, entity.Interest)
-		}
-		if err != nil {
-			return r, err
-		}
-	}
-	var c recommend.Cohort
-	if p.like {
-		c, err = p.cohort()
-	}
-	return p.newSample().RankShard(n, items, c), err
-}
-
-func (p *Panel) newSample() *recommend.Sample {
-	if p.like {
-		return recommend.ForItems(p.Interests)
-	}
-	return recommend.ForUser(p.Interests)
-}
-
-// Aversion finds the sampled users who are interested in Dislikes.
-func (p *Panel) Aversion() (*recommend.Aversion, error) {
-	if len(p.Dislikes) == 0 {
-		return &recommend.Aversion{}, nil
-	}
-	c, err := p.cohort()
-	return recommend.ForUser(p.Dislikes).Aversion(c), err
-}
-
-// Falls finds the items that are similar to disliked ones; nil: none is.
-func (p *Panel) Falls(a *recommend.Aversion) (*recommend.Falls, error) {
-	c, err := p.cohort()
-	return a.Falls(c), err
-}
-
-// cohort returns the sampled users with whom Interests are compared. After an error there are none.
-func (p *Panel) cohort() (c recommend.Cohort, err error) {
-	if len(p.generations) == 0 {
-		return c, nil
-	}
-	if p.sample == nil {
-		if p.sample, err = p.load(); err != nil {
-			return c, err
-		}
-	}
-	if c = p.sample.cohort; !p.like {
-		c = c.Without(p.user)
-	}
-	return c.First(recommend.MaxUsers), nil
+	w.changing.RLock()
+	defer w.changing.RUnlock()
+	read(p)
+	return true, nil
 }

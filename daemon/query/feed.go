@@ -32,6 +32,10 @@ type FeedRequest struct {
 	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
 	Complete bool `json:"Complete"`
+	// Exact makes the panel of users reflect every write that the view does. Otherwise it may be a second behind.
+	Exact bool `json:"Exact,omitempty"`
+	// Shards is the number of shards of the collection; 0: it is replicated, or the member that asks has no panels.
+	Shards int `json:"Shards,omitempty"`
 	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.
 	Common *Common `json:"Common,omitempty"`
 
@@ -87,7 +91,9 @@ type Ranking struct {
 	Exhausted bool `json:"Exhausted"`
 	// Unindexed is about how many items a Filter or Like may miss because they are not indexed yet.
 	Unindexed uint64 `json:"Unindexed"`
-	// Best is the part of a shard in Common.Best.
+	// Building reports that the order lacks what other users have done, because their panel is being built.
+	Building bool `json:"Building,omitempty"`
+	// Best is what the shards of versions without panels return.
 	Best uint64 `json:"Best,omitempty"`
 }
 
@@ -115,6 +121,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 			return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
 		}
 	}
+	defer f.release()
 	if err := f.recommend(r); err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
 	}
@@ -122,10 +129,10 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	if err != nil {
 		return Ranking{}, fmt.Errorf("rank collection %q: %w", c.Name, err)
 	}
-	out.Unindexed = unindexed
+	out.Unindexed, out.Building = unindexed, f.building
 	if out.Order = f.order(); out.Order != ByScore {
-		out.Best = f.personal.ranking.Best
-		return out, f.explain(out.Items, r.Explain)
+		f.explain(out.Items, r.Explain)
+		return out, nil
 	}
 	for i := range out.Items {
 		out.Items[i].Score = c.Score(out.Items[i].Mass, r.Now)
@@ -149,6 +156,7 @@ type feed struct {
 	list func() error
 
 	personal *personal       // nil: the order is that of the signals
+	building bool            // see Ranking.Building
 	seen     map[uint32]bool // numbers of items to leave out
 
 	without []string // ids of items to leave out, sorted

@@ -18,10 +18,6 @@ import (
 // MinInteractions is the number of items that a user must have shown interest in to get a personal feed. One dislike suffices, too.
 const MinInteractions = 3
 
-// minUsers is the number of users who must have interacted with both an item and the given ones, for it to be in a feed of
-// items like these.
-const minUsers = 2
-
 // Explanation says how the score of an item in a personal feed came about: it is Personal + Popularity.
 type Explanation struct {
 	Because    []string `json:"Because"`    // the items of the user, or of FeedRequest.Like, that contributed most
@@ -31,7 +27,9 @@ type Explanation struct {
 	// Ranks has the item's ranks, from 1, in the lists that a feed of items like others is fused from; 0: it is not in a
 	// list.
 	Ranks Ranks `json:"Ranks"`
-	// Users is what a shard returns instead of Because, for recommend.Neighbours.Because.
+	// Reasons is what a shard returns instead of Because, for recommend.Neighbours.Because.
+	Reasons []int `json:"Reasons,omitempty"`
+	// Users is what the shards of versions without panels return.
 	Users []int `json:"Users,omitempty"`
 }
 
@@ -54,10 +52,11 @@ func (e *NoItemError) Problem() *api.Problem { return api.NewProblem(api.CodeNot
 type personal struct {
 	order   Order
 	ranking *recommend.Ranking
-	table   *columns.Columns // nil: ids and masses are read from the store
-	most    entity.Mass      // of the most popular item
-	falls   *recommend.Falls // of the items that are similar to disliked ones
-	fused   []Ranked         // of a feed of items like others: all of it
+	reasons *recommend.Neighbours // nil: another member names the reasons
+	table   *columns.Columns      // nil: ids and masses are read from the store
+	most    entity.Mass           // of the most popular item
+	falls   *recommend.Ranking    // of the items that go with disliked ones
+	fused   []Ranked              // of a feed of items like others: all of it
 }
 
 // order returns what the order of the feed depends on.
@@ -83,49 +82,70 @@ func (f *feed) recommend(r FeedRequest) error {
 			f.seen[n] = true
 		}
 	}
+	isPersonal := r.Personal && (len(p.Interests) >= MinInteractions || len(p.Dislikes) > 0)
+	if len(r.Like) == 0 && r.Common == nil && !isPersonal {
+		return nil
+	}
+	q, err := f.question(r, p)
+	if err != nil {
+		return err
+	}
+	if err := f.score(r, q); err != nil {
+		return err
+	}
 	switch {
 	case len(r.Like) > 0:
-		like, err := f.numbers(r.Like, r.Common != nil)
-		if err != nil {
-			return err
-		}
 		// The lists by text and by vector are cut to their length by number, before their ids are known.
 		without, err := f.numbers(r.Without, true)
 		if err != nil {
 			return err
 		}
-		for _, n := range slices.Concat(like, without) {
+		for _, n := range slices.Concat(q.liked.Own, without) {
 			f.seen[n] = true
 		}
-		f.personal = &personal{order: ByLikeness}
-		p.Like(like)
-		if err := f.sample(p, r.Common); err != nil {
-			return err
-		}
-		return f.fuseLike(r, like)
+		f.personal.order = ByLikeness
+		return f.fuseLike(r, q.liked.Own)
 	case r.Common != nil:
-		f.personal = &personal{order: ByUser, most: r.Common.Most}
-		if a := r.Common.Aversion; a != nil {
-			if f.personal.falls, err = p.Falls(a); err != nil {
-				return err
-			}
-		}
-		return f.sample(p, r.Common)
-	case r.Personal && (len(p.Interests) >= MinInteractions || len(p.Dislikes) > 0):
-		f.personal = &personal{order: ByUser}
-		if f.personal.most, err = highestMass(f.view, f.schema); err != nil {
-			return err
-		}
-		a, err := p.Aversion()
-		if err == nil {
-			f.personal.falls, err = p.Falls(a)
-		}
-		if err != nil {
-			return err
-		}
-		return f.sample(p, nil)
+		f.personal.most = r.Common.Most
+	case f.building:
+		f.personal = nil
+	default:
+		f.personal.most, err = highestMass(f.view, f.schema)
 	}
-	return nil
+	return err
+}
+
+// score ranks the items of the neighbours.
+func (f *feed) score(r FeedRequest, q question) (err error) {
+	p, common := &personal{order: ByUser}, r.Common
+	f.personal = p
+	p.table, err = columns.Worthwhile(f.view, f.c)
+	if err != nil || common != nil && r.Shards == 0 {
+		return err
+	}
+	if common == nil {
+		common = &Common{}
+		p.reasons = &common.Liked
+		if err := f.name(&q, r.Explain); err != nil {
+			return err
+		}
+	}
+	ready, err := f.usePanel(r, func(users *recommend.Panel) {
+		p.ranking = users.Rank(q.liked, &common.Liked)
+		if len(q.disliked.Given) > 0 || common.Disliked.Len() > 0 {
+			p.falls = users.Rank(q.disliked, &common.Disliked)
+		}
+	})
+	f.building = !ready
+	return err
+}
+
+// release ends the use of the rankings.
+func (f *feed) release() {
+	if p := f.personal; p != nil {
+		p.ranking.Release()
+		p.falls.Release()
+	}
 }
 
 // highestMass returns the mass of the most popular item.
@@ -137,57 +157,10 @@ func highestMass(view *state.View, c *entity.Collection) (entity.Mass, error) {
 	return most[0].Mass, err
 }
 
-// Common is what all shards rank a personal feed with, or one of items like others.
-type Common struct {
-	recommend.Neighbours
-	Aversion *recommend.Aversion `json:"Aversion,omitempty"` // nil: the user dislikes nothing
-	Most     entity.Mass         `json:"Most"`               // of the most popular item
-}
-
-// Overlap is the part of one shard in Common.
-type Overlap struct {
-	recommend.Overlap
-	// Dislikes is how many items of the shard the user dislikes, and Averse has the users who are interested in them.
-	Dislikes int                `json:"Dislikes,omitempty"`
-	Averse   []recommend.Averse `json:"Averse,omitempty"`
-	Most     entity.Mass        `json:"Most"`
-}
-
-// OverlapOf compares the users in a copy of a shard with r.Like or, without it, with r.User.
-func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overlap, err error) {
-	f := feed{view: view, c: c.ID, schema: &c}
-	p, err := panel.Read(view, c.ID, r.User)
-	if err != nil {
-		return out, err
-	}
-	if len(r.Like) > 0 {
-		like, err := f.numbers(r.Like, true)
-		if err != nil {
-			return out, err
-		}
-		p.Like(like)
-	}
-	if out.Overlap, err = p.Overlap(); err != nil {
-		return out, err
-	}
-	for i := 0; r.Explain && i < len(out.Items); i++ {
-		if out.Items[i], _, err = f.itemOf(p.Interests[i]); err != nil {
-			return out, err
-		}
-	}
-	a, err := p.Aversion()
-	if err != nil {
-		return out, err
-	}
-	out.Dislikes, out.Averse = len(p.Dislikes), a.Users
-	out.Most, err = highestMass(view, &c)
-	return out, err
-}
-
-// numbers returns the numbers of items, which must exist unless skipMissing is set.
-func (f *feed) numbers(ids []string, skipMissing bool) (numbers []uint32, err error) {
+// rows returns items, each once. They must exist unless skipMissing is set. The earlier an item is among ids, the newer it counts.
+func (f *feed) rows(ids []string, skipMissing bool) (items []panel.Given, err error) {
 	var row entity.Row
-	for _, id := range ids {
+	for i, id := range ids {
 		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
 		ok, err := findRow(f.view, f.key, &row)
 		if err != nil {
@@ -199,24 +172,24 @@ func (f *feed) numbers(ids []string, skipMissing bool) (numbers []uint32, err er
 			}
 			return nil, &NoItemError{ID: id}
 		}
-		if row.Number != 0 && !slices.Contains(numbers, row.Number) {
-			numbers = append(numbers, row.Number)
+		if row.Number != 0 && !slices.ContainsFunc(items, func(x panel.Given) bool { return x.Number == row.Number }) {
+			items = append(items, panel.Given{Given: recommend.Given{Item: cmp.Or(row.Alias, row.Number), At: int64(-i)}, Number: row.Number})
 		}
 	}
-	return numbers, nil
+	return items, nil
 }
 
-// sample ranks the items of similar users.
-func (f *feed) sample(p *panel.Panel, common *Common) (err error) {
-	if common != nil {
-		f.personal.ranking, err = p.RankShard(&common.Neighbours)
-	} else {
-		f.personal.ranking, err = p.Rank()
+// numbers is rows for a caller that needs only the numbers.
+func (f *feed) numbers(ids []string, skipMissing bool) ([]uint32, error) {
+	items, err := f.rows(ids, skipMissing)
+	return numbersIn(items), err
+}
+
+func numbersIn(items []panel.Given) (numbers []uint32) {
+	for _, x := range items {
+		numbers = append(numbers, x.Number)
 	}
-	if err == nil {
-		f.personal.table, err = columns.Worthwhile(f.view, f.c)
-	}
-	return err
+	return numbers
 }
 
 // fuseLike fuses the items that users interacted with besides the given ones, those with the most similar embeddings, and those
@@ -227,7 +200,7 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 		if len(users) == FusedItems || r.Common != nil && len(users) >= r.Limit {
 			break
 		}
-		if x.Users < minUsers {
+		if x.Users < f.schema.UsersForLike() {
 			continue
 		}
 		id, ok, err := f.itemOf(x.Number)
@@ -292,10 +265,7 @@ func (p *personal) popularity(m entity.Mass) uint64 {
 
 // similarity returns what similar users add to an item's rating.
 func (p *personal) similarity(number uint32) uint64 {
-	if x, ok := p.ranking.Find(number); ok {
-		return p.falls.Lower(number, x.Score)
-	}
-	return 0
+	return p.falls.Lower(number, p.ranking.Find(number).Score)
 }
 
 // rating returns that of the item with this number and mass.
@@ -318,7 +288,7 @@ func (f *feed) itemOf(number uint32) (id string, ok bool, err error) {
 }
 
 // explain sets the scores of the items of a personal feed, and their explanations if detailed is set.
-func (f *feed) explain(items []Ranked, detailed bool) error {
+func (f *feed) explain(items []Ranked, detailed bool) {
 	for i := range items {
 		r := &items[i]
 		r.Score = float64(r.rating) / recommend.One
@@ -332,22 +302,13 @@ func (f *feed) explain(items []Ranked, detailed bool) error {
 		}
 		e := cmp.Or(r.Explanation, &Explanation{})
 		e.Personal, e.Popularity = float64(similarity)/recommend.One, float64(r.rating-similarity)/recommend.One
-		if x, ok := f.personal.ranking.Find(r.number); ok {
-			e.Neighbours = x.Users
-			if f.schema.Sharded {
-				e.Users = f.personal.ranking.UsersOf(r.number)
-			}
-			for _, number := range f.personal.ranking.Because(r.number) {
-				id, exists, err := f.itemOf(number)
-				if err != nil {
-					return err
-				}
-				if exists {
-					e.Because = append(e.Because, id)
-				}
-			}
+		e.Neighbours = f.personal.ranking.Find(r.number).Users
+		if e.Neighbours > 0 {
+			e.Reasons = f.personal.ranking.Reasons(r.number)
+		}
+		if n := f.personal.reasons; n != nil {
+			e.Because, e.Reasons = n.Because(e.Reasons), nil
 		}
 		r.Explanation = e
 	}
-	return nil
 }

@@ -28,7 +28,7 @@ func (g *group) declareDislikes() {
 	g.write(command.Collection{Name: "default", Schema: schema})
 }
 
-// A member with the columns and the sample in memory answers as one without memory for them, also past the part of the ranking that
+// A member with the columns and the panel in memory answers as one without memory for them, also past the part of the ranking that
 // the columns have in order.
 func TestFeed_PersonalDoesNotDependOnMemory(t *testing.T) {
 	t.Parallel()
@@ -73,7 +73,7 @@ func TestFeed_PersonalDoesNotDependOnMemory(t *testing.T) {
 		for range 3 {
 			r := query.FeedRequest{
 				Collection: "default", Now: now, User: userName(rng.IntN(users)), Personal: true, Unseen: rng.IntN(2) == 0,
-				Limit: []int{1, 5, 20}[rng.IntN(3)], Explain: true, Without: []string{id(skewed(rng, items))},
+				Limit: []int{1, 5, 20}[rng.IntN(3)], Explain: true, Exact: true, Without: []string{id(skewed(rng, items))},
 			}
 			switch rng.IntN(12) {
 			case 0:

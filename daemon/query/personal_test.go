@@ -35,6 +35,12 @@ func itemName(n uint32) string { return fmt.Sprintf("m%02d", 99-n) }
 
 func userName(u int) string { return fmt.Sprintf("u%d", u) }
 
+// hashOf returns the name of a user in a panel.
+func hashOf(u int) recommend.User {
+	hash := entity.MakeSalt([]byte("x")).User(userName(u))
+	return recommend.User(binary.BigEndian.Uint64(hash[:]))
+}
+
 // view calls do with a view of a store that holds the world.
 func (w *world) view(t interface{ Fatalf(string, ...any) }, do func(*state.View)) {
 	opts := state.Options{FS: vfs.NewMem(), Dir: "/state"}
@@ -141,31 +147,37 @@ func (w *world) items(u int) (items []uint32) {
 func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 	own := w.items(0)
 	order = query.ByScore
-	var s *recommend.Sample
-	var like []uint32
+	var like, given []uint32
+	request := recommend.Request{Like: len(r.Like) > 0}
 	if len(r.Like) > 0 {
 		for n := range uint32(len(w.masses) + 1) {
 			if slices.Contains(r.Like, itemName(n)) {
 				like = append(like, n)
 			}
 		}
-		order, s = query.ByLikeness, recommend.ForItems(like)
+		order, given = query.ByLikeness, like
 	} else if r.Personal && len(own) >= 3 {
-		order, s = query.ByUser, recommend.ForUser(own)
+		order, given, request.Requester = query.ByUser, own, new(hashOf(0))
 	}
 	excluded := func(n uint32) bool {
 		return w.gone[n] || w.hidden[n] || r.Unseen && slices.Contains(own, n) || slices.Contains(like, n) || slices.Contains(r.Without, itemName(n))
 	}
 	scores := map[uint32]uint64{}
 	var ranked []recommend.Scored
-	if s != nil {
-		var members []*recommend.Member
+	if order != query.ByScore {
+		p := recommend.NewPanel(recommend.Limits{Entries: 1 << 20, Least: 2})
 		for u := range w.users {
-			if items := w.items(u); len(items) > 0 && (u > 0 || order == query.ByLikeness) {
-				members = append(members, &recommend.Member{Items: items})
+			h := recommend.History{User: hashOf(u)}
+			for _, n := range w.items(u) {
+				h.Items = append(h.Items, recommend.Interest{Item: n})
 			}
+			p.Update(h)
 		}
-		ranked = slices.Collect(s.Rank(recommend.Cohort{}.With(members)).All())
+		p.Index()
+		for _, n := range given {
+			request.Given, request.Own = append(request.Given, recommend.Given{Item: n}), append(request.Own, n)
+		}
+		ranked = slices.Collect(p.Rank(request, &recommend.Neighbours{}).All())
 		for _, x := range ranked {
 			scores[x.Number] = x.Score
 		}
@@ -205,7 +217,7 @@ func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 		n := uint32(i + 1)
 		x := item{itemName(n), scores[n], m}
 		if order == query.ByUser {
-			x.rating += m.Share(most) * 300_000 >> 32
+			x.rating += m.Share(most) * 600_000 >> 32
 		}
 		if !excluded(n) {
 			all = append(all, x)
@@ -287,10 +299,10 @@ func TestFeed_Explains(t *testing.T) {
 			t.Fatalf("feed %+v, %v", feed, err)
 		}
 		first, last := feed.Items[0], feed.Items[1]
-		if e := first.Explanation; first.ID != itemName(4) || e.Neighbours != 2 || !slices.Equal(e.Because, []string{itemName(1), itemName(2), itemName(3)}) || e.Popularity != 0 {
+		if e := first.Explanation; first.ID != itemName(4) || e.Neighbours != 2 || !slices.Equal(e.Because, []string{itemName(3), itemName(1), itemName(2)}) || e.Popularity != 0 {
 			t.Errorf("first %q because of %+v", first.ID, e)
 		}
-		if e := last.Explanation; last.ID != itemName(6) || e.Neighbours != 0 || e.Because != nil || e.Personal != 0 || last.Score != 0.3 {
+		if e := last.Explanation; last.ID != itemName(6) || e.Neighbours != 0 || e.Because != nil || e.Personal != 0 || last.Score != 0.6 {
 			t.Errorf("second %q with %g because of %+v", last.ID, last.Score, e)
 		}
 		r.Like = []string{"nothing"}

@@ -1,48 +1,47 @@
 package recommend
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
-// ordinals counts off item numbers from 0, in the order in which they are added, so that what is known about them can be kept in
-// slices. It is several times as fast as a map. The zero value is empty, and has no room.
-type ordinals struct {
-	numbers []uint32 // by ordinal
-	// slots has each ordinal plus 1, at the first free place from the hash of its number on. At least a third is free.
+// ordinals counts off keys from 0, in the order in which they are added, so that what is known about them can be kept in
+// slices. It is several times as fast as a map. Call reset first.
+type ordinals[K ~uint32 | ~uint64] struct {
+	keys []K // by ordinal
+	// slots has each ordinal plus 1, at the first free place from the hash of its key on. At least half is free.
 	slots []uint32
 	shift uint8 // of a hash of 32 bits
 }
 
-// makeOrdinals returns ordinals with room for so many numbers.
-func makeOrdinals(room int) ordinals {
-	size := bits.Len(uint(room + room/2))
-	return ordinals{numbers: make([]uint32, 0, room), slots: make([]uint32, 1<<size), shift: uint8(32 - size)}
+// reset empties o, and makes room for so many keys.
+func (o *ordinals[K]) reset(room int) {
+	size := bits.Len(uint(2 * room))
+	o.keys, o.slots, o.shift = slices.Grow(o.keys[:0], room), slices.Grow(o.slots[:0], 1<<size)[:1<<size], uint8(32-size)
+	clear(o.slots)
 }
 
-// slot returns the slot that has n, or the free one for it.
-func (o *ordinals) slot(n uint32) *uint32 {
-	for at := n * 0x9e3779b1 >> o.shift; ; at++ {
-		if slot := &o.slots[at&uint32(len(o.slots)-1)]; *slot == 0 || o.numbers[*slot-1] == n {
+// slot returns the slot that has a key, or the free one for it.
+func (o *ordinals[K]) slot(key K) *uint32 {
+	for at := uint32(key) * 0x9e3779b1 >> o.shift; ; at++ {
+		if slot := &o.slots[at&uint32(len(o.slots)-1)]; *slot == 0 || o.keys[*slot-1] == key {
 			return slot
 		}
 	}
 }
 
-// add returns the ordinal of n. There must be room for it if it is new.
-func (o *ordinals) add(n uint32) int {
-	slot := o.slot(n)
+// add returns the ordinal of a key. There must be room for it if it is new.
+func (o *ordinals[K]) add(key K) int {
+	slot := o.slot(key)
 	if *slot == 0 {
-		o.numbers = append(o.numbers, n)
-		*slot = uint32(len(o.numbers))
+		o.keys = append(o.keys, key)
+		*slot = uint32(len(o.keys))
 	}
 	return int(*slot - 1)
 }
 
-// find returns the ordinal of n; -1: it was not added.
-func (o *ordinals) find(n uint32) int {
-	if len(o.numbers) == 0 {
-		return -1
-	}
-	return int(*o.slot(n)) - 1
-}
+// find returns the ordinal of a key; -1: it was not added.
+func (o *ordinals[K]) find(key K) int { return int(*o.slot(key)) - 1 }
 
 // sink restores a heap, whose greatest value is at the root, below i.
 func sink(heap []uint64, i int) {

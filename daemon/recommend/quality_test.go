@@ -23,28 +23,33 @@ func TestQuality(t *testing.T) {
 	for _, c := range count {
 		popular = max(popular, c)
 	}
+	var users []History
+	for i, p := range people {
+		users = append(users, History{User: User(i)})
+		for _, n := range p.known {
+			users[i].Items = append(users[i].Items, Interest{n, today})
+		}
+	}
+	for i := range uint32(100_000) { // They look at one page each, and later than all others.
+		users = append(users, History{User(1000 + i), []Interest{{1 + i%1000, today + day}}})
+	}
+	all := panelOf(Limits{Entries: 20_000, Least: 2}, users)
 	var alone, personal float64
 	for i, p := range people {
-		var others [][]uint32
-		for j, other := range people {
-			if i != j {
-				others = append(others, other.known)
-			}
-		}
 		scores := map[uint32]float64{}
 		for n, c := range count {
 			scores[n] = PopularityPercent * c / popular / 100
 		}
 		alone += p.gain(scores)
-		for x := range rank(ForUser(p.known), others).All() {
+		for x := range all.Rank(requestOf(users[i], false), &Neighbours{}).All() {
 			scores[x.Number] += float64(x.Score) / One
 		}
 		personal += p.gain(scores)
 	}
 	alone, personal = alone/float64(len(people)), personal/float64(len(people))
 	t.Logf("nDCG@10 of %d people: personal feed %.3f, popularity %.3f", len(people), personal, alone)
-	if personal < 0.22 || alone > 0.05 {
-		t.Errorf("nDCG@10 of the personal feed is %.3f, want at least 0.22; that of popularity is %.3f, at most 0.05 in these data", personal, alone)
+	if personal < 0.21 || alone > 0.05 {
+		t.Errorf("nDCG@10 of the personal feed is %.3f, want at least 0.21; that of popularity is %.3f, at most 0.05 in these data", personal, alone)
 	}
 }
 

@@ -35,7 +35,7 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 		case "attributes":
 			s.Attributes, err = attributes(f)
 		case "dimension":
-			s.Dimension, err = dimension(f)
+			s.Dimension, err = wholeNumber(f, 1, api.MaxDimension)
 		case "search":
 			s.Search, err = search(f, &s)
 		case "personal_feeds":
@@ -45,6 +45,10 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 			s.NoInteractions = f.value.Kind() == 'f'
 		case "new_item_score":
 			s.NewItemMilli, err = newItemScore(f)
+		case "panel_entries":
+			s.PanelEntries, err = wholeNumber(f, entity.MinPanelEntries, entity.MaxPanelEntries)
+		case "like_min_users":
+			s.LikeMinUsers, err = wholeNumber(f, 1, entity.MaxLikeMinUsers)
 		case "sharded":
 			if sharded = f.value.Kind() == 't'; !sharded && f.value.Kind() != 'f' {
 				err = wants(f.name, "true or false", f.value)
@@ -90,10 +94,10 @@ func newItemScore(f field) (uint64, error) {
 	return milli(f.name, f.value, 0)
 }
 
-func dimension(f field) (int, error) {
+func wholeNumber(f field, least, most uint64) (int, error) {
 	n, err := strconv.ParseUint(string(f.value), 10, 64)
-	if err != nil || n < 1 || n > api.MaxDimension {
-		return 0, api.BadField(f.name, "%s is not a whole number from 1 to %d", api.Shortened(f.value), api.MaxDimension)
+	if err != nil || n < least || n > most {
+		return 0, api.BadField(f.name, "%s is not a whole number from %d to %d", api.Shortened(f.value), least, most)
 	}
 	return int(n), nil
 }

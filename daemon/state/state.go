@@ -15,6 +15,7 @@ package state
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -149,6 +150,9 @@ type Store struct {
 		flush *flush
 	}
 
+	tasks    context.Context // ends with Close; nil: the store has no Tasks
+	endTasks context.CancelCauseFunc
+
 	// users counts calls and views under way; Close waits for them.
 	users struct {
 		sync.Mutex
@@ -267,6 +271,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	if o.Foreground {
 		s.obsolete = &obsolete{}
 	}
+	s.tasks, s.endTasks = context.WithCancelCause(context.Background())
 	s.position.Store(&Position{})
 	if s.metrics, err = newMetrics(o.Metrics, s); err != nil {
 		return nil, err
@@ -526,6 +531,7 @@ func (s *Store) Close() error {
 	}
 	s.users.closed = true
 	s.users.Unlock()
+	s.endTasks(ErrClosed)
 	defer s.background.hurry()()
 	s.users.Wait()
 	s.write.Lock()

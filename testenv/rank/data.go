@@ -63,6 +63,8 @@ type judged struct {
 	claims    []question
 	films     []document
 	people    []person
+
+	retail, deskDrop traffic
 }
 
 // load reads the judged data in dir.
@@ -72,6 +74,14 @@ func load(dir string) (data judged, err error) {
 		return data, err
 	}
 	data.films, err = movies(filepath.Join(dir, "ml-latest-small", "movies.csv.gz"))
+	if err != nil {
+		return data, err
+	}
+	data.retail, err = readTraffic("Online Retail", filepath.Join(dir, "events", "online-retail.csv.gz"), retailCount)
+	if err != nil {
+		return data, err
+	}
+	data.deskDrop, err = readTraffic("DeskDrop", filepath.Join(dir, "events", "deskdrop.csv.gz"), deskDropCount)
 	if err != nil {
 		return data, err
 	}
@@ -86,6 +96,8 @@ const (
 	judgementCount = 339
 	filmCount      = 8_570
 	ratingCount    = 100_023
+	retailCount    = 397_924
+	deskDropCount  = 72_312
 )
 
 // checkCount returns an error unless a file has the expected number of records.

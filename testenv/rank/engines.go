@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/blevesearch/bleve/v2"
 	"github.com/blevesearch/bleve/v2/analysis/lang/en"
@@ -151,10 +152,19 @@ func (t *tidal) ask(r query.SearchRequest) (ids []string, err error) {
 }
 
 // feed returns the ids of the first ten items that a user has not seen: by their feed, or by signals alone.
-func (t *tidal) feed(user string, personal bool) (ids []string, err error) {
+func (t *tidal) feed(user string, personal bool) ([]string, error) {
+	return t.rank(query.FeedRequest{User: user, Limit: 10, Personal: personal, Unseen: true})
+}
+
+// rank returns the ids of a feed. It waits while the panel of users is being built.
+func (t *tidal) rank(r query.FeedRequest) (ids []string, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	found, err := querytest.Feed(view, query.FeedRequest{Collection: command.DefaultCollection, User: user, Limit: 10, Now: now, Personal: personal, Unseen: true})
+	r.Collection, r.Now, r.Exact = command.DefaultCollection, now, true
+	found, err := querytest.Feed(view, r)
+	for ; found.Building && err == nil; found, err = querytest.Feed(view, r) {
+		time.Sleep(10 * time.Millisecond)
+	}
 	for _, r := range found.Items {
 		ids = append(ids, r.ID)
 	}

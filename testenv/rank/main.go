@@ -3,8 +3,9 @@
 //	go -C testenv/rank run . [-compare] DIRECTORY
 //
 // DIRECTORY has judged data, which is not part of this repository: scifact/ with corpus.jsonl.gz, queries.tsv and qrels.tsv
-// of the BEIR test set, and ml-latest-small/ with movies.csv.gz and ratings.csv.gz of MovieLens. The exit status is 1 if a
-// figure is below its floor, or if the data is missing or malformed. The command calls the packages of the daemon in its own
+// of the BEIR test set, ml-latest-small/ with movies.csv.gz and ratings.csv.gz of MovieLens, and events/ with
+// online-retail.csv.gz and deskdrop.csv.gz. The exit status is 1 if a figure is below its floor, or if the data is missing or malformed.
+// The command calls the packages of the daemon in its own
 // process, and prints the same figures in every run.
 //
 // With -compare it also measures the quality of bleve, and the processor time of both engines. That takes several minutes, and
@@ -32,6 +33,11 @@ const (
 	prefixFloor = 0.883
 	feedFloor   = 0.140
 	vectorFloor = 0.995
+
+	retailFeedFloor   = 0.13
+	retailLikeFloor   = 0.10
+	deskDropFeedFloor = 0.07
+	deskDropLikeFloor = 0.06
 )
 
 func main() {
@@ -59,6 +65,8 @@ func run(dir string, compare bool) error {
 		t.search("film by a title with one typing error, MRR@10", typoFloor, data.films, misspelt(data.films), true, reciprocal),
 		t.search("film by the first 60 % of its title, MRR@10", prefixFloor, data.films, begun(data.films), false, reciprocal),
 		t.feeds(feedFloor, data.people),
+		t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
+		t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
 		t.vectors(vectorFloor),
 	)
 	if compare {

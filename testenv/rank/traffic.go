@@ -1,0 +1,178 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+const (
+	// visitors is the number of users with one view each that are added to the traffic.
+	visitors = 100_000
+	// listed is the length of the lists whose items count as covered.
+	listed = 20
+)
+
+// event is a signal.
+type event struct {
+	user, item string
+	at         int64 // Unix time in seconds
+}
+
+// traffic is what the users of a site have done, in the order of time.
+type traffic struct {
+	name   string
+	events []event
+}
+
+// readTraffic reads a file with the columns user, item, type and Unix time. Every type counts as a view.
+func readTraffic(name, file string, count int) (traffic, error) {
+	rows, err := readCSV(file, 4, count)
+	if err != nil {
+		return traffic{}, err
+	}
+	t := traffic{name: name}
+	for i, row := range rows {
+		at, err := strconv.ParseInt(row[3], 10, 64)
+		if err != nil {
+			return t, fmt.Errorf("%s: line %d: %w", file, i+2, err)
+		}
+		t.events = append(t.events, event{row[0], row[1], at})
+	}
+	slices.SortStableFunc(t.events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+	return t, nil
+}
+
+// histories returns the items of each user, each once, the newest first.
+func histories(events []event) map[string][]string {
+	all, known := map[string][]string{}, map[[2]string]bool{}
+	for _, e := range slices.Backward(events) {
+		if pair := [2]string{e.user, e.item}; !known[pair] {
+			known[pair], all[e.user] = true, append(all[e.user], e.item)
+		}
+	}
+	return all
+}
+
+// trial is one request, and the items that its user went on to.
+type trial struct {
+	user   string // empty: it asks for what goes with the given item
+	given  []string
+	wanted map[string]bool
+}
+
+// split divides events at 80 % of them, and adds visitors to the earlier part. A feed is tried for each user with at least five earlier
+// items, who wants all their later new ones. like is tried with one later item of each user, who wants the next ten.
+func split(events []event) (earlier []event, feeds, likes []trial) {
+	cut, _ := slices.BinarySearchFunc(events, events[len(events)*8/10].at, func(e event, at int64) int { return cmp.Compare(e.at, at) })
+	earlier, rng, known := slices.Clone(events[:cut]), rand.New(rand.NewPCG(1, 2)), map[string]bool{}
+	for _, e := range earlier {
+		known[e.item] = true
+	}
+	had := histories(earlier)
+	later := histories(slices.DeleteFunc(slices.Clone(events[cut:]), func(e event) bool { return !known[e.item] }))
+	set := func(items []string) map[string]bool {
+		all := map[string]bool{}
+		for _, item := range items {
+			all[item] = true
+		}
+		return all
+	}
+	for _, user := range slices.Sorted(maps.Keys(later)) {
+		old := set(had[user])
+		fresh := slices.DeleteFunc(later[user], func(item string) bool { return old[item] })
+		if len(had[user]) >= 5 && len(fresh) > 0 {
+			feeds = append(feeds, trial{user, had[user], set(fresh)})
+		}
+		if len(fresh) > 1 {
+			at := 1 + rng.IntN(len(fresh)-1)
+			likes = append(likes, trial{"", fresh[at : at+1], set(fresh[max(0, at-10):at])})
+		}
+	}
+	for i := range visitors {
+		e := events[rng.IntN(cut)]
+		earlier = append(earlier, event{fmt.Sprint("visitor-", i), e.item, e.at})
+	}
+	slices.SortStableFunc(earlier, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+	return earlier, feeds, likes
+}
+
+// outcome is the result of a method for all trials.
+type outcome struct {
+	gain    float64 // the mean nDCG@10
+	covered int     // items that are in any list
+}
+
+// judge tries a method, which returns the first items for a trial.
+func judge(trials []trial, method func(trial) ([]string, error)) (o outcome, err error) {
+	covered := map[string]bool{}
+	for _, x := range trials {
+		found, err := method(x)
+		if err != nil {
+			return o, err
+		}
+		o.gain += gain(found[:min(len(found), 10)], x.wanted) / float64(len(trials))
+		for _, id := range found {
+			covered[id] = true
+		}
+	}
+	o.covered = len(covered)
+	return o, nil
+}
+
+// replay adds the items of events, and the events as if the last one were now. One user suffices for like, as for the other methods.
+func (t *tidal) replay(events []event) error {
+	schema := entity.DefaultCollection().Schema
+	schema.LikeMinUsers = 1
+	items, views, known := []command.Record{command.Collection{Name: command.DefaultCollection, Schema: schema}}, []command.Record(nil), map[string]bool{}
+	last := events[len(events)-1].at
+	for _, e := range events {
+		if !known[e.item] {
+			known[e.item], items = true, append(items, command.Item{ID: e.item, Attrs: []byte("{}")})
+		}
+		views = append(views, command.Signal{Item: e.item, Type: "view", User: e.user, Milli: 1000, At: now - (last-e.at)*1000})
+	}
+	return errors.Join(t.writeAll(items), t.writeAll(views))
+}
+
+// traffic measures how well feeds and lists of similar items predict the last fifth of the traffic of a site.
+func (t *table) traffic(site traffic, feedFloor, likeFloor float64) (err error) {
+	e, err := openTidal()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, e.close()) }()
+	earlier, feeds, likes := split(site.events)
+	if err := e.replay(earlier); err != nil {
+		return err
+	}
+	others := newBaselines(earlier)
+	for _, task := range []struct {
+		name   string
+		floor  float64
+		trials []trial
+	}{{"personal feed", feedFloor, feeds}, {"`like=`", likeFloor, likes}} {
+		own, err := judge(task.trials, func(x trial) ([]string, error) {
+			if x.user == "" {
+				return e.rank(query.FeedRequest{Like: x.given, Limit: listed})
+			}
+			return e.rank(query.FeedRequest{User: x.user, Personal: true, Unseen: true, Limit: listed})
+		})
+		if err != nil {
+			return err
+		}
+		knn, popular := best(task.trials, others.itemKNN), best(task.trials, others.popular)
+		share := func(o outcome) int { return 100 * o.covered / len(others.items) }
+		t.quality(fmt.Sprintf("%s, %s with 100,000 visitors, nDCG@10", task.name, site.name), task.floor, own.gain, fmt.Sprintf(
+			"ItemKNN %.3f, recent popularity %.3f; items covered: %d %%, and %d %% and %d %%", knn.gain, popular.gain, share(own), share(knn), share(popular)))
+	}
+	return nil
+}
