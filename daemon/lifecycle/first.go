@@ -24,6 +24,11 @@ func (m *Maintainer) Receive(ctx context.Context, from Source, after uint64) (*s
 		m.admit(&Opening{}) // closed, and its progress can be seen
 	}
 	a, err := m.reseeder.fetch(ctx, source{Source: from, m: m}, snapshot.Request{From: after, Always: true})
+	var awaited uint64
+	if noRoom, ok := errors.AsType[*snapshot.NoRoomError](err); ok {
+		awaited = noRoom.Need
+	}
+	m.opts.Space.Await(awaited) // so that the status shows a full disk, and not a member that catches up
 	if err == nil && a == nil {
 		err = errors.New("invalid response: it says that no snapshot is needed")
 	}

@@ -211,7 +211,7 @@ func (s *supplier) keepLog() {
 			r.Flushed = flushed
 		}
 	}
-	keep := r.Keep()
+	keep := min(r.Keep(), now.Reported+1) // The machine fails if it loses an entry that it does not know to be applied.
 	if keep <= r.First {
 		return
 	}

@@ -22,6 +22,7 @@ func (r *Replica) Status() Status {
 	if f := r.stateless.Load(); f != nil {
 		s.Stateless = f
 	}
+	s.Reported = s.Applied
 	s.Applied, s.AppliedWrites = max(s.Applied, r.applied.get()), r.appliedWrites.Load()
 	s.QueueBytes = r.queue.bytes()
 	return s
@@ -33,6 +34,9 @@ type Status struct {
 	consensus.Status
 
 	DurableTerm uint64 // of entry Durable
+
+	// Reported is the applied index that the machine knows of. The state can have applied and flushed more.
+	Reported uint64
 
 	// Rooms has, on the leader, the last report of each other member whose disk is full; nil: there is none. Read-only.
 	Rooms map[ident.MemberID]space.Room

@@ -94,7 +94,7 @@ func faults() []fault {
 		{DiskHangs, func(c *cluster, m *machine) {
 			// Nothing shows that a disk hangs until there is something to store. Fake time stands still while a compaction
 			// waits for the lock of the log, so the log has to be short.
-			if m.running && !c.ledger.loaded && c.status().Verdict.Healthy {
+			if m.running && c.ledger.loadedBytes == 0 && c.status().Verdict.Healthy {
 				c.site.SetHanging(m.name, true)
 				m.hangs = true
 				c.ledger.write(replicated)
@@ -105,6 +105,9 @@ func faults() []fault {
 		{DiskHalfFull, func(c *cluster, m *machine) {
 			// The disk is not full, and a snapshot does not fit beside the state.
 			if c.ledger.load(20) {
+				if c.Seed%2 == 0 { // The log is short afterwards, so giving it back does not make room.
+					pass(10 * time.Second)
+				}
 				c.absence(m, func() { c.fill(m, reserveBytes*11/8) })
 			}
 		}},

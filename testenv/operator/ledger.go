@@ -36,10 +36,11 @@ type item struct {
 
 // ledger has the acknowledged writes, and the losses that commands have announced.
 type ledger struct {
-	c       *cluster
-	written int
-	loaded  bool // the log is long enough to be compacted
-	items   []item
+	c           *cluster
+	only        *machine // the one member that gets writes; nil: any does
+	written     int
+	loadedBytes int // by load
+	items       []item
 
 	safeUpTo    uint64 // index; a recovery has given up the entries after it
 	shardsReset bool
@@ -87,7 +88,11 @@ func (l *ledger) request(method, url string, body any) (int, http.Header) {
 
 // send tries one endpoint after the other, and returns the header of the first success; nil if there is none.
 func (l *ledger) send(method, path string, body any) http.Header {
-	for _, endpoint := range l.c.endpoints() {
+	endpoints := l.c.endpoints()
+	if l.only != nil {
+		endpoints = []string{"http://" + l.only.http}
+	}
+	for _, endpoint := range endpoints {
 		if status, header := l.request(method, endpoint+path, body); status/100 == 2 {
 			return header
 		}
@@ -116,7 +121,7 @@ func (l *ledger) deletes() bool { return l.send(http.MethodDelete, "/items/absen
 
 // load writes so many megabytes that do not compress, always to the same items. It reports whether all were acknowledged.
 func (l *ledger) load(megabytes int) bool {
-	l.loaded = true
+	l.loadedBytes += megabytes << 20
 	noise, content := rand.NewChaCha8([32]byte{byte(l.written)}), make([]byte, 37_500)
 	for megabyte := range megabytes {
 		var items []map[string]string

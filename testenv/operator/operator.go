@@ -81,7 +81,11 @@ func (c *cluster) adviceOf(s kit.Judged) verdict.Advice {
 // checkWrites checks that a write succeeds if and only if the verdict says so, and returns the newest status.
 func (c *cluster) checkWrites() kit.Judged {
 	before := c.status()
+	if c.twoClusters && before.Verdict.Level != api.HealthOK && before.Observer != "" { // The verdict is about one of them.
+		c.ledger.only = c.named(before.Observer)
+	}
 	written := c.ledger.write(replicated)
+	c.ledger.only = nil
 	after := c.status()
 	if said := before.Verdict.AcceptsWrites; said == after.Verdict.AcceptsWrites && before.Term == after.Term && said != written {
 		c.fail("the verdict says accepts_writes %t, and a write gives %t", said, written)

@@ -88,7 +88,13 @@ func (c *cluster) reconnect(m *machine) (repaired bool) {
 	return repaired
 }
 
+// makeRoom removes the files of other programs. If the incident has rewritten all data, a member may have filled its disk with
+// earlier versions of it, and gets a larger one.
 func (c *cluster) makeRoom(m *machine) bool {
+	if !m.filled && c.ledger.loadedBytes > diskBytes/3 {
+		c.site.Fill(m.name, diskBytes/2)
+		return true
+	}
 	if !m.filled {
 		return false
 	}

@@ -108,7 +108,8 @@ func lackOfRoom(s *situation) *found {
 	if f == nil {
 		return nil
 	}
-	r := s.row(f.members[0])
+	// A member and its replacement have the same name.
+	r := s.Regions[slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == f.members[0] && full(s, r) })]
 	var need uint64
 	if r.Disk != nil {
 		need = r.Disk.NeedBytes
