@@ -64,7 +64,7 @@ func MakePlan(have *api.CollectionAnswer, s *Survey, types Types, halfLife time.
 func schemaOf(c *api.CollectionAnswer) api.Schema {
 	s := api.Schema{
 		Signals: map[string]api.SignalType{}, Attributes: c.Attributes, Search: &c.Search, PersonalFeeds: &c.PersonalFeeds,
-		NewItemScore: c.NewItemScore, Sharded: c.Sharded,
+		NewItemScore: c.NewItemScore, PanelEntries: c.PanelEntries, LikeMinUsers: c.LikeMinUsers, Sharded: c.Sharded,
 	}
 	maps.Copy(s.Signals, c.Signals)
 	if c.Dimension != nil {

@@ -60,7 +60,7 @@ func (s *search) breakTies(candidates []candidate, places int) error {
 // orderMeter compares the order of the words in items with that in the text of a search.
 type orderMeter struct {
 	*search
-	places  map[string]uint64 // by term, a bit for each word of the text that it matches
+	places map[string]uint64 // by term, a bit for each word of the text that it matches
 	// seconds has, for the first letter of each term, a bit for its second letter. Words that begin otherwise are not stemmed,
 	// which would be most of the cost.
 	seconds [256]uint32

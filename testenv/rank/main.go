@@ -31,7 +31,7 @@ const (
 	textFloor   = 0.695
 	typoFloor   = 0.952
 	prefixFloor = 0.883
-	feedFloor   = 0.140
+	feedFloor   = 0.155
 	vectorFloor = 0.995
 
 	retailFeedFloor   = 0.13

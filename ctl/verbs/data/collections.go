@@ -160,9 +160,18 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
-			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "sharded", kit.YesOrDash(c.Sharded),
+			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "panel entries", countIfSet(c.PanelEntries), "like min users", countIfSet(c.LikeMinUsers),
+			"sharded", kit.YesOrDash(c.Sharded),
 		))
 	}}
+}
+
+// countIfSet returns the text of a setting, which is empty if it has its default.
+func countIfSet(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return words.Count(uint64(n))
 }
 
 // settingPairs lists the entries of a map as NAME=VALUE, by name.

@@ -33,6 +33,7 @@ type collectionSettings struct {
 	halfLife, language, raw string
 	signals, attributes     []string
 	dimension               int
+	panelEntries, likeUsers int
 	newItemScore            float64
 	personalFeeds, sharded  bool
 }
@@ -45,6 +46,8 @@ func (o *collectionSettings) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.dimension, "dimension", 0, "the `number` of floats in an embedding")
 	flags.Float64Var(&o.newItemScore, "new-item-score", 0, "the `score` with which a new item begins")
 	flags.BoolVar(&o.personalFeeds, "personal-feeds", true, "store what users interact with; =false deletes what is stored")
+	flags.IntVar(&o.panelEntries, "panel-entries", 0, "the `number` of interests of users from which personal feeds are made")
+	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the `number` of users that an item must share with others to be like them")
 	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
 	flags.StringVar(&o.raw, "settings", "", "further settings as a `JSON` object; the other flags take precedence")
 }
@@ -94,7 +97,10 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	if given("language") {
 		within("search")["language"] = o.language
 	}
-	for flag, value := range map[string]any{"dimension": o.dimension, "new-item-score": o.newItemScore, "personal-feeds": o.personalFeeds, "sharded": o.sharded} {
+	for flag, value := range map[string]any{
+		"dimension": o.dimension, "new-item-score": o.newItemScore, "personal-feeds": o.personalFeeds, "sharded": o.sharded,
+		"panel-entries": o.panelEntries, "like-min-users": o.likeUsers,
+	} {
 		if given(flag) {
 			patch[strings.ReplaceAll(flag, "-", "_")] = value
 		}

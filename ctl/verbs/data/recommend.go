@@ -130,6 +130,8 @@ func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string 
 		return fmt.Sprintf("that takes interest in %d items, or one dislike", personalFrom)
 	case h.Interests+h.Seen+h.Dislikes == 0:
 		return "the user is unknown, because this collection stores no signal with that id"
+	case (h.Interests >= personalFrom || h.Dislikes > 0) && r.Degraded:
+		return "the member is still reading what other users have done; repeat the command in a few seconds"
 	case h.Interests >= personalFrom || h.Dislikes > 0:
 		return "the signals of this user are for items that the collection does not have; import the items, or compare their ids"
 	case h.Interests == 0:

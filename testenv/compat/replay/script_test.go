@@ -66,7 +66,18 @@ func writeScript(t *testing.T) []Step {
 	s.source("the source of the phase before", "old", 3)
 	s.everything()
 
+	s.activate("catalog", ident.CapCatalog)
+	s.panelSettings()
+
 	return s.steps
+}
+
+// panelSettings declares and changes a collection with the settings of personal feeds.
+func (s *script) panelSettings() {
+	c := command.Collection{Name: "panel", Schema: filmsWith(func(x *entity.Schema) { x.PanelEntries, x.LikeMinUsers = 20_000, 3 })}
+	s.write("a collection with a panel size", c)
+	c.Schema.LikeMinUsers = 0
+	s.keyed("a setting returns to its default", command.Amend{Collection: c})
 }
 
 // everything adds the records and the refusals that the capabilities so far allow.
