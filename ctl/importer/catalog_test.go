@@ -60,6 +60,20 @@ func TestCatalog_RowsWithTheSameID(t *testing.T) {
 	}
 }
 
+func TestComparison_WarnsOfVariantsThatAMergeLeaves(t *testing.T) {
+	for text, want := range map[string]string{
+		"id,size,price\na,L,35\n":        `the variants of 1 item, which repeat "price"`,
+		"id,title\na,Scarf\n":            "",
+		"id,size,price\na,S,31\na,,35\n": "",
+	} {
+		c := catalog(t, text, Choices{Merge: true}).Compare()
+		c.Add("a", []byte(`{"title":"A","size":"S","price":30,"variants":[{"size":"S","price":30},{"size":"L","price":32}]}`))
+		if got := c.Warnings(); len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%q: the warnings are %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestComparison_WarnsOfEachDifference(t *testing.T) {
 	for text, want := range map[string]string{
 		"id,title,price\na,A,1\nc,C,2\n":     "",

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"iter"
 	"maps"
@@ -24,10 +25,15 @@ type Comparison struct {
 
 	file  *Catalog
 	stock Stock
+	// outdated counts the items whose variants a merge leaves as they are, although it changes the attributes in stale.
+	outdated uint64
+	stale    map[string]bool
 }
 
 // Compare returns the comparison of c with a collection that has no items yet.
-func (c *Catalog) Compare() *Comparison { return &Comparison{file: c, Dropped: map[string]uint64{}} }
+func (c *Catalog) Compare() *Comparison {
+	return &Comparison{file: c, Dropped: map[string]uint64{}, stale: map[string]bool{}}
+}
 
 // IDs returns the ids of the file that are greater than after, in no order.
 func (c *Catalog) IDs(after string) iter.Seq[string] {
@@ -54,8 +60,11 @@ func (c *Comparison) Add(id string, attrs []byte) {
 		return
 	}
 	c.Existing++
-	loses := false
-	for name := range c.stock.Add(attrs) {
+	loses, values := false, c.stock.Add(attrs)
+	if choices.Merge && !e.shape.Value().has(c.file.runes[variantsName]) {
+		c.compareVariants(values[variantsName], e.shape.Value())
+	}
+	for name := range values {
 		if !choices.Merge && !e.shape.Value().has(c.file.runes[name]) {
 			c.Dropped[name]++
 			loses = true
@@ -63,6 +72,23 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	}
 	if loses {
 		c.Losing++
+	}
+}
+
+// compareVariants notes the given attributes that the variants of an item have too.
+func (c *Comparison) compareVariants(text []byte, given shape) {
+	var variants []map[string]json.RawMessage
+	_ = json.Unmarshal(text, &variants) // Anything else is no list of variants.
+	outdated := false
+	for _, variant := range variants {
+		for name := range variant {
+			if given.has(c.file.runes[name]) {
+				c.stale[name], outdated = true, true
+			}
+		}
+	}
+	if outdated {
+		c.outdated++
 	}
 }
 
@@ -88,6 +114,10 @@ func (c *Comparison) Warnings() (warnings []string) {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 	if loss := c.loss(); loss != "" {
 		warn("%s", loss)
+	}
+	if c.outdated > 0 {
+		warn("the merge does not change the variants of %s, which repeat %s; give such an item a row for each variant",
+			words.Plural(c.outdated, "item"), quoted(slices.Sorted(maps.Keys(c.stale))))
 	}
 	spellings := map[string]string{}
 	for _, name := range c.file.kinds.names() {

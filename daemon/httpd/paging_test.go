@@ -50,8 +50,8 @@ func TestServer_ShopPageOfTheManual(t *testing.T) {
 		}
 		compared++
 	}
-	if compared != 2 {
-		t.Errorf("the manual shows %d responses, want 2", compared)
+	if compared != 3 {
+		t.Errorf("the manual shows %d responses, want 3", compared)
 	}
 }
 

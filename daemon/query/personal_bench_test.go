@@ -191,7 +191,7 @@ func BenchmarkPersonalWrites(b *testing.B) {
 
 // personalFeed reads a feed, and waits for the panel if that is being built.
 func (g *group) personalFeed(b *testing.B, r query.FeedRequest) {
-	for ; ; time.Sleep(10 * time.Millisecond) {
+	for ; ; runtime.Gosched() {
 		view := g.store.NewView()
 		got, err := querytest.Feed(view, r)
 		if err := errors.Join(err, view.Close()); err != nil || r.Personal && !got.Building && got.Order == query.ByScore {

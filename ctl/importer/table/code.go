@@ -10,6 +10,7 @@ import (
 var (
 	codeSpelling = regexp.MustCompile(`^(?:\d+[eE]\d+|\d{1,3}(?: \d{3})+)$`)
 	codeName     = regexp.MustCompile(`(?i:code|nummer|(?:^|[ _.-])(?:id|sku|ean|upc|gtin|isbn|mpn|ref|reference|no|nr|number|zip|phone|article|part|model))$|[a-z](?:Id|No|Number)$`)
+	quantityName = regexp.MustCompile(`(?i)price|preis|prix|cost|amount|total|salary|revenue|quantity|mileage|population`)
 )
 
 // mayBeCode reports whether a number is spelled like 2E10 or 116 408.
@@ -45,11 +46,12 @@ func (e *codeEvidence) add(line int, text []byte) {
 
 // areCodes reports whether the numbers of the named column would lose their meaning as quantities.
 func (e *codeEvidence) areCodes(name string) bool {
+	mayBe := !e.measured && !quantityName.MatchString(name)
 	oneWidth := e.shortest == e.longest && e.shortest >= len("116 408")
-	return e.first.line > 0 && (codeName.MatchString(name) || !e.measured && (e.exponent || e.ungrouped || oneWidth && e.unround))
+	return e.first.line > 0 && (codeName.MatchString(name) || mayBe && (e.exponent || e.ungrouped || oneWidth && e.unround))
 }
 
 // rejects reports whether text is a code in a column of numbers, which happens after the look-ahead, or if the type was kept.
 func (e *codeEvidence) rejects(name string, text []byte) bool {
-	return mayBeCode(text) && (codeName.MatchString(name) || e.areCodes(name) || !e.measured && e.first.line == 0)
+	return mayBeCode(text) && (codeName.MatchString(name) || e.areCodes(name) || !e.measured && e.first.line == 0 && !quantityName.MatchString(name))
 }

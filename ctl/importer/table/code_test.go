@@ -13,6 +13,7 @@ func TestColumns_CodesStayText(t *testing.T) {
 		{name: "by the name", file: "Article No\n16 400\n12.5\n", want: rows(`article no="16 400"`, `article no="12.5"`)},
 		{name: "amounts", file: "price\n950\n1 299\n", want: rows("price=950", "price=1299")},
 		{name: "round amounts", file: "price\n250 000\n310 000\n", want: rows("price=250000", "price=310000")},
+		{name: "amounts of one width", file: "Net Price\n116 408\n250 000\n", want: rows("net price=116408", "net price=250000")},
 		{name: "measurements", file: "n\n2E10\n0.5\n", want: rows("n=20000000000", "n=0.5")},
 		{name: "the flag", file: "c\n2E3\n116 408\n", opts: Options{Numbers: rows("c")}, want: rows("c=2000", "c=116408")},
 	})
