@@ -138,7 +138,7 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	// The worst losses are those of the leader and of the members to which nothing has happened.
 	harmless := func(r api.Region) int {
 		m := c.named(r.Name)
-		troubled := m.filled || m.hangs || slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
+		troubled := m.filled || m.hangs || m.brokenKey || slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
 		if troubled {
 			return 1
 		}
