@@ -53,7 +53,7 @@ stage_format() {
 }
 
 stage_test() {
-  debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd
+  debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd qemu-user # the last one for "platforms"
   go mod download
   go test ./... -json | results
 }
@@ -135,6 +135,21 @@ stage_platforms() { # the targets of goreleaser.yaml
     for_platform "$platform" release_build -o "$CI_TMP/$platform/" "${programs[@]}"
     echo "$platform: ${programs[*]}"
   done
+  arm64_kernel
+}
+
+# arm64_kernel compares the assembly for arm64 with the portable code, under an emulator. On arm64, the stage "test" does that.
+arm64_kernel() {
+  local tests=.
+  [ "$(go env GOHOSTARCH)" != arm64 ] || return 0
+  debian qemu-user # In a whole run the stage "test" has installed it, so this does not compete for the lock of apt.
+  if ! command -v qemu-aarch64 > /dev/null; then
+    skip "the kernel for arm64 is not tested: qemu-aarch64 is not installed"
+    return
+  fi
+  deep || tests=$(any_of TestAbove_ TestEstimates_ TestAngles_ TestSetCode_ TestEncode_IsFrozen TestCentres_MatchTheirFixture)
+  # Only the test is built for arm64, and not the program that reads its results.
+  GOOS=linux GOARCH=arm64 CGO_ENABLED=0 go test -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/vector | results -run "$tests"
 }
 
 stage_kubernetes() { go_test -C deploy/kubernetes/check ./...; }

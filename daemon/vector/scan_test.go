@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
+	"golang.org/x/sys/cpu"
 	"pgregory.net/rapid"
 )
 
@@ -47,7 +49,7 @@ func TestAbove_HasTheEstimatesOfThePortableCode(t *testing.T) {
 }
 
 func TestEstimates_DoNotOverflowAtTheHighestLevels(t *testing.T) {
-	for _, dimension := range []int{64, 511, 4096, 16384, 32768} {
+	for _, dimension := range []int{64, 511, 4096, 16384, 32768, 65536} {
 		for _, level := range []int64{0, 1<<queryPlanes - 1} {
 			q := newQuery(slices.Repeat([]int64{level}, padded(dimension)), planes(dimension))
 			codes := bytes.Repeat([]byte{0xff}, 3*CodeBytes(dimension))
@@ -56,6 +58,19 @@ func TestEstimates_DoNotOverflowAtTheHighestLevels(t *testing.T) {
 			if want := slices.Repeat([]int64{q.Estimate(codes)}, 3); !slices.Equal(got, want) {
 				t.Errorf("dimension %d, level %d: the estimates are %v, want %v", dimension, level, got, want)
 			}
+		}
+	}
+}
+
+// Without this test, a kernel that leaves all codes to the portable code would pass the others.
+func TestEstimates_UseTheKernelOfTheProcessor(t *testing.T) {
+	if runtime.GOARCH != "arm64" && !cpu.X86.HasAVX2 {
+		t.Skip("this processor has no kernel")
+	}
+	for _, dimension := range []int{65, 256, 384, 512, 4096} {
+		codes := make([]byte, BlockItems*CodeBytes(dimension))
+		if n := codeQuery(dimension).accelerated(make([]int64, BlockItems), codes); n < BlockItems-1 {
+			t.Errorf("dimension %d: the kernel estimates %d of %d codes", dimension, n, BlockItems)
 		}
 	}
 }
