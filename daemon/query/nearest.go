@@ -138,7 +138,7 @@ func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling fu
 	for i := range added {
 		x := &added[i]
 		c.key = entity.AppendEmbeddingKey(c.key[:0], c.c, x.id)
-		record, ok, err := c.embeddings.Get(c.key)
+		record, ok, err := columns.GetThrough(c.view, c.embeddings.Get, c.key)
 		if err != nil {
 			return nil, fmt.Errorf("read embedding of item %q: %w", x.id, err)
 		}

@@ -7,7 +7,7 @@
 // items with the former one (array.go). Package memory decides which columns are evicted, and a column that
 // does not fit is built for each reader (cache.go). Readers do all of this work, so the package has no goroutines.
 //
-// A second cache holds the records of the items and collections that were read last (records.go).
+// A second cache holds the records of the items, embeddings and collections that were read last (records.go).
 //
 // An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
 //

@@ -168,7 +168,7 @@ func checkBudget(t *testing.T, budget *memory.Budget, view *state.View) {
 	check(t, err)
 	var kept int64
 	for key, r := range records.byKey {
-		kept += int64(recordBytes + len(key) + len(r.value))
+		kept += int64(recordBytes + len(key) + cap(r.value))
 	}
 	usage := budget.Usage()
 	if used, recorded := usage[memory.Columns].Bytes, usage[memory.Records].Bytes; sum != used || kept != recorded || sum+kept > budget.Limit() {

@@ -19,11 +19,17 @@ const (
 )
 
 // recordTables are the first bytes of the keys that Get keeps. Signals write none of them.
-var recordTables = []byte{entity.AppendItemKey(nil, 0, "")[0], entity.CollectionKey("")[0], entity.IndexKey(0)[0]}
+var recordTables = []byte{entity.AppendItemKey(nil, 0, "")[0], entity.CollectionKey("")[0], entity.IndexKey(0)[0], byte(entity.DataEmbedding)}
 
-// Get is view.Get for the key of an item, a collection or an entity.Index, with the records that were read last in memory. The
-// value stays valid, and the caller must not change it. Errors: those of the view.
+// Get is view.Get for the key of an item, an embedding, a collection or an entity.Index, with the records that were read last in
+// memory. The value stays valid, and the caller must not change it. Errors: those of the view.
 func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
+	return GetThrough(view, view.Get, key)
+}
+
+// GetThrough is Get for a caller that has a cheaper way to read the view, such as an iterator for ascending keys. It calls read only
+// for a record that is not in memory.
+func GetThrough(view *state.View, read func(key []byte) ([]byte, bool, error), key []byte) (value []byte, ok bool, err error) {
 	if err := view.Err(); err != nil {
 		return nil, false, err
 	}
@@ -34,15 +40,15 @@ func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	if value, ok := c.get(key, view.Revision()); ok {
 		return value, true, nil
 	}
-	value, ok, err = view.Get(bytes.Clone(key))
+	value, ok, err = read(bytes.Clone(key))
 	if !ok { // the copy lets callers keep key on the stack
 		return nil, false, err
 	}
-	value = slices.Clip(bytes.Clone(value))
+	value = bytes.Clone(value)
 	if err == nil && isKept(key) {
 		c.add(key, value, view.Revision())
 	}
-	return value, true, err
+	return slices.Clip(value), true, err
 }
 
 func isKept(key []byte) bool { return len(key) > 0 && slices.Contains(recordTables, key[0]) }
@@ -81,7 +87,7 @@ func (s *records) get(key []byte, revision uint64) (value []byte, ok bool) {
 		return nil, false
 	}
 	r.entry.Touch()
-	return r.value, true
+	return slices.Clip(r.value), true
 }
 
 // add keeps the value that a view has, unless a later commit may have written its key.
@@ -96,7 +102,7 @@ func (s *records) add(key, value []byte, revision uint64) {
 	name := string(key)
 	r := &record{entry: s.account.NewEntry(func() { delete(s.byKey, name) }), value: value, since: since}
 	s.byKey[name] = r
-	r.entry.Resize(int64(recordBytes + len(key) + len(value)))
+	r.entry.Resize(int64(recordBytes + len(key) + cap(value))) // an allocation is up to a sixth larger than an embedding
 }
 
 // drop removes the record of a key, if there is one. REQUIRES: account held.

@@ -11,13 +11,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
 // compareRecords returns an error unless Get returns what the view has, for the first items of a collection and its other records.
 func compareRecords(view *state.View, collection entity.CollectionID, items int) error {
 	keys := [][]byte{entity.CollectionKey("default"), entity.IndexKey(collection), entity.AppendRowKey(nil, collection, "i0")}
 	for i := range items {
-		keys = append(keys, entity.AppendItemKey(nil, collection, fmt.Sprint("i", i)))
+		keys = append(keys, entity.AppendItemKey(nil, collection, fmt.Sprint("i", i)), entity.AppendEmbeddingKey(nil, collection, fmt.Sprint("i", i)))
 	}
 	for _, key := range keys {
 		got, found, err := Get(view, key)
@@ -32,6 +33,10 @@ func compareRecords(view *state.View, collection entity.CollectionID, items int)
 	return nil
 }
 
+func randomEmbedding(rng *rand.Rand, items int) command.Embedding {
+	return command.Embedding{Item: fmt.Sprint("i", rng.IntN(items)), Vector: vectortest.Bytes(vectortest.Unclustered(8, rng.Int()))}
+}
+
 func TestGet_ReturnsWhatTheViewHas(t *testing.T) {
 	t.Parallel()
 	const items = 30
@@ -41,6 +46,7 @@ func TestGet_ReturnsWhatTheViewHas(t *testing.T) {
 		views := []*state.View{g.view()}
 		for step := range 100 {
 			g.write(randomWrites(rng, "default", items, 3)...)
+			g.write(randomEmbedding(rng, items), randomEmbedding(rng, items))
 			if step%10 == 0 {
 				g.write(command.Index{Most: 256})
 			}
@@ -48,11 +54,36 @@ func TestGet_ReturnsWhatTheViewHas(t *testing.T) {
 			for range rng.IntN(3) {
 				check(t, compareRecords(views[max(0, len(views)-1-rng.IntN(4))], id, items))
 			}
+			check(t, compareRecords(views[rng.IntN(len(views))], id, items))
 		}
-		check(t, compareRecords(g.view(), id, items))
-		g.commit(func(b *state.Batch) { b.DeleteRange(entity.DataItem.Bounds(id)) })
-		check(t, errors.Join(compareRecords(views[len(views)-1], id, items), compareRecords(g.view(), id, items)))
+		for _, kind := range []entity.DataKind{entity.DataEmbedding, entity.DataItem} {
+			before := g.view()
+			check(t, compareRecords(before, id, items))
+			g.commit(func(b *state.Batch) { b.DeleteRange(kind.Bounds(id)) })
+			check(t, errors.Join(compareRecords(before, id, items), compareRecords(g.view(), id, items)))
+		}
 		checkBudget(t, g.budget, g.view())
+	}
+}
+
+func TestGetThrough_ReadsAnEmbeddingAgainOnlyAfterItHasChanged(t *testing.T) {
+	t.Parallel()
+	g, rng := loaded(t, 0, 1), rand.New(rand.NewPCG(1, 0))
+	key := entity.AppendEmbeddingKey(nil, entity.DefaultCollection().ID, "i0")
+	for i, step := range []struct {
+		write    command.Record
+		wantRead bool
+	}{{randomEmbedding(rng, 1), true}, {signal("i0", 1000), false}, {randomEmbedding(rng, 1), true}, {signal("i0", 1000), false}} {
+		g.write(step.write)
+		view, read := g.view(), false
+		_, found, err := GetThrough(view, func(key []byte) ([]byte, bool, error) {
+			read = true
+			return view.Get(key)
+		}, key)
+		check(t, err)
+		if !found || read != step.wantRead {
+			t.Errorf("step %d: found is %t and read is %t, want true and %t", i, found, read, step.wantRead)
+		}
 	}
 }
 
