@@ -28,7 +28,7 @@ type LostError struct {
 	Endpoint  string
 	Operation string // ask for it by this id
 	Err       error
-	// Key is the idempotency key of a write to a Collection. The same write with this key is applied at most once.
+	// Key is the idempotency key of a write to a Collection. The same write, repeated with WithKey, is applied at most once.
 	Key string
 }
 
@@ -149,6 +149,7 @@ type response struct {
 	header http.Header
 	body   []byte
 	sent   bool // the request may have arrived
+	resent bool // net/http has repeated the request on another connection
 }
 
 // index returns the log index of an acknowledged write; 0: the response has none.
@@ -159,8 +160,8 @@ func (r response) index() uint64 {
 
 // roundTrip sends one request, once. Its body is JSON unless header, which may be nil, says otherwise.
 func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, body []byte, header http.Header) (response, error) {
-	var connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	var connections atomic.Int32
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connections.Add(1) }})
 	req, err := http.NewRequestWithContext(ctx, method, target.String(), bytes.NewReader(body))
 	if err != nil {
 		return response{}, err
@@ -170,10 +171,10 @@ func (c *Client) roundTrip(ctx context.Context, method string, target *url.URL, 
 	maps.Copy(req.Header, header)
 	resp, err := c.patient.Do(req)
 	if err != nil {
-		return response{sent: connected.Load() && !misrouted(err)}, err
+		return response{sent: connections.Load() > 0 && !misrouted(err)}, err
 	}
 	defer resp.Body.Close()
-	r := response{status: resp.StatusCode, header: resp.Header, sent: true}
+	r := response{status: resp.StatusCode, header: resp.Header, sent: true, resent: connections.Load() > 1}
 	if err := checkAnswer(resp, target); err != nil {
 		// What is no member and refuses has done nothing; a proxy that failed may have passed it on.
 		r.sent = resp.StatusCode < http.StatusMultipleChoices || resp.StatusCode >= http.StatusInternalServerError

@@ -67,6 +67,9 @@ type Options struct {
 
 	// Transport is the seam to the network, TLS included; nil means a fresh http.Transport.
 	Transport http.RoundTripper
+
+	// DisableJoining gives each call of a Collection a request of its own, which carries the values of the call's context.
+	DisableJoining bool
 }
 
 // EndpointError refuses an endpoint before anything is sent.
@@ -88,6 +91,7 @@ type Client struct {
 	patient   *http.Client // for what changes something: never again, and as long as the caller waits
 
 	advertised *advertised
+	joiner     *joiner // nil: calls are not joined
 
 	mu struct {
 		sync.Mutex
@@ -111,6 +115,9 @@ func New(o Options) (*Client, error) {
 	}
 	if c.timeout == 0 {
 		c.timeout = ReadTimeout
+	}
+	if !o.DisableJoining {
+		c.joiner = &joiner{queues: map[lane]*queue{}}
 	}
 	transport, patient := o.Transport, o.Transport
 	if transport == nil {

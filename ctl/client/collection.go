@@ -15,7 +15,7 @@ import (
 //
 // Its methods go on to another endpoint, and try again, after every failure that is [Retryable]. They
 // stop when their context ends, or after RetryTimeout if it has no deadline. A write waits for a quorum and carries an
-// idempotency key, so it is applied once however often it is sent.
+// idempotency key, so it is applied once however often it is sent. Concurrent calls with one signal or hide each may share a request.
 //
 // Errors: a *RefusedError if a write was applied without some of its records; a *LostError if a write may have been applied.
 // After any other error nothing was written: a *ProblemError if a member refused the request, an *UnreachableError if no member

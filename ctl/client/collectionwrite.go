@@ -58,10 +58,11 @@ type WriteOption func(*request)
 
 // WithKey gives a write its idempotency key, of at most 256 bytes, instead of a random one. For at least 12 hours, the same
 // write with this key is applied once, whichever process sends it with the same API key. An empty key changes nothing.
+// The write is not joined with others.
 func WithKey(key string) WriteOption {
 	return func(r *request) {
 		if key != "" {
-			r.key, r.repeatable = key, true
+			r.key, r.repeatable, r.lane = key, true, lane{}
 		}
 	}
 }
@@ -198,7 +199,14 @@ func (c *Collection[T]) post(ctx context.Context, path string, query url.Values,
 	if err != nil {
 		return Written{}, err
 	}
-	return c.send(ctx, keyed(request{method: http.MethodPost, path: path, query: query, body: body}, opts))
+	req := request{method: http.MethodPost, path: path, query: query, body: body}
+	// Items and embeddings are large, and an array of items may be indexed later than a single one.
+	if len(records) == 1 && (path == "/signals" || path == "/hardnegs") {
+		req.lane = lane{path: path, collection: c.name}
+		signal, _ := records[0].(api.Signal)
+		req.recordKey = signal.Key != ""
+	}
+	return c.send(ctx, keyed(req, opts))
 }
 
 // keyed returns req with the idempotency key that the options choose.
@@ -226,11 +234,15 @@ func (c *Collection[T]) send(ctx context.Context, req request) (Written, error) 
 		req.query = url.Values{}
 	}
 	req.query.Set("ack", api.AckQuorum)
-	r, err := c.client.retryWrite(ctx, req)
-	if err != nil {
+	w := write{client: c.client, req: req, timeout: firstWriteTimeout}
+	if err := w.run(ctx); err != nil {
 		return Written{}, err
 	}
+	r := w.response
 	written := Written{Index: r.index()}
+	if w.appliedBefore {
+		return c.recall(ctx, w.req, written)
+	}
 	if r.status == http.StatusNoContent {
 		return written, nil
 	}
@@ -239,7 +251,10 @@ func (c *Collection[T]) send(ctx context.Context, req request) (Written, error) 
 		Refused  []api.Refusal `json:"refused"`
 	}
 	if err := json.Unmarshal(r.body, &outcome); err != nil {
-		return Written{}, &LostError{Endpoint: r.header.Get(api.HeaderMember), Key: req.key, Err: err}
+		return Written{}, &LostError{Endpoint: r.header.Get(api.HeaderMember), Key: w.req.key, Err: err}
+	}
+	if w.position > 0 {
+		outcome.Accepted, outcome.Refused = 0, refusalsOf(w.position-1, outcome.Refused)
 	}
 	if len(outcome.Refused) > 0 {
 		return written, &RefusedError{Accepted: outcome.Accepted, Refused: outcome.Refused}

@@ -32,6 +32,8 @@ type request struct {
 	body         []byte
 	key          string // the idempotency key; empty: none
 	repeatable   bool   // a write may be sent again although its outcome is unknown
+	lane         lane   // of a write that may be joined with others; zero: it may not
+	recordKey    bool   // its record has an idempotency key of its own
 }
 
 // attempt sends req to one endpoint.
@@ -93,20 +95,36 @@ func (c *Client) retryRead(ctx context.Context, req request) (body []byte, err e
 // unknown, every failure is a *LostError: that a later attempt was refused says nothing about the earlier one.
 func (c *Client) retryWrite(ctx context.Context, req request) (response, error) {
 	w := write{client: c, req: req, timeout: firstWriteTimeout}
-	err := Retry(ctx, w.round)
-	if err != nil && w.lostAt != "" {
-		err = &LostError{Endpoint: w.lostAt, Key: req.key, Err: err}
-	}
-	return w.acknowledged, err
+	err := w.run(ctx)
+	return w.response, err
 }
 
 // write is the state of a write between its attempts.
 type write struct {
-	client       *Client
-	req          request
-	timeout      time.Duration // of the next attempt
-	lostAt       string        // the endpoint of the last attempt whose outcome is unknown; empty: there was none
-	acknowledged response
+	client        *Client
+	req           request
+	timeout       time.Duration // of the next attempt
+	lostAt        string        // the endpoint of the last attempt whose outcome is unknown; empty: there was none
+	response      response      // of the last attempt
+	position      int           // of the record in the joined request that response belongs to, from 1; 0: the request was its own
+	fenced        bool          // the joined request that the key names can no longer be applied
+	appliedBefore bool          // that request was applied; response has only a later index
+}
+
+// run is retryWrite. Only the first round is joined, so that a call that fails is retried by its own deadline.
+func (w *write) run(ctx context.Context) error {
+	join := w.client.joiner != nil && w.req.lane != lane{}
+	err := Retry(ctx, func(ctx context.Context) error {
+		if join {
+			join = false
+			return w.client.joiner.round(ctx, w)
+		}
+		return w.alone(ctx)
+	})
+	if err != nil && w.lostAt != "" {
+		err = &LostError{Endpoint: w.lostAt, Key: w.req.key, Err: err}
+	}
+	return err
 }
 
 // round tries each endpoint at most once.
@@ -116,14 +134,15 @@ func (w *write) round(ctx context.Context) error {
 	for _, i := range c.order() {
 		start := time.Now()
 		r, err := w.attempt(ctx, c.endpoints[i])
+		w.response = r
 		if err == nil {
 			c.prefer(i)
-			w.acknowledged = r
 			return nil
 		}
 		p, refused := errors.AsType[*ProblemError](err)
 		lost := refused && p.Problem.Effect == api.EffectUnknown || !refused && r.sent
-		if lost {
+		// net/http repeats a request with a key if a used connection breaks, so a refusal may follow a success.
+		if lost || r.resent && w.req.key != "" {
 			w.lostAt = addressOf(c.endpoints[i])
 		}
 		if refused && !lost && p.Problem.Status != http.StatusServiceUnavailable && p.Problem.Status != http.StatusMisdirectedRequest {
