@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -30,7 +31,10 @@ type near struct {
 }
 
 func (a near) compare(b near) int {
-	return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.id, b.id))
+	if order := cmp.Compare(b.rank, a.rank); order != 0 {
+		return order
+	}
+	return strings.Compare(a.id, b.id)
 }
 
 // nearest returns the items whose embeddings are most similar to v, best first, without excluded ones: at most limit.
@@ -99,7 +103,7 @@ func (f *feed) firstNearest(around neighbourhood, few int) (top []near, err erro
 
 // residentColumns returns the columns of the collection if they are in memory, or would stay there; otherwise nil.
 func (f *feed) residentColumns() (*columns.Columns, error) {
-	record, ok, err := f.view.Get(entity.IndexKey(f.c))
+	record, ok, err := columns.Get(f.view, entity.IndexKey(f.c))
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -118,8 +122,8 @@ type comparer struct {
 	ids, embeddings *state.Iter
 }
 
-// compare appends the candidates to all, and reorders them. It reads ids and embeddings in the order of their keys, which is much
-// cheaper than a search of the store for each.
+// compare appends the candidates to all, and reorders them. It reads the ids and embeddings that are not in memory in the order of
+// their keys, which is much cheaper than a search of the store for each.
 func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling func(vector.Estimated) float64) ([]near, error) {
 	slices.SortFunc(candidates, func(a, b vector.Estimated) int { return cmp.Compare(a.Number, b.Number) })
 	all = slices.Grow(all, len(candidates))
@@ -134,7 +138,7 @@ func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling fu
 		all = append(all, near{id: id, number: x.Number, rank: ceiling(x)})
 	}
 	added := all[len(all)-len(candidates):]
-	slices.SortFunc(added, func(a, b near) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(added, func(a, b near) int { return strings.Compare(a.id, b.id) })
 	for i := range added {
 		x := &added[i]
 		c.key = entity.AppendEmbeddingKey(c.key[:0], c.c, x.id)

@@ -19,6 +19,7 @@ import (
 	"math/bits"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/daemon/vector"
@@ -81,7 +82,7 @@ func Search(view *state.View, r Request) ([]vector.Estimated, error) {
 
 // readIndex returns the index of a collection, and a bound of its item numbers; 0: it has none.
 func readIndex(view *state.View, c entity.CollectionID) (index entity.Index, next uint32, err error) {
-	record, ok, err := view.Get(entity.IndexKey(c))
+	record, ok, err := columns.Get(view, entity.IndexKey(c))
 	if err == nil && ok {
 		index, err = entity.DecodeIndex(record)
 	}

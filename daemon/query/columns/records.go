@@ -98,6 +98,9 @@ func (s *records) add(key, value []byte, revision uint64) {
 	if revision < since {
 		return
 	}
+	if key[0] == byte(entity.DataEmbedding) {
+		s.account.Widen()
+	}
 	s.drop(key)
 	name := string(key)
 	r := &record{entry: s.account.NewEntry(func() { delete(s.byKey, name) }), value: value, since: since}

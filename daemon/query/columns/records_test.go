@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/vector/vectortest"
 )
 
@@ -84,6 +85,19 @@ func TestGetThrough_ReadsAnEmbeddingAgainOnlyAfterItHasChanged(t *testing.T) {
 		if !found || read != step.wantRead {
 			t.Errorf("step %d: found is %t and read is %t, want true and %t", i, found, read, step.wantRead)
 		}
+	}
+}
+
+func TestGet_KeepsEmbeddingsInUpToHalfOfTheBudget(t *testing.T) {
+	t.Parallel()
+	const budget, items = 16 << 10, 60
+	g, rng := loaded(t, budget, items), rand.New(rand.NewPCG(1, 0))
+	for range items {
+		g.write(randomEmbedding(rng, items))
+	}
+	check(t, compareRecords(g.view(), entity.DefaultCollection().ID, items))
+	if used := g.budget.Usage()[memory.Records].Bytes; used <= budget/4 || used > budget/2 {
+		t.Errorf("the records take %d bytes, want more than a quarter of %d and at most half", used, budget)
 	}
 }
 

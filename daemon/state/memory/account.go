@@ -61,6 +61,14 @@ func (a *Account) Largest() int64 { return a.pool.largest }
 // bookkeeping by it. REQUIRES: a is open.
 func (a *Account) Share() int64 { return a.budget.limit / a.budget.accounts[a.kind].Load() }
 
+// Widen lets the small entries of all caches take up to half of the budget from now on. It is for embeddings, which are several
+// times as large as their items. A member that compares none keeps the smaller bound, and so needs less memory.
+func (a *Account) Widen() {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	a.budget.small.limit = a.budget.limit / 2
+}
+
 // CountBuild records that the cache reads a whole collection.
 func (a *Account) CountBuild() {
 	a.budget.mu.Lock()

@@ -5,7 +5,8 @@
 //
 // Large entries (columns, codes and samples) take seconds to make, and small ones (records and postings) take microseconds. So a
 // small entry never displaces a large one. Large entries may take seven eighths of the budget. Small entries may take what the
-// large ones leave, up to a quarter. Within each size, the entry that was used least recently is evicted first, in whichever store it is.
+// large ones leave, up to a quarter, or half after Account.Widen. Within each size, the entry that was used least recently is evicted
+// first, in whichever store it is.
 //
 // Lock order: the locks of a store, or the lock under which readers share a build -> Account -> Budget.mu. A goroutine holds at most
 // one Account at a time, so it evicts from other caches only after it has unlocked its own. Commits need the last two locks, so

@@ -85,6 +85,17 @@ func TestBudget_SmallEntriesTakeWhatLargeOnesLeave(t *testing.T) {
 	wantEntries(t, columns, "a")
 }
 
+func TestWiden_LetsSmallEntriesTakeUpToHalf(t *testing.T) {
+	t.Parallel()
+	b := NewBudget(800)
+	columns, records := newCache(b, Columns), newCache(b, Records)
+	records.account.Widen()
+	records.fill(100, 10)
+	wantBytes(t, b, Records, 400)
+	columns.use("a", 700)
+	wantBytes(t, b, Records, 100)
+}
+
 func TestBudget_KeepsSmallEntriesThatAreInUse(t *testing.T) {
 	t.Parallel()
 	b := NewBudget(4000)
