@@ -20,6 +20,8 @@ const (
 	neighbours    = 10
 	vectorQueries = 100
 	leastRecall   = 0.97
+	// itemsPerWarming is the number of items for each search that fills Tidal's caches. Building its index has filled PostgreSQL's.
+	itemsPerWarming = 10
 
 	// centresWithin is the time within which Tidal begins to compute the centres that are due.
 	centresWithin = 25 * time.Second
@@ -113,6 +115,9 @@ func (b *bench) vectorSides(ctx context.Context) (sides []side, note string, err
 	}
 	share, err := recall(ctx, ours, truth) // these searches also put the codes in order
 	note = fmt.Sprintf("recall@%d %.3f", neighbours, share)
+	for n := 0; err == nil && n < b.items/itemsPerWarming; n++ {
+		err = ours.server.send(ctx, ours.fresh())
+	}
 	if err != nil || b.postgres == nil {
 		return []side{ours}, note, err
 	}
