@@ -171,7 +171,7 @@ func (t *txn) rerank(r *cachedRow) {
 	if r.row.Exists {
 		t.key = entity.AppendRankKey(t.key[:0], r.key.collection, rank, r.key.id)
 		t.value = entity.AppendRankValue(t.value[:0], r.row.Number)
-		t.batch.Set(t.key, t.value)
+		t.batch.Insert(t.key, t.value)
 	}
 	r.rank, r.ranked, r.number = rank, r.row.Exists, r.row.Number
 }

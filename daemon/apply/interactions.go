@@ -263,9 +263,9 @@ func (t *txn) deleteHardNegs(c entity.CollectionID, user string) (had bool, err 
 	}
 	view := t.m.store.NewView()
 	defer view.Close()
-	it := view.Iter(prefix, nil)
+	it := view.Iter(entity.HardNegBounds(prefix))
 	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok && bytes.HasPrefix(it.Key(), prefix); ok = it.Next() {
+	for ok := it.First(); ok; ok = it.Next() {
 		if key := string(it.Key()); !t.hardNegs.has(key) {
 			t.hardNegs.set(key, hardNeg{was: t.pair(it.Key(), it.Value()), deleted: true})
 			had = true

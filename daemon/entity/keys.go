@@ -99,6 +99,15 @@ func AppendHardNegPrefix(b []byte, c CollectionID, user string) []byte {
 	return append(b, user...)
 }
 
+// HardNegBounds returns the half-open range of the keys that have a prefix of AppendHardNegPrefix.
+func HardNegBounds(prefix []byte) (lower, upper []byte) {
+	last := len(prefix) - 1
+	for prefix[last] == 0xff { // The table is below that.
+		last--
+	}
+	return prefix, append(prefix[:last:last], prefix[last]+1)
+}
+
 // AppendHardNegKey appends the key of a user's hard negative about an item.
 func AppendHardNegKey[ID string | []byte](b []byte, c CollectionID, user string, item ID) []byte {
 	return append(AppendHardNegPrefix(b, c, user), item...)

@@ -71,6 +71,7 @@ func (s *Scrubber) Scrub(ctx context.Context, store *state.Store, rate int64, no
 	s.status.Running, s.status.Bytes = true, 0
 	s.mu.Unlock()
 	view := store.NewView()
+	view.Settle()
 	at := view.Position().Applied.Index
 	limit := newLimiter(rate)
 	var err error

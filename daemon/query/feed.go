@@ -1,7 +1,6 @@
 package query
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -178,9 +177,9 @@ func (f *feed) rank(limit int, d Diversity) (out Ranking, err error) {
 // lookup.
 func (f *feed) hideFrom(user string) (err error) {
 	prefix := entity.AppendHardNegPrefix(nil, f.c, user)
-	it := f.view.Iter(prefix, nil)
+	it := f.view.Iter(entity.HardNegBounds(prefix))
 	defer func() { err = errors.Join(err, it.Close()) }()
-	if it.First() && len(it.Key()) > len(prefix) && string(it.Key()[:len(prefix)]) == string(prefix) {
+	if it.First() {
 		f.hides = prefix
 	}
 	return nil
@@ -216,9 +215,9 @@ func (f *feed) hiddenItems() (ids []string, err error) {
 	if len(f.hides) == 0 {
 		return ids, nil
 	}
-	it := f.view.Iter(f.hides, nil)
+	it := f.view.Iter(entity.HardNegBounds(f.hides))
 	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok && bytes.HasPrefix(it.Key(), f.hides); ok = it.Next() {
+	for ok := it.First(); ok; ok = it.Next() {
 		id := string(it.Key()[len(f.hides):])
 		if _, pending := f.pending.Hides[id]; pending {
 			continue

@@ -33,12 +33,12 @@ const (
 // background decides how flushes and compactions write their files. It leaves a small store to Pebble's defaults: there, the
 // work takes milliseconds, and more files would cost more than they save.
 type background struct {
-	bulky         []byte // see Options
-	moreMemtables int64  // memtableScale, less one
+	bulky []byte // see Options
+	limit int64  // see layerLimit
 
 	large     atomic.Bool  // the store had at least flushBytes when the last flush began
 	waiting   atomic.Int32 // calls that wait for a flush, or for all background work
-	unflushed atomic.Int64 // bytes of the memtable that were committed since the last flush began
+	unflushed atomic.Int64 // the size of the layer that gets the commits
 	sublevels atomic.Int32 // when the last flush began
 
 	pieces atomic.Pointer[[]piece] // of the running Reclaim: no new file spans two of them; nil: none runs
@@ -65,9 +65,6 @@ func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, 
 	return policy, nil, nil
 }
 
-// scaled returns a size that follows that of the memtables.
-func (bg *background) scaled(bytes int64) int64 { return bytes * (1 + bg.moreMemtables) }
-
 // hurry makes all background work urgent until done is called.
 func (bg *background) hurry() (done func()) {
 	bg.waiting.Add(1)
@@ -86,7 +83,7 @@ func throttle(sublevels int32) time.Duration {
 
 // pause returns how long a compaction or a flush pauses after it has worked for some time.
 func (bg *background) pause(compaction bool, worked time.Duration) time.Duration {
-	behind := bg.unflushed.Load() >= bg.scaled(flushBytes)/4 // commits would soon wait for the flush
+	behind := bg.unflushed.Load() >= bg.limit/4 // commits would soon wait for the flush
 	if compaction {
 		behind = bg.sublevels.Load() >= urgentSublevels
 	}

@@ -17,10 +17,10 @@ func TestBackground_PausesUnlessWorkIsUrgent(t *testing.T) {
 		{"the process was stopped", func(*background) {}, time.Hour, maxPause, maxPause},
 		{"a call waits", func(bg *background) { bg.hurry() }, ms, 0, 0},
 		{"a call has waited", func(bg *background) { bg.hurry()() }, ms, 4 * ms, 4 * ms},
-		{"the next memtable fills", func(bg *background) { bg.unflushed.Store(flushBytes / 2) }, ms, 0, 4 * ms},
+		{"the next layer fills", func(bg *background) { bg.unflushed.Store(flushBytes / 2) }, ms, 0, 4 * ms},
 		{"many layers", func(bg *background) { bg.sublevels.Store(urgentSublevels) }, ms, 4 * ms, 0},
 	} {
-		var bg background
+		bg := background{limit: flushBytes}
 		c.situation(&bg)
 		if flush, compaction := bg.pause(false, c.worked), bg.pause(true, c.worked); flush != c.flush || compaction != c.compaction {
 			t.Errorf("%s: a flush pauses for %s and a compaction for %s, want %s and %s", c.name, flush, compaction, c.flush, c.compaction)
@@ -41,14 +41,17 @@ func TestThrottle_SlowsDownBeforeItStops(t *testing.T) {
 	}
 }
 
-func TestMemtableScale(t *testing.T) {
+func TestLayerLimit(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		cache int64
 		disk  uint64
 		want  int64
-	}{{1 << 20, 1 << 40, 1}, {defaultCacheBytes, 1 << 40, 1}, {128 << 20, 1 << 40, 4}, {1 << 40, 1 << 40, 8}, {1 << 30, 16 << 30, 2}, {1 << 30, 1 << 30, 1}, {1 << 30, 0, 1}} {
-		if got := memtableScale(c.cache, c.disk); got != c.want {
+	}{
+		{1 << 20, 1 << 40, flushBytes}, {defaultCacheBytes, 1 << 40, 32 << 20}, {1 << 40, 1 << 40, mostFlushBytes},
+		{1 << 30, 2 << 30, 16 << 20}, {1 << 30, 512 << 20, flushBytes}, {1 << 30, 0, flushBytes},
+	} {
+		if got := layerLimit(c.cache, c.disk); got != c.want {
 			t.Errorf("with a cache of %d bytes on a disk of %d: %d, want %d", c.cache, c.disk, got, c.want)
 		}
 	}

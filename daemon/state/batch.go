@@ -3,15 +3,16 @@ package state
 import (
 	"errors"
 	"fmt"
+	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 
 // Batch collects writes that are committed together. It is owned by one goroutine.
 type Batch struct {
-	s   *Store
-	b   *pebble.Batch
-	err error // the first invalid key; Commit returns it
+	s      *Store
+	writes *layer.Writes // nil: the batch is closed
+	err    error         // the first invalid key; Commit returns it
 
 	deletes bool     // it removes keys
 	vacated *vacated // nil: nothing; a pointer, so that Batch stays comparable
@@ -20,19 +21,34 @@ type Batch struct {
 var errSpent = errors.New("the batch was committed before")
 
 // NewBatch returns an empty batch. It must be closed.
-func (s *Store) NewBatch() *Batch { return &Batch{s: s, b: s.db.NewBatch()} }
+func (s *Store) NewBatch() *Batch { return &Batch{s: s, writes: buffers.Get().(*layer.Writes)} }
+
+// buffers has the empty writes of closed batches, of at most bufferBytes each.
+var buffers = sync.Pool{New: func() any { return new(layer.Writes) }}
+
+const bufferBytes = 1 << 20
+
+func (b *Batch) add(op layer.Op, key, value []byte) { *b.writes = b.writes.With(op, key, value) }
 
 // Set writes value under key, whose first byte is a table other than 0x00. Both are copied.
 func (b *Batch) Set(key, value []byte) {
 	if b.checkKey(key) {
-		b.fail(b.b.Set(key, value, nil))
+		b.add(layer.Set, key, value)
+	}
+}
+
+// Insert is Set for a key that does not exist. It makes a Delete that follows soon cheaper. If the key does exist, that Delete may
+// bring its former value back.
+func (b *Batch) Insert(key, value []byte) {
+	if b.checkKey(key) {
+		b.add(layer.Insert, key, value)
 	}
 }
 
 // Append appends value to the one under key, without reading it. If there is none, value becomes it.
 func (b *Batch) Append(key, value []byte) {
 	if b.checkKey(key) {
-		b.fail(b.b.Merge(key, value, nil)) // Pebble's default merger concatenates
+		b.add(layer.Append, key, value)
 	}
 }
 
@@ -40,7 +56,7 @@ func (b *Batch) Append(key, value []byte) {
 func (b *Batch) Delete(key []byte) {
 	if b.checkKey(key) {
 		b.deletes = true
-		b.fail(b.b.Delete(key, nil))
+		b.add(layer.Delete, key, nil)
 	}
 }
 
@@ -49,7 +65,7 @@ func (b *Batch) Delete(key []byte) {
 func (b *Batch) DeleteRange(lower, upper []byte) {
 	if b.checkKey(lower) && b.checkKey(upper) {
 		b.deletes = true
-		b.fail(b.b.DeleteRange(lower, upper, nil))
+		b.add(layer.DeleteRange, lower, upper)
 	}
 }
 
@@ -57,7 +73,7 @@ func (b *Batch) DeleteRange(lower, upper []byte) {
 func (b *Batch) StandIn() { b.s.positionKey = standInKey }
 
 // Len returns the size of the batch in bytes.
-func (b *Batch) Len() int { return b.b.Len() }
+func (b *Batch) Len() int { return len(*b.writes) }
 
 func (b *Batch) checkKey(key []byte) bool {
 	if len(key) == 0 || key[0] == table {
@@ -85,7 +101,7 @@ func (b *Batch) Commit(pos Position) error {
 		return err
 	}
 	defer s.leave()
-	if err := s.awaitRoom(b.b); err != nil {
+	if err := s.awaitRoom(*b.writes); err != nil {
 		b.err = errSpent
 		return fmt.Errorf("commit %d bytes at %s: %w", b.Len(), pos.Applied, err)
 	}
@@ -109,29 +125,46 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	if pos.Conf == nil {
 		return errors.New("a position without a configuration")
 	}
-	if err := b.b.Set(s.positionKey, EncodePosition(pos), nil); err != nil {
-		return err
+	if limit := layer.MaxBytes - mostFlushBytes; b.Len() > limit {
+		return fmt.Errorf("the limit of a batch is %d bytes", limit)
 	}
-	size, pairs := b.Len(), int(b.b.Count())
-	if err := s.applyLocked(b.b, pos.Applied.Index); err != nil {
-		s.fuse.blow(err)
-	}
-	if err := s.fuse.error(); err != nil {
-		return err // also set if Apply called Fatalf and then returned nil
-	}
-	s.position.Store(&pos)
+	s.applyLocked(b, pos)
 	if b.deletes {
 		s.reclaimed.Store(false)
 	}
 	if b.vacated != nil {
 		s.vacated.add(b.vacated.take())
 	}
-	s.metrics.committed.Add(float64(size))
-	if s.background.unflushed.Add(int64(size+pairs*pairBytes)) >= s.background.scaled(flushBytes) {
+	s.metrics.committed.Add(float64(b.Len()))
+	unflushed := int64(s.write.layer.Bytes())
+	s.background.unflushed.Store(unflushed)
+	if unflushed >= s.background.limit {
 		return s.startFlushLocked()
 	}
 	return s.noteFlushLocked()
 }
 
+// applyLocked announces a batch, and then makes it visible. REQUIRES: write held.
+func (s *Store) applyLocked(b *Batch, pos Position) {
+	// A revision is the applied index plus the number of commits since Open that have left the index as it was.
+	next := moment{revision: s.write.moment.revision + max(pos.Applied.Index-s.Position().Applied.Index, 1)}
+	if !s.IsStandIn() {
+		next.position = pos
+	}
+	s.derived.announce(next.revision, *b.writes)
+	b.add(layer.Set, s.positionKey, EncodePosition(pos))
+	s.write.layer.Write(*b.writes)
+	s.write.moment = next
+	s.heads.publish(s.write.layer.Version(), next)
+	s.position.Store(&pos)
+}
+
 // Close releases the batch. Uncommitted writes are dropped.
-func (b *Batch) Close() error { return b.b.Close() }
+func (b *Batch) Close() error {
+	if b.writes != nil && cap(*b.writes) <= bufferBytes {
+		*b.writes = (*b.writes)[:0]
+		buffers.Put(b.writes)
+	}
+	b.writes = nil
+	return nil
+}

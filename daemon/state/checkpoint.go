@@ -105,7 +105,12 @@ func (s *Store) readCopy(dir string, read func(*View) error) (err error) {
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	// The copy is read once, so its caches keep nothing.
-	view := (&Store{db: db, fs: s.fs, dir: dir, derived: derived{budget: memory.NewBudget(1)}}).NewView()
+	copied := &Store{db: db, fs: s.fs, dir: dir, derived: derived{budget: memory.NewBudget(1)}}
+	defer func() { err = errors.Join(err, copied.heads.close()) }()
+	if err := copied.heads.begin(db); err != nil {
+		return err
+	}
+	view := copied.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	if view.err == nil && view.position.Conf == nil {
 		return errors.New("the copy has no position")

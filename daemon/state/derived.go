@@ -6,8 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-
+	"github.com/tidaldb/tidal/daemon/state/layer"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
@@ -50,11 +49,6 @@ type derived struct {
 	values    []keyedDerived    // those that readers have asked for; elements never change
 	accounts  []*memory.Account // of the caches
 	announced uint64            // the revision of the commit that began last
-
-	// A revision is the applied index plus the number of commits since Open that have left the index as it was. A view
-	// reads the index from its snapshot, so only those rare commits have to exclude NewView.
-	repeating sync.RWMutex
-	repeats   uint64
 }
 
 type keyedDerived struct {
@@ -63,7 +57,7 @@ type keyedDerived struct {
 }
 
 // Revision identifies the content of the view among those of the same open store. It grows with every commit.
-func (v *View) Revision() uint64 { return v.position.Applied.Index + v.repeats }
+func (v *View) Revision() uint64 { return v.revision }
 
 // CacheOf returns one of the caches of the view's store. The first call makes it with create, which is given the account of the cache
 // and the revision after which it will learn of every commit. That may be later than the view's. The store closes the account.
@@ -118,23 +112,15 @@ func (d *derived) valueFor(key any, create func(budget int64, revision uint64) D
 	return value
 }
 
-// applyLocked announces a batch that takes the store to an applied index, and makes it visible. REQUIRES: write held.
-func (s *Store) applyLocked(b *pebble.Batch, index uint64) error {
-	d := &s.derived
-	if index == s.Position().Applied.Index {
-		d.repeating.Lock()
-		defer d.repeating.Unlock()
-		d.repeats++
-	}
-	revision := index + d.repeats
+// announce passes the writes of a commit to all Derived.
+func (d *derived) announce(revision uint64, writes layer.Writes) {
 	d.mu.Lock()
 	d.announced = revision
 	values := d.values
 	d.mu.Unlock()
 	for _, x := range values {
-		x.value.Committing(revision, writesOf(b))
+		x.value.Committing(revision, writesOf(writes))
 	}
-	return s.db.Apply(b, pebble.NoSync)
 }
 
 // release frees the memory of the Derived, because others may keep a pointer to a closed store. REQUIRES: no view is open.
@@ -148,23 +134,11 @@ func (d *derived) release() {
 	clear(d.caches[:])
 }
 
-func writesOf(b *pebble.Batch) iter.Seq[Write] {
+func writesOf(writes layer.Writes) iter.Seq[Write] {
+	ops := [...]Op{layer.Set: OpSet, layer.Insert: OpSet, layer.Append: OpAppend, layer.Delete: OpDelete, layer.DeleteRange: OpDeleteRange}
 	return func(yield func(Write) bool) {
-		for r := b.Reader(); ; {
-			kind, key, value, ok, _ := r.Next() // Apply refuses a batch that cannot be read
-			if !ok {
-				return
-			}
-			w := Write{Op: OpSet, Key: key, Value: value}
-			switch kind {
-			case pebble.InternalKeyKindMerge:
-				w.Op = OpAppend
-			case pebble.InternalKeyKindDelete:
-				w.Op = OpDelete
-			case pebble.InternalKeyKindRangeDelete:
-				w.Op = OpDeleteRange
-			}
-			if key[0] != table && !yield(w) {
+		for w := range writes.All() {
+			if !yield(Write{ops[w.Op], w.Key, w.Value}) {
 				return
 			}
 		}

@@ -91,9 +91,9 @@ func (s *Store) StopWaiting() { s.room.stop() }
 
 // awaitRoom returns when the disk has room for b. It holds no lock, so that reads, flushes and Reclaim continue. Errors: ErrStopped,
 // ErrClosed, that of the fuse.
-func (s *Store) awaitRoom(b *pebble.Batch) error {
+func (s *Store) awaitRoom(b []byte) error {
 	r := &s.room
-	size := int64(b.Len())
+	size := int64(len(b))
 	r.unmeasured += size
 	if r.unmeasured < measureBytes {
 		return nil
@@ -114,7 +114,7 @@ func (s *Store) awaitRoom(b *pebble.Batch) error {
 	}
 	// A batch that repeats the name of an attribute in each term is many times as large as its table, and must not wait for room
 	// that it does not need.
-	size = int64(len(snappy.Encode(nil, b.Repr())))
+	size = int64(len(snappy.Encode(nil, b)))
 	if err := s.flush(); err != nil { // which also lets the log be shortened
 		return err
 	}

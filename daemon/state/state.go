@@ -1,8 +1,9 @@
 // Package state is the Pebble store of one group.
 //
 // The raft log serves as Pebble's write-ahead log: Pebble runs without its own. One batch carries the
-// effects of a run of committed entries together with the position after them, all or nothing. Recent
-// commits are in memory only. After a crash the store has an earlier position, never one within a batch,
+// effects of a run of committed entries together with the position after them, all or nothing. Commits go to a
+// layer in memory, which views read through (head.go). A flush gives Pebble the net effect of a whole layer, while
+// commits fill the next one (flush.go). After a crash the store has an earlier position, never one within a batch,
 // and the caller replays the log from there. So the log must keep every entry after FlushedIndex.
 //
 // The store fails closed: after the first error on a write path it changes nothing of its data on the disk, every
@@ -22,7 +23,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -31,6 +31,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/state/layer"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
@@ -39,16 +40,11 @@ const (
 	// an older binary cannot open a store with a newer format.
 	formatMajorVersion = pebble.FormatTableFormatV6
 
-	// memtableBytes bounds one memtable, see memtableScale. flushBytes is how much is committed between two flushes. It is
-	// lower, so that this package usually starts a flush, and so can track it, before Pebble flushes a
-	// full memtable. One flush runs at a time, so about three memtables bound the data that is not on
-	// disk yet.
-	memtableBytes = 8 << 20
-	flushBytes    = 7 << 20
-	// pairBytes is about what a pair needs in a memtable besides its key and its value.
-	pairBytes = 48
+	// memtableBytes bounds a memtable. Pebble flushes a batch of half that size as it is, and at once. In the foreground, the store
+	// must begin each flush itself.
+	memtableBytes, foregroundMemtableBytes = 1 << 20, 16 << 20
 
-	// defaultCacheBytes is the size of the cache for blocks and memtables.
+	// defaultCacheBytes is the size of the cache for blocks.
 	defaultCacheBytes = 32 << 20
 
 	// defaultBaseBytes is Pebble's default for the size of the level below the new tables.
@@ -71,7 +67,7 @@ type Options struct {
 	// Metrics registers the metrics while the store is open. Wrap it with a group label if a process has
 	// several groups. nil: not exported.
 	Metrics prometheus.Registerer
-	// CacheBytes is the memory for blocks and memtables. 0: 32 MiB.
+	// CacheBytes is the memory for blocks. Commits that are not flushed may take twice as much besides, see layerLimit. 0: 32 MiB.
 	CacheBytes int64
 	// Budget is the memory for the caches of reads, which the store shares with others; see CacheOf. nil: the store has its own.
 	Budget *memory.Budget
@@ -136,6 +132,7 @@ type Store struct {
 
 	positionKey []byte // or standInKey
 	position    atomic.Pointer[Position]
+	heads       heads
 	flushed     atomic.Uint64
 	background  background
 	room        room
@@ -147,7 +144,10 @@ type Store struct {
 	write struct {
 		sync.Mutex
 		// flush is the flush that began last. nil: none since Open.
-		flush *flush
+		flush   *flush
+		running sync.WaitGroup // has its goroutine
+		layer   *layer.Layer   // gets the commits
+		moment  moment         // after the last commit
 	}
 
 	tasks    context.Context // ends with Close; nil: the store has no Tasks
@@ -161,12 +161,6 @@ type Store struct {
 	}
 }
 
-// flush is one flush of the memtables.
-type flush struct {
-	done  <-chan struct{} // closed if Pebble ends the flush, which is durable only if the fuse is intact afterwards
-	index uint64          // applied index that is then durable
-}
-
 // Create makes a store with fill's writes and pos in Dir, which must not contain one. The store is
 // durable when Create returns nil. After an error the caller must remove the contents of Dir.
 func Create(o Options, pos Position, fill func(*Batch) error) (err error) {
@@ -178,6 +172,9 @@ func Create(o Options, pos Position, fill func(*Batch) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	if err := s.heads.begin(s.db); err != nil {
+		return err
+	}
 	b := s.NewBatch()
 	defer func() { err = errors.Join(err, b.Close()) }()
 	if err := fill(b); err != nil {
@@ -212,20 +209,22 @@ func (s *Store) findPosition() error {
 	if err := s.checkManifest(); err != nil {
 		return err
 	}
-	value, closer, err := s.db.Get(positionKey)
-	if errors.Is(err, pebble.ErrNotFound) {
+	err := s.heads.begin(s.db)
+	s.write.moment = s.heads.now.moment
+	pos := s.write.moment.position
+	found := pos.Conf != nil
+	if err == nil && !found {
 		s.positionKey = standInKey
-		value, closer, err = s.db.Get(standInKey)
+		pos, found, err = positionIn(s.db, standInKey)
 	}
 	if err != nil {
-		return fmt.Errorf("read the position: %w", err)
-	}
-	pos, err := DecodePosition(value)
-	if err := errors.Join(err, closer.Close()); err != nil {
 		return err
 	}
+	if !found {
+		return fmt.Errorf("read the position: %w", pebble.ErrNotFound)
+	}
 	s.position.Store(&pos)
-	s.derived.announced = pos.Applied.Index
+	s.derived.announced = s.write.moment.revision
 	_, err = s.Flush()
 	return err
 }
@@ -277,7 +276,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		return nil, err
 	}
 	usage, _ := o.FS.GetDiskUsage(o.Dir) // Without it the size is 0, which means unknown.
-	s.background.moreMemtables = memtableScale(o.CacheBytes, usage.TotalBytes) - 1
+	s.background.limit, s.write.layer = layerLimit(o.CacheBytes, usage.TotalBytes), layer.New()
 	cache := pebble.NewCache(o.CacheBytes)
 	defer cache.Unref()
 	filter := bloom.FilterPolicy(10)
@@ -290,7 +289,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		FormatMajorVersion: formatMajorVersion,
 		FS:                 &fusedFS{FS: o.FS, fuse: s.fuse, dir: o.Dir, copies: &s.copies, obsolete: s.obsolete, background: &s.background},
 		Logger:             logger{log: o.Logger, fuse: s.fuse},
-		MemTableSize:       uint64(s.background.scaled(memtableBytes)),
+		MemTableSize:       memtableBytes,
 		// Pebble compacts at half as many layers as this says.
 		L0CompactionThreshold: 2 * dueSublevels,
 		// Pebble's own stalls wait for flushes and compactions forever, and would block Close when those
@@ -299,6 +298,9 @@ func open(o Options, fresh bool) (*Store, error) {
 		L0StopWritesThreshold:       1 << 20,
 		DisableAutomaticCompactions: o.Foreground,
 		DisableTableStats:           o.Foreground,
+	}
+	if o.Foreground {
+		opts.MemTableSize = foregroundMemtableBytes
 	}
 	opts.Experimental.CompactionScheduler = &scheduler{fuse: s.fuse}
 	opts.Experimental.SpanPolicyFunc = s.background.span
@@ -315,12 +317,6 @@ func open(o Options, fresh bool) (*Store, error) {
 		s.removeObsolete(s.fuse.intact)
 	}
 	return s, nil
-}
-
-// memtableScale returns by how much memtables are enlarged in a larger cache, of which they take as much as they do of the default one.
-// Fewer flushes mean fewer compactions. Those that are not flushed must fit into the reserve of the disk.
-func memtableScale(cacheBytes int64, diskBytes uint64) int64 {
-	return max(min(cacheBytes/defaultCacheBytes, int64(diskBytes>>10)/memtableBytes, 8), 1)
 }
 
 // fitToDisk makes the tables smaller on a small disk. A compaction needs room for about ten tables beside its input, and has to fit
@@ -348,7 +344,14 @@ func (s *Store) abandon() error {
 	if s.db == nil {
 		return nil
 	}
-	return s.db.Close()
+	return s.closePebble()
+}
+
+// closePebble waits for the goroutine of a flush that has failed, and closes Pebble.
+func (s *Store) closePebble() error {
+	s.write.running.Wait()
+	s.write.layer = nil // Others may keep a pointer to a closed store.
+	return errors.Join(s.heads.close(), s.db.Close())
 }
 
 // listener returns the callbacks by which Pebble reports background work to the store.
@@ -378,135 +381,6 @@ func (s *Store) Position() Position { return *s.position.Load() }
 
 // IsStandIn reports whether the store lacks the data of its position, see Batch.StandIn.
 func (s *Store) IsStandIn() bool { return slices.Equal(s.positionKey, standInKey) }
-
-// FlushedIndex returns an applied index that is durable: after a crash the store's position is there or
-// later, so the log must keep every entry after it. It never decreases.
-func (s *Store) FlushedIndex() uint64 { return s.flushed.Load() }
-
-// Flush makes every commit durable and returns the new FlushedIndex. Commits continue meanwhile.
-func (s *Store) Flush() (uint64, error) {
-	if err := s.enter(); err != nil {
-		return 0, err
-	}
-	defer s.leave()
-	if err := s.flush(); err != nil {
-		return 0, fmt.Errorf("flush state in %s: %w", s.dir, err)
-	}
-	return s.flushed.Load(), nil
-}
-
-func (s *Store) flush() error {
-	defer s.background.hurry()()
-	begun, err := s.beginFlush()
-	if err != nil {
-		return err
-	}
-	select {
-	case <-begun.done:
-	case <-s.fuse.blown:
-	}
-	s.write.Lock()
-	defer s.write.Unlock()
-	// If another flush has begun since, the call that began it has already recorded this one.
-	err = s.noteFlushLocked()
-	if err == nil && s.obsolete != nil {
-		err = s.settleLocked()
-	}
-	return err
-}
-
-func (s *Store) beginFlush() (*flush, error) {
-	s.write.Lock()
-	defer s.write.Unlock()
-	if err := s.startFlushLocked(); err != nil {
-		return nil, err
-	}
-	return s.write.flush, nil
-}
-
-// flushLocked flushes while no commit can run. REQUIRES: write held.
-func (s *Store) flushLocked() error {
-	defer s.background.hurry()()
-	if err := s.startFlushLocked(); err != nil {
-		return err
-	}
-	return s.awaitFlushLocked()
-}
-
-// startFlushLocked begins a flush once the previous one has ended and compactions keep up. Beside
-// awaitRoom, this is the only place where commits wait for the disk. REQUIRES: write held.
-func (s *Store) startFlushLocked() error {
-	defer s.background.hurry()()
-	if err := s.awaitFlushLocked(); err != nil {
-		return err
-	}
-	m, err := s.awaitCompactionsLocked()
-	if err != nil {
-		return err
-	}
-	s.background.sublevels.Store(m.Levels[0].Sublevels)
-	s.background.large.Store(m.Total().TablesSize+s.background.unflushed.Load() >= flushBytes)
-	index := s.Position().Applied.Index
-	done, err := s.db.AsyncFlush()
-	if err != nil {
-		s.fuse.blow(err)
-		return s.fuse.error()
-	}
-	s.write.flush = &flush{done: done, index: index}
-	s.background.unflushed.Store(0)
-	return nil
-}
-
-// awaitCompactionsLocked waits as long as throttle says, and returns the metrics after that.
-// REQUIRES: write held.
-func (s *Store) awaitCompactionsLocked() (*pebble.Metrics, error) {
-	for began := time.Now(); ; {
-		m := s.db.Metrics()
-		left := throttle(m.Levels[0].Sublevels) - time.Since(began)
-		if left <= 0 {
-			return m, nil
-		}
-		select {
-		case <-s.compacted:
-		case <-time.After(left):
-		case <-s.fuse.blown:
-			return nil, s.fuse.error()
-		}
-	}
-}
-
-// sublevels returns the number of overlapping layers of new tables.
-func (s *Store) sublevels() int { return int(s.db.Metrics().Levels[0].Sublevels) }
-
-// awaitFlushLocked waits for the flush that began last. REQUIRES: write held.
-func (s *Store) awaitFlushLocked() error {
-	if s.write.flush == nil {
-		return s.fuse.error()
-	}
-	select {
-	case <-s.write.flush.done:
-	case <-s.fuse.blown:
-	}
-	if err := s.fuse.error(); err != nil {
-		return err // even if the flush is done: the failed operation may have been part of it
-	}
-	s.flushed.Store(s.write.flush.index)
-	s.write.flush = nil
-	return nil
-}
-
-// noteFlushLocked updates FlushedIndex if the last flush has ended. REQUIRES: write held.
-func (s *Store) noteFlushLocked() error {
-	if s.write.flush == nil {
-		return s.fuse.error()
-	}
-	select {
-	case <-s.write.flush.done:
-		return s.awaitFlushLocked()
-	default:
-		return s.fuse.error()
-	}
-}
 
 // enter makes Close wait until the matching leave.
 func (s *Store) enter() error {
@@ -540,7 +414,7 @@ func (s *Store) Close() error {
 	_ = s.flushLocked() // the fuse keeps its error
 	s.metrics.unregister()
 	s.fuse.release()
-	closeErr := s.db.Close()
+	closeErr := s.closePebble()
 	if err := errors.Join(s.fuse.error(), closeErr); err != nil {
 		return fmt.Errorf("close state in %s: %w", s.dir, err)
 	}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -9,20 +10,16 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 
 // Get returns a copy of the newest value under key, and whether the key exists.
 func (s *Store) Get(key []byte) ([]byte, bool, error) {
-	if err := s.enter(); err != nil {
-		return nil, false, err
-	}
-	defer s.leave()
-	value, closer, err := get(s.db, key)
-	if closer == nil {
-		return nil, false, err
-	}
-	value = bytes.Clone(value)
-	return value, true, closer.Close()
+	v := View{s: s}
+	v.open(true)
+	value, ok, err := v.Get(key)
+	return value, ok, errors.Join(err, v.Close())
 }
 
 // get turns Pebble's error for a missing key into a nil closer and a nil error.
@@ -38,16 +35,16 @@ func get(r pebble.Reader, key []byte) ([]byte, io.Closer, error) {
 }
 
 // View is the store at one moment. It is owned by one goroutine, except for Iter, Scan and VerifyTables. It
-// must be closed: the store's Close waits for it, and the versions of keys that it shows stay on disk until then.
+// must be closed: the store's Close waits for it, and the versions of keys that it shows stay on disk and in memory until then.
 //
 // An open iterator costs more than an open view: every file that compactions replace meanwhile stays on disk.
 type View struct {
-	s        *Store
-	snapshot *pebble.Snapshot // nil: err is set
-	position Position
-	repeats  uint64 // see derived
-	value    []byte // that Get returned last
-	err      error  // why the view failed; every method returns it
+	s       *Store
+	head    *head         // nil: err is set
+	element *list.Element // of heads.open
+	moment
+	value []byte // that Get returned last
+	err   error  // why the view failed; every method returns it
 
 	until context.Context // see Until; nil: none
 }
@@ -55,20 +52,34 @@ type View struct {
 // NewView returns a view of the present store. If that fails, the view's methods return the error.
 func (s *Store) NewView() *View {
 	v := &View{s: s}
-	if v.err = s.enter(); v.err != nil {
-		return v
-	}
-	s.derived.repeating.RLock()
-	v.snapshot, v.repeats = s.db.NewSnapshot(), s.derived.repeats
-	s.derived.repeating.RUnlock()
-	value, ok, err := v.Get(positionKey)
-	switch {
-	case err != nil:
-		v.err = err
-	case ok:
-		v.position, v.err = DecodePosition(value)
-	}
+	v.open(true)
 	return v
+}
+
+// Settle moves the view on to a state that Pebble has, which is its own or a later one, and flushes the store if that is necessary.
+// The view then keeps no layers in memory, so call it first if the view stays open for long. The view must have no iterators.
+// An error fails the view.
+func (v *View) Settle() {
+	if v.head == nil || len(v.head.layers) == 0 {
+		return
+	}
+	settled := View{s: v.s, until: v.until, err: v.s.flush()}
+	if settled.err == nil {
+		settled.open(false)
+	}
+	if err := v.Close(); settled.err == nil {
+		settled.err = err
+	}
+	*v = settled
+}
+
+// open makes v a view of the newest head, or of only its base.
+func (v *View) open(layers bool) {
+	v.err = v.s.enter()
+	if v.err == nil {
+		v.head, v.element = v.s.heads.acquire(layers)
+		v.moment = v.head.moment
+	}
 }
 
 // Position returns exactly the position that the view reflects. Zero if the view failed.
@@ -80,22 +91,39 @@ func (v *View) Get(key []byte) (value []byte, ok bool, err error) {
 	if err := v.Err(); err != nil {
 		return nil, false, err
 	}
-	stored, closer, err := get(v.snapshot, key)
-	if closer == nil {
-		return nil, false, err
+	recent, known := v.head.layers.Get(key)
+	v.value, ok = v.value[:0], known == layer.Replaced || known == layer.Appended
+	if needsDisk(known) {
+		stored, closer, err := get(v.head.base.snapshot, key)
+		if closer != nil {
+			v.value, ok = append(v.value, stored...), true // an open closer is an open iterator
+			err = closer.Close()
+		}
+		if err != nil {
+			return nil, false, err
+		}
 	}
-	v.value = append(v.value[:0], stored...) // an open closer is an open iterator
-	return v.value, true, closer.Close()
+	if !ok {
+		return nil, false, nil
+	}
+	v.value = append(v.value, recent...)
+	return v.value, true, nil
 }
 
 // Iter returns an unpositioned iterator over the keys in [lower, upper). nil means no bound. The
-// iterator must be closed before the view.
+// iterator must be closed before the view. Moving it sorts the recent keys of the tables that it reaches, so give it bounds unless
+// it only gets Iter.Get.
 func (v *View) Iter(lower, upper []byte) *Iter {
 	if v.err != nil {
 		return &Iter{err: v.err}
 	}
-	it, err := v.snapshot.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	return &Iter{it: it, err: err, until: v.until}
+	disk, err := v.head.base.snapshot.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	if err != nil {
+		return &Iter{err: err}
+	}
+	m := &merged{disk: disk, layers: v.head.layers, lower: bytes.Clone(lower), upper: bytes.Clone(upper)}
+	m.cursor = m.layers.Cursor(m.lower, m.upper, v.s.heads.oldest(v.head))
+	return &Iter{it: m, until: v.until}
 }
 
 // scanBytes is how much Scan reads with one iterator.
@@ -161,81 +189,11 @@ func (v *View) Split(n int) ([][]byte, error) {
 
 // Close releases the view. A second Close does nothing.
 func (v *View) Close() error {
-	if v.snapshot == nil {
+	if v.head == nil {
 		return nil
 	}
-	err := v.snapshot.Close()
-	v.snapshot, v.err = nil, ErrClosed
+	err := v.s.heads.release(v.head.base, v.element)
+	v.head, v.element, v.err = nil, nil, ErrClosed
 	v.s.leave()
 	return err
-}
-
-// Iter iterates over keys in order. The methods that move it report whether it is now at a key; if not,
-// Error distinguishes the end from a failure. It is owned by one goroutine.
-type Iter struct {
-	it  *pebble.Iterator // nil: err is set
-	err error
-
-	until context.Context // of the view
-}
-
-// First moves to the first key.
-func (i *Iter) First() bool { return i.movable() && i.it.First() }
-
-// Last moves to the last key.
-func (i *Iter) Last() bool { return i.movable() && i.it.Last() }
-
-// Next moves to the key after this one.
-func (i *Iter) Next() bool { return i.movable() && i.it.Next() }
-
-// Prev moves to the key before this one.
-func (i *Iter) Prev() bool { return i.movable() && i.it.Prev() }
-
-// SeekGE moves to the first key at or after key.
-func (i *Iter) SeekGE(key []byte) bool { return i.movable() && i.it.SeekGE(key) }
-
-// Get returns the value under key, valid until the iterator moves; ok is false if the key does not exist. For keys that are
-// near each other, and above all ascending ones, it is several times as fast as View.Get. Next and Prev must not follow it.
-func (i *Iter) Get(key []byte) (value []byte, ok bool, err error) {
-	if ok = i.movable() && i.it.SeekPrefixGE(key); ok { // the prefix of a key is the whole key
-		value = i.Value()
-	}
-	if err := i.Error(); err != nil {
-		return nil, false, fmt.Errorf("get key %x: %w", key, err)
-	}
-	return value, ok, nil
-}
-
-// SeekLT moves to the last key before key.
-func (i *Iter) SeekLT(key []byte) bool { return i.movable() && i.it.SeekLT(key) }
-
-// Key returns the current key, valid until the iterator moves.
-func (i *Iter) Key() []byte { return i.it.Key() }
-
-// Value returns the current value, valid until the iterator moves. nil means that it cannot be read;
-// Error then returns the reason.
-func (i *Iter) Value() []byte {
-	value, err := i.it.ValueAndErr()
-	if err != nil {
-		i.err = errors.Join(i.err, err)
-		return nil
-	}
-	return value
-}
-
-// Error returns the first error so far.
-func (i *Iter) Error() error {
-	if i.it == nil {
-		return i.err
-	}
-	return errors.Join(i.err, i.it.Error())
-}
-
-// Close releases the iterator and returns Error. A second Close returns the same.
-func (i *Iter) Close() error {
-	if i.it != nil {
-		i.err = errors.Join(i.err, i.it.Close())
-		i.it = nil
-	}
-	return i.err
 }

@@ -1,0 +1,202 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/tidaldb/tidal/daemon/state/layer"
+)
+
+const (
+	// A flush begins when the layer that gets the commits has reached its limit, which is from flushBytes to mostFlushBytes. One flush
+	// runs at a time, so two layers bound the data that is not on disk yet, and the log that a start has to apply again.
+	flushBytes     = 7 << 20
+	mostFlushBytes = 64 << 20
+)
+
+// layerLimit returns the size of a layer at which a flush begins. A larger layer saves more writes, flushes and compactions, but two
+// of them must fit well into the reserve of the disk.
+func layerLimit(cacheBytes int64, diskBytes uint64) int64 {
+	return max(min(cacheBytes, int64(diskBytes>>7), mostFlushBytes), flushBytes)
+}
+
+// writeOut gives a layer that ends at m to Pebble as one batch, and returns when that is durable or the fuse has blown.
+func (s *Store) writeOut(l *layer.Layer, m moment) {
+	err := s.hand(l)
+	if err == nil && s.fuse.error() == nil { // Apply may call Fatalf and then return nil.
+		err = s.heads.rebase(s.db, l.Version(), m)
+	}
+	var done <-chan struct{}
+	if err == nil && s.fuse.error() == nil {
+		done, err = s.db.AsyncFlush()
+	}
+	if err != nil {
+		s.fuse.blow(err)
+	}
+	select {
+	case <-done:
+	case <-s.fuse.blown:
+	}
+}
+
+// hand applies the net writes of a layer to Pebble. They are sorted, which makes both a memtable and a large batch cheap.
+func (s *Store) hand(l *layer.Layer) (err error) {
+	b := s.db.NewBatchWithSize(l.Bytes() / 4)
+	for w := range l.Net() {
+		switch w.Op {
+		case layer.Set:
+			err = b.Set(w.Key, w.Value, nil)
+		case layer.Append:
+			err = b.Merge(w.Key, w.Value, nil) // Pebble's default merger concatenates.
+		case layer.Delete:
+			err = b.Delete(w.Key, nil)
+		default:
+			err = b.DeleteRange(w.Key, w.Value, nil)
+		}
+		if err != nil {
+			return errors.Join(err, b.Close())
+		}
+	}
+	return errors.Join(s.db.Apply(b, pebble.NoSync), b.Close())
+}
+
+// flush is the way of one layer to the disk.
+type flush struct {
+	done  chan struct{} // closed when writeOut has returned; the layer is durable only if the fuse is intact afterwards
+	index uint64        // applied index that is then durable
+}
+
+// FlushedIndex returns an applied index that is durable: after a crash the store's position is there or
+// later, so the log must keep every entry after it. It never decreases.
+func (s *Store) FlushedIndex() uint64 { return s.flushed.Load() }
+
+// Flush makes every commit durable and returns the new FlushedIndex. Commits continue meanwhile.
+func (s *Store) Flush() (uint64, error) {
+	if err := s.enter(); err != nil {
+		return 0, err
+	}
+	defer s.leave()
+	if err := s.flush(); err != nil {
+		return 0, fmt.Errorf("flush state in %s: %w", s.dir, err)
+	}
+	return s.flushed.Load(), nil
+}
+
+func (s *Store) flush() error {
+	defer s.background.hurry()()
+	begun, err := s.beginFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-begun.done:
+	case <-s.fuse.blown:
+	}
+	s.write.Lock()
+	defer s.write.Unlock()
+	// If another flush has begun since, the call that began it has already recorded this one.
+	err = s.noteFlushLocked()
+	if err == nil && s.obsolete != nil {
+		err = s.settleLocked()
+	}
+	return err
+}
+
+func (s *Store) beginFlush() (*flush, error) {
+	s.write.Lock()
+	defer s.write.Unlock()
+	if err := s.startFlushLocked(); err != nil {
+		return nil, err
+	}
+	return s.write.flush, nil
+}
+
+// flushLocked flushes while no commit can run. REQUIRES: write held.
+func (s *Store) flushLocked() error {
+	defer s.background.hurry()()
+	if err := s.startFlushLocked(); err != nil {
+		return err
+	}
+	return s.awaitFlushLocked()
+}
+
+// startFlushLocked begins a flush once the previous one has ended and compactions keep up. Beside
+// awaitRoom, this is the only place where commits wait for the disk. REQUIRES: write held.
+func (s *Store) startFlushLocked() error {
+	defer s.background.hurry()()
+	if err := s.awaitFlushLocked(); err != nil {
+		return err
+	}
+	m, err := s.awaitCompactionsLocked()
+	if err != nil {
+		return err
+	}
+	s.background.sublevels.Store(m.Levels[0].Sublevels)
+	s.background.large.Store(m.Total().TablesSize+s.background.unflushed.Load() >= flushBytes)
+	full, at := s.write.layer, s.write.moment
+	begun := &flush{done: make(chan struct{}), index: s.Position().Applied.Index}
+	s.write.layer, s.write.flush = layer.New(), begun
+	s.write.running.Go(func() {
+		defer close(begun.done)
+		s.writeOut(full, at)
+	})
+	if s.obsolete != nil { // In the foreground, nothing runs beside the caller.
+		<-begun.done
+	}
+	s.background.unflushed.Store(0)
+	return nil
+}
+
+// awaitCompactionsLocked waits as long as throttle says, and returns the metrics after that.
+// REQUIRES: write held.
+func (s *Store) awaitCompactionsLocked() (*pebble.Metrics, error) {
+	for began := time.Now(); ; {
+		m := s.db.Metrics()
+		left := throttle(m.Levels[0].Sublevels) - time.Since(began)
+		if left <= 0 {
+			return m, nil
+		}
+		select {
+		case <-s.compacted:
+		case <-time.After(left):
+		case <-s.fuse.blown:
+			return nil, s.fuse.error()
+		}
+	}
+}
+
+// sublevels returns the number of overlapping layers of new tables.
+func (s *Store) sublevels() int { return int(s.db.Metrics().Levels[0].Sublevels) }
+
+// awaitFlushLocked waits for the flush that began last. REQUIRES: write held.
+func (s *Store) awaitFlushLocked() error {
+	if s.write.flush == nil {
+		return s.fuse.error()
+	}
+	select {
+	case <-s.write.flush.done:
+	case <-s.fuse.blown:
+	}
+	if err := s.fuse.error(); err != nil {
+		return err // even if the flush is done: the failed operation may have been part of it
+	}
+	s.flushed.Store(s.write.flush.index)
+	s.write.flush = nil
+	return nil
+}
+
+// noteFlushLocked updates FlushedIndex if the last flush has ended. REQUIRES: write held.
+func (s *Store) noteFlushLocked() error {
+	if s.write.flush == nil {
+		return s.fuse.error()
+	}
+	select {
+	case <-s.write.flush.done:
+		return s.awaitFlushLocked()
+	default:
+		return s.fuse.error()
+	}
+}

@@ -1,0 +1,64 @@
+package layer
+
+import (
+	"encoding/binary"
+	"iter"
+)
+
+// Op is the kind of a Write.
+type Op uint8
+
+// The kinds.
+const (
+	Set Op = iota
+	Append
+	Delete
+	DeleteRange
+	// Insert is Set for a key that does not exist. If the key is deleted in the same layer, neither write reaches the disk.
+	Insert
+	// void is a Delete that the disk need not learn of.
+	void
+)
+
+// Write is one change of a key, or of the keys from Key up to Value.
+type Write struct {
+	Op         Op
+	Key, Value []byte
+}
+
+// Writes is a sequence of writes. Keys are not empty.
+//
+//	| op u8 | key bytes uvarint | value bytes uvarint | key | value | …
+type Writes []byte
+
+// With returns w with a further write.
+func (w Writes) With(op Op, key, value []byte) Writes {
+	w = binary.AppendUvarint(append(w, byte(op)), uint64(len(key)))
+	w = binary.AppendUvarint(w, uint64(len(value)))
+	return append(append(w, key...), value...)
+}
+
+// first returns the first write and the size of its encoding.
+func (w Writes) first() (Write, int) {
+	keyBytes, valueBytes, at := int(w[1]), int(w[2]), 3
+	if keyBytes|valueBytes >= 0x80 {
+		k, n := binary.Uvarint(w[1:])
+		v, m := binary.Uvarint(w[1+n:])
+		keyBytes, valueBytes, at = int(k), int(v), 1+n+m
+	}
+	mid, end := at+keyBytes, at+keyBytes+valueBytes
+	return Write{Op(w[0]), w[at:mid:mid], w[mid:end:end]}, end
+}
+
+// All iterates over the writes in order.
+func (w Writes) All() iter.Seq[Write] {
+	return func(yield func(Write) bool) {
+		for rest := w; len(rest) > 0; {
+			write, size := rest.first()
+			if !yield(write) {
+				return
+			}
+			rest = rest[size:]
+		}
+	}
+}
