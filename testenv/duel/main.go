@@ -56,7 +56,8 @@ func main() {
 	consumers := flag.Int("consumers", 100, "consumers at once")
 	bin := flag.String("bin", "", "directory with the binaries; those that are missing are built into it")
 	write := flag.Bool("writes", false, "compare writes with those of etcd instead")
-	rows := flag.String("rows", "", "with -writes, only these tables, separated by commas: requests, users, items")
+	rows := flag.String("rows", "", "with -writes, only these rows, separated by commas; an unknown one lists them")
+	before := flag.String("before", "", "with -writes, an earlier tidald that is measured too")
 	cache := flag.String("cache", "", "with -writes, the setting state.cache of Tidal")
 	clusters := flag.Int("fleet", 0, "measure an event hub with this many clusters instead")
 	flag.Parse()
@@ -65,7 +66,7 @@ func main() {
 	var err error
 	switch {
 	case *write:
-		d := &writeDuel{bin: *bin, rounds: *rounds, load: *load, cache: *cache}
+		d := &writeDuel{bin: *bin, rounds: *rounds, load: *load, cache: *cache, before: *before}
 		err = d.run(ctx, strings.FieldsFunc(*rows, func(r rune) bool { return r == ',' }))
 	case *clusters > 0:
 		err = fleet(ctx, *bin, *rounds, *clusters, *load)

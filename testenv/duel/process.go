@@ -57,3 +57,16 @@ func until(what string, do func() error) (err error) {
 	}
 	return fmt.Errorf("%s: %w", what, err)
 }
+
+// peakBytes returns the most memory that one of the processes has had.
+func peakBytes(pids []int) (most int) {
+	for _, pid := range pids {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // A process that is gone has none.
+		_, rest, _ := strings.Cut(string(status), "VmHWM:")
+		var kilobytes int
+		if _, err := fmt.Sscan(rest, &kilobytes); err == nil {
+			most = max(most, kilobytes<<10)
+		}
+	}
+	return most
+}

@@ -19,7 +19,8 @@ const users = 50_000
 type catalogue struct {
 	name      string
 	items     int
-	anonymous bool // its signals have no user
+	anonymous bool   // its signals have no user
+	binary    string // see tidal
 }
 
 // skewed returns a number below n. The probability of k is proportional to 1/(k+10): the most active one percent of the users send
@@ -30,6 +31,9 @@ func skewed(n int) int {
 
 // itemID returns the id of the item with a rank of popularity. Popular items are scattered among the others.
 func itemID(rank int) string { return strconv.FormatUint(uint64(uint32(rank)*2654435761), 36) }
+
+// someUser returns the id of a user, more often that of an active one.
+func someUser() string { return "user-" + strconv.Itoa(skewed(users)) }
 
 // appendSignal appends the fields of a random signal, and closes its object.
 func (c catalogue) appendSignal(b []byte) []byte {

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 type tidal struct {
 	ports   int    // added to the usual ports, for a second cluster
 	cache   string // the setting state.cache; empty: its default
+	binary  string // empty: the tidald of the duel
 	dev     *exec.Cmd
 	members []struct {
 		Name string `json:"name"`
@@ -30,7 +32,7 @@ type tidal struct {
 }
 
 func (t *tidal) start(ctx context.Context, bin, dir string) error {
-	t.dev = exec.Command(filepath.Join(bin, "tidald"), "dev", "--empty", "-o", "json", "--dir", filepath.Join(dir, "dev"),
+	t.dev = exec.Command(cmp.Or(t.binary, filepath.Join(bin, "tidald")), "dev", "--empty", "-o", "json", "--dir", filepath.Join(dir, "dev"),
 		"--http-base", strconv.Itoa(27500+t.ports), "--grpc-base", strconv.Itoa(27600+t.ports),
 		"--metrics-base", strconv.Itoa(27700+t.ports), // for profiles
 		"--set", "election.tick=100ms", "--set", "election.election_ticks=10") // the defaults of tidald serve, and of etcd

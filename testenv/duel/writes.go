@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 const (
@@ -23,15 +21,16 @@ const (
 	streamed = 300_000
 )
 
-// writeDuel compares the cost of writes in two clusters, which run all the time and are loaded in turn.
+// writeDuel compares the cost of writes in clusters which run all the time and are loaded in turn.
 type writeDuel struct {
 	bin, dir string
 	rounds   int
 	load     time.Duration
 	cache    string // see tidal
+	before   string // an earlier tidald, which is measured too; empty: none
 }
 
-// side is one of the two clusters, with its load.
+// side is one of the clusters, with its load.
 type side struct {
 	name string
 	pids []int
@@ -51,33 +50,46 @@ func perCPU(t turn) float64    { return float64(t.writes) / t.cpu }
 func cost(t turn) float64      { return t.cpu / float64(t.writes) }
 func perSecond(t turn) float64 { return float64(t.writes) / t.seconds }
 
-func p99(t turn) float64 {
+func p99(t turn) float64 { return quantile(t, 0.99) }
+
+// quantile returns the seconds within which a share of the requests were answered.
+func quantile(t turn, share float64) float64 {
 	if len(t.took) == 0 {
 		return 0
 	}
 	slices.Sort(t.took)
-	return t.took[len(t.took)*99/100].Seconds()
+	return t.took[int(float64(len(t.took))*share)].Seconds()
 }
 
 // run prints the figures of docs/performance.md; rows names some of them, and is empty for all.
 func (d *writeDuel) run(ctx context.Context, rows []string) error {
-	tables := map[string]func(context.Context) error{
-		"requests": d.requests,
-		"users": func(ctx context.Context) error {
-			return d.streams(ctx, catalogue{name: "with users", items: keys}, catalogue{name: "without users", items: keys, anonymous: true})
-		},
-		"items": func(ctx context.Context) error {
-			return d.streams(ctx, catalogue{name: "a million items", items: 1_000_000}, catalogue{name: "10,000 items", items: 10_000})
-		},
+	type table struct {
+		name        string
+		dear, cheap catalogue
 	}
-	if len(rows) == 0 {
-		rows = []string{"requests", "users", "items"}
+	million := catalogue{name: "a million items", items: 1_000_000}
+	tables := []table{
+		{"users", catalogue{name: "with users", items: keys}, catalogue{name: "without users", items: keys, anonymous: true}},
+		{"items", million, catalogue{name: "10,000 items", items: 10_000}},
+	}
+	if d.before != "" {
+		tables = append(tables,
+			table{"ingest", catalogue{name: "100,000 items", items: keys}, catalogue{name: "before", items: keys, binary: d.before}},
+			table{"million", million, catalogue{name: "before", items: million.items, binary: d.before}})
+	}
+	names := []string{"requests"}
+	for _, r := range requestRows {
+		names = append(names, r.name)
+	}
+	for _, t := range tables {
+		names = append(names, t.name)
 	}
 	for _, row := range rows {
-		if tables[row] == nil {
-			return fmt.Errorf("-rows %q: expected requests, users or items", row)
+		if !slices.Contains(names, row) {
+			return fmt.Errorf("-rows %q: expected some of %s", row, strings.Join(names, ", "))
 		}
 	}
+	wanted := func(name string) bool { return len(rows) == 0 || slices.Contains(rows, name) }
 	var err error
 	if d.dir, err = os.MkdirTemp("", "duel-"); err != nil {
 		return err
@@ -89,9 +101,15 @@ func (d *writeDuel) run(ctx context.Context, rows []string) error {
 	if err := errors.Join(build(ctx, d.bin, "etcd", "go.etcd.io/etcd/server/v3"), build(ctx, d.bin, "tidald", "")); err != nil {
 		return err
 	}
-	for _, row := range rows {
-		if err := tables[row](ctx); err != nil {
-			return fmt.Errorf("%s: %w", row, err)
+	chosen := slices.DeleteFunc(slices.Clone(requestRows), func(r requestRow) bool { return !wanted(r.name) && !wanted("requests") })
+	if len(chosen) > 0 {
+		if err := d.requests(ctx, chosen); err != nil {
+			return err
+		}
+	}
+	for _, t := range slices.DeleteFunc(tables, func(t table) bool { return !wanted(t.name) }) {
+		if err := d.streams(ctx, t.dear, t.cheap); err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
 	return nil
@@ -110,58 +128,11 @@ func (d *writeDuel) begin(ctx context.Context, t *tidal, c catalogue) error {
 	return t.fill(ctx, c)
 }
 
-// requests compares requests with signals to the puts of as many clients of etcd.
-func (d *writeDuel) requests(ctx context.Context) error {
-	ours, theirs, c := &tidal{}, &etcd{}, catalogue{items: keys}
-	defer ours.stop()
-	if err := d.begin(ctx, ours, c); err != nil {
-		return err
-	}
-	defer theirs.stop()
-	if err := theirs.start(ctx, d.bin, d.dir); err != nil {
-		return err
-	}
-	fmt.Print("| clients | signals in a request | per processor second | per second | p99 |\n|---:|---:|---|---|---|\n")
-	for _, row := range []struct{ clients, signals int }{{1, 1}, {64, 1}, {256, 1}, {1024, 1}, {64, 16}} {
-		if err := d.requestRow(ctx, ours, theirs, c, row.clients, row.signals); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// requestRow prints one row of requests. Both sides keep their connections from turn to turn.
-func (d *writeDuel) requestRow(ctx context.Context, ours *tidal, theirs *etcd, c catalogue, clients, signals int) error {
-	poster := newClient(clients)
-	defer poster.CloseIdleConnections()
-	var putters []*clientv3.Client
-	for range min(connections, clients) {
-		putter, err := dialEtcd(theirs.leader)
-		if err != nil {
-			return err
-		}
-		defer putter.Close()
-		putters = append(putters, putter)
-	}
-	a, b, err := d.inTurn(
-		side{"Tidal", ours.pids(), d.closedLoop(clients, signals, func(int) error {
-			return call(ctx, poster, "POST", ours.leader+"/signals", c.request(signals), io.Discard)
-		})},
-		side{"etcd", theirs.pids(), d.closedLoop(clients, 1, func(client int) error {
-			_, err := putters[client%len(putters)].Put(ctx, itemID(skewed(keys)), value)
-			return err
-		})})
-	if err == nil {
-		fmt.Printf("| %d | %d | %s | %s | %s |\n", clients, signals, ratio(a, b, perCPU), ratio(a, b, perSecond), ratio(a, b, p99))
-	}
-	return err
-}
-
 // streams compares the processor time of a signal through /ingest in two clusters.
 func (d *writeDuel) streams(ctx context.Context, dear, cheap catalogue) error {
 	var sides [2]side
 	for i, c := range []catalogue{dear, cheap} {
-		t := &tidal{ports: 10 * i}
+		t := &tidal{ports: 10 * i, binary: c.binary}
 		defer t.stop()
 		if err := d.begin(ctx, t, c); err != nil {
 			return err
@@ -172,36 +143,38 @@ func (d *writeDuel) streams(ctx context.Context, dear, cheap catalogue) error {
 			return turn{writes: streamed, seconds: time.Since(began).Seconds()}, err
 		}}
 	}
-	a, b, err := d.inTurn(sides[0], sides[1])
+	turns, err := d.inTurn(sides[:]...)
 	if err == nil {
-		fmt.Printf("\nprocessor time of /ingest, %s to %s: %s\n", dear.name, cheap.name, ratio(a, b, cost))
+		fmt.Printf("\nprocessor time of /ingest, %s to %s: %s\n", dear.name, cheap.name, ratio(turns[0], turns[1], cost))
 	}
 	return err
 }
 
 // inTurn loads each side once in each round, after a round that warms them up. It reports their totals on standard error.
-func (d *writeDuel) inTurn(a, b side) (ofA, ofB []turn, err error) {
-	var turns [2][]turn
+func (d *writeDuel) inTurn(sides ...side) ([][]turn, error) {
+	turns := make([][]turn, len(sides))
 	for range d.rounds + 1 {
-		for i, s := range []side{a, b} {
+		for i, s := range sides {
 			spent := cpu(s.pids)
 			t, err := s.load()
 			if err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", s.name, err)
+				return nil, fmt.Errorf("%s: %w", s.name, err)
 			}
 			quiet(s.pids)
 			t.cpu = spent
 			turns[i] = append(turns[i], t)
 		}
 	}
-	for i, s := range []side{a, b} {
+	for i, s := range sides {
 		for next, n := cpu(s.pids), d.rounds; n >= 0; n-- {
 			turns[i][n].cpu, next = next-turns[i][n].cpu, turns[i][n].cpu
 		}
-		all := total(turns[i][1:])
-		fmt.Fprintf(os.Stderr, "%s: %.0f writes per second, %.1f µs each, p99 %.1f ms\n", s.name, perSecond(all), 1e6*cost(all), 1e3*p99(all))
+		turns[i] = turns[i][1:]
+		all := total(turns[i])
+		fmt.Fprintf(os.Stderr, "%s: %.0f writes per second, %.1f µs each, p99 %.1f ms, p99.9 %.1f ms, at most %d MB in a member\n",
+			s.name, perSecond(all), 1e6*cost(all), 1e3*p99(all), 1e3*quantile(all, 0.999), peakBytes(s.pids)/1e6)
 	}
-	return turns[0][1:], turns[1][1:], nil
+	return turns, nil
 }
 
 func total(turns []turn) (all turn) {
