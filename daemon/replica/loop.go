@@ -71,7 +71,7 @@ func (l *loop) run() {
 	pulse := l.opts.Beat.Every(l.opts.Tick)
 	defer pulse.Stop()
 	l.pacer = newPacer()
-	defer l.pacer.timer.Stop()
+	defer l.pacer.stop()
 	for {
 		select {
 		case <-l.stop:
@@ -80,6 +80,7 @@ func (l *loop) run() {
 			pulse.Took()
 			l.tick()
 		case <-l.pacer.timer.C:
+		case <-l.pacer.ride.C:
 		case <-l.wake:
 		}
 		l.turn()

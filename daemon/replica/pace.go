@@ -18,18 +18,33 @@ const (
 	gatherBytes = 128 << 10
 )
 
+// rideLongest is how long the announcement of a commit waits for the next entry, which makes the same announcement. It waits only
+// while entries follow each other that fast, and so saves half of the messages of a busy client.
+const rideLongest = 2 * time.Millisecond
+
 // pacer lets a loop that runs in real time make fewer entries and messages. A nil pacer delays nothing.
 type pacer struct {
 	until  time.Time   // up to when writes gather behind the newest batch
 	timer  *time.Timer // wakes the loop then
 	armed  bool        // the timer is set for the newest batch
 	unsent []*pb.Message
+
+	proposed time.Time   // the newest batch
+	busy     bool        // it followed the one before it within rideLongest
+	waiting  time.Time   // since when unsent has only announcements; zero: it has none
+	ride     *time.Timer // wakes the loop when they have waited long enough
+	riding   time.Time   // when that timer fires
 }
 
 func newPacer() *pacer {
-	p := &pacer{timer: time.NewTimer(time.Hour)}
-	p.timer.Stop()
+	p := &pacer{timer: time.NewTimer(time.Hour), ride: time.NewTimer(time.Hour)}
+	p.stop()
 	return p
+}
+
+func (p *pacer) stop() {
+	p.timer.Stop()
+	p.ride.Stop()
 }
 
 // holds reports whether the queued bytes wait for more. uncommitted: the log has entries that are not committed.
@@ -50,7 +65,9 @@ func (p *pacer) noteProposal(writes int) {
 	if p == nil {
 		return
 	}
-	p.until = time.Now().Add(min(time.Duration(writes)*gatherEach, gatherLongest))
+	now := time.Now()
+	p.busy, p.proposed = now.Sub(p.proposed) < rideLongest, now
+	p.until = now.Add(min(time.Duration(writes)*gatherEach, gatherLongest))
 	if p.armed {
 		p.timer.Stop()
 		p.armed = false
@@ -70,15 +87,34 @@ func (l *loop) send(msgs []*pb.Message) {
 
 // flushMessages sends the messages of a turn, unless the replica has failed meanwhile.
 func (l *loop) flushMessages() {
-	if l.pacer == nil || len(l.pacer.unsent) == 0 {
+	if l.pacer == nil || len(l.pacer.unsent) == 0 || l.pacer.rides(time.Now()) {
 		return
 	}
 	if l.failed.Load() == nil {
 		l.opts.Net.Send(l.opts.Group, l.pacer.unsent)
 	}
 	clear(l.pacer.unsent)
-	l.pacer.unsent = l.pacer.unsent[:0]
+	l.pacer.unsent, l.pacer.waiting = l.pacer.unsent[:0], time.Time{}
 }
+
+// rides reports whether the unsent messages wait for the next entry, and sets the timer if so.
+func (p *pacer) rides(now time.Time) bool {
+	if !p.busy || slices.ContainsFunc(p.unsent, func(m *pb.Message) bool { return !announces(m) }) {
+		return false
+	}
+	if p.waiting.IsZero() {
+		p.waiting = now
+	}
+	end := p.waiting.Add(rideLongest)
+	if now.Before(end) && !now.Before(p.riding) { // A timer that fires earlier is left alone, because setting it costs a wake-up.
+		p.ride.Reset(end.Sub(now))
+		p.riding = end
+	}
+	return now.Before(end)
+}
+
+// announces reports whether m has no other news than a commit.
+func announces(m *pb.Message) bool { return m.GetType() == pb.MsgApp && len(m.GetEntries()) == 0 }
 
 // appendMessage appends m to unsent messages. It drops the last one to the same peer if that only announces a commit, and m says the
 // same and more. Raft sends such a message after each commit, and the peer would answer it.
@@ -87,7 +123,7 @@ func appendMessage(unsent []*pb.Message, m *pb.Message) []*pb.Message {
 		if last.GetTo() != m.GetTo() {
 			continue
 		}
-		if last.GetType() == pb.MsgApp && m.GetType() == pb.MsgApp && len(last.GetEntries()) == 0 &&
+		if announces(last) && m.GetType() == pb.MsgApp &&
 			last.GetTerm() == m.GetTerm() && last.GetIndex() == m.GetIndex() && last.GetCommit() <= m.GetCommit() {
 			unsent = slices.Delete(unsent, i, i+1)
 		}

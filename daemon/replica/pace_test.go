@@ -33,6 +33,33 @@ func TestPacer_HoldsSmallBatchesBehindAnUncommittedEntry(t *testing.T) {
 	})
 }
 
+func TestPacer_LetsACommitRideOnlyWhileEntriesAreFrequent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPacer()
+		defer p.stop()
+		p.unsent = []*pb.Message{{Type: pb.MsgApp.Enum()}}
+		p.noteProposal(1)
+		if p.rides(time.Now()) {
+			t.Error("the commit of a lone write waits")
+		}
+		time.Sleep(rideLongest / 2)
+		p.noteProposal(1)
+		committed := time.Now()
+		if !p.rides(committed) {
+			t.Fatal("the commit of a busy client is announced by itself")
+		}
+		if woken := <-p.ride.C; woken.Sub(committed) != rideLongest || p.rides(woken) {
+			t.Errorf("without a further entry the loop is woken after %s, want it to announce after %s", woken.Sub(committed), rideLongest)
+		}
+		for _, news := range []*pb.Message{{Type: pb.MsgApp.Enum(), Entries: make([]*pb.Entry, 1)}, {Type: pb.MsgHeartbeat.Enum()}} {
+			p.waiting, p.unsent = time.Time{}, append(p.unsent[:1], news)
+			if p.rides(time.Now()) {
+				t.Errorf("%v waits", news)
+			}
+		}
+	})
+}
+
 func TestAppendMessage_DropsOnlyWhatTheNextOneRepeats(t *testing.T) {
 	app := func(to, term, index, commit uint64, entries int) *pb.Message {
 		return &pb.Message{Type: pb.MsgApp.Enum(), To: &to, Term: &term, Index: &index, Commit: &commit, Entries: make([]*pb.Entry, entries)}

@@ -106,6 +106,9 @@ func (l *Layer) add(w Write, encoded Writes) {
 	if was == void && w.Op != void { // The order may have dropped a void key.
 		l.orderOf(w.Key[0]).add(at)
 	}
+	if w.Op == void {
+		l.orderOf(w.Key[0]).voided.Store(true)
+	}
 	if previous == 0 {
 		l.countKey()
 	}

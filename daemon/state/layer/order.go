@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -17,6 +18,8 @@ const (
 type order struct {
 	mu       sync.Mutex // is never held for long, because the writer needs it
 	unsorted []ref
+
+	voided atomic.Bool // a key has become void
 
 	sorting sync.Mutex
 	runs    [][]ref // Each is ascending and has a key once. Neither the runs nor their list ever change.
@@ -49,6 +52,9 @@ func (o *order) sorted(l *Layer, oldest ref) [][]ref {
 		return o.runs
 	}
 	gone := func(at ref) bool {
+		if !o.voided.Load() {
+			return false
+		}
 		key := l.write(at).Key
 		_, newest := l.find(l.hash(key), key)
 		return newest < oldest && l.write(newest).Op == void
