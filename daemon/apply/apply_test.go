@@ -67,7 +67,12 @@ type fataler interface {
 
 func newGroup(t testing.TB) *group {
 	t.Helper()
-	g := &group{t: t, opts: state.Options{FS: vfs.NewMem(), Dir: "/state"}}
+	return newGroupIn(t, state.Options{FS: vfs.NewMem(), Dir: "/state"})
+}
+
+func newGroupIn(t testing.TB, opts state.Options) *group {
+	t.Helper()
+	g := &group{t: t, opts: opts}
 	pos := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: genesis().ConfState()}
 	err := state.Create(g.opts, pos, func(b *state.Batch) error {
 		b.Set(entity.CollectionKey("films"), films().Encode())
