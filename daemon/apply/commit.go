@@ -1,10 +1,7 @@
 package apply
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -62,13 +59,6 @@ func (t *txn) commit() error {
 
 // commitItems writes the changed rows with what belongs to them, and the hard negatives.
 func (t *txn) commitItems() error {
-	// One table after the other, and by id: the store inserts a key much faster next to the key before it.
-	slices.SortFunc(t.dirty, func(a, b *cachedRow) int {
-		if a.key.collection != b.key.collection {
-			return cmp.Compare(a.key.collection, b.key.collection)
-		}
-		return strings.Compare(a.key.id, b.key.id)
-	})
 	for _, r := range t.dirty {
 		t.commitRow(r)
 	}

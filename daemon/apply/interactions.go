@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -286,14 +285,8 @@ func (t *txn) commitInteractions() error {
 			t.batch.DeleteRange(entity.InteractionsBounds(c, 0, g.Current-1)) // Current is above another one
 		}
 	}
-	// The store inserts a key much faster next to the key before it.
-	order := make([]uint64, len(t.users.pairs))
-	for i, p := range t.users.pairs {
-		order[i] = uint64(binary.BigEndian.Uint32(p.key.user[:]))<<32 | uint64(i)
-	}
-	slices.Sort(order)
-	for _, i := range order {
-		p := &t.users.pairs[uint32(i)]
+	for i := range t.users.pairs {
+		p := &t.users.pairs[i]
 		g := t.m.interactions.generations[p.key.collection]
 		sum := &g.Now
 		if p.key.generation != g.Current {

@@ -2,6 +2,8 @@ package state
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +23,7 @@ func positionAt(index uint64) Position {
 }
 
 func emptyStore(t interface{ Fatal(...any) }, o Options) *Store {
-	o.FS, o.Dir = vfs.NewMem(), "/state"
+	o.FS, o.Dir = cmp.Or[vfs.FS](o.FS, vfs.NewMem()), "/state"
 	err := Create(o, positionAt(1), func(*Batch) error { return nil })
 	var s *Store
 	if err == nil {
@@ -173,24 +175,40 @@ func TestView_EqualsAMapWhereverTheWritesAre(t *testing.T) {
 }
 
 // Each commit moves one key and appends to another, so a view that mixes two moments, or counts a layer twice, has a wrong length.
+// The same holds for what a loss of power leaves while commits and a flush run side by side.
 func TestView_ShowsOneMomentDuringFlushes(t *testing.T) {
 	t.Parallel()
 	const commits = 3000
-	s := emptyStore(t, Options{})
+	fs := vfs.NewCrashableMem()
+	s := emptyStore(t, Options{FS: fs})
 	s.background.limit = 32 << 10
 	rank := func(index uint64) []byte { return fmt.Appendf([]byte{2}, "%06d", commits-index) }
+	check := func(v *View, least uint64) error {
+		index := v.Position().Applied.Index
+		history, _, err := v.Get([]byte{1})
+		it := v.Iter([]byte{2}, []byte{3})
+		if index < least || index > 1 && (uint64(len(history)) != index-1 || !it.First() || !bytes.Equal(it.Key(), rank(index)) || it.Next()) {
+			t.Errorf("at %d, which must be at least %d, the history has %d bytes, or the ranks are wrong", index, least, len(history))
+		}
+		return errors.Join(err, it.Close())
+	}
 	var readers sync.WaitGroup
-	for range 2 {
+	for _, read := range []func() error{
+		func() error {
+			least := s.Position().Applied.Index
+			v := s.NewView()
+			return errors.Join(check(v, least), v.Close())
+		},
+		func() error {
+			least := s.FlushedIndex()
+			return Inspect(fs.CrashClone(vfs.CrashCloneCfg{}), "/state", func(v *View) error { return check(v, least) })
+		},
+	} {
 		readers.Go(func() {
-			for index := uint64(0); index < commits && !t.Failed(); {
-				v := s.NewView()
-				index = v.Position().Applied.Index
-				history, _, err := v.Get([]byte{1})
-				it := v.Iter([]byte{2}, []byte{3})
-				if index > 1 && (err != nil || uint64(len(history)) != index-1 || !it.First() || !bytes.Equal(it.Key(), rank(index)) || it.Next()) {
-					t.Errorf("at %d the history has %d bytes, or the ranks are wrong; %v", index, len(history), err)
+			for s.Position().Applied.Index < commits && !t.Failed() {
+				if err := read(); err != nil {
+					t.Error(err)
 				}
-				_, _ = it.Close(), v.Close()
 			}
 		})
 	}

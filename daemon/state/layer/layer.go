@@ -27,6 +27,7 @@ const (
 	// further one copies their list.
 	keyBytes, rangeBytes = 32, 1024
 	refBytes             = 4
+	voidBit              = 1 << 63
 )
 
 // ref is the place of a record in the log: the number of its chunk and its offset there. Later records have higher ones; 0: none.
@@ -38,7 +39,9 @@ type ref uint32
 type Layer struct {
 	seed   maphash.Seed
 	chunks atomic.Pointer[[][]byte]
-	// index is a hash table with linear probing. A slot has the hash of a key above the ref of its newest record.
+	// index is a hash table with linear probing, with a slot for each key.
+	//
+	//	| its newest record is void 1 bit | its hash 31 bits | the ref of that record 32 bits |
 	index  atomic.Pointer[[]atomic.Uint64]
 	orders [lastTable + 1]atomic.Pointer[order]
 
@@ -102,12 +105,14 @@ func (l *Layer) add(w Write, encoded Writes) {
 	binary.LittleEndian.PutUint32(record, uint32(previous))
 	copy(record[refBytes:], encoded)
 	record[refBytes] = byte(w.Op)
-	slot.Store(uint64(hash)<<32 | uint64(at))
+	entry := uint64(hash)<<32 | uint64(at)
+	if w.Op == void {
+		entry |= voidBit
+		l.orderOf(w.Key[0]).voided.Store(true)
+	}
+	slot.Store(entry)
 	if was == void && w.Op != void { // The order may have dropped a void key.
 		l.orderOf(w.Key[0]).add(at)
-	}
-	if w.Op == void {
-		l.orderOf(w.Key[0]).voided.Store(true)
 	}
 	if previous == 0 {
 		l.countKey()
@@ -176,7 +181,7 @@ func (l *Layer) find(hash uint32, key []byte) (*atomic.Uint64, ref) {
 	for at := int(hash); ; at++ {
 		slot := &index[at&(len(index)-1)]
 		entry := slot.Load()
-		if entry == 0 || uint32(entry>>32) == hash && bytes.Equal(l.write(ref(entry)).Key, key) {
+		if entry == 0 || uint32(entry&^voidBit>>32) == hash && bytes.Equal(l.write(ref(entry)).Key, key) {
 			return slot, ref(entry)
 		}
 	}
@@ -289,32 +294,35 @@ func (l *Layer) Net() iter.Seq[Write] {
 	}
 }
 
-// sortable is a key with its first 16 bytes, so that sorting rarely has to read the log.
+// sortable is a key with its beginning, so that sorting rarely has to read the log.
 type sortable struct {
-	high, low uint64
-	newest    ref
+	first  [4]uint64
+	newest ref
 }
 
 // sortedKeys returns the keys whose newest record is not void.
 func (l *Layer) sortedKeys() []sortable {
-	all, index := make([]sortable, 0, l.keys), *l.index.Load()
+	var newest []ref
+	index := *l.index.Load()
 	for i := range index {
-		at := ref(index[i].Load())
-		if at == 0 {
-			continue
+		if entry := index[i].Load(); entry != 0 && entry&voidBit == 0 {
+			newest = append(newest, ref(entry))
 		}
-		if w := l.write(at); w.Op != void {
-			var first [16]byte
-			copy(first[:], w.Key)
-			all = append(all, sortable{binary.BigEndian.Uint64(first[:]), binary.BigEndian.Uint64(first[8:]), at})
+	}
+	all := make([]sortable, len(newest))
+	for i, at := range newest {
+		var first [32]byte
+		copy(first[:], l.write(at).Key)
+		all[i].newest = at
+		for word := range all[i].first {
+			all[i].first[word] = binary.BigEndian.Uint64(first[8*word:])
 		}
 	}
 	slices.SortFunc(all, func(a, b sortable) int {
-		switch {
-		case a.high != b.high:
-			return cmp.Compare(a.high, b.high)
-		case a.low != b.low:
-			return cmp.Compare(a.low, b.low)
+		for word := range a.first {
+			if a.first[word] != b.first[word] {
+				return cmp.Compare(a.first[word], b.first[word])
+			}
 		}
 		return l.compare(a.newest, b.newest)
 	})
