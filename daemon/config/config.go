@@ -165,7 +165,7 @@ type Shards struct {
 
 // State configures the store of the replicated state.
 type State struct {
-	Cache int64 // bytes of memory for its blocks and memtables
+	Cache int64 // bytes of memory for its blocks; recent writes take up to twice as much besides, at most 128 MiB
 	// Columns is the most memory, in bytes, for all caches of reads: those of the replicated collections and of all copies of shards.
 	Columns int64
 }

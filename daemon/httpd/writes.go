@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -113,6 +114,11 @@ func (s *writes) writeOne(w http.ResponseWriter, r *request, d *record.Decoder) 
 	return res, err
 }
 
+// decoders have read bodies of at most smallBody bytes, for which making a decoder costs more than reading.
+var decoders = sync.Pool{New: func() any { return new(record.Decoder) }}
+
+const smallBody = 4 << 10
+
 // records returns the handler of a route that takes one record or an array. respond writes the response to a single record.
 func (s *writes) records(kind string, respond func(http.ResponseWriter, written) error) handler {
 	return func(w http.ResponseWriter, r *request) error {
@@ -120,7 +126,12 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 		if err != nil {
 			return err
 		}
-		d := &record.Decoder{Principal: principal(r.Request), Collection: r.params["collection"], Nested: nested}
+		d := decoders.Get().(*record.Decoder)
+		if len(r.body) <= smallBody {
+			defer decoders.Put(d)
+		}
+		d.Out = command.Builder{} // The last write may still be queued.
+		d.Principal, d.Collection, d.Nested = principal(r.Request), r.params["collection"], nested
 		array, err := d.Records(r.body, kind)
 		if err != nil {
 			return err

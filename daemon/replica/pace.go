@@ -19,7 +19,7 @@ const (
 )
 
 // rideLongest is how long the announcement of a commit waits for the next entry, which makes the same announcement. It waits only
-// while entries follow each other that fast, and so saves half of the messages of a busy client.
+// if the last entry has followed a commit that fast, and so saves half of the messages of a busy client.
 const rideLongest = 2 * time.Millisecond
 
 // pacer lets a loop that runs in real time make fewer entries and messages. A nil pacer delays nothing.
@@ -29,11 +29,11 @@ type pacer struct {
 	armed  bool        // the timer is set for the newest batch
 	unsent []*pb.Message
 
-	proposed time.Time   // the newest batch
-	busy     bool        // it followed the one before it within rideLongest
-	waiting  time.Time   // since when unsent has only announcements; zero: it has none
-	ride     *time.Timer // wakes the loop when they have waited long enough
-	riding   time.Time   // when that timer fires
+	announced time.Time   // when unsent last began to have only announcements
+	waiting   bool        // it still has them
+	busy      bool        // the newest batch came within rideLongest of that time
+	ride      *time.Timer // wakes the loop when they have waited long enough
+	riding    time.Time   // when that timer fires
 }
 
 func newPacer() *pacer {
@@ -66,7 +66,7 @@ func (p *pacer) noteProposal(writes int) {
 		return
 	}
 	now := time.Now()
-	p.busy, p.proposed = now.Sub(p.proposed) < rideLongest, now
+	p.busy = now.Sub(p.announced) < rideLongest
 	p.until = now.Add(min(time.Duration(writes)*gatherEach, gatherLongest))
 	if p.armed {
 		p.timer.Stop()
@@ -94,23 +94,26 @@ func (l *loop) flushMessages() {
 		l.opts.Net.Send(l.opts.Group, l.pacer.unsent)
 	}
 	clear(l.pacer.unsent)
-	l.pacer.unsent, l.pacer.waiting = l.pacer.unsent[:0], time.Time{}
+	l.pacer.unsent, l.pacer.waiting = l.pacer.unsent[:0], false
 }
 
 // rides reports whether the unsent messages wait for the next entry, and sets the timer if so.
 func (p *pacer) rides(now time.Time) bool {
-	if !p.busy || slices.ContainsFunc(p.unsent, func(m *pb.Message) bool { return !announces(m) }) {
+	if slices.ContainsFunc(p.unsent, func(m *pb.Message) bool { return !announces(m) }) {
 		return false
 	}
-	if p.waiting.IsZero() {
-		p.waiting = now
+	if !p.waiting {
+		p.announced, p.waiting = now, true
 	}
-	end := p.waiting.Add(rideLongest)
-	if now.Before(end) && !now.Before(p.riding) { // A timer that fires earlier is left alone, because setting it costs a wake-up.
+	end := p.announced.Add(rideLongest)
+	if !p.busy || !now.Before(end) {
+		return false
+	}
+	if !now.Before(p.riding) { // A timer that fires earlier is left alone, because setting it costs a wake-up.
 		p.ride.Reset(end.Sub(now))
 		p.riding = end
 	}
-	return now.Before(end)
+	return true
 }
 
 // announces reports whether m has no other news than a commit.

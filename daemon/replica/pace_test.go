@@ -42,8 +42,10 @@ func TestPacer_LetsACommitRideOnlyWhileEntriesAreFrequent(t *testing.T) {
 		if p.rides(time.Now()) {
 			t.Error("the commit of a lone write waits")
 		}
+		p.waiting = false // It was sent.
 		time.Sleep(rideLongest / 2)
 		p.noteProposal(1)
+		time.Sleep(50 * time.Millisecond)
 		committed := time.Now()
 		if !p.rides(committed) {
 			t.Fatal("the commit of a busy client is announced by itself")
@@ -52,7 +54,7 @@ func TestPacer_LetsACommitRideOnlyWhileEntriesAreFrequent(t *testing.T) {
 			t.Errorf("without a further entry the loop is woken after %s, want it to announce after %s", woken.Sub(committed), rideLongest)
 		}
 		for _, news := range []*pb.Message{{Type: pb.MsgApp.Enum(), Entries: make([]*pb.Entry, 1)}, {Type: pb.MsgHeartbeat.Enum()}} {
-			p.waiting, p.unsent = time.Time{}, append(p.unsent[:1], news)
+			p.waiting, p.unsent = false, append(p.unsent[:1], news)
 			if p.rides(time.Now()) {
 				t.Errorf("%v waits", news)
 			}
