@@ -12,7 +12,7 @@ figures() { # figures TITLE COMMAND...
 cluster() { figures "$1" go test -tags soak -count=1 -timeout 30m ./testenv/cluster "${@:2}"; }
 
 uptime
-figures 'Writes, beside etcd' go -C testenv/duel run . -writes -rows requests,users
+figures 'Writes, beside etcd' go -C testenv/duel run . -writes -rows requests,users -for 3s
 figures 'Writes to a million items' go -C testenv/duel run . -writes -rows items -cache 256MiB
 cluster 'Non-voters' -run none -bench 'CostOfNonVoters|CostOfDistance' -benchtime 1x
 figures 'Change feeds, beside etcd and NATS' go -C testenv/duel run . -rounds 3 -for 1s

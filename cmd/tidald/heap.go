@@ -7,11 +7,11 @@ import (
 	"runtime/metrics"
 )
 
-// By default the heap grows to twice what is live before it is collected. Most of a large heap is the caches of reads, which
-// make no garbage, so doubling it would only waste memory.
+// By default the heap grows to twice what is live before it is collected. Most of a large heap is the caches of reads and the
+// recent writes, which make little garbage, so doubling it would only waste memory.
 const (
 	// garbageBytes is the room for garbage in a heap that is larger than this.
-	garbageBytes = 96 << 20
+	garbageBytes = 64 << 20
 	// leastGCPercent keeps the cost of collections in proportion if the caches are configured to be very large.
 	leastGCPercent = 30
 )

@@ -11,7 +11,7 @@ import (
 )
 
 func TestGCPercent(t *testing.T) {
-	for megabytes, want := range map[uint64]int{0: 100, 96: 100, 192: 50, 230: 40, 10_000: 30} {
+	for megabytes, want := range map[uint64]int{0: 100, 64: 100, 128: 50, 150: 40, 10_000: 30} {
 		if got := gcPercent(megabytes << 20); got != want {
 			t.Errorf("with %d MiB live: %d, want %d", megabytes, got, want)
 		}
