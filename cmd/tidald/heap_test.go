@@ -36,7 +36,7 @@ func TestPaceCollections_FollowsTheLiveHeap(t *testing.T) {
 		}
 		t.Fatalf("GOGC is %d, want %d", sample[0].Value.Uint64(), want)
 	}
-	cache := make([]byte, 170<<20)
+	cache := make([]byte, 112<<20)
 	await(50)
 	runtime.KeepAlive(cache)
 	await(100)
