@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -216,7 +217,7 @@ func (s *sender) gather() (all []api.PublishedEvent, next uint64, err error) {
 				rows = append(rows, r)
 			}
 		})
-		slices.SortFunc(rows, func(a, b entity.EventRow) int { return cmp.Compare(a.Revision, b.Revision) })
+		sort.Slice(rows, func(i, j int) bool { return rows[i].Revision < rows[j].Revision })
 		for _, r := range rows {
 			if len(all) == batch || size > sendBytes {
 				return all, next, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -63,7 +64,7 @@ func (h *Hub) Status(q StatusQuery) (api.FleetStatus, error) {
 	for value, g := range groups {
 		out.Groups = append(out.Groups, api.FleetGroup{Value: value, Counts: named(*g)})
 	}
-	slices.SortFunc(out.Groups, func(a, b api.FleetGroup) int { return strings.Compare(a.Value, b.Value) })
+	sort.Slice(out.Groups, func(i, j int) bool { return out.Groups[i].Value < out.Groups[j].Value })
 	out.More = len(shown)
 	for _, r := range worst(shown, counts, q.Limit) {
 		e, err := decoded(r.json)
