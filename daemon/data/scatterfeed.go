@@ -132,10 +132,12 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	}
 	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen, Common: &common}
 	var texts, near []query.Hit
-	if r.Alike = query.Rarest(words, common.Stats); len(r.Alike) > 0 {
+	r.Alike = query.Rarest(words, common.Stats)
+	if len(r.Alike) > 0 {
 		texts = searchList(x, r, byText).Hits
 	}
-	if r.Alike = nil; len(vectors) > 0 {
+	r.Alike = nil
+	if len(vectors) > 0 {
 		r.Vector = vector.Mean(vectors)
 		near = searchList(x, r, byVector).Hits
 	}

@@ -46,7 +46,7 @@ func upgradeFrom(t *testing.T, release string) {
 	backups := filepath.Join(t.TempDir(), "backups")
 	runCtl(c, releasedCtl, "backup", "save", backups)
 
-	dropReweighed(want, release)
+	dropReweighed(want)
 	refused := &refusals{c: c, release: release}
 	refused.send()
 	install(t, exe, Binary(t))
@@ -72,11 +72,12 @@ func upgradeFrom(t *testing.T, release string) {
 	expectEveryKind(restored, want)
 }
 
-// dropReweighed removes the responses that this version ranks differently from a release. They must still have items throughout.
-func dropReweighed(want map[string]string, release string) {
-	if release == compat.Release010 {
-		maps.DeleteFunc(want, func(path, _ string) bool { return strings.Contains(path, "like=") })
-	}
+// dropReweighed removes the responses that this version ranks differently from the releases. They must still have items throughout,
+// and whole feeds must have the same ones.
+func dropReweighed(want map[string]string) {
+	maps.DeleteFunc(want, func(path, _ string) bool {
+		return strings.Contains(path, "like=") || strings.Contains(path, "user=u1&") || strings.Contains(path, "user=u2&")
+	})
 }
 
 // rollingUpgrade restarts each member under load, the leader last, and calls check after each restart. The caller has replaced
@@ -225,6 +226,12 @@ func readEveryKind(c *Cluster, m api.DevMember) (map[string]string, error) {
 			"/search?filter=genre:g2", "/search?vector=1,2,3,1",
 		} {
 			errs = append(errs, read(query+"&require=complete&"+in, &list{}, `"ID":"i`))
+		}
+		for _, user := range []string{"u1", "u2"} {
+			var whole list
+			errs = append(errs, c.Get(m, "/feed?limit=100&require=complete&user="+user+"&"+in, &whole))
+			slices.SortFunc(whole.Results, func(a, b struct{ ID string }) int { return strings.Compare(a.ID, b.ID) })
+			seen["the items in the feed of "+user+" in "+name] = fmt.Sprint(whole.Results)
 		}
 	}
 	errs = append(errs, read("/feeds/mine", &struct {

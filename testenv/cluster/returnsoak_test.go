@@ -49,7 +49,7 @@ func upgradeAndReturn(t *testing.T, release string) {
 		want, err = readEveryKind(c, c.Members[0])
 		return err
 	})
-	dropReweighed(want, release)
+	dropReweighed(want)
 	backups := filepath.Join(t.TempDir(), "backups")
 	runCtl(c, Ctl(t), "backup", "save", backups)
 
