@@ -393,10 +393,8 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if err != nil {
 		return err
 	}
-	switch former := p.shards != nil && p.shards.former; {
-	case former && req.Complete:
-		return api.NewProblem(api.CodeShardUnavailable, "a member with a shard runs an earlier version, which cannot take part in this feed; finish the upgrade")
-	case feed.Building && req.exact() && !former:
+	// Waiting does not help beside an earlier version. The feed has considered all items, and programs must work during an upgrade.
+	if feed.Building && req.exact() && (p.shards == nil || !p.shards.former) {
 		return errBuilding
 	}
 	out.Next = next

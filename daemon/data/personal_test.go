@@ -182,7 +182,7 @@ func compared(t *rapid.T, f api.FeedAnswer) string {
 	return string(b)
 }
 
-// While a shard has no panel, a feed has the order by signals and says so, unless it must be exact.
+// While a shard has no panel, a feed has the order by signals and says so, unless it must be exact and waiting helps.
 func TestFeedShards_WithoutAPanel(t *testing.T) {
 	t.Parallel()
 	x := newTwins(t, 2)
@@ -194,13 +194,12 @@ func TestFeedShards_WithoutAPanel(t *testing.T) {
 	for name, tc := range map[string]struct {
 		overlap query.Overlap
 		request FeedRequest
-		want    api.Code // empty: a degraded feed
 		waits   bool
 	}{
 		"it is built":                     {overlap: query.Overlap{Building: true}},
 		"it is built, and the read waits": {overlap: query.Overlap{Building: true}, request: FeedRequest{Read: Read{MinIndex: 1}}, waits: true},
 		"an earlier version":              {request: FeedRequest{Read: Read{MinIndex: 1}}},
-		"an earlier version, complete":    {request: FeedRequest{Complete: true}, want: api.CodeShardUnavailable},
+		"an earlier version, complete":    {request: FeedRequest{Complete: true}},
 	} {
 		s := newScatter(x.p, c, func(q ShardQuery) map[int]ShardPart {
 			got := readAll(t, parts, c, q)
@@ -213,9 +212,9 @@ func TestFeedShards_WithoutAPanel(t *testing.T) {
 		var feed api.FeedAnswer
 		err := readFeed(&feed, partSet{c: c, shards: s}, tc.request)
 		switch {
-		case errors.Is(err, errBuilding) != tc.waits, tc.want != "" && (err == nil || api.ProblemOf(err).Code != tc.want):
+		case errors.Is(err, errBuilding) != tc.waits:
 			t.Errorf("%s: error %v", name, err)
-		case !tc.waits && tc.want == "" && (err != nil || !feed.Degraded || feed.Order != api.OrderScore || len(feed.Results) != 3):
+		case !tc.waits && (err != nil || !feed.Degraded || feed.Order != api.OrderScore || len(feed.Results) != 3):
 			t.Errorf("%s: %+v, %v", name, feed, err)
 		}
 	}
