@@ -217,7 +217,7 @@ func (s *shop) check(t *testing.T, behind bool) {
 			front("the feed", idsOf(twin.feed(FeedRequest{Filter: f, Limit: limit, User: user, ByScore: true, Seen: true}).Items), selected)
 			front("the personal feed", idsOf(twin.feed(FeedRequest{Filter: f, Limit: limit, User: "u0"}).Items), scan(idsOf(personal.Items), nil))
 			near := scan(byScore, func(id string) bool { return s.near[id] })
-			among("the search by vector", search(query.SearchRequest{Vector: floats(1, 1)}, selected), near, len(near))
+			among("the search by vector", search(query.SearchRequest{Vector: floats(1, 1)}, near), near, len(near))
 			like := twin.feed(FeedRequest{Filter: f, Limit: limit, User: user, Seen: true, Like: []string{given}})
 			among("the feed like an item", idsOf(like.Items), selected, len(scan(near, func(id string) bool { return id != given })))
 			if !behind {
