@@ -83,7 +83,8 @@ func (s *shop) change(numbers []int, bulky bool) {
 			user, milli := fmt.Sprint("u", s.rng.IntN(12)), 1000*(1+s.rng.Uint64N(5))
 			for _, user := range []string{user, fmt.Sprint("u", i%12)} {
 				add(func(c string) command.Record {
-					return command.Signal{Collection: c, Item: id, User: user, Type: "view", Milli: milli}
+					// Shards cannot order the signals of a user that have the same time.
+					return command.Signal{Collection: c, Item: id, User: user, Type: "view", Milli: milli, At: noon - int64(i)}
 				})
 			}
 		}
