@@ -26,7 +26,7 @@ type postgres struct {
 	process
 	conn     net.Conn
 	in       *bufio.Reader
-	backend  int               // the process that serves the session
+	backend  int               // the process that serves the connection
 	prepared map[string]string // the names of the prepared statements, by their text
 }
 
