@@ -45,20 +45,28 @@ func mountDisk(t *testing.T, disk string) (leave func(free int64)) {
 		t.Skipf("skipped: mount: %v", err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(disk, unix.MNT_DETACH) })
+	var size int64
 	return func(free int64) {
 		t.Helper()
-		ballast := filepath.Join(disk, "ballast")
-		if err := os.RemoveAll(ballast); err != nil {
+		ballast, err := os.OpenFile(filepath.Join(disk, "ballast"), os.O_WRONLY|os.O_CREATE, 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
+		defer ballast.Close()
 		var s unix.Statfs_t
 		if err := unix.Statfs(disk, &s); err != nil {
 			t.Fatal(err)
 		}
-		if n := int64(s.Bavail)*s.Bsize - free; free > 0 {
-			if err := os.WriteFile(ballast, make([]byte, n), 0o600); err != nil {
-				t.Fatal(err)
-			}
+		size = max(0, size+int64(s.Bavail)*s.Bsize-free)
+		if free == 0 {
+			size = 0
+		}
+		// The ballast is resized in place, so that the member never sees more room than was asked for.
+		if _, err := ballast.WriteAt(make([]byte, size), 0); err != nil {
+			t.Fatal(err)
+		}
+		if err := ballast.Truncate(size); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
@@ -116,8 +124,10 @@ func TestSoak_DiskFullOnTheLeader(t *testing.T) {
 		})
 		l.WaitAcked(500)
 
-		leave(3 * mib / 2)
-		until(c, east, "an exhausted disk", func(s api.LocalStatus) bool { return s.Disk.Exhausted })
+		until(c, east, "an exhausted disk", func(s api.LocalStatus) bool {
+			leave(3 * mib / 2) // again and again, because the member deletes obsolete files in the background
+			return s.Disk.Exhausted
+		})
 		l.WaitAcked(500)
 		until(c, east, "no quarantine", func(s api.LocalStatus) bool { return s.Groups[0].Quarantine == nil })
 
@@ -161,11 +171,14 @@ func TestSoak_DisksFillUnevenly(t *testing.T) {
 		until(c, m, "a shortened log", func(s api.LocalStatus) bool { return s.Groups[0].FirstIndex > items*3/4 })
 	}
 	leaveWest(0)
-	leaveSouth(mib)
-	until(c, south, "an exhausted disk", func(s api.LocalStatus) bool { return s.Disk.Exhausted })
+	// The members delete obsolete files in the background, so the ballast takes what they free until it has had its effect.
+	until(c, south, "an exhausted disk", func(s api.LocalStatus) bool {
+		leaveSouth(mib)
+		return s.Disk.Exhausted
+	})
 	c.Until("a write beside one full disk", func() error { return put("last") })
-	leaveWest(6 * mib)
 	c.Until("a refusal that names both", func() error {
+		leaveWest(6 * mib)
 		err := put("refused")
 		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != api.CodeDiskFull || !strings.Contains(p.Detail, west.Name) || !strings.Contains(p.Detail, south.Name) {
 			return fmt.Errorf("got %v", err)
