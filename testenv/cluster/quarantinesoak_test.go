@@ -218,23 +218,23 @@ func TestSoak_StateAlteredOnTheLeader(t *testing.T) {
 	l.During(func() { l.WaitAcked(100) })
 	name := c.Leader()
 	id := c.idOf(name)
-	led := false
-	for try := 0; !led; try++ { // it must lead before the next check
-		if try == 8 {
-			t.Fatal("no altered member led before it was found out")
+	// Two members cannot tell which of them is wrong, so the altered one is not found out before it leads.
+	others := slices.DeleteFunc(slices.Clone(c.Members), func(m api.DevMember) bool { return m.Name == name })
+	witness, paused := others[0], others[1]
+	resume := c.Pause(paused.Name)
+	c.offline(name, c.alter)
+	c.Until(name+" leads again", func() error {
+		var local api.LocalStatus
+		if err := c.Get(c.Member(name), "/cluster/status/local", &local); err != nil {
+			return err
 		}
-		c.offline(name, c.alter)
-		c.Until(name+" is back", func() error {
-			if c.transferTo(name) || group(c, name).Quarantine != nil || slices.ContainsFunc(c.eventsOf(name), func(e api.Event) bool { return e.Kind == "quarantined" }) {
-				return nil
-			}
-			return errors.New("it does not lead")
-		})
-		led = slices.ContainsFunc(c.eventsOf(name), func(e api.Event) bool { return e.Kind == "state_changed" && strings.Contains(e.Text, "is leader") })
-		if !led {
-			c.well(name, id)
+		if len(local.Groups) > 0 && local.Groups[0].State == "leader" {
+			return nil
 		}
-	}
+		_, err := c.promote(witness, api.PromoteRequest{Region: name, TimeoutMS: 3000})
+		return errors.Join(errors.New("it does not lead"), err)
+	})
+	resume()
 	l.During(func() {
 		t.Log(c.seen(name, "quarantined", "divergent"))
 		c.Until("another leader", func() error {
