@@ -12,14 +12,17 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/ctl/doctor/traffic"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/requests"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
 var framesDir = flag.String("frames", "", "write every tab with its colours into this `directory`, for testenv/demo to draw")
 
-// withEveryTab is watching with polls of the feeds and the data too.
+// withEveryTab is watching with polls of the feeds, the data and the requests too.
 func withEveryTab(trouble bool) model {
 	m := watching(trouble, 160, 48, theme.Options{})
 	for _, r := range scenes.Feeds(m.now.Add(-119*time.Second), trouble) {
@@ -28,7 +31,20 @@ func withEveryTab(trouble bool) model {
 	}
 	r := scenes.Data(viewmodel.TabChoices{}, trouble)[0]
 	r.Query.Tab, r.At = "data", m.now
-	return m.withReport(r, m.now).draw()
+	return m.withReport(r, m.now).withReport(requestsReport(trouble, m.now), m.now).draw()
+}
+
+// requestsReport is a poll of the tab Requests. In trouble, the feeds of one key fail.
+func requestsReport(trouble bool, at time.Time) viewmodel.Report {
+	signals := api.RequestKind{Route: "POST /signals", Collection: "films", Key: "collector"}
+	seen := api.Requests{Seconds: 300, Rows: []api.RequestRow{{RequestKind: signals, Count: 90_000, LastAt: at}}}
+	if trouble {
+		failed := api.RequestKind{Route: "GET /feed", Collection: "films", Key: "shop", Status: 503, Code: api.CodeShardUnavailable}
+		seen.Rows = append(seen.Rows, api.RequestRow{RequestKind: failed, Count: 120, LastAt: at})
+		seen.Latest = []api.Request{{RequestKind: failed, ID: "order-17", At: at}}
+	}
+	q := viewmodel.Query{Tab: "requests"}
+	return viewmodel.Report{Query: q, At: at, Data: requests.NewReport(q, []traffic.Member{{Name: "us-east", Requests: seen}}, nil)}
 }
 
 // onTerminal returns the model on another terminal.
