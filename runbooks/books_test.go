@@ -105,3 +105,17 @@ func TestPlans_CountOneInTheSingular(t *testing.T) {
 		}
 	}
 }
+
+// A drill that is refused names what is missing: a voter that is down, or a third voter.
+func TestDrills_SayWhyNoVoterCanBeLost(t *testing.T) {
+	for want, q := range map[string]api.Quorum{
+		"the cluster has 2 voters, and a drill needs 3": {Voters: 2, Up: 2, Needed: 2},
+		"2 of 3 voters are up":                          {Voters: 3, Up: 2, Needed: 2},
+		"3 of 5 voters are up":                          {Voters: 5, Up: 3, Needed: 3},
+	} {
+		s := api.Status{Quorum: q, Regions: []api.Region{{Name: "a", IsLeader: true}}}
+		if _, err := Drills()[0].Plan(s, Args{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", q, err, want)
+		}
+	}
+}

@@ -140,6 +140,8 @@ func roster(s api.Status) (leader api.Region, followers []api.Region, err error)
 		return leader, nil, errors.New("the cluster has no leader")
 	case s.Quorum.Spare < 1 && byCopies:
 		return leader, nil, fmt.Errorf("%s, and a drill needs 2: see shards.copies", words.ShardCopies(copies))
+	case s.Quorum.Spare < 1 && s.Quorum.Voters >= 3:
+		return leader, nil, fmt.Errorf("%d of %d voters are up, so the loss of another would stop writes: see tidalctl status", s.Quorum.Up, s.Quorum.Voters)
 	case s.Quorum.Spare < 1:
 		return leader, nil, fmt.Errorf("the cluster has %s, and a drill needs 3: the loss of one must not stop writes", words.Quantity(float64(s.Quorum.Voters), "voters"))
 	}
