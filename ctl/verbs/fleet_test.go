@@ -65,6 +65,9 @@ pg-1     ok         1h0m  -       -        started
 	if exit, out, errs = run(t, []string{hub(t)}, "fleet", "events", "pg-17"); exit != 0 || !strings.Contains(out, "critical  pg-17\n  there are older events: --after 3\n") || !strings.Contains(out, "  failover  critical  no primary") {
 		t.Errorf("exit %d %s\n%s", exit, errs, out)
 	}
+	if exit, out, errs = run(t, []string{hub(t)}, "fleet", "forget", "pg-17", "--confirm=pg-17"); exit != 0 || !strings.HasPrefix(out, "removed pg-17 from the hub\n") {
+		t.Errorf("forget: exit %d %s\n%s", exit, errs, out)
+	}
 	if exit, _, _ = run(t, []string{dead(t)}, "fleet", "status", "--exit-code"); exit != 11 {
 		t.Errorf("without a hub: exit %d, want 11", exit)
 	}

@@ -266,7 +266,9 @@ event, the hub has it again.`,
 			}
 			return f.Show(cmd, notDone, func(c *client.Client, ctx context.Context) (output.Document, error) {
 				e, _, err := c.ForgetCluster(ctx, args[0])
-				return clusterDocument(api.ClusterHistory{Cluster: args[0], Events: []api.ClusterEvent{e}}), err
+				d := clusterDocument(api.ClusterHistory{Cluster: args[0], Events: []api.ClusterEvent{e}})
+				d.View = func(bool) output.View { return output.View{Headline: "removed " + args[0] + " from the hub"} }
+				return d, err
 			})
 		},
 	}
