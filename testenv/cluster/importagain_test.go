@@ -104,7 +104,7 @@ func TestImport_MistakesAndTheirCorrections(t *testing.T) {
 	})
 	try("nobody", func(_ *importing, signals importText) {
 		signals(0, "user,item\nu,a\nNULL,a\nNA,b\n", "--dry-run", `2 events have a user such as "NULL"`)
-		signals(0, `{"user":"\\N","item":"a"}`+"\n", "--dry-run", "1 events have a user such as")
+		signals(0, `{"user":"\\N","item":"a"}`+"\n", "--dry-run", "1 event has a user such as")
 	})
 	try("lists", func(i *importing, _ importText) {
 		i.write("lists.csv", "id,genres,tags,cast\n1,a,\"[\"\"x\"\"]\",\n2,b,,\n3,c,,\n4,a|b,,['Al']\n")

@@ -94,13 +94,15 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 		warnOfRefused(s.Refused, s.Refused+s.Events, s.FirstRefused)
 		a.Warnings = append(a.Warnings, s.Warnings...)
 		if s.Newest.IsZero() {
-			note("%s events", words.Count(s.Events))
+			note("%s", words.Plural(s.Events, "event"))
 		} else {
-			note("%s events from %s to %s", words.Count(s.Events), s.Oldest.UTC().Format(time.DateOnly), s.Newest.UTC().Format(time.DateOnly))
+			note("%s from %s to %s", words.Plural(s.Events, "event"), s.Oldest.UTC().Format(time.DateOnly), s.Newest.UTC().Format(time.DateOnly))
 		}
-		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); n {
-		case 0:
-		case s.Events:
+		switch n, at := r.earlier.Lines, r.earlier.At.UTC().Format(time.RFC3339); {
+		case n == 0:
+		case s.Events == 1:
+			note("it was imported by %s, and will be skipped (--again)", at)
+		case n == s.Events:
 			note("all %s events were imported by %s, and will be skipped (--again)", words.Count(n), at)
 		default:
 			note("the first %s of %s events were imported by %s, and will be skipped (--again)", words.Count(n), words.Count(s.Events), at)
@@ -110,8 +112,12 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 				words.Count(t.Count), words.Count(s.Events), t.Line, t.Value)
 		}
 		if t := s.Nobody; t.Count > 0 {
-			warn("%s events have a user such as %q (line %d), which is imported as a real user; leave the cell empty for an event without a user",
-				words.Count(t.Count), t.Value, t.Line)
+			have := "have"
+			if t.Count == 1 {
+				have = "has"
+			}
+			warn("%s %s a user such as %q (line %d), which is imported as a real user; leave the cell empty for an event without a user",
+				words.Plural(t.Count, "event"), have, t.Value, t.Line)
 		}
 		if meaning := r.types.Explain(m); meaning != "" {
 			note("%s", meaning)
