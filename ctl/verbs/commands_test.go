@@ -267,6 +267,22 @@ func TestWhy_WhileWritesHaveStopped(t *testing.T) {
 	}
 }
 
+// Where status points to why, why gives the advice without pointing to itself.
+func TestWhy_DoesNotAdviseItself(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status(scenes.Members(3), 0)
+	r := scenes.Row(&s, "ap-south")
+	r.Reachable, r.Error = false, &api.RowError{Code: "tls", Detail: "its certificate has expired"}
+	scenes.Because(&s, api.HealthDegraded, "unreachable", "ap-south", "no response")
+	const advice = "TLS with ap-south fails: its certificate has expired. Correct the certificates or TLS settings."
+	if _, out, _ := run(t, []string{cluster(t, s)}, "status"); !strings.Contains(strings.Join(strings.Fields(out), " "), advice+" Details: tidalctl") {
+		t.Errorf("status prints\n%s", out)
+	}
+	if _, out, _ := run(t, []string{cluster(t, s)}, "why", "ap-south"); !strings.Contains(out, "next: "+advice+"\n") {
+		t.Errorf("why prints\n%s", out)
+	}
+}
+
 // A backup of another cluster is none of this one.
 func TestDoctor_CountsOnlyBackupsOfThisCluster(t *testing.T) {
 	t.Parallel()

@@ -61,7 +61,7 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "first_start_blocked", Kind: Outside, Symptom: "All members of a new cluster respond, and it is not initialized.",
-			Text: "The cluster is not initialized. Remove the cause, which this names:", Command: "tidalctl why {member}",
+			Text: "The cluster is not initialized until you remove the cause. To see it:", Command: "tidalctl why {member}",
 			find: func(s *situation) *found {
 				return when(s.ClusterID == "" && !s.starting() && len(s.members(refusesKey)) == 0, among(s.members()))
 			},
@@ -97,12 +97,12 @@ func repairs() []Remedy {
 		{
 			Code: "tls_differs", Kind: Outside, Runbook: turnOnTLS, Example: "CAUSE",
 			Symptom: "Only some members use TLS, or a certificate is expired, not trusted or for another host.",
-			Text:    "TLS with {member} fails: {value}. Make all members agree on TLS. Details:", Command: "tidalctl why {member}",
+			Text:    "TLS with {member} fails: {value}. Correct the certificates or TLS settings. Details:", Command: "tidalctl why {member}",
 			find: tlsDiffers,
 		},
 		{
 			Code: "wrong_key", Kind: Outside, Symptom: "Members refuse each other's peer key or certificate.",
-			Text:    "Correct the peer key or certificate of {members}; no restart is needed:",
+			Text:    "Correct the peer key or certificate of {members}, without a restart. Details:",
 			Command: "tidalctl why {member}",
 			find:    wrongKey,
 		},
@@ -123,7 +123,7 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "disk_hangs", Kind: Outside, Symptom: "A member responds, but its disk stores nothing.",
-			Text: "Repair the disk of {members}, which hangs; no restart is needed. Details:", Command: "tidalctl why {member}",
+			Text: "Repair the disk of {members}, which hangs, without a restart. Details:", Command: "tidalctl why {member}",
 			find: with(because(api.ReasonDiskHangs)),
 		},
 		{
@@ -217,7 +217,7 @@ func recoveries() []Remedy {
 		},
 		{
 			Code: "shard_lost", Kind: Run, Symptom: "No member has a copy of a shard.", Example: "NUMBER",
-			Text:    "Shard {value} is lost. Run tidald restore-shard or, only without a backup:",
+			Text:    "Shard {value} is lost. Run tidald restore-shard or, only if no backup fits:",
 			Command: resetShard,
 			find:    lostShard,
 		},

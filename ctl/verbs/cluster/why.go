@@ -90,7 +90,11 @@ func nextFor(s *api.Status, member string) []string {
 	if next.Command == "" {
 		return nil
 	}
-	return append(viewmodel.Reasons(about.Health.Reasons), "next: "+next.Text+" "+next.Command)
+	advice := next.Text + " " + next.Command
+	if end := strings.LastIndex(next.Text, ". "); end >= 0 && next.Command == "tidalctl why "+words.Quote(member) {
+		advice = next.Text[:end+1] // The last sentence only introduces the command that the operator has just run.
+	}
+	return append(viewmodel.Reasons(about.Health.Reasons), "next: "+advice)
 }
 
 // pendingText says why a learner is no voter yet, with what is measured.
