@@ -48,7 +48,7 @@ item appears once, with the signal that holds for it: interest, seen or dislike.
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", 20, "print at most this many interactions and hidden items, up to 1000")
+	cmd.Flags().IntVar(&limit, "limit", 20, "print at most this many interactions, and as many hidden items, up to 1000")
 	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page prints")
 	return showIn(f, cmd, "the history was not read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
 		h, err := s.User(ctx, args[0], limit, next)
