@@ -25,9 +25,9 @@ type endedError struct {
 
 func (e *endedError) Error() string { return e.text }
 
-// readCause returns the cause of a member's exit from the part of its log that begins at the offset from, which is the
-// output of its last process. It returns "" if the log names none or cannot be read.
-func readCause(path string, from int64) string {
+// readLog returns the end of a member's log, but nothing before the offset from, where the output of its last process begins.
+// It returns "" if the log cannot be read.
+func readLog(path string, from int64) string {
 	log, err := os.Open(path)
 	if err != nil {
 		return ""
@@ -41,7 +41,7 @@ func readCause(path string, from int64) string {
 	if err != nil {
 		return ""
 	}
-	return causeIn(string(tail))
+	return string(tail)
 }
 
 // causeIn finds the final error of tidald, or the first line of a crash, in the output of a process, and returns it as

@@ -68,7 +68,7 @@ func (f *family) raise(i int, started chan<- error) {
 		if f.isStopping() {
 			return
 		}
-		why := readCause(f.logPath(name), logged)
+		why := causeIn(readLog(f.logPath(name), logged))
 		if why != "" {
 			why = ": " + why
 		}

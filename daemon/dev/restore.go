@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -33,4 +34,13 @@ func pinRestore(ctx context.Context, place string, notes io.Writer) string {
 		}
 	}
 	return place
+}
+
+var restoreWarning = regexp.MustCompile(`level=WARN msg="([^"]*)" .*\bbackup=`)
+
+// repeatRestoreWarnings tells the user what the log of a member warns about its backup, such as that it was ignored or is partial.
+func repeatRestoreWarnings(log string, notes io.Writer) {
+	for _, m := range restoreWarning.FindAllStringSubmatch(log, -1) {
+		_, _ = fmt.Fprintln(notes, "warning:", m[1])
+	}
 }

@@ -104,6 +104,14 @@ func TestSoak_RestoreABackup(t *testing.T) {
 		t.Errorf("the restored cluster has the id of the former one, %s", now)
 	}
 	healthy(restored)
+
+	const ignored = "warning: --restore is ignored because the data directory has data"
+	restored.Stop()
+	again := Start(t, binary, Options{Dir: restored.Dir, Args: []string{"--restore", store}})
+	again.Stop()
+	if strings.Contains(restored.Words(), ignored) || strings.Count(again.Words(), ignored) != 1 {
+		t.Errorf("only the second run must say %q; the first said\n%s\nand the second\n%s", ignored, restored.Words(), again.Words())
+	}
 }
 
 func (c *Cluster) clusterID() string {
