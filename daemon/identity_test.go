@@ -127,6 +127,10 @@ func TestIdentity_OneCallKeepsAllFromCreating(t *testing.T) {
 	a.start()
 	b.says("cluster "+cluster+" exists", "--restore", b.DataDir)
 	a.says("waits for b: it has no data, and waits for a cluster that already exists")
+	// A member without a cluster has no roster, but knows the others from its topology file.
+	if status, why := request(t, "GET", a.url()+"/cluster/why/b", ""); status != 200 || !strings.Contains(why, `"waits: cluster `+cluster+" exists") {
+		t.Errorf("a says about b: %d %s", status, why)
+	}
 
 	b.loseDisk() // The operator starts over, as the message says.
 	b.start()

@@ -99,7 +99,11 @@ func notReady(s Status) []string {
 	}
 	if s.Phase == PhaseWaiting || s.Phase == PhaseJoining {
 		for _, w := range s.WaitingFor {
-			why = append(why, fmt.Sprintf("waits for %s: %s", w.Name, w.Reason))
+			if w.Name == s.Name { // The cause is here, or the reason names the other member.
+				why = append(why, "waits: "+w.Reason)
+			} else {
+				why = append(why, fmt.Sprintf("waits for %s: %s", w.Name, w.Reason))
+			}
 		}
 	}
 	if _, member := s.Roster.Member(s.ID); s.Phase == PhaseServing && s.Roster.Removed(s.ID) && !member {

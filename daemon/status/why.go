@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reconfig"
@@ -27,7 +28,12 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	if !ok {
 		tombstone, _ = r.TombstoneOf(name)
 	}
-	if !ok && tombstone.ID == 0 && name != c.self.name {
+	addr := m.GRPCAddr
+	if r.Version == 0 { // Until the cluster is initialized, the topology file has the addresses.
+		declared, _ := membership.Roster{Members: c.self.opts.Member.Declared()}.Named(name)
+		addr = declared.GRPCAddr
+	}
+	if !ok && addr == "" && tombstone.ID == 0 && name != c.self.name {
 		return api.Why{}, &api.NotFoundError{What: "member", Name: name}
 	}
 	out := api.Why{Member: name, ID: IDText(m.ID), Role: m.Role.String(), Observer: c.self.name, At: c.self.opts.Now().UTC(), Questions: []api.Question{}}
@@ -36,7 +42,7 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	case tombstone.ID != 0:
 		out.ID, out.Role = tombstone.ID.String(), api.RoleRemoved
 		out.Questions = append(out.Questions, removedQuestion(tombstone))
-	default: // this member itself, which is in no roster yet
+	default: // a member that is in no roster yet
 		out.Role = ""
 	}
 	ctx, cancel := c.Within(ctx)
@@ -47,7 +53,7 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	}
 	var own, led api.Why
 	var asking sync.WaitGroup
-	asking.Go(func() { own = c.whyReady(ctx, name, m, ok, ownPart) })
+	asking.Go(func() { own = c.whyReady(ctx, name, m.ID, addr, ownPart) })
 	asking.Go(func() { led = c.whyLed(ctx, name, m, ok, l, ownPart) })
 	asking.Wait()
 	out.Reachable, out.Error = own.Reachable, own.Error
@@ -76,22 +82,22 @@ func removedQuestion(t membership.Tombstone) api.Question {
 	return api.Question{Question: api.WhyRemove, Detail: detail, Checks: []api.Check{notified, acked}}
 }
 
-// whyReady asks a member whether it is ready for requests.
-func (c *Cluster) whyReady(ctx context.Context, name string, m membership.Member, known, ownPart bool) api.Why {
+// whyReady asks a member whether it is ready for requests. id is 0 if no roster has it, and addr is empty if it is not known.
+func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, addr string, ownPart bool) api.Why {
 	var local api.LocalStatus
 	switch {
 	case name == c.self.name:
 		local = c.self.Local()
-	case !known || ownPart:
+	case addr == "" || ownPart:
 		return api.Why{}
 	default:
 		var err error
-		if local, err = c.Ask(ctx, m.GRPCAddr); err != nil {
+		if local, err = c.Ask(ctx, addr); err != nil {
 			return api.Why{Error: rowError(err), Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: err.Error()}}}
 		}
 	}
-	if local.Name != name || known && local.ID != "" && local.ID != m.ID.String() {
-		detail := fmt.Sprintf("%s, member %s, responds at %s", local.Name, cmp.Or(local.ID, "of no cluster"), m.GRPCAddr)
+	if local.Name != name || id != 0 && local.ID != "" && local.ID != id.String() {
+		detail := fmt.Sprintf("%s, member %s, responds at %s", local.Name, cmp.Or(local.ID, "of no cluster"), addr)
 		return api.Why{Error: &api.RowError{Code: "wrong_member", Detail: detail}, Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: detail}}}
 	}
 	q := api.Question{Question: api.WhyReady, OK: local.Ready, Detail: "it is ready for requests", Checks: []api.Check{}}
