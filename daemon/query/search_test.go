@@ -160,6 +160,31 @@ func (f *film) weights(s entity.Search) (map[string]text.Weight, text.Weight) {
 	return weights, text.MakeWeight(1, length)
 }
 
+// orderPoints counts the words of a search that follow their predecessor in one text of a film, and again those that do so
+// directly. matched has the terms that each word matches.
+func (f *film) orderPoints(s entity.Search, matched []map[string]uint64) (points int) {
+	for i := 1; i < len(matched); i++ {
+		best := 0
+		for _, name := range []string{"title", "plot"} {
+			if s.Weight([]byte(name)) == 0 {
+				continue
+			}
+			follows := 0 // the points of word i at the next place
+			for _, term := range text.NewAnalyzer(s.Language).Terms(f.attrs[name].(string)) {
+				if matched[i][term] > 0 {
+					best = max(best, follows)
+				}
+				follows = min(follows, 1)
+				if matched[i-1][term] > 0 {
+					follows = 2
+				}
+			}
+		}
+		points += best
+	}
+	return points
+}
+
 func (f *film) has(attribute, value string) bool {
 	values, many := f.attrs[attribute].([]any)
 	if !many {
@@ -194,8 +219,10 @@ func naive(films map[string]*film, s entity.Search, words string, selects func(*
 	for word, term := range text.NewAnalyzer(s.Language).Terms(words) {
 		query = append(query, queryWord{word, term})
 	}
+	var matched []map[string]uint64
 	for i, q := range query {
 		match := map[string]uint64{}
+		matched = append(matched, match)
 		if frequency[q.term] > 0 {
 			match[q.term] = 1000
 		}
@@ -253,7 +280,7 @@ func naive(films map[string]*film, s entity.Search, words string, selects func(*
 		if full := x.found == len(query); full != (y.found == len(query)) {
 			return map[bool]int{true: -1, false: 1}[full]
 		}
-		return cmp.Or(cmp.Compare(y.score, x.score), cmp.Compare(x.number, y.number))
+		return cmp.Or(cmp.Compare(y.score, x.score), cmp.Compare(y.orderPoints(s, matched), x.orderPoints(s, matched)), cmp.Compare(x.number, y.number))
 	})
 	for _, f := range all {
 		order = append(order, f.id)
