@@ -33,6 +33,7 @@ spread: required       # the voters need three nodes; "preferred" lets them shar
 nodeSelector: {}       # of the voters, the backups and the hooks
 tolerations: []
 priorityClassName: ""
+serviceAccountName: "" # an account that exists, such as one with a role for the bucket
 podLabels: {}          # of the members
 podAnnotations: {}
 

@@ -9,6 +9,7 @@ import (
 // options are settings of the chart, each of which the API server must accept alone and with all others.
 var options = map[string]string{
 	"placement": "spread=preferred,nodeSelector.disk=ssd,tolerations[0].operator=Exists,priorityClassName=high,podLabels.team=feeds,podAnnotations.a=b",
+	"account":   "serviceAccountName=default",
 	"image":     "image.repository=registry.example:5000/tidal,image.tag=next,image.pullSecrets[0]=registry,image.digest=sha256:" + strings.Repeat("0", 64),
 	"storage":   "storage.size=1Ti,storage.className=fast,resources.limits.memory=8192Mi,resources.limits.cpu=4",
 	"settings": "config.auth.rates.shop=100,config.shards.count=16,keysSecret=keys,env[0].name=TIDAL_LOG_FORMAT,env[0].value=json," +
@@ -110,6 +111,22 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 		if out, err := offline(t, "template", "tidal", chart, "--set="+settings); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: %v, want an error with %q\n%.400s", settings, err, want, out)
 		}
+	}
+}
+
+// Server-side apply refuses a container that has a variable twice.
+func TestChart_LetsEnvReplaceTheMemoryLimit(t *testing.T) {
+	out := render(t, "tidal", "--set=env[0].name=GOMEMLIMIT,env[0].value=1GiB")
+	if n := strings.Count(out, "name: GOMEMLIMIT"); n != 1 || !strings.Contains(out, "value: 1GiB") {
+		t.Errorf("GOMEMLIMIT is set %d times, want once, to 1GiB", n)
+	}
+}
+
+// The members read the bucket for a restore, and the other pods for backups.
+func TestChart_GivesEveryPodTheServiceAccount(t *testing.T) {
+	out := render(t, "tidal", append(combinations()["all"], "--set=serviceAccountName=bucket")...)
+	if pods, n := strings.Count(out, " containers:\n"), strings.Count(out, `serviceAccountName: "bucket"`); n != pods || n == 0 {
+		t.Errorf("%d of %d pods have the account", n, pods)
 	}
 }
 

@@ -112,7 +112,11 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- $limit := $values.resources.limits.memory }}
             {{- $mebibytes := mul (regexFind "^[0-9]+" $limit | atoi) (hasSuffix "Gi" $limit | ternary 1024 1) }}
+            {{- $names := list }}
+            {{- range $values.env }}{{ $names = append $names .name }}{{ end }}
+            {{- if not (has "GOMEMLIMIT" $names) }}
             - {name: GOMEMLIMIT, value: {{ div (mul $mebibytes 9) 10 }}MiB}   # nine tenths of the limit below
+            {{- end }}
             # For kubectl exec {{ $set }}-0 -- tidalctl status
             {{- $self := ternary (printf "https://$(POD_NAME).%s-peers:9500" $set) "http://127.0.0.1:9500" $values.tls.enabled }}
             {{- include "tidal.ctlEnv" (dict "root" .root "key" "operator.key" "endpoints" $self) | nindent 12 }}
