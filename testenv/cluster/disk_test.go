@@ -52,7 +52,7 @@ func mountDisk(t *testing.T, disk string) (leave func(free int64)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer ballast.Close()
+		defer func() { _ = ballast.Close() }()
 		var s unix.Statfs_t
 		if err := unix.Statfs(disk, &s); err != nil {
 			t.Fatal(err)
