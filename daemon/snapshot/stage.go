@@ -11,6 +11,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -311,12 +312,12 @@ func (s *Stager) stage(dir string) (*artifact, error) {
 	return a, nil
 }
 
-// Lease is the use of an artifact by one consumer. It is owned by one goroutine and must be closed.
+// Lease is the use of an artifact by one consumer. It must be closed, after all its reads, which may run at the same time.
 type Lease struct {
 	s        *Stager
 	a        *artifact
 	consumer ident.MemberID
-	read     bool // a file was read
+	read     atomic.Bool // a file was read
 }
 
 // Manifest returns the encoded manifest.
@@ -381,7 +382,7 @@ func (l *Lease) send(ctx context.Context, from Cursor, send func(Chunk) error) e
 }
 
 func (l *Lease) sendFile(ctx context.Context, i int, offset int64, buf []byte, send func(Chunk) error) (err error) {
-	l.read = true
+	l.read.Store(true)
 	fs, file := l.s.opts.FS, l.a.manifest.Files[i]
 	if offset == file.Bytes {
 		return nil
@@ -431,7 +432,7 @@ func (l *Lease) Close(delivered bool) {
 	if !delivered {
 		delete(s.mu.pins.consumers, l.consumer)
 	}
-	if l.read {
+	if l.read.Load() {
 		l.a.read = s.opts.Now()
 	}
 	var gone *artifact
