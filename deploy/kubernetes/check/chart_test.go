@@ -122,6 +122,13 @@ func TestChart_LetsEnvReplaceTheMemoryLimit(t *testing.T) {
 	}
 }
 
+// helm upgrade --reuse-values takes the defaults of the former chart, which lack the values that were added since.
+func TestChart_RendersWithoutLaterValues(t *testing.T) {
+	if render(t, "tidal", "--set=serviceAccountName=null") != render(t, "tidal") {
+		t.Error("the chart renders differently without serviceAccountName than with its default")
+	}
+}
+
 // The members read the bucket for a restore, and the other pods for backups.
 func TestChart_GivesEveryPodTheServiceAccount(t *testing.T) {
 	out := render(t, "tidal", append(combinations()["all"], "--set=serviceAccountName=bucket")...)
