@@ -123,7 +123,7 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "disk_hangs", Kind: Outside, Symptom: "A member responds, but its disk stores nothing.",
-			Text: "Repair the disk of {members}, which hangs, without a restart. Details:", Command: "tidalctl why {member}",
+			Text: "Repair the disk of {members}, which hangs; no restart is needed. Details:", Command: "tidalctl why {member}",
 			find: with(because(api.ReasonDiskHangs)),
 		},
 		{
