@@ -53,7 +53,7 @@ func (s *secured) ClientHandshake(ctx context.Context, authority string, raw net
 		s.note(err)
 		return nil, nil, err
 	}
-	return &securedConn{c, s}, info, nil
+	return &securedConn{Conn: c, s: s}, info, nil
 }
 
 // Clone implements credentials.TransportCredentials.
@@ -65,13 +65,25 @@ func (s *secured) Clone() credentials.TransportCredentials {
 // certificate after that.
 type securedConn struct {
 	net.Conn
-	s *secured
+	s        *secured
+	accepted atomic.Bool // The other side has sent data.
 }
 
 func (c *securedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err != nil {
 		c.s.note(err)
+	} else {
+		c.accepted.Store(true)
+	}
+	return n, err
+}
+
+// Write looks for an alert if it fails early, because gRPC then closes the connection without reading the reason.
+func (c *securedConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if err != nil && !c.accepted.Load() {
+		_, _ = c.Read(make([]byte, 1))
 	}
 	return n, err
 }

@@ -211,3 +211,26 @@ func TestConn_ReadyNamesTheCauseOfTLS(t *testing.T) {
 		}
 	}
 }
+
+// A server closes the connection behind its alert. If a write notices that first, gRPC gives up without reading.
+func TestSecured_AFailedWriteFindsTheAlert(t *testing.T) {
+	config := mutualTLS(t, "two.example")
+	b := startMember(t, 2, anyPort, func(o *Options) { o.TLS = config })
+	dialer := NewDialer(DialOptions{TLS: func() *tls.Config { return &tls.Config{RootCAs: config.RootCAs} }})
+	tcp, failed := dialer.dial(t.Context(), b.addr)
+	if failed != nil {
+		t.Fatal(failed)
+	}
+	defer func() { _ = tcp.Close() }()
+	secure := dialer.secure()
+	conn, _, err := secure.ClientHandshake(t.Context(), "two.example", tcp)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for err == nil {
+		_, err = conn.Write([]byte("preface"))
+	}
+	if op, ok := errors.AsType[*net.OpError](secure.failed()); !ok || op.Op != "remote error" {
+		t.Errorf("after the write failed with %q, the cause is %v, want the alert of the server", err, secure.failed())
+	}
+}
