@@ -258,7 +258,7 @@ stage_scenarios() {
   debian postgresql chromium
   release_programs
   if ! deep; then
-    packages=$(packages_with 'testenv\.Long\(' '*_test.go')
+    packages=$(packages_with 'testenv\.Long\(' '*_test.go' | grep -vx ./testenv/operator)
     for package in $packages; do
       soak -run "$(tests_with 'testenv[.]Long[(]' "$package" | exactly)" "$package" || failed=1
     done
@@ -267,14 +267,27 @@ stage_scenarios() {
   packages=$(packages_with 'testenv\.(Long\(|Soak)|^//go:build .*soak' '*_test.go')
   for package in $packages; do
     case $package in
-      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./daemon/events/mysql) ;;
-      ./testenv/operator)
-        soak -skip Soak "$package" -seed "$CI_SEED" -seeds 500 || failed=1
-        soak -run Soak -parallel 6 "$package" -seed "$CI_SEED" -seeds 30 || failed=1
-        ;;
+      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./daemon/events/mysql) ;;
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac
+  done
+  return $failed
+}
+
+# The deep form has five blocks of seeds, because one test plays its incidents one after the other.
+stage_operator() {
+  local blocks block first failed=0
+  if ! deep; then
+    soak -skip Soak ./testenv/operator
+    return
+  fi
+  release_programs
+  blocks=$(seq 0 4 | slice)
+  for block in $blocks; do
+    first=$((CI_SEED + 100 * block))
+    soak -skip Soak ./testenv/operator -seed $first -seeds 100 || failed=1
+    soak -run Soak -parallel 6 ./testenv/operator -seed $first -seeds 6 || failed=1
   done
   return $failed
 }
