@@ -138,7 +138,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer cancel(nil)
 	family := newFamily(o, file, members, metrics, cancel)
 	defer family.stop()
-	logged := family.logSize(members[0].Name)
+	newLogs := family.followLogs()
 	if err := family.start(); err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("wait for the members: %w%s", err, family.lastWords())
 	}
 	family.ready.Store(true)
-	repeatRestoreWarnings(readLog(family.logPath(members[0].Name), logged), o.Err)
+	repeatRestoreWarnings(newLogs(), o.Err)
 	if metrics != nil {
 		fmt.Fprintf(o.Err, "the members serve /metrics at %s\n", strings.Join(metrics, ", "))
 	}

@@ -55,6 +55,20 @@ func (f *family) start() error {
 	return first
 }
 
+// followLogs returns a function that reads what all members have logged since this call.
+func (f *family) followLogs() func() string {
+	sizes := map[string]int64{}
+	for _, m := range f.members() {
+		sizes[m.Name] = f.logSize(m.Name)
+	}
+	return func() (logs string) {
+		for _, m := range f.members() {
+			logs += readLog(f.logPath(m.Name), sizes[m.Name])
+		}
+		return logs
+	}
+}
+
 // raise keeps child i alive. It owns its thread, because the kernel ends a child with the thread
 // that started it: no child outlives a killed parent.
 func (f *family) raise(i int, started chan<- error) {

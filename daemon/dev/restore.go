@@ -36,11 +36,17 @@ func pinRestore(ctx context.Context, place string, notes io.Writer) string {
 	return place
 }
 
-var restoreWarning = regexp.MustCompile(`level=WARN msg="([^"]*)" .*\bbackup=`)
+// restoreWarning matches a warning that has the attribute backup, in a log of text or of JSON.
+var restoreWarning = regexp.MustCompile(`(?:level=WARN msg=|"level":"WARN","msg":)"([^"]*)".*(?: backup=|,"backup":)`)
 
-// repeatRestoreWarnings tells the user what the log of a member warns about its backup, such as that it was ignored or is partial.
-func repeatRestoreWarnings(log string, notes io.Writer) {
-	for _, m := range restoreWarning.FindAllStringSubmatch(log, -1) {
-		_, _ = fmt.Fprintln(notes, "warning:", m[1])
+// repeatRestoreWarnings tells the user once what the logs of the members warn about the backup, such as that it was ignored
+// or is partial.
+func repeatRestoreWarnings(logs string, notes io.Writer) {
+	said := map[string]bool{}
+	for _, m := range restoreWarning.FindAllStringSubmatch(logs, -1) {
+		if !said[m[1]] {
+			_, _ = fmt.Fprintln(notes, "warning:", m[1])
+		}
+		said[m[1]] = true
 	}
 }
