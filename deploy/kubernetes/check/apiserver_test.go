@@ -25,6 +25,7 @@ func TestControlPlane(t *testing.T) {
 	t.Run("upgrades released manifests", c.upgradesReleasedManifests)
 	t.Run("follows readiness", c.followsReadiness)
 	t.Run("takes larger volumes", c.takesLargerVolumes)
+	t.Run("refuses other volumes before its hooks", c.refusesOtherVolumes)
 	t.Run("turns TLS on", c.turnsTLSOn)
 }
 
@@ -157,7 +158,8 @@ func (c controlPlane) takesLargerVolumes(t *testing.T) {
 	pods := []string{"-n", namespace, "get", "pods", "-o=jsonpath={.items[*].metadata.uid}"}
 	before := c.run(t, "", "kubectl", pods...)
 	upgrade := []string{"-n", namespace, "upgrade", "tidal", chart, "--no-hooks", "--set=storage.size=50Gi"}
-	if out, err := c.try(t, "", "helm", upgrade...); err == nil {
+	larger := `[{"op": "replace", "path": "/spec/volumeClaimTemplates/0/spec/resources/requests/storage", "value": "50Gi"}]`
+	if out, err := c.try(t, "", "kubectl", "-n", namespace, "patch", "statefulset", "tidal", "--type=json", "-p", larger); err == nil {
 		t.Errorf("the guide can be simpler, because a StatefulSet accepts another size now:\n%s", out)
 	}
 	c.run(t, "", "kubectl", "-n", namespace, "delete", "statefulset", "tidal", "--cascade=orphan")
@@ -165,6 +167,26 @@ func (c controlPlane) takesLargerVolumes(t *testing.T) {
 	c.await(t, "50Gi 3", "-n", namespace, "get", "statefulset", "tidal", "-o=jsonpath={.spec.volumeClaimTemplates[0].spec.resources.requests.storage} {.status.updatedReplicas}")
 	if after := c.run(t, "", "kubectl", pods...); after != before {
 		t.Errorf("the pods were %s and are %s; want the same", before, after)
+	}
+}
+
+// The first hook of a shrink takes votes away, so a change that the API server would refuse has to fail before it.
+func (c controlPlane) refusesOtherVolumes(t *testing.T) {
+	const namespace = "other-volumes"
+	c.addNamespace(t, namespace)
+	for n, size := range []string{"20480Mi", "1.1Gi", "1500M"} {
+		release := fmt.Sprint("tidal-", n)
+		upgrade := []string{"-n", namespace, "upgrade", "--install", release, chart, "--set=nonVoters.enabled=true,storage.size=" + size}
+		c.run(t, "", "helm", append(upgrade, "--no-hooks", "--set=replicas=5")...)
+		c.run(t, "", "helm", append(upgrade, "--dry-run=server")...)
+		for _, change := range []string{"--set=storage.size=50Gi", "--set=storage.className=fast"} {
+			if out, err := c.try(t, "", "helm", append(upgrade, "--timeout=1s", change)...); err == nil || !strings.Contains(out, "Larger volumes") {
+				t.Errorf("from %s, %s: %v, want the way to larger volumes\n%s", size, change, err, out)
+			}
+		}
+	}
+	if jobs := c.run(t, "", "kubectl", "-n", namespace, "get", "jobs", "-o=name"); jobs != "" {
+		t.Errorf("hooks have started: %s", jobs)
 	}
 }
 

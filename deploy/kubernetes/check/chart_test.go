@@ -12,7 +12,7 @@ var options = map[string]string{
 	"account":   "serviceAccountName=default",
 	"image":     "image.repository=registry.example:5000/tidal,image.tag=next,image.pullSecrets[0]=registry,image.digest=sha256:" + strings.Repeat("0", 64),
 	"storage":   "storage.size=1Ti,storage.className=fast,resources.limits.memory=8192Mi,resources.limits.cpu=4",
-	"settings": "config.auth.rates.shop=100,config.shards.count=16,keysSecret=keys,env[0].name=TIDAL_LOG_FORMAT,env[0].value=json," +
+	"settings": "config.auth.rates.shop=100,config.shards.count=16,config.state.cache=1GiB,config.events.retain=1h30m,keysSecret=keys,env[0].name=TIDAL_LOG_FORMAT,env[0].value=json," +
 		"extraVolumes[0].name=hub,extraVolumes[0].secret.secretName=hub,extraVolumeMounts[0].name=hub,extraVolumeMounts[0].mountPath=/run/hub",
 	"service":      "service.type=LoadBalancer,service.annotations.a=b",
 	"own-secret":   "tls.enabled=true,tls.secretName=own,tls.clientSecretName=clients",
@@ -98,7 +98,12 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 		"storage.size=20GB":                     "/storage/size",
 		"resources.limits.memory=2G":            "/resources/limits/memory",
 		"config.tls.cert_file=x":                "/config",
-		`podLabels.app\.kubernetes\.io/name=db`: "/podLabels",
+		`podLabels.app\.kubernetes\.io/name=db`: "selects its pods",
+		"config.state.cach=1GiB":                "cach",
+		"config.state.cache=1G":                 "/config/state/cache",
+		"config.state.cache=1024":               "/config/state/cache",
+		"config.election.tick=100":              "/config/election/tick",
+		"fullnameOverride=no":                   "not a string in YAML",
 		"fullnameOverride=7up":                  "must begin with a letter",
 		"tls.certManager.enabled=true":          "unless tls.enabled",
 		"backup.cron.enabled=true":              "backup.store is empty",

@@ -3,7 +3,23 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" $name) }}
 {{- fail (printf "the name %q must begin with a letter and have at most 40 letters, digits and hyphens; set fullnameOverride" $name) }}
 {{- end }}
+{{- if not (kindIs "string" (printf "name: %s" $name | fromYaml).name) }}
+{{- fail (printf "the name %q is not a string in YAML; set fullnameOverride to another" $name) }}
+{{- end }}
+{{- /* The API server refuses such a change, but only after the first hook has prepared a shrink. Without a cluster, lookup finds nothing. */}}
+{{- range $set := $.Values.nonVoters.enabled | ternary (list $name (printf "%s-non-voter" $name)) (list $name) }}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
+{{- $claim := (first .spec.volumeClaimTemplates).spec }}
+{{- $has := list (include "tidal.bytes" $claim.resources.requests.storage) ($claim.storageClassName | default "") }}
+{{- if not (deepEqual $has (list (include "tidal.bytes" $.Values.storage.size) $.Values.storage.className)) }}
+{{- fail (printf "storage.size is %s and storage.className is %q, but the StatefulSet %s has %s and %q, and cannot change them; see \"Larger volumes\" in docs/operate/kubernetes.md" $.Values.storage.size $.Values.storage.className $set $claim.resources.requests.storage (last $has)) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- with .Values }}
+{{- if hasKey .podLabels "app.kubernetes.io/name" }}
+{{- fail "podLabels has app.kubernetes.io/name, by which the chart selects its pods; use another label" }}
+{{- end }}
 {{- if lt (int .replicas) (int .initialMembers) }}
 {{- fail (printf "replicas is %v, but must be at least initialMembers, which is %v" .replicas .initialMembers) }}
 {{- end }}
