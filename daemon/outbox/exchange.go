@@ -186,7 +186,7 @@ func ReadSnapshot(r io.Reader, limit int64) ([]command.Outbox, error) {
 			return nil, cutShort(err)
 		}
 		n, crc := binary.LittleEndian.Uint32(h[:]), binary.LittleEndian.Uint32(h[4:])
-		if n == 0 {
+		if n == 0 && crc == 0 {
 			break
 		}
 		if size += int64(n); n > maxFrameBytes || size > limit {
