@@ -142,13 +142,15 @@ func FuzzParse(f *testing.F) {
 				}
 			}
 		}
-		// In quotes, any name and any value can be asked for.
-		if text = strings.ToValidUTF8(text, "?"); text == filter.ID {
+		// In quotes, any value can be asked for, and any name within the limit of 1,024 bytes.
+		text = strings.ToValidUTF8(text, "?")
+		name := strings.ToValidUTF8(text[:min(len(text), 1024)], "")
+		if name == filter.ID {
 			return
 		}
-		key := string(filter.Key(text))
-		parsed, err = filter.Parse(`"` + quote(text) + `":"` + quote(text) + `"`)
-		if err != nil || !parsed.Matches("a", []byte(`{"`+key+`":"`+key+`"}`)) || parsed.Matches("a", []byte(`{}`)) {
+		attrs := `{"` + string(filter.Key(name)) + `":"` + string(filter.Key(text)) + `"}`
+		parsed, err = filter.Parse(`"` + quote(name) + `":"` + quote(text) + `"`)
+		if err != nil || !parsed.Matches("a", []byte(attrs)) || parsed.Matches("a", []byte(`{}`)) {
 			t.Fatalf("%q in quotes: %v, %v", text, parsed, err)
 		}
 	})

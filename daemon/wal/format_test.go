@@ -132,8 +132,17 @@ func FuzzDecodeFrame(f *testing.F) {
 	})
 }
 
+// sumRecords corrects the checksums of the records in a frame. A scan trusts the checksum of the frame, which covers them.
+func sumRecords(fr []byte, seed uint32) {
+	decoded, _ := decodeFrame(fr, 0, nil) // A frame that cannot be decoded has no records.
+	for _, r := range decoded.refs {
+		record := fr[r.pos.off:][:r.pos.len]
+		binary.LittleEndian.PutUint32(record, crc32.Update(seed, castagnoli, record[4:]))
+	}
+}
+
 // Whatever stands in a segment file, reading it ends in a log that keeps the rules or in an error,
-// and reading it twice finds the same. The checksums of the header and of the first frame are made
+// and reading it twice finds the same. The checksums of the header, the first frame and its records are made
 // right, so that what is behind them is reached.
 func FuzzScan(f *testing.F) {
 	h := segmentHeader{group: 7, id: 1, salt: 1, base: ident.EntryID{Term: 1, Index: 1}, hs: hardState{1, 0, 1}}
@@ -147,6 +156,7 @@ func FuzzScan(f *testing.F) {
 		if h, err := decodeSegmentHeader("0000000001-00000000000000000002.wal", b); err == nil && len(b) >= segmentHeaderBytes+frameHeaderBytes {
 			fr := b[segmentHeaderBytes:]
 			if n, ok := announcedBytes(fr, &h, segmentHeaderBytes, int64(len(fr))); ok {
+				sumRecords(fr[:n], h.seed())
 				binary.LittleEndian.PutUint32(fr, crc32.Update(h.seed(), castagnoli, fr[4:n]))
 			}
 		}
