@@ -116,6 +116,10 @@ func (c *cluster) checkOneVerdict() kit.Judged {
 	if after.Verdict.Level == api.HealthOK && doctor != ctl.ExitOK {
 		c.fail("the verdict is ok, and doctor exits with %d:\n%s", doctor, findings)
 	}
+	// The exit code of doctor follows from the level, so it cannot show that the level ignores a check.
+	if after.Verdict.Level == api.HealthOK && len(after.Verdict.Failed) > 0 {
+		c.fail("the verdict is ok, and the check %s fails", after.Verdict.Failed[0].Check)
+	}
 	if !after.Verdict.Healthy && wait == ctl.ExitOK {
 		c.fail("the verdict is %s, and wait --for=healthy passes", after.Verdict.Level)
 	}
