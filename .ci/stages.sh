@@ -168,9 +168,11 @@ stage_ranking() {
 }
 
 stage_modules() { # The short form leaves out the modules without tests.
-  local module
+  local module packages
   for module in $(git ls-files --cached --others --exclude-standard '*/go.mod' ':!*/testdata/*' | xargs -n1 dirname); do
-    if deep; then go -C "$module" vet ./...; fi
+    packages=./...
+    [ "$module" != testenv/openapi ] || packages=. # The package below it needs a client that its test generates.
+    if deep; then go -C "$module" vet "$packages"; fi
     case $module in deploy/kubernetes/check | deploy/release | testenv/openapi | testenv/s3) continue ;; esac
     if [ -n "$(git ls-files --cached --others --exclude-standard "$module/*_test.go")" ]; then go_test -C "$module" ./...; fi
   done
