@@ -33,13 +33,14 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) e
 // PutDamaged uploads a byte with a wrong MD5. A bucket that permits the write refuses it with the code BadDigest.
 func (s *Store) PutDamaged(ctx context.Context, name string) error {
 	body := []byte{0}
-	_, err := s.putObject(ctx, s.bucket, s.key(name), bytes.NewReader(body), 1,
+	_, err := minio.Core{Client: s.c}.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(body), 1,
 		s.checksums(nil).Md5Base64, s.checksums(body).Sha256Hex, minio.PutObjectOptions{DisableContentSha256: true})
 	return s.explain("write", name, err)
 }
 
 // put makes the requests itself, because minio's PutObject drops an error that a reader returns with its last bytes.
 func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
+	core := minio.Core{Client: s.c}
 	// A body has its SHA-256 in a header instead of a signature for each chunk, so that a request can be signed again.
 	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: true}
 	part, last, err := from.next()
@@ -51,11 +52,11 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 	}
 	if last {
 		sums := s.checksums(part)
-		_, err := s.putObject(ctx, s.bucket, key, bytes.NewReader(part), int64(len(part)), sums.Md5Base64, sums.Sha256Hex, options)
+		_, err := core.PutObject(ctx, s.bucket, key, bytes.NewReader(part), int64(len(part)), sums.Md5Base64, sums.Sha256Hex, options)
 		return err
 	}
 
-	upload, err := s.beginUpload(ctx, s.bucket, key, options)
+	upload, err := core.NewMultipartUpload(ctx, s.bucket, key, options)
 	if err != nil {
 		return err
 	}
@@ -63,12 +64,12 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 		if err != nil {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 			defer cancel()
-			_ = s.abortUpload(ctx, s.bucket, key, upload) // Parts that stay are no object; they only take space.
+			_ = core.AbortMultipartUpload(ctx, s.bucket, key, upload) // Parts that stay are no object; they only take space.
 		}
 	}()
 	var sent []minio.CompletePart
 	for len(part) > 0 {
-		p, err := s.putPart(ctx, s.bucket, key, upload, len(sent)+1, bytes.NewReader(part), int64(len(part)), s.checksums(part))
+		p, err := core.PutObjectPart(ctx, s.bucket, key, upload, len(sent)+1, bytes.NewReader(part), int64(len(part)), s.checksums(part))
 		if err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 			return err
 		}
 	}
-	_, err = s.completeUpload(ctx, s.bucket, key, upload, sent, options)
+	_, err = core.CompleteMultipartUpload(ctx, s.bucket, key, upload, sent, options)
 	return err
 }
 
@@ -90,7 +91,7 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 func (s *Store) checksums(body []byte) minio.PutObjectPartOptions {
 	sum := md5.Sum(body)
 	sums := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:]), DisableContentSha256: true}
-	if !s.secure {
+	if s.c.EndpointURL().Scheme != "https" {
 		sum := sha256.Sum256(body)
 		sums.Sha256Hex = hex.EncodeToString(sum[:])
 	}

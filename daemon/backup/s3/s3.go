@@ -33,8 +33,7 @@ const (
 
 // Store is a store in a bucket.
 type Store struct {
-	requests
-	secure         bool // the endpoint uses TLS
+	c              *minio.Client
 	chain          *chain
 	bucket, prefix string
 }
@@ -75,11 +74,9 @@ func OpenThrough(place string, wrap func(*http.Transport) http.RoundTripper) (*S
 		options.Transport = belowPath{path: endpoint.Path, keys: options.Creds, next: options.Transport}
 		options.BucketLookup = minio.BucketLookupPath
 	}
-	client, err := minio.NewCore(endpoint.Host, options)
-	if err != nil {
+	if s.c, err = minio.New(endpoint.Host, options); err != nil {
 		return nil, fmt.Errorf("open %s: %w", place, err)
 	}
-	s.requests, s.secure = requestsOf(client), options.Secure
 	return s, nil
 }
 
@@ -87,7 +84,7 @@ func OpenThrough(place string, wrap func(*http.Transport) http.RoundTripper) (*S
 // on that one request after a broken connection, or a 503 without one of the codes of S3, such as that of a proxy.
 func (s *Store) findRegion(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
-		_, err := s.location(ctx, s.bucket)
+		_, err := s.c.GetBucketLocation(ctx, s.bucket)
 		status := minio.ToErrorResponse(err).StatusCode
 		_, broken := errors.AsType[*url.Error](err)
 		if attempt == regionAttempts || !broken && status < http.StatusInternalServerError && status != http.StatusTooManyRequests {
@@ -121,7 +118,7 @@ func (s *Store) OpenAt(ctx context.Context, name string, offset int64) (body io.
 	if offset > 0 {
 		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
 	}
-	body, _, header, err := s.getObject(ctx, s.bucket, s.key(name), options)
+	body, _, header, err := minio.Core{Client: s.c}.GetObject(ctx, s.bucket, s.key(name), options)
 	if header.Get("Content-Range") != "" {
 		start = offset
 	}
@@ -136,7 +133,7 @@ func (s *Store) List(ctx context.Context, prefix string) ([]backup.Entry, error)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the listing after an error
 	var all []backup.Entry
-	for o := range s.listObjects(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.key(prefix) + "/", Recursive: true}) {
+	for o := range s.c.ListObjects(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.key(prefix) + "/", Recursive: true}) {
 		if o.Err != nil {
 			return nil, s.explain("list", prefix, o.Err)
 		}
@@ -151,7 +148,7 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 	if err := s.findRegion(ctx); err != nil {
 		return s.explain("remove", name, err)
 	}
-	return s.explain("remove", name, s.removeObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+	return s.explain("remove", name, s.c.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
 }
 
 // explain says what failed. That an object is missing is fs.ErrNotExist.
