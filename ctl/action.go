@@ -1,9 +1,9 @@
 package ctl
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
-	"sort"
 
 	"github.com/spf13/cobra"
 )
@@ -43,6 +43,6 @@ func ActionsOn(cmd *cobra.Command, kind string) []Action {
 	for _, sub := range cmd.Commands() {
 		actions = append(actions, ActionsOn(sub, kind)...)
 	}
-	sort.SliceStable(actions, func(i, j int) bool { return actions[i].Rank < actions[j].Rank })
+	slices.SortStableFunc(actions, func(a, b Action) int { return cmp.Compare(a.Rank, b.Rank) })
 	return actions
 }

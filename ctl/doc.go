@@ -7,5 +7,4 @@
 // may rely on: the exit codes in exit.go, and that stdout holds data and nothing else.
 //
 // Callers: ctl/verbs (it does not import them: they are handed to Run), cmd/tidalctl, completions.
-// Of the daemon it links daemon/api alone.
 package ctl

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -160,6 +159,6 @@ func leaderLast(s api.Status) []api.Region {
 		return 1
 	}
 	list := slices.Clone(s.Regions)
-	sort.SliceStable(list, func(i, j int) bool { return rank(list[i]) < rank(list[j]) })
+	slices.SortStableFunc(list, func(a, b api.Region) int { return rank(a) - rank(b) })
 	return list
 }

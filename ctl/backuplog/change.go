@@ -6,7 +6,8 @@
 package backuplog
 
 import (
-	"sort"
+	"cmp"
+	"slices"
 	"time"
 )
 
@@ -78,12 +79,8 @@ func (n *newest) add(c *Change) {
 
 // trim sorts the changes, the oldest first, and drops those beyond the limit.
 func (n *newest) trim() {
-	sort.SliceStable(n.changes, func(i, j int) bool {
-		a, b := n.changes[i], n.changes[j]
-		if !a.Time.Equal(b.Time) {
-			return a.Time.Before(b.Time)
-		}
-		return a.Index < b.Index
+	slices.SortStableFunc(n.changes, func(a, b *Change) int {
+		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Index, b.Index))
 	})
 	excess := max(len(n.changes)-n.limit, 0)
 	n.changes, n.omitted = n.changes[excess:], n.omitted+excess

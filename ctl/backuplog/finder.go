@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -244,11 +243,9 @@ func sorted[V any](m map[subject]V) []subject {
 	if len(m) == 0 {
 		return nil
 	}
-	all := slices.Collect(maps.Keys(m))
-	sort.Slice(all, func(i, j int) bool {
-		return cmp.Or(strings.Compare(all[i].collection, all[j].collection), strings.Compare(all[i].kind, all[j].kind)) < 0
+	return slices.SortedFunc(maps.Keys(m), func(a, b subject) int {
+		return cmp.Or(strings.Compare(a.collection, b.collection), strings.Compare(a.kind, b.kind))
 	})
-	return all
 }
 
 // requests remembers when recent requests were first seen, in two generations.

@@ -14,7 +14,6 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"slices"
-	"sort"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -55,23 +54,13 @@ func change[T any](ctx context.Context, c *Client, path string, body any, operat
 
 // changeBy is change with another method.
 func changeBy[T any](ctx context.Context, c *Client, method, path string, body any, operation string) (T, Source, error) {
-	var value, none T
-	source, err := c.changeInto(ctx, method, path, body, operation, &value)
-	if err != nil {
-		return none, Source{}, err
-	}
-	return value, source, nil
-}
-
-// changeInto does the work of changeBy, and decodes the response into value. It is not generic, because the compiler would copy it
-// for each type of response.
-func (c *Client) changeInto(ctx context.Context, method, path string, body any, operation string, value any) (Source, error) {
+	var none T
 	raw, err := json.Marshal(body)
 	if err != nil {
-		return Source{}, fmt.Errorf("encode the request: %w", err)
+		return none, Source{}, fmt.Errorf("encode the request: %w", err)
 	}
 	if err := c.preferAwake(ctx); err != nil {
-		return Source{}, err
+		return none, Source{}, err
 	}
 	var tried []failure
 	var refused *ProblemError
@@ -88,30 +77,31 @@ func (c *Client) changeInto(ctx context.Context, method, path string, body any, 
 		p, isProblem := errors.AsType[*ProblemError](err)
 		switch {
 		case err == nil:
-			if err := json.Unmarshal(r.body, value); err != nil {
-				return Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: err}
+			var value T
+			if err := json.Unmarshal(r.body, &value); err != nil {
+				return none, Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: err}
 			}
 			c.prefer(i)
-			return sourceOf(endpoint, r.header), nil
+			return value, sourceOf(endpoint, r.header), nil
 		case isProblem && refused != nil && p.Problem.Code == api.CodeBadRequest:
 			// The member before this one took the request, so it is well formed: it does not suit this member, which may be
 			// the one that it is about.
 		case isProblem && (!p.otherMayAnswer() || p.Problem.Effect != api.EffectNone):
-			return Source{}, p
+			return none, Source{}, p
 		case isProblem:
 			refused = p
 		case r.sent:
-			return Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: cause(ctx, err)}
+			return none, Source{}, &LostError{Endpoint: addressOf(endpoint), Operation: operation, Err: cause(ctx, err)}
 		case ctx.Err() != nil:
-			return Source{}, context.Cause(ctx)
+			return none, Source{}, context.Cause(ctx)
 		default:
 			tried = append(tried, failure{addressOf(endpoint), err, time.Since(start)})
 		}
 	}
 	if refused != nil {
-		return Source{}, refused
+		return none, Source{}, refused
 	}
-	return Source{}, unreachable("", tried...)
+	return none, Source{}, unreachable("", tried...)
 }
 
 // preferAwake puts the member that responds first at the front. A change is sent only once, so it must not go to a
@@ -239,8 +229,8 @@ func (c *Client) Operations(ctx context.Context) ([]api.Operation, []Attempt, er
 			all = append(all, a.value.Operations...)
 		}
 	}
-	sort.SliceStable(all, func(i, j int) bool {
-		return cmp.Or(all[j].StartedAt.Compare(all[i].StartedAt), cmp.Compare(all[i].Op, all[j].Op)) < 0
+	slices.SortStableFunc(all, func(a, b api.Operation) int {
+		return cmp.Or(b.StartedAt.Compare(a.StartedAt), cmp.Compare(a.Op, b.Op))
 	})
 	return all, unreachable("", failed...).Tried, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -69,9 +68,7 @@ func (m *EventMirror) Get(cluster string) (api.ClusterEvent, bool) {
 func (m *EventMirror) All() []api.ClusterEvent {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	all := slices.Collect(maps.Values(m.mu.shown))
-	sort.Slice(all, func(i, j int) bool { return all[i].Cluster < all[j].Cluster })
-	return all
+	return slices.SortedFunc(maps.Values(m.mu.shown), func(a, b api.ClusterEvent) int { return strings.Compare(a.Cluster, b.Cluster) })
 }
 
 // Age returns how old the state is that the mirror shows; false if it shows none yet.

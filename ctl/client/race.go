@@ -36,27 +36,20 @@ func (e *panicError) Stack() []byte { return e.stack }
 // It returns the first response; without any, the most informative error, where the refusal of a member comes before
 // silence. When race returns, none of its requests is still running.
 func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.URL) (T, Source, error)) (T, Source, error) {
-	first, source, err := c.raceAny(ctx, func(ctx context.Context, endpoint *url.URL) (any, Source, error) { return ask(ctx, endpoint) })
-	value, _ := first.(T) // Without a response, it is the zero value.
-	return value, source, err
-}
-
-// raceAny does the work of race. It is not generic, because the compiler would copy it for each type of response.
-func (c *Client) raceAny(ctx context.Context, ask func(context.Context, *url.URL) (any, Source, error)) (any, Source, error) {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
 
-	results := make(chan outcome[any], len(c.endpoints))
+	results := make(chan outcome[T], len(c.endpoints))
 	launch := func(endpoint int, delay time.Duration) {
 		running.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
 			defer cancel()
 			start := time.Now()
 			_ = Sleep(ctx, delay) // if ctx has ended, ask reports that
-			r := outcome[any]{endpoint: endpoint}
+			r := outcome[T]{endpoint: endpoint}
 			defer func() {
 				if v := recover(); v != nil {
 					r.panicked = &panicError{v, debug.Stack()}
@@ -103,10 +96,11 @@ func (c *Client) raceAny(ctx context.Context, ask func(context.Context, *url.URL
 			launchRest()
 		}
 	}
+	var none T
 	if caller.Err() != nil && !errors.Is(caller.Err(), context.DeadlineExceeded) {
-		return nil, Source{}, context.Cause(caller)
+		return none, Source{}, context.Cause(caller)
 	}
-	return nil, Source{}, verdict(failed)
+	return none, Source{}, verdict(failed)
 }
 
 // failuresOf returns the failures among outcomes.

@@ -22,7 +22,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -273,9 +272,8 @@ func Scan(ctx context.Context, s Store) (Catalog, error) {
 			c.named = append(c.named, sumPattern.FindAllString(string(text), -1)...)
 		}
 	}
-	sort.Slice(c.Backups, func(i, j int) bool {
-		a, b := c.Backups[i], c.Backups[j]
-		return cmp.Or(b.TakenAt.Compare(a.TakenAt), strings.Compare(a.ID, b.ID)) < 0
+	slices.SortFunc(c.Backups, func(a, b Backup) int {
+		return cmp.Or(b.TakenAt.Compare(a.TakenAt), strings.Compare(a.ID, b.ID))
 	})
 	// A description that somebody has copied is still one backup.
 	c.Backups = slices.CompactFunc(c.Backups, func(a, b Backup) bool { return a.ID == b.ID })

@@ -3,7 +3,6 @@ package backup
 import (
 	"encoding/hex"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/zeebo/blake3"
@@ -59,7 +58,7 @@ func (d description) backup() Backup {
 // All returns the whole and the partial backups, the newest first.
 func (c Catalog) All() []Backup {
 	all := slices.Concat(c.Backups, c.Partial)
-	sort.SliceStable(all, func(i, j int) bool { return all[i].TakenAt.After(all[j].TakenAt) })
+	slices.SortStableFunc(all, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
 	return all
 }
 

@@ -16,7 +16,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 )
 
 // document is the topology file as it is written.
@@ -213,7 +212,7 @@ func (p *problems) addOption(key, format string, args ...any) {
 
 // sorted returns them by line, those without one last.
 func (p *problems) sorted() []Problem {
-	cold.SortStable(p.all, func(a, b Problem) int {
+	slices.SortStableFunc(p.all, func(a, b Problem) int {
 		if (a.Line == 0) != (b.Line == 0) {
 			return cmp.Compare(b.Line, a.Line)
 		}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
@@ -175,7 +174,7 @@ func (f *fetches) replace(ctx context.Context, r Replica, n int) error {
 func (f *fetches) obtain(ctx context.Context, r Replica, n int, old *held) (arrived bool, err error) {
 	m := f.m
 	sources := slices.DeleteFunc(m.Holders(m.Placement(), n), func(h Holder) bool { return h.Member == m.opts.Self() || !m.mayBeRight(old, h) })
-	cold.SortStable(sources, func(a, b Holder) int {
+	slices.SortStableFunc(sources, func(a, b Holder) int {
 		switch {
 		case a.Late == b.Late:
 			return cmp.Compare(b.Applied, a.Applied)

@@ -3,10 +3,10 @@ package data
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
 )
@@ -38,7 +38,7 @@ func (d *Data) History(ctx context.Context, req HistoryRequest) (api.UserHistory
 // historyPage returns the page that follows skip interactions and the hidden item after.
 func historyPage(req HistoryRequest, all query.History, skip int, after string) api.UserHistory {
 	out := api.UserHistory{User: req.User, Collection: req.Collection, Interactions: []api.UserInteraction{}, Hidden: []api.HiddenItem{}}
-	cold.Sort(all.Interactions, func(a, b query.Interaction) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.Item, b.Item)) })
+	slices.SortFunc(all.Interactions, func(a, b query.Interaction) int { return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.Item, b.Item)) })
 	for i, x := range all.Interactions {
 		switch x.Meaning {
 		case entity.Seen:
@@ -57,7 +57,7 @@ func historyPage(req HistoryRequest, all query.History, skip int, after string) 
 		}
 		out.Interactions = append(out.Interactions, shown)
 	}
-	cold.Sort(all.Hidden, func(a, b query.Hidden) int { return cmp.Compare(a.Item, b.Item) })
+	slices.SortFunc(all.Hidden, func(a, b query.Hidden) int { return cmp.Compare(a.Item, b.Item) })
 	for _, h := range all.Hidden[:min(len(all.Hidden), req.Limit)] {
 		out.Hidden, after = append(out.Hidden, api.HiddenItem{Item: h.Item, TS: time.UnixMilli(h.At).UTC()}), h.Item
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
@@ -163,6 +162,6 @@ func mergePages(pages []change.Page) (pairs []change.Pair, more bool) {
 		}
 	}
 	pairs = slices.DeleteFunc(pairs, func(p change.Pair) bool { return more && bytes.Compare(p.Key, end) > 0 })
-	cold.Sort(pairs, func(a, b change.Pair) int { return bytes.Compare(a.Key, b.Key) })
+	slices.SortFunc(pairs, func(a, b change.Pair) int { return bytes.Compare(a.Key, b.Key) })
 	return pairs, more
 }

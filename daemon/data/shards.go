@@ -14,7 +14,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -473,7 +472,7 @@ func (s *Shards) holders(p shard.Placement, number int) []membership.Member {
 		}
 		return n
 	}
-	cold.SortStable(all, func(a, b membership.Member) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(all, func(a, b membership.Member) int { return rank(a) - rank(b) })
 	return all
 }
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/durable"
 )
 
@@ -42,7 +42,7 @@ func (g *Group) Kept() ([]Kept, error) {
 		}
 		all = append(all, k)
 	}
-	cold.Sort(all, func(a, b Kept) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b Kept) int { return strings.Compare(a.Name, b.Name) })
 	return all, nil
 }
 

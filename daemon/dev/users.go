@@ -12,7 +12,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/cold"
 )
 
 const (
@@ -37,7 +36,7 @@ func drawUsers(films []film) []api.Signal {
 	maps.DeleteFunc(genres, func(_ string, films []film) bool { return len(films) < 2*userViews })
 	names := slices.Sorted(maps.Keys(genres))
 	for _, films := range append(slices.Collect(maps.Values(genres)), all) {
-		cold.Sort(films, func(a, b film) int { return cmp.Or(cmp.Compare(b.Votes, a.Votes), cmp.Compare(a.ID, b.ID)) })
+		slices.SortFunc(films, func(a, b film) int { return cmp.Or(cmp.Compare(b.Votes, a.Votes), cmp.Compare(a.ID, b.ID)) })
 	}
 	r := rand.New(rand.NewPCG(1, 2))
 	var views []api.Signal

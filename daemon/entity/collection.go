@@ -11,7 +11,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -119,12 +118,12 @@ func (e *InUseError) Error() string { return e.Detail }
 func (c *Collection) Declare(want Schema) (changed bool, err error) {
 	next := *c
 	next.HalfLife, next.NoInteractions = want.HalfLife, want.NoInteractions
-	next.Attributes = cold.Sorted(slices.Values(want.Attributes), func(a, b Attribute) int { return strings.Compare(a.Name, b.Name) })
+	next.Attributes = slices.SortedFunc(slices.Values(want.Attributes), func(a, b Attribute) int { return strings.Compare(a.Name, b.Name) })
 	if want.Dimension != 0 {
 		next.Dimension = want.Dimension
 	}
 	next.Search = want.Search.normal()
-	sorted := cold.Sorted(slices.Values(want.Types), func(a, b SignalType) int { return strings.Compare(a.Name, b.Name) })
+	sorted := slices.SortedFunc(slices.Values(want.Types), func(a, b SignalType) int { return strings.Compare(a.Name, b.Name) })
 	if next.Types = sorted; c.ID != 0 && (c.InUse || sameTypes(c.Types, sorted)) {
 		next.Types = slices.Clone(c.Types)
 		for _, t := range sorted {
@@ -177,7 +176,7 @@ func (c *Collection) mayBecome(next Collection, want Schema) error {
 
 // sameTypes reports whether sorted has exactly the types of have.
 func sameTypes(have, sorted []SignalType) bool {
-	have = cold.Sorted(slices.Values(have), func(a, b SignalType) int { return strings.Compare(a.Name, b.Name) })
+	have = slices.SortedFunc(slices.Values(have), func(a, b SignalType) int { return strings.Compare(a.Name, b.Name) })
 	return slices.Equal(have, sorted)
 }
 

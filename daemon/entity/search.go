@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -80,7 +79,7 @@ func (s *Search) normal() *Search {
 	for _, f := range s.Fields {
 		n.Fields = append(n.Fields, SearchField{strings.Clone(f.Name), f.Weight})
 	}
-	cold.Sort(n.Fields, func(a, b SearchField) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(n.Fields, func(a, b SearchField) int { return cmp.Compare(a.Name, b.Name) })
 	if d := DefaultSearch(); n.equal(&d) {
 		return nil
 	}

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -217,7 +216,7 @@ func (s *sender) gather() (all []api.PublishedEvent, next uint64, err error) {
 				rows = append(rows, r)
 			}
 		})
-		sort.Slice(rows, func(i, j int) bool { return rows[i].Revision < rows[j].Revision })
+		slices.SortFunc(rows, func(a, b entity.EventRow) int { return cmp.Compare(a.Revision, b.Revision) })
 		for _, r := range rows {
 			if len(all) == batch || size > sendBytes {
 				return all, next, err

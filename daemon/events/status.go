@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"path"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -64,7 +63,7 @@ func (h *Hub) Status(q StatusQuery) (api.FleetStatus, error) {
 	for value, g := range groups {
 		out.Groups = append(out.Groups, api.FleetGroup{Value: value, Counts: named(*g)})
 	}
-	sort.Slice(out.Groups, func(i, j int) bool { return out.Groups[i].Value < out.Groups[j].Value })
+	slices.SortFunc(out.Groups, func(a, b api.FleetGroup) int { return strings.Compare(a.Value, b.Value) })
 	out.More = len(shown)
 	for _, r := range worst(shown, counts, q.Limit) {
 		e, err := decoded(r.json)

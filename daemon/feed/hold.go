@@ -8,7 +8,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
@@ -40,7 +39,7 @@ func (s *Source) schemaToConfirm(l log, f api.Feed) (string, error) {
 			later = append(later, c)
 		}
 	}
-	cold.Sort(later, func(a, b entity.Collection) int {
+	slices.SortFunc(later, func(a, b entity.Collection) int {
 		return cmp.Or(cmp.Compare(a.Version, b.Version), strings.Compare(a.Name, b.Name))
 	})
 	for _, c := range later {

@@ -12,7 +12,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
@@ -50,7 +49,7 @@ func merge(pages []change.Page) (all change.Page) {
 		}
 	}
 	all.Pairs = slices.DeleteFunc(all.Pairs, func(p change.Pair) bool { return all.More && bytes.Compare(p.Key, last) > 0 })
-	cold.SortStable(all.Pairs, func(a, b change.Pair) int { return bytes.Compare(a.Key, b.Key) })
+	slices.SortStableFunc(all.Pairs, func(a, b change.Pair) int { return bytes.Compare(a.Key, b.Key) })
 	return all
 }
 

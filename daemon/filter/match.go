@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
@@ -103,7 +102,7 @@ func (c Condition) Test() func(raw []byte) bool {
 			times = append(times, t)
 		}
 	}
-	cold.Sort(times, time.Time.Compare)
+	slices.SortFunc(times, time.Time.Compare)
 	ranges := make([]interval, len(c.Ranges))
 	for i, r := range c.Ranges {
 		ranges[i] = r.interval()

@@ -10,12 +10,12 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -400,7 +400,7 @@ func (st *stream) settle(p *part) {
 		}
 		ack.Refused = append(ack.Refused, api.LineRefusal{Line: p.lines[f.Record], Code: api.Code(f.Code), Detail: f.Detail})
 	}
-	cold.Sort(ack.Refused, func(a, b api.LineRefusal) int { return cmp.Compare(a.Line, b.Line) })
+	slices.SortFunc(ack.Refused, func(a, b api.LineRefusal) int { return cmp.Compare(a.Line, b.Line) })
 	lines, refused := p.last-st.end.Acked, uint64(len(ack.Refused))
 	st.s.metrics.lines.Add(float64(lines))
 	st.s.metrics.refusedLines.Add(float64(refused))

@@ -19,7 +19,6 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 )
@@ -62,7 +61,7 @@ func judge(conf *pb.ConfState, trusted ident.MemberID, reports map[ident.MemberI
 			candidates = append(candidates, reports[id])
 		}
 	}
-	cold.Sort(candidates, Digest.compare)
+	slices.SortFunc(candidates, Digest.compare)
 	var f Finding
 	for _, d := range candidates {
 		reported := func(id ident.MemberID) bool { r, ok := reports[id]; return ok && r == d }

@@ -1,7 +1,8 @@
 package leadership
 
 import (
-	"github.com/tidaldb/tidal/daemon/cold"
+	"slices"
+
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -29,7 +30,7 @@ func successors(all []consensus.Progress, clock func(ident.MemberID) bool) []ide
 			fit = append(fit, candidate{id: p.ID, match: p.Match, clock: clock(p.ID)})
 		}
 	}
-	cold.SortStable(fit, candidate.compare)
+	slices.SortStableFunc(fit, candidate.compare)
 	ids := make([]ident.MemberID, len(fit))
 	for i, c := range fit {
 		ids[i] = c.id

@@ -25,7 +25,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -161,7 +160,7 @@ func Middle(known []Reading, voters int, drift time.Duration) (middle Reading, o
 	if len(known) <= voters/2 {
 		return Reading{}, false
 	}
-	sorted := cold.Sorted(slices.Values(known), func(a, b Reading) int {
+	sorted := slices.SortedFunc(slices.Values(known), func(a, b Reading) int {
 		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Error, b.Error))
 	})
 	middle = sorted[len(sorted)/2]

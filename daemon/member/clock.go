@@ -1,10 +1,10 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
-	"sort"
 	"sync"
 	"time"
 
@@ -132,7 +132,7 @@ func (c *clocks) all() []ClockStatus {
 			all = append(all, ClockStatus{x.ID, x.Name, note.Clock, voters.Wrong(x.ID)})
 		}
 	}
-	sort.Slice(all, func(i, j int) bool { return all[i].ID < all[j].ID })
+	slices.SortFunc(all, func(a, b ClockStatus) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 

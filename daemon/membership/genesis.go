@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/blake3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -26,7 +25,7 @@ type Genesis struct {
 // names, each member's name (as a text of the codec) and incarnation.
 func (g Genesis) ClusterID() ident.ClusterID {
 	b := slices.Clone(g.Topology[:])
-	for _, m := range cold.Sorted(slices.Values(g.Members), func(x, y Member) int { return cmp.Compare(x.Name, y.Name) }) {
+	for _, m := range slices.SortedFunc(slices.Values(g.Members), func(x, y Member) int { return cmp.Compare(x.Name, y.Name) }) {
 		b = appendText(b, m.Name)
 		b = append(b, m.Incarnation[:]...)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -111,7 +110,7 @@ func union(have, fresh []op) []op {
 		return append(have, fresh...)
 	}
 	all := slices.Concat(have, fresh)
-	cold.Sort(all, bySeq)
+	slices.SortFunc(all, bySeq)
 	return all
 }
 

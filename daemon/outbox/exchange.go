@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -119,7 +118,7 @@ func gather(runs []command.Outbox) []*chain {
 	}
 	slices.SortFunc(all, byOrigin)
 	for _, c := range all {
-		cold.SortStable(c.ops, bySeq)
+		slices.SortStableFunc(c.ops, bySeq)
 	}
 	return all
 }

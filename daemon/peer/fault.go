@@ -13,7 +13,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/metric"
 )
@@ -220,7 +219,7 @@ func (t *Faults) Revoke(id string) []Lease {
 func (t *Faults) Leases() []Lease {
 	now := time.Now()
 	leases, _ := parted(t.all(), func(l *Lease) bool { return now.Before(l.Until) })
-	cold.SortStable(leases, func(a, b Lease) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(a.ID, b.ID)) })
+	slices.SortStableFunc(leases, func(a, b Lease) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(a.ID, b.ID)) })
 	return leases
 }
 

@@ -2,8 +2,8 @@ package postings
 
 import (
 	"cmp"
+	"slices"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -30,7 +30,7 @@ func (r *Cached) confine(term []byte) (text.Head, error) {
 		})
 	})
 	if !ordered {
-		cold.Sort(kept, func(a, b text.Posting) int { return cmp.Compare(a.Number, b.Number) })
+		slices.SortFunc(kept, func(a, b text.Posting) int { return cmp.Compare(a.Number, b.Number) })
 	}
 	return text.Head{Items: uint32(len(kept)), Newest: text.AppendPostings(nil, kept)}, err
 }

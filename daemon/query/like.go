@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -180,7 +179,7 @@ func frequent(most map[string]text.Weight, titles []string) (words []AlikeWord) 
 	for term, weight := range most {
 		words = append(words, AlikeWord{Term: term, weight: weight})
 	}
-	cold.Sort(words, func(a, b AlikeWord) int {
+	slices.SortFunc(words, func(a, b AlikeWord) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.Term, b.Term))
 	})
 	words = words[:min(len(words), likeCandidates)]
@@ -197,7 +196,7 @@ func Rarest(words []AlikeWord, s text.Stats) []AlikeWord {
 		w.Worth = s.Scores(uint64(w.Items), text.Full)[w.weight]
 	}
 	words = slices.DeleteFunc(words, func(w AlikeWord) bool { return w.Items < 2 || w.Worth == 0 })
-	cold.SortStable(words, func(a, b AlikeWord) int { return cmp.Compare(b.Worth, a.Worth) })
+	slices.SortStableFunc(words, func(a, b AlikeWord) int { return cmp.Compare(b.Worth, a.Worth) })
 	return words[:min(len(words), likeWords)]
 }
 

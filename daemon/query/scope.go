@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/postings"
@@ -122,7 +121,7 @@ func (s *search) visibleTop() []uint32 {
 				top = keep(top, n, popularItems, order)
 			}
 		}
-		cold.Sort(top, order)
+		slices.SortFunc(top, order)
 	}
 	s.top = top
 	return top

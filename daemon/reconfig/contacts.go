@@ -2,10 +2,10 @@ package reconfig
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
@@ -137,7 +137,7 @@ func (c *Contacts) Strangers(r membership.Roster) []membership.Member {
 			all = append(all, membership.Member{ID: id, GRPCAddr: x.said.GRPCAddr, HTTPAddr: x.said.HTTPAddr})
 		}
 	}
-	cold.Sort(all, func(a, b membership.Member) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b membership.Member) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 

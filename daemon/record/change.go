@@ -9,7 +9,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
@@ -281,7 +280,7 @@ func (d *Decoder) totals(f field) (all []command.SignalTotal, err error) {
 		}
 		all = append(all, t)
 	}
-	cold.Sort(all, func(a, b command.SignalTotal) int { return strings.Compare(a.Type, b.Type) })
+	slices.SortFunc(all, func(a, b command.SignalTotal) int { return strings.Compare(a.Type, b.Type) })
 	return all, nil
 }
 

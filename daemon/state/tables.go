@@ -16,7 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/closing"
-	"github.com/tidaldb/tidal/daemon/cold"
 )
 
 // TableSuffix is the suffix of the names of table files.
@@ -207,7 +206,7 @@ func blocksOf(f vfs.File) (blocks []block.Handle, sum block.Checksummer, err err
 		blocks = append(blocks, b.Handle)
 	}
 	blocks = slices.DeleteFunc(blocks, func(b block.Handle) bool { return b.Length == 0 }) // the table has no block of this kind
-	cold.Sort(blocks, func(a, b block.Handle) int { return cmp.Compare(a.Offset, b.Offset) })
+	slices.SortFunc(blocks, func(a, b block.Handle) int { return cmp.Compare(a.Offset, b.Offset) })
 	sum.Init(r.BlockReader().ChecksumType())
 	return blocks, sum, nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
@@ -174,7 +173,7 @@ func (v *View) Split(n int) ([][]byte, error) {
 			total += t.Size
 		}
 	}
-	cold.Sort(tables, func(a, b pebble.SSTableInfo) int {
+	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int {
 		return bytes.Compare(a.Largest.UserKey, b.Largest.UserKey)
 	})
 	var keys [][]byte

@@ -3,11 +3,11 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 )
 
 const (
@@ -349,7 +349,7 @@ func (v *view) views() (_ []api.View, consistent bool) {
 	for _, side := range sides {
 		out = append(out, *side)
 	}
-	cold.Sort(out, func(a, b api.View) int {
+	slices.SortFunc(out, func(a, b api.View) int {
 		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(*a.Leader, *b.Leader))
 	})
 	if len(silent.Members) > 0 {

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reach"
@@ -194,7 +194,7 @@ func (c *Cluster) Faults(ctx context.Context) api.Faults {
 		out.Acked = append(out.Acked, r.Member.Name)
 		out.Faults = append(out.Faults, r.Local.Faults...)
 	}
-	cold.SortStable(out.Faults, func(a, b api.Fault) int {
+	slices.SortStableFunc(out.Faults, func(a, b api.Fault) int {
 		return cmp.Or(cmp.Compare(a.LeftMS, b.LeftMS), cmp.Compare(a.ID, b.ID))
 	})
 	return out

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -46,7 +45,7 @@ func (c *Cluster) History(ctx context.Context, ownPart bool) api.History {
 // merge puts what several members saw in the order of their times, each fact once.
 func merge(responses ...[]api.Event) []api.Event {
 	all := slices.Concat(responses...)
-	cold.SortStable(all, func(a, b api.Event) int {
+	slices.SortStableFunc(all, func(a, b api.Event) int {
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Member, b.Member))
 	})
 	seen := map[string]bool{}

@@ -1,12 +1,12 @@
 package wal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"sort"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -155,7 +155,7 @@ func segmentNames(fs vfs.FS, dir string) ([]segmentName, error) {
 			names = append(names, segmentName{id, name})
 		}
 	}
-	sort.Slice(names, func(i, j int) bool { return names[i].id < names[j].id })
+	slices.SortFunc(names, func(a, b segmentName) int { return cmp.Compare(a.id, b.id) })
 	return names, nil
 }
 

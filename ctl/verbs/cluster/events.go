@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -231,7 +230,7 @@ func (o *eventsOptions) read(ctx context.Context, c *client.Client, places []cli
 // cut orders the events by their times, merges those about the same fact, and keeps as many as requested: the first
 // ones after --after, otherwise the newest.
 func (o *eventsOptions) cut(events []api.Event, now time.Time) []seenEvent {
-	sort.SliceStable(events, func(i, j int) bool { return events[i].At.Before(events[j].At) })
+	slices.SortStableFunc(events, func(a, b api.Event) int { return a.At.Compare(b.At) })
 	var all []seenEvent
 	at := map[string]int{} // by fact
 	for _, e := range events {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -181,7 +180,7 @@ func newestLines(lines []traffic.Line, bytes int) []traffic.Line {
 // recording returns the evidence as a recording with one sample. What no tab shows becomes an attachment.
 func (e evidence) recording() tui.Recording {
 	events := e.Sample.Events
-	sort.SliceStable(events, func(i, j int) bool { return events[i].At.Before(events[j].At) })
+	slices.SortStableFunc(events, func(a, b api.Event) int { return a.At.Compare(b.At) })
 	var logs []string
 	for _, l := range e.Logs {
 		logs = append(logs, fmt.Sprintf("%s %s %-5s %s", l.Time.UTC().Format("2006-01-02T15:04:05.000Z"), l.Member, l.Level, l.Text()))

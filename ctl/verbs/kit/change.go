@@ -225,7 +225,7 @@ func (c Change[T]) begin(ctx, deadline context.Context, members Cluster) (api.Op
 
 // ask sends the request and waits for the response. Meanwhile it notes that it is waiting.
 func (c Change[T]) ask(ctx, deadline context.Context, members Cluster) (T, client.Source, error) {
-	quiet := noteSilence(ctx, members, c.Operation, c.Timeout, c.Note)
+	quiet := c.noteSilence(ctx, members)
 	done, source, err := c.Do(deadline)
 	quiet()
 	lost, ok := errors.AsType[*client.LostError](err)
@@ -245,7 +245,7 @@ func (c Change[T]) ask(ctx, deadline context.Context, members Cluster) (T, clien
 const silentFor = 5 * time.Second
 
 // noteSilence writes a note at intervals while a response is missing, until quiet is called. The health can be the reason.
-func noteSilence(ctx context.Context, members Cluster, operation string, timeout time.Duration, write func(string)) (quiet func()) {
+func (c Change[T]) noteSilence(ctx context.Context, members Cluster) (quiet func()) {
 	start := time.Now()
 	ctx, stop := context.WithCancel(ctx)
 	var noting sync.WaitGroup
@@ -257,12 +257,12 @@ func noteSilence(ctx context.Context, members Cluster, operation string, timeout
 			case <-ctx.Done():
 				return
 			case <-again.C:
-				note := fmt.Sprintf("no response after %s of at most %s; operation %s", time.Since(start).Round(time.Second), timeout, operation)
+				note := fmt.Sprintf("no response after %s of at most %s; operation %s", time.Since(start).Round(time.Second), c.Timeout, c.Operation)
 				if s := ReadHealth(ctx, members); s != nil {
 					note += "; " + HealthLine(*s)
 				}
 				if ctx.Err() == nil {
-					write(note)
+					c.Note(note)
 				}
 			}
 		}

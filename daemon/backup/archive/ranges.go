@@ -3,7 +3,6 @@ package archive
 import (
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -114,7 +113,7 @@ func Ranges(backups []backup.Backup, segments []Segment) []Range {
 			each = append(each, p.Range)
 		}
 	}
-	sort.Slice(each, func(i, j int) bool { return each[i].From.Before(each[j].From) })
+	slices.SortFunc(each, func(a, b Range) int { return a.From.Compare(b.From) })
 	var all []Range
 	for _, r := range each {
 		i := slices.IndexFunc(all, func(o Range) bool {
@@ -129,7 +128,7 @@ func Ranges(backups []backup.Backup, segments []Segment) []Range {
 			all[i].To = r.To
 		}
 	}
-	sort.SliceStable(all, func(i, j int) bool { return all[i].To.After(all[j].To) })
+	slices.SortStableFunc(all, func(a, b Range) int { return b.To.Compare(a.To) })
 	return all
 }
 

@@ -15,7 +15,6 @@ import (
 	"io/fs"
 	"regexp"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -102,7 +101,7 @@ func list(ctx context.Context, from backup.Store) ([]Segment, error) {
 			all = append(all, s)
 		}
 	}
-	sort.Slice(all, func(i, j int) bool { return compare(all[i], all[j]) < 0 })
+	slices.SortFunc(all, compare)
 	return all, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/tidaldb/tidal/daemon/backup"
 )
@@ -129,7 +128,7 @@ func missing(backups []backup.Backup, segments []Segment) (all []gap) {
 
 func (g gap) damage(backups []backup.Backup, segments []Segment) Damage {
 	filled := append(slices.Clone(segments), Segment{History: g.History, After: g.After, Last: g.Last})
-	sort.Slice(filled, func(i, j int) bool { return compare(filled[i], filled[j]) < 0 })
+	slices.SortFunc(filled, compare)
 	return Damage{
 		backup.DamagedError{
 			Name:   fmt.Sprintf("%s/%s/%020d-%020d-*", directory, g.History, g.After, g.Last),

@@ -8,7 +8,6 @@ package round
 
 import (
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -85,7 +84,7 @@ func Merge(previous Round, members []string, reports []Report, now time.Time) Ro
 	if complete {
 		next.LagAt = new(now.UTC())
 	}
-	sort.Slice(current, func(i, j int) bool { return current[i].Member < current[j].Member })
+	slices.SortFunc(current, func(a, b Report) int { return strings.Compare(a.Member, b.Member) })
 	// The member that has applied the most knows which feeds there are, and their checkpoints.
 	newest := current[0]
 	for _, r := range current {

@@ -2,12 +2,12 @@ package vitals
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/cold"
 )
 
 // The bounds of a requestTable, which takes about 6 MB if every period is full.
@@ -141,7 +141,7 @@ func (r *Recorder) Failing() (rows []api.RequestRow, succeeded uint64) {
 			rows = append(rows, row)
 		}
 	}
-	cold.Sort(rows, func(a, b api.RequestRow) int {
+	slices.SortFunc(rows, func(a, b api.RequestRow) int {
 		return cmp.Or(b.Status/100-a.Status/100, cmp.Compare(b.Count, a.Count))
 	})
 	return rows[:min(len(rows), mostFailing)], succeeded

@@ -7,12 +7,12 @@ package follow
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
-	"sort"
 	"syscall"
 	"time"
 
@@ -294,7 +294,7 @@ func (f *follower) relist(ctx context.Context) error {
 func usable(ctx context.Context, s backup.Store, all []backup.Backup, history string) (backup.Backup, error) {
 	// The order is that of the log, because the clocks of those who save may differ.
 	all = slices.Clone(all)
-	sort.SliceStable(all, func(i, j int) bool { return all[i].Index > all[j].Index })
+	slices.SortStableFunc(all, func(a, b backup.Backup) int { return cmp.Compare(b.Index, a.Index) })
 	for _, b := range all {
 		if b.History != history || b.Until.IsZero() {
 			continue
