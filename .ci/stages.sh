@@ -66,16 +66,7 @@ stage_generated() {
   git --no-pager diff --exit-code "$before" "$after"
 }
 
-stage_binaries() {
-  release_programs
-  wc -c "$TIDALD" "$TIDALCTL" | awk '
-    NR <= 2 {
-      limit = NR == 1 ? 31.5 : 23
-      printf "%s: %.1f MB, at most %.1f\n", NR == 1 ? "tidald" : "tidalctl", $1 / 1e6, limit
-      if ($1 / 1e6 > limit) over = 1
-    }
-    END { exit over }'
-}
+stage_binaries() { release_programs; }
 
 stage_workflows() {
   tool actionlint

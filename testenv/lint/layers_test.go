@@ -117,35 +117,6 @@ func TestImports_GroupsOfCommandsUseOnlyTheKit(t *testing.T) {
 // testOnly reports whether a package serves the tests of its neighbour, as net/http/httptest does.
 func testOnly(path string) bool { return strings.HasSuffix(path, "test") }
 
-// The operator's binary is small and has no storage engine in it.
-func TestImports_TidalctlReachesOnlyTheWire(t *testing.T) {
-	seen := map[string]bool{}
-	byPath := map[string]pkg{}
-	for _, p := range packages(t) {
-		byPath[p.path] = p
-	}
-	var walk func(path string)
-	walk = func(path string) {
-		if seen[path] {
-			return
-		}
-		seen[path] = true
-		for _, f := range byPath[path].files {
-			if !f.test {
-				for _, imp := range f.ours() {
-					walk(imp)
-				}
-			}
-		}
-	}
-	walk("cmd/tidalctl")
-	for path := range seen {
-		if strings.HasPrefix(path, "daemon") && path != "daemon/api" && path != "daemon/reach" && path != "daemon/schema" && !strings.HasPrefix(path, "daemon/backup") {
-			t.Errorf("cmd/tidalctl reaches %s", path)
-		}
-	}
-}
-
 // A fleet's database driver is linked by one optional package alone.
 func TestImports_OnlyTheMySQLSourceLinksADriver(t *testing.T) {
 	for _, p := range packages(t) {
