@@ -1,7 +1,6 @@
 package backuplog
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -10,11 +9,12 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 const (
-	// keyPeriod is the least time for which a cluster keeps an idempotency key.
-	keyPeriod = 12 * time.Hour
 	// maxRemembered bounds each generation of remembered requests. A repetition of a forgotten request is counted again.
 	maxRemembered = 1 << 16
 	floatBytes    = 4
@@ -41,18 +41,18 @@ type subject struct{ collection, kind string }
 
 // write is the state of the current write.
 type write struct {
-	void     bool   // It has no effect.
-	part     []byte // the fields of its first record, if that is a part of a source
-	recalled bool   // Its key and its part have been looked up.
+	void     bool          // It has no effect.
+	part     *command.Part // its first record, if that is a part of a source
+	recalled bool          // Its key and its part have been looked up.
 }
 
 // collection is what the log has revealed about a collection.
 type collection struct {
 	absent     bool
-	settings   *settings // the last ones that were probably applied; nil: unknown
-	declared   *Change   // the change that set them
-	refused    *settings // those of the last request, if it was probably refused
-	changed    uint64    // the last entry that surely changed the settings
+	settings   *entity.Schema // the last ones that were probably applied; nil: unknown
+	declared   *Change        // the change that set them
+	refused    *entity.Schema // those of the last request, if it was probably refused
+	changed    uint64         // the last entry that surely changed the settings
 	hasSignals bool
 }
 
@@ -63,129 +63,184 @@ func newFinder(o Options, history string, found func(*Change)) *finder {
 	}
 }
 
-// add examines the next entry. After an error, which is one of readRecords, the finder can go on with the next one.
+// add examines the next entry. After an error, which is one of command.Decode, the finder can go on with the next one.
 func (f *finder) add(e archive.Entry) error {
 	if e.Type != 0 {
 		return nil
 	}
 	if stamp, doubt, ok := e.Stamp(); ok {
-		inDoubt := doubt != archive.Exact
+		inDoubt := doubt != ident.Exact
 		f.entry.timeSeparates = !inDoubt && !f.entry.TimeInDoubt && f.entry.Index > 0 && stamp.After(f.entry.Time)
 		f.entry.Index, f.entry.LastIndex, f.entry.Time, f.entry.LastTime, f.entry.TimeInDoubt = e.Index, e.Index, stamp, stamp, inDoubt
 	}
-	err := readRecords(e.Data, f.record)
+
+	entry, err := command.Decode(e.Data)
+	if err != nil {
+		clear(f.collections) // The entry may have changed any of them.
+		return err
+	}
+	for records, ok := entry.Writes.Next(); ok; records, ok = entry.Writes.Next() {
+		f.write = write{}
+		for records.Next() {
+			f.record(&records)
+		}
+	}
+
 	f.addDeletions()
 	if f.entry.Time.Sub(f.expired) > f.Pause {
 		f.expired = f.entry.Time
 		f.endBursts(func(b *burst) bool { return b.idle(f.entry.Time, f.Options) })
 	}
-	if err != nil { // The rest of the entry may have changed any collection.
-		clear(f.collections)
-	}
-	return err
+	return nil
 }
 
 // finish reports the bursts that are still open.
 func (f *finder) finish() { f.endBursts(func(*burst) bool { return true }) }
 
-func (f *finder) record(r *record) {
-	if r.first {
-		f.write = write{}
-	}
-	if f.seen != nil && len(r.collection) > 0 && !f.seen[string(r.collection)] && len(f.seen) < maxSeen {
-		f.seen[string(r.collection)] = true
-	}
-	c := f.collections[string(r.collection)]
-	switch r.kind {
-	case recordPart:
-		f.write.part, f.write.void = r.fields, c != nil && c.absent
-	case recordSourceForget:
+// record examines the current record of r.
+func (f *finder) record(r *command.Records) {
+	switch r.Kind() {
+	case command.RecordPart:
+		part := r.Part()
+		c := f.visit(part.Collection)
+		f.write.part = &part
+		f.write.void = c != nil && c.absent
+	case command.RecordSourceForget:
+		f.visit(r.SourceForget().Collection)
 		f.parts = requests{}
-	case recordSignal:
-		if c != nil && c.settings != nil && !c.hasSignals {
-			_, c.hasSignals = c.settings.weights[string(r.detail)]
+	case command.RecordSignal:
+		signal := r.Signal()
+		if c := f.visit(signal.Collection); c != nil && c.settings != nil && !c.hasSignals {
+			_, c.hasSignals = c.settings.Type(signal.Type)
 		}
-	case recordEmbedding:
-		if c != nil && c.settings != nil && c.settings.dimension == 0 {
-			c.settings.dimension = uint64(len(r.detail) / floatBytes)
+	case command.RecordEmbedding:
+		embedding := r.Embedding()
+		if c := f.visit(embedding.Collection); c != nil && c.settings != nil && c.settings.Dimension == 0 {
+			c.settings.Dimension = len(embedding.Vector) / floatBytes
 		}
-	case recordDelete, recordDeleteUser, recordDeleteCollection, recordCollection, recordSharded, recordAmend:
-		creates := r.kind == recordCollection || r.kind == recordSharded
-		if !f.repeated(r) && f.selects(r.collection) && (c == nil || !c.absent || creates) {
-			f.apply(r, string(r.collection))
+	case command.RecordDelete:
+		if name := r.Delete().Collection; f.lists(r, name) {
+			f.deleted[subject{name, ItemsDeleted}]++
 		}
+	case command.RecordDeleteUser:
+		if name := r.DeleteUser().Collection; f.lists(r, name) {
+			f.deleted[subject{name, UsersDeleted}]++
+		}
+	case command.RecordDeleteCollection:
+		if name := r.DeleteCollection().Name; f.lists(r, name) {
+			f.deleteCollection(strings.Clone(name))
+		}
+	case command.RecordCollection, command.RecordSharded:
+		if declared := r.Collection(); f.lists(r, declared.Name) {
+			f.declare(r.Kind(), command.Amend{Collection: declared})
+		}
+	case command.RecordAmend:
+		if amend := r.Amend(); f.lists(r, amend.Collection.Name) {
+			f.declare(r.Kind(), amend)
+		}
+	case command.RecordCentres:
+		f.visit(r.Centres().Collection)
+	default:
+		name, _ := r.Subject()
+		f.visit(name)
 	}
+}
+
+// visit notes that the log names a collection, and returns what it has revealed about it, or nil.
+func (f *finder) visit(name string) *collection {
+	if f.seen != nil && name != "" && !f.seen[name] && len(f.seen) < maxSeen {
+		f.seen[strings.Clone(name)] = true
+	}
+	return f.collections[name]
+}
+
+// lists reports whether the current record of r, which changes the collection called name, is selected and may have an effect.
+func (f *finder) lists(r *command.Records, name string) bool {
+	c := f.visit(name)
+	mayExist := c == nil || !c.absent
+	creates := r.Kind() == command.RecordCollection || r.Kind() == command.RecordSharded
+	return !f.repeated(r) && f.selects(name) && (mayExist || creates)
 }
 
 // selects reports whether the changes of a collection are listed. Members keep their own data in reserved collections.
-func (f *finder) selects(name []byte) bool {
+func (f *finder) selects(name string) bool {
 	if f.Collection != "" {
-		return string(name) == f.Collection
+		return name == f.Collection
 	}
-	return !bytes.HasPrefix(name, []byte(api.ReservedPrefix))
+	return !strings.HasPrefix(name, api.ReservedPrefix)
 }
 
-// repeated reports whether a record has no effect because it, or its write, was sent before.
-func (f *finder) repeated(r *record) bool {
+// repeated reports whether the current record of r has no effect because it, or its write, was sent before.
+func (f *finder) repeated(r *command.Records) bool {
+	writeKey, writeKeyed := r.WriteKey()
 	if !f.write.recalled && !f.write.void {
 		f.write.recalled = true
-		f.write.void = f.keys.repeat(r.writeKey, f.entry.Time) || f.parts.repeat(f.write.part, f.entry.Time)
+		f.write.void = writeKeyed && f.keys.repeat(writeKey.Hash[:], f.entry.Time)
+		if !f.write.void && f.write.part != nil {
+			f.write.void = f.parts.repeat(f.write.part.Write(&command.Builder{}), f.entry.Time)
+		}
 	}
-	return f.write.void || !bytes.Equal(r.key, r.writeKey) && f.keys.repeat(r.key, f.entry.Time)
+	if f.write.void {
+		return true
+	}
+
+	key, keyed := r.Key()
+	sharesKey := writeKeyed && key.Hash == writeKey.Hash
+	return keyed && !sharesKey && f.keys.repeat(key.Hash[:], f.entry.Time)
 }
 
-func (f *finder) apply(r *record, name string) {
-	switch r.kind {
-	case recordDelete:
-		f.deleted[subject{name, ItemsDeleted}]++
-	case recordDeleteUser:
-		f.deleted[subject{name, UsersDeleted}]++
-	case recordDeleteCollection:
-		// Later deletions are in another collection of the same name.
-		f.addDeletions()
-		f.endBurst(subject{name, ItemsDeleted})
-		f.endBurst(subject{name, UsersDeleted})
-		f.parts = requests{}
-		f.collections[name] = &collection{absent: name != defaultCollection, changed: f.entry.Index}
-		f.found(f.change(CollectionDeleted, name, Done))
-	default:
-		f.declare(r, name)
-	}
+func (f *finder) deleteCollection(name string) {
+	// Later deletions are in another collection of the same name.
+	f.addDeletions()
+	f.endBurst(subject{name, ItemsDeleted})
+	f.endBurst(subject{name, UsersDeleted})
+
+	f.parts = requests{}
+	f.collections[name] = &collection{absent: name != command.DefaultCollection, changed: f.entry.Index}
+	f.found(f.change(CollectionDeleted, name, Done))
 }
 
 func (f *finder) change(kind, collection, result string) *Change {
 	c := f.entry
-	c.Kind, c.Collection, c.Result = kind, collection, result
+	c.Kind = kind
+	c.Collection = strings.Clone(collection) // A decoded name would keep its whole entry in memory.
+	c.Result = result
 	return &c
 }
 
 // declare examines a declaration or an amendment. The version in an amendment is the index of the last change that the leader had
 // applied, which is the only evidence of a result that the log has.
-func (f *finder) declare(r *record, name string) {
+func (f *finder) declare(kind command.RecordKind, r command.Amend) {
+	want, err := normalized(r.Collection.Schema)
+	if err != nil {
+		return // A request that surely had no effect is not a change.
+	}
+
+	name := strings.Clone(r.Collection.Name)
 	c := f.collections[name]
 	if c == nil {
 		c = &collection{}
 		f.collections[name] = c
 	}
-	if r.version != 0 && r.version < c.changed {
+	if r.Version != 0 && r.Version < c.changed {
 		return
 	}
-	change, want := f.change(SettingsDeclared, name, Requested), r.settings
+	change := f.change(SettingsDeclared, name, Requested)
 	if c.settings != nil {
-		confirmed := r.version == c.declared.Index
+		confirmed := r.Version == c.declared.Index
 		if confirmed {
-			c.declared.Result, c.changed = Done, r.version
+			c.declared.Result, c.changed = Done, r.Version
 		}
-		change.Settings = c.settings.differences(want)
+		change.Settings = differences(c.settings, want)
 		switch {
 		case len(change.Settings) > 0:
 			change.Kind = SettingsChanged
-		case confirmed || r.kind != recordAmend:
+		case confirmed || kind != command.RecordAmend:
 			return
 		}
 		// An amendment of another version shows that the collection may not have c.settings.
-		if (confirmed || r.version == 0) && c.settings.refuses(want, c.hasSignals && !r.reweigh) {
-			if c.refused == nil || len(c.refused.differences(want)) > 0 {
+		if (confirmed || r.Version == 0) && refuses(c.settings, want, c.hasSignals && !r.Reweigh) {
+			if c.refused == nil || len(differences(c.refused, want)) > 0 {
 				change.Result, c.refused = ProbablyRefused, want
 				f.found(change)
 			}
@@ -194,8 +249,8 @@ func (f *finder) declare(r *record, name string) {
 		if confirmed && !slices.ContainsFunc(change.Settings, func(s string) bool { return slices.Contains(restricted, s) }) {
 			change.Result, c.changed = Done, change.Index
 		}
-		if want.dimension == 0 {
-			want.dimension = c.settings.dimension
+		if want.Dimension == 0 {
+			want.Dimension = c.settings.Dimension
 		}
 	}
 	c.absent, c.settings, c.declared, c.refused = false, want, change, nil
@@ -251,13 +306,10 @@ func sorted[V any](m map[subject]V) []subject {
 // requests remembers when recent requests were first seen, in two generations.
 type requests struct{ young, old map[string]time.Time }
 
-// repeat reports whether the request with this identity was seen within keyPeriod, and otherwise remembers it. nil is no identity.
+// repeat reports whether the request with this identity was seen within entity.KeyPeriod, and otherwise remembers it.
 func (r *requests) repeat(identity []byte, now time.Time) bool {
-	if identity == nil {
-		return false
-	}
 	for _, generation := range []map[string]time.Time{r.young, r.old} {
-		if first, ok := generation[string(identity)]; ok && now.Sub(first) <= keyPeriod {
+		if first, ok := generation[string(identity)]; ok && now.Sub(first) <= entity.KeyPeriod {
 			return true
 		}
 	}

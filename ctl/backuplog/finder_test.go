@@ -106,6 +106,15 @@ func TestFinder(t *testing.T) {
 	}
 }
 
+func TestFinder_ConsidersEveryKind(t *testing.T) {
+	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindPlacement), command.ScopeRecord: uint8(command.RecordExactTotals)}
+	for _, k := range command.Kinds() {
+		if k.Number > considered[k.Scope] {
+			t.Errorf("the %s %s is new: add it to the finder if it deletes data or changes settings, and then to this test", k.Scope, k.Name)
+		}
+	}
+}
+
 // Each large deletion is in one row, which begins before it, and not long before it, although clients delete all the time.
 func TestFinder_SeparatesLargeDeletionsFromRoutineOnes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -9,6 +9,7 @@
 // replica must stop applying entries until the binary is upgraded. Bytes that violate the format are a
 // *MalformedError: no version writes them.
 //
-// Callers: record, feed, events, outbox and member encode writes; replica combines writes into one entry; apply, change
-// and the observers of applied entries decode. README.md has the table of kinds; a test compares it with the code.
+// Callers: record, feed, events, outbox and member encode writes; replica combines writes into one entry; apply, change,
+// the observers of applied entries and ctl/backuplog decode.
+// README.md has the table of kinds; a test compares it with the code.
 package command

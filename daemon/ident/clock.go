@@ -34,6 +34,9 @@ const (
 	MayDiffer  Doubt = 1 << 15
 )
 
+// Doubt returns the greatest doubt that s has.
+func (s Stamp) Doubt() Doubt { return min(Doubt(s)&(MayBeLater|MayDiffer), MayDiffer) }
+
 // InDoubt reports whether s has a Doubt other than Exact.
 func (s Stamp) InDoubt() bool { return Doubt(s) >= MayBeLater }
 

@@ -119,8 +119,7 @@ func (s *source) copyOf(target archive.Target) (*restore.Backup, error) {
 	return restore.OpenIn(ctx, to, target)
 }
 
-// Package archive reads stamps by itself, because tidalctl does not link the commands.
-func TestStamp_IsThatOfTheCommand(t *testing.T) {
+func TestStamp_HasTheTimeAndTheGreatestDoubt(t *testing.T) {
 	t.Parallel()
 	var clock ident.Clock
 	for i, doubt := range []ident.Doubt{ident.Exact, ident.MayBeLater, ident.MayDiffer, ident.MayBeLater | ident.MayDiffer} {
@@ -128,7 +127,7 @@ func TestStamp_IsThatOfTheCommand(t *testing.T) {
 		clock.Next(at) // the counter is not 0
 		stamp := clock.NextInDoubt(at, doubt)
 		got, how, ok := archive.Entry{Data: command.EncodeWrites(stamp, nil)}.Stamp()
-		if !ok || !got.Equal(at) || ident.Doubt(how) != min(doubt, ident.MayDiffer) || stamp.InDoubt() != (doubt != ident.Exact) {
+		if !ok || !got.Equal(at) || how != min(doubt, ident.MayDiffer) || stamp.InDoubt() != (doubt != ident.Exact) {
 			t.Errorf("the stamp %v with the doubt %d is read as %v, %d, %t", stamp, doubt, got, how, ok)
 		}
 	}

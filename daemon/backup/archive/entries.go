@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // A segment, and the file with the log entries of a backup, little-endian. The store has its checksum.
@@ -23,31 +26,20 @@ const (
 	entriesName = "entries-%d-%d"
 )
 
-// Entry is an entry of the log. Package raftpb has the same, but tidalctl does not link it.
+// Entry is an entry of the log, as a segment stores it.
 type Entry struct {
 	Term, Index uint64
 	Type        byte // 0: a command, see package command
 	Data        []byte
 }
 
-// Doubt says how the time of a write may differ from its stamp. The values are those of ident.Doubt.
-type Doubt uint16
-
-// The doubts, by rising size.
-const (
-	Exact      Doubt = 0
-	MayBeLater Doubt = 1 << 14
-	MayDiffer  Doubt = 1 << 15
-)
-
-// Stamp returns the time that the leader gave the writes of e, as command.StampOf does; false: e has no writes.
-func (e Entry) Stamp() (time.Time, Doubt, bool) {
-	const writes = "\x01\x01" // the kind of the command, and its version
-	if e.Type != 0 || len(e.Data) < len(writes)+8 || string(e.Data[:len(writes)]) != writes {
-		return time.Time{}, Exact, false
+// Stamp returns the time that the leader gave the writes of e; false: e has no writes.
+func (e Entry) Stamp() (time.Time, ident.Doubt, bool) {
+	stamp, ok := command.StampOf(e.Data)
+	if e.Type != 0 || !ok {
+		return time.Time{}, ident.Exact, false
 	}
-	stamp := binary.LittleEndian.Uint64(e.Data[len(writes):])
-	return time.UnixMilli(int64(stamp >> 16)).UTC(), min(Doubt(stamp)&(MayBeLater|MayDiffer), MayDiffer), true
+	return time.UnixMilli(stamp.Millis()).UTC(), stamp.Doubt(), true
 }
 
 // Entries is the file with the committed log entries in (After, Last].

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Resolved is a Location whose log was read up to the target.
@@ -85,11 +86,11 @@ func (l *LogReader) indexAt(ctx context.Context, moment time.Time, end uint64) (
 			switch {
 			case !ok:
 			case stamp.After(moment):
-				if how == MayDiffer {
+				if how == ident.MayDiffer {
 					doubt.Through = e.Index
 				}
 				return errLater
-			case how == Exact:
+			case how == ident.Exact:
 				upto, doubt.Before, doubt.Through = e.Index, e.Index, e.Index
 			default:
 				upto, doubt.Through = e.Index, e.Index
