@@ -113,7 +113,7 @@ func TestCommand_GetsTextAsItIs(t *testing.T) {
 	changes[0].Attrs = json.RawMessage(`{"t":"<\\\n$(x)é>"}`)
 	must(t, script(t, CommandOptions{}, `cat >"$1"`, file).send(t.Context(), changes))
 	got, err := os.ReadFile(file)
-	if want := `{"id":"h-1-0","kind":"item","item":"i1","attrs":{"t":"<\\\n$(x)é>"}}` + "\n"; err != nil || string(got) != want {
+	if want := `{"id":"7f3a91c2-1-0","kind":"item","item":"i1","attrs":{"t":"<\\\n$(x)é>"}}` + "\n"; err != nil || string(got) != want {
 		t.Errorf("%q (%v), want %q", got, err, want)
 	}
 }

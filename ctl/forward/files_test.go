@@ -129,7 +129,7 @@ func TestFiles_HaveEachChangeOnceAfterAKill(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
 	s.forward(span(1, 0, 2))
-	s.put(partialFile, someChanges(2), `{"id":"h-3-0","ki`)
+	s.put(partialFile, someChanges(2), `{"id":"7f3a91c2-3-0","ki`)
 	s.forward(span(1, 0, 1), span(1, 1, 4))
 	s.want("partial: i1 i2 i3 i4")
 }
@@ -175,7 +175,7 @@ func TestFiles_CompleteAnInterruptedFinish(t *testing.T) {
 		s := newShelf(t)
 		s.forward(span(1, 0, 2))
 		d := &directory{path: s.dir}
-		must(t, d.save(dirState{Feed: "f", Next: 2, Finishing: true, Last: "h-2-0", Epoch: 1}))
+		must(t, d.save(dirState{Feed: "f", Next: 2, Finishing: true, Last: "7f3a91c2-2-0", Epoch: 1}))
 		if step >= 1 {
 			must(t, os.Rename(d.file(partialFile), d.numbered(1)))
 		}
@@ -191,8 +191,8 @@ func TestFiles_FollowARewind(t *testing.T) {
 	t.Parallel()
 	running := span(2, 1, 3)
 	running.Rewound = true
-	snapshot := client.Batch{Epoch: 2, After: "h-9@01", Changes: []api.Change{{ID: "h-9@0a", Item: "i2"}, {ID: "h-9@0b", Item: "i3"}}}
-	recovered := client.Batch{Epoch: 1, After: "g-0", Changes: []api.Change{{ID: "g-1-0", Item: "i2"}, {ID: "g-2-0", Item: "i3"}}}
+	snapshot := client.Batch{Epoch: 2, After: "7f3a91c2-9@01", Changes: []api.Change{{ID: "7f3a91c2-9@0a", Item: "i2"}, {ID: "7f3a91c2-9@0b", Item: "i3"}}}
+	recovered := client.Batch{Epoch: 1, After: "0b5e44d1-0", Changes: []api.Change{{ID: "0b5e44d1-1-0", Item: "i2"}, {ID: "0b5e44d1-2-0", Item: "i3"}}}
 	for name, tc := range map[string]struct {
 		runs [][]client.Batch
 		want string
@@ -264,7 +264,7 @@ func TestFiles_OfAnEarlierReleaseContinue(t *testing.T) {
 	s.want("7: i1 i2; 8: i3 i4")
 
 	other := newShelf(t) // Nothing says which feed has written such files, so their last line must not hide changes.
-	other.put(partialFile, []api.Change{{ID: "h-9-0", Item: "x"}}, "")
+	other.put(partialFile, []api.Change{{ID: "7f3a91c2-9-0", Item: "x"}}, "")
 	other.forward(span(1, 0, 1))
 	other.forward(span(1, 0, 2))
 	other.want("partial: x i1 i2")
@@ -272,7 +272,7 @@ func TestFiles_OfAnEarlierReleaseContinue(t *testing.T) {
 
 func TestPositions_AreOrderedAsInAFeed(t *testing.T) {
 	t.Parallel()
-	ordered := []string{"h-9-2", "h-9-10", "h-9@01", "h-9@0100", "h-9@ff", "h-9", "h-10-0"}
+	ordered := []string{"7f3a91c2-9-2", "7f3a91c2-9-10", "7f3a91c2-9@01", "7f3a91c2-9@0100", "7f3a91c2-9@ff", "7f3a91c2-9", "7f3a91c2-10-0"}
 	for i, a := range ordered {
 		for j, b := range ordered {
 			if reaches(a, b) != (i >= j) {
@@ -280,7 +280,7 @@ func TestPositions_AreOrderedAsInAFeed(t *testing.T) {
 			}
 		}
 	}
-	if slices.ContainsFunc([]string{"", "g-1", "h-x"}, func(id string) bool { return reaches("h-9", id) || reaches(id, "h-0") }) {
+	if slices.ContainsFunc([]string{"", "0b5e44d1-1", "7f3a91c2-x"}, func(id string) bool { return reaches("7f3a91c2-9", id) || reaches(id, "7f3a91c2-0") }) {
 		t.Error("a position of another history, or none, has an order")
 	}
 }

@@ -28,7 +28,7 @@ func (f fed) Follow(_ context.Context, q client.FeedQuery, handle func(client.Ba
 func someChanges(n int) fed {
 	var all fed
 	for i := range n {
-		all = append(all, api.Change{ID: fmt.Sprintf("h-%d-0", i+1), Kind: api.KindItem, Item: fmt.Sprint("i", i+1), Attrs: json.RawMessage(`{"t":"<>"}`)})
+		all = append(all, api.Change{ID: fmt.Sprintf("7f3a91c2-%d-0", i+1), Kind: api.KindItem, Item: fmt.Sprint("i", i+1), Attrs: json.RawMessage(`{"t":"<>"}`)})
 	}
 	return all
 }
@@ -53,4 +53,4 @@ func TestForward_RefusesTargets(t *testing.T) {
 }
 
 // after returns the position after the first n changes of someChanges.
-func after(n int) string { return fmt.Sprint("h-", n) }
+func after(n int) string { return fmt.Sprint("7f3a91c2-", n) }

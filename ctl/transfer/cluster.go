@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 var (
@@ -93,7 +94,7 @@ func (c *Cluster) follow(ctx context.Context, only url.Values, after func() stri
 			case err != nil:
 				return client.Permanent(err)
 			}
-			if len(b.Changes) > 0 || !strings.Contains(b.Position, "@") { // a snapshot that waits for a shard sends empty batches
+			if len(b.Changes) > 0 || position.RowOf(b.Position) == "" { // a snapshot that waits for a shard sends empty batches
 				c.retrier().Progressed()
 			}
 			return nil
@@ -149,7 +150,7 @@ func (c *Cluster) list(ctx context.Context, least uint64) (listing, error) {
 		if row.Schema != nil {
 			l.schemas[row.Collection] = *row.Schema
 		}
-		l.begin, _, _ = strings.Cut(row.ID, "@")
+		l.begin = position.WithRow(row.ID, "")
 		l.end = row.AsOf
 		return nil
 	})

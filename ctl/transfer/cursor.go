@@ -3,8 +3,9 @@ package transfer
 import (
 	"fmt"
 	"net/url"
-	"strconv"
 	"strings"
+
+	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 // stage says how far the collection of a cursor is.
@@ -52,21 +53,13 @@ func (c cursor) filling(collection string) bool {
 }
 
 // indexOf returns the log index in a position of a change feed; 0 if it has none.
-func indexOf(position string) uint64 {
-	_, rest, _ := strings.Cut(position, "-")
-	rest, _, _ = strings.Cut(rest, "-")
-	index, _ := strconv.ParseUint(rest, 10, 64) // 0 is the result for bad text
-	return index
+func indexOf(id string) uint64 {
+	p, _ := position.Parse(id) // Bad text gives the zero position.
+	return p.Index
 }
 
 // afterEntry returns the position after the log entry with this index, in the history of another position.
-func afterEntry(position string, index uint64) string {
-	history, _, _ := strings.Cut(position, "-")
-	return history + "-" + strconv.FormatUint(index, 10)
-}
-
-// reaches reports whether a position includes all changes of the log entry with this index.
-func reaches(position string, index uint64) bool {
-	at := indexOf(position)
-	return at > index || at == index && strings.Count(position, "-") == 1
+func afterEntry(id string, index uint64) string {
+	p, _ := position.Parse(id) // Members refuse the result for bad text, which has no history.
+	return position.Position{History: p.History, Index: index, Record: position.Whole}.String()
 }

@@ -11,11 +11,11 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 // Restore fills one collection from a cluster that was started with a backup and takes no writes.
@@ -95,12 +95,12 @@ func (r *Restore) check(ctx context.Context, salt string) error {
 	return err
 }
 
-// visit passes the rows after a position in the snapshot to fn; with an empty position, all rows.
-func (r *Restore) visit(ctx context.Context, position string, fn func(api.Change) error) error {
+// visit passes the rows after the row mark of the snapshot to fn; with an empty mark, all rows.
+func (r *Restore) visit(ctx context.Context, mark string, fn func(api.Change) error) error {
 	only, after := selecting(r.from.Collection), api.AfterSnapshot
 	only.Set("include", api.IncludeAll)
-	if position != "" {
-		after = r.log + "@" + position
+	if mark != "" {
+		after = position.WithRow(r.log, mark)
 	}
 	return r.source.snapshot(ctx, only, func() string { return after }, func() uint64 { return 0 }, func(row api.Change) error {
 		after = row.ID
@@ -119,13 +119,13 @@ func (r *Restore) lines(ctx context.Context) iter.Seq2[load.Line, error] {
 		out.SetEscapeHTML(false) // Escapes would count towards the size of an item.
 		wanted := true           // The error does not show it: the end of ctx replaces errAbandoned.
 		err := r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
-			_, position, _ := strings.Cut(row.ID, "@")
+			mark := position.RowOf(row.ID)
 			row.ID, row.AsOf, row.Collection = r.log, 0, r.to.Name // Without as_of, the target applies every line.
 			text.Reset()
 			if err := out.Encode(row); err != nil {
-				return fmt.Errorf("encode the row at %s: %w", position, err)
+				return fmt.Errorf("encode the row at %s: %w", mark, err)
 			}
-			wanted = yield(load.Line{Text: bytes.TrimSuffix(text.Bytes(), []byte("\n")), Cursor: position}, nil)
+			wanted = yield(load.Line{Text: bytes.TrimSuffix(text.Bytes(), []byte("\n")), Cursor: mark}, nil)
 			if !wanted {
 				return errAbandoned
 			}
@@ -242,7 +242,7 @@ func (r *Restore) LaterSignals(ctx context.Context) (count uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	for at := r.to.claim.Began; !reaches(at, end) && err == nil; {
+	for at := r.to.claim.Began; !position.Passed(at, end) && err == nil; {
 		query := url.Values{"kind": {api.KindSignal}, "after": {at}, "limit": {strconv.Itoa(maxPageLimit)}}
 		maps.Copy(query, selecting(r.to.Name))
 		err = c.retry(ctx, func() error {

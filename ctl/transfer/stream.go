@@ -9,12 +9,12 @@ import (
 	"maps"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 const (
@@ -96,7 +96,7 @@ func (s *stream) sendCollection(ctx context.Context) error {
 			return api.AfterSnapshot
 		}
 		// The log from where the snapshot began is not needed any more, and may be gone.
-		return afterEntry(s.at.log, least()) + "@" + s.at.row
+		return position.WithRow(afterEntry(s.at.log, least()), s.at.row)
 	}
 	return s.snapshot(ctx, only, after, least, func(row api.Change) error {
 		if err := s.catchUp(ctx, row.AsOf); err != nil {
@@ -120,7 +120,7 @@ func (s *stream) sendCollection(ctx context.Context) error {
 		case !filling:
 			return fmt.Errorf("the snapshot of %q has a row before its schema, at %s", name, row.ID)
 		}
-		_, s.at.row, _ = strings.Cut(row.ID, "@")
+		s.at.row = position.RowOf(row.ID)
 		return s.send(row)
 	})
 }
@@ -142,14 +142,14 @@ func relaxed(s api.Schema) api.Schema {
 
 // catchUp sends the changes up to the log entry with this index, and none after it.
 func (s *stream) catchUp(ctx context.Context, index uint64) error {
-	for !reaches(s.at.log, index) {
+	for !position.Passed(s.at.log, index) {
 		switch changes := s.page.Changes; {
 		case len(changes) > 0 && indexOf(changes[0].ID) <= index:
 			s.page.Changes = changes[1:]
 			if err := s.change(ctx, changes[0]); err != nil {
 				return err
 			}
-		case reaches(s.page.Position, index):
+		case position.Passed(s.page.Position, index):
 			s.at.log = afterEntry(s.at.log, index)
 		default:
 			if err := s.readPage(ctx); err != nil {

@@ -1,11 +1,8 @@
 package console
 
 import (
-	"fmt"
-	"strconv"
-	"strings"
-
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 const (
@@ -23,28 +20,21 @@ type tailRead struct {
 // logPlace is a place in the log: within an entry, after so many of its records.
 type logPlace struct{ entry, records uint64 }
 
-// logPlaceOf parses a position of a feed, which is "history-index" or "history-index-record".
-func logPlaceOf(position string) (history string, p logPlace, err error) {
-	history, rest, _ := strings.Cut(position, "-")
-	index, record, within := strings.Cut(rest, "-")
-	p.entry, err = strconv.ParseUint(index, 10, 64)
-	if err == nil && within {
-		p.records, err = strconv.ParseUint(record, 10, 64)
-		p.records++
-	} else {
-		p.entry++
+// logPlaceOf returns the place of a position of a feed.
+func logPlaceOf(id string) (position.History, logPlace, error) {
+	p, err := position.Parse(id)
+	place := logPlace{entry: p.Next()}
+	if p.Record != position.Whole {
+		place.records = p.Record + 1
 	}
-	if err != nil {
-		return "", p, fmt.Errorf("%q is not a position of a feed", position)
-	}
-	return history, p, nil
+	return p.History, place, err
 }
 
-func (p logPlace) position(history string) string {
+func (p logPlace) position(history position.History) string {
 	if p.records == 0 {
-		return fmt.Sprintf("%s-%d", history, p.entry-1)
+		return position.Position{History: history, Index: p.entry - 1, Record: position.Whole}.String()
 	}
-	return fmt.Sprintf("%s-%d-%d", history, p.entry, p.records-1)
+	return position.Position{History: history, Index: p.entry, Record: p.records - 1}.String()
 }
 
 // placeBetween returns a place after early and before late, or early if there is none.

@@ -3,12 +3,11 @@ package data
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -79,19 +78,11 @@ func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 		if f.Checkpoint == nil || f.Lag == nil || *f.Lag == 0 && f.State == api.FeedNormal { // Without a lag it has expired.
 			continue
 		}
-		if !hasPassed(f.Checkpoint.After, index) {
+		if !position.Passed(f.Checkpoint.After, index) {
 			e.hold("feed", f.Name, "all members keep the log until its checkpoint has passed the deletion; it is %s, with a lag of %s", f.State, words.Count(*f.Lag))
 		}
 	}
 	return e
-}
-
-// hasPassed reports whether a position of a change feed, "history-index" or "history-index-record", is after the whole entry at index.
-func hasPassed(position string, index uint64) bool {
-	_, rest, _ := strings.Cut(position, "-")
-	entry, _, within := strings.Cut(rest, "-")
-	at, err := strconv.ParseUint(entry, 10, 64)
-	return err == nil && (at > index || at == index && !within)
 }
 
 // checkFiles adds what keeps files of a member that responds.

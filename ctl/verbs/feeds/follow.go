@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
 func newFeedsFollowCmd(f *kit.Factory) *cobra.Command {
@@ -125,5 +126,5 @@ func isWholeSnapshot(q client.FeedQuery) bool {
 			return false
 		}
 	}
-	return q.Feed == api.DefaultFeed && (q.After == api.AfterSnapshot || strings.Contains(q.After, "@"))
+	return q.Feed == api.DefaultFeed && (q.After == api.AfterSnapshot || position.RowOf(q.After) != "")
 }

@@ -1,14 +1,10 @@
 package feeds
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -102,22 +99,22 @@ func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after strin
 	}
 	if after == api.AfterSnapshot {
 		// A snapshot has the result of the unread changes, but not each signal or deletion. An expired feed has lost them already.
-		if feed.State == api.FeedExpired || strings.Contains(feed.Checkpoint.After, "@") {
+		if feed.State == api.FeedExpired || position.RowOf(feed.Checkpoint.After) != "" {
 			return "", nil
 		}
 		after = feed.Newest
 	}
-	to, err := parseFeedPosition(after)
+	to, err := position.Parse(after)
 	if err != nil {
 		return "", err
 	}
-	from, err := parseFeedPosition(feed.Checkpoint.After)
+	from, err := position.Parse(feed.Checkpoint.After)
 	switch {
-	case err != nil || from.history != to.history:
+	case err != nil || from.History != to.History:
 		return "an unknown number of unread changes, because its checkpoint belongs to another history", nil
-	case from.inSnapshot && to != from:
+	case from.InSnapshot() && to != from:
 		return "the unread part of a snapshot", nil
-	case to.compare(from) <= 0:
+	case to.Compare(from) <= 0:
 		return "", nil
 	}
 	n, all, err := countChanges(ctx, c, feed.FeedSettings, from, to)
@@ -133,53 +130,26 @@ func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after strin
 	return unread, nil
 }
 
-// feedPosition is the id of a line of a feed: "history-index", with "-record" within an entry or "@row" within a snapshot.
-type feedPosition struct {
-	text, history string
-	index, record uint64
-	inSnapshot    bool
-}
-
-func parseFeedPosition(text string) (p feedPosition, err error) {
-	p = feedPosition{text: text, record: math.MaxUint64}
-	text, _, p.inSnapshot = strings.Cut(text, "@")
-	p.history, text, _ = strings.Cut(text, "-")
-	index, record, within := strings.Cut(text, "-")
-	p.index, err = strconv.ParseUint(index, 10, 64)
-	if err == nil && within {
-		p.record, err = strconv.ParseUint(record, 10, 64)
-	}
-	if err != nil {
-		return p, fmt.Errorf("%q is not a position", p.text)
-	}
-	return p, nil
-}
-
-// compare orders two positions of one history by their place in the log.
-func (p feedPosition) compare(o feedPosition) int {
-	return cmp.Or(cmp.Compare(p.index, o.index), cmp.Compare(p.record, o.record))
-}
-
 // countChanges counts the changes that settings select after from, up to to. all is false if time ran out. It reads the
 // default feed, since the feed itself may be paused or wait at a schema change.
-func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettings, from, to feedPosition) (n int, all bool, err error) {
+func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettings, from, to position.Position) (n int, all bool, err error) {
 	only := kit.Selection(settings)
 	only.Set("data", "none")
 	counted, late := errors.New("all changes are counted"), errors.New("the count takes too long")
 	ctx, cancel := context.WithTimeoutCause(ctx, countFor, late)
 	defer cancel()
-	err = c.Follow(ctx, client.FeedQuery{Feed: api.DefaultFeed, After: from.text, Only: only}, func(b client.Batch) error {
+	err = c.Follow(ctx, client.FeedQuery{Feed: api.DefaultFeed, After: from.String(), Only: only}, func(b client.Batch) error {
 		for _, line := range b.Changes {
-			p, err := parseFeedPosition(line.ID)
+			p, err := position.Parse(line.ID)
 			if err != nil {
 				return err
 			}
-			if p.compare(to) <= 0 && (len(settings.Collections) == 0 || slices.Contains(settings.Collections, line.Collection)) {
+			if p.Compare(to) <= 0 && (len(settings.Collections) == 0 || slices.Contains(settings.Collections, line.Collection)) {
 				n++
 			}
 		}
-		p, err := parseFeedPosition(b.Position)
-		if err == nil && p.compare(to) >= 0 {
+		p, err := position.Parse(b.Position)
+		if err == nil && p.Compare(to) >= 0 {
 			return counted
 		}
 		return err

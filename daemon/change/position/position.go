@@ -1,0 +1,117 @@
+// Package position defines the ids of the lines of change feeds, and their order, for members and for consumers.
+package position
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// History names one history of one cluster: 8 hex digits. Positions of different histories cannot be compared.
+type History string
+
+// Position is a place in a change feed: after a record of a log entry, or after the whole entry; or within a snapshot,
+// which stands between the entry at which it began and the next one.
+type Position struct {
+	History History
+	Index   uint64 // of the entry
+	Record  uint64 // number of the change within the entry, see command.Records.Changes; Whole: after the entry
+	Row     string // key in the state of the last row of the snapshot that was sent; empty: not within a snapshot
+}
+
+// BeginSnapshot is the Row of a position before every row.
+const BeginSnapshot = "\x01"
+
+// Whole is the Record of a position after a whole entry.
+const Whole = math.MaxUint64
+
+// Compare orders positions of one history.
+func (p Position) Compare(o Position) int {
+	c := cmp.Or(cmp.Compare(p.Index, o.Index), cmp.Compare(p.Record, o.Record))
+	switch {
+	case c != 0 || p.Row == o.Row:
+		return c
+	case p.Row == "":
+		return 1
+	case o.Row == "":
+		return -1
+	}
+	return cmp.Compare(p.Row, o.Row)
+}
+
+// InSnapshot reports whether p is within a snapshot.
+func (p Position) InSnapshot() bool { return p.Row != "" }
+
+// Next returns the first entry that may contain changes after p.
+func (p Position) Next() uint64 {
+	if p.Record == Whole {
+		return p.Index + 1
+	}
+	return p.Index
+}
+
+// String returns "history-index-record", "history-index" after a whole entry, or "history-index@row" within a snapshot.
+func (p Position) String() string {
+	s := string(p.History) + "-" + strconv.FormatUint(p.Index, 10)
+	if p.Record != Whole {
+		s += "-" + strconv.FormatUint(p.Record, 10)
+	}
+	if p.Row != "" {
+		s += "@" + hex.EncodeToString([]byte(p.Row))
+	}
+	return s
+}
+
+// Parse reads what String returns.
+func Parse(s string) (Position, error) {
+	bad := fmt.Errorf("%q is not a position: expected the id of a line of a feed, like 7f3a91c2-2391-0", s)
+	place, row, _ := strings.Cut(s, "@")
+	parts := strings.Split(place, "-")
+	if len(parts) < 2 || len(parts) > 3 {
+		return Position{}, bad
+	}
+	history, err := strconv.ParseUint(parts[0], 16, 32)
+	if err != nil {
+		return Position{}, bad
+	}
+	p := Position{History: History(fmt.Sprintf("%08x", history)), Record: Whole}
+	if p.Index, err = strconv.ParseUint(parts[1], 10, 64); err != nil || p.Index == math.MaxUint64 {
+		return Position{}, bad
+	}
+	if len(parts) == 3 {
+		if p.Record, err = strconv.ParseUint(parts[2], 10, 64); err != nil {
+			return Position{}, bad
+		}
+	}
+	if b, err := hex.DecodeString(row); err == nil && p.Record == Whole {
+		p.Row = string(b)
+	}
+	if p.String() != s { // another way to write the same position
+		return Position{}, bad
+	}
+	return p, nil
+}
+
+// RowOf returns the row in the id of a line, as the hex digits that String writes. It is empty outside a snapshot.
+func RowOf(id string) string {
+	_, row, _ := strings.Cut(id, "@")
+	return row
+}
+
+// WithRow returns id with another row, which is a result of RowOf. An empty row gives the position after the whole snapshot.
+func WithRow(id, row string) string {
+	place, _, _ := strings.Cut(id, "@")
+	if row == "" {
+		return place
+	}
+	return place + "@" + row
+}
+
+// Passed reports whether id is a position outside a snapshot that includes all changes of the log entry with this index.
+func Passed(id string, index uint64) bool {
+	p, err := Parse(id)
+	return err == nil && !p.InSnapshot() && p.Next() > index
+}
