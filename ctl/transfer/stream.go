@@ -10,11 +10,10 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/zeebo/blake3"
-
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/daemon/entity"
 )
 
 const (
@@ -258,14 +257,18 @@ func (s *stream) sendSalt(ctx context.Context, signal api.Change) error {
 	return s.send(api.Change{Kind: api.KindInteraction, Collection: signal.Collection, Item: signal.Item, Signal: signal.Signal, TS: signal.At, Salt: salt, UserHash: hash})
 }
 
-// userHash returns the hash under which a cluster stores the interactions of a user. It is part of the stored format.
+// userHash returns the hash under which a cluster stores the interactions of a user.
 func userHash(salt, user string) (string, error) {
 	raw, err := hex.DecodeString(salt)
 	if err != nil {
 		return "", fmt.Errorf("read the salt of the source: %w", err)
 	}
-	sum := blake3.Sum256(append(raw, user...))
-	return hex.EncodeToString(sum[:16]), nil
+	if len(raw) != len(entity.Salt{}) {
+		return "", fmt.Errorf("the salt of the source has %d bytes, expected %d", len(raw), len(entity.Salt{}))
+	}
+
+	sum := entity.Salt(raw).User(user)
+	return hex.EncodeToString(sum[:]), nil
 }
 
 // send yields c with the present cursor.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,17 +15,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/tui/words"
 )
-
-// What members accept and assume, for a dry run to show. Package entity has the same values, but would bring the storage engine.
-const (
-	leastHalfLife   = time.Second
-	mostHalfLife    = 100 * 365 * 24 * time.Hour
-	initialHalfLife = 7 * 24 * time.Hour
-)
-
-var attributeTypes = []string{"string", "number", "bool", "strings"}
 
 // collectionSettings are the flags that collections create and collections set share.
 type collectionSettings struct {
@@ -70,8 +61,8 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	if given("half-life") {
 		if d, err := api.ParseDuration(o.halfLife); err != nil {
 			return nil, kit.BadArgument("--half-life: " + err.Error())
-		} else if d < leastHalfLife || d > mostHalfLife {
-			return nil, kit.BadArgument(fmt.Sprintf("--half-life is %s; expected %s to %s", o.halfLife, leastHalfLife, halfLifeText(mostHalfLife.Milliseconds())))
+		} else if d < entity.MinHalfLife || d > entity.MaxHalfLife {
+			return nil, kit.BadArgument(fmt.Sprintf("--half-life is %s; expected %s to %s", o.halfLife, entity.MinHalfLife, halfLifeText(entity.MaxHalfLife.Milliseconds())))
 		}
 		patch["half_life"] = o.halfLife
 	}
@@ -89,7 +80,7 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	}
 	for _, text := range o.attributes {
 		name, value := cutSetting(text)
-		if name == "" || !slices.Contains(attributeTypes, value) {
+		if name == "" || !slices.Contains(kit.NamesOf(entity.AttributeTypes(), entity.AttributeType.String), value) {
 			return nil, kit.BadArgument(fmt.Sprintf("--attribute %q: expected NAME=string, NAME=number, NAME=bool or NAME=strings", text))
 		}
 		within("attributes")[name] = value
@@ -124,14 +115,18 @@ func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error
 	if err != nil {
 		return s, err
 	}
-	s.HalfLife = initialHalfLife.String()
+	initial := entity.DefaultCollection()
+	s.HalfLife = initial.HalfLife.String()
 	d := json.NewDecoder(bytes.NewReader(patch))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&s); err != nil {
 		return s, kit.BadArgument("--settings: " + err.Error())
 	}
 	if s.Signals == nil {
-		s.Signals = map[string]api.SignalType{"view": {Weight: 1}}
+		s.Signals = map[string]api.SignalType{}
+		for _, t := range initial.Types {
+			s.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight}
+		}
 	}
 	if d, err := api.ParseDuration(s.HalfLife); err == nil {
 		s.HalfLife = d.String() // older members do not read days
