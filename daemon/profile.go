@@ -14,8 +14,8 @@ import (
 const maxProfile = time.Minute
 
 // profile serves what `go tool pprof` asks for: /debug/pprof/profile?seconds=N of the processor, and
-// heap, allocs, goroutine, mutex and block by their names. It is net/http/pprof without its pages,
-// which bring a template engine into the binary.
+// heap, allocs, goroutine, mutex and block by their names. Importing net/http/pprof would add its routes to
+// the http.DefaultServeMux of every program that embeds a member, and would not bound the seconds.
 func profile(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
 	if name != "profile" {

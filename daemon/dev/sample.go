@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// movies is 3,200 films, one JSON object a line, packed: a fifth of its size in the binary. 275 have
+// movies is 3,200 films, one JSON object a line, compressed with gzip. 275 have
 // no genre.
 //
 //go:embed sample/movies.ndjson.gz
