@@ -189,7 +189,7 @@ func TestFactory_TokenFile(t *testing.T) {
 		_, err := f.Client(0)
 		return err
 	}
-	for content, want := range map[string]int{"k3y\n": 0, "": 78, "two words": 78, "bin\x00ary": 78} {
+	for content, want := range map[string]int{"k3y\n": 0, "\ufeffk3y\r\n": 0, "\xff\xfek\x003\x00y\x00": 0, "": 78, "two words": 78, "bin\x00ary": 78} {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -210,6 +210,8 @@ func TestFactory_TLS(t *testing.T) {
 	ca := authtest.NewCA(t, dir, "ca")
 	file := func(name string) string { return filepath.Join(dir, name) }
 	ca.Issue(file("cert"), file("key"), time.Hour, "127.0.0.1")
+	ca.Issue(file("windows.cert"), file("windows.key"), time.Hour, "127.0.0.1")
+	authtest.SaveAsPowerShell(t, file("windows.cert"), file("windows.key"))
 	pair, err := tls.LoadX509KeyPair(file("cert"), file("key"))
 	if err != nil {
 		t.Fatal(err)
@@ -241,6 +243,7 @@ func TestFactory_TLS(t *testing.T) {
 		says               string
 	}{
 		{s.URL, ca.File, file("cert"), file("key"), 0, ""},
+		{s.URL, ca.File, file("windows.cert"), file("windows.key"), 0, ""},
 		{s.URL, ca.File, "", "", 7, "tls: it requires a client certificate; set TIDALCTL_CERT_FILE and TIDALCTL_KEY_FILE"},
 		{s.URL, "", file("cert"), file("key"), 7, "set TIDALCTL_CA_FILE, or ca_file of the context, to the file of the cluster's authority"},
 		{"http://" + s.Listener.Addr().String(), "", "", "", 7, "tls: this port expects TLS: use " + s.URL},

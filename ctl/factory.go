@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -207,7 +207,7 @@ func (f *Factory) token() (string, error) {
 	if path == "" {
 		return "", nil
 	}
-	b, err := os.ReadFile(path)
+	b, err := keyfile.Read(path, keyfile.MaxBytes)
 	if err != nil {
 		return "", &ConfigError{f.where(envTokenFile), err}
 	}
@@ -226,7 +226,7 @@ func (f *Factory) tls() (*tls.Config, error) {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
-		b, err := os.ReadFile(ca)
+		b, err := keyfile.Read(ca, keyfile.MaxBytes)
 		if err != nil {
 			return nil, &ConfigError{f.where(envCAFile), err}
 		}
@@ -242,7 +242,7 @@ func (f *Factory) tls() (*tls.Config, error) {
 		return nil, &ConfigError{f.where(envKeyFile), fmt.Errorf("is required with %s", f.where(envCertFile))}
 	case cert != "":
 		load := func() (*tls.Certificate, error) {
-			pair, err := tls.LoadX509KeyPair(cert, key)
+			pair, err := keyfile.ReadPair(cert, key)
 			return &pair, err
 		}
 		if _, err := load(); err != nil {

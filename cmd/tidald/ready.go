@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/reach"
 )
@@ -102,7 +103,7 @@ func askReady(ctx context.Context, c *config.Config, out io.Writer) error {
 		// The certificate is for the advertised host, not for this address. The request has no secret to protect.
 		scheme, transport.TLSClientConfig = "https://", &tls.Config{InsecureSkipVerify: true}
 		if c.TLS.RequireClientCert {
-			own, err := tls.LoadX509KeyPair(c.TLS.CertFile, c.TLS.KeyFile)
+			own, err := keyfile.ReadPair(c.TLS.CertFile, c.TLS.KeyFile)
 			if err != nil {
 				return err
 			}

@@ -10,12 +10,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 const (
@@ -38,39 +39,14 @@ func (s *settingsFile) read() ([]byte, error) {
 	if s.pipe != nil {
 		return s.pipe, nil
 	}
-	file, err := os.Open(s.path)
+	content, err := keyfile.ReadSecret(s.path, maxSettingsBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = file.Close() }()
-	b, err := io.ReadAll(io.LimitReader(file, maxSettingsBytes+1))
-	if err != nil {
-		return nil, err
+	if info, err := os.Stat(s.path); err == nil && !info.Mode().IsRegular() {
+		s.pipe = content
 	}
-	if len(b) > maxSettingsBytes {
-		return nil, fmt.Errorf("%s has more than %d bytes", s.path, maxSettingsBytes)
-	}
-	b = bytes.TrimPrefix(fromUTF16(b), []byte("\ufeff"))
-	if info, err := file.Stat(); err == nil && !info.Mode().IsRegular() {
-		s.pipe = b
-	}
-	return b, nil
-}
-
-// fromUTF16 converts ASCII text that PowerShell has saved as UTF-16. Anything else may be a binary secret, and remains as it is.
-func fromUTF16(b []byte) []byte {
-	rest, ok := bytes.CutPrefix(b, []byte{0xff, 0xfe})
-	if !ok {
-		return b
-	}
-	var text []byte
-	for pair := range slices.Chunk(rest, 2) {
-		if len(pair) < 2 || pair[0] >= utf8.RuneSelf || pair[1] != 0 {
-			return b
-		}
-		text = append(text, pair[0])
-	}
-	return text
+	return content, nil
 }
 
 var (

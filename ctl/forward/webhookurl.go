@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // parseWebhookURL parses the URL of a webhook. Its error does not repeat text, which may be a secret.
@@ -27,10 +29,8 @@ func (w *webhook) loadURL() error {
 		return fmt.Errorf("--url-file: %w", err)
 	}
 	var lines []string
-	for line := range strings.Lines(string(content)) {
-		if line := strings.TrimSpace(line); line != "" && line[0] != '#' {
-			lines = append(lines, line)
-		}
+	for _, line := range keyfile.Lines(content) {
+		lines = append(lines, line)
 	}
 	if len(lines) != 1 || strings.ContainsFunc(lines[0], unicode.IsSpace) {
 		return fmt.Errorf("--url-file: %s must have one URL, without spaces", w.urlFile.path)

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/auth/authtest"
 )
 
 func write(t *testing.T, mode os.FileMode, text string) string {
@@ -69,5 +72,21 @@ func TestReadSecret_Refuses(t *testing.T) {
 		if _, err := ReadPeerKeys(write(t, mode, secret)); err != nil {
 			t.Errorf("mode %04o: %v", mode, err)
 		}
+	}
+}
+
+func TestFiles_AsPowerShellSavesThem(t *testing.T) {
+	dir := t.TempDir()
+	ca := authtest.NewCA(t, dir, "ca")
+	files := TLSFiles{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key"), CA: ca.File, Hosts: []string{"a.example"}}
+	ca.Issue(files.Cert, files.Key, time.Hour, files.Hosts...)
+	password := write(t, 0o600, " pässword \n")
+	authtest.SaveAsPowerShell(t, files.Cert, files.Key, files.CA, password)
+
+	for _, err := range files.Check() {
+		t.Error(err)
+	}
+	if got, err := ReadPassword(password); err != nil || got != " pässword " {
+		t.Errorf("the password is read as %q, %v", got, err)
 	}
 }

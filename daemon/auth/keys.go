@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // Limits of an API key. A key of 16 characters cannot be guessed by trying.
@@ -86,14 +88,10 @@ const maxLineErrors = 5
 // parse adds the keys in the text of a key file. The error lists the wrong lines, and contains nothing of them:
 // any field may be a secret in the wrong place.
 func (k *Keys) parse(text []byte) error {
-	before, n := len(k.all), 0
+	before := len(k.all)
 	var wrong []string
-	for line := range strings.Lines(plainText(text)) {
-		n++
+	for n, line := range keyfile.Lines(text) {
 		fields := strings.Fields(line)
-		if len(fields) == 0 || fields[0][0] == '#' {
-			continue
-		}
 		key, err := parseKey(fields)
 		if err == nil {
 			key.line = n

@@ -1,12 +1,9 @@
 package auth
 
 import (
-	"bytes"
-	"encoding/binary"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf16"
 )
 
 // A line with one field is a key with all roles, so a heading in the key file would be a password that anyone can guess. The
@@ -60,17 +57,4 @@ func isTableRow(line string) bool {
 	}
 	isRole := func(c string) bool { return slices.Contains(Roles(), Role(c)) }
 	return len(cells) >= 3 && (slices.ContainsFunc(cells, isRole) || has("name", "role", "roles") && has("key", "secret", "token"))
-}
-
-// plainText returns a key file as UTF-8 with line feeds, and without byte order marks, which joined files also have in the
-// middle. Windows PowerShell writes UTF-16.
-func plainText(file []byte) string {
-	text := string(file)
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		units := make([]uint16, len(file)/2)
-		if binary.Read(bytes.NewReader(file), order, units) == nil && len(units) > 0 && units[0] == 0xfeff {
-			text = string(utf16.Decode(units))
-		}
-	}
-	return strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(text)
 }

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"strings"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // publishPrefix begins keys for publishing, and the names that they have in requests between members.
@@ -49,7 +51,7 @@ func MayPublish(name string) (pattern string, limited bool) {
 // ReadPassword reads a file that contains only a password.
 func ReadPassword(path string) (string, error) {
 	b, err := readSecret(path, maxSecretBytes)
-	return strings.TrimRight(string(b), "\r\n"), err
+	return strings.TrimRight(string(keyfile.Decode(b)), "\r\n"), err
 }
 
 // ReadAPIKey reads the key that this member shows another cluster. The file contains only the key.
@@ -58,7 +60,7 @@ func ReadAPIKey(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key := strings.TrimSpace(plainText(b))
+	key := strings.TrimSpace(string(keyfile.Text(b)))
 	if err := checkKey(key); err != nil {
 		return "", &FileError{Path: path, Detail: err.Error()}
 	}

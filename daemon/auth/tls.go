@@ -5,10 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // TLSFiles names the files of a member's certificate and of the authorities that it trusts.
@@ -154,7 +155,7 @@ func (f TLSFiles) suitsMembers(m *material) error {
 
 // loadCertificate reads the certificate and its key.
 func (f TLSFiles) loadCertificate(m *material) error {
-	cert, err := os.ReadFile(f.Cert)
+	cert, err := keyfile.Read(f.Cert, keyfile.MaxBytes)
 	if err != nil {
 		err = &FileError{Path: f.Cert, Detail: "read", Err: cause(err)}
 	}
@@ -162,7 +163,7 @@ func (f TLSFiles) loadCertificate(m *material) error {
 	if err := errors.Join(err, keyErr); err != nil {
 		return err
 	}
-	if m.cert, err = tls.X509KeyPair(cert, key); err != nil {
+	if m.cert, err = tls.X509KeyPair(cert, keyfile.Text(key)); err != nil {
 		return &FileError{Path: f.Cert, Detail: "with the key in " + f.Key, Err: err}
 	}
 	leaf := m.cert.Leaf
@@ -177,7 +178,7 @@ func (f TLSFiles) loadCertificate(m *material) error {
 }
 
 func addTo(pool *x509.CertPool, path string) error {
-	b, err := os.ReadFile(path)
+	b, err := keyfile.Read(path, keyfile.MaxBytes)
 	if err != nil {
 		return &FileError{Path: path, Detail: "read", Err: cause(err)}
 	}

@@ -6,21 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // NewKeysCmd makes "tidalctl keys".
@@ -34,13 +32,6 @@ cluster.`,
 	}, newKeysNewCmd(f), newKeysScopeCmd(f))
 }
 
-// keyRoles and isKeyName are what members accept in their key file. A test compares them with package auth, which tidalctl does not link.
-var keyRoles = []string{"read", "write", "operate", "publish", "backup", "search", "signal"}
-
-var keyNames = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
-
-func isKeyName(name string) bool { return keyNames.MatchString(name) && name != "unnamed" }
-
 // newKey is a line of the key file.
 type newKey struct {
 	Name  string   `json:"name"`
@@ -50,6 +41,7 @@ type newKey struct {
 
 func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("key", "A new API key: keys new.", newKey{})
+	keyRoles := kit.NamesOf(auth.Roles(), func(r auth.Role) string { return string(r) })
 	var roles []string
 	cmd := &cobra.Command{
 		Use:   "new NAME --roles LIST",
@@ -61,7 +53,7 @@ member, which reads the file again within seconds. The command stores nothing.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if !isKeyName(args[0]) {
+			if !auth.IsKeyName(args[0]) {
 				return kit.BadArgument(fmt.Sprintf("%q is no name for a key; use up to 63 letters, digits, dashes, dots and underscores", args[0]))
 			}
 			if len(roles) == 0 {
@@ -118,7 +110,7 @@ user's signals. FILE has the line that "keys new" printed, or is the members' ke
 			if cmd.Flags().Changed("attributes") && scope.Attributes == nil {
 				scope.Attributes = []string{}
 			}
-			text, err := os.ReadFile(file)
+			text, err := keyfile.Read(file, keyfile.MaxBytes)
 			if err != nil {
 				return kit.BadArgument("--from: " + err.Error())
 			}
@@ -149,16 +141,11 @@ user's signals. FILE has the line that "keys new" printed, or is the members' ke
 
 // signingKey returns the key called name in the text of a key file or, without a name, its only key. A file with a key alone needs
 // the name. The errors contain no key.
-func signingKey(file []byte, name string) (signer, key string, err error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), file) // PowerShell redirects to UTF-16
-	if err != nil {
-		return "", "", err
-	}
+func signingKey(text []byte, name string) (signer, key string, err error) {
 	keys := map[string]string{}
-	for _, line := range strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' }) {
+	for _, line := range keyfile.Lines(text) {
 		switch fields := strings.Fields(line); {
-		case len(fields) == 0 || fields[0][0] == '#':
-		case len(fields) == 3 && isKeyName(fields[0]):
+		case len(fields) == 3 && auth.IsKeyName(fields[0]):
 			keys[fields[0]] = fields[2]
 		case len(fields) == 1 && strings.TrimSpace(string(text)) == fields[0]:
 			if name == "" {

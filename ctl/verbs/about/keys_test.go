@@ -1,24 +1,8 @@
 package about
 
 import (
-	"slices"
-	"strings"
 	"testing"
-
-	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/daemon/auth"
 )
-
-func TestKeys_AreThoseThatMembersAccept(t *testing.T) {
-	if want := kit.NamesOf(auth.Roles(), func(r auth.Role) string { return string(r) }); !slices.Equal(keyRoles, want) {
-		t.Errorf("the roles are %q, want %q", keyRoles, want)
-	}
-	for _, name := range []string{"shop", "a", "", "unnamed", "-a", "a.b_c-d", "a b", "a.", strings.Repeat("a", 63), strings.Repeat("a", 64)} {
-		if isKeyName(name) != auth.IsKeyName(name) {
-			t.Errorf("tidalctl and members disagree about the name %q", name)
-		}
-	}
-}
 
 func TestSigningKey_ReadsFilesAsTheyAreSaved(t *testing.T) {
 	for _, c := range []struct{ file, name, want string }{

@@ -1,17 +1,16 @@
 package crypt
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"filippo.io/age"
 	"github.com/zeebo/blake3"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // maxKeysBytes bounds a file of recipients. A post-quantum one has about 2 kB.
@@ -136,42 +135,19 @@ func (ids *Identities) open(r *Recipients) bool {
 	return slices.ContainsFunc(ids.public, func(name string) bool { return slices.Contains(r.names, name) })
 }
 
-// readKeys returns the lines of a file, without the spaces around them.
+// readKeys returns the lines of a file that are neither empty nor comments.
 func readKeys(path string) ([]string, error) {
 	if strings.Contains(strings.ToUpper(path), "AGE-SECRET-KEY-") {
 		return nil, errors.New("a secret key was given; expected the name of a file")
 	}
-	f, err := os.Open(path)
+	text, err := keyfile.Read(path, maxKeysBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }()
-	content, err := io.ReadAll(io.LimitReader(f, maxKeysBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(content) > maxKeysBytes {
-		return nil, fmt.Errorf("%s has more than %d bytes; expected a file of keys", path, maxKeysBytes)
-	}
-	// A lone carriage return ends a line too. Otherwise a comment would swallow the key after it.
-	lines := strings.FieldsFunc(decodeText(content), func(r rune) bool { return r == '\n' || r == '\r' })
-	for i := range lines {
-		lines[i] = strings.TrimSpace(lines[i])
+
+	var lines []string
+	for _, line := range keyfile.Lines(text) {
+		lines = append(lines, line)
 	}
 	return lines, nil
-}
-
-// decodeText returns a file without its byte order mark. PowerShell writes UTF-16 when the output of age-keygen is redirected.
-func decodeText(content []byte) string {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(content) < 2 || order.Uint16(content) != 0xfeff {
-			continue
-		}
-		var units []uint16
-		for rest := content[2:]; len(rest) >= 2; rest = rest[2:] {
-			units = append(units, order.Uint16(rest))
-		}
-		return string(utf16.Decode(units))
-	}
-	return strings.TrimPrefix(string(content), "\ufeff")
 }

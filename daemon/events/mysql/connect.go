@@ -8,10 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 const (
@@ -37,7 +38,7 @@ func (v *Verify) config(addr string) (*tls.Config, error) {
 		c.ServerName = host
 	}
 	if v.CAFile != "" {
-		pem, err := os.ReadFile(v.CAFile)
+		pem, err := keyfile.Read(v.CAFile, keyfile.MaxBytes)
 		if err != nil {
 			return nil, fmt.Errorf("mysql.ca_file: %w", err)
 		}
