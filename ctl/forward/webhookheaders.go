@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // ownHeaders are those that the signature, the body or the connection decide.
@@ -61,10 +59,14 @@ func (w *webhook) header() (http.Header, error) {
 			return nil, fmt.Errorf("--header-file: %w", err)
 		}
 		read := http.Header{}
-		for number, line := range keyfile.Lines(text) {
+		for i, line := range strings.Split(string(text), "\n") {
+			line = strings.TrimSpace(line)
+			if line == "" || line[0] == '#' {
+				continue
+			}
 			name, value, err := ParseHeader(line)
 			if err != nil {
-				return nil, fmt.Errorf("--header-file %s: line %d: %w", file.path, number, err)
+				return nil, fmt.Errorf("--header-file %s: line %d: %w", file.path, i+1, err)
 			}
 			read.Add(name, value)
 		}
