@@ -3,7 +3,6 @@ package output
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
@@ -150,24 +149,5 @@ func (p *Printer) lines(s Section) ([]string, error) {
 		}
 		rows = append(rows, clean)
 	}
-	return align(s.Columns, rows), nil
-}
-
-// align joins the cells of each row to a line, in which every column is as wide as its widest cell.
-func align(columns []Column, rows [][]string) []string {
-	columns = slices.Clone(columns)
-	for _, row := range rows {
-		for i, cell := range row {
-			columns[i].Min = max(columns[i].Min, ansi.StringWidth(cell))
-		}
-	}
-	lines := make([]string, len(rows))
-	for n, row := range rows {
-		var line strings.Builder
-		for i, cell := range row {
-			line.WriteString(columns[i].pad(cell) + gap)
-		}
-		lines[n] = strings.TrimRight(line.String(), " ")
-	}
-	return lines
+	return align(s.Columns, rows)
 }
