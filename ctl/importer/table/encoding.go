@@ -5,11 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/japanese"
+	"golang.org/x/text/encoding/korean"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 )
@@ -20,33 +27,54 @@ const (
 	byteOrderMark = "\xef\xbb\xbf"
 )
 
-// encodingNamed returns nil for UTF-8. The East Asian encodings are left out because their tables would add about a
-// megabyte to the binary.
+// otherNames has, by encodingKey, the names that x/text lacks or gives another meaning.
+var otherNames = map[string]encoding.Encoding{
+	"utf8sig":  unicode.UTF8,
+	"ascii":    unicode.UTF8,
+	"65001":    unicode.UTF8,
+	"utf16":    unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+	"utf16le":  unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+	"utf16be":  unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+	"utf32":    utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
+	"utf32le":  utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
+	"utf32be":  utf32.UTF32(utf32.BigEndian, utf32.UseBOM),
+	"iso88591": charmap.Windows1252, // It differs only where Latin-1 has control characters.
+	"macroman": charmap.Macintosh,
+	"932":      japanese.ShiftJIS,
+	"936":      simplifiedchinese.GBK,
+	"54936":    simplifiedchinese.GB18030,
+	"949":      korean.EUCKR,
+	"uhc":      korean.EUCKR,
+	"950":      traditionalchinese.Big5,
+}
+
+var codePagePrefix = regexp.MustCompile(`^(cp|ms|ibm|windows)(codepage)?`)
+
+// encodingKey makes the spellings of a name equal. The key of a code page is its number.
+func encodingKey(name string) string {
+	return codePagePrefix.ReplaceAllString(looseName(name), "")
+}
+
+// encodingNamed returns the encoding that a value of --encoding stands for.
 func encodingNamed(name string) (encoding.Encoding, error) {
-	key := strings.Replace(looseName(name), "cp125", "windows125", 1)
-	switch key {
-	case "utf8", "utf8sig", "ascii":
-		return nil, nil
-	case "utf16", "utf16le":
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), nil
-	case "utf16be":
-		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM), nil
-	case "utf32", "utf32le":
-		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), nil
-	case "utf32be":
-		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM), nil
-	case "latin1", "iso88591":
-		return charmap.Windows1252, nil // It differs only where Latin-1 has control characters.
-	case "macroman":
-		return charmap.Macintosh, nil
+	key := encodingKey(name)
+	if e, ok := otherNames[key]; ok {
+		return e, nil
 	}
-	for _, e := range charmap.All {
-		if strings.Replace(looseName(fmt.Sprint(e)), "ibmcodepage", "cp", 1) == key {
+
+	// The index of web labels lacks the code pages of DOS, and spellings such as euc_kr.
+	for _, e := range slices.Concat(charmap.All, japanese.All, korean.All) {
+		if encodingKey(fmt.Sprint(e)) == key {
 			return e, nil
 		}
 	}
-	return nil, fmt.Errorf("--encoding %q is unknown; use utf-8, utf-16le, utf-16be, windows-1250 to windows-1258, "+
-		"iso-8859-N, koi8-r, cp850 or macintosh, or convert the file to UTF-8 with iconv", name)
+	for _, label := range []string{name, key} {
+		if e, err := htmlindex.Get(label); err == nil && e != encoding.Replacement {
+			return e, nil
+		}
+	}
+	return nil, fmt.Errorf("--encoding %q is unknown; use utf-8, utf-16le, utf-16be, windows-1250 to windows-1258, iso-8859-N, "+
+		"shift_jis, euc-jp, gbk, gb18030, big5, euc-kr, koi8-r, cp850 or macintosh, or convert the file to UTF-8 with iconv", name)
 }
 
 // markedEncoding recognizes a byte order mark, or UTF-16 by the zero bytes of its ASCII characters.
@@ -91,7 +119,7 @@ func declaredCharset(in io.Reader, head []byte, name string) (io.Reader, *charse
 		return in, &charset{}, nil
 	}
 	e, err := encodingNamed(name)
-	if e == nil {
+	if err != nil || e == unicode.UTF8 {
 		return in, &charset{name: nameUTF8}, err
 	}
 	return e.NewDecoder().Reader(in), &charset{name: strings.ToLower(name)}, nil
@@ -102,37 +130,27 @@ func (c *charset) decide(b []byte) error {
 	if c.name != "" {
 		return nil
 	}
-	var valid, invalid, high, inRuns, run, undefined int
-	for i := 0; i < len(b); {
-		if b[i] < utf8.RuneSelf {
-			i, run = i+1, 0
-			continue
-		}
-		if !utf8.FullRune(b[i:]) && len(b) > MaxRow {
+	var valid, invalid int
+	for rest := b; len(rest) > 0; {
+		if !utf8.FullRune(rest) && len(b) > MaxRow {
 			break // The window ends within a character.
 		}
-		_, size := utf8.DecodeRune(b[i:])
+		r, size := utf8.DecodeRune(rest)
 		if size > 1 {
 			valid++
-		} else {
+		} else if r == utf8.RuneError {
 			invalid++
-			if charmap.Windows1252.DecodeByte(b[i]) == utf8.RuneError {
-				undefined++
-			}
 		}
-		run += size
-		if run > 2 {
-			inRuns += size
-		}
-		i, high = i+size, high+size
+		rest = rest[size:]
 	}
+
 	switch {
-	case high == 0:
+	case valid+invalid == 0:
 	case valid >= invalid:
 		c.name = nameUTF8
-	case undefined > 0 || inRuns > 2 && 3*inRuns > high: // Western words rarely have three accented letters in a row.
-		return errors.New("the text is neither UTF-8 nor Windows-1252; name its encoding with --encoding, " +
-			"for example windows-1251, or convert it to UTF-8 with iconv")
+	case !looksWestern(b):
+		return errors.New("the text is not UTF-8 and does not look like Windows-1252; name its encoding with --encoding, such as " +
+			"shift_jis (Japanese), gb18030 or big5 (Chinese), euc-kr (Korean), windows-1251 (Cyrillic) or windows-1252")
 	default:
 		c.name, c.western = nameWestern, true
 	}
@@ -147,6 +165,13 @@ func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bo
 	if err := c.decide(ahead); err != nil {
 		return nil, false, fmt.Errorf("line %d: %w", line, err)
 	}
+
+	// A decoder replaces invalid bytes with U+FFFD. In a Unicode file, that character can be a part of the text.
+	isLegacy := !c.western && !strings.HasPrefix(c.name, "utf")
+	if isLegacy && bytes.Contains(row, []byte("\ufffd")) {
+		return nil, false, refuse(line, row, "the row is not valid "+c.name+"; correct it, or check --encoding")
+	}
+
 	valid := utf8.Valid(row)
 	if !c.western && valid {
 		return row, false, nil
@@ -155,10 +180,7 @@ func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bo
 	if c.western && valid && bytes.ContainsFunc(row, func(r rune) bool { return r >= 0xa0 && r < 0x180 || r >= 0x2000 }) {
 		return nil, false, refuse(line, row, "the row is UTF-8, but other rows are Windows-1252; choose one with --encoding")
 	}
-	c.buf = c.buf[:0]
-	for _, b := range row {
-		c.buf = utf8.AppendRune(c.buf, charmap.Windows1252.DecodeByte(b))
-	}
+	c.buf = appendWestern(c.buf[:0], row)
 	if !c.western {
 		return nil, false, refuse(line, c.buf, "the row is not valid UTF-8; correct it, or name the file's encoding with --encoding")
 	}

@@ -104,7 +104,7 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags.StringVar(&t.form.Delimiter, "delimiter", "", "the character between cells, or tab (default: detected)")
 	flags.StringVar(&t.form.Quote, "quote", "", "the quotes around cells: double, single, or none if they are text (default: double)")
 	flags.StringVar(&t.form.Escape, "escape", "", `backslash if cells have escapes such as \" and \n, or none (default: none)`)
-	flags.StringVar(&t.form.Encoding, "encoding", "", "such as utf-8, utf-16le or windows-1252 (default: detected)")
+	flags.StringVar(&t.form.Encoding, "encoding", "", "such as utf-16le, windows-1252, shift_jis or gbk (default: detected)")
 	flags.StringVar(&t.form.Decimal, "decimal", "", `the decimal mark, "." or "," (default: detected)`)
 	flags.IntVar(&t.form.HeaderLine, "header-line", 0, "the line with the names of the columns (default: detected)")
 	flags.StringSliceVar(&t.form.Header, "header", nil, "the names of the columns of a file without a header, separated by commas")
