@@ -1,10 +1,10 @@
 package runbooks
 
 import (
-	"math/bits"
-	"slices"
 	"sync"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
 // Metered are Writes that measure what their clients experience. Limits are judged only for these.
@@ -19,7 +19,7 @@ type Metered interface {
 type Measurement struct {
 	Acknowledged, Failed uint64 // attempts
 	LongestPause         time.Duration
-	P99                  time.Duration // see Limits.P99; at most 2 % too low
+	P99                  time.Duration // see Limits.P99; off by at most 1.1 %
 	Series               []Interval
 }
 
@@ -65,9 +65,7 @@ func (m *Meter) Acknowledge(took time.Duration) {
 	defer m.mu.Unlock()
 	now := time.Now()
 	m.longest, m.last = max(m.longest, now.Sub(m.last)), now
-	t := m.at(now)
-	t.acknowledged++
-	t.count(rounded(took), 1)
+	m.at(now).took.Observe(took)
 }
 
 // Fail records an attempt that fails now.
@@ -96,11 +94,11 @@ func (m *Meter) Measure() Measurement {
 		total.add(t)
 		at := m.began.Add(time.Duration(i) * m.length)
 		series[i] = Interval{
-			At: at.UTC(), LengthMS: max(1, min(m.length, now.Sub(at)).Milliseconds()), Acknowledged: t.acknowledged, Failed: t.failed,
-			P50MS: milliseconds(t.percentile(50)), P99MS: milliseconds(t.percentile(99)), MaxMS: milliseconds(t.percentile(100)),
+			At: at.UTC(), LengthMS: max(1, min(m.length, now.Sub(at)).Milliseconds()), Acknowledged: t.took.Count(), Failed: t.failed,
+			P50MS: milliseconds(t.took.Percentile(50)), P99MS: milliseconds(t.took.Percentile(99)), MaxMS: milliseconds(t.took.Max()),
 		}
 	}
-	return Measurement{Acknowledged: total.acknowledged, Failed: total.failed, LongestPause: max(m.longest, now.Sub(m.last)), P99: total.percentile(99), Series: series}
+	return Measurement{Acknowledged: total.took.Count(), Failed: total.failed, LongestPause: max(m.longest, now.Sub(m.last)), P99: total.took.Percentile(99), Series: series}
 }
 
 // at returns the tally of the interval of now.
@@ -121,45 +119,11 @@ func (m *Meter) at(now time.Time) *tally {
 
 // tally counts the attempts of an interval.
 type tally struct {
-	acknowledged, failed uint64
-	took                 map[uint64]uint64 // how many writes took each rounded number of microseconds
-}
-
-// rounded keeps the highest seven bits of the microseconds, so that a tally has few different ones.
-func rounded(d time.Duration) uint64 {
-	us := uint64(max(0, d.Microseconds()))
-	low := max(0, bits.Len64(us)-7)
-	return us >> low << low
-}
-
-func (t *tally) count(us, n uint64) {
-	if t.took == nil {
-		t.took = map[uint64]uint64{}
-	}
-	t.took[us] += n
+	failed uint64
+	took   latency.Histogram // of the acknowledged writes
 }
 
 func (t *tally) add(other tally) {
-	t.acknowledged += other.acknowledged
 	t.failed += other.failed
-	for us, n := range other.took {
-		t.count(us, n)
-	}
-}
-
-// percentile returns the shortest time that p percent of the writes did not exceed.
-func (t *tally) percentile(p uint64) time.Duration {
-	times := make([]uint64, 0, len(t.took))
-	for us := range t.took {
-		times = append(times, us)
-	}
-	slices.Sort(times)
-	var n uint64
-	for _, us := range times {
-		n += t.took[us]
-		if 100*n >= p*t.acknowledged {
-			return time.Duration(us) * time.Microsecond
-		}
-	}
-	return 0
+	t.took.Add(&other.took)
 }

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
 // Op is what a client does over and over.
@@ -178,7 +179,7 @@ func (o Options) report(tallies []tally, took time.Duration) Report {
 
 // tally is what one client saw. It is owned by its goroutine until Run has waited for it.
 type tally struct {
-	took   histogram
+	took   latency.Histogram
 	errors map[string]uint64
 }
 
@@ -190,7 +191,7 @@ func (t *tally) fail(kind string) {
 }
 
 func (t *tally) add(o *tally) {
-	t.took.add(&o.took)
+	t.took.Add(&o.took)
 	for kind, n := range o.errors {
 		for range n {
 			t.fail(kind)
@@ -200,9 +201,9 @@ func (t *tally) add(o *tally) {
 
 func (t *tally) row(endpoint string, clients int, took time.Duration) Row {
 	r := Row{
-		Endpoint: endpoint, Clients: clients, Operations: t.took.count,
-		PerSecond: float64(t.took.count) / took.Seconds(),
-		P50MS:     millis(t.took.quantile(0.50)), P99MS: millis(t.took.quantile(0.99)), MaxMS: millis(t.took.max),
+		Endpoint: endpoint, Clients: clients, Operations: t.took.Count(),
+		PerSecond: float64(t.took.Count()) / took.Seconds(),
+		P50MS:     millis(t.took.Percentile(50)), P99MS: millis(t.took.Percentile(99)), MaxMS: millis(t.took.Max()),
 		ByError: map[string]uint64{},
 	}
 	for kind, n := range t.errors {

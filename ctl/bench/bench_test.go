@@ -11,34 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/tidaldb/tidal/daemon/api"
 )
-
-func TestHistogram_QuantilesAreWithinABucket(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var h histogram
-		d := time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "duration"))
-		h.observe(d)
-		if got := h.quantile(0.5); got != d {
-			t.Fatalf("quantile of one observation %v = %v", d, got)
-		}
-		if u := upper(bucketOf(d)); u < d || float64(u) > float64(d)*1.04+1 {
-			t.Fatalf("upper(bucketOf(%v)) = %v", d, u)
-		}
-		if next := bucketOf(upper(bucketOf(d)) + 1); next != bucketOf(d)+1 {
-			t.Fatalf("the bucket after that of %v is %d, want %d", d, next, bucketOf(d)+1)
-		}
-	})
-	var h histogram
-	for i := range 1000 {
-		h.observe(time.Duration(i+1) * time.Millisecond)
-	}
-	if p := h.quantile(0.99); p < 990*time.Millisecond || p > 1021*time.Millisecond {
-		t.Errorf("p99 of 1 to 1000 ms = %v", p)
-	}
-}
 
 // run puts load on a handler until it has called served 50 times. By then a client has counted a response.
 func run(t *testing.T, o Options, handler func(w http.ResponseWriter, r *http.Request, served func())) Report {

@@ -100,7 +100,7 @@ func (c *client) request(ctx context.Context) error {
 	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
 		return fmt.Errorf("read a response: %w", err)
 	}
-	c.tally.took.observe(time.Since(start))
+	c.tally.took.Observe(time.Since(start))
 	c.sent.Add(1)
 	return nil
 }
@@ -211,7 +211,7 @@ func (c *client) acknowledgements(r io.Reader, slots <-chan time.Time) error {
 		}
 		now := time.Now()
 		for ; settled < line.Acked; settled++ {
-			c.tally.took.observe(now.Sub(<-slots))
+			c.tally.took.Observe(now.Sub(<-slots))
 			c.sent.Add(1)
 		}
 		for _, refused := range line.Refused {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -77,22 +78,26 @@ func Expected(code api.Code) bool {
 // Merge returns the rows of all members together. Those with the most unexpected errors come first, and then the busiest.
 func Merge(members []Member) []Row {
 	rows := []Row{}
-	var latencies []histogram // of each row
+	var latencies []latency.Histogram // of each row
 	index := map[Source]int{}
 	for _, m := range members {
 		for _, from := range m.Rows {
 			source := SourceOf(from.RequestKind)
 			if _, known := index[source]; !known {
 				index[source] = len(rows)
-				rows, latencies = append(rows, Row{Source: source, Errors: []Error{}}), append(latencies, histogram{})
+				rows = append(rows, Row{Source: source, Errors: []Error{}})
+				latencies = append(latencies, latency.Histogram{})
 			}
 			rows[index[source]].add(m, from)
-			latencies[index[source]].add(from.Histogram)
+			latencies[index[source]].AddPairs(from.Histogram)
 		}
 	}
 	for i := range rows {
 		r := &rows[i]
-		r.P50MS, r.P99MS = latencies[i].percentile(50), latencies[i].percentile(99)
+		if summary := latencies[i].Summary(); summary != nil {
+			r.P50MS = &summary.P50MS
+			r.P99MS = &summary.P99MS
+		}
 		sort.Slice(r.Errors, func(a, b int) bool {
 			return cmp.Or(cmp.Compare(r.Errors[b].Count, r.Errors[a].Count), cmp.Compare(r.Errors[a].Code, r.Errors[b].Code)) < 0
 		})
@@ -129,38 +134,6 @@ func with(names []string, name string) []string {
 		return names
 	}
 	return append(names, name)
-}
-
-// The layout of the histograms, as api.Sample describes it.
-const (
-	bucketsPerDoubling = 4
-	buckets            = 28 * bucketsPerDoubling
-)
-
-type histogram [buckets]uint64
-
-func (h *histogram) add(pairs []uint32) {
-	for ; len(pairs) >= 2; pairs = pairs[2:] {
-		h[min(pairs[0], buckets-1)] += uint64(pairs[1])
-	}
-}
-
-// percentile returns the nearest-rank percentile in milliseconds, or nil without latencies. It assumes that the latencies in
-// a bucket are evenly spread.
-func (h *histogram) percentile(p uint64) *float64 {
-	var total uint64
-	for _, n := range h {
-		total += n
-	}
-	rank := (total*p + 99) / 100
-	for b, n := range h {
-		if n > 0 && rank <= n {
-			within := (float64(rank) - 0.5) / float64(n)
-			return new(math.Round(math.Exp2((float64(b)+within)/bucketsPerDoubling)) / 1000)
-		}
-		rank -= n
-	}
-	return nil
 }
 
 // Unexpected counts the errors that are not Expected.

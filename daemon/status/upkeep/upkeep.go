@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
 const (
@@ -81,12 +82,10 @@ func countMinutes(v *api.Samples) []api.RequestCount {
 			continue
 		}
 		// The histograms have the requests that succeeded here. Sample.Writes would also count those sent to other members.
-		for _, histogram := range [][]uint32{s.ReadHistogram, s.WriteHistogram} {
-			for count := 1; count < len(histogram); count += 2 {
-				minutes[i].Requests += uint64(histogram[count])
-			}
-		}
-		minutes[i].Requests += s.Errors
+		var succeeded latency.Histogram
+		succeeded.AddPairs(s.ReadHistogram)
+		succeeded.AddPairs(s.WriteHistogram)
+		minutes[i].Requests += succeeded.Count() + s.Errors
 		minutes[i].Failed += s.Errors
 	}
 	return minutes

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
 // Align moves samples onto the clock of the observer, which asked for them at sent and had them at received. It moves them by
@@ -81,7 +82,7 @@ func commonEnd(sources []Source, now time.Time) int64 {
 func mergeSecond(samples []*api.Sample) (cluster *api.Vitals, members []*api.Vitals) {
 	cluster, members = &api.Vitals{}, make([]*api.Vitals, len(samples))
 	current := mostCurrent(samples)
-	var reads, writes histogram
+	var reads, writes latency.Histogram
 	for m, s := range samples {
 		if s == nil {
 			cluster.Unreported++
@@ -91,8 +92,8 @@ func mergeSecond(samples []*api.Sample) (cluster *api.Vitals, members []*api.Vit
 		members[m] = v
 		cluster.Reads += v.Reads
 		cluster.Errors += v.Errors
-		reads.add(s.ReadHistogram)
-		writes.add(s.WriteHistogram)
+		reads.AddPairs(s.ReadHistogram)
+		writes.AddPairs(s.WriteHistogram)
 		if v.LagEvents != nil && (cluster.LagEvents == nil || *v.LagEvents > *cluster.LagEvents) {
 			cluster.LagEvents = v.LagEvents
 		}
@@ -105,7 +106,7 @@ func mergeSecond(samples []*api.Sample) (cluster *api.Vitals, members []*api.Vit
 	case cluster.Unreported > 0: // Only the members without a sample could have counted the writes.
 		return nil, members
 	}
-	cluster.ReadLatency, cluster.WriteLatency = reads.latency(), writes.latency()
+	cluster.ReadLatency, cluster.WriteLatency = reads.Summary(), writes.Summary()
 	return cluster, members
 }
 
@@ -123,10 +124,10 @@ func mostCurrent(samples []*api.Sample) (best *api.Sample) {
 // vitalsOf completes the vitals of a sample. A member that is cut off cannot measure its lag, so it is compared with current.
 func vitalsOf(s, current *api.Sample) *api.Vitals {
 	v := s.Vitals
-	var reads, writes histogram
-	reads.add(s.ReadHistogram)
-	writes.add(s.WriteHistogram)
-	v.ReadLatency, v.WriteLatency = reads.latency(), writes.latency()
+	var reads, writes latency.Histogram
+	reads.AddPairs(s.ReadHistogram)
+	writes.AddPairs(s.WriteHistogram)
+	v.ReadLatency, v.WriteLatency = reads.Summary(), writes.Summary()
 	if v.LagEvents == nil && s.ToIndex != 0 && current != nil && current.LagEvents != nil {
 		last := current.ToIndex + *current.LagEvents
 		v.LagEvents = new(last - min(last, s.ToIndex))

@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
 // near reports whether two latencies are at most the width of a bucket apart.
 func near(got, want float64) bool { return got > want/1.19 && got < want*1.19 }
 
 func latencies(n int, took time.Duration) []uint32 {
-	var h liveHistogram
+	var h latency.Live
 	for range n {
-		h.observe(took)
+		h.Observe(took)
 	}
-	return h.take()
+	return h.Take()
 }
 
 func source(samples ...api.Sample) Source { return Source{Samples: &api.Samples{Seconds: samples}} }

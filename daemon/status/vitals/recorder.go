@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
@@ -36,7 +37,7 @@ type Recorder struct {
 	epoch, created time.Time
 
 	reads, errors             atomic.Uint64
-	readLatency, writeLatency liveHistogram
+	readLatency, writeLatency latency.Live
 	requests                  requestTable
 
 	mu    sync.Mutex // guards ring and taken
@@ -68,10 +69,10 @@ func (r *Recorder) Read(o Outcome, took time.Duration) {
 // Write records the outcome and the latency of a write of a client. The number of writes comes from the replica.
 func (r *Recorder) Write(o Outcome, took time.Duration) { r.record(&r.writeLatency, o, took) }
 
-func (r *Recorder) record(h *liveHistogram, o Outcome, took time.Duration) {
+func (r *Recorder) record(h *latency.Live, o Outcome, took time.Duration) {
 	switch o {
 	case Succeeded:
-		h.observe(took)
+		h.Observe(took)
 	case Failed:
 		r.errors.Add(1)
 	}
@@ -103,7 +104,7 @@ func (r *Recorder) sample(from, to measurement) api.Sample {
 			Writes: to.AppliedWrites, Reads: r.reads.Swap(0), Errors: r.errors.Swap(0),
 			LagEvents: to.Lag, DiskFreeBytes: to.DiskFree, MemoryBytes: new(memoryBytes()),
 		},
-		ReadHistogram: r.readLatency.take(), WriteHistogram: r.writeLatency.take(),
+		ReadHistogram: r.readLatency.Take(), WriteHistogram: r.writeLatency.Take(),
 	}
 	if to.AppliedWrites >= from.AppliedWrites { // Otherwise the replica was reopened, and counts from 0.
 		s.Writes -= from.AppliedWrites

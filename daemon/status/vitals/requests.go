@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
 // The bounds of a requestTable, which takes about 6 MB if every period is full.
@@ -38,7 +39,7 @@ type requestPeriod struct {
 
 type requestRow struct {
 	api.RequestRow
-	latency liveHistogram
+	latency latency.Live
 	notable int
 }
 
@@ -87,7 +88,7 @@ func (r *Recorder) Request(q api.Request, notable bool, exists func(collection s
 	row := p.row(kind)
 	row.add(&api.RequestRow{Count: 1, LastAt: q.At, Slowest: q})
 	if q.TookMS > 0 {
-		row.latency.observe(time.Duration(q.TookMS * 1e6))
+		row.latency.Observe(time.Duration(q.TookMS * 1e6))
 	}
 	if notable {
 		row.notable++
@@ -108,15 +109,13 @@ func (r *Recorder) Requests(seconds int) api.Requests {
 			for kind, from := range p.rows {
 				row := sum.row(kind)
 				row.add(&from.RequestRow)
-				for b := range buckets {
-					row.latency[b].Add(from.latency[b].Load())
-				}
+				row.latency.Add(&from.latency)
 			}
 		}
 		t.mu.Unlock()
 	}
 	for _, row := range sum.rows {
-		row.Histogram = row.latency.take()
+		row.Histogram = row.latency.Take()
 		out.Rows = append(out.Rows, row.RequestRow)
 	}
 	t.mu.Lock()
