@@ -29,6 +29,7 @@ jobs:
         with:
           persist-credentials: false
 
+      # No release is published yet. Until then, check out your copy of Tidal here and run "go install ./cmd/..." in it.
       - name: Install Tidal
         working-directory: ${{ runner.temp }}
         run: |

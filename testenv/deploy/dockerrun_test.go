@@ -17,7 +17,7 @@ func (i image) dockerRun(t *testing.T) {
 		t.Skip("curl is not installed")
 	}
 	page := strings.ReplaceAll(read(t, "../../docs/operate/containers.md"), "\\\n", " ")
-	found := regexp.MustCompile(`(?m)^docker run .*-p 127\.0\.0\.1:(\d+):(\d+) -e (\w+) .* ghcr\.io/tidaldb/tidal\n(curl .*)$`).FindStringSubmatch(page)
+	found := regexp.MustCompile(`(?m)^docker run .*-p 127\.0\.0\.1:(\d+):(\d+) -e (\w+) .* tidal:dev\n(curl .*)$`).FindStringSubmatch(page)
 	if found == nil {
 		t.Fatal("docs/operate/containers.md has no docker run with a port and a variable that is followed by curl")
 	}
