@@ -31,9 +31,10 @@ slice() {
 results() { go run ./testenv/ci "$@"; }
 
 # go_test is `go test`, with its results in the summary. It times out before the stage does, so that a test that hangs prints
-# its goroutines.
+# its goroutines. In the main module it sets the tag full, which a later -tags soak replaces, and leaves vet to the stage "vet".
 go_test() {
   local command
+  [ "$1" = -C ] || set -- -tags full -vet=off "$@"
   go test "$@" -count=1 -timeout "$((CI_LIMIT - 2))m" -json | results "$@" && return 0
   command=$(printf ' %q' "$@")
   echo "failed command: go test$command"

@@ -55,7 +55,9 @@ stage_format() {
 stage_test() {
   debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd qemu-user # the last one for "platforms"
   go mod download
-  go test ./... -json | results
+  go test -tags full -vet=off ./... -json | results
+  # The plain run has a part of the same cases. It could only fail alone if a test relied on the rest.
+  if deep; then go test ./...; fi
 }
 
 stage_generated() {
@@ -140,7 +142,8 @@ arm64_kernel() {
   fi
   deep || tests=$(any_of TestAbove_ TestEstimates_ TestAngles_ TestSetCode_ TestEncode_IsFrozen TestCentres_MatchTheirFixture)
   # Only the test is built for arm64, and not the program that reads its results.
-  GOOS=linux GOARCH=arm64 CGO_ENABLED=0 go test -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/vector | results -run "$tests"
+  GOOS=linux GOARCH=arm64 CGO_ENABLED=0 go test -tags full -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/vector |
+    results -run "$tests"
 }
 
 stage_kubernetes() {
@@ -311,7 +314,7 @@ stage_release() {
   go_test -C deploy/release -v ./...
 }
 
-# go test ./... has run a part of the cases of every sweep. The short form runs all cases of the cheaper ones.
+# The stage "test" has run a part of the cases of every sweep. The short form runs all cases of the cheaper ones.
 stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCopies_Crash' .)" ./testenv/sweep; }
 
 # The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
@@ -324,19 +327,19 @@ stage_race() { # -race also turns on the invariants of Pebble, which the tests o
   if deep; then
     packages=$({ concurrent_packages && echo ./daemon/state; } | slice)
     # Members that run in real time miss their deadlines if they share the processors with another package.
-    go_test -race -vet=off -p 1 $packages
+    go_test -race -p 1 $packages
     return
   fi
   # The code of the product. The tests of ctl/verbs run the commands of its children.
   packages=$({ concurrent_packages ':!*_test.go' ':!testenv' && echo ./ctl/verbs; } | sort -u)
   quick=$(grep -vE "$slow_with_race" <<< "$packages")
   slow=$(grep -E "$slow_with_race" <<< "$packages")
-  go_test -race -vet=off -short $quick || failed=1
+  go_test -race -short $quick || failed=1
   for package in $slow; do
     omitted=$(tests_with '^func Test' "$package" | all_but_one_in 8)
-    go_test -race -vet=off -short -skip "$(exactly <<< "$omitted")" "$package" || failed=1
+    go_test -race -short -skip "$(exactly <<< "$omitted")" "$package" || failed=1
   done
-  go_test -race -vet=off -run Fail ./daemon/state || failed=1
+  go_test -race -run Fail ./daemon/state || failed=1
   return $failed
 }
 

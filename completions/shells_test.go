@@ -23,6 +23,9 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
+// builtIn is the directory that TestMain removes. It is empty if no test has needed the binary.
+var builtIn string
+
 // tidalctl is the directory with the binary, built once. The binary may take a minute to complete a word: how long a
 // Tab may take is tested in package verbs, in fake time, and a busy machine says nothing about it.
 var tidalctl = sync.OnceValues(func() (string, error) {
@@ -30,6 +33,7 @@ var tidalctl = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	builtIn = dir
 	overlay, err := patient(dir)
 	if err != nil {
 		return dir, err
@@ -68,8 +72,8 @@ func patient(dir string) (overlay string, err error) {
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if dir, _ := tidalctl(); dir != "" {
-		os.RemoveAll(dir)
+	if builtIn != "" {
+		os.RemoveAll(builtIn)
 	}
 	os.Exit(code)
 }
@@ -215,6 +219,7 @@ func (s *terminal) tabs() {
 }
 
 func TestBash(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const library = "/usr/share/bash-completion/bash_completion"
 	installed(t, "bash", library)
@@ -226,6 +231,7 @@ func TestBash(t *testing.T) {
 }
 
 func TestZsh(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	installed(t, "zsh")
 	s := open(t, environment(t, cluster(t)), "zsh", "-f", "-i")
@@ -236,6 +242,7 @@ func TestZsh(t *testing.T) {
 
 // The lines that the help recommends work in a new home directory. bash does so without the package bash-completion.
 func TestInstall_InANewHome(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		t.Run(shell, func(t *testing.T) {
@@ -274,6 +281,7 @@ func TestInstall_InANewHome(t *testing.T) {
 
 // fish can list its suggestions without a terminal.
 func TestFish(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	installed(t, "fish")
 	env := environment(t, cluster(t))
@@ -308,6 +316,7 @@ func TestFish(t *testing.T) {
 // Each shell asks the binary. If no member responds, the binary writes nothing that a shell would show, and it takes
 // little time of the processor: a user waits for it at each Tab.
 func TestBinary_IsSilentWithoutACluster(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	env := environment(t, "http://127.0.0.1:1") // builds the binary
 	dir, _ := tidalctl()

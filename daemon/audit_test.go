@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestBackup_LeavesAnEvent(t *testing.T) {
+	testenv.Slow(t)
 	r := startRegions(t, "alone")
 	var s api.Snapshot
 	r.must("alone", "GET", "/cluster/snapshot", "", &s)

@@ -137,6 +137,7 @@ func TestBackup_OfShardsBesideWritesIsRestoredAtOneIndex(t *testing.T) {
 
 // Requests for all data include the shards, or are refused.
 func TestShards_SnapshotsLeaveOutNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east")
 	r.must("us-east", "PUT", "/collections/parts", `{"sharded":true}`, nil)

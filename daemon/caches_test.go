@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // sumOfSeries returns the sum of the samples of a member whose name and labels begin with prefix.
@@ -29,6 +31,7 @@ func (r *regions) sumOfSeries(name, prefix string) (sum float64) {
 
 // state.columns bounds the sum of all caches, in the replicated state and in the copies of 8 shards.
 func TestCaches_ShareOneBudgetWithShards(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const name, budget = "us-east", 1 << 20
 	r := startWith(t, "", patient+"state: {columns: 1MiB}\n", name)

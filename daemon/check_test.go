@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -116,6 +117,7 @@ func TestCheck_IsWhatNewRefuses(t *testing.T) {
 
 // All mistakes are reported together; a port or directory in use by another process does not count as one.
 func TestCheck(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := load(t, filepath.Join(dir, "data"), "a")

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A member whose clock is 10 s ahead is marked in the status of every observer, and each of the others records it
 // once. It does not lead, and accepts writes.
 func TestClock_ASkewedMemberShows(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	cs, stops := threeBy(t, func(i int) func() time.Time {
 		if i == 2 {

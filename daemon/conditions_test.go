@@ -6,10 +6,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Of the changes with one entity tag that arrive at all members at once, exactly one is applied.
 func TestShards_ConditionsAreAtomic(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	r.must(r.names[1], "PUT", "/collections/sharded", `{"sharded":true}`, nil)

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -105,6 +106,7 @@ func TestDaemon_AloneIsACompleteCluster(t *testing.T) {
 
 // Whatever is wrong with the directory is refused by name, gives everything back and changes nothing.
 func TestNew_RefusesADirectoryItMustNotUse(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	home := t.TempDir()
 	dir := filepath.Join(home, "data")
@@ -179,6 +181,7 @@ func overwrite(t *testing.T, path string, b []byte) {
 // A log that is damaged in the middle puts the replica in quarantine: the member stays up, says why,
 // serves no reads, and leaves the files as they are.
 func TestDaemon_QuarantinesADamagedLog(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	c := load(t, dir, "")

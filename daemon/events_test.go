@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // kinds reads lines of events.
@@ -30,6 +31,7 @@ func kinds(t *testing.T, body string) (kinds []string, last api.Event) {
 // A member has events from its start to its end, and a reader that continues from before the last restart gets an
 // error that says where to begin.
 func TestEvents_OfABoot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := load(t, filepath.Join(t.TempDir(), "data"), "alice")
 	url := "http://" + c.HTTPBind + "/cluster/events"

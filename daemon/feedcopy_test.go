@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // changePage returns a page of the default feed: its changes, its text and its last line.
@@ -78,6 +79,7 @@ func (r *regions) tastes(collection string) (all []string) {
 // A snapshot in small pages from alternating members, with writes between them, and then the log, make a copy with the same
 // items, totals and personal feeds. Later signals and deletions of users have the same effect in both clusters.
 func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	source, other := startWith(t, "", patient, "us-east", "us-west", "ap-south"), startWith(t, "", patient, "eu-west")
 	collections := []string{"parts", "whole"}
@@ -159,6 +161,7 @@ func TestFeeds_ASnapshotCopiesEverything(t *testing.T) {
 
 // With one copy of each shard, a member can fail with its shards while the majority goes on.
 func TestFeeds_ASnapshotDoesNotEndWithoutAShard(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startWith(t, "", patient+"shards: {copies: 1, deadline: 5s}\n", "us-east", "us-west", "ap-south")
 	r.must("us-east", "PUT", "/collections/parts", `{"sharded":true}`, nil)

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestFeeds_TroubleIsTheSameOnEveryMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startWith(t, "", patient, "us-east", "us-west", "ap-south")
 	_, others := r.leader()

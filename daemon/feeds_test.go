@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // feed reads the changes that a member has after a position, as they came, and the position after them.
@@ -34,6 +35,7 @@ func (r *regions) feed(name, after string) (lines []string, next string) {
 // Every member has the same feed, in which each change is once; a member that stops says so to its readers, and after a
 // restart it continues where they were.
 func TestFeeds_AreTheSameOnEveryMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	_, others := r.leader()

@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -98,6 +99,7 @@ func (s *site) join(name string, nonVoter bool) *site {
 
 // The only declared member gets its data back from the members that joined it, although it has no seed.
 func TestIdentity_ACalledMemberJoinsInsteadOfCreating(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	a := startVoters(t, "a")[0]
 	cluster := a.local().ClusterID
@@ -113,6 +115,7 @@ func TestIdentity_ACalledMemberJoinsInsteadOfCreating(t *testing.T) {
 
 // One call to one member is enough, also after the caller has stopped and the members were restarted.
 func TestIdentity_OneCallKeepsAllFromCreating(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	voters := startVoters(t, "a", "b")
 	a, b := voters[0], voters[1]
@@ -141,6 +144,7 @@ func TestIdentity_OneCallKeepsAllFromCreating(t *testing.T) {
 }
 
 func TestIdentity_ClusterIDAllowsNoOtherCluster(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	a, other := startVoters(t, "a")[0], startVoters(t, "other")[0]
 	cluster := a.local().ClusterID
@@ -176,6 +180,7 @@ func TestIdentity_ClusterIDAllowsNoOtherCluster(t *testing.T) {
 
 // A cluster that was created while no member of the first one could call is reported by both.
 func TestIdentity_TwoClustersReportEachOther(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	a := startVoters(t, "a")[0]
 	first, reader := a.local().ClusterID, a.join("reader", true)
@@ -193,6 +198,7 @@ func TestIdentity_TwoClustersReportEachOther(t *testing.T) {
 
 // If each cluster calls the other by name, the one with the older data is the original.
 func TestIdentity_TheOlderClusterIsTheOriginal(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	voters := startVoters(t, "a", "b")
 	a, b := voters[0], voters[1]
@@ -231,6 +237,7 @@ func (s *site) copyDisk() string {
 }
 
 func TestAdopt_OpensAMovedDirectoryButNotAnOldCopy(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	voters := startVoters(t, "a", "b")
 	b := voters[1]
@@ -271,6 +278,7 @@ func TestAdopt_OpensAMovedDirectoryButNotAnOldCopy(t *testing.T) {
 }
 
 func TestAdopt_DoesNotAllowTwoProcesses(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	original := startVoters(t, "a")[0].join("b", true)
 	original.stop()
@@ -305,6 +313,7 @@ func send(s *site, text string) (*http.Response, io.Reader) {
 }
 
 func TestRemovedMember_ClosesTheConnectionsOfItsClients(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	a := startVoters(t, "a")[0]
 	gone := a.join("gone", true)

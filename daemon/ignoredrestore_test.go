@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestRestore_ThatIsIgnoredIsLogged(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east")
 	r.stops["us-east"]()

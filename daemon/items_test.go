@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // shelf is a collection of a running cluster, which is used through a follower.
@@ -115,6 +116,7 @@ func (s shelf) walk(query string, between func(page api.ItemList)) (ids []string
 }
 
 func TestItems_AreManaged(t *testing.T) {
+	testenv.Slow(t)
 	r := startWith(t, "", patient, "us-east", "us-west", "ap-south")
 	_, others := r.leader()
 	for name, sharded := range map[string]bool{"whole": false, "parts": true} {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -66,6 +67,7 @@ func votes(t *testing.T, c *config.Config) func() bool {
 // A member with an empty directory joins a cluster that runs, whatever its first seeds are, and needs none
 // at the next start. Its identity is not the other's.
 func TestDaemon_JoinsByAnySeed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	first := load(t, filepath.Join(t.TempDir(), "data"), "first")
 	stopFirst := run(t, first)
@@ -100,6 +102,7 @@ func TestDaemon_JoinsByAnySeed(t *testing.T) {
 // Without a reachable seed a member waits, and reports which seed it waits for and why; with another seed it
 // continues.
 func TestDaemon_SaysWhatAJoinWaitsFor(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	first := load(t, filepath.Join(t.TempDir(), "data"), "first")
 	stopFirst := run(t, first)

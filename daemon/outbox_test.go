@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // untilNil waits until f returns nil.
@@ -64,6 +65,7 @@ func settled(t *testing.T, c *config.Config, n uint64) {
 // What a member takes while it is alone survives its process, is delivered once there is a leader, and
 // counts once everywhere.
 func TestOutbox_DeliversAfterASplit(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	cs, stops := three(t)
 	local(t, cs[0], "led", func(g api.GroupStatus) bool { return g.Leader != nil })

@@ -4,10 +4,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The kubelet has no client certificate, so it probes the metrics listener, which must serve nothing else of the API.
 func TestProbes_PassWithoutAClientCertificate(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s := startSecure(t, "metrics: {bind: \"127.0.0.1:0\"}\n", ", client_ca_file: users.pem, require_client_cert: true")
 	s.healthy(s.client("member"), 0)

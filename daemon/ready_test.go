@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The very first writes of a cluster are searched and count for their users, even if the client does not wait for /readyz.
 func TestDaemon_FirstWritesHaveAllCapabilities(t *testing.T) {
+	testenv.Slow(t)
 	c := load(t, filepath.Join(t.TempDir(), "data"), "")
 	defer run(t, c)()
 	do := func(method, path, body string, into any) {
@@ -35,6 +37,7 @@ func TestDaemon_FirstWritesHaveAllCapabilities(t *testing.T) {
 
 // After a start, a member opens its copies later than its replica. The cluster is not healthy before they serve reads.
 func TestShards_HealthyMeansWholeReads(t *testing.T) {
+	testenv.Slow(t)
 	r := startRegions(t, "alone")
 	r.must("alone", "PUT", "/collections/parts", `{"sharded":true}`, nil)
 	r.must("alone", "POST", "/items", `{"id":"a","collection":"parts"}`, nil)

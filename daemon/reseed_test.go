@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -73,6 +74,7 @@ func local(t *testing.T, c *config.Config, what string, want func(api.GroupStatu
 // A pending reseed of a member with a damaged log is carried out under a barrier of the leader: the member comes back
 // with everything, and the damaged data is kept beside it.
 func TestReseed_UnderABarrier(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	cs, stops := three(t)
 	url := "http://" + cs[0].HTTPBind
@@ -122,6 +124,7 @@ func TestReseed_UnderABarrier(t *testing.T) {
 // A reseed replaces data; it brings no directory back that was lost under a member that runs. It says so at once,
 // and which verb does, in the place of waiting for what never comes.
 func TestReseed_RefusesALostDirectory(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	cs, stops := three(t)
 	c := cs[2]

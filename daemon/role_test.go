@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A member shows the role that it asks for until the roster has it, and from then on that of the roster.
 func TestDaemon_ShowsItsRole(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	first := load(t, filepath.Join(t.TempDir(), "data"), "first")
 	defer run(t, first)()

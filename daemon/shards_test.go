@@ -86,6 +86,7 @@ func ids(f api.FeedAnswer) (all []string) {
 // A write to a sharded collection lands on the members that hold the item's shard, wherever it was sent, and every member
 // finds it: item by item, and in the same feed that a replicated collection has.
 func TestShards_AWriteLandsOnItsOwner(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	index := r.films()
@@ -163,6 +164,7 @@ func TestShards_ASearchFindsWhatAReplicatedOneFinds(t *testing.T) {
 
 // The routes below /sharded create their collection with the first write, wherever that is sent.
 func TestShards_TheirRoutesNeedNoCollection(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	follower := r.names[slices.IndexFunc(r.names, func(n string) bool { return n != *r.status(r.names[0]).Leader })]

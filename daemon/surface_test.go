@@ -231,6 +231,7 @@ func TestSurface_ForwardedWriteLandsOnLeaderAndReplicates(t *testing.T) {
 }
 
 func TestSurface_PromoteFansOut(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
@@ -252,6 +253,7 @@ func TestSurface_PromoteFansOut(t *testing.T) {
 }
 
 func TestSurface_StatusAggregatesAllRegions(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
@@ -280,6 +282,7 @@ func TestSurface_StatusAggregatesAllRegions(t *testing.T) {
 }
 
 func TestSurface_StatusStaysHonestAboutTheUnreachable(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	leader, others := r.leader()
@@ -453,6 +456,7 @@ func TestSurface_AnIsolatedMemberIsCutOff(t *testing.T) {
 // Two members exchange their addresses, and the third one keeps its old topology file. All of them use the announced
 // addresses, and writes and reads are forwarded to the leader from everywhere.
 func TestSurface_MembersThatChangePlaces(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	r.must("us-east", "POST", "/items", `{"id":"a"}`, nil)
@@ -474,6 +478,7 @@ func TestSurface_MembersThatChangePlaces(t *testing.T) {
 
 // A leader that stops right after one of its followers transfers the leadership to the other one, whichever it would have preferred.
 func TestSurface_AStoppingLeaderSkipsASuccessorThatIsGone(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for gone := range 2 {
 		t.Run(fmt.Sprint("follower ", gone), func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -139,6 +140,7 @@ func (s *secure) healthy(c *http.Client, i int, header ...string) {
 // certificate is refused, the marker does not turn a client without a member's certificate into a member, and new
 // certificates are used without a restart.
 func TestDaemon_MutualTLS(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s := startSecure(t, "", ", client_ca_file: users.pem, require_client_cert: true")
 	s.users.Issue(filepath.Join(s.dir, "user.cert"), filepath.Join(s.dir, "user.key"), time.Hour, "someone")

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The status of any member has the certificates and the refused files of all members.
 func TestStatus_HasTheUpkeepOfEveryMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s := startSecure(t, "auth: {key_file: keys, peer_key_file: peer.key}\n", "")
 	const key = "0123456789abcdef-one"

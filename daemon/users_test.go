@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // collection=* erases a user in replicated and in sharded collections, through a follower, and change feeds report it for each
 // collection: also for one that stored nothing, whose signals consumers have received.
 func TestUsers_AreErasedEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	r := startRegions(t, "us-east", "us-west", "ap-south")
 	_, others := r.leader()
 	at := others[0]

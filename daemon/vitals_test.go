@@ -99,6 +99,7 @@ func TestVitals_CountARequestOnceAndADeadMemberAsUnknown(t *testing.T) {
 }
 
 func TestMetrics_ExistBeforeAnythingHappens(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	text := scrape(t, started(t))
 	for _, want := range []string{
@@ -123,6 +124,7 @@ func TestMetrics_ExistBeforeAnythingHappens(t *testing.T) {
 }
 
 func TestMetrics_CountSearchesAndReadsOfShards(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	d := started(t)
 	for _, r := range [][3]string{

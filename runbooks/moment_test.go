@@ -10,9 +10,11 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestMistake_OutlastsAnElection(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	// The first PUT and the first DELETE get no result, and the second DELETE finds that the item is gone.
 	codes := map[string][]api.Code{http.MethodPut: {api.CodeNoLeader}, http.MethodDelete: {api.CodeOutcomeUnknown, api.CodeNotFound}}

@@ -11,9 +11,10 @@
 //   - audit: compares the disks of a stopped cluster with the results that its clients got
 //   - ports: loopback ports that tests reserve against each other
 //
-// `go test ./...` runs all of this in a few minutes, without root, and with no network but loopback.
+// `go test ./...` runs the quick tests, without root, and with no network but loopback. The build tag full adds the tests that
+// call [Slow], and all hundred cases of each property.
 //
-// The build tag soak adds the scenarios that call [Long], and more seeds of the simulator.
+// The build tag soak includes full, and adds the scenarios that call [Long], and more seeds of the simulator.
 //
 // With that tag, longer tests of cluster run as well; each ends with an audit. They kill leaders and whole clusters,
 // and pause leaders for ten seconds, repeatedly (2 minutes). They fill the disk of the leader or of another member,

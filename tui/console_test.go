@@ -15,6 +15,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -238,6 +239,7 @@ func TestConsole_ChoosingAContextEndsTheProgram(t *testing.T) {
 // Whatever is pressed, pasted or reported, and in whichever order commands end: a change only starts with enter, while the screen
 // shows its line after the dry run, and after its name was typed into that dialog.
 func TestConsole_NothingChangesWithoutItsConfirmation(t *testing.T) {
+	testenv.Slow(t)
 	keys := []string{"a", "a", "x", "d", ":", "o", "y", "j", "k", "2", "1", "[", "]", "space", "enter", "enter", "enter", "enter", "enter", "esc", "esc", "tab", "up", "down", "down",
 		"backspace", "us-west", "us-east", "us-west", "paste:us-west", "paste:us-east\n", ":remove us-west", ":lead us-east", "remove"}
 	samples := scenes.Named("down").Samples

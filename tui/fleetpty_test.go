@@ -12,9 +12,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestPty_FleetOpensAClusterAndReturns(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	path, err := tidalctl()
 	if err != nil {

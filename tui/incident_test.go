@@ -74,6 +74,7 @@ func TestConsole_RecoversALostMajority(t *testing.T) {
 }
 
 func TestConsole_CtrlZ(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	path, err := tidalctl()
 	if err != nil {

@@ -301,6 +301,7 @@ func refused(t *testing.T) string {
 }
 
 func TestPty_BeginsWithEveryEndpointDead(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	silent := serve(t, "us-east", "")
 	silent.hang.Store(true)
@@ -327,6 +328,7 @@ func TestPty_BeginsWithEveryEndpointDead(t *testing.T) {
 }
 
 func TestPty_GoesOnWhenMembersDie(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	east, west := serve(t, "us-east", ports.Addr(t)), serve(t, "us-west", ports.Addr(t))
 	w := top(t, east.URL, west.URL)
@@ -347,6 +349,7 @@ func TestPty_GoesOnWhenMembersDie(t *testing.T) {
 // A member that hangs, as a stopped process does, stops neither the keys nor, with another one there,
 // the view.
 func TestPty_HangingMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	east, west := serve(t, "us-east", ""), serve(t, "us-west", "")
 	w := top(t, east.URL, west.URL)
@@ -369,6 +372,7 @@ func TestPty_HangingMember(t *testing.T) {
 
 // Fifty sizes in a second are painted as often as the screen may be drawn, and never blank.
 func TestPty_ResizeStorm(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	east := serve(t, "us-east", "")
 	w := top(t, east.URL)
@@ -405,6 +409,7 @@ func TestPty_ResizeStorm(t *testing.T) {
 }
 
 func TestPty_SignalsRestoreTheTerminal(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for signal, code := range map[syscall.Signal]int{syscall.SIGTERM: 143, syscall.SIGHUP: 130, syscall.SIGQUIT: 130} {
 		t.Run(signal.String(), func(t *testing.T) {
@@ -436,6 +441,7 @@ func TestPty_SignalsRestoreTheTerminal(t *testing.T) {
 
 // Nothing can be done about SIGKILL; the next screen puts the modes right at its end.
 func TestPty_AfterAKillTheNextScreenRestores(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	east := serve(t, "us-east", "")
 	w := top(t, east.URL)
@@ -486,6 +492,7 @@ func TestPty_PanicRestoresTheTerminal(t *testing.T) {
 // The terminal is not asked for its colours: where it does not respond, that takes five seconds, and it
 // eats what was typed ahead.
 func TestPty_TheTerminalIsNotAsked(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	path, err := tidalctl()
 	if err != nil {

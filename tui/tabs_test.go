@@ -13,6 +13,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/checks"
@@ -52,6 +53,7 @@ func TestTabs_Golden(t *testing.T) {
 }
 
 func TestTabs_FitEverySize(t *testing.T) {
+	testenv.Slow(t)
 	base := watching(true, 80, 24, theme.Options{Colors: theme.True})
 	for _, keys := range [][]string{{"2"}, {"2", "enter", "G"}, {"3"}, {"4"}, {"4", "j", "enter"}, {"5", "G"}, {"5", "?"}, {"5", "/", "z", "z"}, {"6"}} {
 		m := pressed(base, keys...)

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A member waits longer for a majority than other reads wait for a member.
 func TestCurrentItemAt_WaitsForASlowMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderMember, "a")

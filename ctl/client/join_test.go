@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const roundTrip = 10 * time.Millisecond
@@ -337,6 +338,7 @@ func TestJoin_TheLastCallThatGivesUpCancelsTheRequest(t *testing.T) {
 // TestJoin_KeepsTheResultOfEachCall runs calls against a cluster that fails in every way, and compares their results with what
 // the cluster has applied. Lost calls are repeated with their keys by another client.
 func TestJoin_KeepsTheResultOfEachCall(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var joined, repeated int
 	for seed := range uint64(150) {

@@ -8,9 +8,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestCommand_AKilledChildIsNoDelivery(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, text := range []string{
 		"cat >/dev/null; sleep 600 &",
@@ -29,6 +32,7 @@ func TestCommand_AKilledChildIsNoDelivery(t *testing.T) {
 
 // The child writes to the output after commandGrace, which would kill it if the pipe were closed by then.
 func TestCommand_WaitsForItsChildren(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var out strings.Builder
 	file := filepath.Join(t.TempDir(), "stored")

@@ -20,6 +20,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 var errKilled = errors.New("killed")
@@ -199,6 +200,7 @@ func (w *world) directories() (start func() Target) {
 
 // With kills at any point and any answers of the target, nothing is lost, and the checkpoint never passes what has not arrived.
 func TestForward_LosesNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, kind := range []struct {
 		name  string

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestMembers_WaitForAnotherChange(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, args := range []string{"members demote eu-west --yes", "members promote eu-west --yes", "members remove eu-west --confirm=eu-west"} {
 		c := &changing{}

@@ -12,11 +12,13 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A backup store whose server is gone does not keep the other checks from being shown. A pipe without a writer is read like a file
 // there: the read never ends.
 func TestDoctor_WhileTheBackupStoreHangs(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	store := storedBackup(t)
 	pipe := filepath.Join(store, "backups", "ff.json")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // commandsThatMoveData returns command lines that write below dir.
@@ -63,6 +64,7 @@ func TestFirstRequest_EndsWithItsFailureAfterTheTimeout(t *testing.T) {
 }
 
 func TestFirstRequest_ARefusedConnectionIsRetried(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, command := range commandsThatMoveData(t) {
 		exit, _, errs := run(t, []string{dead(t)}, strings.Fields("--timeout 2s "+command)...)

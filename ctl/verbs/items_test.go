@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestItemsSet_SendsOnePatch(t *testing.T) {
@@ -53,6 +54,7 @@ func TestItemsDelete_CountsAsksAndContinues(t *testing.T) {
 }
 
 func TestItems_PrintDocumentsOfTheirSchemas(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	all := schemas(t)
 	member := films(map[string]string{

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // joiningAs is joining for a tidald that has non-voters and ends in role. It is ready only in its last step.
@@ -20,6 +21,7 @@ func joiningAs(role string) []api.LocalStatus {
 }
 
 func TestJoin_NonVoterWaitsUntilItServes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := &changing{steps: joiningAs(api.RoleNonVoter)}
 	url, seed := c.start(t), dead(t)
@@ -36,6 +38,7 @@ func TestJoin_NonVoterWaitsUntilItServes(t *testing.T) {
 }
 
 func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	current, old := []string{"base", "non_voters"}, []string{"base", "search"}
 	seed := func(own, other []string) string {
@@ -68,6 +71,7 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 }
 
 func TestJoin_HoldShardsTakesEffectOrIsRefused(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	// member was started with or without the flag, and is admitted with or without shards.
 	member := func(started, admitted bool) []api.LocalStatus {

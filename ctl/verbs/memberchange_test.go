@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // changing is one member that answers the verbs of membership as a test says.
@@ -131,6 +132,7 @@ func TestMembersRemove_AsksForTheName(t *testing.T) {
 }
 
 func TestMembersRemove_ExitCodes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	refuse := func(code api.Code) func(http.ResponseWriter, api.MemberRequest) {
 		return func(w http.ResponseWriter, _ api.MemberRequest) {
@@ -219,6 +221,7 @@ func joining() []api.LocalStatus {
 }
 
 func TestJoin_ShowsEveryPhase(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := &changing{steps: joining()}
 	url := c.start(t)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // mending is one member that answers what has to do with the data of members.
@@ -129,6 +130,7 @@ func TestReseed_ShowsItsProgress(t *testing.T) {
 
 // If the member stops responding for a while, as during a restart, the command continues to wait and says so once.
 func TestReseed_ContinuesWithoutResponses(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, line := range []string{"reseed ap-south --confirm=ap-south", "ops wait o1"} {
 		m := &mending{progress: []*api.Progress{{Phase: "fetch", Step: 2, Of: 4}}, away: 6} // each question is asked twice

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // schemas reads the schema of every kind, as the verb prints it.
@@ -60,6 +61,7 @@ func TestSchema_EveryKind(t *testing.T) {
 // What every verb prints, well or not, is as its schema says. A verb that prints no document says so
 // here.
 func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	all := schemas(t)
 	cluster := threeWithEvents(t, time.Now())

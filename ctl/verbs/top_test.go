@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -121,6 +122,7 @@ func TestTop_RecordsAndReplays(t *testing.T) {
 
 // Every command that a screen suggests exists.
 func TestTop_AdvisesCommandsThatExist(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	checked := map[string]bool{}
 	for _, scene := range scenes.All() {

@@ -427,6 +427,7 @@ func TestHelp_Topics(t *testing.T) {
 
 // What an example shows can be pasted: the command is there, and takes these flags and arguments.
 func TestExamples_CanBeTyped(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	io, _, _ := iostreams.Test()
 	walk(ctl.NewRoot(newFactory(t, io, nil), verbs.All), func(_ []string, cmd *cobra.Command) {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/postings"
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // settle indexes all items and merges all runs.
@@ -186,6 +187,7 @@ func TestPostings_TakeNoMoreThanTheirItems(t *testing.T) {
 // Long lists of postings have exactly the items with their terms, although items change, are deleted, and are indexed later than
 // newer ones.
 func TestPostings_OfManyItems(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -8,11 +8,13 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The property of TestStore_CommandsDoNotHarmEachOther holds in an encrypted store, where no command has the identity, and
 // several may begin the store at once.
 func TestEncryptedStore_CommandsDoNotHarmEachOther(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {

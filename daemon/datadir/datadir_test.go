@@ -24,6 +24,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/durable/durabletest"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
@@ -145,6 +146,7 @@ func verify(fs vfs.FS, t sent) (err error) {
 // What a member sent before a crash still holds after it, also after a second crash during recovery, and the member
 // can continue.
 func TestDir_SurvivesTwoCrashesAtEveryChange(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var first, second sent
 	resume := func(fs vfs.FS) error {

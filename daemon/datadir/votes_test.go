@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func incarnation() ident.Incarnation {
@@ -172,6 +173,7 @@ func TestVotes_SurviveATornWrite(t *testing.T) {
 
 // Damage to a byte, a sector or a slot never brings back older votes: the file is refused, or read correctly.
 func TestVotes_DamageNeverBringsBackOlderOnes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	want := voted(t, 3)
 	sound := want.encode()

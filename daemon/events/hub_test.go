@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/events"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func anyCluster(string) error { return nil }
@@ -304,6 +305,7 @@ func TestHub_CopiesASource(t *testing.T) {
 
 // A hub has room for 250,000 clusters. Each response says that others may be missing.
 func TestHub_Full(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLone()
 	for i := range api.MaxClusters {

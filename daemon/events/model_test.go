@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // world is a hub with three members, each of which has applied a part of one log, and clients that mirror it and ask any
@@ -222,6 +223,7 @@ func (w *world) quiet() {
 // Whatever clients, members and the hub do, in whatever order: a client shows only states that the hub had, never an older
 // one after a newer one, and in the end the present one. TIDAL_SEEDS is the number of interleavings.
 func TestMirror_ShowsStatesOfTheHub(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	seeds, err := strconv.Atoi(os.Getenv("TIDAL_SEEDS"))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -152,6 +153,7 @@ func TestPartition_Problems(t *testing.T) {
 // A fault cuts requests between members, also those of clients, but not requests for status or those that end the
 // fault.
 func TestFaults_CutRequestsBetweenMembers(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	nodes := start(t, options{drills: true, leaderWait: 50 * time.Millisecond}, "a", "b", "c")
 	a, b := nodes[0], nodes[1]

@@ -26,6 +26,7 @@ func endOf(t *testing.T, resp *http.Response) api.Change {
 }
 
 func TestFeeds_ARewindFencesTheConsumer(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, again := range []bool{false, true} {
 		t.Run(fmt.Sprint("created again=", again), func(t *testing.T) {

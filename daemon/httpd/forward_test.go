@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -111,6 +112,7 @@ func TestForwarding_EveryClassOfRoutes(t *testing.T) {
 // What is left of the caller's time travels with a request that is forwarded; where the caller gives none, the
 // member that forwards does.
 func TestForwarding_CarriesTheTimeThatIsLeft(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	nodes := start(t, options{}, "a", "b") // a leads
 	given := make(chan string, 1)
@@ -252,6 +254,7 @@ func blackhole(t testing.TB) string {
 // A write under way to a leader that is paused is given up soon after another one leads, and not when
 // any request would be.
 func TestForwarding_DoesNotWaitForALeaderThatLeadsNoMore(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, tc := range []struct{ name, method, path, body string }{
 		{"handed over", "POST", "/signals", view},

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 type song struct {
@@ -51,6 +52,7 @@ func songsOf(t *testing.T) (*client.Collection[song], *node) {
 }
 
 func TestGoClient_KeepsEveryID(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	ctx := t.Context()
 	songs, _ := songsOf(t)

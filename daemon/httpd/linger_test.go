@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // connect opens a connection, and sends the header of a POST.
@@ -41,6 +42,7 @@ func responseOf(t *testing.T, c net.Conn) got {
 
 // A client that reads only after it has sent its body gets the refusal. The body is larger than the buffers of a connection.
 func TestServer_EarlyRefusalsArrive(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	body := strings.Repeat(" ", 24<<20)
 	onEach(t, options{peerKey: []byte("secret"), keys: keysByRole()}, func(t *testing.T, _, n *node) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // apiDocument is the part of an OpenAPI document that says what a member takes.
@@ -237,6 +238,7 @@ func (n *node) head(method, path, body string, header ...string) got {
 }
 
 func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	n, doc := documented(t)
 	count := 0

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/outbox"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // split starts members that know items i and j, and then no leader.
@@ -230,6 +231,7 @@ func TestReconcile_Problems(t *testing.T) {
 
 // A member that is not there, or takes a connection and is silent, is named, and nothing changed.
 func TestVerbs_UnreachedIsNamed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := opstest.Genesis("a", "b", "c")
 	moveTo(&g.Members[1], "127.0.0.1:1")

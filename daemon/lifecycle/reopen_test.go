@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -79,6 +80,7 @@ func (l *lone) missing(ids []string) []string {
 // The disk fails from any call of an election, a write or a flush on, once or for some rounds. The member heals without a restart and
 // without another member. What it has acknowledged before and afterwards survives a power failure.
 func TestReopen_AfterAnyFailedCall(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		fails func(simfs.OpKind) bool

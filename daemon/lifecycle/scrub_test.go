@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // scrub reads the whole state once, as is done in the background.
@@ -135,6 +136,7 @@ func (l *lone) files(dir string) map[string]int {
 // An artifact with damage in any table is refused. Damage elsewhere is refused if it matters: a verified artifact can
 // be opened, and has the content of its manifest.
 func TestVerifyArtifact_FindsRotInAnyFile(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLone(t)
 	store := l.Current().Store
@@ -196,6 +198,7 @@ func TestVerifyArtifact_FindsRotInAnyFile(t *testing.T) {
 
 // If a table of an open store is damaged, a checkpoint fails, or does not contain the damage.
 func TestCheckpoint_CopiesNoRot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLone(t)
 	store := l.Current().Store

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A cluster of one grows to three by joins alone: the leader promotes each learner that has caught up, once.
@@ -236,6 +237,7 @@ func TestCoordinator_PromotionIsDoneOnce(t *testing.T) {
 // The leader promotes a learner automatically while an operator requests the same, twice, at any moment: there is one
 // promotion, and each request gets it as its result, or a number that says why it has to wait.
 func TestCoordinator_PromotionRace(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	outcomes := map[string]int{}
 	for race := range 200 {

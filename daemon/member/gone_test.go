@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // shardedFive returns five voters with one shard, the members that hold it, and the others.
@@ -74,6 +75,7 @@ func (l *lab) awaitCopies(want int) {
 }
 
 func TestRemove_GoneMembersInAnyOrder(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for name, order := range map[string][2]int{"two holders": {1, 2}, "two holders, reversed": {2, 1}, "a holder first": {2, 3}, "a holder last": {3, 2}} {
 		t.Run(name, func(t *testing.T) {

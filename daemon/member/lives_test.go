@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/reconfig"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // memberships are the bytes of the membership wherever a member has one: in its state, and in what it goes by.
@@ -60,6 +61,7 @@ func (l *lab) oneMembership() memberships {
 // every member has the same bytes. That is still so much later, and after a restart of all members with an outdated
 // file of addresses.
 func TestCoordinator_OneMembership(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1")
 	stale := l.nodes[0].m.Roster().Encode()

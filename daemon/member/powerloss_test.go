@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -222,6 +223,7 @@ func (f *film) each(t *testing.T, judge func(t *testing.T, l *lab)) {
 
 // The power of all members fails at any moment of a removal: of a follower, of the leader, and of one of two.
 func TestPowerLoss_Removal(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name   string
@@ -270,6 +272,7 @@ func TestPowerLoss_Removal(t *testing.T) {
 // The power of all members fails at any moment of a replacement, also in the joint state. The replaced member has
 // lost its disk, or is alive and an operator has requested it. Afterwards exactly one of the two is left.
 func TestPowerLoss_Replacement(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	t.Run("a lost disk", func(t *testing.T) {
 		t.Parallel()

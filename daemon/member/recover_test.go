@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/recovery"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // plan is a plan to continue from n. It gives up all members but those that are kept.
@@ -134,6 +135,7 @@ func TestRecover_AfterEveryLogLostItsEnd(t *testing.T) {
 // Power fails at each change of the disk while a quarantined member is recovered: the quarantine is there still, and
 // the same plan, or a new one, ends it; or the member is recovered.
 func TestRecover_FromAQuarantinedMemberCrashesAnywhere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1", "n2", "n3")
 	l.write()

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // shardLab is a lab with one shard. Its logs are compacted as early as the shard allows.
@@ -290,6 +291,7 @@ func TestReset_MovesAnOldCopyAside(t *testing.T) {
 }
 
 func TestReady_MeansThatTheNextDiskMayGo(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name string

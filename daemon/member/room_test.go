@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -96,6 +97,7 @@ func TestRoom_AMemberGivesUpItsStateAndStillVotes(t *testing.T) {
 
 // A state whose space would not suffice stays, and the number that the member reports is enough.
 func TestRoom_AMemberSaysHowMuchItNeeds(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := leftBehind(t, "n1", "n2", "n3")
 	l.bulk("", 3*bulkItems)
@@ -112,6 +114,7 @@ func TestRoom_AMemberSaysHowMuchItNeeds(t *testing.T) {
 }
 
 func TestRoom_NoStateIsGivenUpWithoutAMajority(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := leftBehind(t, "n1", "n2", "n3")
 	leader := l.leader()
@@ -130,6 +133,7 @@ func TestRoom_NoStateIsGivenUpWithoutAMajority(t *testing.T) {
 
 // All holders of a shard are to be reseeded at once, and none has room beside its state.
 func TestRoom_MembersDoNotCountOnEachOther(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLabWith(t, lifecycle.Retention{LogBytes: 16 << 10}, "n1", "n2", "n3", "n4", "n5", "n6", "n7")
 	holders := l.shard()
@@ -182,6 +186,7 @@ func TestRoom_AnExhaustedMemberCatchesUpAfterDeletions(t *testing.T) {
 
 // The power fails before each change of the disk with which a member gives up its state.
 func TestRoom_GivingUpSurvivesAPowerLoss(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := leftBehind(t, "n1", "n2", "n3")
 	x.leave(900 << 10)

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // disk keeps operations, as long as it is not failing.
@@ -118,6 +119,7 @@ func TestOperations_OutliveTheProcess(t *testing.T) {
 
 // A hanging disk does not delay an operation for long, so leadership can be transferred away from its member.
 func TestOperations_WaitForNoDisk(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m, d := opstest.New(t, opstest.Genesis("a", "b", "c"), "a"), &disk{stands: make(chan struct{})}
 	o := boot(t, m, d)

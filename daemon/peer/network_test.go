@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestNetwork_DeliversInOrderBothWays(t *testing.T) {
@@ -96,6 +97,7 @@ func TestNetwork_SendDropsWhatIsForNobody(t *testing.T) {
 // The name is resolved at every dial, so a peer that comes back elsewhere is found; the refusals in
 // between say, once, that its process was gone.
 func TestNetwork_FollowsAPeerToAnotherAddress(t *testing.T) {
+	testenv.NeedsLinux(t, "the loopback address 127.0.0.2")
 	var ip atomic.Value
 	ip.Store("127.0.0.1")
 	a := startMember(t, 1, anyPort, func(o *Options) {
@@ -242,6 +244,7 @@ func TestNetwork_WrongKeyIsRefused(t *testing.T) {
 // A peer key is replaced while the members run: at no step does a member refuse another one. In the end the old key is worth
 // nothing, not even to a stream that was opened with it.
 func TestNetwork_ReplacesThePeerKey(t *testing.T) {
+	testenv.Slow(t)
 	old, fresh := strings.Repeat("o", auth.PeerKeyBytes), strings.Repeat("f", auth.PeerKeyBytes)
 	var members [2]*member
 	var files [2]string

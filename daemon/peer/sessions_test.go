@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // identity makes a member say that it is another process of one identity.
@@ -21,6 +22,7 @@ func identity(boot, life uint64) func(*Options) {
 
 // Two processes with one identity that run at the same time are both refused while they run, and that is reported.
 func TestSessions_FenceTwoThatAreAlive(t *testing.T) {
+	testenv.Slow(t)
 	reported := make(chan Hello, 8)
 	witness := startMember(t, 1, anyPort, func(o *Options) { o.OnDuplicate = func(h Hello) { reported <- h } })
 	first := startMember(t, 2, anyPort, identity(7, 71))

@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
@@ -71,6 +72,7 @@ func (c lateTimer) Deadline() (time.Time, bool) {
 
 // An error says whether the request may have run.
 func TestClient_SaysWhetherItMayHaveRun(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	closed := ports.Addr(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // connects, and never reads

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // sampleTitles returns the titles of the films of tidald dev.
@@ -62,6 +63,7 @@ func mistyped(r *rand.Rand, word string, at int) string {
 
 // The mistyped word is searched alone, so that no other word of the title can find the film.
 func TestCorrections_FindTheFilmsOfTheSample(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	titles := sampleTitles(t)
 	g := titled(t, entity.DefaultSearch(), titles...)

@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/wal"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // votes survive every loss of power: package datadir has its own tests.
@@ -220,6 +221,7 @@ func TestReal_ARosterIsProposedAndObserved(t *testing.T) {
 // Power goes out under all three at once, unsynced data being lost or kept at random: what was
 // acknowledged before is there afterwards, once, on all of them.
 func TestReal_AcknowledgedWritesSurvivePowerLossOfAll(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))

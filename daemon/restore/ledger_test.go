@@ -13,11 +13,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/restore"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The source knows when each write was really made. Whatever has happened to its clocks and its store, a target gives exactly the
 // writes up to it or is refused, in the store itself and in a copy of what the target needs.
 func TestTarget_IsExactOrRefused(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	outcomes := map[string]int{}
 	for seed := range uint64(16) {

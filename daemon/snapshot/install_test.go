@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/durabletest"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/wal"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // I9: the state at i together with the entries i+1 to j is what the entries 1 to j give, wherever
@@ -116,6 +117,7 @@ func TestContains(t *testing.T) {
 // The member then opens with the complete old or the complete new generation, and with the same one at every later
 // start. An install that was reported stays installed.
 func TestInstall_SurvivesTwoCrashesAtEveryChange(t *testing.T) {
+	testenv.Slow(t)
 	leader := member(t, vfs.NewMem(), 1, 24)
 	s := stager(t, leader)
 	old, err := content(member(t, vfs.NewMem(), 3, 6).store)

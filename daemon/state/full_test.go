@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
 // A batch that does not fit waits instead of failing the store, until there is room or the owner stops. One that fits only because
 // it is compressed does not wait.
 func TestCommit_WaitsForRoom(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const mib = 1 << 20
 	fs := simfs.New()

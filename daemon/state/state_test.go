@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/durabletest"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/seeded"
 )
 
@@ -366,6 +367,7 @@ func run(fs vfs.FS, flushed *atomic.Uint64, onFatal func(error)) (err error) {
 // After a crash at any point, the store is at one position, not before the one it last reported as flushed. Before it
 // has reported one, the store may be missing.
 func TestStore_SurvivesACrashAtEveryChange(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var flushed atomic.Uint64
 	durabletest.Sweep(t,
@@ -396,6 +398,7 @@ func reopen(fs vfs.FS, flushed uint64) error {
 // A process is killed, the machine stays up: what it wrote without a sync is there to be read. The
 // next process calls some of it flushed; then the power goes.
 func TestOpen_MakesDurableWhatItReads(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for cut, done := 0, false; !done; cut++ {
 		mem := vfs.NewCrashableMem()
@@ -425,6 +428,7 @@ func TestOpen_MakesDurableWhatItReads(t *testing.T) {
 // One write fails, those after it would succeed. The store fails closed: the owner is notified once,
 // nothing on the disk changes, and what was flushed is still there.
 func TestStore_FailsClosedAtTheFirstError(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for at := int64(1); ; at++ {
 		mem := vfs.NewMem()
@@ -584,6 +588,7 @@ func TestStore_FailsClosedOnRot(t *testing.T) {
 
 // A damaged manifest is an error, or what is left of it describes a whole state, although an older one.
 func TestOpen_SeesAWholeStateOrNone(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for flushes := range uint64(8) { // some end with a compaction, others not
 		mem := vfs.NewCrashableMem()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // writeTable writes a table that has blocks of every kind.
@@ -118,6 +119,7 @@ func content(t *testing.T, fs vfs.FS, name string) []byte {
 
 // Damage to any byte of a table is detected: the checked parts cover the whole file.
 func TestVerifyTable_FindsRotAnywhere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	mem := vfs.NewMem()
 	writeTable(t, mem, "000001.sst")

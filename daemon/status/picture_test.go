@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -57,6 +58,7 @@ func randomReports(rng *rand.Rand) []Report {
 
 // The console draws exactly the voters that the status has counted, and its sentence agrees with the health level.
 func TestAggregate_TheConsoleShowsTheSame(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(5000) {
 		rows := randomReports(rand.New(rand.NewPCG(seed, 0)))
 		st, v := aggregate("m1", rows, testNow), newView(rows)

@@ -202,6 +202,7 @@ func (c *Cluster) Signal(name string, sig syscall.Signal) {
 // Pause pauses the process of a member until the returned function is called, or the test ends.
 func (c *Cluster) Pause(name string) (resume func()) {
 	c.t.Helper()
+	testenv.NeedsLinux(c.t, "the states of threads in /proc")
 	pid := c.pid(name)
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		c.t.Fatalf("pause %s: %v", name, err)

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A leader that is killed under load costs nothing that was acknowledged; neither does one that is
 // paused and comes back believing that it leads, nor the power cord of all three at once.
 func TestCluster_KeepsWhatItAcknowledged(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	l := NewLedger(c, 16)

@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A keyed write is answered with the same index by every member, before and after the power cord of all
 // three was pulled, and counted once; a stream of keyed lines too.
 func TestCluster_KeyedWritesHappenOnce(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	stream := func(m api.DevMember) (end api.StreamEnd, err error) {

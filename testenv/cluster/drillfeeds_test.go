@@ -9,10 +9,12 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // An application sees nothing of the clients of a drill, and keeps its own collection with the name "drills".
 func TestCluster_DrillStaysOutOfAnApplicationsData(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	ctx := t.Context()
 	c := Start(t, Binary(t), Options{})

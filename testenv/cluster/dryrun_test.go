@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // writeCounter counts the requests that are neither reads nor marked as dry runs.
@@ -44,6 +45,7 @@ func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 // Every command that changes something has a dry run, which says what would happen, exits as the command would, and leaves the
 // cluster and the operator's files as they were, even if it is confirmed.
 func TestCluster_DryRunsChangeNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: patient()}) // An election would look like an effect of a dry run.
 	healthy(c)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // For an application, the death of the leader is one slow write, on any remaining member. The port of a dead process
@@ -46,6 +47,7 @@ func failOver(t *testing.T, runs int) {
 // A paused leader may continue later: its port accepts connections, so the others wait for the election timeout. When
 // it continues, it finds a later term, and nothing is lost.
 func TestCluster_PausedLeaderTakesTheTimeout(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	c.item("i")
@@ -80,6 +82,7 @@ func TestCluster_PausedLeaderTakesTheTimeout(t *testing.T) {
 // SIGTERM does not cause an election: the leader transfers its leadership before it stops, and writes through any
 // member continue.
 func TestCluster_SIGTERMHandsOver(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := Start(t, Binary(t), Options{Args: steady()})
 	c.item("i")

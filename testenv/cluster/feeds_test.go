@@ -10,11 +10,13 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // The reader of a change feed gets each change once and in order, also if the member that it reads from is killed, and
 // then the leader.
 func TestCluster_FeedOutlivesItsMember(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := Start(t, Binary(t), Options{})
 	healthy(c)

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Clusters report their state to a hub. If one is lost, the hub shows that its health is unknown.
 func TestCluster_ReportsToAHub(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	binary := Binary(t)
 	hub := Start(t, binary, Options{Nodes: 1})

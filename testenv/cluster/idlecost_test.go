@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/bench"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // BenchmarkCostOfIdling measures how long a cluster takes to start, what its members use while no client does anything, and
@@ -57,6 +58,7 @@ func BenchmarkCostOfIdling(b *testing.B) {
 // usage returns how much processor time a process has used, and how much memory it has.
 func usage(b *testing.B, pid int) (processor time.Duration, memory int64) {
 	b.Helper()
+	testenv.NeedsLinux(b, "the usage of a process in /proc")
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		b.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // patient are the steady settings, with which reads and writes also outlast a stall of a busy machine. They stay below the time
@@ -132,6 +133,7 @@ func TestImport_GettingStartedGivesAPersonalFeed(t *testing.T) {
 }
 
 func TestImport_AsAUser(t *testing.T) {
+	testenv.Slow(t)
 	i := startImporting(t, 1)
 	i.write("items.csv", "SKU,kind,collection\n7,a,b\n007,c,d\n")
 	i.run(ctl.ExitUsage, "import items items.csv --collection shop", "pass --yes")
@@ -225,6 +227,7 @@ func (a *afterParts) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestImport_SurvivesTheLossOfTheLeader(t *testing.T) {
+	testenv.Slow(t)
 	const events = 60_000
 	i := startImporting(t, 3)
 	healthy(i.Cluster)

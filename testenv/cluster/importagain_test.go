@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Each case has a collection of its own with the items a, b and c.
 func TestImport_MistakesAndTheirCorrections(t *testing.T) {
+	testenv.Slow(t)
 	shared := startImporting(t, 1)
 	shared.write("items.csv", "id,title\na,A\nb,B\nc,C\n")
 	type importText func(exit int, text, flags string, want ...string)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // shop is a collection into which texts are imported.
@@ -64,6 +65,7 @@ func (c *listCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestImport_KeepsACatalogueWhole(t *testing.T) {
+	testenv.Slow(t)
 	try := shops(t)
 	const catalogue = "sku,title,price\na,Mug,10\nb,Vase,20\nc,Bowl,30\n"
 
@@ -128,6 +130,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 }
 
 func TestImport_ReadsLaterFilesLikeEarlierOnes(t *testing.T) {
+	testenv.Slow(t)
 	try := shops(t)
 	try("types", func(s shop) {
 		s.load(0, "items", "sku;zip;tags;price;since\na;01234;x,y;0,5;13/04/2025\n", "--yes --list tags --list-separator ,")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // lossyTransport loses two of every ten writes: one before the member gets it, and one after its response. It then calls lost.
@@ -39,6 +40,7 @@ func (l *lossyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestGoClient_JoinedCallsCountOnce(t *testing.T) {
+	testenv.Slow(t)
 	const callers, calls = 32, 20
 	c := Start(t, Binary(t), Options{Nodes: 3, Args: patient()})
 	follower := c.Members[0]

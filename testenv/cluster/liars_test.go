@@ -10,11 +10,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A data directory that cannot be what it says is refused, in words that name the file and the way on, and
 // nothing in it is changed. What was put right starts again.
 func TestServe_RefusesDisksThatLie(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	binary := Binary(t)
 	c := Start(t, binary, Options{Nodes: 1})

@@ -8,9 +8,11 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestRecommend_LikeReachesEveryID(t *testing.T) {
+	testenv.Slow(t)
 	i := startImporting(t, 1)
 	i.write("items.csv", "id,title\na,red\nb,green\n\"a,b\",blue\nc,blue\nd,red\ne,green\n")
 	i.run(0, "import items items.csv --yes")

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // In 0.1.0, collection=* names the collection "*".
 func TestUsersDelete_ACollectionMayBeNamedStar(t *testing.T) {
+	testenv.Slow(t)
 	i := startImporting(t, 1)
 	i.write("f.csv", "user,item\nann,a\nbob,a\ncy,a\n")
 	for _, name := range []string{"*", "other"} {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // take writes n signals of item with ack=local to a member, from several clients, and adds them to the
@@ -233,6 +234,7 @@ func TestSoak_SplitAndReconcile(t *testing.T) {
 
 // What an exchange of two large outboxes takes, in time and in memory.
 func TestSoak_ReconcileOfLargeOutboxes(t *testing.T) {
+	testenv.NeedsLinux(t, "the memory of a process in /proc")
 	const ops, mostBytes = 100_000, 200_000_000
 	c := Start(t, Binary(t), Options{Nodes: 5})
 	l := NewLedger(c, 16)

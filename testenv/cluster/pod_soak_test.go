@@ -13,12 +13,14 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // inPod runs a command of tidalctl that must succeed as kubectl exec does: without a shell, other programs or a directory
 // to write to. It returns the standard output. Not even root can create a file in /proc.
 func (o *operator) inPod(line, stdin string) string {
 	o.c.t.Helper()
+	testenv.NeedsLinux(o.c.t, "/proc as a directory that is not writable")
 	cmd := exec.CommandContext(o.c.t.Context(), filepath.Join(o.path, "tidalctl"), strings.Fields(line)[1:]...)
 	var errs strings.Builder
 	cmd.Dir, cmd.Stdin, cmd.Stderr = "/proc", strings.NewReader(stdin), &errs

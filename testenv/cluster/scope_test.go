@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // scoped is a cluster whose only key, operatorKey, signs tokens.
@@ -186,6 +187,7 @@ func sameAnswer(a, b any) bool {
 
 // A token gets from a collection what a key gets from one that lacks the hidden items and attributes.
 func TestScope_ShowsNothingOfWhatItHides(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startScoped(t, Options{Args: []string{"--set", "shards.count=3", "--set", "shards.deadline=8s"}})
 	for i, kind := range []string{"replicated", "sharded"} {
@@ -227,6 +229,7 @@ func TestScope_ShowsNothingOfWhatItHides(t *testing.T) {
 }
 
 func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startScoped(t, Options{Nodes: 1})
 	c.must("POST", "/items", []map[string]any{{"id": "a", "title": "Oak", "cost": 1, "shop": "mine"}, {"id": "b", "shop": "mine"}, {"id": "secret"}})
@@ -274,6 +277,7 @@ func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
 
 // What a user has seen elsewhere may shape the order of a feed, but is not named.
 func TestScope_ExplainsWithVisibleItemsOnly(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startScoped(t, Options{Nodes: 1})
 	var items, signals []map[string]any
@@ -298,6 +302,7 @@ func TestScope_ExplainsWithVisibleItemsOnly(t *testing.T) {
 
 // The index lags behind a large write and a change of the settings. Until it has caught up, it has words that the scope hides.
 func TestScope_HidesWhatTheIndexStillHas(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startScoped(t, Options{Nodes: 1})
 	items := func(collection string, last map[string]any) (all []map[string]any) {

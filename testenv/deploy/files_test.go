@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // files is deploy/, seen from this package.
@@ -179,6 +180,7 @@ func TestUnit_StartsAMemberAgainAfterEveryFailure(t *testing.T) {
 
 // Each file is read by the program that it is for, where that is installed.
 func TestFiles_SuitTheirPrograms(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	// Prometheus parses the queries of the dashboard as rules.
 	type recorded struct {

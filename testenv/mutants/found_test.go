@@ -24,6 +24,8 @@ func TestMutants_AreFound(t *testing.T) {
 			continue
 		}
 		start := time.Now()
+		// A property may need all its cases to find the bug. A tag in the patch comes later, and replaces this one.
+		m.run = slices.Insert(m.run, 1, "-tags", "full", "-vet=off")
 		cmd := exec.CommandContext(t.Context(), "go", m.run...)
 		cmd.Dir = root
 		cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay) // also for the binaries that a test builds

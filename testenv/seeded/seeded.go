@@ -6,16 +6,29 @@ import (
 	"flag"
 	"os"
 
-	_ "pgregory.net/rapid" // defines the flag
+	_ "pgregory.net/rapid" // defines the flags
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
-// Properties fixes the seed of rapid. Call it first in TestMain, before the command line is parsed: RAPID_SEED or
-// -rapid.seed then chooses other cases, and the value 0 chooses new ones in every run.
+// Properties fixes the seed of rapid. Without the tag full or soak, it also limits each property to the first ten of its
+// hundred cases.
+//
+// Call it first in TestMain, before the command line is parsed. RAPID_SEED or -rapid.seed then chooses other cases, and the
+// value 0 chooses new ones in every run. RAPID_CHECKS or -rapid.checks chooses their number.
 func Properties() {
-	if _, chosen := os.LookupEnv("RAPID_SEED"); chosen {
+	setDefault("rapid.seed", "RAPID_SEED", "1")
+	if !testenv.Full {
+		setDefault("rapid.checks", "RAPID_CHECKS", "10")
+	}
+}
+
+// setDefault sets a flag of rapid, unless its environment variable is set.
+func setDefault(name, variable, value string) {
+	if _, chosen := os.LookupEnv(variable); chosen {
 		return
 	}
-	if err := flag.Set("rapid.seed", "1"); err != nil {
+	if err := flag.Set(name, value); err != nil {
 		panic(err) // rapid has renamed its flag
 	}
 }

@@ -180,6 +180,7 @@ func reachMissing(t *testing.T, missing []string) []string {
 
 // The same seed is the same run, event by event, however many processors there are.
 func TestSim_Repeats(t *testing.T) {
+	testenv.Slow(t)
 	skipForSeed(t)
 	if n := uint64(runtime.NumCPU()); *repeatFlag > 8 && n > 1 && !*aloneFlag {
 		share := (*repeatFlag + n - 1) / n

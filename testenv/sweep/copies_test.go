@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -355,6 +356,7 @@ func eachChapter(t *testing.T, sweep func(t *testing.T, what string, s *scene)) 
 
 // Whatever a power loss leaves of a copy has all that the copy has reported as durable, and converges to the right digest.
 func TestCopies_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	eachChapter(t, func(t *testing.T, what string, s *scene) {
 		crashPrepared(t, what, s.disk, func(t *testing.T, fs *simfs.FS) func() boot {
 			durable := maps.Clone(s.durable)
@@ -368,6 +370,7 @@ func TestCopies_CrashEverywhere(t *testing.T) {
 
 // After a failed call of the disk, the copies converge without a restart, and what they report as durable is durable.
 func TestCopies_FailEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	eachChapter(t, func(t *testing.T, what string, s *scene) {
 		failPrepared(t, what, s.disk, withReads(), func(t *testing.T, fs *simfs.FS, p *trap) func() boot {
 			durable := maps.Clone(s.durable)

@@ -16,5 +16,5 @@
 // No copy may have less than it has reported as durable, and each must converge to the right digest, after an error without a
 // restart. A whole member is swept while it installs a snapshot together with the log entries that its shard needs.
 //
-// `go test` runs an evenly spread part of the cases; `go test -tags soak` runs all of them.
+// `go test -tags full` runs an evenly spread part of the cases; `go test -tags soak` runs all of them.
 package sweep

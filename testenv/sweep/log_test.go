@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/wal"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -191,6 +192,7 @@ func (r *logRun) boot(fs *simfs.FS) error {
 }
 
 func TestLog_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	crashEverywhere(t, "log", 1, 4, func(t *testing.T, fs *simfs.FS) func() boot {
 		r, err := scriptLog(fs)
 		if err != nil && !fs.Off() {
@@ -206,6 +208,7 @@ func TestLog_CrashEverywhere(t *testing.T) {
 // After an error the log is closed: it refuses further entries, and the earlier ones are there, whatever happened to
 // the pages that were not written.
 func TestLog_FailEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	failEverywhere(t, "log", 1, func(t *testing.T, fs *simfs.FS, p *trap) func() boot {
 		r, err := scriptLog(fs)
 		if err == nil && p.sprung.Load() != nil && p.sprung.Load().Path != logDir+"/spare.tmp" {

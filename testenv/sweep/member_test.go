@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/restore"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -182,6 +183,7 @@ func liveAlone(fs *simfs.FS, k *memory) error {
 }
 
 func TestMember_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	crashEverywhere(t, "a cluster of one, from birth on", stride, 2, func(t *testing.T, fs *simfs.FS) func() boot {
 		k := &memory{fates: map[string]fate{}}
 		if err := liveAlone(fs, k); err != nil && !fs.Off() {
@@ -195,6 +197,7 @@ func TestMember_CrashEverywhere(t *testing.T) {
 // continues. Later writes are refused with the reason, and what was acknowledged is there when the member starts
 // again.
 func TestMember_FailEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	failEverywhere(t, "a cluster of one, from birth on", stride, func(t *testing.T, fs *simfs.FS, p *trap) func() boot {
 		k := &memory{fates: map[string]fate{}}
 		n, err := newRoom(1).boot("m1", fs)
@@ -287,6 +290,7 @@ func refusedByName(err error) bool {
 // once there is room the member starts and has what it acknowledged. (That the member knows how full
 // its disk is, and stops before that, is not relied on here.)
 func TestMember_DiskFull(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	sound, runs, refused := 0, 0, 0
 	for from := 1; ; from += (stride + 5) / 6 {

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/recovery"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -21,6 +22,7 @@ const recoverDip = 32
 // carried out, whole, or it was not and can be planned again. Either way what was acknowledged is there,
 // and the cluster writes.
 func TestRecover_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	sound, runs, done := 0, 0, 0
 	for cut := 1; cut <= recoverDip; cut += (stride + 1) / 2 {

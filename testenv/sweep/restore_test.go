@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/restore"
 	"github.com/tidaldb/tidal/daemon/snapshot"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -58,6 +59,7 @@ func saved(t *testing.T) (*restore.Backup, map[string]fate) {
 // Power fails anywhere in the life of a cluster that begins with a backup: it has what the backup has, and what it
 // acknowledged itself.
 func TestRestore_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	from, fates := saved(t)
 	crashEverywhere(t, "a cluster of one, from a backup on", 2*stride, 1, func(t *testing.T, fs *simfs.FS) func() boot {
 		k := &memory{from: from, fates: maps.Clone(fates)}
@@ -70,6 +72,7 @@ func TestRestore_CrashEverywhere(t *testing.T) {
 
 // A disk call fails anywhere in that life.
 func TestRestore_FailEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	from, fates := saved(t)
 	failEverywhere(t, "a cluster of one, from a backup on", 2*stride, func(t *testing.T, fs *simfs.FS, p *trap) func() boot {
 		k := &memory{from: from, fates: maps.Clone(fates)}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
 
@@ -239,6 +240,7 @@ const whatTail = "a snapshot with the log that shards need"
 
 // A member has either its old data, or the snapshot and all entries that the shards need.
 func TestTail_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	a := newAbsence(t)
 	crashPrepared(t, whatTail, a.disk, func(t *testing.T, fs *simfs.FS) func() boot {
 		installed, err := a.play(fs)
@@ -251,6 +253,7 @@ func TestTail_CrashEverywhere(t *testing.T) {
 
 // The same holds after a failed call of the disk.
 func TestTail_FailEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	a := newAbsence(t)
 	failPrepared(t, whatTail, a.disk, failures(), func(t *testing.T, fs *simfs.FS, p *trap) func() boot {
 		installed, err := a.play(fs)

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/wal"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/audit"
 	"github.com/tidaldb/tidal/testenv/simfs"
 )
@@ -129,6 +130,7 @@ const dip = 48
 // The power fails for one member, or for all of them at the same moment. After the restart every member has each
 // acknowledged write, once.
 func TestThree_CrashEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	sound, runs := 0, 0
 	for cut := 1; cut <= dip; cut += (stride + 3) / 4 {
@@ -186,6 +188,7 @@ const birthDip = 150
 // The power fails for one member during the first start of a cluster of three: for the member that creates the
 // cluster, or for one that joins it. After the restart there is one cluster with all three.
 func TestThree_CrashInBirth(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	sound, runs := 0, 0
 	for cut := 1; cut <= birthDip; cut += stride {
@@ -259,6 +262,7 @@ func (c *trio) serves(ctx context.Context, victim int) {
 // If a disk call of one member fails, its replica acknowledges nothing from then on, and the other two continue. When
 // it restarts with the same page cache, it gets everything missing from them.
 func TestThree_FailEverywhere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	sound, runs := 0, 0
 	for _, f := range failures() {

@@ -14,6 +14,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -163,6 +164,7 @@ func hostile() scenes.Scene {
 
 // Whatever the size and whatever the cluster says, a frame fits and is harmless.
 func TestFrame_FitsAnySize(t *testing.T) {
+	testenv.Slow(t)
 	everything := append(scenes.All(), hostile(), scenes.Large(0, 1), scenes.Large(1, 2))
 	for _, scene := range everything {
 		for ci, c := range []viewmodel.Choices{{}, {Pane: viewmodel.PaneDetail}, {Pane: viewmodel.PaneLinks}, {Help: true}, {Filtering: true, Filter: "日\x1b"}} {
@@ -215,6 +217,7 @@ func fits(t *testing.T, name string, s viewmodel.Screen, w, h int, th theme.Them
 
 // What a reader came for is on every screen that is one, and so is the broken member.
 func TestFrame_AlwaysShowsWhatMatters(t *testing.T) {
+	testenv.Slow(t)
 	broken := map[string]string{"down": "eu-west", "partition": "us-east", "reseed": "eu-west", "leaderless": "us-east", "quarantine": "ap-south", "crowd": "eu-west"}
 	for _, scene := range scenes.All() {
 		for _, size := range sizes {

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // remembering is a cluster whose members may know an operation, and whose status cannot be read.
@@ -32,6 +33,7 @@ func (m remembering) Operation(context.Context, string) (api.Operation, client.S
 
 // One answer is lost, and what came of it is found out, whatever the command.
 func TestChange_ALostAnswer(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	result, err := json.Marshal("found")
 	if err != nil {

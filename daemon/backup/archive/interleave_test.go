@@ -24,6 +24,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // memory is the contents of a store.
@@ -173,6 +174,7 @@ func fill(t *testing.T, in backup.Store, last int) Plan {
 // Whatever prunes run beside a follower, fail or are killed: every backup that remains leads to the last entry that was stored of
 // its history, and a later prune leaves nothing but the newest backup and the log after it.
 func TestPrune_BesideAFollower(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) { interleave(t, seed) })

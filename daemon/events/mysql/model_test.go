@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/events/eventstest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // world is a control plane that writes to MySQL, and a hub that copies it. Between any two queries, transactions begin and
@@ -405,6 +406,7 @@ func (w *world) quiet() {
 // Whatever transactions and queries do, in whatever order: after a scan, the hub has what is in MySQL; it removes no cluster
 // that exists; and no event appears below rewind_lower_bound in the same epoch. TIDAL_SEEDS is the number of interleavings.
 func TestReader_CopiesWhatIsCommitted(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	seeds, err := strconv.Atoi(os.Getenv("TIDAL_SEEDS"))
 	if err != nil {

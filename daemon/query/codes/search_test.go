@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/daemon/vector"
 	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const (
@@ -176,6 +177,7 @@ func drawRequest(r *rand.Rand) Request {
 
 // Whatever is in memory, and whichever views were searched before, the result is that of the definition.
 func TestSearch_DependsOnTheViewAlone(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for name, budget := range map[string]int64{"all in memory": 0, "some in memory": 1 << 20, "none in memory": 1} {
 		t.Run(name, func(t *testing.T) {

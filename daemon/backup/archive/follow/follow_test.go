@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func must[T any](v T, err error) T {
@@ -84,6 +85,7 @@ func (w *world) writeFor(d time.Duration) {
 }
 
 func TestRun_NeverClaimsWhatTheStoreLacksAndNeverLosesAMoment(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
