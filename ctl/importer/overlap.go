@@ -1,12 +1,12 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"slices"
-	"sort"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/importer/table"
@@ -66,7 +66,7 @@ func (p Period) addTo(periods []Period) []Period {
 	} else {
 		periods = append(periods, p)
 	}
-	sort.SliceStable(periods, func(i, j int) bool { return periods[i].From < periods[j].From })
+	slices.SortStableFunc(periods, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
 	if len(periods) <= maxPeriods {
 		return periods
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -90,7 +89,7 @@ func (j journal) add(reported []api.Event) (_ journal, changed bool) {
 		j, changed = append(j, r), true
 	}
 	if changed {
-		sort.SliceStable(j, func(a, b int) bool { return j[a].At.Before(j[b].At) })
+		slices.SortStableFunc(j, func(a, b report) int { return a.At.Compare(b.At) })
 	}
 	return j[max(0, len(j)-maxReports):], changed
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -92,7 +92,7 @@ func (l Line) Text() string {
 
 // OldestFirst sorts lines by their times, each according to the clock of its member.
 func OldestFirst(lines []Line) {
-	sort.SliceStable(lines, func(i, j int) bool { return lines[i].Time.Before(lines[j].Time) })
+	slices.SortStableFunc(lines, func(a, b Line) int { return a.Time.Compare(b.Time) })
 }
 
 // Reader is how far the logs of members have been read. The zero value is at their beginnings.

@@ -1,7 +1,8 @@
 package traffic
 
 import (
-	"sort"
+	"cmp"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -55,11 +56,11 @@ func Singles(members []Member, match func(Request) bool) []Request {
 			add(row.Slowest)
 		}
 	}
-	sort.SliceStable(all, func(i, j int) bool { return all[i].At.After(all[j].At) })
+	slices.SortStableFunc(all, func(a, b Request) int { return b.At.Compare(a.At) })
 	return all
 }
 
 // SlowestFirst sorts requests by how long they took.
 func SlowestFirst(all []Request) {
-	sort.SliceStable(all, func(i, j int) bool { return all[i].TookMS > all[j].TookMS })
+	slices.SortStableFunc(all, func(a, b Request) int { return cmp.Compare(b.TookMS, a.TookMS) })
 }

@@ -9,7 +9,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -98,13 +97,12 @@ func Merge(members []Member) []Row {
 			r.P50MS = &summary.P50MS
 			r.P99MS = &summary.P99MS
 		}
-		sort.Slice(r.Errors, func(a, b int) bool {
-			return cmp.Or(cmp.Compare(r.Errors[b].Count, r.Errors[a].Count), cmp.Compare(r.Errors[a].Code, r.Errors[b].Code)) < 0
+		slices.SortFunc(r.Errors, func(a, b Error) int {
+			return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Code, b.Code))
 		})
 	}
-	sort.Slice(rows, func(i, j int) bool {
-		a, b := &rows[i], &rows[j]
-		return cmp.Or(cmp.Compare(b.Unexpected(), a.Unexpected()), cmp.Compare(b.Count, a.Count), cmp.Compare(a.String(), b.String())) < 0
+	slices.SortFunc(rows, func(a, b Row) int {
+		return cmp.Or(cmp.Compare(b.Unexpected(), a.Unexpected()), cmp.Compare(b.Count, a.Count), cmp.Compare(a.String(), b.String()))
 	})
 	return rows
 }

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/change/position"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -81,15 +81,14 @@ func feedTrouble(f api.Feed) string {
 func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	report, _ := viewmodel.DataOf[Report](in.Report())
 	// The worst come first. The default feed is last, because it has no consumer to watch.
-	feeds := slices.Clone(report.Feeds)
-	sort.SliceStable(feeds, func(i, j int) bool {
+	feeds := slices.SortedStableFunc(slices.Values(report.Feeds), func(a, b api.Feed) int {
 		rank := func(f api.Feed) int {
 			if f.Checkpoint == nil && feedSeverity(f) == viewmodel.Info {
 				return -1
 			}
 			return int(feedSeverity(f))
 		}
-		return rank(feeds[i]) > rank(feeds[j])
+		return cmp.Compare(rank(b), rank(a))
 	})
 	p := viewmodel.Page{
 		Title: "change feeds", Remark: strconv.Itoa(len(feeds)),
@@ -307,9 +306,8 @@ func feedChart(f api.Feed, reports []viewmodel.Report) viewmodel.Section {
 	return s
 }
 
-// positionIndex returns the log index in a position of the form "history-index".
-func positionIndex(position string) float64 {
-	_, index, _ := strings.Cut(position, "-")
-	n, _ := strconv.ParseUint(index, 10, 64)
-	return float64(n)
+// positionIndex returns the log index in a position; 0 if it is not valid.
+func positionIndex(id string) float64 {
+	p, _ := position.Parse(id)
+	return float64(p.Index)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -165,9 +164,8 @@ func (x *Index) worstGroups(clusters int) []labelGroup {
 			groups = append(groups, labelGroup{label, counts})
 		}
 	}
-	sort.Slice(groups, func(i, j int) bool {
-		a, b := &groups[i], &groups[j]
-		return cmp.Or(slices.Compare(b.counts[:], a.counts[:]), strings.Compare(a.label, b.label)) < 0
+	slices.SortFunc(groups, func(a, b labelGroup) int {
+		return cmp.Or(slices.Compare(b.counts[:], a.counts[:]), strings.Compare(a.label, b.label))
 	})
 	return slices.Clone(groups[:min(len(groups), maxGroups)])
 }

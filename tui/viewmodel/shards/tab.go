@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"strconv"
 	"time"
 
@@ -75,9 +74,7 @@ func copiesInOrder(st *api.Status, s api.Shard) []api.ShardCopy {
 	position := func(c api.ShardCopy) uint { // a member outside the roster is last
 		return uint(slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.Name == c.Member }))
 	}
-	copies := slices.Collect(slices.Values(s.Copies))
-	sort.SliceStable(copies, func(i, j int) bool { return position(copies[i]) < position(copies[j]) })
-	return copies
+	return slices.SortedStableFunc(slices.Values(s.Copies), func(a, b api.ShardCopy) int { return cmp.Compare(position(a), position(b)) })
 }
 
 // chosenCopy returns the index of the member's copy, or else of the first broken one, or else 0.
