@@ -21,7 +21,7 @@ import (
 
 // forEachRelease runs a test for each release from which a cluster can be upgraded member by member.
 func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range []string{compat.Release010, compat.Release020} {
+	for _, release := range []string{compat.Release010, compat.Release020, compat.Release030} {
 		t.Run(release, func(t *testing.T) { test(t, release) })
 	}
 }

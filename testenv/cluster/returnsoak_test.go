@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
@@ -26,6 +27,15 @@ func upgradeAndReturn(t *testing.T, release string) {
 	released, exe := compat.Program(t, release, "tidald"), filepath.Join(t.TempDir(), "tidald")
 	install(t, exe, released)
 	c := Start(t, exe, Options{Env: []string{config.EnvHoldUpgrade + "=true"}})
+	finalizeRelease(c, release)
+
+	// An upgrade is only held back if this version has a capability to activate.
+	adds := lacksEagerCapability(c, c.Members[0])
+	stateWhenUpgraded := "finalized"
+	if adds {
+		stateWhenUpgraded = "held"
+	}
+
 	l := NewLedger(c, 4)
 	refused := &refusals{c: c, release: release}
 	refused.send()
@@ -35,14 +45,14 @@ func upgradeAndReturn(t *testing.T, release string) {
 	rollingUpgrade(c, l, release, func() {
 		refused.send()
 		upgraded++
-		if upgraded == 1 {
+		if upgraded == 1 && adds {
 			awaitUpgrade(c, "rolling")
 			if out, exit := upgradeCtl(c, "finalize", "--yes"); exit != ctl.ExitRefused {
 				t.Fatalf("finalizing beside the release exits with %d: %s", exit, out)
 			}
 		}
 	})
-	awaitUpgrade(c, "held")
+	awaitUpgrade(c, stateWhenUpgraded)
 	storeEveryKind(c)
 	var want map[string]string
 	c.Until("the data to be readable", func() (err error) {
@@ -71,7 +81,7 @@ func upgradeAndReturn(t *testing.T, release string) {
 
 	install(t, exe, Binary(t))
 	rollingUpgrade(c, l, release, refused.send)
-	awaitUpgrade(c, "held")
+	awaitUpgrade(c, stateWhenUpgraded)
 	l.During(func() {
 		runCtl(c, Ctl(t), "upgrade", "finalize", "--yes")
 		l.WaitAcked(100)
@@ -81,6 +91,26 @@ func upgradeAndReturn(t *testing.T, release string) {
 	signalOnce(c) // a repetition, which must not count
 	expectEveryKind(c, want)
 	c.Audit(l)
+}
+
+// finalizeRelease makes a new cluster of a release use the capabilities of that release. Its members keep the setting that holds
+// upgrades back, like those of an operator who has finished the previous upgrade. Without this step, the cluster would count as
+// one of the release before.
+func finalizeRelease(c *Cluster, release string) {
+	c.t.Helper()
+	if release == compat.Release010 || release == compat.Release020 {
+		return // They ignore the setting.
+	}
+	runCtl(c, compat.Program(c.t, release, "tidalctl"), "upgrade", "finalize", "--yes")
+	awaitUpgrade(c, "finalized")
+}
+
+// lacksEagerCapability reports whether an upgrade to this version activates a capability that the program of m does not have.
+func lacksEagerCapability(c *Cluster, m api.DevMember) bool {
+	c.t.Helper()
+	var local api.LocalStatus
+	c.Until("the capabilities of "+m.Name, func() error { return c.Get(m, "/cluster/status/local", &local) })
+	return slices.ContainsFunc(ident.Eager.Names(), func(name string) bool { return !slices.Contains(local.Capabilities, name) })
 }
 
 func versionOf(c *Cluster, m api.DevMember) string {

@@ -10,8 +10,8 @@
 // Package replay has the log from which every version must compute the same state, and testdata/COMMIT.tar.gz a data directory
 // and backups that the release wrote.
 //
-// After a release, add it to release.go, to releases_test.go and to ident.Withheld, copy replay/version.go to
-// replay/testdata/version-COMMIT.txt, and record its surface and its data:
+// After a release, add it to release.go, to releases_test.go, to ident.Withheld, and to the lists of releases in testenv/cluster
+// and deploy/kubernetes/check. Copy replay/version.go to replay/testdata/version-COMMIT.txt, and record its surface and its data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT
 //	go test -tags soak -run Soak_UpgradeOpensStored ./testenv/cluster -record COMMIT

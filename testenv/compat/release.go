@@ -13,8 +13,9 @@ import (
 const (
 	Release010 = "29bf1a5"
 	Release020 = "51ffe8d4"
+	Release030 = "40c2b654"
 
-	Latest = Release020
+	Latest = Release030
 )
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's

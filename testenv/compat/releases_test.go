@@ -60,4 +60,5 @@ var releases = []release{
 			"search parts wrong type\tdigest", "search parts wrong type, repeated\tdigest",
 		},
 	},
+	{commit: Release030, phase: "catalog", offered: offered},
 }
