@@ -58,7 +58,7 @@ func (g guide) follow(v verdict.Verdict, s *api.Status, now time.Time) guide {
 	}
 	steps := g.passed
 	if len(steps) == 0 && g.advice.Kind != "" && g.advice.Kind != verdict.Run {
-		steps = []viewmodel.Step{{Name: g.advice.Title(), State: viewmodel.StepPassed, Took: now.Sub(g.since)}}
+		steps = []viewmodel.Step{{Name: g.advice.Action, State: viewmodel.StepPassed, Took: now.Sub(g.since)}}
 	}
 	past := slices.Concat(g.past, steps)
 	next := guide{runbook: g.runbook, past: past[max(0, len(past)-maxGuideSteps):], healthy: cured, since: now}
@@ -92,7 +92,7 @@ func (g guide) shown(now time.Time) viewmodel.Guide {
 	cure, begun := g.cure(), len(g.passed) > 0 || g.job != 0
 	byHand := g.advice.Kind != verdict.Run && !begun
 	if byHand {
-		shown.Steps = append(shown.Steps, viewmodel.Step{Name: g.advice.Title(), State: viewmodel.StepRuns, Took: now.Sub(g.since)})
+		shown.Steps = append(shown.Steps, viewmodel.Step{Name: g.advice.Action, State: viewmodel.StepRuns, Took: now.Sub(g.since)})
 	}
 	shown.Steps = append(shown.Steps, g.passed...)
 	for i, step := range cure[len(g.passed):] {
@@ -107,12 +107,12 @@ func (g guide) shown(now time.Time) viewmodel.Guide {
 	case len(cure) == 0:
 		shown.Text, shown.How, shown.Command = g.advice.Text, g.advice.How, g.advice.Command
 		if g.advice.How != "" { // The guide itself waits, so it does not need the command that does.
-			shown.Text, shown.Command = g.advice.Title()+".", ""
+			shown.Text, shown.Command = g.advice.Action+".", ""
 		}
 	case len(g.passed) == len(cure):
 		shown.Text = "The command is done. The members have not reported its effect yet."
 	case byHand:
-		shown.Text, shown.Command = g.advice.Title()+". Only if the data is gone for good, press x:", cure[0].Command
+		shown.Text, shown.Command = g.advice.Action+". Only if the data is gone for good, press x:", cure[0].Command
 	case !begun:
 		shown.Text, shown.Command = g.advice.Text, cure[0].Command
 	default:

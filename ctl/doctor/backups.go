@@ -52,11 +52,11 @@ func backupAge(s Input) measured {
 	b := s.Backups
 	switch {
 	case b.Err != nil && !b.Pending:
-		return measured{missing: true, detail: b.Err.Error(), command: "tidalctl backup list {store}"}
+		return measured{fails: true, detail: b.Err.Error(), command: "tidalctl backup list {store}"}
 	case b.unread() != "":
 		return measured{detail: b.unread()}
 	case b.Newest.IsZero():
-		return measured{missing: true, detail: "there is none of this cluster"}
+		return measured{fails: true, detail: "there is none of this cluster"}
 	}
 	return measured{value: new(max(s.At.Sub(b.Newest).Milliseconds(), 0)), detail: b.Store}
 }
@@ -72,7 +72,7 @@ func recoveryPoint(s Input) measured {
 	case b.RecoveryPoint().IsZero():
 		return measured{detail: "there is no backup of this cluster"}
 	case b.LogEnd.IsZero():
-		return measured{unused: true, detail: point + ", the newest backup; the log is not copied"}
+		return measured{passes: true, detail: point + ", the newest backup; the log is not copied"}
 	}
 	m := measured{
 		value:  new(max((s.At.Sub(b.LogEnd) - b.ReadAgo).Milliseconds(), 0)),

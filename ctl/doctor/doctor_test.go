@@ -61,7 +61,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		want string // check, severity, measured, command
 	}{
 		{"nothing", func(*doctor.Input) {}, ""},
-		{"no leader", func(s *doctor.Input) { s.Leader = nil }, "no_leader page 0 tidalctl status\n"},
+		{"no leader", func(s *doctor.Input) { s.Leader = nil }, "no_leader page 0 tidalctl status\nunsettled unknown\n"},
 		{"a voter is down", func(s *doctor.Input) {
 			s.Quorum.Up, s.Quorum.Spare, s.Health.Level = 2, 0, api.HealthDegraded
 			s.Regions[1] = api.Region{Name: "b", Role: api.RoleVoter, LagEvents: new(uint64(5000))}
@@ -132,7 +132,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"requests fail at the limit", failing(5, 5, 5, 5, 5), ""},
 		{"requests keep failing", failing(0, 0, 6, 6, 6), "requests_fail page 3 tidalctl requests\n"},
 		{"an old backup", func(s *doctor.Input) { s.Backups.Newest = s.Backups.Newest.Add(-time.Millisecond) }, "backup_age ticket 93600001 tidalctl backup save /b\n"},
-		{"a store that cannot be read", func(s *doctor.Input) { s.Backups.Err = errors.New("no such bucket") }, "backup_age ticket -1 tidalctl backup list /b\nrecovery_point unknown\nbackup_store unknown\n"},
+		{"a store that cannot be read", func(s *doctor.Input) { s.Backups.Err = errors.New("no such bucket") }, "backup_store unknown\nbackup_age ticket -1 tidalctl backup list /b\nrecovery_point unknown\n"},
 		{"a follower that keeps up", func(s *doctor.Input) { s.Backups.LogEnd = s.At.Add(-time.Minute) }, ""},
 		{"a follower that is behind", func(s *doctor.Input) { s.Backups.LogEnd = s.At.Add(-61 * time.Second) }, "recovery_point ticket 61000 tidalctl backup follow /b\n"},
 		{"a store that was read a while ago", func(s *doctor.Input) {
@@ -149,9 +149,12 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			t.Parallel()
 			s := sound()
 			tc.harm(&s)
+			someSilent := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return !r.Reachable })
 			got := ""
 			for _, f := range doctor.Examine(s) {
-				if f.OK == nil {
+				// TestExamine_ClaimsNothingOfSilentMembers covers the checks that lack the report of a member.
+				unreported := someSilent && strings.HasPrefix(f.Detail, "not reported by ")
+				if f.OK == nil && !unreported {
 					got += f.Check + " unknown\n"
 				}
 				if strings.Contains(f.Command, "{") {
@@ -186,7 +189,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied feed_expired feed_failing feed_expiring feed_behind backup_age recovery_point backup_store versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

@@ -16,7 +16,7 @@ func ofFeeds(measure func(*api.FeedSummary) measured) func(Input) measured {
 		case summary == nil:
 			return measured{detail: "no member reports it"}
 		case summary.Feeds == 0:
-			return measured{unused: true, detail: "there are no named change feeds"}
+			return measured{passes: true, certain: true, detail: "there are no named change feeds"}
 		default:
 			return measure(summary)
 		}
@@ -29,11 +29,13 @@ func expiringFeeds(s *api.FeedSummary) measured { return countFeeds(s.Expiring) 
 
 func countFeeds(c api.FeedCount) measured {
 	m := measured{value: new(int64(c.Count))}
-	if c.Count > 0 {
-		m.detail, m.command = c.First+": "+c.Cause, "tidalctl feeds show "+words.Quote(c.First)
-	}
-	if c.Count > 1 {
-		m.detail, m.command = fmt.Sprintf("%s; and %d more", m.detail, c.Count-1), "tidalctl feeds list"
+	switch {
+	case c.Count == 1:
+		m.name = c.First
+		m.detail = c.First + ": " + c.Cause
+		m.command = "tidalctl feeds show " + words.Quote(c.First)
+	case c.Count > 1:
+		m.detail = fmt.Sprintf("%s: %s; and %d more", c.First, c.Cause, c.Count-1)
 	}
 	return m
 }
@@ -44,7 +46,7 @@ func feedLag(s *api.FeedSummary) measured {
 	if s.LagAt == nil {
 		return measured{detail: missing}
 	}
-	m := measured{value: new(s.LagMS), detail: s.Laggard}
+	m := measured{value: new(s.LagMS), detail: s.Laggard, brief: len(s.Unreported) == 0}
 	if s.Laggard != "" {
 		m.command = "tidalctl feeds show " + words.Quote(s.Laggard)
 	}

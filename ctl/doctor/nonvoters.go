@@ -7,23 +7,17 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// behindEntries is how many entries a member may lack and still count as caught up.
-const behindEntries = 1024
-
-// exceptNonVoters makes a measurement without the non-voters. What it would find about them concerns only their readers, and
-// nonVoterReads reports it.
-func exceptNonVoters(measure func(Input) measured) func(Input) measured {
-	return func(s Input) measured {
-		var names []string
-		s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
-			if r.Role == api.RoleNonVoter {
-				names = append(names, r.Name)
-			}
-			return r.Role == api.RoleNonVoter
-		})
-		s.Health.Reasons = slices.DeleteFunc(slices.Clone(s.Health.Reasons), func(r api.Reason) bool { return slices.Contains(names, r.Member) })
-		return measure(s)
-	}
+// WithoutNonVoters leaves out the rows of the non-voters, and the reasons that concern them.
+func (s Input) WithoutNonVoters() Input {
+	var names []string
+	s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
+		if r.Role == api.RoleNonVoter {
+			names = append(names, r.Name)
+		}
+		return r.Role == api.RoleNonVoter
+	})
+	s.Health.Reasons = slices.DeleteFunc(slices.Clone(s.Health.Reasons), func(r api.Reason) bool { return slices.Contains(names, r.Member) })
+	return s
 }
 
 // nonVoterReads counts the non-voters that serve no reads, or old ones.
@@ -40,7 +34,7 @@ func nonVoterReads(s Input) measured {
 		}
 	}
 	if !found {
-		return measured{unused: true, detail: "the cluster has no non-voters"}
+		return measured{passes: true, detail: "the cluster has no non-voters"}
 	}
 	m := impaired.measured()
 	if m.detail != "" {
@@ -60,7 +54,7 @@ func impairment(r api.Region) string {
 		return "full disk"
 	case r.Ready != nil && !*r.Ready:
 		return "not ready"
-	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > behindEntries:
+	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > api.BehindEntries:
 		return words.Count(*r.LagEvents) + " entries behind"
 	case r.Upkeep != nil && *failingMinutes(Input{Status: api.Status{Regions: []api.Region{r}}}).value > failingMinutesLimit:
 		return "requests fail"

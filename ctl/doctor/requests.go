@@ -68,14 +68,3 @@ func requestErrors(s Input) measured {
 		detail: fmt.Sprintf("%s; %s errors in the last minute", c.words, words.Count(c.total)),
 	}
 }
-
-// RequestErrors returns the finding request_errors of a status, without making the other checks.
-func RequestErrors(s api.Status) Finding {
-	c := requestErrorsCheck()
-	return c.judge(c.measure(Input{Status: s}))
-}
-
-// requestErrorsCheck is only a warning, because any client can cause it.
-func requestErrorsCheck() Check {
-	return Check{Name: "request_errors", Severity: Warning, Unit: Percent, Limit: 1, Command: "tidalctl requests", measure: requestErrors}
-}

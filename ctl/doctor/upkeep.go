@@ -12,47 +12,6 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// ofUpkeep makes a measurement of those members that report their upkeep, and names the others. Members that do not
-// respond report none, and neither do members of earlier versions.
-func ofUpkeep(measure func(Input) measured) func(Input) measured {
-	return func(s Input) measured {
-		var silent []string
-		s.Regions = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool {
-			if r.Upkeep == nil {
-				silent = append(silent, r.Name)
-			}
-			return r.Upkeep == nil
-		})
-		if len(s.Regions) == 0 {
-			return measured{detail: "no member reports it"}
-		}
-		m := measure(s)
-		if len(silent) > 0 {
-			m.detail = strings.TrimPrefix(m.detail+"; not reported by "+strings.Join(silent, ", "), "; ")
-		}
-		return m
-	}
-}
-
-// least is like worst for a property whose lowest value is the worst.
-func least(s Input, value func(api.Region) *int64) measured {
-	m := worst(s, func(r api.Region) *int64 {
-		if v := value(r); v != nil {
-			return new(-*v)
-		}
-		return nil
-	})
-	if m.value != nil {
-		m.value = new(-*m.value)
-	}
-	return m
-}
-
-// region returns the row of a member that a measurement names.
-func (s Input) region(name string) api.Region {
-	return s.Regions[slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == name })]
-}
-
 // refusedFiles counts the changed files with keys or certificates that members cannot use.
 func refusedFiles(s Input) measured {
 	var found tally
@@ -61,9 +20,7 @@ func refusedFiles(s Input) measured {
 			found.add(r.Name, strings.ReplaceAll(f.Detail, "\n", "; "))
 		}
 	}
-	m := found.measured()
-	m.command = "tidalctl explain reload_failed"
-	return m
+	return found.measured()
 }
 
 // certificates measures the time until the first certificate expires. Every member whose certificate is within the
@@ -77,19 +34,18 @@ func certificates(s Input) measured {
 	}
 	m := least(s, left)
 	if m.value == nil {
-		return measured{unused: true, detail: "no member uses TLS"}
+		return measured{passes: true, detail: "no member uses TLS"}
 	}
 	verb := "expires"
 	if *m.value == 0 {
 		verb = "expired"
 	}
-	m.detail = verb + " " + s.region(m.members[0]).Upkeep.CertificateExpiresAt.UTC().Format(time.RFC3339)
+	m.detail = verb + " " + m.row.Upkeep.CertificateExpiresAt.UTC().Format(time.RFC3339)
 	for _, r := range s.Regions {
-		if v := left(r); v != nil && *v < certificateNotice.Milliseconds() && !slices.Contains(m.members, r.Name) {
+		if v := left(r); v != nil && *v < certificateNotice && !slices.Contains(m.members, r.Name) {
 			m.members = append(m.members, r.Name)
 		}
 	}
-	m.command = "tidalctl explain certificate_expires"
 	return m
 }
 
@@ -107,15 +63,15 @@ func diskTrends(s Input) measured {
 		if *rate <= 0 || hours > horizon {
 			return nil
 		}
-		return new(int64(hours * float64(time.Hour.Milliseconds())))
+		return new(int64(hours * hour))
 	})
 	switch {
 	case !known:
 		return measured{detail: "a member has a trend once it has run for an hour"}
 	case m.value == nil:
-		return measured{unused: true, detail: "no disk is filling"}
+		return measured{passes: true, detail: "no disk is filling"}
 	}
-	m.detail = words.Bytes(*s.region(m.members[0]).Upkeep.DiskBytesPerHour) + " less free space per hour"
+	m.detail = words.Bytes(*m.row.Upkeep.DiskBytesPerHour) + " less free space per hour"
 	m.command = "tidalctl members show {member}"
 	return m
 }
@@ -124,16 +80,16 @@ func diskTrends(s Input) measured {
 // was scraped within a day.
 func scrapes(s Input) measured {
 	m := least(s, func(r api.Region) *int64 { return r.Upkeep.ScrapeAgeMS })
-	if m.value == nil || *m.value > (24*time.Hour).Milliseconds() {
-		return measured{unused: true, detail: "Prometheus does not scrape this cluster"}
+	if m.value == nil || *m.value > 24*hour {
+		return measured{passes: true, detail: "Prometheus does not scrape this cluster"}
 	}
-	return measured{value: m.value, detail: "since the last scrape", command: "tidalctl explain not_measured"}
+	return measured{value: m.value, certain: true, command: "tidalctl explain not_measured"}
 }
 
 // hubSource measures how long the leader of an event hub is overdue with reading MySQL.
 func hubSource(s Input) measured {
 	if !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Upkeep.HubSource != nil }) {
-		return measured{unused: true, detail: "no member copies from MySQL"}
+		return measured{passes: true, detail: "no member copies from MySQL"}
 	}
 	m := worst(s, func(r api.Region) *int64 {
 		if r.Upkeep.HubSource == nil {
@@ -144,7 +100,8 @@ func hubSource(s Input) measured {
 	if m.value == nil {
 		return measured{detail: "no member that copies from MySQL is the leader"}
 	}
-	m.detail = s.region(m.members[0]).Upkeep.HubSource.Error
+	m.detail = m.row.Upkeep.HubSource.Error
+	m.certain = true
 	return m
 }
 

@@ -13,7 +13,7 @@ const (
 	AboutRefusal    = "refusal"    // a member refuses connections from another one
 	AboutStart      = "start"      // tidald does not start on a data directory
 	AboutHealth     = "health"     // the status gives it as a reason for the cluster's health
-	AboutWarning    = "warning"    // tidalctl doctor warns of it
+	AboutWarning    = "warning"    // tidalctl doctor checks for it
 )
 
 // Explanation describes a code for an operator.
@@ -27,10 +27,10 @@ type Explanation struct {
 	Try []string `json:"try"`
 }
 
-// Explanations returns the whole table: first the codes about the health of a cluster, then those about disks and
-// identities, then the checks of upkeep, then every error code without its own row.
+// Explanations returns the whole table: first the codes about the health of a cluster and the checks of doctor, then
+// those about disks and identities, then every error code without its own row.
 func Explanations() []Explanation {
-	all := slices.Concat(healthExplanations(), diskExplanations(), upkeepExplanations())
+	all := slices.Concat(healthExplanations(), diskExplanations())
 	seen := map[string]bool{}
 	for _, x := range all {
 		seen[x.Code] = true
@@ -71,52 +71,29 @@ func asError(c CodeSpec) string {
 	return means
 }
 
-// healthExplanations explains the reasons that a status gives for the health of a cluster, worst first.
+// healthExplanations explains the symptoms that doctor checks for, and the reasons of the health that have no check of their own.
 func healthExplanations() []Explanation {
 	const status, why = "tidalctl status", "tidalctl why NAME"
 	rows := []Explanation{
-		{"no_leader", nil, "No leader is known", "Writes wait for an election, which takes a second if a majority of the voters responds.",
-			[]string{status, "tidalctl wait --for=leader --timeout 2m"}},
 		{"no_quorum", nil, "No majority of the voters responds", "Writes have stopped. They continue as soon as enough voters are started again.",
 			[]string{status, "start tidald on the members that are down", "if their data is lost: tidalctl recover plan --out plan.json"}},
-		{"other_cluster", nil, "Two clusters meet at the address of a member",
-			"Usually members with empty disks have created a second cluster while the first one, which has the data, could not call them. Clients may write to both, and the two cannot be merged.",
-			[]string{"choose the cluster to keep: in /cluster/status/local of the newer one, identity.other_clusters marks the original", "save what the other one has: tidalctl backup save STORE",
-				"stop all members of the other one, move their data directories away, and start them with the cluster_id to keep",
-				"if the cluster to keep has no majority: tidalctl recover plan --out plan.json", "if the two are unrelated: tidalctl members remove NAME, and give each its own peer key"}},
 		{"member_empty", nil, "A voter responds with an empty disk", "It does not count until it has been replaced, which needs a leader.",
 			[]string{why, "without a majority: tidalctl recover plan --out plan.json"}},
 		{"disk_hangs", nil, "A member responds, but its disk stores nothing", "It does not count until the disk works again.",
 			[]string{"repair the disk or its network storage", "if that takes long, stop the member: tidalctl members remove NAME"}},
 		{"link_down", nil, "Two voters have no working connection to each other", "Both respond, but neither can follow the other as the leader.",
 			[]string{"tidalctl members show NAME", "repair the network between them, or the advertised peer address"}},
-		{"shard_unavailable", nil, "No copy of a shard responds", "Feeds and searches of sharded collections lack its items, and name it.",
-			[]string{"tidalctl shards", "start tidald on the members that hold it", "if all their disks are lost: tidald restore-shard NUMBER STORE", "if there is no backup either: tidalctl shards reset NUMBER"}},
-		{"member_quarantined", nil, "A replica is quarantined", "Its disk has failed, or its data cannot be trusted, so it serves no reads. Usually it opens its data again, or gets new data from another member, automatically.",
-			[]string{"tidalctl quarantine show NAME"}},
-		{"member_unreachable", nil, "A member does not respond", "Its process has ended, the network to it is interrupted, or it has another peer key.",
-			[]string{why, "start tidald on the member", "if it refuses the peer key: correct the file that auth.peer_key_file names", "if its disk is lost: tidalctl members replace NAME"}},
 		{"member_partitioned", nil, "A member has no contact with the leader", "It responds to the member that collects the status, and gets no new data. Either the network between it and the leader is interrupted, or a drill does that.",
 			[]string{"tidalctl faults list", "tidalctl members show NAME"}},
-		{"divergence_unresolved", nil, "The voters have different states, and none has a majority", "It is not known which state is right, so no member is corrected automatically.",
-			[]string{"tidalctl verify", "tidalctl verify --trust NAME"}},
-		{"disk_full", nil, "The disk of a member is almost full", "The last space is reserved for the log and for deletions. If the leader or a majority of the voters is full, the cluster accepts no other writes.",
-			[]string{"tidalctl members show NAME", "make room on that disk, or delete items or users; the member continues automatically"}},
 		{"outbox_failed", nil, "A member accepts no writes with ack=local", "Its disk has failed, or the file of its outbox is damaged. Other writes continue. The member reads the file again every few seconds.",
 			[]string{"repair the disk; the member continues automatically", "if the file is damaged: move it out of the directory outbox, which gives up the writes after the damage"}},
-		{"leaders_disagree", nil, "Members report different leaders", "There was an election a moment ago, or the network is divided. Only the side with a majority accepts writes.",
-			[]string{"tidalctl status -o wide"}},
-		{"fault_injected", nil, "A drill disturbs the connections of a member", "The fault ends automatically at its set time.",
-			[]string{"tidalctl faults list", "tidalctl heal --all"}},
-		{"member_not_ready", nil, "A member cannot serve requests yet", "It has started a moment ago, gets new data, or waits for a leader.", []string{why}},
-		{"shard_differs", nil, "The copies of a shard differ", "A copy that differs from a majority is replaced automatically. Of two copies, an operator has to choose one.",
-			[]string{"tidalctl shards", "replace the wrong one: tidalctl reseed NAME --shard NUMBER"}},
-		{"shard_short", nil, "A shard has fewer copies than it should", "Other members get copies automatically, by default ten minutes after a member has stopped. Until then, fewer members may fail.",
-			[]string{"tidalctl shards"}},
-		{"member_behind", nil, "A member is far behind the leader", "Reads from it are old. Usually it catches up automatically.", []string{why}},
 	}
 	for i := range rows {
 		rows[i].About = []string{AboutHealth}
+	}
+
+	rows = append(symptomExplanations(), rows...)
+	for i := range rows {
 		if c, ok := Lookup(Code(rows[i].Code)); ok {
 			rows[i].About = append(rows[i].About, AboutError)
 			rows[i].Means += " As the error of a request: " + lowerFirst(asError(c))
@@ -176,12 +153,6 @@ func diskExplanations() []Explanation {
 		{string(CodeNotAllowed), failed, "The API key does not have the role that the request needs",
 			"Each key has roles: read (data and the status), write (data), operate (changes of the cluster) and publish (events of a fleet). The message names the key, its roles and the one that is missing. Nothing was changed.",
 			[]string{withKey, "or add the role to the line of the key in the file that auth.key_file names, on every member"}},
-		{"unnamed_keys", []string{AboutWarning}, "An API key has no name",
-			"A line of the key file with only one word is a key with all roles, also if it was meant as a heading. Events cannot say which of these keys was used.",
-			[]string{"write the line as NAME ROLES KEY, or begin it with #, in the file that auth.key_file names, on every member", "tidalctl doctor"}},
-		{"cluster_id", []string{AboutWarning}, "The setting cluster_id is missing",
-			"If the declared voters lose their disks while no other member can call them, they create a second, empty cluster.",
-			[]string{"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows", "restart the declared voters, one at a time"}},
 		{"copied_data_dir", start, "The data directory is a copy",
 			"The file `member` records on which file it was written, and this is another file: the directory was copied. The original may be in use, and two members with one identity could both vote. tidald does not start. Nothing was changed.",
 			[]string{"start tidald with the original directory", "if the directory was moved and the original is gone: tidald adopt --data-dir DIR", newDir}},
@@ -212,9 +183,6 @@ func diskExplanations() []Explanation {
 			[]string{"tidalctl version", "install the newest version of the other members, and restart tidald"}},
 		{"assertion", quarantine, "The replica has found an error in itself", "An internal check has failed, which is a bug in tidald. The replica is closed, and its data is kept.",
 			[]string{"tidalctl events NAME", replace, newDir}},
-		{"clock_skew", []string{AboutError, AboutHealth}, "The clock of a member is wrong",
-			"It differs from the clocks of the other members by more than clock.max_drift. Neither the order of writes nor the time of the log depends on one clock. A leader with a wrong clock transfers its leadership.",
-			[]string{"check the time synchronization of that member"}},
 		{string(CodePlanStale), failed, "The cluster has changed since the plan was made", "The survivor has new entries, is another member, or was recovered already. Nothing was changed.", []string{recover}},
 		{string(CodeStillAnswers), failed, "A member that the plan gives up still responds", "It is not lost. Nothing was changed.", []string{recover, "if it shall be given up, stop it permanently"}},
 		{string(CodeHasLeader), failed, "The cluster has a leader and needs no recovery", "A recovery gives up members and can lose writes. While there is a leader, members can be removed and replaced without a loss. Nothing was changed.", []string{"tidalctl members remove NAME", replace}},

@@ -1,6 +1,12 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"time"
+)
+
+// BehindEntries is how many entries of the log a member may lack and still count as caught up.
+const BehindEntries = 1024
 
 // Health levels, worst last.
 const (
@@ -48,6 +54,9 @@ type Status struct {
 	Shards []Shard `json:"shards,omitempty"`
 	// Vitals are those of the cluster in the last whole second; absent: no member reports any.
 	Vitals *Vitals `json:"vitals,omitempty"`
+	// ClockLimitMS is the setting clock.max_drift of the leader, or else of a member that responds. Observers of earlier
+	// versions leave it out.
+	ClockLimitMS int64 `json:"clock_limit_ms,omitempty"`
 }
 
 // Shard is a part of all sharded collections.
@@ -93,6 +102,11 @@ type View struct {
 type Health struct {
 	Level   string   `json:"level"`
 	Reasons []Reason `json:"reasons"`
+}
+
+// Has reports whether one of the reasons has this code.
+func (h Health) Has(code string) bool {
+	return slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Code == code })
 }
 
 // Reason is one finding. Its code is one of the constants whose names begin with Reason.

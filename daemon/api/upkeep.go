@@ -49,20 +49,3 @@ type HubSource struct {
 	OverdueMS *int64 `json:"overdue_ms,omitempty"`
 	Error     string `json:"error,omitempty"` // of the last attempt
 }
-
-// upkeepExplanations explains the checks of `tidalctl doctor` whose remedy lies outside the cluster.
-func upkeepExplanations() []Explanation {
-	const doctor = "tidalctl doctor"
-	about := []string{AboutWarning}
-	return []Explanation{
-		{"reload_failed", about, "A member cannot use a changed file of keys or certificates",
-			"The member continues with the previous content, and reads the file again every five seconds. After a restart it has only the file: it then does not start, or the other members refuse it.",
-			[]string{"do not restart the member; correct or restore the file that the check names", "to replace a peer key, first append the new key to the file on every member", doctor}},
-		{"certificate_expires", about, "The certificate of a member expires within two weeks",
-			"Once it has expired, clients and other members refuse new connections to the member, and the member does not start.",
-			[]string{"replace the files that tls.cert_file and tls.key_file name; the member uses them within five seconds, without a restart", doctor}},
-		{"not_measured", about, "Prometheus no longer scrapes any member",
-			"Prometheus has scraped the cluster within the last day, but not within the last five minutes. No other alert of the cluster can fire.",
-			[]string{"check that Prometheus runs, and that it reaches the address metrics.bind of each member", doctor}},
-	}
-}

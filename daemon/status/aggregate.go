@@ -16,7 +16,7 @@ const (
 	contactLost = 5 * time.Second
 
 	// behindEvents is how many entries a member may lack and still count as caught up.
-	behindEvents = 1024
+	behindEvents = api.BehindEntries
 )
 
 // clockTime is the layout of a time of today in texts, in UTC.
@@ -158,6 +158,7 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 		}
 		s.Regions = append(s.Regions, v.region(&rows[i]))
 	}
+	s.ClockLimitMS = v.clockLimit()
 	v.changes(&s)
 	addVitals(&s, rows)
 	s.Views, s.Consistent = v.views()

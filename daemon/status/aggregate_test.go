@@ -414,3 +414,17 @@ func TestAggregate_NonVotersDoNotCount(t *testing.T) {
 		t.Errorf("reasons: %+v", s.Health.Reasons)
 	}
 }
+
+func TestAggregate_HasTheClockLimitOfTheLeader(t *testing.T) {
+	rows := []Report{says("1", "a", "2", 7, 9, 0), says("2", "b", "2", 7, 9, 0)}
+	rows[0].Local.ClockLimitMS = 100
+	rows[1].Local.ClockLimitMS = 5000
+	if got := aggregate("a", rows, testNow).ClockLimitMS; got != 5000 {
+		t.Errorf("with the leader: %d ms, want 5000", got)
+	}
+
+	rows[1] = silent("2", "b", "refused")
+	if got := aggregate("a", rows, testNow).ClockLimitMS; got != 100 {
+		t.Errorf("without the leader: %d ms, want 100", got)
+	}
+}

@@ -44,6 +44,20 @@ func skews(leader *api.LocalStatus, rows []Report) map[string]int64 {
 	return off
 }
 
+// clockLimit returns the limit by which clocks are judged, in milliseconds: that of the leader, or else that of the first member
+// that responds.
+func (v *view) clockLimit() int64 {
+	if leader := v.leads(); leader != nil {
+		return leader.ClockLimitMS
+	}
+	for _, r := range v.rows {
+		if r.Local != nil {
+			return r.Local.ClockLimitMS
+		}
+	}
+	return 0
+}
+
 // clockOff says how wrong the clock of a row is; found is false where it is not, give or take what the
 // measurement may be wrong by.
 func clockOff(r *api.Region, leader *api.LocalStatus) (detail string, found bool) {

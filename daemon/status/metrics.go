@@ -12,6 +12,8 @@ import (
 func (s *Self) export() {
 	set := metric.Set{Registerer: s.opts.Metrics}
 	set.Register(newInfo(s))
+	set.GaugeFunc("tidal_member_clock_max_drift_seconds", "The setting clock.max_drift.",
+		func() float64 { return s.opts.Member.Status().MaxDrift.Seconds() })
 	set.GaugeFunc("tidal_peer_other_cluster_members",
 		"Members of other clusters with the same peer key that this member meets at an address of a roster.",
 		func() float64 { return float64(len(s.opts.Member.Status().Identity.Others)) })

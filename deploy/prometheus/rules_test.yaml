@@ -220,6 +220,25 @@ tests:
           - exp_labels: {severity: ticket, job: tidal, peer: "2"}
             exp_annotations: {summary: "The clock of member 2 of tidal is wrong by 3s.", command: tidalctl explain clock_skew}
 
+  - name: the limits are those of each cluster's settings
+    interval: 1m
+    input_series:
+      - {series: 'tidal_peer_clock_skew_seconds{job="lax", instance="1", peer="2"}', values: '3x30'}
+      - {series: 'tidal_member_clock_max_drift_seconds{job="lax", instance="1"}', values: '5x30'}
+      - {series: 'tidal_peer_clock_skew_seconds{job="strict", instance="1", peer="2"}', values: '0.2x30'}
+      - {series: 'tidal_member_clock_max_drift_seconds{job="strict", instance="1"}', values: '0.1x30'}
+      - {series: 'tidal_events_poll_timestamp_seconds{job="lax", instance="1"}', values: '1x30'}
+      - {series: 'tidal_events_poll_interval_seconds{job="lax", instance="1"}', values: '3600x30'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: TidalClockSkew
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: strict, peer: "2"}
+            exp_annotations: {summary: "The clock of member 2 of strict is wrong by 200ms.", command: tidalctl explain clock_skew}
+      - eval_time: 15m
+        alertname: TidalHubNotCopied
+        exp_alerts: []
+
   - name: a disk that loses 1 GB an hour, and has 10 GB above its reserve; members without certificates
     interval: 5m
     input_series:
@@ -239,7 +258,7 @@ tests:
         alertname: TidalCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: b}
-            exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl status}
+            exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
 
   - name: change feeds are in trouble; each alerts once, and a paused one may be behind
     interval: 1m
@@ -351,12 +370,12 @@ tests:
         alertname: TidalCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
-            exp_annotations: {summary: "The certificate of us-east (version 0.2.0) expires within two weeks. A new file is used without a restart.", command: tidalctl status}
+            exp_annotations: {summary: "The certificate of us-east (version 0.2.0) expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
       - eval_time: 80m
         alertname: TidalReloadFailed
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a, what: certificate}
-            exp_annotations: {summary: "us-east (version 0.2.0) cannot use its changed certificate, and uses the previous one. Its log says why.", command: tidalctl status}
+            exp_annotations: {summary: "us-east (version 0.2.0) cannot use its changed certificate, and uses the previous one. Its log says why.", command: tidalctl explain reload_failed}
 
   - name: one non-voter falls behind, and another is only far away
     interval: 1m

@@ -108,7 +108,7 @@ func TestQueries_NameMetricsOfMembers(t *testing.T) {
 func TestAlerts_NameCommands(t *testing.T) {
 	t.Parallel()
 	commands := map[string]string{}
-	for _, c := range doctor.Checks() {
+	for _, c := range doctor.Symptoms() {
 		commands[c.Name] = c.Command
 	}
 	for _, r := range alerts(t) {
@@ -135,8 +135,8 @@ func TestAlerts_NameCommands(t *testing.T) {
 // Every alert has a check of `tidalctl doctor` with the same name, severity and command.
 func TestAlerts_AreChecksOfTheDoctor(t *testing.T) {
 	t.Parallel()
-	checks := map[string]doctor.Check{}
-	for _, c := range doctor.Checks() {
+	checks := map[string]doctor.Symptom{}
+	for _, c := range doctor.Symptoms() {
 		name := "Tidal"
 		for word := range strings.SplitSeq(c.Name, "_") {
 			name += strings.ToUpper(word[:1]) + word[1:]

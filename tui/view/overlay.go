@@ -242,30 +242,8 @@ func (f *frame) choices(list []viewmodel.Choice, cursor, width, height int) []st
 // styled wraps a text in one style, after a label.
 func (f *frame) styled(style theme.Style, label, text string, width int) []string {
 	text, _ = f.clean(text)
-	lines := strings.Split(ansi.Hardwrap(wrapAtSpaces(text, width-len(label)), max(1, width-len(label)), true), "\n")
+	lines := strings.Split(ansi.Hardwrap(words.Wrap(text, width-len(label)), max(1, width-len(label)), true), "\n")
 	return hang(nil, f.Dim.Render(label), paint(style, lines))
-}
-
-// wrapAtSpaces breaks lines between words and cuts nothing. The wrapping of package ansi also breaks at hyphens, which would
-// divide flags and names.
-func wrapAtSpaces(text string, width int) string {
-	var b strings.Builder
-	used := 0
-	for i, word := range strings.Split(text, " ") {
-		w := ansi.StringWidth(word)
-		switch {
-		case i == 0:
-		case used+1+w > width:
-			b.WriteByte('\n')
-			used = 0
-		default:
-			b.WriteByte(' ')
-			used++
-		}
-		b.WriteString(word)
-		used += w
-	}
-	return b.String()
 }
 
 func (f *frame) keyLine(keys []viewmodel.Key) string {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
-	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // judged returns the verdict on the good sample. The faults of drills count down between two samples.
@@ -33,11 +32,21 @@ func (b *builder) advice() Advice {
 	return Advice{b.verdict.Next.Text, b.verdict.Next.Command}
 }
 
-// faults returns the faults that members keep up for drills.
-func (b *builder) faults() []api.Fault {
-	var all []api.Fault
-	for i := range b.good.Status.Regions {
-		all = append(all, b.good.Status.Regions[i].Faults...)
+// admit puts the worst check that fails into a headline that would say that all is well.
+func (b *builder) admit() {
+	failed := b.verdict.Failed
+	if !b.Known() || b.out.Old || len(failed) == 0 {
+		return
 	}
-	return all
+
+	worst := Problem{Severity: Warn, Sentence: failed[0].Claim()}
+	if i := slices.IndexFunc(failed, func(f doctor.Finding) bool { return doctor.Named(f.Check).Critical }); i >= 0 {
+		worst = Problem{Severity: Crit, Sentence: failed[i].Claim()}
+	} else if b.verdict.Pages() {
+		worst.Severity = Crit
+	}
+	b.out.Admit([]TabLabel{{Problem: worst}})
+	if b.verdict.Healthy {
+		b.out.Admitted = worst.Severity
+	}
 }

@@ -111,13 +111,8 @@ func (b *builder) cluster() {
 	}
 	b.out.Level = strings.ToUpper(words.Or(b.verdict.Level))
 	switch b.verdict.Level {
-	case api.HealthOK:
+	case api.HealthOK, verdict.Attention:
 		b.out.Severity = Info
-	case verdict.Attention:
-		b.out.Severity, b.out.Admitted = Info, Warn
-		if b.verdict.Pages() {
-			b.out.Admitted = Crit
-		}
 	case api.HealthCritical:
 		b.out.Severity = Crit
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -32,7 +33,7 @@ func (b *builder) detail() {
 	}
 	field("address", "http %s, grpc %s", words.Or(r.HTTPAddr), words.Or(r.GRPCAddr))
 	if len(r.Links) > 0 {
-		field("links", "%s", linksText(r, b.faults()))
+		field("links", "%s", linksText(r, verdict.Faults(b.good.Status)))
 	}
 	if m.Copies > 0 {
 		field("copies", "%s", copiesText(st.Shards, r.Name))
@@ -100,54 +101,4 @@ func orUnknown(s *string) string {
 		return words.Unknown
 	}
 	return words.Or(*s)
-}
-
-// meaning explains a condition to a reader who sees it for the first time.
-func meaning(c condition, r *api.Region) string {
-	if text := nonVoterMeaning(c); text != "" && r.Role == api.RoleNonVoter {
-		return text
-	}
-	switch c {
-	case quarantined:
-		if r.Quarantine.EndsWith == api.EndsWithReopen {
-			return "Its disk has failed, so it serves nothing. It opens its data again as soon as the disk works."
-		}
-		if r.Quarantine.Votes {
-			return "Its state cannot be trusted, so it serves nothing. Its log is sound, so it votes. It is reseeded automatically."
-		}
-		return "The data on its disk cannot be trusted, so it neither serves nor votes. The disk is kept as it is."
-	case down:
-		return "The process is gone, or the network to it is. It does not vote."
-	case downLearner:
-		return "The process is gone, or the network to it is. It has no vote, so writes go on."
-	case cutOff:
-		return "It responds, but has no contact with the leader."
-	case diverged:
-		return "Voters have different states, and no majority has the same."
-	case fullDisk:
-		return "Its disk is almost full, so it takes no writes but deletions."
-	case reseeding:
-		return "Its data is being replaced by that of another member. Until then it serves what it has, and votes."
-	case notReady:
-		return "It runs, and is not ready to serve reads yet."
-	case behind:
-		return "It lacks many entries that the leader has, so reads from it are old."
-	case promoting:
-		return "It catches up, and becomes a voter automatically."
-	case stuck:
-		return "It stays a learner until something changes. To see what: tidalctl why " + words.Quote(r.Name)
-	case skewed:
-		return "Its clock differs from most members' clocks."
-	case faulty:
-		return "It drops or delays messages for a drill."
-	case slow:
-		return "Its responses take long: the machine is busy, or the network is slow."
-	case waiting:
-		return "It has taken writes that no leader has taken from it yet."
-	case leading:
-		return "All writes pass through it."
-	case gone:
-		return "It is no longer a member."
-	}
-	return "Nothing is wrong with it."
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/words"
@@ -112,58 +113,27 @@ func (b *builder) trouble() string {
 // inCondition says that the named members are in a condition worse than leading. Of more than two, it has only the number
 // and the plural noun.
 func inCondition(c condition, names []string, noun string) string {
-	one, many := "", ""
-	switch c {
-	case quarantined:
-		one, many = "is in quarantine", "are in quarantine"
-	case down, downLearner:
-		one, many = "does not respond", "do not respond"
-	case cutOff:
-		one, many = "is cut off", "are cut off"
-	case diverged:
-		return "Members have different states."
-	case fullDisk:
-		one, many = "has a full disk", "have full disks"
-	case reseeding:
-		one, many = "is being reseeded", "are being reseeded"
-	case notReady:
-		one, many = "is not ready", "are not ready"
-	case promoting, stuck:
-		one, many = "is not a voter yet", "are not voters yet"
-	case behind:
-		one, many = "is behind", "are behind"
-	case skewed:
-		one, many = "has a wrong clock", "have wrong clocks"
-	case faulty:
-		return "A drill is running."
-	case slow:
-		one, many = "is slow", "are slow"
-	case waiting:
-		one, many = "holds writes", "hold writes"
+	w := conditionWords[c]
+	if w.headline != "" {
+		return w.headline
 	}
 	switch len(names) {
 	case 1:
-		return names[0] + " " + one + "."
+		return names[0] + " " + w.one + "."
 	case 2:
-		return names[0] + " and " + names[1] + " " + many + "."
+		return names[0] + " and " + names[1] + " " + w.many + "."
 	}
-	return fmt.Sprintf("%d %s %s.", len(names), noun, many)
+	return fmt.Sprintf("%d %s %s.", len(names), noun, w.many)
 }
 
 // shardsTrouble says what is wrong with the shards, while all members are well.
 func shardsTrouble(st *api.Status) string {
 	missing, short := 0, 0
-	for _, s := range st.Shards {
-		ready := 0
-		for _, c := range s.Copies {
-			if c.State == api.CopyReady {
-				ready++
-			}
-		}
+	for i, ready := range api.ReadyCopies(st.Shards) {
 		switch {
 		case ready == 0:
 			missing++
-		case ready < len(s.Copies):
+		case ready < len(st.Shards[i].Copies):
 			short++
 		}
 	}
@@ -172,14 +142,15 @@ func shardsTrouble(st *api.Status) string {
 		case "shard_unavailable":
 			return fmt.Sprintf("%d of %d shards are missing.", missing, len(st.Shards))
 		case "shard_differs":
-			return "Copies of a shard differ."
+			return doctor.Named(r.Code).Title + "."
 		case "shard_short":
 			return fmt.Sprintf("%d of %d shards lack a copy.", short, len(st.Shards))
 		}
 	}
 	switch n := len(st.Shards); {
 	case len(st.Health.Reasons) > 0: // a reason that no row shows, possibly of a newer version
-		r := nonVotersLast(st)[0]
+		ofVoter := slices.IndexFunc(st.Health.Reasons, func(r api.Reason) bool { return !isNonVoter(st, r.Member) })
+		r := st.Health.Reasons[max(ofVoter, 0)]
 		return cmp.Or(r.Member, "The cluster") + " has a problem: " + plainCode(r.Code) + "."
 	case st.Health.Level != api.HealthOK:
 		return "The health of the cluster is " + words.Or(st.Health.Level) + "."

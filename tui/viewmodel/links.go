@@ -3,6 +3,7 @@ package viewmodel
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -19,7 +20,7 @@ func (b *builder) links() {
 			others = append(others, i)
 		}
 	}
-	faults := b.faults()
+	faults := verdict.Faults(b.good.Status)
 	for _, i := range append(voters, others...) {
 		row := LinkRow{Name: st.Regions[i].Name}
 		for _, peer := range b.out.Links.Peers {

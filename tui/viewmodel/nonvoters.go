@@ -58,38 +58,8 @@ func rowSeverity(r *api.Region, c condition) Severity {
 	return c.severity()
 }
 
-// nonVotersLast returns the reasons of the health in the order in which they deserve advice.
-func nonVotersLast(st *api.Status) []api.Reason {
-	var first, last []api.Reason
-	for _, r := range st.Health.Reasons {
-		if isNonVoter(st, r.Member) {
-			last = append(last, r)
-		} else {
-			first = append(first, r)
-		}
-	}
-	return append(first, last...)
-}
-
 // onlyNonVoters reports whether every reason of the health, if there is any, is about a non-voter. A drill does not count:
 // the voters keep up their side of its fault.
 func onlyNonVoters(st *api.Status) bool {
 	return !slices.ContainsFunc(st.Health.Reasons, func(r api.Reason) bool { return r.Code != "fault_injected" && !isNonVoter(st, r.Member) })
-}
-
-// nonVoterMeaning is meaning for the conditions that have other consequences for a non-voter. It is empty for the others.
-func nonVoterMeaning(c condition) string {
-	switch c {
-	case well:
-		return "It serves reads and forwards writes. It has no vote, so no write waits for it."
-	case down:
-		return "The process is gone, or the network to it is. Its clients must read from another member. It has no vote, so writes go on."
-	case cutOff:
-		return "It responds, but has no contact with the leader, so reads from it are old. It has no vote, so writes go on."
-	case reseeding:
-		return "Its data is being replaced by that of another member. Until then it serves what it has."
-	case quarantined:
-		return "Its data cannot be trusted, so its clients must read from another member. It has no vote, so writes go on."
-	}
-	return ""
 }

@@ -1,12 +1,12 @@
 package viewmodel
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -155,13 +155,11 @@ func (b *builder) now(r *api.Region, t *track, c condition) string {
 			why += ", seen " + t.seen.UTC().Format("15:04:05Z")
 		}
 		return why
-	case cutOff:
+	case cutOff, faulty:
 		if len(r.Faults) > 0 {
-			return "drill fault, " + b.left(longest(r.Faults)) + " left"
+			return "drill fault, " + b.left(verdict.Longest(r.Faults)) + " left"
 		}
 		return "no contact with leader"
-	case faulty:
-		return "drill fault, " + b.left(longest(r.Faults)) + " left"
 	case diverged:
 		return "its state differs"
 	case fullDisk:
@@ -229,20 +227,8 @@ func removal(s *api.Status, id string) string {
 	return "removed"
 }
 
-// longest returns the fault that ends last.
-func longest(faults []api.Fault) api.Fault {
-	return slices.MaxFunc(faults, func(a, b api.Fault) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
-}
-
 // left is how much longer a fault lasts, by the clock of the member that keeps it up and the age of the sample.
 func (b *builder) left(f api.Fault) string {
-	return seconds(time.Duration(f.LeftMS)*time.Millisecond - b.age)
-}
-
-// seconds prints a duration that counts down, in whole seconds.
-func seconds(d time.Duration) string {
-	if d < 10*time.Second { // words.Age would show tenths, which run
-		return fmt.Sprintf("%ds", max(0, int(d.Seconds())))
-	}
-	return words.Age(d)
+	left := time.Duration(f.LeftMS)*time.Millisecond - b.age
+	return words.WholeSeconds(left.Truncate(time.Second))
 }

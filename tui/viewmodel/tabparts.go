@@ -51,23 +51,16 @@ func (in TabInput) SpareSection() Section {
 	return in.HistorySection("members that can fail", 2, func(st *api.Status) float64 { return float64(st.Quorum.Spare) })
 }
 
-// RecentSamples returns the samples of the last five minutes, oldest first.
-func (in TabInput) RecentSamples() []Sample {
-	first := slices.IndexFunc(in.Samples, func(x Sample) bool { return in.Now.Sub(x.At) <= window })
-	if first < 0 {
-		return nil
-	}
-	return in.Samples[first:]
-}
-
 // HistorySection charts a value of the status over the recent samples, with an axis that reaches at least least. A sample
 // without a status is a gap, and so is a negative value.
 func (in TabInput) HistorySection(title string, least float64, value func(*api.Status) float64) Section {
 	s := Section{Title: title, Extra: true, Plot: &Plot{Least: least}}
-	recent := in.RecentSamples()
-	if len(recent) == 0 {
+	first := slices.IndexFunc(in.Samples, func(x Sample) bool { return in.Now.Sub(x.At) <= window })
+	if first < 0 {
 		return s
 	}
+
+	recent := in.Samples[first:]
 	for _, x := range recent {
 		v := float64(unknown)
 		if x.Status != nil {

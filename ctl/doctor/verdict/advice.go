@@ -28,6 +28,8 @@ type Advice struct {
 	Members []string `json:"members"` // that have the symptom
 	// Text is for people, and introduces Command.
 	Text string `json:"text"`
+	// Action is the part of Text that can stand without Command. It has no full stop.
+	Action string `json:"-"`
 	// Command is the cure if Kind is Run. Otherwise it waits, shows more, or is IfGone.
 	Command string `json:"command"`
 	// WithinMS bounds a Wait. By then the advice has changed, unless the status shows progress.
@@ -46,17 +48,27 @@ type Remedy struct {
 	Code    string
 	Kind    Kind
 	Symptom string // as an operator sees it
-	Text    string
+	Action  string // what to do, or what is happening, without a full stop
+	Lead    string // introduces Command, with a colon; empty: Action does
 	Command string
 	IfGone  string
-	// Later replaces Text once the members have been away for a minute. It introduces IfGone, which then is the command.
-	Later   string
+	// LaterAction and LaterLead apply once the members have been away for a minute. They introduce IfGone, which then is the command.
+	LaterAction, LaterLead string
+
 	Runbook string
 	How     string
 	Within  time.Duration // of a Wait, unless the case has its own bound
 	Example string        // stands for {value} in the manual
 
 	find func(*situation) *found
+}
+
+// Text joins Action and Lead.
+func (r Remedy) Text() string {
+	if r.Lead == "" {
+		return r.Action + ":"
+	}
+	return r.Action + ". " + r.Lead
 }
 
 // found is a case of a symptom.
@@ -86,10 +98,11 @@ func when(condition bool, f *found) *found {
 
 // advice returns the first remedy whose symptom the cluster has. A non-voter is repaired after all other members.
 func (s *situation) advice() Advice {
+	voters := s.about(s.WithoutNonVoters().Regions)
 	for _, pass := range []struct {
 		remedies []Remedy
 		of       *situation
-	}{{blockers(), s}, {repairs(), s.withoutNonVoters()}, {repairs(), s}, {recoveries(), s}, {upkeep(), s}} {
+	}{{blockers(), s}, {repairs(), voters}, {repairs(), s}, {recoveries(), s}, {upkeep(), s}} {
 		for _, r := range pass.remedies {
 			if f := r.find(pass.of); f != nil {
 				return r.apply(*f)
@@ -110,13 +123,16 @@ func (r Remedy) apply(f found) Advice {
 		first = f.members[0]
 	}
 	if f.late {
-		r.Text, r.Command = r.Later, r.IfGone
+		r.Action = r.LaterAction
+		r.Lead = r.LaterLead
+		r.Command = r.IfGone
 	}
 	text := strings.NewReplacer("{members}", list(f.members), "{member}", first, "{value}", f.value)
 	command := strings.NewReplacer("{member}", words.Quote(first), "{value}", words.Quote(f.value))
 	return Advice{
 		Kind: r.Kind, Code: r.Code, Members: append([]string{}, f.members...),
-		Text: text.Replace(r.Text), Command: cmp.Or(f.command, command.Replace(r.Command)), IfGone: command.Replace(r.IfGone),
+		Text: text.Replace(r.Text()), Action: text.Replace(r.Action),
+		Command: cmp.Or(f.command, command.Replace(r.Command)), IfGone: command.Replace(r.IfGone),
 		WithinMS: cmp.Or(f.within, r.Within).Milliseconds(), Runbook: r.Runbook, How: command.Replace(r.How),
 	}
 }

@@ -11,16 +11,26 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
+// Faults returns the faults that members keep up for drills.
+func Faults(s *api.Status) (all []api.Fault) {
+	for _, r := range s.Regions {
+		all = append(all, r.Faults...)
+	}
+	return all
+}
+
+// Longest returns the fault that ends last. There must be at least one.
+func Longest(faults []api.Fault) api.Fault {
+	return slices.MaxFunc(faults, func(a, b api.Fault) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
+}
+
 // drillFault finds the fault of a drill that lasts longest.
 func drillFault(s *situation) *found {
-	var faults []api.Fault
-	for _, r := range s.Regions {
-		faults = append(faults, r.Faults...)
-	}
+	faults := Faults(&s.Status)
 	if len(faults) == 0 {
 		return nil
 	}
-	f := slices.MaxFunc(faults, func(a, b api.Fault) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
+	f := Longest(faults)
 	left := time.Duration(f.LeftMS) * time.Millisecond
 	return &found{members: []string{f.Member}, value: words.WholeSeconds(left.Truncate(time.Second)), within: max(left, time.Second), command: "tidalctl heal " + words.Quote(f.ID)}
 }
@@ -108,11 +118,9 @@ func wrongKey(s *situation) *found {
 // tlsDiffers finds the members with which the observer has no TLS connection. The value is the cause for the first of them.
 func tlsDiffers(s *situation) *found {
 	f := among(s.members(failsTLS))
-	if f == nil {
-		return nil
+	if f != nil {
+		f.value = s.first(failsTLS).Error.Detail
 	}
-	r := s.Regions[slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == f.members[0] && failsTLS(s, r) })]
-	f.value = r.Error.Detail
 	return f
 }
 
@@ -136,8 +144,7 @@ func lackOfRoom(s *situation) *found {
 	if f == nil {
 		return nil
 	}
-	// A member and its replacement have the same name.
-	r := s.Regions[slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Name == f.members[0] && full(s, r) })]
+	r := s.first(full)
 	var need uint64
 	if r.Disk != nil {
 		need = r.Disk.NeedBytes
@@ -165,7 +172,7 @@ func failedDisks(p property) func(*situation) *found {
 
 // silentHolders finds the members that do not respond and hold a shard without a ready copy.
 func silentHolders(s *situation) *found {
-	away := s.everyone().members(silent)
+	away := s.about(s.Regions).members(silent)
 	for i, ready := range api.ReadyCopies(s.Shards) {
 		var holders []string
 		for _, c := range s.Shards[i].Copies {
@@ -222,12 +229,6 @@ func failing(check string) func(*situation) *found {
 		}
 		return &found{members: s.failed[i].Members, command: s.failed[i].Command}
 	}
-}
-
-// commandOf returns the command that doctor has for a check.
-func commandOf(check string) string {
-	checks := doctor.Checks()
-	return checks[slices.IndexFunc(checks, func(c doctor.Check) bool { return c.Name == check })].Command
 }
 
 // pastFailures finds members on which requests have failed in the last minutes, if none has failed in the newest one.

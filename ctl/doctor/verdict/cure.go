@@ -38,9 +38,3 @@ func (a Advice) Cure(planFile string) []Step {
 	}
 	return []Step{{"Run " + strings.TrimPrefix(command, "tidalctl "), command}}
 }
-
-// Title returns the first sentence of Text, without its punctuation.
-func (a Advice) Title() string {
-	first, _, _ := strings.Cut(a.Text, ". ")
-	return strings.TrimRight(first, ".:")
-}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -22,9 +23,9 @@ func with(all ...property) func(*situation) *found {
 	return func(s *situation) *found { return among(s.members(all...)) }
 }
 
-// reason returns the function that finds a reason of the health that concerns the whole cluster.
-func reason(code string) func(*situation) *found {
-	return func(s *situation) *found { return when(s.has(code), &found{}) }
+// reason returns the function that finds any of these reasons of the health, which concern the whole cluster.
+func reason(codes ...string) func(*situation) *found {
+	return func(s *situation) *found { return when(slices.ContainsFunc(codes, s.Health.Has), &found{}) }
 }
 
 // blockers are the symptoms beside which no other repair makes sense.
@@ -32,49 +33,49 @@ func blockers() []Remedy {
 	return []Remedy{
 		{
 			Code: "drill", Kind: Wait, Symptom: "A drill cuts members off or delays them.", Example: "TIME",
-			Text: "This fault belongs to a drill and ends automatically in {value}. To end it now:", Command: "tidalctl heal ID",
+			Action: "This fault belongs to a drill and ends automatically in {value}", Lead: "To end it now:", Command: "tidalctl heal ID",
 			find: drillFault,
 		},
 		{
 			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster.", Example: "ID",
-			Text:    "Back up the data of {members}; restart empty with cluster_id: {value}. Steps:",
+			Action: "Back up the data of {members}; restart empty with cluster_id: {value}", Lead: "Steps:",
 			Command: "tidalctl explain other_cluster",
 			find:    secondCluster,
 		},
 		{
 			Code: "data_elsewhere", Kind: Outside, Symptom: "All members that respond have empty disks, and wait for an existing cluster.",
-			Text:    "These disks are empty. Ask a member with the data; if there is none, restore:",
+			Action: "These disks are empty", Lead: "Ask a member with the data; if there is none, restore:",
 			Command: "tidalctl --endpoint http://HOST:9501 status",
 			find:    awaitedCluster,
 		},
 		{
 			Code: "no_seed", Kind: Run, Symptom: "A new member waits for a seed.",
-			Text: "{member} waits for the address of a cluster to join:", Command: "tidalctl join --seed http://HOST:9501",
+			Action: "{member} waits for the address of a cluster to join", Command: "tidalctl join --seed http://HOST:9501",
 			find: func(s *situation) *found {
 				return when(s.ClusterID == "" && len(s.Regions) == 1 && s.Regions[0].Role != api.RoleVoter, among(s.members()))
 			},
 		},
 		{
 			Code: "first_start", Kind: Outside, Symptom: "A new cluster is not initialized.",
-			Text: "The first start needs all members. Start tidald on {members}. Then:", Command: waitForLeader,
+			Action: "The first start needs all members. Start tidald on {members}", Lead: "Then:", Command: waitForLeader,
 			find: func(s *situation) *found { return when(s.ClusterID == "", among(s.voters(silent))) },
 		},
 		{
 			Code: "first_start_blocked", Kind: Outside, Symptom: "All members of a new cluster respond, and it is not initialized.",
-			Text: "The cluster is not initialized until you remove the cause. To see it:", Command: "tidalctl why {member}",
+			Action: "The cluster is not initialized until you remove the cause", Lead: "To see it:", Command: "tidalctl why {member}",
 			find: func(s *situation) *found {
 				return when(s.ClusterID == "" && !s.starting() && len(s.members(refusesKey)) == 0, among(s.members()))
 			},
 		},
 		{
 			Code: "majority_down", Kind: Outside, Symptom: "Writes have stopped, because voters do not respond.",
-			Text: "Start tidald on {members}. If it runs, repair the network. Then:", Command: waitForLeader, IfGone: planRecovery,
-			Later: "Start tidald on {members}, or repair the network. If the data is gone:", Runbook: recoverMajority,
+			Action: "Start tidald on {members}", Lead: "If it runs, repair the network. Then:", Command: waitForLeader, IfGone: planRecovery,
+			LaterAction: "Start tidald on {members}, or repair the network", LaterLead: "If the data is gone:", Runbook: recoverMajority,
 			find: silentMajority,
 		},
 		{
 			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "A majority of the voters has lost its data.",
-			Text: "Without the data of {members}, only an operator can help:", Command: planRecovery,
+			Action: "Without the data of {members}, only an operator can help", Command: planRecovery,
 			find: func(s *situation) *found {
 				// A recovery gives up every member that does not respond, so those are repaired first.
 				all := len(s.members(refusesKey)) == 0 && len(s.members(silent)) == 0 && len(s.members(disconnected)) == 0
@@ -83,9 +84,9 @@ func blockers() []Remedy {
 		},
 		{
 			Code: "election", Kind: Wait, Symptom: "There is no leader, and enough voters reach each other.", Within: 30 * time.Second,
-			Text: "The voters elect a leader automatically. To wait for it:", Command: waitForLeader,
+			Action: "The voters elect a leader automatically", Lead: "To wait for it:", Command: waitForLeader,
 			find: func(s *situation) *found {
-				return when(s.has(api.ReasonNoLeader) && s.Quorum.Up >= s.Quorum.Needed && len(s.members(disconnected)) == 0, &found{})
+				return when(s.Health.Has(api.ReasonNoLeader) && s.Quorum.Up >= s.Quorum.Needed && len(s.members(disconnected)) == 0, &found{})
 			},
 		},
 	}
@@ -97,64 +98,64 @@ func repairs() []Remedy {
 		{
 			Code: "tls_differs", Kind: Outside, Runbook: turnOnTLS, Example: "CAUSE",
 			Symptom: "Only some members use TLS, or a certificate is expired, not trusted or for another host.",
-			Text:    "TLS with {member} fails: {value}. Correct the certificates or TLS settings. Details:", Command: "tidalctl why {member}",
+			Action:  "TLS with {member} fails: {value}. Correct the certificates or TLS settings", Lead: "Details:", Command: "tidalctl why {member}",
 			find: tlsDiffers,
 		},
 		{
 			Code: "wrong_key", Kind: Outside, Symptom: "Members refuse each other's peer key or certificate.",
-			Text:    "Correct the peer key or certificate of {members}, without a restart. Details:",
+			Action: "Correct the peer key or certificate of {members}, without a restart", Lead: "Details:",
 			Command: "tidalctl why {member}",
 			find:    wrongKey,
 		},
 		{
 			Code: "old_version", Kind: Outside, Symptom: "A member is quarantined with `upgrade_required`.",
-			Text: "{member} continues only with a newer tidald. To see the versions:", Command: "tidalctl version",
+			Action: "{member} continues only with a newer tidald", Lead: "To see the versions:", Command: "tidalctl version",
 			find: with(endsWith(api.EndsWithUpgrade)),
 		},
 		{
 			Code: "old_data", Kind: Run, Symptom: "A full disk holds data that a quarantine has kept.", Example: "SIZE",
-			Text: "The full disk of {member} has {value} of data from a quarantine. To remove it:", Command: "tidalctl quarantine clear {member}",
+			Action: "The full disk of {member} has {value} of data from a quarantine", Lead: "To remove it:", Command: "tidalctl quarantine clear {member}",
 			find: keptData,
 		},
 		{
 			Code: "no_room", Kind: Outside, Symptom: "A disk is full, or has no room for a snapshot.", Example: "SIZE",
-			Text: "Make room on the disk of {member}, which needs {value} free. Details:", Command: showMember,
+			Action: "Make room on the disk of {member}, which needs {value} free", Lead: "Details:", Command: showMember,
 			find: lackOfRoom,
 		},
 		{
 			Code: "disk_hangs", Kind: Outside, Symptom: "A member responds, but its disk stores nothing.",
-			Text: "Repair the disk of {members}, which hangs; no restart is needed. Details:", Command: "tidalctl why {member}",
+			Action: "Repair the disk of {members}, which hangs; no restart is needed", Lead: "Details:", Command: "tidalctl why {member}",
 			find: with(because(api.ReasonDiskHangs)),
 		},
 		{
 			Code: "disk_failed", Kind: Outside, Symptom: "A member is quarantined after an error of its disk.",
-			Text: "Repair the disk of {members}; no restart is needed. To see the error:", Command: showEvidence,
+			Action: "Repair the disk of {members}; no restart is needed", Lead: "To see the error:", Command: showEvidence,
 			find: failedDisks(endsWith(api.EndsWithReopen)),
 		},
 		{
 			Code: "disk_failed_restart", Kind: Outside, Symptom: "The same on a member that cannot reopen its disk while it runs.",
-			Text: "Repair the disk of {members}, and restart tidald there. To see the error:", Command: showEvidence,
+			Action: "Repair the disk of {members}, and restart tidald there", Lead: "To see the error:", Command: showEvidence,
 			find: failedDisks(needsRestart),
 		},
 		{
 			Code: "cut_off", Kind: Outside, Symptom: "A member runs, but lacks a connection to other members.",
-			Text: "Repair the network to and from {members}. To see the peer address:", Command: showMember,
+			Action: "Repair the network to and from {members}", Lead: "To see the peer address:", Command: showMember,
 			find: func(s *situation) *found { return when(!s.starting(), among(s.members(disconnected))) },
 		},
 		{
 			Code: "down_before_recovery", Kind: Outside, Runbook: recoverMajority, Symptom: "A majority has lost its data, and a member that may have it does not respond.",
-			Text: "Start tidald on {members}, which may have the newest data. Only then:", Command: planRecovery, IfGone: planRecovery,
+			Action: "Start tidald on {members}, which may have the newest data", Lead: "Only then:", Command: planRecovery, IfGone: planRecovery,
 			find: func(s *situation) *found { return when(s.outvoted(lost), among(s.members(silent))) },
 		},
 		{
 			Code: "shard_down", Kind: Outside, Symptom: "The members that hold a shard do not respond.", Example: "NUMBER",
-			Text:    "Start tidald on {members}, for shard {value}. To see the shards:",
+			Action: "Start tidald on {members}, for shard {value}", Lead: "To see the shards:",
 			Command: "tidalctl shards", IfGone: resetShard,
 			find: silentHolders,
 		},
 		{
 			Code: "down", Kind: Outside, Runbook: replaceMember, Symptom: "No process listens at the address of a member.",
-			Text:    "Start tidald on {members}. Only if the machine is gone for good:",
+			Action: "Start tidald on {members}", Lead: "Only if the machine is gone for good:",
 			Command: removeMember, IfGone: removeMember,
 			find: func(s *situation) *found {
 				return when(len(s.members(silent, not(stopped))) == 0, among(s.members(silent, not(restarting))))
@@ -162,17 +163,13 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "no_response", Kind: Outside, Runbook: replaceMember, Symptom: "A member does not respond: it hangs, or its machine or network is down.",
-			Text: "Restart {members}, or repair the network. If it is gone for good:", Command: removeMember, IfGone: removeMember,
+			Action: "Restart {members}, or repair the network", Lead: "If it is gone for good:", Command: removeMember, IfGone: removeMember,
 			find: with(silent, not(restarting)),
 		},
-		{
-			Code: "wrong_clock", Kind: Outside, Symptom: "The clock of a member is wrong.",
-			Text: "Correct the clock of {members}. What depends on it:", Command: "tidalctl explain clock_skew",
-			find: with(because(api.ReasonClockSkew), not(silent)),
-		},
+		remedyOf(doctor.Named("clock_skew"), "wrong_clock", with(because(api.ReasonClockSkew), not(silent))),
 		{
 			Code: "outbox_failed", Kind: Outside, Symptom: "A member accepts no writes with `ack=local`.",
-			Text: "The outbox of {member} has failed. Repair its disk; the steps:", Command: "tidalctl explain outbox_failed",
+			Action: "The outbox of {member} has failed", Lead: "Repair its disk; the steps:", Command: "tidalctl explain outbox_failed",
 			find: with(because(api.ReasonOutbox)),
 		},
 	}
@@ -183,83 +180,74 @@ func recoveries() []Remedy {
 	return []Remedy{
 		{
 			Code: "restarting", Kind: Wait, Symptom: "A member went away less than a minute ago.", Within: restartTime,
-			Text: "{member} went away moments ago, and may be restarting. To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
+			Action: "{member} went away moments ago, and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
 			find: with(restarting),
 		},
 		{
 			Code: "no_sound_data", Kind: Outside, Symptom: "All members are quarantined.",
-			Text: "No member has sound data, so only an operator can help. To find a backup:", Command: "tidalctl backup list STORE",
+			Action: "No member has sound data, so only an operator can help", Lead: "To find a backup:", Command: "tidalctl backup list STORE",
 			find: func(s *situation) *found {
 				return when(len(s.members(not(because(api.ReasonQuarantined)))) == 0, among(s.members(not(endsWith("")))))
 			},
 		},
 		{
 			Code: "new_disk", Kind: Outside, Symptom: "A disk was rolled back or copied, or was left out of a recovery.",
-			Text: "{member} needs an empty data directory; only an operator can help. The steps:", Command: showEvidence,
+			Action: "{member} needs an empty data directory; only an operator can help", Lead: "The steps:", Command: showEvidence,
 			find: with(endsWith(api.EndsWithReplacement)),
 		},
 		{
 			Code: "manual_reseed", Kind: Run, Symptom: "A member needs new data, and does not fetch it automatically.",
-			Text: "{member} gets new data only when an operator asks for it:", Command: "tidalctl reseed {member}",
+			Action: "{member} gets new data only when an operator asks for it", Command: "tidalctl reseed {member}",
 			find: with(endsWith(api.EndsWithManualReseed)),
 		},
 		{
 			Code: "not_replaced", Kind: Run, Runbook: replaceMember, Symptom: "A member has run with an empty disk for a minute, and was not admitted.",
-			Text: "{member} has an empty disk, and was not admitted. To admit it:", Command: "tidalctl members replace {member}",
+			Action: "{member} has an empty disk, and was not admitted", Lead: "To admit it:", Command: "tidalctl members replace {member}",
 			find: with(empty, func(s *situation, r api.Region) bool {
 				return r.Reachable && r.AppliedIndex == nil && r.PromotionPending == nil && uptime(r) >= restartTime && s.Quorum.Up >= s.Quorum.Needed
 			}),
 		},
-		{
-			Code: "states_differ", Kind: Run, Symptom: "Voters have different states, and none has a majority.",
-			Text: "Voters have different states, and no majority has the same. To compare them:", Command: "tidalctl verify",
-			find: with(because(api.ReasonUnresolved)),
-		},
+		remedyOf(doctor.Named("unresolved"), "states_differ", with(because(api.ReasonUnresolved))),
 		{
 			Code: "shard_lost", Kind: Run, Symptom: "No member has a copy of a shard.", Example: "NUMBER",
-			Text:    "Shard {value} is lost. Run tidald restore-shard or, only if no backup fits:",
+			Action: "Shard {value} is lost", Lead: "Run tidald restore-shard or, only if no backup fits:",
 			Command: resetShard,
 			find:    lostShard,
 		},
 		{
 			Code: "shard_differs", Kind: Outside, Symptom: "Copies of a shard differ.",
-			Text: "Choose the copy to replace:", Command: "tidalctl explain shard_differs",
+			Action: "Choose the copy to replace", Command: "tidalctl explain shard_differs",
 			find: reason(api.ReasonCopyDiffers),
 		},
 		{
 			Code: "reseeding", Kind: Wait, Symptom: "A quarantined member gets the data of another.", Within: 5 * time.Minute,
-			Text: "{member} must not serve its data, and gets that of another member. Why:", Command: showEvidence,
+			Action: "{member} must not serve its data, and gets that of another member", Lead: "Why:", Command: showEvidence,
 			find: with(because(api.ReasonQuarantined)),
 		},
 		{
 			Code: "catching_up", Kind: Wait, Symptom: "A member starts, joins or catches up.", Within: 5 * time.Minute,
-			Text: "{member} is catching up. To wait for it:", Command: waitForHealth,
+			Action: "{member} is catching up", Lead: "To wait for it:", Command: waitForHealth,
 			find: catchingUp,
 		},
 		{
 			Code: "copying_shards", Kind: Wait, Symptom: "Shards lack copies, and members fetch or rebuild them.", Within: 5 * time.Minute,
-			Text: "Members get the missing copies of shards automatically. How far they are:", Command: "tidalctl shards",
-			find: func(s *situation) *found {
-				return when(s.has(api.ReasonFewCopies) || s.has(api.ReasonNoCopy), &found{})
-			},
+			Action: "Members get the missing copies of shards automatically", Lead: "How far they are:", Command: "tidalctl shards",
+			find: reason(api.ReasonFewCopies, api.ReasonNoCopy),
 		},
 		{
 			Code: "settling", Kind: Wait, Symptom: "Members connect to each other, or leadership moves.", Within: 30 * time.Second,
-			Text: "The members are connecting to each other. To wait for that:", Command: waitForHealth,
-			find: func(s *situation) *found {
-				passing := []string{api.ReasonNoLeader, api.ReasonNoQuorum, api.ReasonPartitioned, api.ReasonLinkDown, api.ReasonDisagree}
-				return when(slices.ContainsFunc(passing, s.has), &found{})
-			},
+			Action: "The members are connecting to each other", Lead: "To wait for that:", Command: waitForHealth,
+			find: reason(api.ReasonNoLeader, api.ReasonNoQuorum, api.ReasonPartitioned, api.ReasonLinkDown, api.ReasonDisagree),
 		},
 		{
 			Code: "given_up", Kind: Outside, Runbook: recoverMajority, Symptom: "After a recovery, fewer than three voters are left.",
-			Text: "Start {members} with empty directories, --seed and --rejoin. Then:", Command: "tidalctl wait --for=member={member}:voter",
+			Action: "Start {members} with empty directories, --seed and --rejoin", Lead: "Then:", Command: "tidalctl wait --for=member={member}:voter",
 			How: "tidald serve --seed {value} --rejoin", Example: "URL",
 			find: givenUp,
 		},
 		{
 			Code: "stuck_learner", Kind: Outside, Symptom: "A learner cannot become a voter.",
-			Text: "{member} cannot become a voter at the moment. To see the reason:", Command: "tidalctl why {member}",
+			Action: "{member} cannot become a voter at the moment", Lead: "To see the reason:", Command: "tidalctl why {member}",
 			find: with(func(_ *situation, r api.Region) bool {
 				progress := []string{api.PendingInstalling, api.PendingBehind, api.PendingChangeInFlight, api.PendingUnverified}
 				return r.PromotionPending != nil && !slices.Contains(progress, r.PromotionPending.Reason)
@@ -270,40 +258,33 @@ func recoveries() []Remedy {
 
 // upkeep are the checks of doctor that can fail while all members work.
 func upkeep() []Remedy {
-	row := func(kind Kind, check, symptom, text string) Remedy {
-		return Remedy{Code: check, Kind: kind, Symptom: symptom, Text: text, Command: commandOf(check), find: failing(check)}
-	}
-	passed := Remedy{
+	all := []Remedy{{
 		Code: "requests_failed", Kind: Wait, Symptom: "Requests failed in the last minutes, and no longer do.", Within: 5 * time.Minute,
-		Text: "Requests no longer fail. To see what happened:", Command: "tidalctl events",
+		Action: "Requests no longer fail", Lead: "To see what happened:", Command: "tidalctl events",
 		find: pastFailures,
+	}}
+	for _, s := range doctor.Symptoms() {
+		if s.Action != "" && s.Reason == "" { // A reason of the health has its place among the repairs and recoveries.
+			all = append(all, remedyOf(s, s.Name, failing(s.Name)))
+		}
 	}
-	return []Remedy{
-		passed,
-		row(Outside, "requests_fail", "Many requests fail.", "Requests have just failed on {members}. To see which, and why:"),
-		row(Outside, "not_measured", "Prometheus has stopped scraping.", "Repair the scrapes of Prometheus, without which no alert fires. Details:"),
-		row(Outside, "feed_expired", "A change feed has expired.", "The consumer of a change feed has to start again from a snapshot. To see it:"),
-		row(Outside, "feed_failing", "A change feed is failing.", "Repair the receiver of a change feed. To see its error:"),
-		row(Outside, "feed_expiring", "A change feed is about to expire.", "Start the consumer of a change feed before it expires. To see it:"),
-		row(Outside, "feed_behind", "A change feed is behind.", "Start the consumer of a change feed, or give it more capacity. To see it:"),
-		row(Outside, "disk_low", "Less than a tenth of a disk is free.", "Make room on the disk of {members}. How much there is:"),
-		row(Outside, "disk_fills_in_a_day", "A disk fills within a day.", "Enlarge the disk of {members}, which fills within a day. Details:"),
-		row(Outside, "reload_failed", "A changed key or certificate is not used.", "Correct the file of keys or certificates on {members}. Details:"),
-		row(Outside, "certificate_expires", "A certificate expires within 14 days.", "Renew the certificate of {members}. The steps:"),
-		row(Outside, "hub_not_copied", "The event hub does not read MySQL.", "Repair the connection of the event hub to MySQL. To see its error:"),
-		row(Outside, "backup_store", "The backup store has a problem.", "Repair the backup store. To see what it has:"),
-		row(Run, "backup_age", "There is no recent backup.", "There is no recent backup. Continue with:"),
-		row(Outside, "recovery_point", "The log is not copied to the backup store.", "Start the follower of the log again, as a service:"),
-		row(Outside, "versions_differ", "Members run different versions.", "Finish the upgrade, or take it back. To see the versions:"),
-		{
-			Code: "other", Kind: Outside, Symptom: "Any other check fails.", Example: "NAME",
-			Text: "The check {value} fails. To see it:", Command: "tidalctl doctor",
-			find: func(s *situation) *found {
-				if len(s.failed) == 0 {
-					return nil
-				}
-				return &found{members: s.failed[0].Members, value: s.failed[0].Check}
-			},
+	return append(all, Remedy{
+		Code: "other", Kind: Outside, Symptom: "Any other check fails.", Example: "NAME",
+		Action: "The check {value} fails", Lead: "To see it:", Command: "tidalctl doctor",
+		find: func(s *situation) *found {
+			if len(s.failed) == 0 {
+				return nil
+			}
+			return &found{members: s.failed[0].Members, value: s.failed[0].Check}
 		},
+	})
+}
+
+// remedyOf returns the remedy that a symptom describes.
+func remedyOf(s doctor.Symptom, code string, find func(*situation) *found) Remedy {
+	r := Remedy{Code: code, Kind: Outside, Symptom: s.Title + ".", Action: s.Action, Lead: s.Lead, Command: s.Command, find: find}
+	if s.Cures {
+		r.Kind = Run
 	}
+	return r
 }

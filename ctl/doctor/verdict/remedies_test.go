@@ -102,3 +102,13 @@ func TestNext_NamesTheCauseOfTLS(t *testing.T) {
 		}
 	}
 }
+
+func TestNext_KeepsAFullStopInsideItsAction(t *testing.T) {
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Lose(&s, "b", "tls", 0)
+	scenes.Row(&s, "b").Error.Detail = "Acme Inc. is not trusted"
+	const want = "TLS with b fails: Acme Inc. is not trusted. Correct the certificates or TLS settings"
+	if got := verdict.OfStatus(s).Next; got.Action != want || got.Text != want+". Details:" {
+		t.Errorf("%+v", got)
+	}
+}

@@ -19,7 +19,7 @@ const (
 
 // situation is a status with the checks that fail on it.
 type situation struct {
-	api.Status
+	doctor.Input
 	failed []doctor.Finding
 	// concerned are the rows that remedies look at.
 	concerned []api.Region
@@ -27,19 +27,13 @@ type situation struct {
 
 func newSituation(in doctor.Input) *situation {
 	failed := slices.DeleteFunc(doctor.Examine(in), func(f doctor.Finding) bool { return !f.Fails() })
-	return &situation{Status: in.Status, failed: failed, concerned: in.Regions}
+	return &situation{Input: in, failed: failed, concerned: in.Regions}
 }
 
-func (s *situation) withoutNonVoters() *situation {
-	narrow := *s
-	narrow.concerned = slices.DeleteFunc(slices.Clone(s.Regions), func(r api.Region) bool { return r.Role == api.RoleNonVoter })
-	return &narrow
-}
-
-func (s *situation) everyone() *situation {
-	wide := *s
-	wide.concerned = s.Regions
-	return &wide
+// about returns the situation in which remedies look at these rows.
+func (s situation) about(rows []api.Region) *situation {
+	s.concerned = rows
+	return &s
 }
 
 // A property is something that may be wrong with a member.
@@ -61,6 +55,11 @@ func (s *situation) voters(p property) []string {
 	return s.members(p, func(_ *situation, r api.Region) bool { return r.Role == api.RoleVoter })
 }
 
+// first returns the first row that has a property, which must exist. A name would not do: a member and its replacement share it.
+func (s *situation) first(p property) api.Region {
+	return s.concerned[slices.IndexFunc(s.concerned, func(r api.Region) bool { return p(s, r) })]
+}
+
 // row returns the row of a member. Of two with one name, it is that of the process that responds.
 func (s *situation) row(name string) (row api.Region) {
 	for _, r := range s.Regions {
@@ -69,11 +68,6 @@ func (s *situation) row(name string) (row api.Region) {
 		}
 	}
 	return row
-}
-
-// has reports whether the health has a reason with this code.
-func (s *situation) has(code string) bool {
-	return slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Code == code })
 }
 
 // acceptsWrites reports whether there is a leader that can take a write, with a majority.
@@ -172,7 +166,7 @@ func full(s *situation, r api.Region) bool {
 
 // restarting reports whether a member went away so recently that it may be back soon, and the cluster can afford to wait.
 func restarting(s *situation, r api.Region) bool {
-	return silent(s, r) && s.absence(r) < restartTime && s.Quorum.Up >= s.Quorum.Needed && !s.has(api.ReasonNoCopy)
+	return silent(s, r) && s.absence(r) < restartTime && s.Quorum.Up >= s.Quorum.Needed && !s.Health.Has(api.ReasonNoCopy)
 }
 
 // disconnected reports whether a member runs, and the network between it and other members does not work.

@@ -2,7 +2,7 @@
 // or acts on it, calls Of.
 //
 // A verdict is a prediction, and its advice is meant to cure: testenv/operator checks both on drawn incidents. The advice comes
-// from one table, from which docs/operate/troubleshooting.md is made too. The package is pure.
+// from the causes of incidents that this package tells apart, and then from the symptoms of package doctor. The package is pure.
 package verdict
 
 import (

@@ -82,12 +82,12 @@ func TestRemedies_AreComplete(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range verdict.Remedies() {
 		unbounded := r.Kind == verdict.Wait && r.Within == 0 && r.Example == ""
-		if seen[r.Code] || r.Symptom == "" || r.Text == "" || !strings.HasPrefix(r.Command, "tidalctl ") || unbounded {
+		if seen[r.Code] || r.Symptom == "" || r.Action == "" || !strings.HasPrefix(r.Command, "tidalctl ") || unbounded {
 			t.Errorf("%+v is there twice, or lacks a part", r)
 		}
 		seen[r.Code] = true
 		// A narrow console cuts the text, whose end says when to run the command.
-		if text := strings.NewReplacer("{members}", "ap-south", "{member}", "ap-south", "{value}", "").Replace(r.Text); len(text) > 78 {
+		if text := strings.NewReplacer("{members}", "ap-south", "{member}", "ap-south", "{value}", "").Replace(r.Text()); len(text) > 78 {
 			t.Errorf("%q does not fit into 80 columns", text)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // explanationsAnswer lists what codes mean.
@@ -30,8 +31,8 @@ func NewExplainCmd(f *kit.Factory) *cobra.Command {
 		Use:   "explain [CODE]",
 		Short: "Explain a code, or list all codes",
 		Long: `Explain a code and list the steps that help, or list all codes: those of errors, of
-quarantines, of refused connections between members, and of a tidald that does not
-start. It works without a cluster.`,
+the checks of doctor, of quarantines, of refused connections between members, and of a
+tidald that does not start. It works without a cluster.`,
 		Example:           "  tidalctl explain amnesia\n  tidalctl explain",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
@@ -61,7 +62,7 @@ func explanationsDocument(all []api.Explanation, names []string) output.Document
 
 func explanationDocument(x api.Explanation) output.Document {
 	return output.Document{Kind: "explanation", Value: x, Names: []string{x.Code}, View: func(bool) output.View {
-		v := output.View{Headline: x.Code + ": " + x.Title, Notes: wrap(x.Means, noteWidth)}
+		v := output.View{Headline: x.Code + ": " + x.Title, Notes: strings.Split(words.Wrap(x.Means, noteWidth), "\n")}
 		for _, line := range x.Try {
 			v.Notes = append(v.Notes, "  try  "+line)
 		}
@@ -71,22 +72,3 @@ func explanationDocument(x api.Explanation) output.Document {
 
 // noteWidth is how long a line of running text is at most, in characters.
 const noteWidth = 96
-
-// wrap breaks text between words.
-func wrap(text string, width int) (lines []string) {
-	var line strings.Builder
-	for word := range strings.FieldsSeq(text) {
-		if line.Len() > 0 && line.Len()+1+len(word) > width {
-			lines = append(lines, line.String())
-			line.Reset()
-		}
-		if line.Len() > 0 {
-			line.WriteByte(' ')
-		}
-		line.WriteString(word)
-	}
-	if line.Len() > 0 {
-		lines = append(lines, line.String())
-	}
-	return lines
-}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sort"
-	"strconv"
 	"strings"
 	"time"
 
@@ -32,7 +30,8 @@ func NewDoctorCmd(f *kit.Factory) *cobra.Command {
 
 PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the
 morning. Each alert for Prometheus has a check of the same name: no_leader is TidalNoLeader.
-WARNING: a setting works but is unsafe; it does not change the exit code.
+WARNING: a setting works but is unsafe; it does not change the exit code. "?": the result is
+unknown, for example because a member did not report. "tidalctl explain CHECK" has more.
 
 If the context names a backup store, recovery_point shows the latest moment that can be
 restored, and fails if the log that "backup follow" copies is more than a minute behind.
@@ -90,7 +89,7 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 	return output.Document{Kind: "doctor", Value: a, Names: bad, View: func(bool) output.View {
 		t := kit.Table("check", "result", "measured>", "limit>", "detail", "try")
 		findings := slices.Clone(a.Checks)
-		sort.SliceStable(findings, func(i, j int) bool { return urgency(findings[i]) < urgency(findings[j]) })
+		slices.SortStableFunc(findings, doctor.ByUrgency)
 		for _, f := range findings {
 			result, try := "ok", ""
 			switch {
@@ -104,15 +103,14 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 				bound = ">="
 			}
 			detail := f.Detail
-			if f.Bad() || len(f.Members) == 1 {
+			if f.Bad() && len(f.Members) > 0 || len(f.Members) == 1 {
 				detail = strings.TrimSuffix(strings.Join(f.Members, ", ")+": "+detail, ": ")
-				detail = strings.TrimPrefix(detail, ": ")
 			}
-			measured := quantity(f.Measured, f.Unit)
+			measured := doctor.Quantity(f.Measured, f.Unit)
 			if f.Measured == nil && f.OK != nil && *f.OK {
 				measured = "-" // There is nothing to measure, such as a certificate without TLS.
 			}
-			kit.AddRow(&t, f.Check, result, measured, bound+quantity(&f.Limit, f.Unit), detail, try)
+			kit.AddRow(&t, f.Check, result, measured, bound+doctor.Quantity(&f.Limit, f.Unit), detail, try)
 		}
 		v := kit.Head(s, t)
 		v.Level = words.Or(a.Verdict.Level) // with the backups
@@ -121,30 +119,4 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 		}
 		return v
 	}}
-}
-
-// urgency orders findings: what needs attention comes first.
-func urgency(f doctor.Finding) int {
-	switch {
-	case f.Bad() && f.Severity == doctor.Page:
-		return 0
-	case f.Bad():
-		return 1
-	case f.OK == nil:
-		return 2
-	}
-	return 3
-}
-
-// quantity prints a measured value, or a limit.
-func quantity(n *int64, unit string) string {
-	switch {
-	case n == nil:
-		return words.Unknown
-	case unit == doctor.Percent:
-		return strconv.FormatInt(*n, 10) + "%"
-	case unit == doctor.MS && *n > 0:
-		return kit.Age(*n)
-	}
-	return words.Count(uint64(*n))
 }

@@ -36,7 +36,7 @@ func statusView(j kit.Judged, wide bool) output.View {
 		}
 	}
 	if f := doctor.RequestErrors(s); f.Bad() {
-		v.Notes = append(v.Notes, viewmodel.Claim(f)+" See: "+f.Command, f.Detail)
+		v.Notes = append(v.Notes, f.Claim()+" See: "+f.Command, f.Detail)
 	}
 	if j.Verdict.MinorityView {
 		v.Notes = append(v.Notes, "this is the view of the members that respond; the others are a majority, and may be working")

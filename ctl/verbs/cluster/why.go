@@ -91,8 +91,8 @@ func nextFor(s *api.Status, member string) []string {
 		return nil
 	}
 	advice := next.Text + " " + next.Command
-	if end := strings.LastIndex(next.Text, ". "); end >= 0 && next.Command == "tidalctl why "+words.Quote(member) {
-		advice = next.Text[:end+1] // The last sentence only introduces the command that the operator has just run.
+	if next.Command == "tidalctl why "+words.Quote(member) { // The operator has just run it.
+		advice = next.Action + "."
 	}
 	return append(viewmodel.Reasons(about.Health.Reasons), "next: "+advice)
 }

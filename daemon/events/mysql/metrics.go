@@ -1,6 +1,8 @@
 package mysql
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/metric"
@@ -14,8 +16,9 @@ type metrics struct {
 	polled prometheus.Gauge
 }
 
-func newMetrics(reg prometheus.Registerer) *metrics {
+func newMetrics(reg prometheus.Registerer, poll time.Duration) *metrics {
 	set := metric.Set{Registerer: reg}
+	set.GaugeFunc("tidal_events_poll_interval_seconds", "The setting events.poll_interval.", poll.Seconds)
 	return &metrics{
 		scan: set.Histogram("tidal_events_full_scan_duration_seconds", "Time to compare all clusters in MySQL with the event hub.",
 			prometheus.ExponentialBuckets(0.01, 4, 8)), // 10 ms to 164 s

@@ -80,7 +80,7 @@ func newWorld(seed uint64) *world {
 	w := &world{
 		r: rand.New(rand.NewPCG(seed, 2)), now: time.UnixMilli(1_760_000_000_000), calm: seed%2 == 0, next: 1,
 		data: data{map[string]bool{}, map[uint64]stored{}, map[string]int{}}, absent: map[string]int{},
-		hub: eventstest.New(1), changed: map[string]int{}, metrics: newMetrics(nil),
+		hub: eventstest.New(1), changed: map[string]int{}, metrics: newMetrics(nil, 0),
 	}
 	w.backup = w.data.clone()
 	w.opts = Options{Poll: time.Second, Scan: 30 * time.Second, Hub: events.Options{

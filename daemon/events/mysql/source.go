@@ -51,7 +51,7 @@ func New(o Options) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Source{opts: o, db: db, metrics: newMetrics(o.Hub.Metrics)}, nil
+	return &Source{opts: o, db: db, metrics: newMetrics(o.Hub.Metrics, o.Poll)}, nil
 }
 
 // Close ends the connections. Run must have returned, if it was called.

@@ -3,7 +3,6 @@ package checks
 import (
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -34,7 +33,7 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 		// The first tab tells a planned transfer of leadership from a failure.
 		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Cluster.Severity
 		if f.Fails() && !planned {
-			return viewmodel.Problem{Severity: findingSeverity(f), Sentence: viewmodel.Claim(f)}
+			return viewmodel.Problem{Severity: findingSeverity(f), Sentence: f.Claim()}
 		}
 	}
 	return viewmodel.Problem{}
@@ -43,10 +42,7 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 // examine returns the findings, worst first.
 func examine(in viewmodel.TabInput) []doctor.Finding {
 	findings := doctor.Examine(doctor.Input{Status: *in.Status, Backups: backupsOf(in)})
-	urgency := func(f doctor.Finding) int {
-		return slices.Index([]bool{findingSeverity(f) == viewmodel.Crit, f.Fails(), f.Bad(), f.OK == nil, true}, true)
-	}
-	sort.SliceStable(findings, func(i, j int) bool { return urgency(findings[i]) < urgency(findings[j]) })
+	slices.SortStableFunc(findings, doctor.ByUrgency)
 	return findings
 }
 
@@ -77,7 +73,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	bad, open := 0, 0
 	for _, f := range findings {
 		row := viewmodel.Row{Kind: "finding", Name: f.Check}
-		sentence := viewmodel.Cell{Text: viewmodel.Sentence(f)}
+		sentence := viewmodel.Cell{Text: f.Sentence()}
 		if f.Bad() {
 			bad++
 			row.Next = viewmodel.Advice{Text: sentence.Text, Command: f.Command}
@@ -116,22 +112,14 @@ func findingResult(f doctor.Finding) viewmodel.Cell {
 	return viewmodel.Cell{Mark: viewmodel.MarkUp, Text: "ok", Tone: viewmodel.ToneOK}
 }
 
-// findingLimit says which values pass. It is empty for a check that only counts what must not be there.
-func findingLimit(f doctor.Finding) string {
-	switch {
-	case f.Least:
-		return "passes with at least " + viewmodel.Measured(&f.Limit, f.Unit)
-	case f.Limit > 0:
-		return "passes with at most " + viewmodel.Measured(&f.Limit, f.Unit)
-	}
-	return ""
-}
-
 // findingSection puts the command early, so that it is visible in the few lines below the list of a small screen.
 func findingSection(f doctor.Finding) viewmodel.Section {
-	s := viewmodel.Section{Title: f.Check, Remark: findingLimit(f)}
+	s := viewmodel.Section{Title: f.Check}
+	if bound := f.Bound(); bound != "" {
+		s.Remark = "passes with " + bound
+	}
 	result := findingResult(f)
-	result.Text = viewmodel.Sentence(f)
+	result.Text = f.Sentence()
 	s.AddCell("", result)
 	if f.Bad() {
 		s.AddCommand("", f.Command)
@@ -139,24 +127,16 @@ func findingSection(f doctor.Finding) viewmodel.Section {
 	if f.Bad() && len(f.Members) > 0 && !strings.Contains(result.Text, f.Members[len(f.Members)-1]) {
 		s.Add("", "It concerns "+strings.Join(f.Members, ", ")+".")
 	}
-	s.Add("", meanings[f.Check])
+	s.Add("", doctor.Named(f.Check).Means)
 	return s
 }
 
 // findingHistory charts the value that a check measures, as far as the statuses of the past have it.
 func findingHistory(in viewmodel.TabInput, f doctor.Finding) viewmodel.Section {
-	const most = 30 // Each point takes all checks.
-	if recent := in.RecentSamples(); len(in.Samples) > most && len(recent) > 0 {
-		in.Samples = nil
-		for i := range most {
-			in.Samples = append(in.Samples, recent[i*(len(recent)-1)/(most-1)])
-		}
-	}
+	symptom := doctor.Named(f.Check)
 	s := in.HistorySection("measured value", 2, func(st *api.Status) float64 {
-		for _, then := range doctor.Examine(doctor.Input{Status: *st}) {
-			if then.Check == f.Check && then.Measured != nil {
-				return float64(*then.Measured)
-			}
+		if then := symptom.Check(doctor.Input{Status: *st}); then.Measured != nil {
+			return float64(*then.Measured)
 		}
 		return viewmodel.Unknown
 	})
@@ -185,8 +165,8 @@ func measuredSection(st *api.Status) viewmodel.Section {
 		if r.ClockSkewMS != nil {
 			cells[2] = viewmodel.Cell{Text: fmt.Sprintf("%+dms", *r.ClockSkewMS)}
 		}
-		if d := r.Disk; d != nil && d.TotalBytes > 0 {
-			cells[3] = viewmodel.Cell{Text: fmt.Sprintf("%d%%", int64(float64(d.FreeBytes)/float64(d.TotalBytes)*100))}
+		if free := doctor.FreePercent(*r); free != nil {
+			cells[3] = viewmodel.Cell{Text: doctor.Quantity(free, doctor.Percent)}
 		}
 		if r.Version != nil {
 			cells[4] = viewmodel.Cell{Text: *r.Version}

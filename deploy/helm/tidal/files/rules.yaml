@@ -1,3 +1,4 @@
+# Generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor.
 # Alerts for Tidal. A job of Prometheus is one cluster. "page" stops writes, or is one failure away from that;
 # "ticket" can wait until the morning. The annotation "command" is where to look first.
 # Summaries look up the names of members, and fall back to the address or the id for a version that exports none. A join in the
@@ -7,21 +8,13 @@ groups:
   - name: tidal
     rules:
       - alert: TidalNoLeader
-        expr: sum by (job) (tidal_replica_is_leader) == 0
+        expr: |
+          sum by (job) (tidal_replica_is_leader) == 0
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }} has no leader: it takes no writes."
-          command: tidalctl status
-
-      - alert: TidalNotMeasured   # a cluster that was there within a day: the other alerts need at least one of its members
-        expr: |
-          (group by (job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (job) (tidal_replica_is_leader))
-            or on () absent(tidal_replica_is_leader)
-        for: 2m
-        labels: {severity: page}
-        annotations:
-          summary: "No member of {{ or $labels.job \"any cluster\" }} responds to Prometheus."
+          summary: >-
+            {{ $labels.job }} has no leader: it takes no writes.
           command: tidalctl status
 
       - alert: TidalRequestsFail
@@ -33,57 +26,80 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }} fails {{ $value | humanizePercentage }} of its requests."
+          summary: >-
+            {{ $labels.job }} fails {{ $value | humanizePercentage }} of its requests.
           command: tidalctl requests
 
       - alert: TidalNoneToSpare   # always so in a cluster of one or two voters, or with shards.copies 1: silence it for those
-        expr: max by (job) (tidal_membership_spare_voters) == 0
+        expr: |
+          max by (job) (tidal_membership_spare_voters) == 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "One more failure stops the writes of {{ $labels.job }}, or leaves a shard without a copy."
+          summary: >-
+            One more failure stops the writes of {{ $labels.job }}, or leaves a shard without a copy.
           command: tidalctl status
 
       - alert: TidalOtherCluster
-        expr: max by (job) (tidal_peer_other_cluster_members) > 0
+        expr: |
+          max by (job) (tidal_peer_other_cluster_members) > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }} meets another cluster at the address of a member: clients may write to both."
+          summary: >-
+            {{ $labels.job }} meets another cluster at the address of a member: clients may write to both.
           command: tidalctl explain other_cluster
 
-      - alert: TidalShardUnavailable
-        expr: max by (job) (tidal_shard_unavailable) > 0
+      - alert: TidalUnresolved
+        expr: |
+          max by (job) (tidal_replica_divergence_unresolved) == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            The members of {{ $labels.job }} have different data, and no majority agrees.
+          command: tidalctl verify
+
+      - alert: TidalDiskFull
+        expr: |
+          tidal_member_disk_full == 1 unless on (job, instance) tidal_member_role{role="non_voter"}
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "No copy of some shards of {{ $labels.job }} responds: feeds and searches lack their items."
+          summary: >-
+            The disk of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is full: it takes no writes.
+          command: tidalctl status
+
+      - alert: TidalShardUnavailable
+        expr: |
+          max by (job) (tidal_shard_unavailable) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            No copy of some shards of {{ $labels.job }} responds: feeds and searches lack their items.
           command: tidalctl shards
 
-      - alert: TidalShardShort
-        expr: max by (job) (tidal_shard_short) > 0
-        for: 15m
-        labels: {severity: ticket}
+      - alert: TidalNotMeasured   # a cluster that was there within a day: the other alerts need at least one of its members
+        expr: |
+          (group by (job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (job) (tidal_replica_is_leader))
+            or on () absent(tidal_replica_is_leader)
+        for: 2m
+        labels: {severity: page}
         annotations:
-          summary: "Some shards of {{ $labels.job }} have fewer copies than they should."
-          command: tidalctl shards
-
-      - alert: TidalShardDiffers
-        expr: max by (job) (tidal_shard_differs) > 0
-        for: 10m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Copies of a shard of {{ $labels.job }} differ."
-          command: tidalctl verify
+          summary: >-
+            No member of {{ or $labels.job "any cluster" }} responds to Prometheus.
+          command: tidalctl status
 
       - alert: TidalUnreachable
-        expr: max by (job, peer) (tidal_peer_connected) == 0
+        expr: |
+          max by (job, peer) (tidal_peer_connected) == 0
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: >-
-            No member of {{ $labels.job }} is connected to
-            {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            No member of {{ $labels.job }} is connected to {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}.
           command: tidalctl status
 
@@ -95,62 +111,72 @@ groups:
         labels: {severity: ticket, cause: scaled_down}
         annotations:
           summary: >-
-            The cluster in namespace {{ $labels.namespace }} has more members than replicas, and its majority may depend on absent ones.
-            Raise the replicas again, or remove the members with tidalctl members scale.
+            The cluster in namespace {{ $labels.namespace }} has more members than replicas, and its majority may depend on absent ones. Raise the replicas again, or remove the members with tidalctl members scale.
           command: tidalctl status
 
-      - alert: TidalBehind   # no write waits for a non-voter, so nothing else shows that one cannot keep up
-        expr: max by (job) (tidal_replica_commit_index) - on (job) group_right () tidal_replica_applied_index > 1024
-        for: 10m
-        labels: {severity: ticket}
-        annotations:
-          summary: >-
-            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            is {{ $value }} entries behind, so reads from it are old.
-          command: tidalctl why {member}
-
       - alert: TidalQuarantined
-        expr: tidal_replica_quarantined == 1
+        expr: |
+          tidal_replica_quarantined == 1
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            is quarantined ({{ $labels.cause }}) and has not been given new data.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is quarantined ({{ $labels.cause }}) and has not been given new data.
           command: tidalctl quarantine show
 
-      - alert: TidalUnresolved
-        expr: max by (job) (tidal_replica_divergence_unresolved) == 1
-        for: 5m
-        labels: {severity: page}
-        annotations:
-          summary: "The members of {{ $labels.job }} have different data, and no majority agrees."
-          command: tidalctl verify
-
-      - alert: TidalDiskFull
-        expr: tidal_member_disk_full == 1 unless on (job, instance) tidal_member_role{role="non_voter"}
-        for: 1m
-        labels: {severity: page}
+      - alert: TidalShardShort
+        expr: |
+          max by (job) (tidal_shard_short) > 0
+        for: 15m
+        labels: {severity: ticket}
         annotations:
           summary: >-
-            The disk of
+            Some shards of {{ $labels.job }} have fewer copies than they should.
+          command: tidalctl shards
+
+      - alert: TidalShardDiffers
+        expr: |
+          max by (job) (tidal_shard_differs) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            Copies of a shard of {{ $labels.job }} differ.
+          command: tidalctl verify
+
+      - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong
+        expr: |
+          min by (job, peer) (abs(tidal_peer_clock_skew_seconds)) > on (job) group_left ()
+          (max by (job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (job) (tidal_peer_clock_skew_seconds))
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The clock of {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }} of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}.
+          command: tidalctl explain clock_skew
+
+      - alert: TidalBehind   # no write waits for a non-voter, so nothing else shows that one cannot keep up
+        expr: |
+          max by (job) (tidal_replica_commit_index) - on (job) group_right () tidal_replica_applied_index > 1024
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            is full: it takes no writes.
-          command: tidalctl status
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value }} entries behind, so reads from it are old.
+          command: tidalctl why {member}
 
       - alert: TidalNonVoterReads   # in the place of TidalDiskFull
-        expr: tidal_member_disk_full == 1 and on (job, instance) tidal_member_role{role="non_voter"}
+        expr: |
+          tidal_member_disk_full == 1 and on (job, instance) tidal_member_role{role="non_voter"}
         for: 1m
         labels: {severity: ticket, cause: disk_full}
         annotations:
           summary: >-
-            The disk of the non-voter
-            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            is full. This affects its clients, not the majority.
+            The disk of the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is full. This affects its clients, not the majority.
           command: tidalctl status
 
       - alert: TidalNonVoterReads   # in the place of TidalRequestsFail
@@ -162,31 +188,101 @@ groups:
         labels: {severity: ticket, cause: requests_fail}
         annotations:
           summary: >-
-            The non-voter
-            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            fails {{ $value | humanizePercentage }} of its requests.
+            The non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} fails {{ $value | humanizePercentage }} of its requests.
           command: tidalctl status
 
+      - alert: TidalFeedExpired
+        expr: |
+          max by (job, feed) (tidal_feed_state{state="expired"}) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The change feed {{ $labels.feed }} of {{ $labels.job }} has expired: its consumer has missed changes, and must begin again with a snapshot.
+          command: tidalctl feeds list
+
+      - alert: TidalFeedFailing
+        expr: |
+          max by (job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The change feed {{ $labels.feed }} of {{ $labels.job }} is failing: its consumer reports an error, or a member cannot read it.
+          command: tidalctl feeds list
+
+      - alert: TidalFeedExpiring
+        expr: |
+          max by (job, feed) (tidal_feed_expiring) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The change feed {{ $labels.feed }} of {{ $labels.job }} is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.
+          command: tidalctl feeds list
+
+      - alert: TidalFeedBehind
+        expr: |
+          max by (job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (job, feed) tidal_feed_state{state="paused"}
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The change feed {{ $labels.feed }} of {{ $labels.job }} has changes that its consumer has not confirmed for over ten minutes.
+          command: tidalctl feeds list
+
       - alert: TidalDiskFillsInADay
-        expr: predict_linear(tidal_member_disk_free_bytes[6h], 86400) < tidal_member_disk_reserve_bytes
+        expr: |
+          predict_linear(tidal_member_disk_free_bytes[6h], 86400) < tidal_member_disk_reserve_bytes
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The disk of
-            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            will be full within a day.
+            The disk of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} will be full within a day.
           command: tidalctl status
+
+      - alert: TidalReloadFailed
+        expr: |
+          tidal_auth_reload_failed == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why.
+          command: tidalctl explain reload_failed
+
+      - alert: TidalCertificateExpires
+        expr: |
+          0 < tidal_auth_certificate_expiry_timestamp_seconds < time() + 1209600
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The certificate of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} expires within two weeks. A new file is used without a restart.
+          command: tidalctl explain certificate_expires
+
+      - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
+        expr: |
+          time() - max by (job) (tidal_events_poll_timestamp_seconds) > 60 +
+          (max by (job) (tidal_events_poll_interval_seconds) or 0 * group by (job) (tidal_events_poll_timestamp_seconds))
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The event hub of {{ $labels.job }} has read nothing from MySQL for {{ $value | humanizeDuration }}, and shows an old state. The log of its leader says why.
+          command: tidalctl fleet status
 
       - alert: TidalBackupAge   # of the CronJob in deploy/kubernetes; kube-state-metrics has these metrics
         expr: |
           time() - (kube_cronjob_status_last_successful_time{cronjob="tidal-backup"}
-            or kube_cronjob_created{cronjob="tidal-backup"}) > 26 * 3600
+            or kube_cronjob_created{cronjob="tidal-backup"}) > 93600
         labels: {severity: ticket}
         annotations:
-          summary: "The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. The log of its job says why."
+          summary: >-
+            The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. The log of its job says why.
           command: tidalctl backup save {store}
 
       - alert: TidalRecoveryPoint   # of the Deployment in deploy/kubernetes: it has no pod, or no member has sent it any log
@@ -199,91 +295,17 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment tidal-backup-follow says why."
+          summary: >-
+            The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment tidal-backup-follow says why.
           command: tidalctl backup follow {store}
 
-      # A follower with --metrics-addr, anywhere. The value of one that is dead ages like that of one that cannot write. After a day
-      # only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
-      - alert: TidalRecoveryPoint   # the limit of doctor is a minute, and a sample may be a minute old
+      - alert: TidalRecoveryPoint   # of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
         expr: |
-          time() - max by (job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 120
+          time() - max by (job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
           or max by (job) (up{job=~".*tidal-backup-follow"}) == 0
         for: 5m
         labels: {severity: ticket, source: follower}
         annotations:
-          summary: "The backup store of {{ $labels.job }} lacks the latest writes: the follower is down, or cannot copy the log. Its log says why."
+          summary: >-
+            The backup store of {{ $labels.job }} lacks the latest writes: the follower is down, or cannot copy the log. Its log says why.
           command: tidalctl backup follow {store}
-
-      - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong
-        expr: min by (job, peer) (abs(tidal_peer_clock_skew_seconds)) > 0.5
-        for: 10m
-        labels: {severity: ticket}
-        annotations:
-          summary: >-
-            The clock of
-            {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
-            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}
-            of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}.
-          command: tidalctl explain clock_skew
-
-      - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
-        expr: time() - max by (job) (tidal_events_poll_timestamp_seconds) > 60
-        for: 2m
-        labels: {severity: ticket}
-        annotations:
-          summary: "The event hub of {{ $labels.job }} has read nothing from MySQL for {{ $value | humanizeDuration }}, and shows an old state. The log of its leader says why."
-          command: tidalctl fleet status
-
-      - alert: TidalFeedExpired
-        expr: max by (job, feed) (tidal_feed_state{state="expired"}) == 1
-        for: 1m
-        labels: {severity: ticket}
-        annotations:
-          summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} has expired: its consumer has missed changes, and must begin again with a snapshot."
-          command: tidalctl feeds list
-
-      - alert: TidalFeedFailing
-        expr: max by (job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} is failing: its consumer reports an error, or a member cannot read it."
-          command: tidalctl feeds list
-
-      - alert: TidalFeedExpiring
-        expr: max by (job, feed) (tidal_feed_expiring) == 1
-        for: 1m
-        labels: {severity: ticket}
-        annotations:
-          summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} is about to expire. Let its consumer catch up, or raise feeds.retain_bytes."
-          command: tidalctl feeds list
-
-      - alert: TidalFeedBehind
-        expr: max by (job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (job, feed) tidal_feed_state{state="paused"}
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} has changes that its consumer has not confirmed for over ten minutes."
-          command: tidalctl feeds list
-
-      - alert: TidalCertificateExpires
-        expr: 0 < tidal_auth_certificate_expiry_timestamp_seconds < time() + 14 * 86400
-        labels: {severity: ticket}
-        annotations:
-          summary: >-
-            The certificate of
-            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            expires within two weeks. A new file is used without a restart.
-          command: tidalctl status
-
-      - alert: TidalReloadFailed
-        expr: tidal_auth_reload_failed == 1
-        for: 5m
-        labels: {severity: ticket}
-        annotations:
-          summary: >-
-            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}
-            cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why.
-          command: tidalctl status

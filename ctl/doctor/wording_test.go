@@ -1,4 +1,4 @@
-package viewmodel_test
+package doctor_test
 
 import (
 	"regexp"
@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/doctor"
-	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 func TestSentence(t *testing.T) {
@@ -23,7 +22,7 @@ func TestSentence(t *testing.T) {
 		"No member uses TLS.":                                        {Check: "certificate_expires", OK: good, Detail: "no member uses TLS"},
 		"No backup was found: denied.":                               {Check: "backup_age", OK: bad, Detail: "denied"},
 	} {
-		if got := viewmodel.Sentence(f); got != want {
+		if got := f.Sentence(); got != want {
 			t.Errorf("%s reads %q, want %q", f.Check, got, want)
 		}
 	}
@@ -32,10 +31,10 @@ func TestSentence(t *testing.T) {
 // A new check of doctor needs a wording.
 func TestClaim_EveryCheckReadsAsASentence(t *testing.T) {
 	sentence := regexp.MustCompile(`^[A-Z0-9][^{}|?_]+ [^{}|?_]+\.$`)
-	for _, c := range doctor.Checks() {
+	for _, c := range doctor.Symptoms() {
 		for _, ok := range []*bool{nil, new(true), new(false)} {
 			f := doctor.Finding{Check: c.Name, OK: ok, Unit: c.Unit, Measured: new(int64(2))}
-			if got := viewmodel.Claim(f); !sentence.MatchString(got) || strings.Contains(got, "he check ") {
+			if got := f.Claim(); !sentence.MatchString(got) || strings.Contains(got, "he check ") {
 				t.Errorf("%s reads %q", c.Name, got)
 			}
 		}

@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// Input is what checks are made of.
+type Input struct {
+	api.Status
+	Backups Backups
+}
+
+// Finding is the result of a check.
+type Finding struct {
+	Check    string   `json:"check"`
+	Severity string   `json:"severity"`
+	OK       *bool    `json:"ok"`       // null: not known
+	Measured *int64   `json:"measured"` // null: not known, or there is nothing to measure
+	Limit    int64    `json:"limit"`
+	Least    bool     `json:"least"` // the limit is the lowest good value, not the highest
+	Unit     string   `json:"unit"`
+	Members  []string `json:"members"` // that have the worst value
+	Detail   string   `json:"detail"`
+	Command  string   `json:"command"` // the remedy, or else where to look first
+
+	name  string // see measured
+	brief bool
+}
+
+// Bad reports whether the check found something.
+func (f Finding) Bad() bool { return f.OK != nil && !*f.OK }
+
+// Fails reports whether the check found something that is more than a warning.
+func (f Finding) Fails() bool { return f.Bad() && f.Severity != Warning }
+
+// ByUrgency orders findings for people: pages, tickets, warnings, unknown results, and then the checks that pass.
+func ByUrgency(a, b Finding) int { return a.rank() - b.rank() }
+
+func (f Finding) rank() int {
+	return slices.Index([]bool{f.Bad() && f.Severity == Page, f.Fails(), f.Bad(), f.OK == nil, true}, true)
+}
+
+// Examine checks for all symptoms.
+func Examine(in Input) []Finding {
+	var all []Finding
+	for _, s := range symptoms {
+		all = append(all, s.Check(in))
+	}
+	return all
+}
+
+// RequestErrors returns the finding request_errors of a status, without making the other checks.
+func RequestErrors(s api.Status) Finding { return Named("request_errors").Check(Input{Status: s}) }
+
+// Check looks for the symptom. One member can make a check fail, but it passes only if all members that it needs have reported.
+func (s Symptom) Check(in Input) Finding {
+	if s.exceptNonVoters {
+		in = in.WithoutNonVoters()
+	}
+	silent := s.silentMembers(in)
+	if s.from == upkeepOfMembers {
+		in.Regions = slices.DeleteFunc(slices.Clone(in.Regions), func(r api.Region) bool { return r.Upkeep == nil })
+		if len(in.Regions) == 0 {
+			return s.judge(in, measured{detail: "no member reports it"})
+		}
+	}
+
+	if s.measure == nil {
+		s.measure = reasons(s.Reason)
+	}
+	m := s.measure(in)
+	f := s.judge(in, m)
+
+	missing := "not reported by " + strings.Join(silent, ", ")
+	switch {
+	case len(silent) == 0, m.certain, f.OK == nil:
+	case *f.OK:
+		f.OK = nil
+		f.Members = []string{}
+		f.Detail = missing
+	case s.from == upkeepOfMembers: // No other check names the members that respond without their upkeep.
+		f.Detail += "; " + missing
+	}
+	return f
+}
+
+// silentMembers returns the members whose reports the check needs and lacks.
+func (s Symptom) silentMembers(in Input) (names []string) {
+	for _, r := range in.Regions {
+		silent := s.from == eachMember && !r.Reachable || s.from == upkeepOfMembers && r.Upkeep == nil
+		if silent && r.Role != api.RoleRemoved {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+func (s Symptom) judge(in Input, m measured) Finding {
+	f := Finding{
+		Check: s.Name, Severity: s.Severity, Measured: m.value, Limit: cmp.Or(m.limit, s.Limit), Least: s.Least, Unit: cmp.Or(s.Unit, Count),
+		Members: append([]string{}, m.members...), Detail: m.detail, Command: s.Command, name: m.name, brief: m.brief,
+	}
+	switch {
+	case m.fails:
+		f.OK = new(false)
+	case m.passes:
+		f.OK = new(true)
+	case m.value != nil && s.Least:
+		f.OK = new(*m.value >= f.Limit)
+	case m.value != nil:
+		f.OK = new(*m.value <= f.Limit)
+	}
+	if f.Bad() && m.minor {
+		f.Severity = Warning
+	}
+	if f.Bad() && m.command != "" {
+		f.Command = m.command
+	}
+	if len(m.members) > 0 {
+		f.Command = strings.ReplaceAll(f.Command, "{member}", words.Quote(m.members[0]))
+	} else if strings.Contains(f.Command, "{member}") {
+		f.Command = "tidalctl status"
+	}
+	f.Command = strings.ReplaceAll(f.Command, "{store}", words.Quote(cmp.Or(in.Backups.Store, "STORE")))
+	return f
+}

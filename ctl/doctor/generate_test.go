@@ -1,0 +1,201 @@
+package doctor_test
+
+import (
+	"cmp"
+	_ "embed"
+	"flag"
+	"fmt"
+	"go/format"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+var update = flag.Bool("update", false, "write the files that are generated from the symptoms")
+
+//go:embed testdata/troubleshooting.txt
+var pageTemplate string
+
+const rulesHeader = `# Generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor.
+# Alerts for Tidal. A job of Prometheus is one cluster. "page" stops writes, or is one failure away from that;
+# "ticket" can wait until the morning. The annotation "command" is where to look first.
+# Summaries look up the names of members, and fall back to the address or the id for a version that exports none. A join in the
+# expression would instead drop those members, and would restart an alert with each upgrade.
+# The trouble of a non-voter alone is never a page. A member that exports no role counts as a voter.
+groups:
+  - name: tidal
+    rules:`
+
+// The templates with which the summary of an alert looks up a name.
+const (
+	memberName = `{{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}`
+	peerName = `{{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}`
+)
+
+func TestGeneratedFiles_AreCurrent(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		"../../deploy/prometheus/rules.yaml":    rules(),
+		"../../docs/operate/troubleshooting.md": strings.NewReplacer("{remedies}", remedyRows(), "{checks}", checkRows()).Replace(pageTemplate),
+		"../../daemon/api/symptoms.go":          explanations(t),
+	} {
+		if *update {
+			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if have, err := os.ReadFile(file); err != nil || string(have) != want {
+			t.Errorf("%s does not agree with the symptoms (%v); run go generate ./ctl/doctor ./testenv/deploy", file, err)
+		}
+	}
+}
+
+func alertName(s doctor.Symptom) string {
+	name := "Tidal"
+	for word := range strings.SplitSeq(s.Name, "_") {
+		name += strings.ToUpper(word[:1]) + word[1:]
+	}
+	return name
+}
+
+func rules() string {
+	lines := []string{rulesHeader}
+	for _, s := range doctor.Symptoms() {
+		limit := float64(s.Limit)
+		if s.Unit == doctor.MS {
+			limit /= 1000
+		}
+		fill := strings.NewReplacer("{limit}", strconv.FormatFloat(limit, 'f', -1, 64), "{member}", memberName, "{peer}", peerName,
+			"\t", "", "\n", "\n          ")
+
+		for _, a := range s.Alerts {
+			first := "      - alert: " + alertName(s)
+			if a.Note != "" {
+				first += "   # " + a.Note
+			}
+			lines = append(lines, first, "        expr: |", "          "+fill.Replace(a.Expr))
+			if a.For != "" {
+				lines = append(lines, "        for: "+a.For)
+			}
+
+			labels := "severity: " + s.Severity
+			if a.Label != "" {
+				labels += ", " + a.Label
+			}
+			lines = append(lines,
+				"        labels: {"+labels+"}",
+				"        annotations:",
+				"          summary: >-",
+				"            "+fill.Replace(a.Summary),
+				"          command: "+s.Command,
+				"")
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// generic replaces the placeholders of a text for a reader without a cluster.
+func generic(text, value string) string {
+	return strings.NewReplacer("{members}", "NAME", "{member}", "NAME", "{value}", value, "{store}", "STORE").Replace(text)
+}
+
+// bound says which values pass; it is empty for a check that only counts.
+func bound(s doctor.Symptom) string {
+	text := doctor.Finding{Limit: s.Limit, Least: s.Least, Unit: s.Unit}.Bound()
+	if s.Setting != "" {
+		text += ", or as `" + s.Setting + "` says"
+	}
+	return text
+}
+
+// remedyRows lists the remedies that checkRows does not have.
+func remedyRows() (rows string) {
+	for _, r := range verdict.Remedies() {
+		if slices.ContainsFunc(doctor.Symptoms(), func(s doctor.Symptom) bool { return s.Name == r.Code && s.Action != "" }) {
+			continue
+		}
+
+		kind := string(r.Kind)
+		if r.Within > 0 {
+			kind += ", " + words.Age(r.Within)
+		} else if r.Kind == verdict.Wait {
+			kind += ", " + r.Example
+		}
+
+		steps := r.Text() + " `" + r.Command + "`"
+		if r.IfGone != "" && r.IfGone != r.Command {
+			steps += ". If they are gone for good: `" + r.IfGone + "`"
+		}
+		if r.Runbook != "" {
+			steps += " ([runbook](../../runbooks/" + r.Runbook + ".md))"
+		}
+		rows += fmt.Sprintf("| %s | `%s` | %s | %s |\n", r.Symptom, r.Code, kind, generic(steps, r.Example))
+	}
+	return rows
+}
+
+func checkRows() (rows string) {
+	for _, s := range doctor.Symptoms() {
+		check := "`" + s.Name + "`"
+		if b := bound(s); b != "" {
+			check += ": " + b
+		}
+
+		severity := s.Severity
+		if len(s.Alerts) > 0 {
+			severity += ", `" + alertName(s) + "`"
+		}
+
+		steps := "`" + s.Command + "`"
+		if s.Cures {
+			steps += " (run)"
+		} else if s.Action != "" && s.Reason == "" {
+			steps = s.Action + ". " + steps
+		}
+		rows += fmt.Sprintf("| %s. | %s | %s | %s |\n", s.Title, check, severity, generic(steps, ""))
+	}
+	return rows
+}
+
+// explanations returns Go code, because programs read the explanations from package api, which cannot import this package.
+func explanations(t *testing.T) string {
+	t.Helper()
+	code := "// Code generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor. DO NOT EDIT.\n\n" +
+		"package api\n\nfunc symptomExplanations() []Explanation {\nreturn []Explanation{\n"
+	for _, s := range doctor.Symptoms() {
+		means := s.Means
+		if b := bound(s); b != "" {
+			means += " The check passes with " + b + "."
+		}
+
+		steps := s.Steps
+		if len(steps) == 0 {
+			if s.Action != "" && !s.Cures {
+				steps = append(steps, generic(strings.ToLower(s.Action[:1])+s.Action[1:], ""))
+			}
+			steps = append(steps, generic(s.Command, ""))
+		}
+
+		for _, name := range slices.Compact([]string{s.Name, cmp.Or(s.Reason, s.Name)}) {
+			about := "AboutWarning"
+			if name == s.Reason {
+				about = "AboutHealth"
+			}
+			code += fmt.Sprintf("{%q, []string{%s}, %q,\n%q,\n%#v},\n", name, about, s.Title, means, steps)
+		}
+	}
+
+	formatted, err := format.Source([]byte(code + "}\n}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(formatted)
+}

@@ -1,0 +1,167 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// leaders counts the leader, if there is one.
+func leaders(s Input) measured {
+	if s.Leader == nil {
+		return measured{value: new(int64(0))}
+	}
+	return measured{value: new(int64(1)), members: []string{*s.Leader}}
+}
+
+// spare counts the voters that can fail before writes stop or a shard has no copy. A healthy cluster without one to spare
+// was configured that way, so no repair helps.
+func spare(s Input) measured {
+	q := s.Quorum
+	detail := fmt.Sprintf("%d of %d voters up, need %d", q.Up, q.Voters, q.Needed)
+	if copies, limits := s.LimitingCopies(); limits {
+		detail += "; " + words.ShardCopies(copies)
+	}
+	return measured{value: new(int64(q.Spare)), detail: detail, minor: s.Health.Level == api.HealthOK}
+}
+
+// reasons counts what the members themselves found, and gave as a reason for the cluster's health.
+func reasons(codes ...string) func(Input) measured {
+	return func(s Input) measured {
+		if s.Health.Level == api.HealthUnknown {
+			return measured{}
+		}
+		var found tally
+		for _, r := range s.Health.Reasons {
+			if slices.Contains(codes, r.Code) {
+				found.add(r.Member, r.Detail)
+			}
+		}
+		return found.measured()
+	}
+}
+
+// quarantines counts the quarantined members. It names the reseed if a quarantine waits for an operator to start one.
+func quarantines(s Input) measured {
+	m := reasons("member_quarantined")(s)
+	for _, r := range s.Regions {
+		if r.Quarantine != nil && r.Quarantine.EndsWith == api.EndsWithManualReseed {
+			m.command = "tidalctl reseed " + words.Quote(r.Name)
+			break
+		}
+	}
+	return m
+}
+
+// clocks measures the largest skew of a clock. The members allow for the error of their measurement, so their judgement counts.
+func clocks(s Input) measured {
+	m := worst(s, func(r api.Region) *int64 {
+		if r.ClockSkewMS == nil {
+			return nil
+		}
+		return new(max(*r.ClockSkewMS, -*r.ClockSkewMS))
+	})
+	m.limit = s.ClockLimitMS
+	if m.value != nil {
+		m.fails = s.Health.Has(api.ReasonClockSkew)
+		m.passes = !m.fails && s.ClockLimitMS > 0
+	}
+	return m
+}
+
+func differingCopies(s Input) measured {
+	m := reasons(api.ReasonCopyDiffers)(s)
+	m.certain = len(s.Shards) == 0
+	return m
+}
+
+func lag(s Input) measured {
+	return worst(s, func(r api.Region) *int64 {
+		if r.LagEvents == nil || r.AppliedIndex == nil { // the lag of a member that does not respond is a guess
+			return nil
+		}
+		return new(int64(*r.LagEvents))
+	})
+}
+
+// disks measures the free share of the fullest disk.
+func disks(s Input) measured { return least(s, FreePercent) }
+
+// FreePercent returns the free share of a member's disk; nil if it is not known.
+func FreePercent(r api.Region) *int64 {
+	if r.Disk == nil || r.Disk.TotalBytes == 0 {
+		return nil
+	}
+	return new(int64(float64(r.Disk.FreeBytes) / float64(r.Disk.TotalBytes) * 100))
+}
+
+// reseeds counts the members that need new data and do not get it without an operator, or have failed to get it.
+func reseeds(s Input) measured {
+	var found tally
+	for _, r := range s.Regions {
+		if r.Reseed == nil {
+			continue
+		}
+		if why := cmp.Or(r.Reseed.Refused, r.Reseed.Failure); why != nil {
+			found.add(r.Name, *why)
+		}
+	}
+	return found.measured()
+}
+
+// settling counts the voters that a change of the voters waits for, and that do not respond. Without them, it takes
+// less than a second.
+func settling(s Input) measured {
+	if s.Leader == nil {
+		return measured{detail: "only a leader reports it"}
+	}
+	var found tally
+	for _, r := range s.Regions {
+		if s.Settling != nil && !r.Reachable && slices.Contains(s.Settling.Missing, r.Name) {
+			found.add(r.Name, "")
+		}
+	}
+	return found.measured()
+}
+
+func versions(s Input) measured {
+	var all []string
+	for _, r := range s.Regions {
+		if r.Version != nil && !slices.Contains(all, *r.Version) {
+			all = append(all, *r.Version)
+		}
+	}
+	if len(all) == 0 {
+		return measured{}
+	}
+	slices.Sort(all)
+	return measured{value: new(int64(len(all))), detail: strings.Join(all, ", ")}
+}
+
+// unnamedKeys counts the API keys without a name on the member that has the most.
+func unnamedKeys(s Input) measured {
+	m := worst(s, func(r api.Region) *int64 { return new(int64(len(r.UnnamedKeyLines))) })
+	if m.value == nil || *m.value == 0 {
+		return measured{value: m.value}
+	}
+	m.detail = fmt.Sprintf("the lines %v of the key file permit everything", m.row.UnnamedKeyLines)
+	return m
+}
+
+// withoutClusterID counts the members that could create a second cluster after they have lost their disks.
+func withoutClusterID(s Input) measured {
+	if s.Health.Has(api.ReasonOtherCluster) {
+		return measured{passes: true, detail: "there are two clusters, and this may be the wrong one"}
+	}
+	var found tally
+	for _, r := range s.Regions {
+		if id := r.Identity; id != nil && id.Declared && id.Configured == "" && s.ClusterID != "" {
+			found.add(r.Name, "set cluster_id: "+s.ClusterID)
+		}
+	}
+	return found.measured()
+}
