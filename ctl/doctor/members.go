@@ -45,6 +45,16 @@ func reasons(codes ...string) func(Input) measured {
 	}
 }
 
+// unreachable counts the members that are down or cut off. Without a majority, the members that remain have no contact with a
+// leader either, which says nothing about them.
+func unreachable(s Input) measured {
+	codes := []string{api.ReasonUnreachable, api.ReasonLinkDown, api.ReasonDiskHangs}
+	if s.Leader != nil || !s.Health.Has(api.ReasonUnreachable) {
+		codes = append(codes, api.ReasonPartitioned)
+	}
+	return reasons(codes...)(s)
+}
+
 // quarantines counts the quarantined members. It names the reseed if a quarantine waits for an operator to start one.
 func quarantines(s Input) measured {
 	m := reasons("member_quarantined")(s)

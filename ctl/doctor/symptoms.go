@@ -150,7 +150,7 @@ var symptoms = []Symptom{
 	},
 	{
 		Name: "unreachable", Severity: Ticket,
-		Reason: api.ReasonUnreachable, measure: reasons("member_unreachable", "member_partitioned", "link_down", "disk_hangs"), exceptNonVoters: true, from: wholeCluster,
+		Reason: api.ReasonUnreachable, measure: unreachable, exceptNonVoters: true, from: wholeCluster,
 		Title:   "A member does not respond",
 		Means:   "The process of a member has ended, its disk hangs, the network to it is interrupted, or it has another peer key. It catches up automatically when it returns.",
 		holds:   "all voters respond",

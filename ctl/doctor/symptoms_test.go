@@ -45,6 +45,11 @@ func TestExamine_ClaimsNothingOfSilentMembers(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 
+	s.Health.Reasons = append(s.Health.Reasons, api.Reason{Code: api.ReasonPartitioned, Member: "a"})
+	if got, want := doctor.Named("unreachable").Check(s).Claim(), "b and c cannot be reached."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+
 	s.Regions[0].Disk.FreeBytes = 1
 	if f := doctor.Named("disk_low").Check(s); !f.Fails() {
 		t.Errorf("silent members hide the disk of the one that responds: %s", f.Sentence())
