@@ -122,7 +122,7 @@ func (f *finder) record(r *command.Records) {
 		if name := r.Delete().Collection; f.lists(r, name) {
 			f.deleted[subject{name, ItemsDeleted}]++
 		}
-	case command.RecordDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
 		if name := r.DeleteUser().Collection; f.lists(r, name) {
 			f.deleted[subject{name, UsersDeleted}]++
 		}

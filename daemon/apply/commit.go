@@ -46,6 +46,9 @@ func (t *txn) commit() error {
 	if err := t.commitReceipts(); err != nil {
 		return err
 	}
+	if err := t.commitTombstones(); err != nil {
+		return err
+	}
 	if err := t.commitOutboxes(); err != nil {
 		return err
 	}

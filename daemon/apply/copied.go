@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -16,15 +17,16 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 	if _, ok := c.Type(i.Type); !ok && i.Type != "" {
 		return refuse(command.CodeUnknownSignal, "collection %q has no signal %q", i.Collection, i.Type), nil
 	}
-	switch salt := &w.m.interactions.salt; {
+	switch {
 	case i.Salt == entity.Salt{}:
 		return refuse(command.CodeBadRequest, "salt: is zero"), nil
 	case c.NoInteractions:
 		return done{void: true}, nil
-	case *salt == entity.Salt{}:
-		*salt, w.salted = i.Salt, true
-	case *salt != i.Salt:
+	case !w.adoptSalt(i.Salt):
 		return refuse(command.CodeBadRequest, "salt: this cluster hashes its users with another one; copy interactions into a cluster that has had no signal with a user"), nil
+	}
+	if late, err := w.deletedSince(c, w.madeAt(cmp.Or(i.Observed, i.At)), i.User); late || err != nil {
+		return done{void: true}, err
 	}
 	w.use(c)
 	if !c.Sharded {
@@ -68,4 +70,38 @@ func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (
 		return done{void: true}, nil // it has expired here
 	}
 	return done{}, w.remind(c, userKey{c.ID, generation, i.User}, x)
+}
+
+// adoptSalt makes salt, which is not zero, that of the cluster. It reports false if the cluster has another one.
+func (t *txn) adoptSalt(salt entity.Salt) bool {
+	if t.m.interactions.salt == (entity.Salt{}) {
+		t.m.interactions.salt = salt
+		t.salted = true
+	}
+	return t.m.interactions.salt == salt
+}
+
+// adoptFact stores a fact that has travelled with the data of a collection.
+func (w *writer) adoptFact(a command.Carried) (done, error) {
+	c, refused := w.collection(a.Collection)
+	if refused != nil {
+		return done{refused: refused}, nil
+	}
+
+	switch fact := a.Fact.(type) {
+	case command.UsedKey:
+		return w.adoptKey(c, fact)
+	case command.LoadedSource:
+		return w.adoptSource(c, fact)
+	case command.DeletedUser:
+		if fact.Salt != (entity.Salt{}) && !w.adoptSalt(fact.Salt) {
+			return done{void: true}, nil // No user has that hash here.
+		}
+		return done{}, w.recordDeletion(c, fact)
+	case command.Origin:
+		c.Origin = strings.Clone(string(fact))
+		w.changed(c)
+		return done{}, nil
+	}
+	return done{}, unhandled(command.RecordApplied)
 }

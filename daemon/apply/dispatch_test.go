@@ -23,7 +23,7 @@ func TestDispatch_FailsOnAnUnknownKind(t *testing.T) {
 			_, err := w.change(&r)
 			return err
 		},
-		"copy": (*writer).effect,
+		"copy": func(w *writer, r command.Records) error { return w.effect(r, false) },
 	} {
 		records := command.MakeRecords(write)
 		records.Next()

@@ -221,6 +221,9 @@ func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
 		return done{refused: refused}, nil
 	}
 	w.batch.EraseLog(w.id.Index)
+	if err := w.buryUser(c, d); err != nil {
+		return done{}, err
+	}
 	if c.Sharded {
 		return done{}, nil
 	}

@@ -87,6 +87,9 @@ type Machine struct {
 	interactions interactions
 	hub          entity.Hub
 
+	receiptFilters map[uint32]*hashFilter // by period
+	deletedUsers   deletedUsers
+
 	// lastDeleted is the highest id of a deleted collection, and sweeps the number of those that have keys left.
 	lastDeleted entity.CollectionID
 	sweeps      int
@@ -117,6 +120,8 @@ func New(store *state.Store) (*Machine, error) {
 		documents: documents{analyzers: map[analyzerKey]*text.Analyzer{}},
 		allowance: allowance{entryItems, entryBytes},
 
+		receiptFilters: map[uint32]*hashFilter{},
+
 		MaxKeys: entity.MaxKeys, MaxCollections: entity.MaxCollections, MaxClusters: entity.MaxHubClusters,
 	}
 	view := store.NewView()
@@ -136,6 +141,9 @@ func New(store *state.Store) (*Machine, error) {
 	}
 	if err := m.loadReceipts(view); err != nil {
 		return nil, fmt.Errorf("load the count of receipts: %w", err)
+	}
+	if err := m.loadDeletedUsers(view); err != nil {
+		return nil, fmt.Errorf("load the deleted users: %w", err)
 	}
 	roster, err := Roster(view)
 	if err != nil {
@@ -288,13 +296,16 @@ type txn struct {
 	// digest is that of the state with the writes of the batch so far.
 	digest digested
 
-	hardNegs overlay[string, hardNeg]    // by key in the store
-	receipts overlay[[16]byte, *receipt] // by hash of the idempotency key
+	hardNegs overlay[string, hardNeg] // by key in the store
+	receipts overlay[receiptID, *receipt]
 	users    overlay[userKey, userItems]
 	aliases  overlay[string, []byte]              // counts and blocks, by key in the store
 	sources  overlay[string, []byte]              // by key in the store; nil: deleted
 	codes    overlay[blockKey, []byte]            // filled by commit
 	centres  overlay[entity.CollectionID, []byte] // empty: deleted
+
+	tombstones overlay[entity.User, entity.DeletedUser]
+	sourceRoom overlay[entity.CollectionID, int] // how many more sources are known to fit
 
 	// generations are the collections whose generations of interactions changed, in the order of their first change.
 	// salted reports that the salt was made.
@@ -315,6 +326,8 @@ type txn struct {
 	// changes counts the changes of the current entry so far, and void has those without an effect.
 	changes uint64
 	void    entity.Void
+	// voidUsers has the signals of the current entry that count without their users, see entity.VoidUser.
+	voidUsers entity.Void
 
 	key, value []byte // scratch
 }

@@ -148,7 +148,7 @@ func (m *model) once(key command.Key, keyed bool, now at, do func(*entity.Receip
 		do(nil, &command.Refusal{Code: "too_many_keys"})
 	default:
 		created, refused := do(nil, nil)
-		m.receipts[key.Hash] = receipt{m.period, entity.Receipt{Body: key.Body, ID: now.id, Created: created, Refused: refused}}
+		m.receipts[key.Hash] = receipt{period: m.period, Receipt: entity.Receipt{Body: key.Body, ID: now.id, Created: created, Refused: refused}}
 	}
 }
 

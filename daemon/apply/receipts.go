@@ -1,17 +1,24 @@
 package apply
 
 import (
+	"maps"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// receipt is a receipt that is not written to the store yet.
+// receiptID identifies the pair of a receipt.
+type receiptID struct {
+	period uint32
+	hash   [16]byte
+}
+
+// receipt is a receipt with its place in the store.
 type receipt struct {
 	period uint32
 	entity.Receipt
+	was state.Sum // of the pair in the store; zero: there is none
 }
 
 // turn advances to the period of an entry. Stamps never decrease along a log; a lower period would change
@@ -24,65 +31,70 @@ func (t *txn) turn(period uint32) {
 	t.digest.turn(t.m.receipts.Period, period)
 	t.m.receipts.Advance(period)
 	t.dropBefore = period - 1 // cannot underflow: period is above another one
+	maps.DeleteFunc(t.m.receiptFilters, func(of uint32, _ *hashFilter) bool { return of < t.dropBefore })
 }
 
-// recall returns the receipt of key if the key was used before with the same body. It refuses the key if it
-// was used with another body, or if it is new and the maximum number of keys is stored. An operation of an outbox is not
-// refused for that: its client has the acknowledgement.
-func (w *writer) recall(key command.Key) (before *entity.Receipt, denied *command.Refusal, err error) {
-	r, err := w.find(key.Hash)
-	switch {
-	case err != nil:
-		return nil, nil, err
-	case r != nil && r.Body != key.Body:
-		return nil, refuse(command.CodeKeyMismatch, "the idempotency key was first used in entry %d, for something else", r.ID.Index).refused, nil
-	case r != nil:
-		return r, nil, nil
+// receiptFilter returns the filter for the receipts of a period that has not expired.
+func (m *Machine) receiptFilter(period uint32) *hashFilter {
+	f := m.receiptFilters[period]
+	if f == nil {
+		f = newHashFilter(entity.ReceiptBounds(period, period+1))
+		m.receiptFilters[period] = f
 	}
-	if n := w.m.receipts.Now + w.m.receipts.Earlier; n >= uint64(w.m.MaxKeys) && w.origin.IsZero() {
-		return nil, refuse(command.CodeTooManyKeys, "%d idempotency keys are kept, which is the limit; they go after %s to twice that", n, entity.KeyPeriod).refused, nil
-	}
-	return nil, nil, nil
+	return f
 }
 
-// find returns the receipt stored under the hash of an idempotency key, or nil.
-func (t *txn) find(hash [16]byte) (*entity.Receipt, error) {
+// find returns the newest receipt of the idempotency key with this hash, or nil. The caller must not change it.
+func (t *txn) find(hash [16]byte) (*receipt, error) {
 	now := t.m.receipts
-	if r, ok := t.receipts.get(hash); ok && r.period+1 >= now.Period {
-		return &r.Receipt, nil
+	r, err := t.findIn(receiptID{now.Period, hash}, now.Now)
+	if r != nil || err != nil {
+		return r, err
 	}
-	periods := []uint32{now.Period, now.Period - 1}
-	counts := []uint64{now.Now, now.Earlier}
-	for i, period := range periods {
-		if counts[i] == 0 {
-			continue
-		}
-		t.key = entity.AppendReceiptKey(t.key[:0], period, hash)
-		record, ok, err := t.m.store.Get(t.key)
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			r, err := entity.DecodeReceipt(record)
-			if err == nil {
-				err = r.Details().Restore(t.key, t.m.store.Get)
-			}
-			return &r, err
-		}
-	}
-	return nil, nil
+	return t.findIn(receiptID{now.Period - 1, hash}, now.Earlier)
 }
 
-// remember stores the result of the request that key came with. If a write and a record in it have the same
-// key, the receipt of the write remains.
-func (t *txn) remember(key command.Key, r entity.Receipt) {
-	r.Body = key.Body
-	now := &t.m.receipts
-	if have, ok := t.receipts.get(key.Hash); !ok || have.period != now.Period {
-		now.Now++
-		t.counted = true
+// findIn is find for one period, which has count receipts.
+func (t *txn) findIn(id receiptID, count uint64) (*receipt, error) {
+	if count == 0 {
+		return nil, nil
 	}
-	t.receipts.set(key.Hash, &receipt{period: now.Period, Receipt: r})
+	if r, ok := t.receipts.get(id); ok {
+		return r, nil
+	}
+
+	record, ok, err := t.m.receiptFilter(id.period).get(t.m.store, id.hash, count)
+	if !ok || err != nil {
+		return nil, err
+	}
+
+	t.key = entity.AppendReceiptKey(t.key[:0], id.period, id.hash)
+	r := &receipt{period: id.period, was: t.pair(t.key, record)}
+	r.Receipt, err = entity.DecodeReceipt(record)
+	if err != nil {
+		return nil, err
+	}
+	return r, r.Details().Restore(t.key, t.m.store.Get)
+}
+
+// putReceipt stores r in the current period or in the one before. found is the result of find for its hash. If a write and a record
+// in it have the same key, the receipt of the write remains.
+func (t *txn) putReceipt(id receiptID, r entity.Receipt, found *receipt) {
+	if pending, ok := t.receipts.get(id); ok {
+		found = pending
+	}
+
+	next := &receipt{period: id.period, Receipt: r}
+	switch {
+	case found != nil && found.period == id.period:
+		next.was = found.was
+	case id.period == t.m.receipts.Period:
+		t.m.receipts.Now++
+	default:
+		t.m.receipts.Earlier++
+	}
+	t.counted = true
+	t.receipts.set(id, next)
 }
 
 // commitReceipts writes the new receipts and deletes those of past periods as a range.
@@ -95,14 +107,18 @@ func (t *txn) commitReceipts() error {
 		t.batch.DeleteRange(entity.NoteBounds(entity.ReceiptBounds(0, t.dropBefore)))
 	}
 	for _, p := range t.receipts.pairs {
-		if p.value.period < t.dropBefore {
+		if p.key.period < t.dropBefore {
 			continue
 		}
-		t.key = entity.AppendReceiptKey(t.key[:0], p.value.period, p.key)
+		t.key = entity.AppendReceiptKey(t.key[:0], p.key.period, p.key.hash)
+		if p.value.was != (state.Sum{}) {
+			t.batch.Delete(entity.NoteKey(t.key))
+		}
 		p.value.Refused = slices.Clone(p.value.Refused) // the outcome keeps its details
 		t.moveToNote(t.key, p.value.Details())
 		t.value = p.value.Append(t.value[:0])
-		t.put(t.key, t.value, state.Sum{}) // no pair is replaced: find did not find the key
+		t.put(t.key, t.value, p.value.was)
+		t.m.receiptFilter(p.key.period).add(p.key.hash)
 	}
 	return t.putOver(entity.ReceiptsKey(), t.m.receipts.Encode())
 }

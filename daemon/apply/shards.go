@@ -51,6 +51,8 @@ type Effect struct {
 	stamp  ident.Stamp
 	seq    uint64          // of the record in its entry, from 1
 	record command.Records // at the record, which was not read yet
+
+	anonymous bool // the record is a signal that counts without its user
 }
 
 // place returns the position of the record in the log.
@@ -94,6 +96,7 @@ func Effects(e *pb.Entry, void entity.Void, schemas Schemas, each func(slot int,
 				slot = int(shard.SlotOf(collection, item))
 			}
 			x.record = records
+			x.anonymous = void.Has(entity.VoidUser(x.seq - 1))
 			each(slot, x)
 		}
 	}
@@ -135,7 +138,7 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 				continue
 			}
 			w := writer{txn: t, id: x.id, stamp: x.stamp, seq: x.seq}
-			if err := w.effect(x.record); err != nil {
+			if err := w.effect(x.record, x.anonymous); err != nil {
 				return fmt.Errorf("apply record %d of entry %s: %w", x.seq-1, x.id, err)
 			}
 		}
@@ -286,12 +289,15 @@ func CopySum(d state.Digest) (sum state.Sum) {
 	return sum
 }
 
-// effect applies one accepted record.
-func (w *writer) effect(r command.Records) (err error) {
+// effect applies one accepted record. If anonymous is set, a signal counts without its user.
+func (w *writer) effect(r command.Records, anonymous bool) (err error) {
 	schemas := w.m.collections
 	switch r.Kind() {
 	case command.RecordSignal:
 		s := r.Signal()
+		if anonymous {
+			s.User = ""
+		}
 		c := schemas[s.Collection]
 		typ, ok := c.Type(s.Type)
 		if !ok {
@@ -312,7 +318,7 @@ func (w *writer) effect(r command.Records) (err error) {
 	case command.RecordEmbedding:
 		e := r.Embedding()
 		return w.embed(schemas[e.Collection], e)
-	case command.RecordHardNeg:
+	case command.RecordHardNeg, command.RecordTimedHardNeg:
 		h := r.HardNeg()
 		_, err = w.hide(schemas[h.Collection], h)
 	case command.RecordDelete:
@@ -336,7 +342,7 @@ func (w *writer) effect(r command.Records) (err error) {
 			return errors.New(refused.Detail)
 		}
 		_, err = w.setTotals(c, t.Item, totals)
-	case command.RecordDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
 		d := r.DeleteUser()
 		_, err = w.clearUser(schemas[d.Collection], d)
 	default:

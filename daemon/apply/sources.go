@@ -44,7 +44,7 @@ func (w *writer) part(records command.Records) (command.Outcome, error) {
 	}
 
 	w.seq++
-	w.count(1, false) // the position is no change of an item
+	w.count(1, w.m.features.Has(ident.CapApplied)) // A copy follows the position.
 	out, err := w.write(records)
 	if err != nil {
 		return command.Outcome{}, err
@@ -54,18 +54,37 @@ func (w *writer) part(records command.Records) (command.Outcome, error) {
 	if w.m.collections[p.Collection] != c { // a record of the part has deleted it
 		return out, nil
 	}
-	if !exists {
-		if err := w.evictSource(c.ID); err != nil {
-			return command.Outcome{}, err
-		}
-	}
-	source.Index, source.At = w.id.Index, w.stamp.Millis()
 	source.Advance(p.To, p.Refusals(out.Refused))
-	w.sources.set(key, source.Encode())
-	return out, nil
+	return out, w.putSource(c, key, source, exists)
 }
 
-// forgetSource deletes the position of a source. Change feeds have no line for that, so the record is always void.
+// putSource stores a source of c that the current entry has advanced.
+func (w *writer) putSource(c *entity.Collection, key string, source entity.Source, exists bool) error {
+	if !exists {
+		if err := w.evictSource(c.ID); err != nil {
+			return err
+		}
+	}
+	source.Index = w.id.Index
+	source.At = w.stamp.Millis()
+	w.sources.set(key, source.Encode())
+	return nil
+}
+
+// adoptSource stores a position that has travelled with the data of c.
+func (w *writer) adoptSource(c *entity.Collection, s command.LoadedSource) (done, error) {
+	if s.Lines == 0 {
+		return w.forgetSource(command.SourceForget{Collection: c.Name, Source: s.Name})
+	}
+	key := string(entity.SourceKey(c.ID, s.Name))
+	_, exists, err := w.source(key)
+	if err != nil {
+		return done{}, err
+	}
+	return done{}, w.putSource(c, key, entity.Source{SourcePosition: s.SourcePosition, Refused: s.Refused}, exists)
+}
+
+// forgetSource deletes the position of a source.
 func (w *writer) forgetSource(f command.SourceForget) (done, error) {
 	c, refused := w.collection(f.Collection)
 	if refused != nil {
@@ -80,7 +99,7 @@ func (w *writer) forgetSource(f command.SourceForget) (done, error) {
 		return refuse(command.CodeSourceMoved, "source %q was last advanced by entry %d, not %d", f.Source, source.Index, f.Index), nil
 	}
 	w.sources.set(key, nil)
-	return done{void: true}, nil
+	return done{void: !w.m.features.Has(ident.CapApplied)}, nil
 }
 
 // source returns the source under key, with the changes of the batch.
@@ -136,8 +155,15 @@ func (t *txn) sourcesOf(c entity.CollectionID) (all []agedSource, err error) {
 
 // evictSource makes room for a new source of a collection: at the limit, it deletes the one that advanced least recently.
 func (t *txn) evictSource(c entity.CollectionID) error {
+	// A restore adds thousands of sources in one batch, which must not read all others for each of them.
+	if room, _ := t.sourceRoom.get(c); room > 0 {
+		t.sourceRoom.set(c, room-1)
+		return nil
+	}
+
 	all, err := t.sourcesOf(c)
-	if err != nil || len(all) < cmp.Or(t.m.MaxSources, entity.MaxSources) {
+	if room := cmp.Or(t.m.MaxSources, entity.MaxSources) - len(all); room > 0 || err != nil {
+		t.sourceRoom.set(c, room-1)
 		return err
 	}
 	oldest := slices.MinFunc(all, func(a, b agedSource) int { return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key)) })

@@ -23,6 +23,10 @@ type writer struct {
 	// For an operation of an outbox: where stamp and seq come from, and the stamp of the entry.
 	origin ident.Incarnation // zero: the log
 	latest ident.Stamp       // observation times are limited to it; 0: package data has limited them
+
+	// replaying is the receipt of the current write or record if that is applied once more, because one of its collections was
+	// restored or created since. Otherwise it is nil.
+	replaying *entity.Receipt
 }
 
 // writes applies the writes of a decoded entry.
@@ -30,6 +34,7 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 	w := writer{txn: t, id: id, stamp: entry.Stamp}
 	t.turn(entity.PeriodOf(entry.Stamp))
 	t.changes, t.void = 0, t.void[:0]
+	t.voidUsers = nil
 	t.allowance = t.m.allowance
 	if entry.Index != 0 {
 		if err := t.indexPending(t.m.stepOf(entry.Index)); err != nil {
@@ -60,27 +65,6 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 	return outcomes, nil
 }
 
-// keyedWrite applies a write, or returns its earlier outcome if its key was used before.
-func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
-	before, denied, err := w.recall(key)
-	switch {
-	case err != nil:
-		return command.Outcome{}, fmt.Errorf("its key: %w", err)
-	case denied != nil:
-		w.count(records.Changes(), false)
-		return command.Outcome{Denied: denied}, nil
-	case before != nil:
-		w.count(records.Changes(), false)
-		return command.Outcome{Refused: before.Refused, Created: before.Created, First: before.ID}, nil
-	}
-	out, err := w.write(records)
-	if err != nil {
-		return command.Outcome{}, err
-	}
-	w.remember(key, entity.Receipt{ID: w.id, Created: out.Created, Refused: out.Refused})
-	return out, nil
-}
-
 func (w *writer) write(records command.Records) (out command.Outcome, err error) {
 	single := records.Len() == 1
 	decided := single || !w.m.features.Has(ident.CapBulk) // whether it is a bulk write
@@ -89,12 +73,7 @@ func (w *writer) write(records command.Records) (out command.Outcome, err error)
 		if !decided && records.Kind() == command.RecordItem {
 			w.bulk, decided = !w.allowance.covers(records, w.m.collections), true
 		}
-		var done done
-		if key, ok := records.Key(); ok {
-			done, err = w.keyedRecord(key, &records)
-		} else {
-			done, err = w.record(&records)
-		}
+		done, err := w.nextRecord(n, &records)
 		if err != nil {
 			return command.Outcome{}, fmt.Errorf("record %d: %w", n, err)
 		}
@@ -121,35 +100,6 @@ type done struct {
 	first   ident.EntryID    // the entry that applied it first, if its key was used before; zero: it was not
 }
 
-// keyedRecord applies a record, or returns its earlier result if its key was used before.
-func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, error) {
-	before, denied, err := w.recall(key)
-	switch {
-	case err != nil:
-		return done{}, fmt.Errorf("its key: %w", err)
-	case denied != nil:
-		w.count(records.CurrentChanges(), false)
-		return done{refused: denied}, nil
-	case before != nil:
-		w.count(records.CurrentChanges(), false)
-		d := done{created: before.Created, first: before.ID}
-		if len(before.Refused) > 0 {
-			d.refused = &before.Refused[0]
-		}
-		return d, nil
-	}
-	d, err := w.record(records)
-	if err != nil {
-		return done{}, err
-	}
-	r := entity.Receipt{ID: w.id, Created: d.created}
-	if d.refused != nil {
-		r.Refused = []entity.Refusal{*d.refused}
-	}
-	w.remember(key, r)
-	return d, nil
-}
-
 // record applies the current record.
 func (w *writer) record(records *command.Records) (done, error) {
 	w.seq++
@@ -170,13 +120,13 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return w.item(records.Item())
 	case command.RecordEmbedding:
 		return w.embedding(records.Embedding())
-	case command.RecordHardNeg:
+	case command.RecordHardNeg, command.RecordTimedHardNeg:
 		return w.hardNeg(records.HardNeg())
 	case command.RecordDelete:
 		return w.deleteItem(records.Delete())
 	case command.RecordOutboxForget:
 		return w.forget(records.OutboxForget())
-	case command.RecordDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
 		return w.deleteUser(records.DeleteUser())
 	case command.RecordIndex, command.RecordSweep:
 		return done{}, nil // writes has applied it
@@ -190,6 +140,8 @@ func (w *writer) change(records *command.Records) (done, error) {
 		return refuse(command.CodeBadRequest, "a part must be the first record of a write without a key"), nil
 	case command.RecordSourceForget:
 		return w.forgetSource(records.SourceForget())
+	case command.RecordApplied:
+		return w.adoptFact(records.Carried())
 	case command.RecordEvent:
 		return w.event(records.Event())
 	case command.RecordEventTrim:
@@ -229,6 +181,17 @@ func (w *writer) signal(s command.Signal) (done, error) {
 	if err := entity.CheckID(s.Item); err != nil {
 		return refuse(command.CodeBadRequest, "item: %v", err), nil
 	}
+
+	// A deletion leaves the totals of items as they are, so a signal that arrives after it still counts.
+	late, err := w.predatesDeletion(c, s.User, s.At)
+	if err != nil {
+		return done{}, err
+	}
+	if late {
+		s.User = ""
+		w.voidUsers.Add(entity.VoidUser(w.changes), 1)
+	}
+
 	w.use(c)
 	if c.Sharded {
 		if s.User != "" && c.InteractionsFrom == 0 && !c.NoInteractions && w.m.features.Has(ident.CapInteractions) {
@@ -474,6 +437,9 @@ func (w *writer) hardNeg(h command.HardNeg) (done, error) {
 	if err := entity.CheckID(h.User); err != nil {
 		return refuse(command.CodeBadRequest, "user: %v", err), nil
 	}
+	if late, err := w.predatesDeletion(c, h.User, h.At); late || err != nil {
+		return done{void: true}, err
+	}
 	if c.Sharded {
 		return done{}, nil
 	}
@@ -538,7 +504,7 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		if d.Sharded && w.m.placement.Version == 0 {
 			return refuse(command.CodeBadRequest, "there are no shards yet"), nil
 		}
-		c = &entity.Collection{Name: strings.Clone(d.Name), Sharded: d.Sharded, Analysis: w.m.analysis()}
+		c = &entity.Collection{Name: strings.Clone(d.Name), Sharded: d.Sharded, Analysis: w.m.analysis(), Created: w.creation()}
 	}
 	if d.Sharded && !c.Sharded {
 		return refuse(command.CodeSchemaInUse, "collection %q is replicated, which cannot change", d.Name), nil
@@ -569,6 +535,14 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		}
 	}
 	return done{created: !exists, version: c.Version, void: !changed}, nil
+}
+
+// creation returns entity.Collection.Created for a collection that the current entry creates.
+func (w *writer) creation() uint64 {
+	if !w.m.features.Has(ident.CapApplied) {
+		return 0
+	}
+	return w.id.Index
 }
 
 // changed marks c as changed, so that commit writes it.

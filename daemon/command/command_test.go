@@ -60,6 +60,20 @@ func drawRecord(t *rapid.T) command.Record {
 		return command.SourceForget{Collection: collection, Source: text("source"), Index: rapid.Uint64().Draw(t, "index")}
 	case uint8(command.RecordDeleteUser):
 		return command.DeleteUser{Collection: collection, User: text("user")}
+	case uint8(command.RecordTimedHardNeg):
+		return command.HardNeg{Collection: collection, Item: text("item"), User: text("user"), At: rapid.Int64().Draw(t, "at")}
+	case uint8(command.RecordTimedDeleteUser):
+		return command.DeleteUser{Collection: collection, User: text("user"), At: rapid.Int64().Draw(t, "at"), Everywhere: rapid.Bool().Draw(t, "everywhere")}
+	case uint8(command.RecordApplied):
+		hash := entity.MakeSalt(raw("hash"))
+		number := rapid.Uint32().Draw(t, "number")
+		receipt := entity.Receipt{Body: hash, FirstUsed: int64(number), Refused: []entity.Refusal{{Record: 3, Code: text("code")}}}
+		return command.Carried{Collection: collection, Fact: rapid.SampledFrom([]command.Fact{
+			command.UsedKey{Period: number, Hash: hash, Receipt: receipt},
+			command.LoadedSource{Name: text("source"), SourcePosition: entity.SourcePosition{Lines: uint64(number), Mark: text("mark")}, Refused: 2},
+			command.DeletedUser{Salt: hash, User: hash.User("u"), Stamp: ident.Stamp(number), Everywhere: number%2 == 0},
+			command.Origin(text("origin")),
+		}).Draw(t, "fact")}
 	case uint8(command.RecordOutboxForget):
 		return command.OutboxForget{Before: ident.Stamp(rapid.Uint64().Draw(t, "before"))}
 	case uint8(command.RecordEvent):

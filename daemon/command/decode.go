@@ -214,7 +214,7 @@ func (r *Records) Embedding() Embedding {
 // HardNeg returns the current record.
 func (r *Records) HardNeg() HardNeg {
 	r.unread = false
-	return r.d.hardNeg()
+	return r.d.hardNeg(r.kind)
 }
 
 // Delete returns the current record.
@@ -226,7 +226,7 @@ func (r *Records) Delete() Delete {
 // DeleteUser returns the current record.
 func (r *Records) DeleteUser() DeleteUser {
 	r.unread = false
-	return r.d.deleteUser()
+	return r.d.deleteUser(r.kind)
 }
 
 // Collection returns the current record.
@@ -253,8 +253,8 @@ func (r *Records) Record() Record {
 		return r.d.item()
 	case RecordEmbedding:
 		return r.d.embedding()
-	case RecordHardNeg:
-		return r.d.hardNeg()
+	case RecordHardNeg, RecordTimedHardNeg:
+		return r.d.hardNeg(r.kind)
 	case RecordDelete:
 		return r.d.delete()
 	case RecordOutbox:
@@ -275,8 +275,10 @@ func (r *Records) Record() Record {
 		return r.d.readSweep()
 	case RecordAmend:
 		return r.d.amend()
-	case RecordDeleteUser:
-		return r.d.deleteUser()
+	case RecordApplied:
+		return r.d.applied()
+	case RecordDeleteUser, RecordTimedDeleteUser:
+		return r.d.deleteUser(r.kind)
 	case RecordEvent:
 		return r.d.event()
 	case RecordEventTrim:
@@ -305,7 +307,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordEmbedding:
 		e := r.Embedding()
 		return e.Collection, e.Item
-	case RecordHardNeg:
+	case RecordHardNeg, RecordTimedHardNeg:
 		h := r.HardNeg()
 		return h.Collection, h.Item
 	case RecordDelete:
@@ -317,7 +319,7 @@ func (r Records) Subject() (collection, item string) {
 	case RecordInteraction, RecordTimedInteraction:
 		i := r.Interaction()
 		return i.Collection, i.Item
-	case RecordDeleteUser:
+	case RecordDeleteUser, RecordTimedDeleteUser:
 		return r.DeleteUser().Collection, ""
 	case RecordDeleteCollection:
 		return r.DeleteCollection().Name, ""
@@ -374,6 +376,8 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapFinding
 		case RecordPart, RecordSourceForget:
 			f.Needs |= ident.CapManage
+		case RecordApplied, RecordTimedHardNeg, RecordTimedDeleteUser:
+			f.Needs |= ident.CapApplied
 		case RecordDeleteUser:
 			f.Needs |= ident.CapSearch
 		case RecordDeleteCollection, RecordSweep, RecordExactTotals:
@@ -470,8 +474,8 @@ func (d *decoder) skip(kind RecordKind) {
 		d.item()
 	case RecordEmbedding:
 		d.embedding()
-	case RecordHardNeg:
-		d.hardNeg()
+	case RecordHardNeg, RecordTimedHardNeg:
+		d.hardNeg(kind)
 	case RecordDelete:
 		d.delete()
 	case RecordCollection, RecordSharded:
@@ -494,8 +498,10 @@ func (d *decoder) skip(kind RecordKind) {
 		d.sweep = max(d.sweep, d.readSweep().Most)
 	case RecordAmend:
 		d.amend()
-	case RecordDeleteUser:
-		d.deleteUser()
+	case RecordDeleteUser, RecordTimedDeleteUser:
+		d.deleteUser(kind)
+	case RecordApplied:
+		d.applied()
 	case RecordEvent:
 		d.event()
 	case RecordEventTrim:
@@ -530,7 +536,7 @@ func (d *decoder) embedding() Embedding {
 	return Embedding{Collection: d.collection(), Item: d.Alias(), Vector: d.Bytes()}
 }
 
-func (d *decoder) hardNeg() HardNeg {
+func (d *decoder) hardNeg(kind RecordKind) HardNeg {
 	h := HardNeg{Collection: d.collection(), Item: d.Alias(), User: d.Alias()}
 	switch op := d.U8(); op {
 	case 0:
@@ -538,6 +544,12 @@ func (d *decoder) hardNeg() HardNeg {
 		h.Hide = true
 	default:
 		d.Failf("op %d of a hard negative", op)
+	}
+	if kind == RecordTimedHardNeg {
+		h.At = d.Varint()
+	}
+	if h.kind() != kind { // a record has one encoding
+		d.Failf("a timed hard negative without a time")
 	}
 	return h
 }
@@ -554,8 +566,16 @@ func (d *decoder) readIndex() Index {
 	return x
 }
 
-func (d *decoder) deleteUser() DeleteUser {
-	return DeleteUser{Collection: d.collection(), User: d.Alias()}
+func (d *decoder) deleteUser(kind RecordKind) DeleteUser {
+	u := DeleteUser{Collection: d.collection(), User: d.Alias()}
+	if kind == RecordTimedDeleteUser {
+		u.At = d.Varint()
+		u.Everywhere = d.Bool()
+	}
+	if u.kind() != kind { // a record has one encoding
+		d.Failf("a timed deletion of a user without a time")
+	}
+	return u
 }
 
 func (d *decoder) totals(kind RecordKind) Totals {

@@ -3,7 +3,7 @@ package command
 // deletes reports whether a record of this kind only removes data. A hard negative that shows an item again does not: it is stored.
 func (k RecordKind) deletes() bool {
 	switch k {
-	case RecordDelete, RecordDeleteUser, RecordEventTrim, RecordEventForget, RecordOutboxForget, RecordDeleteCollection, RecordSweep:
+	case RecordDelete, RecordDeleteUser, RecordTimedDeleteUser, RecordEventTrim, RecordEventForget, RecordOutboxForget, RecordDeleteCollection, RecordSweep:
 		return true
 	}
 	return false

@@ -106,6 +106,9 @@ func Kinds() []KindSpec {
 		{ScopeRecord, uint8(RecordSweep), "sweep", ident.CapManage},
 		{ScopeRecord, uint8(RecordAmend), "amend", ident.CapManage},
 		{ScopeRecord, uint8(RecordExactTotals), "exact_totals", ident.CapManage},
+		{ScopeRecord, uint8(RecordApplied), "applied", ident.CapApplied},
+		{ScopeRecord, uint8(RecordTimedHardNeg), "timed_hardneg", ident.CapApplied},
+		{ScopeRecord, uint8(RecordTimedDeleteUser), "timed_delete_user", ident.CapApplied},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 )
@@ -73,6 +74,9 @@ type HardNeg struct {
 	Item       string
 	User       string
 	Hide       bool
+	// At is the Unix time in milliseconds at which the original of a restored or copied record was written; 0: the record is new.
+	// It is only compared with the deletions of the user, and needs the capability applied.
+	At int64
 }
 
 // Delete deletes an item with its totals and its embedding, as far as they exist.
@@ -89,6 +93,10 @@ type Index struct{ Most uint64 }
 type DeleteUser struct {
 	Collection string // empty is DefaultCollection; decoding always gives a name
 	User       string
+
+	// These need the capability applied, and determine which later records the tombstone of the user holds back.
+	At         int64 // the Unix time in milliseconds of a deletion that was copied; 0: the stamp of the entry
+	Everywhere bool  // the tombstone holds in all collections, including those that are restored later
 }
 
 // Collection declares a collection, or changes its schema.
@@ -147,6 +155,8 @@ type SignalTotal struct {
 //	interaction 17 | collection | item | salt 16 | user 16 | at svarint, Unix ms |
 //	timed interaction 18 | as interaction | observed svarint, Unix ms | meaning u8 | signal type |
 //	centres   19 | collection | length uvarint, centres of package vector |
+//	timed hardneg 27 | as hardneg | at svarint, Unix ms, not 0 |
+//	timed deleteuser 28 | as deleteuser | at svarint, Unix ms | everywhere u8 |, not both 0
 //	total      | type | count uvarint | weight uvarint, milli | at svarint, Unix ms |
 //	type       | weight uvarint, milli | name |
 //	attribute  | type u8 | name |
@@ -218,14 +228,22 @@ func (e Embedding) append(b []byte) []byte {
 	return appendText(b, e.Vector)
 }
 
+func (h HardNeg) kind() RecordKind {
+	if h.At != 0 {
+		return RecordTimedHardNeg
+	}
+	return RecordHardNeg
+}
+
 func (h HardNeg) append(b []byte) []byte {
-	b = appendCollection(append(b, byte(RecordHardNeg)), h.Collection)
+	b = appendCollection(append(b, byte(h.kind())), h.Collection)
 	b = appendText(b, h.Item)
 	b = appendText(b, h.User)
-	if h.Hide {
-		return append(b, 1)
+	b = fields.AppendBool(b, h.Hide)
+	if h.kind() == RecordTimedHardNeg {
+		b = binary.AppendVarint(b, h.At)
 	}
-	return append(b, 0)
+	return b
 }
 
 func (d Delete) append(b []byte) []byte {
@@ -237,9 +255,20 @@ func (x Index) append(b []byte) []byte {
 	return binary.AppendUvarint(append(b, byte(RecordIndex)), x.Most)
 }
 
+func (d DeleteUser) kind() RecordKind {
+	if d.At != 0 || d.Everywhere {
+		return RecordTimedDeleteUser
+	}
+	return RecordDeleteUser
+}
+
 func (d DeleteUser) append(b []byte) []byte {
-	b = appendCollection(append(b, byte(RecordDeleteUser)), d.Collection)
-	return appendText(b, d.User)
+	b = appendCollection(append(b, byte(d.kind())), d.Collection)
+	b = appendText(b, d.User)
+	if d.kind() == RecordTimedDeleteUser {
+		b = fields.AppendBool(binary.AppendVarint(b, d.At), d.Everywhere)
+	}
+	return b
 }
 
 func (c Collection) append(b []byte) []byte {

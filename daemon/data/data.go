@@ -227,6 +227,16 @@ func (d *Data) checkFeatures(view *state.View, needs ident.Capabilities) error {
 	return d.opts.Member.Roster().Missing(needs&^have, have)
 }
 
+// Uses reports whether the state of this member shows that the log uses the features. Like a write, it first waits for features
+// that the log is about to activate.
+func (d *Data) Uses(ctx context.Context, features ident.Capabilities) bool {
+	if await := d.opts.AwaitCapabilities; await != nil {
+		_ = await(ctx, d.opts.QuorumTimeout) // The state decides, however the wait has ended.
+	}
+	_, err := d.read(ctx, Read{}, func(view *state.View, _ int64) error { return d.checkFeatures(view, features) })
+	return err == nil
+}
+
 // CheckTime refuses a signal from the future, which Begin does too: ms is its time in Unix milliseconds.
 // The member that accepts the write decides: the leader. Its wall clock or the time of the log can be behind for
 // a while, so it refuses only what is ahead of both.

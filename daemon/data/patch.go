@@ -99,7 +99,7 @@ func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wa
 	defer d.watches.remove(w)
 	read := Read{MinIndex: w.barrier.Index}
 	if req.Key != nil { // a repetition gets the first outcome, even if the item is gone by now
-		used, err := d.keyUsed(ctx, read, req.Key.Hash)
+		used, err := d.keyUsed(ctx, read, req.Collection, req.Key.Hash)
 		if err != nil {
 			return nil, err
 		}
@@ -139,23 +139,20 @@ func (d *Data) current(ctx context.Context, req PatchRequest, read Read) (versio
 	return item.Version, item.Attrs, err
 }
 
-// keyUsed reports whether the state has the receipt of an idempotency key.
-func (d *Data) keyUsed(ctx context.Context, read Read, hash [16]byte) (used bool, err error) {
+// keyUsed reports whether the state has a receipt of an idempotency key that holds for a collection.
+func (d *Data) keyUsed(ctx context.Context, read Read, collection string, hash [16]byte) (used bool, err error) {
 	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
-		record, ok, err := view.Get(entity.ReceiptsKey())
-		if err != nil || !ok {
+		receipt, _, err := entity.FindReceipt(view, hash)
+		if receipt == nil || err != nil {
 			return err
 		}
-		receipts, err := entity.DecodeReceipts(record)
-		if err != nil {
-			return err
+
+		c, err := query.Collection(view, collection)
+		if _, deleted := errors.AsType[*query.NoCollectionError](err); deleted {
+			used = true
+			return nil
 		}
-		for _, period := range receipts.Periods() {
-			_, used, err = view.Get(entity.AppendReceiptKey(nil, period, hash))
-			if used || err != nil {
-				break
-			}
-		}
+		used = receipt.Covers(&c)
 		return err
 	})
 	return used, err

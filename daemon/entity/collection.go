@@ -53,6 +53,11 @@ type Collection struct {
 	TimedFrom uint64
 	// Decay is set once the half-life has changed while the collection was in use.
 	Decay Decay
+	// Created is the index of the entry that created the collection; 0: that was before the capability applied.
+	Created uint64
+	// Origin is the name that the collection had in the backup from which it was restored under another one; otherwise it is empty.
+	// Deletions of users and idempotency keys under that name also hold here.
+	Origin string
 
 	// Deleted is the place of the record that deleted the collection; zero: it exists. Former is the deleted collection that had
 	// the name before. Neither is in the record of a collection: both come from tombstones.
@@ -250,6 +255,10 @@ func CheckID(id string) error {
 // With flag 64, which needs it too, | timed from uvarint | precedes the count of types. With flag 128, which needs the capability
 // manage, the fields of Decay follow it.
 //
+// Versions 4 and 5, which need the capability applied, are versions 2 and 3 with two fields after the version.
+//
+//	| created uvarint | origin text |
+//
 // Version 1 is read too. It ended after the types and had no flags, version,
 // dimension and attributes; such a collection is taken to be in use.
 //
@@ -258,6 +267,7 @@ const (
 	collectionVersion1 = 1
 	collectionVersion  = 2
 	collectionSearched = 3
+	collectionLineage  = 2 // is added to the version
 
 	collectionInUse          = 1
 	collectionNoInteractions = 2
@@ -269,11 +279,17 @@ const (
 	collectionDecay          = 128
 )
 
+func (c *Collection) hasLineage() bool { return c.Created != 0 || c.Origin != "" }
+
 // Encode returns the record of c, which must be valid.
 func (c Collection) Encode() []byte {
 	b := []byte{collectionVersion}
 	if c.Search != nil {
 		b[0] = collectionSearched
+	}
+	if c.hasLineage() {
+		b[0] += collectionLineage
+		b = appendText(binary.AppendUvarint(b, c.Created), c.Origin)
 	}
 	b = binary.LittleEndian.AppendUint32(b, uint32(c.ID))
 	b = binary.LittleEndian.AppendUint64(b, uint64(c.HalfLife.Milliseconds()))
@@ -332,8 +348,17 @@ func (c Collection) Encode() []byte {
 // *FormatError.
 func DecodeCollection(name string, b []byte) (Collection, error) {
 	d := fields.MakeReader(b)
-	version := d.Version(collectionVersion1, collectionSearched)
-	c := Collection{Name: name, ID: CollectionID(d.U32())}
+	version := d.Version(collectionVersion1, collectionSearched+collectionLineage)
+	c := Collection{Name: name}
+	if version > collectionSearched {
+		version -= collectionLineage
+		c.Created = d.Uvarint()
+		c.Origin = d.Text()
+		if !c.hasLineage() {
+			d.Failf("neither the index of its creation nor an origin")
+		}
+	}
+	c.ID = CollectionID(d.U32())
 	if ms := d.U64(); ms <= math.MaxInt64/uint64(time.Millisecond) {
 		c.HalfLife = time.Duration(ms) * time.Millisecond
 	}

@@ -27,3 +27,17 @@ func finish(d *fields.Reader, record string) error {
 	}
 	return nil
 }
+
+// Getter reads values of a state. *state.View implements it.
+type Getter interface {
+	Get(key []byte) (value []byte, ok bool, err error)
+}
+
+// lookUp decodes the record under key. It returns the zero value if there is none.
+func lookUp[T any](state Getter, key []byte, decode func([]byte) (T, error)) (zero T, err error) {
+	record, ok, err := state.Get(key)
+	if !ok || err != nil {
+		return zero, err
+	}
+	return decode(record)
+}

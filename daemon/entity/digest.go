@@ -10,7 +10,7 @@ const DigestVersion = 5
 // at a time.
 const (
 	SumRoster      = iota
-	SumCollections // with the tombstones and sweeps of deleted ones
+	SumCollections // with the tombstones and sweeps of deleted ones, and the tombstones of users
 	SumItems
 	SumRows
 	SumEmbeddings
@@ -36,7 +36,7 @@ func SumOf(key []byte) (sum int, ok bool) {
 	switch key[0] {
 	case tableRoster:
 		return SumRoster, true
-	case tableCollection, tableSource, tableTombstone, tableSweep:
+	case tableCollection, tableSource, tableTombstone, tableSweep, tableDeletedUser:
 		return SumCollections, true
 	case tableItem:
 		return SumItems, true

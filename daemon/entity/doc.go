@@ -48,6 +48,7 @@
 //	source      2a | collection u32 | name                  -> Source
 //	tombstone   2c | collection u32                         -> a deleted collection, see Collection.Tombstone
 //	sweep       2d | collection u32                         -> its next key to be removed
+//	deleted user 2e | hash of a user, 16                    -> DeletedUser
 //
 // An id is the last part of its key or is preceded by its length, so it may contain any bytes, and ids sort by
 // their bytes.

@@ -118,6 +118,14 @@ func AppendReceiptKey(b []byte, period uint32, key [16]byte) []byte {
 	return append(binary.BigEndian.AppendUint32(append(b, tableReceipt), period), key[:]...)
 }
 
+// ParseReceiptKey returns the parts of the key of a receipt, or false for any other key.
+func ParseReceiptKey(key []byte) (period uint32, hash [16]byte, ok bool) {
+	if len(key) != receiptHeader+len(hash) || key[0] != tableReceipt {
+		return 0, hash, false
+	}
+	return binary.BigEndian.Uint32(key[1:]), [16]byte(key[receiptHeader:]), true
+}
+
 // ReceiptBounds returns the half-open range of the keys of all receipts of the periods in [from, to).
 func ReceiptBounds(from, to uint32) (lower, upper []byte) {
 	return binary.BigEndian.AppendUint32([]byte{tableReceipt}, from), binary.BigEndian.AppendUint32([]byte{tableReceipt}, to)

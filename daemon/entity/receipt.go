@@ -3,6 +3,7 @@ package entity
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/fields"
@@ -12,8 +13,11 @@ import (
 // Idempotency keys are stored for two periods of log time: the one in which they were first used, and the next.
 // Then all receipts of a period are deleted together.
 const (
-	KeyPeriod = 12 * time.Hour
-	MaxKeys   = 1_000_000 // in both periods
+	KeyPeriod   = 12 * time.Hour
+	KeyLifetime = 2 * KeyPeriod // from the beginning of the period
+
+	// MaxKeys limits the keys of both periods until the log uses the capability applied.
+	MaxKeys = 1_000_000
 )
 
 // PeriodOf returns the period of a stamp.
@@ -28,6 +32,77 @@ type Receipt struct {
 	ID      ident.EntryID
 	Created bool // an item was created
 	Refused []Refusal
+
+	// FirstUsed is the time of the first request, in Unix milliseconds. It is 0 in a receipt from before the capability applied,
+	// whose collections are unknown.
+	FirstUsed int64
+	// Scopes has the collections that have the effects of the request. A collection that is created again has another id, so
+	// the request is applied to it again, unless a restore has added it here.
+	Scopes []Scope
+}
+
+// Scope is a collection in a Receipt.
+type Scope struct {
+	Collection CollectionID
+	// Renamed reports that Body cannot be compared for this collection, because it was computed with another name of the collection.
+	Renamed bool
+}
+
+// Covers reports whether c has the effects of the request.
+func (r *Receipt) Covers(c *Collection) bool {
+	if r.FirstUsed == 0 && c.Created < r.ID.Index {
+		return true
+	}
+	return r.hasScope(c.ID)
+}
+
+func (r *Receipt) hasScope(c CollectionID) bool {
+	return slices.ContainsFunc(r.Scopes, func(s Scope) bool { return s.Collection == c })
+}
+
+// RenamedIn reports whether r has a scope for c in which Renamed is set.
+func (r *Receipt) RenamedIn(c CollectionID) bool {
+	return slices.Contains(r.Scopes, Scope{Collection: c, Renamed: true})
+}
+
+// Cover records that c has the effects of the request, whose hash is body with the name of c, or zero if that is unknown. Copies of r
+// do not change.
+func (r *Receipt) Cover(c CollectionID, body [16]byte) {
+	if !r.hasScope(c) {
+		renamed := body != r.Body || body == [16]byte{}
+		r.Scopes = append(slices.Clip(r.Scopes), Scope{Collection: c, Renamed: renamed})
+	}
+}
+
+// Matches reports whether a request with the hash body, which writes to the named collections, is the one that r was stored for.
+// The hash includes the names, so the key alone decides for a collection that was restored under another name.
+func (r *Receipt) Matches(body [16]byte, named []*Collection) bool {
+	return body == r.Body || slices.ContainsFunc(named, func(c *Collection) bool {
+		// The Go client uses up a key with a request to no collection, to make sure that a lost one is never applied.
+		fence := len(r.Scopes) == 0 && r.ID.Index > c.Created
+		catchesUp := c.Origin != "" && !r.Covers(c) && !fence
+		return catchesUp || r.RenamedIn(c.ID)
+	})
+}
+
+// FindReceipt returns the newest receipt of the idempotency key with this hash, without its details, or nil. Errors: those of
+// state, *FormatError.
+func FindReceipt(state Getter, hash [16]byte) (_ *Receipt, period uint32, err error) {
+	counts, err := lookUp(state, ReceiptsKey(), DecodeReceipts)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, period := range counts.Periods() {
+		record, ok, err := state.Get(AppendReceiptKey(nil, period, hash))
+		if err != nil {
+			return nil, 0, err
+		}
+		if ok {
+			r, err := DecodeReceipt(record)
+			return &r, period, err
+		}
+	}
+	return nil, 0, nil
 }
 
 // Refusal reports why a record was refused.
@@ -42,12 +117,18 @@ type Refusal struct {
 //	| 1 u8 | flags u8 | body 16 | term uvarint | index uvarint | refusal … |
 //	refusal | record uvarint | code text | detail text |
 //
-// Flags: 1 created.
+// Flags: 1 created. With flag 2, which needs the capability applied, these fields precede the refusals:
+//
+//	| first used varint | count uvarint | scope … |
+//	scope   | collection u32 | renamed u8 |
 const (
 	receiptVersion = 1
 
 	receiptCreated = 1
+	receiptScoped  = 2
 )
+
+func (r *Receipt) scoped() bool { return r.FirstUsed != 0 || len(r.Scopes) > 0 }
 
 // Append appends the record of r to b.
 func (r *Receipt) Append(b []byte) []byte {
@@ -55,9 +136,20 @@ func (r *Receipt) Append(b []byte) []byte {
 	if r.Created {
 		flags |= receiptCreated
 	}
+	if r.scoped() {
+		flags |= receiptScoped
+	}
 	b = append(append(b, receiptVersion, flags), r.Body[:]...)
 	b = binary.AppendUvarint(b, r.ID.Term)
 	b = binary.AppendUvarint(b, r.ID.Index)
+	if r.scoped() {
+		b = binary.AppendVarint(b, r.FirstUsed)
+		b = binary.AppendUvarint(b, uint64(len(r.Scopes)))
+	}
+	for _, s := range r.Scopes {
+		b = binary.LittleEndian.AppendUint32(b, uint32(s.Collection))
+		b = fields.AppendBool(b, s.Renamed)
+	}
 	for _, f := range r.Refused {
 		b = binary.AppendUvarint(b, uint64(f.Record))
 		b = appendText(appendText(b, f.Code), f.Detail)
@@ -70,11 +162,20 @@ func DecodeReceipt(b []byte) (Receipt, error) {
 	d := fields.MakeReader(b)
 	d.Version(receiptVersion, receiptVersion)
 	flags := d.U8()
-	if flags&^receiptCreated != 0 {
+	if flags&^(receiptCreated|receiptScoped) != 0 {
 		d.Failf("unknown flags %#x", flags)
 	}
-	r := Receipt{Created: flags == receiptCreated, Body: d.Array16()}
+	r := Receipt{Created: flags&receiptCreated != 0, Body: d.Array16()}
 	r.ID = ident.EntryID{Term: d.Uvarint(), Index: d.Uvarint()}
+	if flags&receiptScoped != 0 {
+		r.FirstUsed = d.Varint()
+		for range d.Count(1) {
+			r.Scopes = append(r.Scopes, Scope{Collection: CollectionID(d.U32()), Renamed: d.Bool()})
+		}
+		if !r.scoped() {
+			d.Failf("flag %d without a time or a scope", receiptScoped)
+		}
+	}
 	for d.Len() > 0 {
 		record := d.Uvarint()
 		if record > math.MaxUint32 {

@@ -568,7 +568,17 @@ func FuzzDecode(f *testing.F) {
 			f.Add(x.bytes)
 		}
 	}
+	restored := DefaultCollection()
+	restored.Origin = "books"
+	f.Add(restored.Encode())
+	f.Add((&Receipt{FirstUsed: 5, Scopes: []Scope{{Collection: 2, Renamed: true}}}).Append(nil))
+	f.Add(DeletedUser{Salted: true, Deletions: []Deletion{{Collection: "films", Stamp: 7}}}.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if u, err := DecodeDeletedUser(b); err == nil {
+			if got := u.Encode(); !bytes.Equal(got, b) {
+				t.Errorf("deleted user %x encodes to %x", b, got)
+			}
+		}
 		var r Row
 		if err := r.Decode(b); err == nil {
 			if got := r.Append(nil); !bytes.Equal(got, b) {

@@ -40,6 +40,10 @@ func (v Void) Has(n uint64) bool {
 	return found
 }
 
+// VoidUser returns the number that stands in a Void for the user of record n. It marks a signal that counted, but without its user,
+// who was deleted after the signal was made. Such numbers are above those of all records, and need the capability applied.
+func VoidUser(n uint64) uint64 { return 1<<32 + n }
+
 // The record of the void records of an entry:
 //
 //	| 1 u8 | distance from the end of the range before uvarint, length uvarint | … |

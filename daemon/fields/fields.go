@@ -194,3 +194,11 @@ func (r *Reader) AtMost(limit int, what string, n int) int {
 	}
 	return n
 }
+
+// AppendBool appends the byte that Reader.Bool reads.
+func AppendBool(b []byte, v bool) []byte {
+	if v {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}

@@ -69,18 +69,23 @@ const CapHold Capabilities = 1 << 15
 // CapCatalog is the settings of the panel in a schema, and what members ask of shards beyond the feeds and searches of 0.2.0.
 const CapCatalog Capabilities = 1 << 16
 
+// CapApplied is that the state records what each collection has applied, in a form that travels with its data: receipts name their
+// collections and have no limit, and a deleted user leaves a tombstone.
+const CapApplied Capabilities = 1 << 17
+
 // Supported is what this binary understands.
-const Supported = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters | CapNotes | CapCatalog
+const Supported = release030 | CapApplied
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
 const (
 	release010 = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk
 	release020 = release010 | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
+	release030 = release020 | CapNotes | CapCatalog
 )
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
@@ -90,8 +95,10 @@ func Withheld(active Capabilities) Capabilities {
 	switch {
 	case active != 0 && release010.Has(active):
 		return Supported &^ release010 &^ CapFence
-	case release020.Has(active):
+	case active != 0 && release020.Has(active):
 		return Supported &^ release020
+	case release030.Has(active):
+		return Supported &^ release030
 	}
 	return 0
 }
@@ -102,7 +109,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog",
+	"non_voters", "notes", "hold", "catalog", "applied",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

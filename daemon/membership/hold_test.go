@@ -12,6 +12,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 	const (
 		from010 = ident.CapSearch | ident.CapInteractions | ident.CapBulk
 		from020 = from010 | ident.CapErasure | ident.CapFinding
+		from030 = from020 | ident.CapNotes | ident.CapCatalog
 		holds   = ident.Supported | ident.CapHold
 	)
 	for _, tc := range []struct {
@@ -23,7 +24,8 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		{name: "no member holds", active: from020, other: ident.Supported, due: ident.Eager &^ from020},
 		{name: "from 0.2.0", active: from020, other: holds},
 		{name: "from 0.1.0", active: from010 | ident.CapShards, other: holds, manageHeld: true},
-		{name: "a new cluster", other: holds, due: from020},
+		{name: "a new cluster", other: holds, due: from030},
+		{name: "from 0.3.0", active: from030, other: holds},
 		{name: "finalized", active: ident.Eager, other: holds},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -54,7 +56,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 
 func TestHold_EndsOnlyWhenTheUpgradeIsFinalized(t *testing.T) {
 	t.Parallel()
-	v := View{Activated: ident.Eager &^ ident.CapNotes &^ ident.CapCatalog, Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
+	v := View{Activated: ident.Eager &^ ident.CapApplied, Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
 	for id := ident.MemberID(1); id <= 3; id++ {
 		v.Roster.Members = append(v.Roster.Members, Member{ID: id, Role: RoleVoter, BootEpoch: 1, Capabilities: ident.CapBase})
 		v.Seen[id] = Seen{Said: &Said{BootEpoch: 2, Capabilities: ident.Supported}}

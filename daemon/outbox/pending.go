@@ -119,6 +119,8 @@ func without[T any](table map[string]map[string][]T, collection, key string, gon
 // Pending holds records of stored operations, for a read. Get it before the view of the state that it is combined
 // with: an operation that is delivered in between is then in both, and Beyond leaves it out.
 type Pending struct {
+	collection, user string
+
 	signals map[string][]signal // by item
 	hides   []hide
 }
@@ -130,7 +132,7 @@ func (b *Box) OfItem(collection, item string) Pending {
 	}
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	p := Pending{signals: map[string][]signal{}}
+	p := Pending{collection: collection, signals: map[string][]signal{}}
 	if list := b.mu.index.signals[collection][item]; len(list) > 0 {
 		p.signals[item] = list
 	}
@@ -146,7 +148,7 @@ func (b *Box) OfFeed(collection, user string) Pending {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	in := b.mu.index.signals[collection]
-	p := Pending{signals: make(map[string][]signal, len(in))}
+	p := Pending{collection: collection, user: user, signals: make(map[string][]signal, len(in))}
 	maps.Copy(p.signals, in)
 	if user != "" {
 		p.hides = b.mu.index.hides[collection][user]
@@ -154,14 +156,21 @@ func (b *Box) OfFeed(collection, user string) Pending {
 	return p
 }
 
-// Getter reads values of a state. *state.View implements it.
-type Getter interface {
-	Get(key []byte) (value []byte, ok bool, err error)
-}
-
-// Beyond returns the part of p that the state does not contain yet, each operation and each idempotency key once.
-func (p Pending) Beyond(g Getter) (query.Pending, error) {
+// Beyond returns the part of p that the state does not contain yet, each operation and each idempotency key once. It leaves out
+// the items that a user had hidden before being deleted.
+func (p Pending) Beyond(g entity.Getter) (query.Pending, error) {
+	if len(p.signals) == 0 && len(p.hides) == 0 {
+		return query.Pending{}, nil
+	}
 	s := sieve{g: g, delivered: map[ident.Incarnation]uint64{}, keys: map[[16]byte]ID{}}
+	if record, ok := s.get(entity.CollectionKey(p.collection)); ok {
+		s.collection, s.err = entity.DecodeCollection(p.collection, record)
+	}
+	var deleted ident.Stamp
+	if len(p.hides) > 0 && s.err == nil {
+		deleted, s.err = entity.DeletedAt(g, &s.collection, p.user)
+	}
+
 	var out query.Pending
 	for item, list := range p.signals {
 		var kept []query.Observation
@@ -178,7 +187,7 @@ func (p Pending) Beyond(g Getter) (query.Pending, error) {
 		}
 	}
 	for _, x := range p.hides {
-		if !s.counts(x.mark) {
+		if x.Stamp <= deleted || !s.counts(x.mark) {
 			continue
 		}
 		if out.Hides == nil {
@@ -195,11 +204,11 @@ func (p Pending) Beyond(g Getter) (query.Pending, error) {
 
 // sieve separates records that a state already contains from those that it does not.
 type sieve struct {
-	g         Getter
-	delivered map[ident.Incarnation]uint64 // cache of lookups
-	keys      map[[16]byte]ID              // keys seen so far, with the first operation that had each
-	receipts  *entity.Receipts             // nil: not looked up
-	err       error                        // the first one
+	g          entity.Getter
+	collection entity.Collection
+	delivered  map[ident.Incarnation]uint64 // cache of lookups
+	keys       map[[16]byte]ID              // keys seen so far, with the first operation that had each
+	err        error                        // the first one
 }
 
 // counts reports whether a record must be added to the state.
@@ -235,22 +244,11 @@ func (s *sieve) deliveredOf(origin ident.Incarnation) uint64 {
 	return d.Seq
 }
 
-// known reports whether the state has a receipt for an idempotency key.
+// known reports whether the collection has applied a request with this idempotency key.
 func (s *sieve) known(hash [16]byte) bool {
-	if s.receipts == nil {
-		s.receipts = &entity.Receipts{}
-		if record, ok := s.get(entity.ReceiptsKey()); ok {
-			var err error
-			*s.receipts, err = entity.DecodeReceipts(record)
-			s.note(err)
-		}
-	}
-	for _, period := range s.receipts.Periods() {
-		if _, ok := s.get(entity.AppendReceiptKey(nil, period, hash)); ok {
-			return true
-		}
-	}
-	return false
+	receipt, _, err := entity.FindReceipt(s.g, hash)
+	s.note(err)
+	return receipt != nil && receipt.Covers(&s.collection)
 }
 
 func (s *sieve) get(key []byte) ([]byte, bool) {

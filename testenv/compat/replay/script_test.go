@@ -69,7 +69,38 @@ func writeScript(t *testing.T) []Step {
 	s.activate("catalog", ident.CapCatalog)
 	s.panelSettings()
 
+	s.activate("applied", ident.CapApplied)
+	s.everything()
+	s.facts()
+
 	return s.steps
+}
+
+// facts deletes a user before earlier writes arrive, and restores what a collection has applied.
+func (s *script) facts() {
+	earlier := s.now
+	for _, name := range []string{"plain", "parts"} {
+		s.write("a deletion in "+name, command.DeleteUser{Collection: name, User: "late", Everywhere: name == "parts"})
+		s.write("earlier writes in "+name,
+			command.Signal{Collection: name, Item: "i0", Type: "view", User: "late", Milli: 1000, At: earlier - 1},
+			command.HardNeg{Collection: name, Item: "i0", User: "late", Hide: true, At: earlier - 1})
+	}
+
+	view := []command.Record{command.Signal{Collection: "restored", Item: "i0", Type: "view", Milli: 1000}}
+	saved := command.Write{Key: s.key(), Records: view}
+	lost := command.Write{Key: s.key(), Records: view}
+	stamp := ident.MakeStamp(s.now)
+	s.writes("keys without their collection", saved, lost)
+	s.write("a restored collection", command.Collection{Name: "restored", Schema: films()})
+	for _, fact := range []command.Fact{
+		command.Origin("plain"),
+		command.UsedKey{Period: entity.PeriodOf(stamp), Hash: saved.Key.Hash, Receipt: entity.Receipt{Body: saved.Key.Body, FirstUsed: earlier}},
+		command.LoadedSource{Name: "file", SourcePosition: entity.SourcePosition{Lines: 7, Mark: "m"}, Refused: 1},
+		command.DeletedUser{User: entity.User{1}, Stamp: stamp},
+	} {
+		s.write(fmt.Sprintf("the fact %T", fact), command.Carried{Collection: "restored", Fact: fact})
+	}
+	s.writes("catching up", saved, lost)
 }
 
 // panelSettings declares and changes a collection with the settings of personal feeds.

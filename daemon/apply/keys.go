@@ -1,0 +1,203 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// keyUse is one use of an idempotency key.
+type keyUse struct {
+	command.Key
+	named []*entity.Collection // the existing collections that the request writes to
+
+	// recall sets the other fields.
+	stored   *receipt        // nil: the state has none
+	earlier  *entity.Receipt // of an earlier use for the same request; nil: there was none
+	repeated bool            // all named collections have the request already
+	denied   *command.Refusal
+}
+
+// keyedWrite applies a write to the collections that do not have it yet. If all have it, it returns the earlier outcome.
+func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
+	use := keyUse{Key: key}
+	for each := records; each.Next(); {
+		use.name(w.collectionOf(each))
+	}
+
+	switch err := w.recall(&use); {
+	case err != nil:
+		return command.Outcome{}, fmt.Errorf("its key: %w", err)
+	case use.denied != nil:
+		w.count(records.Changes(), false)
+		return command.Outcome{Denied: use.denied}, nil
+	case use.repeated:
+		w.count(records.Changes(), false)
+		return command.Outcome{Refused: use.earlier.Refused, Created: use.earlier.Created, First: use.earlier.ID}, nil
+	}
+
+	w.replaying = use.earlier
+	out, err := w.write(records)
+	w.replaying = nil
+	if err != nil {
+		return command.Outcome{}, err
+	}
+	w.remember(&use, out.Created, out.Refused)
+	return out, nil
+}
+
+// nextRecord applies record n of a write, unless the key of the write or its own shows that its collection has it already.
+func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
+	if w.replaying != nil {
+		if c := w.collectionOf(*records); c == nil || w.replaying.Covers(c) {
+			return w.repeat(records, w.replaying, n), nil
+		}
+	}
+	if key, ok := records.Key(); ok {
+		return w.keyedRecord(key, records)
+	}
+	return w.record(records)
+}
+
+// keyedRecord applies a record, or returns its earlier result if its collection has it already.
+func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, error) {
+	use := keyUse{Key: key}
+	use.name(w.collectionOf(*records))
+
+	switch err := w.recall(&use); {
+	case err != nil:
+		return done{}, fmt.Errorf("its key: %w", err)
+	case use.denied != nil:
+		w.count(records.CurrentChanges(), false)
+		return done{refused: use.denied}, nil
+	case use.repeated:
+		return w.repeat(records, use.earlier, 0), nil
+	}
+
+	ofWrite := w.replaying
+	w.replaying = cmp.Or(use.earlier, ofWrite)
+	d, err := w.record(records)
+	w.replaying = ofWrite
+	if err != nil {
+		return done{}, err
+	}
+
+	var refused []entity.Refusal
+	if d.refused != nil {
+		refused = append(refused, *d.refused)
+	}
+	w.remember(&use, d.created, refused)
+	return d, nil
+}
+
+// repeat skips the current record, and returns the result that a receipt has for record n.
+func (w *writer) repeat(records *command.Records, earlier *entity.Receipt, n int) done {
+	w.count(records.CurrentChanges(), false)
+	d := done{created: earlier.Created, first: earlier.ID}
+	if i := slices.IndexFunc(earlier.Refused, func(r entity.Refusal) bool { return r.Record == n }); i >= 0 {
+		d.refused = &earlier.Refused[i]
+	}
+	return d
+}
+
+// collectionOf returns the collection that the current record writes to, or nil.
+func (t *txn) collectionOf(records command.Records) *entity.Collection {
+	name, _ := records.Subject()
+	return t.m.collections[name]
+}
+
+// name adds c, which may be nil, to the collections of the request.
+func (u *keyUse) name(c *entity.Collection) {
+	if c != nil && !slices.Contains(u.named, c) {
+		u.named = append(u.named, c)
+	}
+}
+
+// recall looks up an earlier use of the key. It denies a key that was used for another request.
+func (w *writer) recall(use *keyUse) (err error) {
+	use.stored, err = w.find(use.Hash)
+	switch r := use.stored; {
+	case err != nil:
+		return err
+	case r == nil:
+		use.denied = w.checkKeyLimit()
+	case r.Matches(use.Body, use.named):
+		use.earlier = &r.Receipt
+		use.repeated = !slices.ContainsFunc(use.named, func(c *entity.Collection) bool { return !r.Covers(c) })
+	case !w.m.orphaned(&r.Receipt):
+		use.denied = refuse(command.CodeKeyMismatch, "the idempotency key was first used in entry %d, for something else", r.ID.Index).refused
+	}
+	return nil
+}
+
+// orphaned reports whether all collections of a receipt were deleted, which frees its key.
+func (m *Machine) orphaned(r *entity.Receipt) bool {
+	for _, c := range m.collections {
+		if r.Covers(c) {
+			return false
+		}
+	}
+	return len(r.Scopes) > 0
+}
+
+// checkKeyLimit refuses a new key where the releases without the capability applied do, which may still take part. An operation of
+// an outbox is not refused, because its client has the acknowledgement.
+func (w *writer) checkKeyLimit() *command.Refusal {
+	limited := !w.m.features.Has(ident.CapApplied) && w.origin.IsZero()
+	kept := w.m.receipts.Now + w.m.receipts.Earlier
+	if !limited || kept < uint64(w.m.MaxKeys) {
+		return nil
+	}
+	return refuse(command.CodeTooManyKeys, "%d idempotency keys are kept, which is the limit; they go after %s to twice that", kept, entity.KeyPeriod).refused
+}
+
+// remember stores the result of a request that was applied.
+func (w *writer) remember(use *keyUse, created bool, refused []entity.Refusal) {
+	r := entity.Receipt{Body: use.Body}
+	if w.m.features.Has(ident.CapApplied) {
+		r.FirstUsed = max(w.stamp.Millis(), 1)
+		if use.earlier != nil {
+			r = *use.earlier
+		}
+		for _, c := range use.named {
+			r.Cover(c.ID, use.Body)
+		}
+	}
+
+	r.ID = w.id
+	r.Created = created
+	r.Refused = refused
+	w.putReceipt(receiptID{w.m.receipts.Period, use.Hash}, r, use.stored)
+}
+
+// adoptKey stores a receipt that has travelled with the data of c.
+func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, error) {
+	id := receiptID{min(key.Period, w.m.receipts.Period), key.Hash}
+	if id.period+1 < w.m.receipts.Period {
+		return done{void: true}, nil // It has expired.
+	}
+	stored, err := w.find(key.Hash)
+	if err != nil {
+		return done{}, err
+	}
+
+	r := key.Receipt
+	r.ID = w.id
+	r.Scopes = nil
+	for _, detail := range r.Details() {
+		*detail = "the record was refused when the idempotency key was first used"
+	}
+	if stored != nil {
+		id.period = max(id.period, stored.period)
+		if stored.Body == r.Body || !w.m.orphaned(&stored.Receipt) {
+			r = stored.Receipt
+		}
+	}
+	r.Cover(c.ID, key.Receipt.Body)
+	w.putReceipt(id, r, stored)
+	return done{}, nil
+}

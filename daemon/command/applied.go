@@ -1,0 +1,122 @@
+package command
+
+import (
+	"encoding/binary"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// The records that need the capability applied.
+const (
+	RecordApplied         RecordKind = 26
+	RecordTimedHardNeg    RecordKind = 27 // a RecordHardNeg that ends with its time
+	RecordTimedDeleteUser RecordKind = 28 // a RecordDeleteUser that ends with its time, and with whether it holds everywhere
+)
+
+// Carried gives a restored or copied collection one fact about the writes that its original had applied.
+//
+//	applied 26 | collection | fact |
+//	fact       | 1 u8 | period u32 | hash 16 | length uvarint, a receipt of package entity |
+//	           | 2 u8 | source | lines uvarint | mark | refused uvarint |
+//	           | 3 u8 | salt 16 | user 16 | stamp u64 | everywhere u8 |
+//	           | 4 u8 | origin |
+type Carried struct {
+	Collection string // empty is DefaultCollection; decoding always gives a name
+	Fact       Fact
+}
+
+// Fact is a UsedKey, a LoadedSource, a DeletedUser or an Origin.
+type Fact interface {
+	appendFact(b []byte) []byte
+}
+
+const (
+	factUsedKey = 1 + iota
+	factLoadedSource
+	factDeletedUser
+	factOrigin
+)
+
+// UsedKey is the receipt of an idempotency key. The ID and the scopes of the receipt are ignored, and a zero Body matches every request.
+type UsedKey struct {
+	Period  uint32 // determines when the key expires
+	Hash    [16]byte
+	Receipt entity.Receipt
+}
+
+// LoadedSource replaces the position of a source. A position without lines deletes the source.
+type LoadedSource struct {
+	Name string
+	entity.SourcePosition
+	Refused uint64 // the number of refused lines
+}
+
+// DeletedUser adds a deletion to the tombstone of a user. It removes no data.
+type DeletedUser struct {
+	Salt       entity.Salt // with which User was hashed; it may be zero
+	User       entity.User
+	Stamp      ident.Stamp
+	Everywhere bool // the deletion holds in all collections
+}
+
+// Origin is the name that a collection had before it was restored under another one, see entity.Collection.Origin.
+type Origin string
+
+func (a Carried) append(b []byte) []byte {
+	b = appendCollection(append(b, byte(RecordApplied)), a.Collection)
+	return a.Fact.appendFact(b)
+}
+
+func (k UsedKey) appendFact(b []byte) []byte {
+	b = binary.LittleEndian.AppendUint32(append(b, factUsedKey), k.Period)
+	b = append(b, k.Hash[:]...)
+	return appendText(b, k.Receipt.Append(nil))
+}
+
+func (s LoadedSource) appendFact(b []byte) []byte {
+	b = appendText(append(b, factLoadedSource), s.Name)
+	b = binary.AppendUvarint(b, s.Lines)
+	b = appendText(b, s.Mark)
+	return binary.AppendUvarint(b, s.Refused)
+}
+
+func (u DeletedUser) appendFact(b []byte) []byte {
+	b = append(b, factDeletedUser)
+	b = append(b, u.Salt[:]...)
+	b = append(b, u.User[:]...)
+	b = binary.LittleEndian.AppendUint64(b, uint64(u.Stamp))
+	return fields.AppendBool(b, u.Everywhere)
+}
+
+func (o Origin) appendFact(b []byte) []byte { return appendText(append(b, factOrigin), string(o)) }
+
+// Carried returns the current record.
+func (r *Records) Carried() Carried {
+	r.unread = false
+	return r.d.applied()
+}
+
+func (d *decoder) applied() Carried {
+	a := Carried{Collection: d.collection()}
+	switch kind := d.U8(); kind {
+	case factUsedKey:
+		key := UsedKey{Period: d.U32(), Hash: d.Array16()}
+		receipt, err := entity.DecodeReceipt(d.Bytes())
+		if err != nil {
+			d.Fail(err)
+		}
+		key.Receipt = receipt
+		a.Fact = key
+	case factLoadedSource:
+		a.Fact = LoadedSource{Name: d.Alias(), SourcePosition: entity.SourcePosition{Lines: d.Uvarint(), Mark: d.Alias()}, Refused: d.Uvarint()}
+	case factDeletedUser:
+		a.Fact = DeletedUser{Salt: d.Array16(), User: d.Array16(), Stamp: ident.Stamp(d.U64()), Everywhere: d.Bool()}
+	case factOrigin:
+		a.Fact = Origin(d.Alias())
+	default:
+		d.Failf("unknown fact %d", kind)
+	}
+	return a
+}
