@@ -198,6 +198,9 @@ type Change struct {
 	TS    *time.Time `json:"ts,omitempty"`
 	Means string     `json:"means,omitempty"`
 
+	// Applied has the fact of a line of KindApplied. In another line, it has the receipts of the idempotency keys of that change.
+	Applied []Applied `json:"applied,omitempty"`
+
 	// AsOf, of a row of a snapshot, is the log index that it reflects: changes up to there are in it.
 	AsOf uint64 `json:"as_of,omitempty"`
 

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -64,18 +63,34 @@ func (w *walker) write(records command.Records, stamp ident.Stamp) {
 		}
 		if w.at.Compare(w.after) > 0 && !w.e.Void.Has(w.at.Record) {
 			c, ok := convert(&records, stamp)
+			if w.e.Void.Has(entity.VoidUser(w.at.Record)) {
+				c.User = ""
+			}
 			if ok && Matches(&c, w.filters...) {
-				w.to = append(w.to, MakeLine(c, w.at))
+				line := MakeLine(c, w.at)
+				line.keys = keysOf(&records)
+				w.to = append(w.to, line)
 			}
 		}
 		w.at.Record++
 	}
 }
 
+// keysOf returns the hashes of the idempotency keys of the current record and of its write.
+func keysOf(records *command.Records) (hashes [][16]byte) {
+	if key, ok := records.WriteKey(); ok {
+		hashes = append(hashes, key.Hash)
+	}
+	if key, ok := records.Key(); ok {
+		hashes = append(hashes, key.Hash)
+	}
+	return hashes
+}
+
 // Matches reports whether c matches all filters, and is of a collection that clients see. One of the filters has to ask for
-// an interaction.
+// an interaction, and for a line of api.KindApplied.
 func Matches(c *api.Change, filters ...Filter) bool {
-	if c.Kind == api.KindInteraction && len(filters) > 0 && !slices.ContainsFunc(filters, func(f Filter) bool { return f.Interactions }) {
+	if len(filters) > 0 && !asksFor(c.Kind, filters) {
 		return false
 	}
 	for i := range filters {
@@ -100,21 +115,29 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 		r := records.Signal()
 		c.Kind, c.Collection, c.Item, c.Signal, c.User = api.KindSignal, r.Collection, r.Item, r.Type, r.User
 		c.Weight = float64(r.Milli) / entity.MilliPerWeight
-		if r.At != 0 {
-			*c.At = time.UnixMilli(r.At).UTC()
-		}
-	case command.RecordHardNeg:
+		setTime(&c, r.At)
+	case command.RecordHardNeg, command.RecordTimedHardNeg:
 		r := records.HardNeg()
 		c.Kind, c.Collection, c.Item, c.User, c.Op = api.KindHardNeg, r.Collection, r.Item, r.User, api.OpUnhide
 		if r.Hide {
 			c.Op = api.OpHide
 		}
+		setTime(&c, r.At)
 	case command.RecordDelete:
 		r := records.Delete()
 		c.Kind, c.Collection, c.Item = api.KindDelete, r.Collection, r.ID
-	case command.RecordDeleteUser:
+	case command.RecordDeleteUser, command.RecordTimedDeleteUser:
 		r := records.DeleteUser()
 		c.Kind, c.Collection, c.User = api.KindDeleteUser, r.Collection, r.User
+		setTime(&c, r.At)
+	case command.RecordApplied:
+		c = appliedChange(records.Carried())
+	case command.RecordPart:
+		r := records.Part()
+		c = appliedChange(command.Carried{Collection: r.Collection, Fact: command.LoadedSource{Name: r.Source, SourcePosition: r.To}})
+	case command.RecordSourceForget:
+		r := records.SourceForget()
+		c = appliedChange(command.Carried{Collection: r.Collection, Fact: command.LoadedSource{Name: r.Source}})
 	case command.RecordInteraction, command.RecordTimedInteraction:
 		r := records.Interaction()
 		c = interaction(r.Collection, r.Item, r.Salt, r.User, cmp.Or(r.At, stamp.Millis()))
@@ -133,15 +156,20 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 	case command.RecordAmend:
 		r := records.Amend()
 		c.Kind, c.Collection, c.Schema, c.Reweigh = api.KindSchema, r.Collection.Name, schema(r.Collection.Schema), r.Reweigh
-		if r.At != 0 {
-			*c.At = time.UnixMilli(r.At).UTC()
-		}
+		setTime(&c, r.At)
 	case command.RecordDeleteCollection:
 		c.Kind, c.Collection = api.KindDeleteCollection, records.DeleteCollection().Name
 	default:
 		return c, false
 	}
 	return c, true
+}
+
+// setTime gives c the time of its record, in Unix milliseconds, unless that is 0.
+func setTime(c *api.Change, ms int64) {
+	if ms != 0 {
+		*c.At = time.UnixMilli(ms).UTC()
+	}
 }
 
 func floats(b []byte) []float32 {

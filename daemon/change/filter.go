@@ -28,6 +28,19 @@ type Filter struct {
 	Interactions bool
 	// Exact leaves the mantissas in totals. Members of 0.1.0 refuse such lines, so a reader has to ask for them.
 	Exact bool
+	// Applied allows the lines of that kind, and adds receipts to changes and times to the rows of hard negatives.
+	Applied bool
+}
+
+// asksFor reports false for a kind that readers get only on request, unless one of the filters requests it.
+func asksFor(kind string, filters []Filter) bool {
+	switch kind {
+	case api.KindInteraction:
+		return slices.ContainsFunc(filters, func(f Filter) bool { return f.Interactions })
+	case api.KindApplied:
+		return slices.ContainsFunc(filters, func(f Filter) bool { return f.Applied })
+	}
+	return true
 }
 
 // Match reports whether c belongs to the feed.

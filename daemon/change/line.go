@@ -16,6 +16,8 @@ type Line struct {
 	api.Change
 	Position Position // that in its ID
 	Text     []byte   // JSON, with a line break
+
+	keys [][16]byte // the hashes of its idempotency keys, for AttachReceipts
 }
 
 // MakeLine returns the line of c at a position.
@@ -37,7 +39,7 @@ func (l *Line) Rounded() *Line {
 
 // text returns c as a line of JSON, as encoding/json does. For the frequent kinds it takes a fraction of the time.
 func text(c *api.Change) []byte {
-	if c.IsMessage() || c.Schema != nil || c.Totals != nil {
+	if c.IsMessage() || c.Schema != nil || c.Totals != nil || c.Applied != nil {
 		var b bytes.Buffer
 		e := json.NewEncoder(&b)
 		e.SetEscapeHTML(false) // attributes are sent as they were written

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -90,6 +91,9 @@ func (p Pair) AppendRows(rows []*Line, at Position, collections map[entity.Colle
 	if visible && Matches(&row, filters...) {
 		if !slices.ContainsFunc(filters, func(f Filter) bool { return f.Exact }) {
 			row, _ = rounded(row)
+		}
+		if !asksFor(api.KindApplied, filters) {
+			row.At = nil
 		}
 		row.AsOf = p.AsOf
 		rows = append(rows, MakeLine(row, at))

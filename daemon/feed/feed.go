@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/feed/round"
 	"github.com/tidaldb/tidal/daemon/feed/scan"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -272,7 +273,7 @@ func (l *log) expired(p change.Position) error {
 // *HistoryError, *CompactedError, those of the replica and of the log.
 func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	// The log may go on behind what is in memory. A stream finds that out when it waits, but a page would end early.
-	if r.Follow && r.Feed == api.DefaultFeed && r.at.Row == "" { // whose settings never change
+	if r.Follow && r.Feed == api.DefaultFeed && r.at.Row == "" && !r.Applied { // whose settings never change
 		if run := r.source.newest(r.at); len(run) > 0 {
 			r.mode = r.Mode
 			return r.take(run, limit, nil, r.Filter), r.at.Next() <= run[len(run)-1].index, nil
@@ -319,7 +320,24 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 		return nil, false, err
 	}
 	lines = r.take(run, limit, passed, filters...)
+	if r.Applied {
+		if err := log.attachReceipts(lines); err != nil {
+			return nil, false, err
+		}
+	}
 	return lines, r.at.Next() <= log.end.Index, nil
+}
+
+// attachReceipts gives lines the receipts of their idempotency keys. Lines that another reader has decoded can be newer than the
+// view of l, so it opens another view.
+func (l *log) attachReceipts(lines []*change.Line) (err error) {
+	view := l.replica.View()
+	defer closing.Into(&err, view)
+	collections, err := apply.LoadSchemas(view)
+	if err != nil {
+		return err
+	}
+	return change.AttachReceipts(lines, view, collections)
 }
 
 // take returns the lines of run after the position that match all filters, and moves the position behind them. It stops

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -38,7 +39,9 @@ func (r *Reader) keepLog() {
 // section is a range of keys whose rows are all in the replica, or all in shards.
 type section struct {
 	change.Range
-	of entity.Collection // zero: the schemas
+	of entity.Collection // zero: the schemas, or facts
+	// factsOf is set if the rows are of api.KindApplied, and has the selected collections that they can belong to.
+	factsOf []*entity.Collection
 }
 
 // sections returns the parts of a snapshot that the filters may select, in the order of their keys. Consumers rely on that order.
@@ -56,9 +59,33 @@ func sections(collections map[entity.CollectionID]entity.Collection, filters []c
 		for _, id := range ids {
 			if c := collections[id]; change.MayMatch(kind.line, c.Name, filters...) {
 				lower, upper := kind.data.Bounds(id)
-				all = append(all, section{change.Range{Lower: lower, Upper: upper}, c})
+				all = append(all, section{Range: change.Range{Lower: lower, Upper: upper}, of: c})
 			}
 		}
+	}
+
+	var selected []*entity.Collection
+	for _, id := range ids {
+		if c := collections[id]; change.Matches(&api.Change{Kind: api.KindApplied, Collection: c.Name}, filters...) {
+			selected = append(selected, new(c))
+		}
+	}
+	if len(selected) > 0 {
+		all = append(all, factSections(selected)...)
+		slices.SortFunc(all, func(a, b section) int { return bytes.Compare(a.Lower, b.Lower) })
+	}
+	return all
+}
+
+// factSections returns the sections with the receipts, the deleted users and the sources of collections.
+func factSections(collections []*entity.Collection) []section {
+	between := func(lower, upper []byte) change.Range { return change.Range{Lower: lower, Upper: upper} }
+	all := []section{
+		{Range: between(entity.ReceiptBounds(0, math.MaxUint32)), factsOf: collections},
+		{Range: between(entity.DeletedUserBounds()), factsOf: collections},
+	}
+	for i, c := range collections {
+		all = append(all, section{Range: between(entity.SourceBounds(c.ID)), factsOf: collections[i : i+1]})
 	}
 	return all
 }
@@ -119,7 +146,12 @@ func (r *Reader) readSnapshot(log log, limit int, filters ...change.Filter) (row
 				return rows, nil
 			}
 			room -= pair.Bytes()
-			if rows, r.at, err = pair.AppendRows(rows, r.at, collections, salt, filters...); err != nil {
+			if s.factsOf != nil {
+				rows, r.at, err = pair.AppendFacts(rows, r.at, s.factsOf, salt)
+			} else {
+				rows, r.at, err = pair.AppendRows(rows, r.at, collections, salt, filters...)
+			}
+			if err != nil {
 				return nil, fmt.Errorf("read the data at key %x: %w", pair.Key, err)
 			}
 		}

@@ -22,7 +22,7 @@ import (
 )
 
 // feedParams select what a client receives of a change feed.
-var feedParams = []string{"after", "limit", "follow", "mode", "collection", "kind", "item", "prefix", "user", "part", "data", "include"}
+var feedParams = []string{"after", "limit", "follow", "mode", "collection", "kind", "item", "prefix", "user", "part", "data", "include", "applied"}
 
 // changeFeeds serves /feeds.
 type changeFeeds struct {
@@ -265,10 +265,15 @@ func feedQuery(r *request) (q feed.Query, err error) {
 	if q.Mode, err = r.params.choice("mode", api.ModeThroughput, api.ModeLowLatency); err != nil {
 		return q, err
 	}
+	q.Applied, err = r.params.flag("applied")
+	if err != nil {
+		return q, err
+	}
 	if kinds := r.params["kind"]; kinds != "" {
 		q.Kinds = strings.Split(kinds, ",")
 		for _, k := range q.Kinds {
-			if !slices.Contains(change.Kinds(), k) {
+			requested := q.Applied && k == api.KindApplied
+			if !requested && !slices.Contains(change.Kinds(), k) {
 				return q, api.BadField("kind", "%s is not a kind of changes; there are %s", quoted(k), strings.Join(change.Kinds(), ", "))
 			}
 		}

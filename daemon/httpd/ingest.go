@@ -85,6 +85,7 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	st := &stream{s: s, w: w, control: in.control, body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
 	st.d.MayDeleteCollections = copies && s.access.operates(r.Request)
+	st.d.KeepsApplied = copies && s.data.Uses(r.Context(), ident.CapApplied)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
 	return st
 }

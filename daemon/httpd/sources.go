@@ -155,6 +155,7 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	read := d.Line
 	if form != "" {
 		read = d.Change
+		d.KeepsApplied = s.data.Uses(r.Context(), ident.CapApplied)
 	} else {
 		d.Collection = p.Collection
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -253,6 +254,11 @@ func (s *writes) deleteItem(w http.ResponseWriter, r *request) error {
 	return noContent(w, res)
 }
 
+// deletionMargin is how long the deletion of a user waits before and after its write. Stamps decide whether a write with ack=local
+// came before the deletion, and the log times of two members differ by the error of a ping. Half a round trip of that error passes
+// anyway between two requests to these members, and the margin covers the rest.
+const deletionMargin = 5 * time.Millisecond
+
 // deleteUser deletes what one collection, or every collection, stores about a user. The latter is one write with a record for
 // each collection, so it is atomic, and copies of shards, change feeds and older members need nothing new for it.
 func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
@@ -261,6 +267,7 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	collections := []string{collection}
+	everywhere := false
 	if collection == api.AllCollections {
 		all, err := s.data.Collections(r.Context())
 		if err != nil {
@@ -268,16 +275,20 @@ func (s *writes) deleteUser(w http.ResponseWriter, r *request) error {
 		}
 		if !slices.Contains(all, collection) { // a collection may have this name, and 0.1.0 deletes only there
 			collections = all
+			everywhere = s.data.Uses(r.Context(), ident.CapApplied)
 		}
 	}
 	var d record.Decoder
 	for _, c := range collections {
-		d.Out.Add(command.DeleteUser{Collection: c, User: id})
+		d.Out.Add(command.DeleteUser{Collection: c, User: id, Everywhere: everywhere})
 	}
+
+	beat.Sleep(r.Context(), deletionMargin)
 	res, err := s.writeOne(w, r, &d)
 	if err != nil {
 		return err
 	}
+	beat.Sleep(r.Context(), deletionMargin)
 	return noContent(w, res)
 }
 

@@ -163,6 +163,7 @@ func parameters() map[string]object {
 		"after":       anyText("only what came after this id, or after the log line with this number"),
 		"conditional": flag("the request has If-Match or If-None-Match; a member that is too old to evaluate them refuses this parameter"),
 		"dry_run":     flag("say what would be done, and change nothing"),
+		"applied":     flag("also the receipts of idempotency keys, the positions of sources and the deletions of users, with which a copy can catch up"),
 		"follow":      flag("go on with what comes"),
 		"mode":        choice("send changes in batches, or each as soon as it is applied", api.ModeThroughput, api.ModeLowLatency),
 		"kind":        anyText("only changes of these kinds, separated by commas: " + strings.Join(change.Kinds(), ", ")),

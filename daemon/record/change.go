@@ -44,6 +44,9 @@ func (d *Decoder) Change(line []byte) (err error) {
 	if err != nil {
 		return err
 	}
+	if kind == api.KindApplied { // The last one decides, however often they are applied.
+		return d.applied()
+	}
 	of := place{kind: kind}
 	for _, f := range d.found {
 		switch f.name {
@@ -107,6 +110,10 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 	if kind == api.KindSchema && has(fields, "reweigh") {
 		return d.reweigh(fields)
 	}
+	at, err := d.originalTime(kind, fields)
+	if err != nil {
+		return err
+	}
 	if kind != api.KindSignal {
 		fields = slices.DeleteFunc(fields, func(f field) bool { return f.name == "at" })
 	}
@@ -164,7 +171,9 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 		if !has(fields, "collection") {
 			return d.missing("collection")
 		}
-		return d.deletion(kind, fields)
+		return d.deletion(kind, fields, at)
+	case api.KindHardNeg:
+		return d.hardNeg(fields, at)
 	case api.KindDeleteCollection:
 		return d.deleteCollection(fields)
 	case api.KindTotals:
@@ -186,8 +195,18 @@ func (d *Decoder) change(kind string, fields []field, size int, row bool) error 
 	return d.add(kind, fields, size)
 }
 
-// deletion adds the deletion of an item, or of a user.
-func (d *Decoder) deletion(kind string, fields []field) error {
+// originalTime returns the At of the record for a hard negative or the deletion of a user, which orders it with the tombstone of the user.
+func (d *Decoder) originalTime(kind string, fields []field) (int64, error) {
+	timed := d.KeepsApplied && (kind == api.KindHardNeg || kind == api.KindDeleteUser)
+	i := slices.IndexFunc(fields, func(f field) bool { return f.name == "at" })
+	if !timed || i < 0 || fields[i].null() {
+		return 0, nil
+	}
+	return d.time(fields[i])
+}
+
+// deletion adds the deletion of an item, or of a user. at is command.DeleteUser.At.
+func (d *Decoder) deletion(kind string, fields []field, at int64) error {
 	names := []string{"item"}
 	if kind == api.KindDeleteUser {
 		names[0] = "user"
@@ -200,7 +219,7 @@ func (d *Decoder) deletion(kind string, fields []field) error {
 	case err != nil:
 		return err
 	case kind == api.KindDeleteUser:
-		d.Out.Add(command.DeleteUser{Collection: c.collection, User: c.user})
+		d.Out.Add(command.DeleteUser{Collection: c.collection, User: c.user, At: at})
 	default:
 		d.Out.Add(command.Delete{Collection: c.collection, ID: c.item})
 	}

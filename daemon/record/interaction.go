@@ -1,8 +1,6 @@
 package record
 
 import (
-	"encoding/hex"
-
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -56,11 +54,7 @@ func (d *Decoder) hash(f field) ([16]byte, error) {
 	if err != nil {
 		return [16]byte{}, err
 	}
-	b, err := hex.DecodeString(text)
-	if err != nil || len(b) != 16 {
-		return [16]byte{}, api.BadField(f.name, "%q is not 32 hex digits", api.Shortened(text))
-	}
-	return [16]byte(b), nil
+	return parseHash(f.name, text)
 }
 
 // interactAgain handles a change that the snapshot contains. Of a signal, the interaction is repeated: the changes before it that

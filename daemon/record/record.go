@@ -38,6 +38,9 @@ type Decoder struct {
 	CheckSignal func(s *command.Signal, key string) error
 	// MayDeleteCollections lets Change take a line that deletes a collection.
 	MayDeleteCollections bool
+	// KeepsApplied says that the log uses the capability applied. Change then takes the lines of that kind, and keeps the times of
+	// hard negatives and of deletions of users.
+	KeepsApplied bool
 	// Named is the collection that a record has named last, even if the record was then refused.
 	Named string
 
@@ -182,9 +185,9 @@ func (d *Decoder) add(kind string, fields []field, size int) error {
 	case api.KindEmbedding:
 		return d.embedding(fields)
 	case api.KindHardNeg:
-		return d.hardNeg(fields)
+		return d.hardNeg(fields, 0)
 	case api.KindDelete, api.KindDeleteUser:
-		return d.deletion(kind, fields)
+		return d.deletion(kind, fields, 0)
 	}
 	return api.BadField("kind", "%q is not one of signal, item, embedding, hardneg, delete or delete_user", api.Shortened(kind))
 }
@@ -307,8 +310,8 @@ func (d *Decoder) floats(f field) ([]byte, error) {
 	return d.vector, nil
 }
 
-func (d *Decoder) hardNeg(fields []field) error {
-	var h command.HardNeg
+func (d *Decoder) hardNeg(fields []field, at int64) error {
+	h := command.HardNeg{At: at}
 	var op, key string
 	for _, f := range fields {
 		var err error

@@ -1,0 +1,152 @@
+package change
+
+import (
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// appliedChange returns the line of a fact.
+func appliedChange(a command.Carried) api.Change {
+	return api.Change{Kind: api.KindApplied, Collection: a.Collection, Applied: []api.Applied{describeFact(a.Fact)}}
+}
+
+func describeFact(fact command.Fact) (out api.Applied) {
+	switch f := fact.(type) {
+	case command.UsedKey:
+		out.Key = describeKey(f)
+	case command.LoadedSource:
+		out.Source = &api.AppliedSource{Name: f.Name, SourcePosition: api.SourcePosition(f.SourcePosition), Refused: f.Refused}
+	case command.DeletedUser:
+		out.DeletedUser = &api.AppliedDeletion{
+			UserHash:   hex.EncodeToString(f.User[:]),
+			Salt:       optionalHex(f.Salt),
+			At:         time.UnixMilli(f.Stamp.Millis()).UTC(),
+			Everywhere: f.Everywhere,
+		}
+	case command.Origin:
+		out.Origin = string(f)
+	}
+	return out
+}
+
+func describeKey(k command.UsedKey) *api.AppliedKey {
+	out := &api.AppliedKey{
+		Hash:    hex.EncodeToString(k.Hash[:]),
+		Body:    optionalHex(k.Receipt.Body),
+		Expires: time.UnixMilli(int64(k.Period) * entity.KeyPeriod.Milliseconds()).Add(entity.KeyLifetime).UTC(),
+		Created: k.Receipt.Created,
+		Refused: map[string][]int{},
+	}
+	if k.Receipt.FirstUsed != 0 {
+		out.FirstUsed = time.UnixMilli(k.Receipt.FirstUsed).UTC()
+	}
+	for _, r := range k.Receipt.Refused {
+		out.Refused[r.Code] = append(out.Refused[r.Code], r.Record)
+	}
+	return out
+}
+
+func optionalHex(hash [16]byte) string {
+	if hash == [16]byte{} {
+		return ""
+	}
+	return hex.EncodeToString(hash[:])
+}
+
+// usedKey returns a receipt as it travels with the collection c.
+func usedKey(period uint32, hash [16]byte, r entity.Receipt, c *entity.Collection) command.UsedKey {
+	if r.RenamedIn(c.ID) {
+		r.Body = [16]byte{}
+	}
+	return command.UsedKey{Period: period, Hash: hash, Receipt: r}
+}
+
+// facts returns the facts that a receipt, a source or the tombstone of a user has for the given collections. A fact that holds for
+// all collections is returned once, with the first of them.
+func (p Pair) facts(collections []*entity.Collection, salt entity.Salt) (all []command.Carried, err error) {
+	if period, hash, ok := entity.ParseReceiptKey(p.Key); ok {
+		receipt, err := entity.DecodeReceipt(p.Value)
+		for _, c := range collections {
+			implied := receipt.FirstUsed == 0 && len(all) > 0
+			if receipt.Covers(c) && !implied {
+				all = append(all, command.Carried{Collection: c.Name, Fact: usedKey(period, hash, receipt, c)})
+			}
+		}
+		return all, err
+	}
+
+	if user, ok := entity.ParseDeletedUserKey(p.Key); ok {
+		tombstone, err := entity.DecodeDeletedUser(p.Value)
+		return deletionFacts(user, tombstone, collections, salt), err
+	}
+
+	source, err := entity.DecodeSource(p.Value)
+	fact := command.LoadedSource{Name: entity.SourceName(p.Key), SourcePosition: source.SourcePosition, Refused: source.Refused}
+	return []command.Carried{{Collection: collections[0].Name, Fact: fact}}, err
+}
+
+func deletionFacts(user entity.User, tombstone entity.DeletedUser, collections []*entity.Collection, salt entity.Salt) (all []command.Carried) {
+	if !tombstone.Salted {
+		salt = entity.Salt{}
+	}
+	for _, d := range tombstone.Deletions {
+		fact := command.DeletedUser{Salt: salt, User: user, Stamp: d.Stamp, Everywhere: d.Collection == ""}
+		for _, c := range collections {
+			if d.HoldsIn(c) {
+				all = append(all, command.Carried{Collection: c.Name, Fact: fact})
+			}
+			if fact.Everywhere {
+				break
+			}
+		}
+	}
+	return all
+}
+
+// AppendFacts is AppendRows for a receipt, a source or the tombstone of a user. For a source, collections has only that of the source.
+// All rows but the last keep the position at, so a reader that resumes between them gets them again.
+func (p Pair) AppendFacts(rows []*Line, at Position, collections []*entity.Collection, salt entity.Salt) ([]*Line, Position, error) {
+	facts, err := p.facts(collections, salt)
+	after := at
+	after.Row = string(p.Key)
+	for i, fact := range facts {
+		if i == len(facts)-1 {
+			at = after
+		}
+		row := appliedChange(fact)
+		row.AsOf = p.AsOf
+		rows = append(rows, MakeLine(row, at))
+	}
+	return rows, after, err
+}
+
+// AttachReceipts replaces each line of the log that had idempotency keys by one with their receipts. Of consecutive lines of one
+// write and collection, only the first gets the receipt of the write. collections has those of the state, by name.
+func AttachReceipts(lines []*Line, state entity.Getter, collections map[string]*entity.Collection) error {
+	previous := &Line{}
+	for i, line := range lines {
+		change := line.Change
+		c := collections[line.Collection]
+		for _, hash := range line.keys {
+			attached := previous.Collection == line.Collection && slices.Contains(previous.keys, hash)
+			if attached || c == nil {
+				continue
+			}
+			receipt, period, err := entity.FindReceipt(state, hash)
+			if err != nil {
+				return err
+			}
+			if receipt != nil && receipt.Covers(c) {
+				change.Applied = append(change.Applied, describeFact(usedKey(period, hash, *receipt, c)))
+				lines[i] = MakeLine(change, line.Position)
+			}
+		}
+		previous = line
+	}
+	return nil
+}
