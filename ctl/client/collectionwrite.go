@@ -67,7 +67,7 @@ func WithKey(key string) WriteOption {
 	}
 }
 
-// WithoutKey sends a write without an idempotency key, of which a cluster stores a million at most. The write is then retried only
+// WithoutKey sends a write without an idempotency key, which saves the cluster its receipt. The write is then retried only
 // as long as it certainly had no effect; otherwise the error is a *LostError.
 func WithoutKey() WriteOption {
 	return func(r *request) { r.key, r.repeatable = "", false }

@@ -92,6 +92,9 @@ func usualNames(k Kind, role Role) [][]string {
 // Choices are the decisions that the user has made by flags.
 type Choices struct {
 	Collection string
+	// FormerName is the name that earlier imports of signals have used for a collection that was restored under another one. Their
+	// digests cover the name, so the lines keep it, and must be sent through WithoutFormerName.
+	FormerName string
 	// Columns names the columns of some roles. An empty name means that no column has the role.
 	Columns map[Role]string
 	// Signal is the type of all signals. If it is set, no column is taken for the signal or the rating.

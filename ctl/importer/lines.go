@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -113,8 +115,18 @@ type encoder struct {
 
 func newEncoder(m *Mapping, types Types) *encoder {
 	kind := map[Kind]string{Items: api.KindItem, Signals: api.KindSignal, Embeddings: api.KindEmbedding}[m.Kind]
-	buf := appendQuoted([]byte(`{"kind":"`+kind+`","collection":`), m.choices.Collection)
+	buf := lineStart(kind, cmp.Or(m.choices.FormerName, m.choices.Collection))
 	return &encoder{Mapping: m, types: types, buf: buf, start: len(buf)}
+}
+
+func lineStart(kind, collection string) []byte {
+	return appendQuoted([]byte(`{"kind":"`+kind+`","collection":`), collection)
+}
+
+// WithoutFormerName returns lines of signals without the collection, so that they go to the collection of their source. The text
+// that it replaces cannot occur within a string, where quotes are escaped.
+func (c *Choices) WithoutFormerName(lines []byte) []byte {
+	return bytes.ReplaceAll(lines, lineStart(api.KindSignal, c.FormerName), []byte(`{"kind":"signal"`))
 }
 
 // line returns the line of a row, which is valid until the next call. The error is a *table.RowError.

@@ -70,6 +70,10 @@ type Job struct {
 	// Merge says that the lines are items whose attributes are JSON Merge Patches. It needs an empty Source.
 	Merge bool
 
+	// Rewrite returns the lines that are sent in place of those of a part, which it must not change. It needs a Source, whose digest
+	// is that of the original lines. The result has as many lines, and is not longer. nil: the lines are sent as they are.
+	Rewrite func(lines []byte) []byte
+
 	// Patience is how long the load may fail without any progress. 0: DefaultPatience; negative: forever.
 	Patience time.Duration
 

@@ -220,6 +220,9 @@ func (p *part) note(err error) {
 func (s *sender) start(ctx context.Context, p *part) {
 	query := partQuery(s.query(), s.job.Collection, p.from, p.to.Mark)
 	name, body, done := s.stored.Name, p.body(len(p.lines)), make(chan response, 1)
+	if s.job.Rewrite != nil {
+		body = s.job.Rewrite(body)
+	}
 	p.response = done
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)

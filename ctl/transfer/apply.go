@@ -24,7 +24,8 @@ type Observer struct {
 	Reached func(first, cursor string)
 	// Refused gets a sentence about each line that the target has refused.
 	Refused func(string)
-	// Warn is called once if the target cannot store cursors, and whenever it has lost those of other inputs.
+	// Warn is called once if the target cannot store cursors, once if facts cannot be carried, and whenever the target
+	// has lost the cursors of other inputs.
 	Warn func(string)
 }
 
@@ -46,6 +47,13 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		return Result{}, err
 	}
 	a.first = a.at.Mark
+
+	var err error
+	a.facts, err = p.target.takesFacts(ctx, p.in.facts, o.Warn)
+	if err != nil {
+		return Result{}, err
+	}
+
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
 	next, stop := iter.Pull2(p.in.lines(reading, a.at.Mark, p.needsSalt))
@@ -55,7 +63,12 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		if err != nil || barrier == nil {
 			return a.result, err
 		}
-		if err := a.changeCollection(ctx, *barrier); err != nil {
+		if barrier.Kind == kindWhole {
+			err = a.markWhole(ctx)
+		} else {
+			err = a.changeCollection(ctx, *barrier)
+		}
+		if err != nil {
 			return a.result, err
 		}
 		cursor = barrier.Cursor
@@ -69,7 +82,15 @@ func (a *applier) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.forgetCursor(ctx)
+	if err := a.forgetCursor(ctx); err != nil {
+		return err
+	}
+	for _, name := range a.in.Collections() {
+		if err := a.forgetID(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p *Plan) forgetCursor(ctx context.Context) error {
@@ -93,6 +114,8 @@ type applier struct {
 	result Result
 	warned bool
 	owned  map[string]bool // what this run has passed to setOwned
+	facts  bool            // the input has facts, and the target takes them
+	whole  bool            // the input has sent kindWhole
 }
 
 // sendData stores cursor, unless it is empty, and sends lines up to the next one that changes a collection as a whole. It returns
@@ -110,13 +133,13 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 			case err != nil:
 				yield(load.Line{}, err)
 				return
-			case l.Kind == api.KindInteraction && a.options.NoInteractions:
+			case l.Kind == api.KindInteraction && a.options.NoInteractions, l.Kind == api.KindApplied && !a.facts:
 				l.Text = nil
 			}
 			if len(l.Text) > 0 {
 				a.result.Lines++
 			}
-			if l.Kind == api.KindSchema || l.Kind == api.KindDeleteCollection {
+			if l.Kind == api.KindSchema || l.Kind == api.KindDeleteCollection || l.Kind == kindWhole {
 				barrier = &l
 				return
 			}
@@ -193,6 +216,9 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 			return err
 		} else if !owned {
 			return a.ownDataConflict(c.Collection)
+		}
+		if err := a.forgetID(ctx, c.Collection); err != nil {
+			return err
 		}
 	}
 	var err error

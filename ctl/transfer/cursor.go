@@ -3,6 +3,7 @@ package transfer
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/change/position"
@@ -15,8 +16,12 @@ const (
 	stageWaiting  stage = "waiting"  // nothing of it was sent
 	stageRows     stage = "rows"     // its schema was sent, and its rows up to cursor.row
 	stageComplete stage = "complete" // all its rows were sent
-	stageLog      stage = "log"      // all collections are complete
+	stageFacts    stage = "facts"    // all collections are complete, and the facts up to cursor.row were sent
+	stageLog      stage = "log"      // only changes are left
 )
+
+// afterFacts is the row of a cursor in stageLog if the facts were sent.
+const afterFacts = "ff"
 
 // cursor is all that a stream needs to continue after a line. Collections are sent in the order of their names.
 type cursor struct {
@@ -35,7 +40,7 @@ func parseCursor(text string) (cursor, error) {
 	if parts := strings.Split(text, " "); len(parts) == 4 && indexOf(parts[0]) != 0 {
 		name, err := url.PathUnescape(parts[3])
 		c := cursor{log: parts[0], stage: stage(parts[1]), row: parts[2], collection: name}
-		if err == nil && (c.stage == stageWaiting || c.stage == stageRows || c.stage == stageComplete || c.stage == stageLog) {
+		if err == nil && slices.Contains([]stage{stageWaiting, stageRows, stageComplete, stageFacts, stageLog}, c.stage) {
 			return c, nil
 		}
 	}
@@ -44,7 +49,8 @@ func parseCursor(text string) (cursor, error) {
 
 // begun reports whether the target has a collection, so that it needs its changes. The snapshot of any other will contain them.
 func (c cursor) begun(collection string) bool {
-	return c.stage == stageLog || collection < c.collection || collection == c.collection && c.stage != stageWaiting
+	all := c.stage == stageFacts || c.stage == stageLog
+	return all || collection < c.collection || collection == c.collection && c.stage != stageWaiting
 }
 
 // filling reports whether the rows of a collection are being sent.

@@ -73,11 +73,8 @@ type Destination struct {
 
 // Destination reads the state of a collection, which need not exist. Errors: those of package client.
 func (c *Cluster) Destination(ctx context.Context, name string) (*Destination, error) {
-	d := &Destination{Name: name, cluster: c}
-	err := c.retry(ctx, func() (err error) {
-		d.settings, err = d.readSettings(ctx)
-		return err
-	})
+	settings, err := c.settings(ctx, name)
+	d := &Destination{Name: name, cluster: c, settings: settings}
 	if err != nil || d.settings == nil {
 		return d, err
 	}
@@ -99,14 +96,6 @@ func (c *Cluster) Destination(ctx context.Context, name string) (*Destination, e
 		return err
 	})
 	return d, err
-}
-
-func (d *Destination) readSettings(ctx context.Context) (*api.CollectionAnswer, error) {
-	settings, _, err := d.cluster.Client.CurrentCollection(ctx, d.Name)
-	if client.IsNotFound(err) || client.HasCode(err, api.CodeUnknownCollection) {
-		return nil, nil
-	}
-	return &settings, err
 }
 
 func (d *Destination) readSource(ctx context.Context, name string) (api.Source, error) {
@@ -157,7 +146,7 @@ func (d *Destination) MayWrite(ctx context.Context) error {
 
 // updateClaim replaces the claim atomically.
 func (d *Destination) updateClaim(ctx context.Context, update func(stored claim) claim) error {
-	job := load.Job{Collection: d.Name, Source: claimSource, Patience: d.cluster.Patience}
+	job := d.cluster.note(d.Name, claimSource)
 	return load.UpdateNote(ctx, d.cluster.Client, job, func(mark string) string {
 		d.claim = update(parseClaim(mark))
 		return d.claim.mark()
@@ -169,7 +158,7 @@ func (d *Destination) updateClaim(ctx context.Context, update func(stored claim)
 func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted func(*api.CollectionAnswer) (bool, error)) error {
 	collection := client.NewCollection[struct{}](d.cluster.Client, d.Name)
 	return d.cluster.retry(ctx, func() error {
-		settings, err := d.readSettings(ctx)
+		settings, err := readSettings(ctx, d.cluster.Client, d.Name)
 		if err != nil {
 			return err
 		}

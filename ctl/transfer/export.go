@@ -33,6 +33,7 @@ type header struct {
 	Kind    string    `json:"kind"`
 	Version int       `json:"version"`
 	At      time.Time `json:"at"`
+	Applied bool      `json:"applied,omitempty"` // the source could send facts
 }
 
 type end struct {
@@ -43,8 +44,12 @@ type end struct {
 // Export writes the data to w, and returns the number of lines between the header and the end line. It calls progress with that
 // number after each line. Each write to w consists of whole lines.
 func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64)) (lines uint64, err error) {
+	s.facts, err = s.sendsFacts(ctx)
+	if err != nil {
+		return 0, err
+	}
 	out := bufio.NewWriterSize(cancelableWriter{ctx, w}, 64<<10)
-	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond)}); err != nil {
+	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts}); err != nil {
 		return 0, err
 	}
 	for l, err := range s.lines(ctx, "", true) {
@@ -89,6 +94,8 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 			return Input{}, 0, err
 		}
 		lines++
+		in.facts = l.header.Applied
+		in.taken = l.header.At
 		_, _ = sum.Write(l.text) // a hash does not fail
 		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
 			in.sharded[l.Collection] = l.Schema.Sharded
@@ -123,23 +130,35 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 			if n <= done && err == nil {
 				continue
 			}
-			if !yield(Line{Kind: l.Kind, Collection: l.Collection, Text: l.text, Cursor: strconv.FormatUint(n, 10)}, err) {
+			if !yield(Line{Kind: l.Kind, Collection: l.Collection, Text: l.dated(), Cursor: strconv.FormatUint(n, 10)}, err) || err != nil {
 				return
 			}
 		}
+		yield(Line{Kind: kindWhole}, nil)
 	}
 }
 
 // exportLine has the fields of any line of an export that are not left to the target.
 type exportLine struct {
-	Kind       string      `json:"kind"`
-	Version    int         `json:"version"`
-	Lines      uint64      `json:"lines"`
-	Collection string      `json:"collection"`
-	Salt       string      `json:"salt"`
-	Schema     *api.Schema `json:"schema"`
+	Kind       string          `json:"kind"`
+	Version    int             `json:"version"`
+	Lines      uint64          `json:"lines"`
+	Collection string          `json:"collection"`
+	Salt       string          `json:"salt"`
+	Schema     *api.Schema     `json:"schema"`
+	At         json.RawMessage `json:"at"`
 
-	text []byte
+	text   []byte
+	header *header // of the export
+}
+
+// dated returns the text of the line. A hidden item without a time gets that of the export, so that it does not bring back a user
+// who was deleted since.
+func (l exportLine) dated() []byte {
+	if l.Kind != api.KindHardNeg || l.At != nil || l.header.At.IsZero() {
+		return l.text
+	}
+	return fmt.Appendf(nil, `{"at":%q,%s`, l.header.At.Format(time.RFC3339Nano), l.text[1:])
 }
 
 // exportLines returns the lines between the header and the end line. An error is the last element.
@@ -160,12 +179,13 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 	lines := bufio.NewScanner(text)
 	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 	var n uint64
+	var first header
 	ended := false
 	for lines.Scan() {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		l := exportLine{text: bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))}
+		l := exportLine{header: &first, text: bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))}
 		if len(l.text) == 0 {
 			continue
 		}
@@ -177,6 +197,7 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 		case n == 1 && l.Version > exportVersion:
 			return malformed("the export has version %d, and this tidalctl reads up to %d; upgrade tidalctl", l.Version, exportVersion)
 		case n == 1:
+			_ = json.Unmarshal(l.text, &first) // Its other fields are optional.
 		case ended:
 			return malformed("line %d follows the end line; import one export at a time", n)
 		case err != nil:

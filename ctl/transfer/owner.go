@@ -27,10 +27,6 @@ func (p *Plan) ownDataConflict(collection string) error {
 		"source; to lose that data, delete the collection in the target and repeat the command; to keep it, %s", collection, keep)}
 }
 
-func (a *applier) ownerJob(collection string) load.Job {
-	return load.Job{Collection: collection, Source: ownerSource, Patience: a.target.Patience}
-}
-
 // setOwned records whether all data of a collection is from the input.
 func (a *applier) setOwned(ctx context.Context, collection string, owned bool) error {
 	a.owned[collection] = owned
@@ -38,12 +34,12 @@ func (a *applier) setOwned(ctx context.Context, collection string, owned bool) e
 	if owned {
 		name = a.in.name
 	}
-	return load.SetNote(ctx, a.target.Client, a.ownerJob(collection), name)
+	return load.SetNote(ctx, a.target.Client, a.target.note(collection, ownerSource), name)
 }
 
 // owns reports whether a collection is missing, is empty, or was filled by the input alone.
 func (a *applier) owns(ctx context.Context, collection string) (bool, error) {
-	name, err := load.Note(ctx, a.target.Client, a.ownerJob(collection))
+	name, err := load.Note(ctx, a.target.Client, a.target.note(collection, ownerSource))
 	switch {
 	case client.HasCode(err, api.CodeUnknownCollection), name == a.in.name:
 		return true, nil
@@ -66,5 +62,11 @@ func (a *applier) claim(ctx context.Context, collection string) error {
 	if err != nil {
 		return err
 	}
-	return a.setOwned(ctx, collection, owned)
+	if err := a.setOwned(ctx, collection, owned); err != nil {
+		return err
+	}
+	if err := a.rememberID(ctx, collection); err != nil {
+		return err
+	}
+	return a.target.setFilling(ctx, collection, filling{Input: a.in.name, Whole: a.whole})
 }

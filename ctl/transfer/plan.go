@@ -102,6 +102,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	p.Resumes = p.stored.Lines > 0 && !o.Again && len(p.Filled) > 0
 	switch {
 	case p.Resumes:
+		return p, p.checkIDs(ctx)
 	case otherSharding != "":
 		kinds := map[bool]string{true: "sharded", false: "replicated"}
 		return nil, &ConflictError{ConflictSharding, fmt.Sprintf("the collection %q is %s, but %s in the target, which cannot change; delete it there first",

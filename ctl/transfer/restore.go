@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
@@ -27,20 +28,28 @@ type Restore struct {
 	Schema api.Schema
 	// Rows counts its items, totals, embeddings, hidden items and interactions; Items only the first.
 	Rows, Items uint64
+	// Lines counts the rows and the facts.
+	Lines uint64
 	// Resumes reports that an earlier run has begun this restore.
 	Resumes bool
 
-	source         *Cluster
+	source         *Source
 	log            string // a position in the log of the source
 	from           Origin
 	to             *Destination
 	noInteractions bool
+	facts          bool // the source sends facts, and the destination takes them
 }
 
 // NewRestore counts the rows of a collection in source, and checks that the collection name of target can take them. It changes
 // nothing. Errors: *UnknownCollectionError, *ConflictError, those of package client.
 func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Cluster, name string, noInteractions bool) (*Restore, error) {
-	_, all, err := (&Source{Cluster: source}).open(ctx)
+	backup := &Source{Cluster: source}
+	_, all, err := backup.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	backup.facts, err = source.sendsFacts(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -48,10 +57,13 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 	if !ok {
 		return nil, &UnknownCollectionError{Name: from.Collection, Known: slices.Sorted(maps.Keys(all.schemas))}
 	}
-	r := &Restore{Schema: schema, source: source, log: all.begin, from: from, noInteractions: noInteractions}
+	r := &Restore{Schema: schema, source: backup, log: all.begin, from: from, noInteractions: noInteractions}
 	salt := ""
 	err = r.visit(ctx, "", func(row api.Change) error {
-		r.Rows++
+		r.Lines++
+		if row.Kind != api.KindApplied {
+			r.Rows++
+		}
 		switch row.Kind {
 		case api.KindItem:
 			r.Items++
@@ -97,15 +109,40 @@ func (r *Restore) check(ctx context.Context, salt string) error {
 
 // visit passes the rows after the row mark of the snapshot to fn; with an empty mark, all rows.
 func (r *Restore) visit(ctx context.Context, mark string, fn func(api.Change) error) error {
-	only, after := selecting(r.from.Collection), api.AfterSnapshot
-	only.Set("include", api.IncludeAll)
+	only := r.source.query(r.from.Collection)
+	after := api.AfterSnapshot
 	if mark != "" {
 		after = position.WithRow(r.log, mark)
 	}
 	return r.source.snapshot(ctx, only, func() string { return after }, func() uint64 { return 0 }, func(row api.Change) error {
 		after = row.ID
-		if row.Collection != r.from.Collection || row.Kind == api.KindSchema || row.Kind == api.KindInteraction && r.noInteractions {
+		unwanted := row.Kind == api.KindSchema || row.Kind == api.KindInteraction && r.noInteractions
+		if row.Collection != r.from.Collection || unwanted || !travels(row) {
 			return nil
+		}
+		return fn(row)
+	})
+}
+
+// missing passes the rows and the facts that the destination lacks to fn.
+func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error {
+	renamed := r.to.Name != r.from.Collection
+	if renamed && r.facts && r.to.rows.Mark == "" {
+		// If the collection had been renamed before, its own note follows, and replaces this one.
+		formerName := &api.AppliedSource{Name: formerNameSource, SourcePosition: api.SourcePosition{Lines: 1, Mark: r.from.Collection}}
+		for _, fact := range []api.Applied{{Origin: r.from.Collection}, {Source: formerName}} {
+			if err := fn(factLine(r.to.Name, fact)); err != nil {
+				return err
+			}
+		}
+	}
+
+	return r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
+		if row.Kind == api.KindApplied && !r.facts {
+			return nil
+		}
+		for _, fact := range row.Applied {
+			confine(fact, renamed)
 		}
 		return fn(row)
 	})
@@ -118,7 +155,7 @@ func (r *Restore) lines(ctx context.Context) iter.Seq2[load.Line, error] {
 		out := json.NewEncoder(&text)
 		out.SetEscapeHTML(false) // Escapes would count towards the size of an item.
 		wanted := true           // The error does not show it: the end of ctx replaces errAbandoned.
-		err := r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
+		err := r.missing(ctx, func(row api.Change) error {
 			mark := position.RowOf(row.ID)
 			row.ID, row.AsOf, row.Collection = r.log, 0, r.to.Name // Without as_of, the target applies every line.
 			text.Reset()
@@ -137,18 +174,27 @@ func (r *Restore) lines(ctx context.Context) iter.Seq2[load.Line, error] {
 	}
 }
 
+// CarriedFacts reports whether Run has also restored idempotency keys and positions of imports, and has left out deleted users.
+func (r *Restore) CarriedFacts() bool { return r.facts }
+
 // ErrDestinationDeleted reports that the collection was deleted while a restore filled it.
 var ErrDestinationDeleted = errors.New("the collection was deleted during the restore")
 
 // Run writes the rows that the destination lacks, and then its settings. Observer.Progress and Result.Lines include the rows of
-// earlier runs, and do not exceed Rows. Errors: *ConflictError, ErrDestinationDeleted, those of load.Run.
+// earlier runs, and do not exceed Lines. Errors: *ConflictError, ErrDestinationDeleted, those of load.Run.
 func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	if err := r.begin(ctx); err != nil {
 		return Result{}, err
 	}
+	var err error
+	r.facts, err = r.to.cluster.takesFacts(ctx, r.source.facts, o.Warn)
+	if err != nil {
+		return Result{}, err
+	}
+
 	stored := r.to.rows
 	// After a resume, the interactions of one user may come again, which changes nothing but the count.
-	total := func(done load.Result) uint64 { return min(stored.Lines+done.Lines, r.Rows) }
+	total := func(done load.Result) uint64 { return min(stored.Lines+done.Lines, r.Lines) }
 	o.Progress(total(load.Result{}))
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
@@ -223,6 +269,11 @@ func (r *Restore) finish(ctx context.Context) error {
 	})
 	if err != nil {
 		return fmt.Errorf("set the settings: %w", err)
+	}
+	if !r.facts {
+		if err := d.cluster.markUnknown(ctx, d.Name, time.Now()); err != nil {
+			return err
+		}
 	}
 	return d.updateClaim(ctx, func(stored claim) claim {
 		stored.Done = stored.Done || stored.same(r.from)

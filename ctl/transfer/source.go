@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 )
 
 // Line is one step of a transfer.
@@ -20,11 +21,16 @@ type Line struct {
 	Cursor string
 }
 
+// kindWhole is the Kind of a Line without text, which follows the last row and the last fact of an input in every run.
+const kindWhole = "whole"
+
 // Input is data that a Plan can apply.
 type Input struct {
 	name    string          // under which the target stores its cursor
 	sharded map[string]bool // has every collection
 	salt    string          // of its interactions; empty: it has none
+	facts   bool            // it has lines of api.KindApplied, as far as there are facts
+	taken   time.Time       // when an export began; zero for a cluster
 	// deletes has the collections that a file deletes, and whether they are gone at its end. It is nil for a cluster.
 	deletes map[string]bool
 	// lines returns the lines after a cursor. needsSalt says that the target has no salt yet.
@@ -43,6 +49,8 @@ type Source struct {
 	Follow bool
 	// CaughtUp is called with Follow once all that was acknowledged at the beginning was read. It may be nil.
 	CaughtUp func()
+
+	facts bool // the result of sendsFacts
 }
 
 // UnknownCollectionError reports a selected collection that the source does not have.
@@ -61,8 +69,12 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	if err != nil {
 		return Input{}, err
 	}
+	s.facts, err = s.sendsFacts(ctx)
+	if err != nil {
+		return Input{}, err
+	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
-	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, lines: s.lines}
+	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: s.facts, lines: s.lines}
 	for name, schema := range all.schemas {
 		if s.selects(name) {
 			in.sharded[name] = schema.Sharded

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -57,15 +58,27 @@ func (s *stream) run(ctx context.Context, after string) error {
 	if err := s.catchUp(ctx, all.end); err != nil {
 		return err
 	}
+	if s.facts && s.at.stage == stageLog && s.at.row != afterFacts { // The copy began before an upgrade.
+		s.at.stage = stageFacts
+	}
 	for s.at.stage != stageLog {
-		if s.at.stage == stageComplete {
+		switch s.at.stage {
+		case stageComplete:
 			s.at = next(s.at, s.schemas)
-		} else if err := s.sendCollection(ctx); err != nil {
+		case stageFacts:
+			err = s.sendFacts(ctx)
+		default:
+			err = s.sendCollection(ctx)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if err := s.sendCursor(); err != nil || !s.Follow {
-		return err
+	if !s.yield(Line{Kind: kindWhole, Cursor: s.at.String()}) {
+		return errAbandoned
+	}
+	if !s.Follow {
+		return nil
 	}
 	if s.CaughtUp != nil {
 		s.CaughtUp()
@@ -75,23 +88,30 @@ func (s *stream) run(ctx context.Context, after string) error {
 
 // next returns the cursor before the collection that follows a complete one.
 func next(at cursor, schemas map[string]api.Schema) cursor {
-	to := cursor{log: at.log, stage: stageLog}
+	to := cursor{log: at.log, stage: stageFacts}
 	for name := range schemas {
-		if name > at.collection && (to.stage == stageLog || name < to.collection) {
+		if name > at.collection && (to.stage == stageFacts || name < to.collection) {
 			to.stage, to.collection = stageWaiting, name
 		}
 	}
 	return to
 }
 
-// sendCollection sends the rest of the snapshot of the collection at the cursor.
-func (s *stream) sendCollection(ctx context.Context) error {
-	name := s.at.collection
-	only := selecting(name)
-	only.Set("include", api.IncludeAll)
+// query returns the parameters that ask for all that an exact copy of some collections needs; none: of all.
+func (s *Source) query(collections ...string) url.Values {
+	query := selecting(collections...)
+	query.Set("include", api.IncludeAll)
+	if s.facts {
+		query.Set("applied", "true")
+	}
+	return query
+}
+
+// rowsAtCursor passes the rest of a snapshot to visit, and sends the changes up to the index of each row before it.
+func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(api.Change) error) error {
 	least := func() uint64 { return indexOf(s.at.log) }
 	after := func() string {
-		if s.at.stage == stageWaiting {
+		if s.at.row == "" {
 			return api.AfterSnapshot
 		}
 		// The log from where the snapshot began is not needed any more, and may be gone.
@@ -101,6 +121,38 @@ func (s *stream) sendCollection(ctx context.Context) error {
 		if err := s.catchUp(ctx, row.AsOf); err != nil {
 			return err
 		}
+		return visit(row)
+	})
+}
+
+// sendFacts sends the rest of the facts. They have one snapshot for all collections, because receipts are not stored by collection.
+func (s *stream) sendFacts(ctx context.Context) error {
+	if s.facts {
+		only := s.query(s.Collections...)
+		only.Set("kind", api.KindApplied)
+		only.Del("include")
+		err := s.rowsAtCursor(ctx, only, func(row api.Change) error {
+			if row.Kind != api.KindApplied || !s.selects(row.Collection) {
+				return nil
+			}
+			s.at.row = position.RowOf(row.ID)
+			return s.send(row)
+		})
+		if err != nil {
+			return err
+		}
+		s.at.row = afterFacts
+	}
+	s.at.stage = stageLog
+	return nil
+}
+
+// sendCollection sends the rest of the snapshot of the collection at the cursor.
+func (s *stream) sendCollection(ctx context.Context) error {
+	name := s.at.collection
+	only := s.query(name)
+	only.Set("kind", strings.Join([]string{api.KindSchema, api.KindItem, api.KindTotals, api.KindEmbedding, api.KindHardNeg}, ","))
+	return s.rowsAtCursor(ctx, only, func(row api.Change) error {
 		switch filling := s.at.filling(name); {
 		case s.at.stage == stageComplete: // it was deleted, and the log has all of a new one with its name
 			return errEnough
@@ -159,12 +211,6 @@ func (s *stream) catchUp(ctx context.Context, index uint64) error {
 	return nil
 }
 
-func (s *stream) logQuery() url.Values {
-	query := selecting(s.Collections...)
-	query.Set("include", api.IncludeAll)
-	return query
-}
-
 // readPage reads the next changes, once those of the page before are sent. Unlike a stream, a page ends at the end of the log at
 // once.
 func (s *stream) readPage(ctx context.Context) error {
@@ -172,7 +218,7 @@ func (s *stream) readPage(ctx context.Context) error {
 		s.at.log = s.page.Position
 	}
 	return s.retry(ctx, func() error {
-		query := s.logQuery()
+		query := s.query(s.Collections...)
 		query.Set("after", s.at.log)
 		query.Set("limit", strconv.Itoa(s.pageLimit))
 		page, _, err := s.Client.Changes(ctx, api.DefaultFeed, query)
@@ -197,7 +243,7 @@ func (s *stream) readPage(ctx context.Context) error {
 
 // followLog sends changes until it fails.
 func (s *stream) followLog(ctx context.Context) error {
-	return s.follow(ctx, s.logQuery(), func() string { return s.at.log }, func(b client.Batch) error {
+	return s.follow(ctx, s.query(s.Collections...), func() string { return s.at.log }, func(b client.Batch) error {
 		for _, c := range b.Changes {
 			if err := s.change(ctx, c); err != nil {
 				return err
@@ -219,6 +265,15 @@ func (s *stream) change(ctx context.Context, c api.Change) error {
 		if err := s.sendSalt(ctx, c); err != nil {
 			return err
 		}
+	}
+	if needed && c.Kind != api.KindApplied {
+		// A line for the target has one record. The receipts go first, because a run that resumes may repeat them, but not a signal.
+		for _, receipt := range c.Applied {
+			if err := s.send(factLine(name, receipt)); err != nil {
+				return err
+			}
+		}
+		c.Applied = nil
 	}
 	s.at.log = c.ID
 	switch {
@@ -273,6 +328,9 @@ func userHash(salt, user string) (string, error) {
 
 // send yields c with the present cursor.
 func (s *stream) send(c api.Change) error {
+	if !travels(c) {
+		return nil
+	}
 	if c.Kind == api.KindSchema && s.at.filling(c.Collection) {
 		c.Schema = new(relaxed(*c.Schema))
 	}

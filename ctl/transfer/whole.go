@@ -1,9 +1,14 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/load"
 )
 
 // ConflictDeleted is the code of a ConflictError for a collection that an earlier run had loaded, and that was deleted since.
@@ -32,4 +37,75 @@ func (p *Plan) CheckWhole(ctx context.Context) error {
 	}
 	return &ConflictError{ConflictDeleted, fmt.Sprintf("%s was deleted in the target after an earlier run had loaded it; to load all again, pass --again --merge",
 		quoted(missing))}
+}
+
+// idNote is the note beside the cursor with the id of a collection that the input has written to.
+func (p *Plan) idNote(collection string) load.Job {
+	sum := sha256.Sum256([]byte(collection))
+	return p.target.note(cursorCollection, fmt.Sprintf("%s-%x", p.in.name, sum[:8]))
+}
+
+// rememberID stores the present id of a collection.
+func (p *Plan) rememberID(ctx context.Context, collection string) error {
+	settings, err := p.target.settings(ctx, collection)
+	if settings == nil || err != nil {
+		return err
+	}
+	return load.SetNote(ctx, p.target.Client, p.idNote(collection), fmt.Sprint(settings.ID))
+}
+
+func (p *Plan) forgetID(ctx context.Context, collection string) error {
+	return load.SetNote(ctx, p.target.Client, p.idNote(collection), "")
+}
+
+// checkIDs returns a *ConflictError if a collection was created again or restored since an earlier run wrote to it. The cursor says
+// nothing about the new one.
+func (p *Plan) checkIDs(ctx context.Context) error {
+	for _, name := range p.in.Collections() {
+		id, err := load.Note(ctx, p.target.Client, p.idNote(name))
+		if err != nil {
+			return err
+		}
+		settings, err := p.target.settings(ctx, name)
+		if err != nil {
+			return err
+		}
+		if id != "" && settings != nil && id != fmt.Sprint(settings.ID) {
+			return &ConflictError{ConflictDeleted, fmt.Sprintf("%q was created again or restored in the target after an earlier run had written to it; "+
+				"to load all again, pass --again --merge", name)}
+		}
+	}
+	return nil
+}
+
+// markWhole records in the collections of the input that all their rows and facts have arrived.
+func (a *applier) markWhole(ctx context.Context) error {
+	a.whole = true
+	least, err := a.target.committed(ctx)
+	if err != nil {
+		return err
+	}
+	there, err := a.target.list(ctx, least)
+	if err != nil {
+		return err
+	}
+
+	for name := range there.schemas {
+		f, err := a.target.filling(ctx, name)
+		if err != nil {
+			return err
+		}
+		if f.Input != a.in.name {
+			continue
+		}
+		if !a.facts {
+			if err := a.target.markUnknown(ctx, name, cmp.Or(a.in.taken, time.Now())); err != nil {
+				return err
+			}
+		}
+		if err := a.target.setFilling(ctx, name, filling{Input: a.in.name, Whole: true}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

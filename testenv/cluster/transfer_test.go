@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -167,6 +168,9 @@ func (p *twoClusters) exits(want int, line, text string) {
 	}
 }
 
+// cursorPath matches the source that takes the lines of a transfer, and not its notes.
+var cursorPath = regexp.MustCompile(`^/sources/(copy|export)-[0-9a-f]+$`)
+
 // killAt is a network on which a run of tidalctl dies after some parts were stored, before it learns of the last one.
 type killAt struct {
 	http.Transport
@@ -176,7 +180,7 @@ type killAt struct {
 
 func (k *killAt) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := k.Transport.RoundTrip(r)
-	isPart := r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, "/sources/") && r.URL.Path != "/sources/filled-by"
+	isPart := r.Method == http.MethodPost && cursorPath.MatchString(r.URL.Path)
 	if err != nil || !isPart || k.parts.Add(-1) != 0 {
 		return resp, err
 	}

@@ -33,11 +33,12 @@ type collectionRestore struct {
 	noPersonalFeeds bool
 
 	// prepare sets the other fields.
-	cluster *transfer.Cluster
-	to      *transfer.Destination
-	from    transfer.Origin
-	data    local.Backup
-	meter   *kit.Meter
+	cluster   *transfer.Cluster
+	clusterID string
+	to        *transfer.Destination
+	from      transfer.Origin
+	data      local.Backup
+	meter     *kit.Meter
 }
 
 // addTo gives the command the flags for one collection, with which it runs r instead of printing steps.
@@ -109,9 +110,11 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	if err != nil {
 		return err
 	}
-	if _, _, err := c.Members(ctx); err != nil { // A wrong endpoint is reported at once; later failures are retried.
+	members, _, err := c.Members(ctx)
+	if err != nil { // A wrong endpoint is reported at once; later failures are retried.
 		return err
 	}
+	r.clusterID = members.ClusterID
 	r.cluster = &transfer.Cluster{Client: c, Patience: r.f.Timeout(0), Lost: func(err error) {
 		r.meter.Note("the cluster did not serve a request, trying again: " + err.Error())
 	}}
@@ -282,7 +285,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	if err := r.prepare(ctx, argument); err != nil {
 		return r.unchanged(err)
 	}
-	summary := ctl.Lines(fmt.Sprintf("%q is restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), erasedUsersNote)
+	summary := ctl.Lines(fmt.Sprintf("%q is restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), r.deletedUsersNote(true))
 	if err := r.f.Confirm(ctx, r.Yes, "Restore?", summary); err != nil {
 		return r.unchanged(err)
 	}
@@ -295,7 +298,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 		r.f.Note("continuing where an earlier run has stopped")
 	}
 	shown, begun := 0, false
-	work := kit.Work{Unit: "rows", Total: job.Rows}
+	work := kit.Work{Unit: "rows", Total: job.Lines}
 	result, err := job.Run(ctx, transfer.Observer{
 		Progress: func(rows uint64) {
 			if !begun { // The first call has the rows of earlier runs.

@@ -3,14 +3,23 @@ package backup
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-const erasedUsersNote = "users who were deleted after the target come back with the collection, and must be deleted again"
+// deletedUsersNote says what becomes of the users who were deleted after the target. recorded is false if the cluster is known to
+// keep no tombstones.
+func (r *collectionRestore) deletedUsersNote(recorded bool) string {
+	if !recorded || r.from.Cluster != r.clusterID {
+		return "users who were deleted after the target may come back with the collection, and must be deleted again"
+	}
+	return "deleted users stay deleted, except those who were deleted before an upgrade from 0.3.0 or earlier was final"
+}
 
 // restoredCollection is what backup restore --collection prints.
 type restoredCollection struct {
@@ -29,7 +38,11 @@ type restoredCollection struct {
 // report describes a restore that has ended, with all in which the collection may differ from the backup.
 func (r *collectionRestore) report(ctx context.Context, job *transfer.Restore, result transfer.Result) restoredCollection {
 	out := restoredCollection{Collection: r.collection, As: r.name(), Target: r.from.Target, Backup: r.data.Plan.Backup.ID, Sharded: job.Schema.Sharded,
-		Items: job.Items, Rows: job.Rows, Refused: result.Refused, Resumed: job.Resumes, Warnings: []string{erasedUsersNote}}
+		Items: job.Items, Rows: job.Rows, Refused: result.Refused, Resumed: job.Resumes, Warnings: []string{r.deletedUsersNote(job.CarriedFacts())}}
+	if expired := time.Now().Add(-entity.KeyPeriod); r.data.Plan.Backup.TakenAt.Before(expired) {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("idempotency keys from before %s may have expired; "+
+			"to catch up, send only the events that came after the target", expired.UTC().Format(time.RFC3339)))
+	}
 	switch signals, err := job.LaterSignals(ctx); {
 	case err != nil:
 		out.Warnings = append(out.Warnings, "it is unknown whether clients wrote to the collection during the restore: "+err.Error())

@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/importer"
 	tabular "github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -150,7 +151,7 @@ func (r *importRun) understand(ctx context.Context) error {
 		return err
 	}
 	if r.survey != nil && !r.plan.Create && !r.again {
-		if err := r.findEarlier(ctx); err != nil {
+		if err := r.findPosition(ctx); err != nil {
 			return err
 		}
 	}
@@ -179,6 +180,9 @@ func (r *importRun) open(ctx context.Context) error {
 	have, err := r.settings(ctx)
 	if err == nil && have != nil {
 		r.choices.Earlier, err = importer.StoredGuesses(ctx, r.client, r.choices.Collection, r.kind)
+	}
+	if err == nil && have != nil && r.kind == importer.Signals {
+		r.choices.FormerName, err = r.cluster().FormerName(ctx, r.choices.Collection)
 	}
 	if err != nil {
 		return err
@@ -238,6 +242,19 @@ func (r *importRun) checkOverlap(ctx context.Context) error {
 			words.Count(t.Count), words.Count(r.survey.Events), at(periods[0].From), at(until), t.Line, t.Value))
 	}
 	return err
+}
+
+func (r *importRun) cluster() *transfer.Cluster { return &transfer.Cluster{Client: r.client} }
+
+// findPosition is findEarlier, and refuses a file of which a restore or a copy may have brought events without their position.
+func (r *importRun) findPosition(ctx context.Context) error {
+	if err := r.cluster().CheckSettled(ctx, r.choices.Collection); err != nil {
+		return transferError(err)
+	}
+	if err := r.findEarlier(ctx); err != nil || r.earlier.Lines > 0 || r.source != "" {
+		return err
+	}
+	return transferError(r.cluster().CheckKnown(ctx, r.choices.Collection, r.survey.Oldest))
 }
 
 // findEarlier compares a file of signals with earlier imports. With --source, the user has said which one it continues.
@@ -359,6 +376,9 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		return err
 	}
 	r.file = file
+	if r.choices.FormerName != "" {
+		job.Rewrite = r.choices.WithoutFormerName
+	}
 	var repeated uint64
 	if r.survey != nil {
 		job.Source, job.Aliases, r.meter.total = cmp.Or(r.source, r.earlier.Name, load.ByContent), r.survey.Aliases, r.survey.Events

@@ -1,0 +1,194 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// eventSender sends a growing sequence of events in three ways, each for an item of its own: as a file, with a key for each
+// record, and with a key for each request. Event n is of the user "visitor-n".
+type eventSender struct {
+	*twoClusters
+	began time.Time
+}
+
+func startEventSender(t *testing.T) eventSender {
+	s := eventSender{startTwoClusters(t, 1), time.Now().Add(-time.Hour)}
+	for _, name := range []string{"parts", "whole"} {
+		s.addItems(s.old, name)
+		s.must(s.old, "POST", "/hardnegs", fmt.Sprintf(`{"collection":%q,"user":"visitor-1","item":"file","op":"hide"}`, name))
+		s.send("old", name, 10)
+	}
+	return s
+}
+
+func (s eventSender) addItems(c *Cluster, collection string) {
+	for _, id := range []string{"file", "record", "request"} {
+		s.must(c, "POST", "/items", fmt.Sprintf(`{"collection":%q,"id":%q}`, collection, id))
+	}
+}
+
+func (s eventSender) cluster(side string) *Cluster {
+	return map[string]*Cluster{"old": s.old, "new": s.new}[side]
+}
+
+// importLine writes the first count events to a file, and returns the command line that imports it.
+func (s eventSender) importLine(side, collection string, count int) string {
+	rows := "user,item,timestamp\n"
+	for n := range count {
+		rows += fmt.Sprintf("visitor-%d,file,%d\n", n, s.began.Unix()+int64(n))
+	}
+	if err := os.WriteFile(filepath.Join(s.dir, "events.csv"), []byte(rows), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	return fmt.Sprintf("-c %s import signals DIR/events.csv --collection %s --signal view --yes", side, collection)
+}
+
+// send sends the first count events, and checks that the collection has each of them once.
+func (s eventSender) send(side, collection string, count int) {
+	s.t.Helper()
+	s.exits(0, s.importLine(side, collection, count), "")
+
+	c, err := client.New(client.Options{Endpoints: []string{s.cluster(side).Members[0].HTTP}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	target := client.NewCollection[struct{}](c, collection)
+	stream, _, _ := strings.Cut(collection, "-") // The events keep their ids under another name.
+	for n := range count {
+		signal := client.Signal{Item: "request", Type: "view", User: fmt.Sprint("visitor-", n), Time: s.began}
+		_, requestErr := target.AddSignals(s.t.Context(), []client.Signal{signal}, client.WithKey(fmt.Sprint(stream, "-request-", n)))
+		signal.Item = "record"
+		signal.Key = fmt.Sprint(stream, "-record-", n)
+		_, recordErr := target.AddSignals(s.t.Context(), []client.Signal{signal})
+		if err := errors.Join(requestErr, recordErr); err != nil {
+			s.t.Fatalf("event %d in %s: %v", n, collection, err)
+		}
+	}
+	if err := s.counted(side, collection, count); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s eventSender) counted(side, collection string, want int) error {
+	c := s.cluster(side)
+	for _, id := range []string{"file", "record", "request"} {
+		var item api.ItemAnswer
+		_, err := c.Do(http.MethodGet, c.Members[0], "/items/"+id+"?consistency=linearizable&collection="+collection, nil, &item)
+		if got := item.Signals["view"].Count; err != nil || got != uint64(want) {
+			return fmt.Errorf("%s in %s of %s has %d views, want %d: %v", id, collection, side, got, want, err)
+		}
+	}
+	return nil
+}
+
+// lacks checks that a collection has nothing of these visitors, and all of visitor 0.
+func (s eventSender) lacks(side, collection string, visitors ...int) {
+	s.t.Helper()
+	c := s.cluster(side)
+	for _, n := range append(visitors, 0) {
+		var history api.UserHistory
+		_, err := c.Do(http.MethodGet, c.Members[0], fmt.Sprintf("/users/visitor-%d?consistency=linearizable&collection=%s", n, collection), nil, &history)
+		want := 0
+		if n == 0 {
+			want = 3
+		}
+		if err != nil || history.Interests != want || len(history.Hidden) > 0 {
+			s.t.Errorf("visitor %d in %s of %s: %+v, want %d interests and no hidden item: %v", n, collection, side, history, want, err)
+		}
+	}
+}
+
+func TestCatchUp_AfterARestore(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := startEventSender(t)
+	r := collectionRestorer{s.twoClusters, t.TempDir()}
+	s.exits(0, "-c old backup save DIR/store", "")
+	for _, name := range []string{"parts", "whole"} {
+		s.send("old", name, 15)
+		s.must(s.old, "DELETE", "/users/visitor-1?collection="+name, "null")
+
+		r.restores(0, fmt.Sprintf("DIR/store --collection %s --as %[1]s-before --yes", name), "stay deleted")
+		s.send("old", name+"-before", 15)
+		s.lacks("old", name+"-before", 1)
+
+		s.must(s.old, "DELETE", "/collections/"+name, "null")
+		s.must(s.old, "DELETE", "/users/visitor-2?collection=*", "null")
+		r.restores(0, "DIR/store --yes --collection "+name)
+		s.send("old", name, 15)
+		s.lacks("old", name, 1, 2)
+
+		s.must(s.old, "DELETE", "/collections/"+name, "null")
+		s.must(s.old, "PUT", "/collections/"+name, "{}")
+		s.addItems(s.old, name)
+		s.send("old", name, 20)
+		s.lacks("old", name, 1, 2)
+	}
+}
+
+func TestCatchUp_AfterACopy(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := startEventSender(t)
+	const copying = "-c old copy --to new"
+	s.must(s.old, "DELETE", "/users/visitor-1?collection=*", "null")
+	s.interrupt(copying+" --collection whole", 1, func() bool { return true })
+	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 10), "was interrupted")
+	s.exits(0, copying+" --collection whole", "")
+	s.exits(0, copying+" --collection parts", "")
+
+	for _, name := range []string{"parts", "whole"} {
+		s.send("old", name, 15) // These events reach the copy through the log.
+		s.must(s.old, "DELETE", "/users/visitor-17?collection="+name, "null")
+		s.exits(0, copying+" --collection "+name, "continuing")
+		s.must(s.new, "DELETE", "/users/visitor-3?collection="+name, "null")
+		s.send("new", name, 20)
+		s.lacks("new", name, 1, 3, 17)
+	}
+
+	s.must(s.new, "DELETE", "/collections/whole", "null")
+	s.must(s.new, "PUT", "/collections/whole", "{}")
+	s.addItems(s.new, "whole")
+	s.exits(ctl.ExitRefused, copying+" --collection whole", "created again or restored")
+}
+
+func TestCatchUp_AfterAnExport(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := startEventSender(t)
+	s.exits(0, "-c old export DIR/all.ndjson", "")
+	s.exits(0, "-c new import export DIR/all.ndjson", "")
+	s.send("new", "parts", 12)
+
+	// An export of an earlier release has no facts, and no times of hidden items.
+	text, err := os.ReadFile(filepath.Join(s.dir, "all.ndjson"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text = bytes.Replace(text, []byte(`,"applied":true`), nil, 1)
+	text = regexp.MustCompile(`"at":"[^"]*",("kind":"hardneg")`).ReplaceAll(text, []byte("$1"))
+	if err := os.WriteFile(filepath.Join(s.dir, "earlier.ndjson"), text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.must(s.new, "DELETE", "/users/visitor-1?collection=whole", "null")
+	s.must(s.new, "DELETE", "/collections/whole", "null")
+	s.must(s.new, "DELETE", "/collections/parts", "null")
+	s.exits(0, "-c new import export DIR/earlier.ndjson", "not carried over")
+	s.lacks("new", "whole", 1)
+	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 12), "without the positions of its imports")
+	s.exits(0, s.importLine("new", "whole", 12)+" --source other-events", "")
+}
