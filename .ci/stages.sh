@@ -55,9 +55,9 @@ stage_format() {
 stage_test() {
   debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd qemu-user # the last one for "platforms"
   go mod download
+  go test ./... -json | CI_RECORD=/dev/null results # The next run has the tests that this one skips.
+  # Go's cache has the results of the packages that the tag does not change.
   go test -tags full -vet=off ./... -json | results
-  # The plain run has a part of the same cases. It could only fail alone if a test relied on the rest.
-  if deep; then go test ./...; fi
 }
 
 stage_generated() {
