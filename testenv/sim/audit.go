@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -30,7 +31,7 @@ func (c *cluster) audit() {
 			if taken == (ident.EntryID{}) {
 				taken = t.id
 			}
-			if taken != at.id {
+			if taken != at.id && !slices.Contains(at.caughtUp, taken) {
 				c.violated("write %d was acknowledged at %s, as taken at %s, and is at %s", o.n, t.id, taken, at.id)
 			}
 		}

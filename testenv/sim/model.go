@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -21,6 +22,7 @@ type model struct {
 	items       map[name][]version // rising by index
 	hidden      map[hide][]hidden  // likewise
 	keys        map[[16]byte]keyed
+	features    ident.Capabilities
 }
 
 type name struct{ collection, item string }
@@ -36,6 +38,7 @@ type collection struct {
 	dimension int
 	types     []string
 	inUse     bool
+	catchesUp bool // it takes the repetition of a write that came before it existed
 }
 
 // version is an item from one index on, until the next version of it.
@@ -60,6 +63,7 @@ type keyed struct {
 	first   ident.EntryID
 	created bool
 	refused []refusal
+	existed []string // the collections after the write
 }
 
 type refusal struct {
@@ -69,11 +73,12 @@ type refusal struct {
 
 // written is what a write came to.
 type written struct {
-	number  uint64 // of the write; 0: it is a part of a stream
-	created bool
-	refused []refusal
-	first   ident.EntryID // where it was taken before
-	lines   []lineName    // of streams, that were taken now
+	number   uint64 // of the write; 0: it is a part of a stream
+	created  bool
+	refused  []refusal
+	first    ident.EntryID // where it was taken before
+	lines    []lineName    // of streams, that were taken now
+	caughtUp bool          // it was taken before, and now by collections that did not exist then
 }
 
 // is reports whether an outcome is what the model says.
@@ -106,16 +111,39 @@ func newModel() *model {
 func (m *model) write(id ident.EntryID, records command.Records) written {
 	key, ok := records.WriteKey()
 	before, known := m.keys[key.Hash]
+	var w written
 	if ok && known {
-		w := written{first: before.first, created: before.created, refused: before.refused}
-		for records.Next() {
-			w.number = max(w.number, numberOf(records.Record()))
-		}
-		return w
+		w = m.repeat(id.Index, before, records)
+	} else {
+		w = m.records(id, records)
 	}
-	w := m.records(id, records)
-	if ok {
-		m.keys[key.Hash] = keyed{id, w.created, w.refused}
+	if ok && (!known || w.caughtUp) {
+		m.keys[key.Hash] = keyed{id, w.created, w.refused, slices.Sorted(maps.Keys(m.collections))}
+	}
+	return w
+}
+
+// repeat applies only those records of a repeated write whose collections were created since.
+func (m *model) repeat(index uint64, before keyed, records command.Records) written {
+	w := written{first: before.first, created: before.created}
+	for n := 0; records.Next(); n++ {
+		name, _ := records.Subject()
+		r := records.Record()
+		w.number = max(w.number, numberOf(r))
+
+		var code string
+		if c := m.collections[name]; c != nil && c.catchesUp && !slices.Contains(before.existed, name) {
+			var created bool
+			created, code = m.record(index, r)
+			w.created = w.created || created
+			w.first = ident.EntryID{}
+			w.caughtUp = true
+		} else if i := slices.IndexFunc(before.refused, func(r refusal) bool { return r.record == n }); i >= 0 {
+			code = before.refused[i].code
+		}
+		if code != "" {
+			w.refused = append(w.refused, refusal{n, code})
+		}
 	}
 	return w
 }
@@ -214,7 +242,7 @@ func (m *model) declare(index uint64, c *collection, d command.Collection) (crea
 		want = append(want, strings.Clone(t.Name))
 	}
 	if created = c == nil; created {
-		c = &collection{from: index}
+		c = &collection{from: index, catchesUp: m.features.Has(ident.CapApplied)}
 		m.collections[strings.Clone(d.Name)] = c
 	}
 	lacks := slices.ContainsFunc(c.types, func(t string) bool { return !slices.Contains(want, t) })

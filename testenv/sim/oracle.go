@@ -75,7 +75,10 @@ type choice struct {
 }
 
 // placed says where a write was taken.
-type placed struct{ id ident.EntryID }
+type placed struct {
+	id       ident.EntryID
+	caughtUp []ident.EntryID // where collections that did not exist at id took their records
+}
 
 func newOracle(c *cluster) oracle {
 	return oracle{
@@ -256,6 +259,7 @@ func (o *oracle) choose(e *pb.Entry) {
 		o.c.violated("entry %s: %w", id, err)
 	}
 	entry, err := command.Decode(e.GetData())
+	o.model.features |= entry.Features
 	if err != nil || entry.Kind != command.KindWrites {
 		return
 	}
@@ -311,10 +315,15 @@ func (o *oracle) write(id ident.EntryID, records command.Records, outcome comman
 	case w.first != (ident.EntryID{}):
 		o.c.sometimes("write with a key taken once")
 		return
+	case w.caughtUp:
+		at := o.ops[n]
+		at.caughtUp = append(at.caughtUp, id)
+		o.ops[n] = at
+		return
 	case again:
 		o.c.violated("write %d is taken at %s and at %s", n, o.ops[n].id, id)
 	}
-	o.ops[n] = placed{id}
+	o.ops[n] = placed{id: id}
 	if op.known() == failed {
 		o.c.violated("write %d is applied at %s, but its client got the response that nothing happened", n, id)
 	}
