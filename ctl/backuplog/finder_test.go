@@ -67,7 +67,7 @@ func TestFinder(t *testing.T) {
 	var singles [][]byte
 	for i := range 300 {
 		at := time.Duration(i) * 10 * time.Second
-		singles = append(singles, payload(at, signal), payload(at, command.Delete{Collection: "c"}, command.DeleteUser{Collection: "d"}))
+		singles = append(singles, payload(at, signal), payload(at, command.Delete{Collection: "c"}, command.DeleteUser{Collection: "d", Everywhere: i%2 == 0}))
 	}
 	for name, c := range map[string]struct {
 		log  [][]byte
@@ -107,7 +107,7 @@ func TestFinder(t *testing.T) {
 }
 
 func TestFinder_ConsidersEveryKind(t *testing.T) {
-	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindPlacement), command.ScopeRecord: uint8(command.RecordExactTotals)}
+	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindPlacement), command.ScopeRecord: uint8(command.RecordTimedDeleteUser)}
 	for _, k := range command.Kinds() {
 		if k.Number > considered[k.Scope] {
 			t.Errorf("the %s %s is new: add it to the finder if it deletes data or changes settings, and then to this test", k.Scope, k.Name)

@@ -39,7 +39,7 @@ func TestReadExport_EveryFormIsTheSameInput(t *testing.T) {
 			}
 			rest = append(rest, l.Kind+" "+l.Cursor)
 		}
-		if want := []string{"item 2", "totals 3"}; !slices.Equal(rest, want) {
+		if want := []string{"item 2", "totals 3", kindWhole + " "}; !slices.Equal(rest, want) {
 			t.Errorf("after the first line: %q, want %q", rest, want)
 		}
 		names = append(names, in.name)

@@ -25,9 +25,7 @@ type keyUse struct {
 // keyedWrite applies a write to the collections that do not have it yet. If all have it, it returns the earlier outcome.
 func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
 	use := keyUse{Key: key}
-	for each := records; each.Next(); {
-		use.name(w.collectionOf(each))
-	}
+	w.nameAll(&use, records)
 
 	switch err := w.recall(&use); {
 	case err != nil:
@@ -45,6 +43,9 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 	w.replaying = nil
 	if err != nil {
 		return command.Outcome{}, err
+	}
+	if out.Created { // The write may have created one of its collections.
+		w.nameAll(&use, records)
 	}
 	w.remember(&use, out.Created, out.Refused)
 	return out, nil
@@ -108,6 +109,13 @@ func (w *writer) repeat(records *command.Records, earlier *entity.Receipt, n int
 func (t *txn) collectionOf(records command.Records) *entity.Collection {
 	name, _ := records.Subject()
 	return t.m.collections[name]
+}
+
+// nameAll adds the collections of the remaining records to use.
+func (t *txn) nameAll(use *keyUse, records command.Records) {
+	for records.Next() {
+		use.name(t.collectionOf(records))
+	}
 }
 
 // name adds c, which may be nil, to the collections of the request.

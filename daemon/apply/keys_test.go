@@ -201,3 +201,16 @@ func TestKeys_AreComparedByCollection(t *testing.T) {
 		})
 	}
 }
+
+func TestKeys_CoverACollectionThatTheirWriteCreates(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+	w := keyedViews("a", "books")
+	w.Records = slices.Insert(w.Records, 0, declaration("books"))
+	g.send(stamp, w)
+	g.send(stamp, w)
+	if got := g.viewsOf("books", "a"); got != 1 {
+		t.Errorf("the repeated write counts %d times", got)
+	}
+}

@@ -555,6 +555,14 @@ func fixtures() map[string][]fixture {
 		"payloads-exact-totals.txt": {
 			{"exact totals", writes(one(command.Totals{Item: "alien", Types: []command.SignalTotal{{Type: "view", Count: 300, Milli: 1 << 40, At: 1_760_000_000_000, Mantissa: 1<<63 | 5}}}))},
 		},
+		"payloads-applied.txt": {
+			{"used key", writes(one(command.Carried{Fact: command.UsedKey{Period: 40_740, Hash: key.Hash, Receipt: entity.Receipt{Body: key.Body, FirstUsed: signal.At}}}))},
+			{"loaded source", writes(one(command.Carried{Fact: command.LoadedSource{Name: "s", SourcePosition: entity.SourcePosition{Lines: 300, Mark: "m"}, Refused: 2}}))},
+			{"deleted user", writes(one(command.Carried{Fact: command.DeletedUser{Salt: entity.Salt{1}, User: entity.User{3}, Stamp: stamp, Everywhere: true}}))},
+			{"origin", writes(one(command.Carried{Collection: "films", Fact: command.Origin("movies")}))},
+			{"timed hardneg", writes(one(command.HardNeg{Item: "alien", User: "ripley", Hide: true, At: signal.At}))},
+			{"timed delete user", writes(one(command.DeleteUser{User: "ripley", At: signal.At, Everywhere: true}))},
+		},
 		"payloads-copies.txt": {
 			{"interaction", writes(one(command.Interaction{Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, At: 1_760_000_000_000}))},
 		},

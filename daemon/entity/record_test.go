@@ -422,7 +422,19 @@ func fixtures() map[string][]fixture {
 		Cluster: "pg-17", At: 1_760_000_000_000, Expect: 180_000, Health: HealthDegraded, Kind: "failover", Text: "standby missing",
 		Labels: `{"region":"eu"}`, State: `{"up":1}`,
 	}}
+	restored := searched
+	restored.Created = 300
+	restored.Origin = "books"
+	scoped := receipt
+	scoped.FirstUsed = 1_760_000_000_000
+	scoped.Scopes = []Scope{{Collection: 1}, {Collection: 2, Renamed: true}}
 	return map[string][]fixture{
+		"records-applied.txt": {
+			{"restored collection", restored.Encode()},
+			{"scoped receipt", scoped.Append(nil)},
+			{"key deleted user", DeletedUserKey(hashed)},
+			{"deleted user", DeletedUser{Salted: true, Deletions: []Deletion{{Stamp: 7}, {Collection: "films", Stamp: hide.Stamp}}}.Encode()},
+		},
 		"records-v1.txt": {
 			{"item", item.Append(nil)},
 			{"row", row.Append(nil)},
@@ -568,11 +580,6 @@ func FuzzDecode(f *testing.F) {
 			f.Add(x.bytes)
 		}
 	}
-	restored := DefaultCollection()
-	restored.Origin = "books"
-	f.Add(restored.Encode())
-	f.Add((&Receipt{FirstUsed: 5, Scopes: []Scope{{Collection: 2, Renamed: true}}}).Append(nil))
-	f.Add(DeletedUser{Salted: true, Deletions: []Deletion{{Collection: "films", Stamp: 7}}}.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if u, err := DecodeDeletedUser(b); err == nil {
 			if got := u.Encode(); !bytes.Equal(got, b) {
