@@ -107,7 +107,7 @@ func TestFinder(t *testing.T) {
 }
 
 func TestFinder_ConsidersEveryKind(t *testing.T) {
-	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindPlacement), command.ScopeRecord: uint8(command.RecordTimedDeleteUser)}
+	considered := map[string]uint8{command.ScopeEntry: uint8(command.KindSalvage), command.ScopeRecord: uint8(command.RecordTimedDeleteUser)}
 	for _, k := range command.Kinds() {
 		if k.Number > considered[k.Scope] {
 			t.Errorf("the %s %s is new: add it to the finder if it deletes data or changes settings, and then to this test", k.Scope, k.Name)

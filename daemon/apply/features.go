@@ -37,6 +37,9 @@ func (t *txn) feature(c ident.Capabilities) error {
 			return err
 		}
 	}
+	if c.Has(ident.CapApplied) && !before.Has(ident.CapApplied) { // Any earlier entry may have had a change.
+		t.m.lastChange = entity.Place{Index: t.pos.Applied.Index + 1}
+	}
 	t.upgradeAnalysis()
 	return nil
 }

@@ -75,6 +75,7 @@ type Machine struct {
 	pos         state.Position
 	collections Schemas
 	roster      uint64 // version; 0 if the group has none
+	history     ident.History
 	features    ident.Capabilities
 	placement   shard.Placement
 	receipts    entity.Receipts
@@ -96,6 +97,8 @@ type Machine struct {
 
 	// voidsAfter is the index after which the state has the void records of every entry.
 	voidsAfter uint64
+	// lastChange is a place after which no change feed has a change; zero: none is known.
+	lastChange entity.Place
 
 	// LogFirst returns the first index of the log, below which no void records are needed. nil: none is dropped.
 	LogFirst func() uint64
@@ -150,6 +153,7 @@ func New(store *state.Store) (*Machine, error) {
 		return nil, err
 	}
 	m.roster = roster.Version
+	m.history = roster.History
 	if m.features, err = Features(view); err != nil {
 		return nil, err
 	}
@@ -328,6 +332,8 @@ type txn struct {
 	void    entity.Void
 	// voidUsers has the signals of the current entry that count without their users, see entity.VoidUser.
 	voidUsers entity.Void
+	// paused reports that no write was made in the quietMillis before the current entry.
+	paused bool
 
 	key, value []byte // scratch
 }
@@ -383,6 +389,7 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 	}
 	switch entry.Kind {
 	case command.KindWrites:
+		t.paused = entry.Stamp.Millis()-t.pos.Stamp.Millis() >= quietMillis
 		t.pos.Stamp = max(t.pos.Stamp, entry.Stamp)
 		return t.writes(entry, ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()})
 	case command.KindRoster:
@@ -399,6 +406,8 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 		return nil, t.feature(entry.Features)
 	case command.KindPlacement:
 		return nil, t.place(run, entry.Placement, ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()})
+	case command.KindSalvage:
+		return nil, t.salvage(entry.Salvaged, e.GetIndex())
 	case command.KindCheck:
 		t.check = &Check{ID: ident.EntryID{Term: e.GetTerm(), Index: e.GetIndex()}, Trusted: entry.Trusted, Conf: t.pos.Conf}
 		run.Checks = append(run.Checks, t.check)
@@ -460,6 +469,7 @@ func (t *txn) setRoster(run *Run, r membership.Roster, record []byte) {
 	t.roster = record
 	t.m.roster = r.Version
 	t.setOwners(r)
+	t.enterHistory(r.History)
 	run.Roster = &r
 }
 

@@ -130,11 +130,16 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 		return err
 	}
 	return c.commit(at, func(t *txn) error {
+		if err := t.dropOrphans(schemas); err != nil {
+			return err
+		}
 		t.follow(schemas)
 		for i := range effects {
 			x := &effects[i]
 			if x.record.Kind() == command.RecordDeleteCollection {
-				t.followDeletion(schemas, x)
+				if err := t.followDeletion(schemas, x); err != nil {
+					return err
+				}
 				continue
 			}
 			w := writer{txn: t, id: x.id, stamp: x.stamp, seq: x.seq}
@@ -272,12 +277,15 @@ func (t *txn) adopt(now *entity.Collection) {
 }
 
 // followDeletion applies the effect that deletes a collection, and takes over the schema of the next one with its name.
-func (t *txn) followDeletion(schemas Schemas, x *Effect) {
+func (t *txn) followDeletion(schemas Schemas, x *Effect) error {
 	name, _ := x.record.Subject()
 	at := x.place()
-	t.bury(schemas.at(name, at), at)
+	if err := t.buryOnce(schemas.at(name, at), at); err != nil {
+		return err
+	}
 	at.Record++
 	t.adopt(schemas.nextSharded(name, at))
+	return nil
 }
 
 // CopySum returns the digest of what is in a copy with the digest d. Copies of a shard at the same index have the same; what

@@ -44,6 +44,7 @@ func (w *writer) part(records command.Records) (command.Outcome, error) {
 	}
 
 	w.seq++
+	w.noteChange()
 	w.count(1, w.m.features.Has(ident.CapApplied)) // A copy follows the position.
 	out, err := w.write(records)
 	if err != nil {

@@ -9,7 +9,11 @@ import (
 // has applied entries since.
 func (m *Machine) loadVoids(view *state.View) error {
 	span, err := VoidSpan(view)
+	if err != nil {
+		return err
+	}
 	m.voidsAfter = span.After
+	m.lastChange, err = QuietSince(view, span.Upto)
 	return err
 }
 
@@ -50,9 +54,13 @@ func (t *txn) putVoid(index uint64) {
 func (t *txn) putVoidSpan() {
 	if t.m.LogFirst != nil {
 		if before := min(t.m.LogFirst(), t.pos.Applied.Index) - 1; before > t.m.voidsAfter {
+			t.batch.DeleteRange(entity.QuietKey(0), entity.QuietKey(before+1))
 			t.batch.DeleteRange(entity.VoidBounds(0, before+1))
 			t.m.voidsAfter = before
 		}
 	}
 	t.batch.Set(entity.VoidSpanKey(), entity.VoidSpan{After: t.m.voidsAfter, Upto: t.pos.Applied.Index}.Encode())
+	if t.m.lastChange.Index > t.m.pos.Applied.Index {
+		t.batch.Set(entity.QuietKey(nextChange), t.m.lastChange.Encode())
+	}
 }

@@ -106,7 +106,11 @@ func (w *writer) record(records *command.Records) (done, error) {
 	if records.Kind() == command.RecordOutbox { // its operations are counted one by one
 		return w.outbox(records.Outbox())
 	}
+	internal := isInternal(*records)
 	d, err := w.change(records)
+	if d.refused == nil && !d.void && !internal {
+		w.noteChange()
+	}
 	w.count(1, d.refused == nil && !d.void)
 	return d, err
 }

@@ -25,6 +25,7 @@ type Entry struct {
 	Trusted ident.MemberID
 	// Placement, of KindPlacement, is for shard.Decode.
 	Placement []byte
+	Salvaged  Salvaged // of KindSalvage
 }
 
 // Writes iterates over the writes of an entry. It is a value: a copy iterates independently.
@@ -67,7 +68,9 @@ func Decode(payload []byte) (Entry, error) {
 		e.Trusted = ident.MemberID(d.U64())
 	case e.Kind == KindPlacement && version == placementVersion:
 		e.Placement = d.Rest()
-	case e.Kind == KindWrites, e.Kind == KindRoster, e.Kind == KindFeature, e.Kind == KindCheck, e.Kind == KindPlacement:
+	case e.Kind == KindSalvage && version == salvageVersion:
+		e.Salvaged = Salvaged{Name: d.Text(), Record: d.Rest()}
+	case e.Kind == KindWrites, e.Kind == KindRoster, e.Kind == KindFeature, e.Kind == KindCheck, e.Kind == KindPlacement, e.Kind == KindSalvage:
 		d.Fail(&UnknownKindError{What: e.Kind.String() + " version", Number: uint64(version)})
 	case e.Kind == KindEmpty, e.Kind == KindGenesis:
 		d.Failf("it never travels")

@@ -19,6 +19,7 @@ const (
 	KindCheck   Kind = 5 // members compare the digests of their states here
 
 	KindPlacement Kind = 6 // which members hold copies of which shards
+	KindSalvage   Kind = 7 // a schema that a recovery has found in a copy of a shard
 )
 
 // RecordKind is the kind of a record in a write: its first byte, below 128.
@@ -82,6 +83,7 @@ func Kinds() []KindSpec {
 		{ScopeEntry, uint8(KindFeature), "feature", ident.CapBase},
 		{ScopeEntry, uint8(KindCheck), "check", ident.CapBase},
 		{ScopeEntry, uint8(KindPlacement), "placement", ident.CapShards},
+		{ScopeEntry, uint8(KindSalvage), "salvage", ident.CapApplied},
 		{ScopeRecord, uint8(RecordSignal), "signal", ident.CapBase},
 		{ScopeRecord, uint8(RecordItem), "item", ident.CapBase},
 		{ScopeRecord, uint8(RecordEmbedding), "embedding", ident.CapBase},

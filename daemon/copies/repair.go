@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"syscall"
 
+	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -83,6 +86,22 @@ func (r repairs) Newest() (index uint64, err error) {
 		}
 	}
 	return index, nil
+}
+
+// Salvage returns apply.Salvage of the sound copy that is furthest beyond the entry at index last, or nil if none is beyond it.
+// REQUIRES: Newest has succeeded, and the replica is closed.
+func (r repairs) Salvage(last uint64) (payloads [][]byte, err error) {
+	r.m.turn.Lock()
+	defer r.m.turn.Unlock()
+	ahead := slices.DeleteFunc(r.m.all(), func(h *held) bool { return !h.alive() || h.applied() <= last })
+	if len(ahead) == 0 {
+		return nil, nil
+	}
+
+	newest := slices.MaxFunc(ahead, func(a, b *held) int { return cmp.Compare(a.applied(), b.applied()) })
+	view := newest.store.NewView()
+	defer closing.Into(&err, view)
+	return apply.Salvage(view, last, ident.MakeStamp(r.m.opts.Now().UnixMilli()))
 }
 
 // Skip lets copies continue after the entry to, although they lack entries before it: a recovery has found that the log is

@@ -95,3 +95,21 @@ func DecodeVoidSpan(b []byte) (VoidSpan, error) {
 	s := VoidSpan{d.U64(), d.U64()}
 	return s, finish(&d, "void span")
 }
+
+// QuietKey returns the key that has the Place of the last change before the log entry at index. These keys follow those of all
+// void records, and are no part of the digest either.
+func QuietKey(index uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{tableVoid, 0xff}, index)
+}
+
+// Encode returns the record of p: index u64, record u64, little-endian.
+func (p Place) Encode() []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, p.Index), p.Record)
+}
+
+// DecodePlace reads what Encode wrote. Other bytes give a *FormatError.
+func DecodePlace(b []byte) (Place, error) {
+	d := fields.MakeReader(b)
+	p := Place{d.U64(), d.U64()}
+	return p, finish(&d, "place")
+}

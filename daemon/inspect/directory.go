@@ -47,6 +47,8 @@ type Directory struct {
 	Conf   *pb.ConfState
 	// Placement of the shards, at Applied.
 	Placement shard.Placement
+	// Features are those that the log uses, at Applied.
+	Features ident.Capabilities
 }
 
 // Finding is one thing that is wrong. Codes are those of tidalctl explain.
@@ -127,6 +129,9 @@ func (d *Directory) readState(fs vfs.FS, dir string) error {
 		d.Applied, d.Digest, d.Conf = pos.Applied, pos.Digest, pos.Conf
 		if d.Roster, err = apply.Roster(v); err == nil {
 			d.Placement, err = apply.Placement(v)
+		}
+		if err == nil {
+			d.Features, err = apply.Features(v)
 		}
 		return err
 	})

@@ -114,6 +114,8 @@ type Extent struct {
 	Conf   *pb.ConfState
 	// Placement of the shards, at Applied.
 	Placement shard.Placement
+	// Features are those that the log uses, at Applied.
+	Features ident.Capabilities
 	// Quarantine of the replica; nil: it is sound.
 	Quarantine *lifecycle.Quarantine
 }
@@ -170,7 +172,7 @@ func (r *Recoverer) quarantinedExtent(q *lifecycle.QuarantinedError) (Extent, er
 	}
 	s := Extent{
 		Identity: r.opts.Dir.Member(), Term: max(d.Term, d.Vote.Term, d.Applied.Term), Last: d.Last, Applied: d.Applied.Index, Commit: max(d.Commit, d.Applied.Index),
-		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Quarantine: &q.Quarantine,
+		Digest: d.Digest, Roster: d.Roster, Conf: d.Conf, Placement: d.Placement, Features: d.Features, Quarantine: &q.Quarantine,
 	}
 	if !d.Log || d.Last.Index < d.Applied.Index {
 		s.Last, s.Commit = d.Applied, d.Applied.Index
@@ -198,6 +200,9 @@ func (r *Recoverer) extent(o lifecycle.Opening) (Extent, error) {
 	roster, err := apply.Roster(view)
 	if err == nil {
 		s.Placement, err = apply.Placement(view)
+	}
+	if err == nil {
+		s.Features, err = apply.Features(view)
 	}
 	if err != nil {
 		return s, err
@@ -353,6 +358,7 @@ func (r *Recoverer) checkLost(ctx context.Context, p Plan, roster membership.Ros
 //
 //  1. votes: a term above every one that a kept member knows, for this member
 //  2. the frame, synced: the one commit point
+//  3. empty entries up to the newest copy of a shard, which can be ahead of the log if it was fetched
 func (r *Recoverer) force(p Plan, was lifecycle.Opening, log *wal.Log) (Result, error) {
 	now, err := r.extent(was)
 	if err == nil {
@@ -361,6 +367,10 @@ func (r *Recoverer) force(p Plan, was lifecycle.Opening, log *wal.Log) (Result, 
 	if err != nil {
 		return Result{}, err
 	}
+	newest, err := r.opts.Copies.Newest()
+	if err != nil {
+		return Result{}, fmt.Errorf("open the copies of shards: %w", err)
+	}
 	frame, err := r.vote(p, now)
 	if err != nil {
 		return Result{}, err
@@ -368,7 +378,8 @@ func (r *Recoverer) force(p Plan, was lifecycle.Opening, log *wal.Log) (Result, 
 	if err := log.Append([]wal.Frame{frame}, true); err != nil {
 		return Result{}, err
 	}
-	return Result{History: p.History, Last: now.Last, Index: frame.HardState.GetCommit()}, nil
+	err = pad(log, frame.HardState, newest)
+	return Result{History: p.History, Last: now.Last, Index: log.LastIndex()}, err
 }
 
 // release is force for a quarantined replica, which gets a new log. It returns nil if p was carried out and
@@ -409,6 +420,17 @@ func (r *Recoverer) vote(p Plan, now Extent) (wal.Frame, error) {
 			return wal.Frame{}, fmt.Errorf("encode change %d: %w", i, err)
 		}
 		frame.Entries = append(frame.Entries, &pb.Entry{Type: pb.EntryConfChangeV2.Enum(), Term: new(term), Index: new(last + 1 + uint64(i)), Data: data})
+	}
+	if now.Features.Has(ident.CapApplied) {
+		salvaged, err := r.opts.Copies.Salvage(last)
+		if err != nil {
+			return wal.Frame{}, fmt.Errorf("read the collections in the copies of shards: %w", err)
+		}
+		for _, data := range salvaged {
+			index := frame.HardState.GetCommit() + 1
+			frame.Entries = append(frame.Entries, &pb.Entry{Type: pb.EntryNormal.Enum(), Term: new(term), Index: new(index), Data: data})
+			frame.HardState.Commit = new(index)
+		}
 	}
 	return frame, r.opts.Dir.SetVote(0, datadir.Vote{Term: term, Vote: uint64(p.Survivor)})
 }

@@ -72,8 +72,20 @@ func writeScript(t *testing.T) []Step {
 	s.activate("applied", ident.CapApplied)
 	s.everything()
 	s.facts()
+	s.salvage()
 
 	return s.steps
+}
+
+// salvage offers the default collection a newer schema, under an unknown id and under its first one.
+func (s *script) salvage() {
+	found := entity.DefaultCollection()
+	found.Version = 1 << 40
+	found.Types = append(found.Types, entity.SignalType{Name: "salvaged", Milli: 1000})
+	for _, id := range []entity.CollectionID{entity.MaxCollectionID, found.ID} {
+		found.ID = id
+		s.add(fmt.Sprint("a salvaged schema with the id ", id), command.EncodeSalvage(command.Salvaged{Name: found.Name, Record: found.Encode()}))
+	}
 }
 
 // facts deletes a user before earlier writes arrive, and restores what a collection has applied.

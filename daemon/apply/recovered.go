@@ -1,0 +1,111 @@
+package apply
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// After a recovery, copies of shards may reflect entries that the replicated state never gets. This file makes both agree again.
+
+const (
+	// skippedIDs is how many ids of collections a recovery leaves out, because lost entries may have used them.
+	skippedIDs = 1 << 20
+	// skipName is the name in the tombstone of the last id that was left out. No collection can have it.
+	skipName = ""
+)
+
+// enterHistory leaves out ids of collections if h is a new history.
+func (t *txn) enterHistory(h ident.History) {
+	recovered := h != t.m.history
+	t.m.history = h
+	if !recovered || t.m.placement.Version == 0 || !t.m.features.Has(ident.CapApplied) {
+		return
+	}
+
+	if next, ok := t.m.nextID(); ok {
+		t.m.lastDeleted = next + min(skippedIDs, (entity.MaxCollectionID-next)/2)
+		skip := entity.Collection{Name: skipName}
+		t.put(entity.TombstoneKey(t.m.lastDeleted), skip.Tombstone(entity.Place{Index: t.pos.Applied.Index + 1}), state.Sum{})
+	}
+}
+
+// Salvage returns the payloads of entries that repeat the deletions and schema changes which a copy of a shard has applied after
+// the entry at index last. They need ident.CapApplied.
+func Salvage(copied *state.View, last uint64, now ident.Stamp) (payloads [][]byte, err error) {
+	schemas, err := LoadShardSchemas(copied)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(schemas)) {
+		c := schemas[name]
+		switch {
+		case c.Deleted.Index > last, c.Former != nil && c.Former.Deleted.Index > last:
+			var b command.Builder
+			b.Add(command.DeleteCollection{Name: name})
+			payloads = append(payloads, command.EncodeFeature(ident.CapManage), command.EncodeWrites(now, [][]byte{b.Bytes()}))
+		case c.Deleted.Index == 0:
+			payloads = append(payloads, command.EncodeSalvage(command.Salvaged{Name: name, Record: c.Encode()}))
+		}
+	}
+	return payloads, nil
+}
+
+// salvage gives a collection the schema that a copy has, because the copy's rows depend on the numbers of its signal types, on its
+// decay and on its dimension. A declaration could not reproduce the first two.
+func (t *txn) salvage(s command.Salvaged, index uint64) error {
+	found, err := entity.DecodeCollection(s.Name, s.Record)
+	c := t.m.collections[s.Name]
+	if err != nil || c == nil || c.ID != found.ID {
+		return err
+	}
+
+	if found.Version > c.Version {
+		c.Schema = found.Schema
+		c.Decay = found.Decay
+		c.Version = index
+	}
+	c.Dimension = max(c.Dimension, found.Dimension)
+	c.InUse = true // Lost entries may have had its first signals.
+	t.changed(c)
+	return nil
+}
+
+// dropOrphans deletes the collections of a copy that are from before the last recovery, and that the replicated state does not
+// have at the position of the copy. Their creation or their deletion was in a lost entry.
+func (t *txn) dropOrphans(schemas Schemas) error {
+	skip := schemas[skipName]
+	if skip == nil {
+		return nil
+	}
+
+	next := entity.Place{Index: t.pos.Applied.Index + 1}
+	for _, name := range slices.Sorted(maps.Keys(t.m.collections)) {
+		have := t.m.collections[name]
+		want := schemas.nextSharded(name, next)
+		if have.ID > skip.ID || want != nil && want.ID == have.ID {
+			continue
+		}
+		if err := t.buryOnce(have, skip.Deleted); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// buryOnce is bury for a copy, which may have applied the same deletion before a recovery.
+func (t *txn) buryOnce(c *entity.Collection, at entity.Place) error {
+	_, buried, err := t.m.store.Get(entity.TombstoneKey(c.ID))
+	if buried {
+		delete(t.m.collections, c.Name)
+		t.changed(c)
+	} else {
+		t.bury(c, at)
+	}
+	return err
+}

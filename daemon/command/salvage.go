@@ -1,0 +1,18 @@
+package command
+
+import "encoding/binary"
+
+const salvageVersion = 1
+
+// Salvaged is a collection as a copy of a shard stores it, for entity.DecodeCollection.
+type Salvaged struct {
+	Name   string
+	Record []byte
+}
+
+// EncodeSalvage returns the payload of an entry of KindSalvage.
+func EncodeSalvage(s Salvaged) []byte {
+	b := binary.AppendUvarint([]byte{byte(KindSalvage), salvageVersion}, uint64(len(s.Name)))
+	b = append(b, s.Name...)
+	return append(b, s.Record...)
+}
