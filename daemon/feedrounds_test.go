@@ -30,3 +30,16 @@ func TestFeeds_TroubleIsTheSameOnEveryMember(t *testing.T) {
 		return reflect.DeepEqual(seen[0], seen[1]) && reflect.DeepEqual(seen[0], seen[2])
 	})
 }
+
+func TestFeeds_HaveALagWhileANonVoterIsLost(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	a := startVoters(t, "a")[0]
+	a.join("edge", true).stop()
+	request(t, "PUT", a.url()+"/feeds/search", `{}`)
+	soon(t, "a lag", func() bool {
+		var f api.Feed
+		_, body := request(t, "GET", a.url()+"/feeds/search", "")
+		return json.Unmarshal([]byte(body), &f) == nil && f.CheckpointLagSeconds != nil
+	})
+}

@@ -10,25 +10,36 @@ import (
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 )
 
-// advanceIdleFeeds keeps the checkpoints of change feeds without changes from delaying an erasure, while this member leads.
+// advanceIdleFeeds keeps the checkpoints of change feeds without changes from expiring or delaying an erasure, while this member leads.
 func (d *Daemon) advanceIdleFeeds() {
-	step := lifecycle.Retention{EraseWithin: d.opts.Config.Replication.EraseWithin}.ErasureStep()
-	if step == 0 {
-		return
-	}
 	d.runUntilStopped("idle change feeds", func(ctx context.Context) {
-		for range d.beat.Ticks(ctx, min(max(step/4, time.Second), time.Minute)) {
-			r, err := d.member.Replica()
-			if err != nil || r.Status().State != raft.StateLeader {
-				continue
-			}
-			write, err := d.feeds.AdvanceIdle(time.Now().Add(-step))
-			if write != nil {
-				_, err = r.Write(ctx, write)
-			}
-			if err != nil {
+		for range d.beat.Ticks(ctx, time.Second) {
+			if err := d.advanceCheckpoints(ctx); err != nil {
 				d.log.Debug("checkpoints of idle change feeds not advanced", slog.Any("err", err))
 			}
 		}
 	})
+}
+
+func (d *Daemon) advanceCheckpoints(ctx context.Context) error {
+	r, err := d.member.Replica()
+	if err != nil || r.Status().State != raft.StateLeader {
+		return nil
+	}
+
+	var before time.Time
+	retention := lifecycle.Retention{EraseWithin: d.opts.Config.Replication.EraseWithin}
+	if step := retention.ErasureStep(); step > 0 {
+		before = time.Now().Add(-step)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // The checkpoints of consumers wait meanwhile.
+	defer cancel()
+	d.feeds.Writing.Lock()
+	defer d.feeds.Writing.Unlock()
+	write, err := d.feeds.AdvanceIdle(before)
+	if write != nil {
+		_, err = r.Write(ctx, write)
+	}
+	return err
 }

@@ -29,7 +29,8 @@ type progress struct {
 	// Fenced: no consumer has taken up this epoch yet, so a checkpoint that names no epoch comes from an earlier one.
 	Fenced bool `json:"fenced,omitempty"`
 	// Removed marks the epoch of a feed that no longer exists.
-	Removed bool `json:"removed,omitempty"`
+	Removed bool  `json:"removed,omitempty"`
+	Quiet   quiet `json:"quiet,omitzero"`
 }
 
 // progressOf returns the checkpoint that counts for the feed called name, which exists.
@@ -210,22 +211,38 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 		add(&b, checkpoints, name, next)
 		return b.Bytes(), nil
 	}
-	if err := log.accepts(c.After); err != nil {
+	to, err := change.ParsePosition(c.After)
+	if err != nil {
+		return nil, &PositionError{err}
+	}
+	quietFrom, from := was.stretch(f.FeedSettings)
+	if to.History == from.History && to.Compare(quietFrom) >= 0 && to.Compare(from) < 0 {
+		to = from // Both confirm the same changes, and the log may have only the later one.
+	}
+
+	// A leader with a new disk has a short log, while the consumer reads that of another member.
+	err = log.covers(to)
+	_, compacted := errors.AsType[*CompactedError](err)
+	readElsewhere := compacted && to.History == from.History && to.Compare(from) >= 0
+	if err != nil && !readElsewhere {
 		return nil, err
 	}
-	if next.Fenced && c.After != was.After {
+	if next.Fenced && to != from {
 		return nil, &RewoundError{name, was.After}
 	}
-	pending, err := s.schemaToConfirm(log, f)
-	if err != nil {
-		return nil, err
-	}
-	if to, _ := change.ParsePosition(c.After); unchanged && c.Note == was.Note && pending == "" {
-		if _, idle, err := s.firstChange(f, to); err != nil || idle {
+	if unchanged && c.Note == was.Note && log.expired(from) == nil {
+		pending, err := s.schemaToConfirm(log, f)
+		if err != nil {
+			return nil, err
+		}
+		if _, idle, err := s.firstChange(f, to); err != nil || idle && pending == "" {
 			return nil, err
 		}
 	}
-	next.After, next.Note, next.At = c.After, c.Note, new(time.Now().UTC())
+
+	next.moveTo(to, log.quietBefore(f, from, to), f.FeedSettings)
+	next.Note = c.Note
+	next.At = new(time.Now().UTC())
 	add(&b, checkpoints, name, next)
 	return b.Bytes(), nil
 }

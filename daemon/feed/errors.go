@@ -38,6 +38,8 @@ type CompactedError struct {
 	After, Oldest change.Position
 	// Alone: the other members were not asked, whose logs may reach back further.
 	Alone bool
+
+	floor change.Position // Readers from here on have missed nothing.
 }
 
 func (e *CompactedError) Error() string {

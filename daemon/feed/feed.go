@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -63,6 +64,8 @@ type Source struct {
 	Logger          *slog.Logger // nil: nothing is logged
 
 	Snapshots Snapshots
+	// Writing is held from the computing of a write about feeds until it is applied: shared for one feed, exclusively for AdvanceIdle.
+	Writing sync.RWMutex
 
 	streams    streams
 	recent     recent // for readers at the end of the log
@@ -134,7 +137,7 @@ func (s *Source) Open(ctx context.Context, q Query) (*Reader, error) {
 	}
 	start := time.Now()
 	for {
-		log, err := s.look()
+		log, err := r.look()
 		if err != nil {
 			return nil, err
 		}
@@ -209,7 +212,17 @@ type log struct {
 	view    *state.View
 	// oldest is the position after which the log is complete; end is that of the applied index.
 	oldest, end change.Position
-	behind      bool // it is read to catch up
+	behind      bool   // it is read to catch up
+	feed        string // whose quiet stretch counts as covered; empty: only that of the whole log does
+}
+
+// look is Source.look for the feed of r.
+func (r *Reader) look() (log, error) {
+	l, err := r.source.look()
+	if !r.Applied && !r.Interactions { // The quiet stretch of a feed may have such lines.
+		l.feed = r.Feed
+	}
+	return l, err
 }
 
 // look returns what there is to read now. The caller closes the view.
@@ -252,7 +265,7 @@ func (l *log) covers(p change.Position) error {
 	case p.History != l.end.History:
 		return &HistoryError{After: p, Oldest: l.oldest}
 	case p.Next() <= l.oldest.Index:
-		return &CompactedError{After: p, Oldest: l.oldest}
+		return l.missed(p)
 	case p.Index > l.end.Index:
 		return &AheadError{After: p, Applied: l.end.Index}
 	}
@@ -279,7 +292,7 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 			return r.take(run, limit, nil, r.Filter), r.at.Next() <= run[len(run)-1].index, nil
 		}
 	}
-	log, err := r.source.look()
+	log, err := r.look()
 	if err != nil {
 		return nil, false, err
 	}
@@ -307,6 +320,7 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 		r.events += uint64(len(lines))
 		return lines, true, err
 	}
+	r.at = log.skipCut(r.at)
 	if r.at.Next() > log.end.Index {
 		return nil, false, nil
 	}
@@ -314,7 +328,11 @@ func (r *Reader) Read(limit int) (lines []*change.Line, more bool, err error) {
 	run, err := r.source.entries(log, r.at, filters...)
 	if errors.Is(err, raft.ErrCompacted) { // since look
 		log.oldest.Index = min(log.replica.FirstIndex()-1, log.end.Index)
-		return nil, false, &CompactedError{After: r.at, Oldest: log.oldest}
+		if r.at.Next() > log.oldest.Index {
+			return nil, false, &CompactedError{After: r.at, Oldest: log.oldest, floor: log.oldest}
+		}
+		err = log.missed(r.at)
+		return nil, err == nil, err
 	}
 	if err != nil {
 		return nil, false, err

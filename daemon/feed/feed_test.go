@@ -112,7 +112,12 @@ func (r *replica) write(writes ...command.Write) {
 	for _, w := range writes {
 		payloads = append(payloads, command.EncodeWrite(w))
 	}
-	e := &pb.Entry{Term: new(uint64(2)), Index: new(r.store.Position().Applied.Index + 1), Data: command.EncodeWrites(ident.MakeStamp(now), payloads)}
+	r.commit(command.EncodeWrites(ident.MakeStamp(now), payloads))
+}
+
+// commit applies an entry with this payload.
+func (r *replica) commit(payload []byte) {
+	e := &pb.Entry{Term: new(uint64(2)), Index: new(r.store.Position().Applied.Index + 1), Data: payload}
 	r.mu.Lock()
 	r.log = append(r.log, e)
 	r.mu.Unlock()

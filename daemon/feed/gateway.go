@@ -212,7 +212,7 @@ func (g *Gateway) lose(lost *CompactedError) {
 		if g.sweep.at.Compare(at) > 0 {
 			at = g.sweep.at
 		}
-		if at.Next() <= lost.Oldest.Index {
+		if at.Compare(lost.floor) < 0 {
 			name := sub.name
 			g.remove(name)
 			g.end(name, at, &CompactedError{After: at, Oldest: lost.Oldest, Alone: true})

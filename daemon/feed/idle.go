@@ -3,44 +3,88 @@ package feed
 import (
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 )
 
-// maxAdvanced bounds the checkpoints in one write of AdvanceIdle.
-const maxAdvanced = 100
+const (
+	// maxAdvanced bounds the checkpoints in one write of AdvanceIdle, and maxIdleReads the reads of catchUpBytes that it passes.
+	maxAdvanced  = 100
+	maxIdleReads = 1024
+	// idlePercent is how much of the log that is kept for it a feed without changes may use.
+	idlePercent = 25
+)
 
-// AdvanceIdle returns the write that moves checkpoints to the end of the log: those that were stored before the given time, and have
-// no change of their feed after them. It is nil if there are none. The caller leads.
+// AdvanceIdle returns the write that moves checkpoints over entries without a change of their feeds, or nil if none is due. The
+// caller leads, and holds Writing. A checkpoint is due if
 //
-// A consumer has no reason to store such a checkpoint, and on a quiet cluster its old one would keep deleted users in the log forever.
+//   - it was stored before the given time, because it would keep deleted users in the log forever;
+//   - it keeps much of the log, because it would expire while its consumer is away;
+//   - the log of some member begins after it, because it would expire when the other disks are replaced too.
 func (s *Source) AdvanceIdle(before time.Time) (write []byte, err error) {
 	log, err := s.look()
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = log.view.Close() }()
+	log.behind = true
 	all, err := stored(log.view)
+	if err != nil {
+		return nil, err
+	}
+
 	var b command.Builder
-	advanced := 0
+	readsLeft := maxIdleReads
 	for _, f := range all {
 		from, invalid := change.ParsePosition(f.Checkpoint.After)
-		if at := f.Checkpoint.At; invalid != nil || log.covers(from) != nil || at != nil && at.After(before) || advanced == maxAdvanced {
+		if invalid != nil || from.InSnapshot() || !s.isDue(f, from, before) || log.covers(from) != nil || b.Count() == maxAdvanced {
 			continue
 		}
-		if _, idle, err := s.oldestChange(log, f, from); err != nil || !idle {
-			continue // The status of the feed shows the error.
+		to, reads := log.quietAfter(f, from, readsLeft)
+		readsLeft -= reads
+		if to == from {
+			continue
 		}
+
 		p, err := progressOf(log.view, f.Name)
 		if err != nil {
 			return nil, err
 		}
-		p.After, p.At = log.end.String(), new(time.Now().UTC())
+		p.moveTo(to, from, f.FeedSettings)
+		if to == log.end { // Otherwise At still shows how long the consumer is away.
+			p.At = new(time.Now().UTC())
+		}
 		add(&b, checkpoints, f.Name, p) // It names its epoch, so it cannot undo a rewind.
-		advanced++
 	}
-	if advanced == 0 {
-		return nil, err
+	if b.Count() == 0 {
+		return nil, nil
 	}
 	return b.Bytes(), nil
+}
+
+func (s *Source) isDue(f api.Feed, checkpoint change.Position, before time.Time) bool {
+	old := f.Checkpoint.At == nil || !f.Checkpoint.At.After(before)
+	far := s.KeepFrom != nil && checkpoint.Next() < s.KeepFrom(idlePercent)
+	return old || far || s.Rounds.Published().Partial(f)
+}
+
+// quietAfter returns the position up to which f has no change after from, as far as maxReads reads of the log show, and how many
+// of them found no change. REQUIRES: l covers from.
+func (l *log) quietAfter(f api.Feed, from change.Position, maxReads int) (to change.Position, reads int) {
+	to = l.skipCut(from)
+	for ; reads < maxReads && to.Next() <= l.end.Index; reads++ {
+		run, err := l.read(to.Next(), filterOf(f.FeedSettings))
+		if err != nil {
+			break // The status of the feed shows the error.
+		}
+		for _, e := range run {
+			if n := len(e.lines); n > 0 && e.lines[n-1].Position.Compare(from) > 0 {
+				return to, reads
+			}
+			to.Index = e.index
+			to.Record = change.Whole
+		}
+	}
+	return to, reads
 }

@@ -27,6 +27,8 @@ const (
 	// idleEntries is how far a checkpoint that passes no change must move before it is stored. Each checkpoint is an entry
 	// of the log itself: without the limit, the consumer of an idle feed would make the log grow forever.
 	idleEntries = 1000
+	// maxQuietEntries is how far before a new checkpoint the leader looks for the last change.
+	maxQuietEntries = 4 * idleEntries
 )
 
 // NotFoundError: there is no feed of this name.

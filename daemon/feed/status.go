@@ -77,6 +77,7 @@ func (s *Source) describe(l log, f *api.Feed, risk uint64) {
 		f.State, f.HeldBy = api.FeedExpired, err.Error()
 		return
 	}
+	p = l.skipCut(p)
 	if p.Next() < risk {
 		f.Expiring = fmt.Sprintf("it has used over %d%% of the log that is kept for it", expiringPercent)
 	}

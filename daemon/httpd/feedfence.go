@@ -30,7 +30,11 @@ func (s *changeFeeds) lock(ctx context.Context, name string) (unlock func(), err
 		mu.Unlock()
 		return nil, err
 	}
-	return mu.Unlock, nil
+	s.source.Writing.RLock()
+	return func() {
+		s.source.Writing.RUnlock()
+		mu.Unlock()
+	}, nil
 }
 
 // checkpoint stores c on the leader, and returns its entry; zero if there was nothing to store.

@@ -49,7 +49,9 @@ func (f Feeds) Reports(ctx context.Context) (members []string, reports []round.R
 	}
 	asked.Wait()
 	for i, r := range rows {
-		members = append(members, r.Member.Name)
+		if r.Member.Role != api.RoleNonVoter {
+			members = append(members, r.Member.Name)
+		}
 		if errs[i] == nil && answers[i].Member == r.Member.Name && answers[i].Cluster == c.self.Cluster().String() {
 			answers[i].NonVoter = r.Member.Role == api.RoleNonVoter
 			reports = append(reports, answers[i])

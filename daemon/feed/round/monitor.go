@@ -21,7 +21,7 @@ const (
 
 // Cluster reaches the members. Its methods return after a bounded time.
 type Cluster interface {
-	// Reports returns the names of all members, and the reports of those that respond, including this one.
+	// Reports returns the names of all members but non-voters, and the reports of all that respond, including this one.
 	Reports(ctx context.Context) (members []string, reports []Report)
 	// LeaderRound returns the round of the leader; false if this member leads, or the leader gives none.
 	LeaderRound(ctx context.Context) (Round, bool)

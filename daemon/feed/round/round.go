@@ -2,8 +2,8 @@
 //
 // A member knows only its own log and its own streams. The leader therefore asks all members for a Report every Period,
 // Merge makes a Round of them, and the other members copy that round. States come from whichever members respond, so that
-// an absent member hides no trouble. Lag comes only from a round in which every member has reported, because the absent
-// one may have the stream that is furthest behind.
+// an absent member hides no trouble. Lag comes only from a round in which every voter has reported, because the absent
+// one may have the stream that is furthest behind. A non-voter may be lost for long, and counts only while it reports.
 package round
 
 import (
@@ -63,8 +63,8 @@ func find(feeds []Feed, name string) (Feed, bool) {
 	return feeds[i], true
 }
 
-// Merge returns the round that follows previous, given the names of all members and the reports of those that responded.
-// Unless every member has reported and is in contact with the leader, the lags stay those of previous.
+// Merge returns the round that follows previous, given the members that must report and the reports of all that responded.
+// Unless each of those members has reported and is in contact with the leader, the lags stay those of previous.
 func Merge(previous Round, members []string, reports []Report, now time.Time) Round {
 	current := slices.DeleteFunc(slices.Clone(reports), func(r Report) bool { return r.CutOff })
 	next := Round{LagAt: previous.LagAt}
@@ -203,6 +203,15 @@ func (r *Round) Apply(f *api.Feed) {
 	if c.Lag != nil {
 		f.CheckpointLagSeconds, f.ResolvedLagSeconds, f.LagAt = new(seconds(c.Lag.CheckpointMS)), new(seconds(c.Lag.ResolvedMS)), r.LagAt
 	}
+}
+
+// Partial reports whether only some members have the log after the checkpoint of f. r may be nil.
+func (r *Round) Partial(f api.Feed) bool {
+	if r == nil {
+		return false
+	}
+	c, _ := find(r.Feeds, f.Name)
+	return c.Partial && c.After == f.Checkpoint.After
 }
 
 func seconds(ms int64) float64 { return float64(ms) / 1000 }

@@ -1,0 +1,120 @@
+package feed
+
+import (
+	"fmt"
+	"hash/fnv"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/change"
+)
+
+// quiet is the stretch of the log before a checkpoint in which its feed had no change. A reader can continue from anywhere in it.
+type quiet struct {
+	After string `json:"after"`
+	// Selection is selectionOf the settings for which that holds.
+	Selection uint64 `json:"selection,string"`
+}
+
+// selectionOf returns a hash of the settings that decide which changes a feed has.
+func selectionOf(s api.FeedSettings) uint64 {
+	h := fnv.New64a()
+	_, _ = fmt.Fprintf(h, "%q %q %q %q %q %q %t", s.Collections, s.Kinds, s.Item, s.Prefix, s.User, s.Part, s.HoldOnSchema) // A hash cannot fail.
+	return h.Sum64()
+}
+
+// stretch returns the checkpoint, and the earliest position from which a feed with these settings is known to have no change up to it.
+func (p progress) stretch(s api.FeedSettings) (from, checkpoint change.Position) {
+	checkpoint, _ = change.ParsePosition(p.After) // It was checked when it was stored.
+	from, err := change.ParsePosition(p.Quiet.After)
+	if err != nil || p.Quiet.Selection != selectionOf(s) {
+		return checkpoint, checkpoint
+	}
+	return from, checkpoint
+}
+
+// moveTo moves the checkpoint to a position. The feed has no change in (since, to].
+func (p *progress) moveTo(to, since change.Position, s api.FeedSettings) {
+	if from, checkpoint := p.stretch(s); since == checkpoint {
+		since = from
+	}
+	p.After = to.String()
+	p.Quiet = quiet{After: since.String(), Selection: selectionOf(s)}
+}
+
+// floor returns the earliest position from which l.feed is known to have no change up to the beginning of the log.
+func (l *log) floor() (change.Position, error) {
+	floor := l.oldest
+	last, err := apply.QuietSince(l.view, l.oldest.Index)
+	if last.Index != 0 && last.Index <= floor.Index {
+		floor.Index = last.Index
+		floor.Record = last.Record
+	}
+	if err != nil || l.feed == "" || l.feed == api.DefaultFeed {
+		return floor, err
+	}
+
+	f, err := find(l.view, l.feed)
+	if err != nil {
+		return floor, err
+	}
+	p, err := progressOf(l.view, l.feed)
+	from, checkpoint := p.stretch(f.FeedSettings)
+	reachesFloor := checkpoint.History == floor.History && checkpoint.Compare(floor) >= 0
+	if reachesFloor && from.Compare(floor) < 0 {
+		floor = from
+	}
+	return floor, err
+}
+
+// missed returns a *CompactedError unless it is known that l.feed has no change between p and the beginning of the log.
+func (l *log) missed(p change.Position) error {
+	floor, err := l.floor()
+	if err == nil && p.Compare(floor) < 0 {
+		return &CompactedError{After: p, Oldest: l.oldest, floor: floor}
+	}
+	return err
+}
+
+// skipCut returns p, or the beginning of the log if that is later. REQUIRES: l covers p.
+func (l *log) skipCut(p change.Position) change.Position {
+	if p.InSnapshot() || p.Next() > l.oldest.Index {
+		return p
+	}
+	return l.oldest
+}
+
+// quietBefore returns the earliest position in [from, to] from which it finds no change of f up to the position to. It reads the log
+// backwards, which ends at once for a busy feed.
+func (l *log) quietBefore(f api.Feed, from, to change.Position) change.Position {
+	if from.History != to.History || from.InSnapshot() || to.InSnapshot() || to.Compare(from) < 0 {
+		return to
+	}
+
+	at := to
+	for at.Compare(from) > 0 {
+		if at.Index <= l.oldest.Index && l.covers(from) == nil {
+			break
+		}
+		if at.Index <= l.oldest.Index || to.Index-at.Index > maxQuietEntries {
+			return at
+		}
+
+		upTo := *l
+		upTo.end.Index = at.Index
+		run, err := upTo.read(at.Index, filterOf(f.FeedSettings))
+		if err != nil {
+			return at // The status of the feed shows the error.
+		}
+		if lines := run[0].lines; len(lines) > 0 {
+			last := lines[len(lines)-1].Position
+			if last.Compare(at) > 0 {
+				return at
+			}
+			return last
+		}
+		at.Index--
+		at.Record = change.Whole
+	}
+	return from
+}
