@@ -36,10 +36,10 @@ type segment struct {
 	size         int64 // preallocated size; an append that would exceed it begins the next segment
 	end          int64 // offset of the next frame
 
-	// first is the index of positions[0]. If positions is empty, it is the index that the next live
+	// first is the index of the first position. If there is none, it is the index that the next live
 	// entry would have, so first never decreases from one segment to the next.
 	first     uint64
-	positions []position
+	positions positions
 	terms     []termRun
 
 	// refs counts the log itself and every read in progress; the last one to release the segment closes
@@ -64,7 +64,7 @@ func (s *segment) release() error {
 }
 
 // next is the index after the last live entry of s.
-func (s *segment) next() uint64 { return s.first + uint64(len(s.positions)) }
+func (s *segment) next() uint64 { return s.first + s.positions.count }
 
 func (x *index) tail() *segment { return x.segments[len(x.segments)-1] }
 
@@ -155,7 +155,7 @@ func (x *index) apply(f frame) {
 		if n := len(s.terms); n == 0 || s.terms[n-1].term != r.id.Term {
 			s.terms = append(s.terms, termRun{r.id.Index, r.id.Term})
 		}
-		s.positions = append(s.positions, r.pos)
+		s.positions.add(r.pos)
 	}
 }
 
@@ -166,7 +166,7 @@ func (x *index) truncateTail(i uint64) {
 			return
 		}
 		keep := max(s.first, i) - s.first
-		s.positions = s.positions[:keep]
+		s.positions.truncate(keep)
 		for n := len(s.terms); n > 0 && s.terms[n-1].index >= i; n-- {
 			s.terms = s.terms[:n-1]
 		}

@@ -24,7 +24,6 @@ import (
 	"io"
 	"log/slog"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -543,13 +542,13 @@ func (l *Log) plan(lo, hi, maxBytes uint64) (runs []run, n int, err error) {
 	var total uint64
 	for i := lo; i < hi; {
 		s := l.mu.holder(i)
-		from := i
+		from, start := i, s.positions.seek(i-s.first)
+		at := start
 		for end := min(hi, s.next()); i < end; i++ {
-			p := s.positions[i-s.first]
-			if i > from {
-				if prev := s.positions[i-1-s.first]; p.off-(prev.off+prev.len) > maxGap {
-					break
-				}
+			previousEnd := at.end
+			p := s.positions.next(&at)
+			if i > from && p.off-previousEnd > maxGap {
+				break
 			}
 			if total += uint64(p.len); total > maxBytes && i > lo {
 				hi = i
@@ -558,8 +557,7 @@ func (l *Log) plan(lo, hi, maxBytes uint64) (runs []run, n int, err error) {
 		}
 		if i > from {
 			s.refs.Add(1)
-			// Clone, because a later overwrite changes the positions in place.
-			runs = append(runs, run{s, slices.Clone(s.positions[from-s.first : i-s.first])})
+			runs = append(runs, run{s, s.positions.read(start, i-from)})
 		}
 	}
 	return runs, int(hi - min(lo, hi)), nil
