@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -19,6 +20,21 @@ type receipt struct {
 	period uint32
 	entity.Receipt
 	was state.Sum // of the pair in the store; zero: there is none
+}
+
+// Keys counts the stored receipts of idempotency keys: those that a write with the stamp now would keep, and those that it would delete.
+func Keys(view *state.View, now ident.Stamp) (live, expired uint64, err error) {
+	record, ok, err := view.Get(entity.ReceiptsKey())
+	if !ok || err != nil {
+		return 0, 0, err
+	}
+	counts, err := entity.DecodeReceipts(record)
+	stored := counts.Now + counts.Earlier
+	if period := entity.PeriodOf(now); period > counts.Period {
+		counts.Advance(period)
+	}
+	live = counts.Now + counts.Earlier
+	return live, stored - live, err
 }
 
 // turn advances to the period of an entry. Stamps never decrease along a log; a lower period would change

@@ -6,6 +6,10 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -32,6 +36,7 @@ func (m *Member) runReclaim(ctx context.Context) {
 			until = start.Add(reclaimAfterFull)
 		}
 		if disk.Full || (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
+			m.expireKeys()
 			m.reclaim(ctx, (*state.Store).Reclaim)
 			next = time.Now().Add(reclaimPause * time.Since(start))
 		}
@@ -52,5 +57,26 @@ func (m *Member) reclaim(ctx context.Context, pass func(*state.Store, context.Co
 		if err := pass(store, ctx); err != nil && !errors.Is(err, state.ErrClosed) {
 			m.log.Warn("space of deleted data not reclaimed", slog.Any("err", err))
 		}
+	}
+}
+
+// expireKeys makes all members delete the receipts of expired idempotency keys, if this member leads. Any write does that, but a disk
+// that the receipts have filled admits only deletions. So it appends a deletion of nothing, which every release can apply.
+func (m *Member) expireKeys() {
+	o := m.leadership.Leads()
+	if o == nil || o.Quarantine != nil {
+		return
+	}
+	view := o.Replica.View()
+	defer func() { _ = view.Close() }()
+
+	now := m.LogTime(view.Position().Stamp)
+	_, expired, err := apply.Keys(view, ident.MakeStamp(now.UnixMilli()))
+	if err == nil && expired > 0 {
+		write := command.Write{Records: []command.Record{command.OutboxForget{}}}
+		_, err = o.Replica.Begin(command.EncodeWrite(write), consensus.AckLeader)
+	}
+	if err != nil {
+		m.log.Debug("expired idempotency keys not deleted", slog.Any("err", err))
 	}
 }
