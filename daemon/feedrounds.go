@@ -15,10 +15,8 @@ func (d *Daemon) makeFeedRounds(feeds *feed.Source, cluster *status.Cluster) {
 	feeds.Rounds, d.feeds = d.feedRounds, feeds
 	feeds.KeepFrom = func(percent int64) uint64 {
 		c := d.opts.Config
-		kept := max(c.Feeds.RetainBytes, c.Replication.LogKeep)
-		if d.member.Disk().ShortBytes() > 0 { // Then no log is kept for feeds.
-			kept = c.Replication.LogKeep
-		}
+		room := d.member.Disk().FeedLogBytes(d.member.LogBytes(), c.Feeds.RetainBytes)
+		kept := max(room, c.Replication.LogKeep)
 		return d.member.LogKeepFrom(kept / 100 * percent)
 	}
 }

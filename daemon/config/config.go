@@ -334,7 +334,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		Status:   Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},
 		Clock:    Clock{MaxDrift: doc.Clock.MaxDrift.within(ps, "clock.max_drift", 500*time.Millisecond, time.Millisecond, time.Minute)},
 		Feeds: Feeds{
-			RetainBytes:     int64(doc.Feeds.RetainBytes.within(ps, "feeds.retain_bytes", 1<<30, 64<<10, 1<<44)),
+			RetainBytes:     int64(doc.Feeds.RetainBytes.within(ps, "feeds.retain_bytes", 12<<30, 64<<10, 1<<44)),
 			ScanWorkers:     doc.Feeds.ScanWorkers.zeroOr(ps, "feeds.scan_workers", 0, 1, 256),
 			CatchUpPercent:  doc.Feeds.CatchUpPercent.within(ps, "feeds.catch_up_percent", 10, 1, 100),
 			AdvanceInterval: doc.Feeds.AdvanceInterval.within(ps, "feeds.advance_interval", 100*time.Millisecond, time.Millisecond, time.Second),

@@ -34,7 +34,7 @@ type Retention struct {
 	LogBytes     int64         // the log is not dropped below this, unless the disk is short of space; 256 MiB
 	PinBytes     int64         // nor kept beyond this for the sake of others; 4 GiB
 	PinAge       time.Duration // likewise; 30 min
-	FeedBytes    int64         // nor kept beyond this for the consumers of change feeds; 1 GiB
+	FeedBytes    int64         // nor kept beyond this for the consumers of change feeds; 12 GiB
 	EraseWithin  time.Duration // nor kept longer than this after the deletion of a user; 0: no limit
 	ArtifactTTL  time.Duration // how long a snapshot is offered again; 10 min
 	Rate         int64         // bytes of snapshots a second; 0: unlimited
@@ -46,7 +46,7 @@ func (r Retention) withDefaults() Retention {
 		r.LogBytes = 256 << 20
 	}
 	if r.FeedBytes == 0 {
-		r.FeedBytes = 1 << 30
+		r.FeedBytes = 12 << 30
 	}
 	if r.PinBytes == 0 {
 		r.PinBytes = 4 << 30

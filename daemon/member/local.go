@@ -234,6 +234,14 @@ func (l *Local) Staged(id snapshot.ID) (*snapshot.Lease, error) {
 	return nil, snapshot.ErrClosed
 }
 
+// LogBytes returns the size of the log; 0 if the replica is not sound.
+func (l *Local) LogBytes() int64 {
+	if o := l.sound(); o != nil {
+		return o.Log.BytesAfter(0)
+	}
+	return 0
+}
+
 // LogKeepFrom returns the first entry that stays if the log is cut to a number of bytes; 0 if the replica is not sound.
 func (l *Local) LogKeepFrom(bytes int64) uint64 {
 	if o := l.sound(); o != nil {

@@ -117,6 +117,18 @@ func (d Disk) LogBytes(have, want int64) int64 {
 	return want
 }
 
+// FeedLogBytes returns the size to which a log of have bytes can grow for change feeds before the disk is short of space, at most want.
+func (d Disk) FeedLogBytes(have, want int64) int64 {
+	switch {
+	case d.TotalBytes == 0:
+		return want
+	case d.ShortBytes() > 0:
+		return 0
+	}
+	room := min(d.FreeBytes-2*d.ReserveBytes, uint64(want))
+	return min(have+int64(room), want)
+}
+
 // Options configures New. FS and Path are required.
 type Options struct {
 	FS      vfs.FS
