@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/status/upkeep"
 )
 
 // reportUpkeep collects this member's api.Upkeep from the parts that measure it. It does not block.
@@ -24,7 +26,19 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	return &u
 }
 
-// sampleUpkeep follows the trend of the disk and the share of failed requests.
+// sampleUpkeep follows the trend of the disk, the share of failed requests and the use of limits.
 func (d *Daemon) sampleUpkeep() {
 	d.runUntilStopped("upkeep", func(ctx context.Context) { d.upkeep.Run(ctx, d.self.Vitals().Samples) })
+	d.upkeep.ExportLimits(d.registry)
+	d.runUntilStopped("limits", func(ctx context.Context) { d.upkeep.RunLimits(ctx, d.measureLimits) })
+}
+
+func (d *Daemon) measureLimits() (_ []api.Limit, err error) {
+	r, err := d.member.Replica()
+	if err != nil {
+		return nil, err
+	}
+	view := r.View()
+	defer closing.Into(&err, view)
+	return upkeep.Limits(view, d.opts.Now())
 }

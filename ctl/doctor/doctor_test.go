@@ -18,7 +18,7 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep: &api.Upkeep{Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0))},
+			Upkeep: &api.Upkeep{Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
 		}
 	}
 	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
@@ -111,6 +111,13 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			reason("member_quarantined")(s)
 			s.Regions[1].Quarantine = &api.Quarantine{EndsWith: api.EndsWithManualReseed}
 		}, "quarantined ticket 1 tidalctl reseed b\n"},
+		{"keys near their limit", func(s *doctor.Input) { s.Regions[2].Upkeep.Limits[0].Used = 81 }, "limit_near ticket 81 tidalctl explain limit_near\n"},
+		{"many collections", func(s *doctor.Input) {
+			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}}
+		}, "limit_near warning 97 tidalctl explain limit_near\n"},
+		{"many collections do not hide the keys", func(s *doctor.Input) {
+			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}, {Name: api.LimitKeys, Used: 9, Limit: 10}}
+		}, "limit_near ticket 90 tidalctl explain limit_near\n"},
 		{"a refused key file", func(s *doctor.Input) { s.Regions[2].Upkeep.RefusedFiles = []api.RefusedFile{{What: "peer_keys"}} }, "reload_failed ticket 1 tidalctl explain reload_failed\n"},
 		{"a certificate at its limit", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.AddDate(0, 0, 14)) }, ""},
 		{"a certificate that expires", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.Add(time.Hour)) }, "certificate_expires ticket 3600000 tidalctl explain certificate_expires\n"},
@@ -189,7 +196,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

@@ -23,6 +23,8 @@ type Upkeep struct {
 	Failing []RequestRow `json:"failing,omitempty"`
 	// Succeeded counts the requests that had no error in the same time. Neither includes the routes below /cluster.
 	Succeeded uint64 `json:"succeeded,omitempty"`
+	// Limits are up to ten seconds old. They are absent while the replica of the member is closed, and on members of earlier versions.
+	Limits []Limit `json:"limits,omitempty"`
 	// HubSource is absent unless the member is configured to copy clusters from MySQL.
 	HubSource *HubSource `json:"hub_source,omitempty"`
 	// EraseWithinMS is the setting replication.erase_within; absent: the member does not limit how long its log keeps a deleted user.
@@ -30,6 +32,24 @@ type Upkeep struct {
 	// Feeds is absent while the replica of the member is closed, and on members of earlier versions.
 	Feeds *FeedSummary `json:"feeds,omitempty"`
 }
+
+// Limit is a count in the replicated state that cannot exceed a fixed number.
+type Limit struct {
+	Name       string `json:"name"`
+	Collection string `json:"collection,omitempty"` // that has used the most, if each has its own count
+	Used       uint64 `json:"used"`
+	Limit      uint64 `json:"limit"`
+}
+
+// The names of limits. The first two end with the capability applied.
+const (
+	LimitKeys        = "idempotency_keys"
+	LimitSources     = "sources"
+	LimitItemNumbers = "item_numbers"
+	LimitItemAliases = "item_aliases"
+	LimitCollections = "collections"
+	LimitHubClusters = "hub_clusters"
+)
 
 // RequestCount counts the requests of one minute.
 type RequestCount struct {

@@ -243,6 +243,16 @@ groups:
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} will be full within a day.
           command: tidalctl status
 
+      - alert: TidalLimitNear
+        expr: |
+          100 * max by (job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > 80
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.job }} is near its limit of {{ $labels.limit }}.
+          command: tidalctl explain limit_near
+
       - alert: TidalReloadFailed
         expr: |
           tidal_auth_reload_failed == 1

@@ -1,0 +1,46 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// limitPercent is how much of a fixed limit may be used.
+const limitPercent = 80
+
+// limits measures the count that is nearest to its limit. Users choose how many collections and clusters they have, and may stay
+// near those limits for years. These give only a warning, which must not hide a count that grows automatically.
+func limits(s Input) measured {
+	growing := nearestLimit(s, func(name string) bool { return name != api.LimitCollections && name != api.LimitHubClusters })
+	if growing.value != nil && *growing.value > limitPercent {
+		return growing
+	}
+
+	m := nearestLimit(s, func(string) bool { return true })
+	m.minor = true
+	return m
+}
+
+// nearestLimit measures the used share of the limits that count.
+func nearestLimit(s Input, counts func(name string) bool) measured {
+	m := measured{detail: "no member reports it", brief: true}
+	for _, r := range s.Regions {
+		for _, l := range r.Upkeep.Limits {
+			percent := int64(100 * l.Used / max(l.Limit, 1))
+			nearer := m.value == nil || percent > *m.value
+			if !counts(l.Name) || !nearer {
+				continue
+			}
+
+			m.value = &percent
+			m.detail = fmt.Sprintf("%s of %s %s", words.Count(l.Used), words.Count(l.Limit), strings.ReplaceAll(l.Name, "_", " "))
+			if l.Collection != "" {
+				m.detail += fmt.Sprintf(" in %q", l.Collection)
+			}
+		}
+	}
+	return m
+}

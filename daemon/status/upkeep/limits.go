@@ -1,0 +1,111 @@
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// Limits returns the counts of a state that have a fixed limit. Idempotency keys that have expired by now do not count.
+func Limits(view *state.View, now time.Time) ([]api.Limit, error) {
+	schemas, schemasErr := apply.LoadSchemas(view)
+	features, featuresErr := apply.Features(view)
+	hub, hubErr := apply.Hub(view)
+	keys, _, keysErr := apply.Keys(view, ident.MakeStamp(now.UnixMilli()))
+	failure := errors.Join(schemasErr, featuresErr, hubErr, keysErr)
+
+	collections := slices.Sorted(maps.Keys(schemas))
+	highest := func(name string, limit uint64, count func(*state.View, entity.CollectionID) (uint64, error)) api.Limit {
+		l := api.Limit{Name: name, Limit: limit}
+		for _, c := range collections {
+			used, err := count(view, schemas[c].ID)
+			failure = errors.Join(failure, err)
+			if used > l.Used {
+				l.Used = used
+				l.Collection = c
+			}
+		}
+		return l
+	}
+
+	all := []api.Limit{
+		{Name: api.LimitCollections, Used: uint64(len(schemas)), Limit: entity.MaxCollections},
+		{Name: api.LimitHubClusters, Used: hub.Clusters, Limit: entity.MaxHubClusters},
+		highest(api.LimitItemNumbers, math.MaxUint32, countNumbers),
+		highest(api.LimitItemAliases, entity.FirstAlias, countAliases),
+	}
+	if !features.Has(ident.CapApplied) {
+		all = append(all, api.Limit{Name: api.LimitKeys, Used: keys, Limit: entity.MaxKeys})
+		all = append(all, highest(api.LimitSources, entity.MaxSources, countSources))
+	}
+	return all, failure
+}
+
+func countNumbers(view *state.View, c entity.CollectionID) (uint64, error) {
+	record, ok, err := view.Get(entity.IndexKey(c))
+	if !ok || err != nil {
+		return 0, err
+	}
+	index, err := entity.DecodeIndex(record)
+	return uint64(index.Next - 1), err // Next wraps to 0 after the last number.
+}
+
+func countAliases(view *state.View, c entity.CollectionID) (uint64, error) {
+	record, _, err := view.Get(entity.AliasCountKey(c))
+	d := fields.MakeReader(record) // An absent record reads as 0.
+	return uint64(d.U32()), err
+}
+
+func countSources(view *state.View, c entity.CollectionID) (n uint64, err error) {
+	lower, upper := entity.SourceBounds(c)
+	err = view.Scan(lower, upper, func(_, _ []byte) error {
+		n++
+		return nil
+	})
+	return n, err
+}
+
+// RunLimits keeps the result of measure current until ctx ends. It is separate from Run, because measure may wait for the disk.
+func (m *Monitor) RunLimits(ctx context.Context, measure func() ([]api.Limit, error)) {
+	for pause := time.Duration(0); beat.Sleep(ctx, pause); {
+		pause = countEvery
+		limits, err := measure()
+		if err != nil { // The replica is closed or fails, and the status says why.
+			limits = nil
+			pause = time.Second
+		}
+
+		m.mu.Lock()
+		m.limits = limits
+		m.mu.Unlock()
+	}
+}
+
+// ExportLimits registers the metric of the limits.
+func (m *Monitor) ExportLimits(to prometheus.Registerer) {
+	for _, name := range []string{api.LimitKeys, api.LimitSources, api.LimitItemNumbers, api.LimitItemAliases, api.LimitCollections, api.LimitHubClusters} {
+		set := metric.Set{Registerer: to, Labels: prometheus.Labels{"limit": name}}
+		set.GaugeFunc("tidal_member_limit_used_ratio", "Used share of a fixed limit; 0 if it does not apply or is unknown.", func() float64 {
+			for _, l := range m.Report().Limits {
+				if l.Name == name {
+					return float64(l.Used) / float64(l.Limit)
+				}
+			}
+			return 0
+		})
+	}
+}
