@@ -4,7 +4,7 @@ import "time"
 
 // Limits of sources.
 const (
-	MaxSources   = 10_000 // of one collection; a further source evicts the one that advanced least recently
+	MaxSources   = 10_000 // of one collection, without the capability applied; a further source evicts the one that advanced least recently
 	MaxMarkBytes = 2048
 )
 

@@ -309,7 +309,6 @@ type txn struct {
 	centres  overlay[entity.CollectionID, []byte] // empty: deleted
 
 	tombstones overlay[entity.User, entity.DeletedUser]
-	sourceRoom overlay[entity.CollectionID, int] // how many more sources are known to fit
 
 	// generations are the collections whose generations of interactions changed, in the order of their first change.
 	// salted reports that the salt was made.

@@ -155,16 +155,14 @@ func (t *txn) sourcesOf(c entity.CollectionID) (all []agedSource, err error) {
 }
 
 // evictSource makes room for a new source of a collection: at the limit, it deletes the one that advanced least recently.
+// The lines of that source can then count twice, so the limit holds only while releases without the capability applied may take part.
 func (t *txn) evictSource(c entity.CollectionID) error {
-	// A restore adds thousands of sources in one batch, which must not read all others for each of them.
-	if room, _ := t.sourceRoom.get(c); room > 0 {
-		t.sourceRoom.set(c, room-1)
+	if t.m.features.Has(ident.CapApplied) {
 		return nil
 	}
 
 	all, err := t.sourcesOf(c)
-	if room := cmp.Or(t.m.MaxSources, entity.MaxSources) - len(all); room > 0 || err != nil {
-		t.sourceRoom.set(c, room-1)
+	if err != nil || len(all) < cmp.Or(t.m.MaxSources, entity.MaxSources) {
 		return err
 	}
 	oldest := slices.MinFunc(all, func(a, b agedSource) int { return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.key, b.key)) })

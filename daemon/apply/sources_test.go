@@ -231,3 +231,20 @@ func TestSources_AreEvictedAndForgotten(t *testing.T) {
 	}
 	want("a part with more records than lines", 0, 0, 0, 1)
 }
+
+// An evicted source would let its lines count twice.
+func TestSources_HaveNoLimitOnceTheLogAllowsIt(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+	g.m.MaxSources = 2
+	for _, source := range []string{"a", "b", "c"} {
+		w, _, _ := partOfFile("films", source, "x", 0, 1)
+		g.write(w.Records...)
+	}
+
+	again, _, _ := partOfFile("films", "a", "x", 0, 1)
+	if out := g.write(again.Records...); out.Denied == nil || out.Denied.Code != command.CodeSourceMoved {
+		t.Errorf("repeating the oldest source gives %+v, want it denied", out)
+	}
+}

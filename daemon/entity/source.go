@@ -8,7 +8,7 @@ import (
 
 // Limits of sources. They determine the state, so all members must use the same ones.
 const (
-	MaxSources = 10_000 // of one collection
+	MaxSources = 10_000 // of one collection, until the log uses the capability applied
 
 	// A source stores at most MaxSourceRefusals refusals, all within its last SourceRefusalLines lines: those are the lines
 	// whose responses a client may have lost.
