@@ -19,6 +19,11 @@ import (
 const (
 	// updateDelay is how long changes are collected. A user who sends many signals is then read once.
 	updateDelay = 500 * time.Millisecond
+	// While changes keep coming, the delay is delayPerChange for each one of the last update, up to maxUpdateDelay. So it grows above
+	// 2,000 changes a second, where the long histories of the most active users would otherwise be read again and again.
+	delayPerChange = 500 * time.Microsecond
+	maxUpdateDelay = 3 * time.Second
+
 	// maxChanges bounds watch.log. A panel that is further behind is built again.
 	maxChanges  = 1 << 20
 	changeBytes = 32
@@ -52,8 +57,8 @@ type watch struct {
 
 	panel    *recommend.Panel // nil: it is not built yet
 	revision uint64           // of the panel; before it is built, the first one from which it can be
-	log      []change         // all changes after revision, in order
-	erased   uint64           // the revision of the last deletion of a user
+	log      []change         // the changes after revision that the panel lacks, in order
+	erased   uint64           // the revision of the last deletion of a user; 0 once removeDeleted has reached it
 	large    bool             // the work is left to the task
 	started  bool             // the task waits or runs
 	failed   error            // of the task; the next reader gets it
@@ -66,6 +71,7 @@ type change struct {
 	user     entity.User
 	block    uint32
 	isBlock  bool
+	deletes  bool
 }
 
 func newCache(account *memory.Account, revision uint64, tasks state.Tasks) *cache {
@@ -86,11 +92,11 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		if write.Op == state.OpDeleteRange {
 			c.dropWithin(write)
 		} else if collection, _, ok := entity.ParseInteractionsKey(key); ok {
-			c.watches[collection].note(change{revision: revision, user: entity.InteractionsUser(key)}, write.Op == state.OpDelete)
+			c.watches[collection].note(change{revision: revision, user: entity.InteractionsUser(key), deletes: write.Op == state.OpDelete})
 		} else if key[0] == c.aliases && len(key) == blockKeyBytes {
 			w, block := c.watches[entity.CollectionID(binary.BigEndian.Uint32(key[1:]))], binary.BigEndian.Uint32(key[1+4:])
 			if block < entity.FirstAlias {
-				w.note(change{revision: revision, block: block, isBlock: true}, false)
+				w.note(change{revision: revision, block: block, isBlock: true})
 			}
 		}
 	}
@@ -127,7 +133,7 @@ func (c *cache) watchOf(id entity.CollectionID, s shape) *watch {
 func (w *watch) kept() bool { return w.cache.watches[w.collection] == w }
 
 // note adds a change to the log of w, which may be nil. REQUIRES: account held.
-func (w *watch) note(x change, erases bool) {
+func (w *watch) note(x change) {
 	if w == nil {
 		return
 	}
@@ -136,7 +142,7 @@ func (w *watch) note(x change, erases bool) {
 		return
 	}
 	w.log = append(w.log, x)
-	if erases {
+	if x.deletes {
 		w.erased = x.revision
 	}
 	w.start(updateDelay)
@@ -161,7 +167,9 @@ func (w *watch) panelFor(view *state.View, exact bool) (*recommend.Panel, error)
 	account.Lock()
 	p, failed, lacking := w.panel, w.failed, len(w.changesUntil(view.Revision()))
 	small := !w.large && lacking <= smallChanges
-	works := p == nil && !w.large || p != nil && lacking > 0 && (exact || small || w.erased > w.revision)
+	behind := p != nil && lacking > 0
+	advances := p == nil && !w.large || behind && (exact || small)
+	works := advances || behind && w.erased > w.revision
 	if failed != nil && w.kept() {
 		w.entry.Drop()
 	}
@@ -173,7 +181,48 @@ func (w *watch) panelFor(view *state.View, exact bool) (*recommend.Panel, error)
 		return nil, err
 	}
 	defer func() { <-w.making }()
-	return w.advance(view)
+	if advances {
+		return w.advance(view)
+	}
+	return p, w.removeDeleted(view, p)
+}
+
+// removeDeleted brings only the deleted users up to a view, and leaves the others to the task. Their changes leave the log, so that an
+// update from an earlier view does not bring them back. REQUIRES: making held.
+func (w *watch) removeDeleted(view *state.View, p *recommend.Panel) error {
+	account := w.cache.account
+	account.Lock()
+	changes := w.changesUntil(view.Revision())
+	account.Unlock()
+
+	var deletions []change
+	deleted := map[entity.User]bool{}
+	for _, x := range changes {
+		if x.deletes {
+			deletions = append(deletions, x)
+			deleted[x.user] = true
+		}
+	}
+	if err := w.update(view, p, deletions); err != nil {
+		return err
+	}
+
+	account.Lock()
+	defer account.Unlock()
+	w.log = slices.DeleteFunc(w.log, func(x change) bool { return x.revision <= view.Revision() && deleted[x.user] })
+	if w.erased <= view.Revision() {
+		w.erased = 0
+	}
+	return nil
+}
+
+// update applies changes to p. REQUIRES: making held.
+func (w *watch) update(view *state.View, p *recommend.Panel, changes []change) error {
+	return update(view, w.collection, w.shape, changes, func(do func(*recommend.Panel)) {
+		w.changing.Lock()
+		defer w.changing.Unlock()
+		do(p)
+	})
 }
 
 // advance brings the panel up to a view, or builds it if it is small. REQUIRES: making held.
@@ -185,11 +234,7 @@ func (w *watch) advance(view *state.View) (*recommend.Panel, error) {
 	var err error
 	switch {
 	case p != nil:
-		err = update(view, w.collection, w.shape, changes, func(do func(*recommend.Panel)) {
-			w.changing.Lock()
-			defer w.changing.Unlock()
-			do(p)
-		})
+		err = w.update(view, p, changes)
 	case large:
 		return nil, nil
 	default:
@@ -230,6 +275,7 @@ func (w *watch) work(view *state.View) {
 	account := w.cache.account
 	account.Lock()
 	builds := w.panel == nil && w.large
+	delay := min(max(time.Duration(len(w.log))*delayPerChange, updateDelay), maxUpdateDelay)
 	account.Unlock()
 	var built *recommend.Panel
 	var err error
@@ -248,6 +294,6 @@ func (w *watch) work(view *state.View) {
 	}
 	w.started, w.failed = false, err
 	if err == nil && (w.panel == nil || len(w.log) > 0) {
-		w.start(updateDelay)
+		w.start(delay)
 	}
 }

@@ -198,6 +198,15 @@ func TestUse_LeavesALargePanelToTheTask(t *testing.T) {
 		want("in an exact read", Options{Exact: true}, users*each+4)
 		g.write(command.DeleteUser{Collection: "a", User: "u0"})
 		want("after a deletion", Options{}, (users-1)*each+4)
+
+		g.write(signal("a", 1, 999, "view"), signal("a", users, 3, "view"))
+		earlier := g.view()
+		g.write(command.DeleteUser{Collection: "a", User: "u1"})
+		want("after a deletion, which leaves other changes to the task", Options{}, (users-2)*each+4)
+		_, err := Use(earlier, c, Options{Exact: true}, func(*recommend.Panel) {})
+		check(t, err)
+		want("after an update from a view that has the deleted user", Options{}, (users-2)*each+5)
+
 		g.write(signal("a", 0, 3, "view")) // The store is closed while the task waits.
 	})
 }

@@ -3,7 +3,7 @@
 //
 // A panel is derived from the state. It is built by one scan when it is first needed. From then on a commit only notes which users it
 // changes, and they are read again later (cache.go). The panel of a small collection is built and updated by its readers. That of a
-// large one is left to a background task, so it may be up to a second behind a view, and is missing while it is built.
+// large one is left to a background task, so it may be a second behind a view, or a few under heavy load, and is missing while it is built.
 //
 // Callers: query.
 package panel

@@ -31,7 +31,7 @@ type FeedRequest struct {
 	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
 	Complete bool `json:"Complete"`
-	// Exact makes the panel of users reflect every write that the view does. Otherwise it may be a second behind.
+	// Exact makes the panel of users reflect every write that the view does. Otherwise it may be seconds behind.
 	Exact bool `json:"Exact,omitempty"`
 	// Shards is the number of shards of the collection; 0: it is replicated, or the member that asks has no panels.
 	Shards int `json:"Shards,omitempty"`
