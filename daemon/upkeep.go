@@ -21,6 +21,7 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 		u.HubSource = new(d.source.Status())
 	}
 	u.EraseWithinMS = d.opts.Config.Replication.EraseWithin.Milliseconds()
+	u.OverdueErasures = d.member.OverdueErasures()
 	u.Feeds = d.feedRounds.Summary()
 	u.Failing, u.Succeeded = d.self.Vitals().Failing()
 	return &u

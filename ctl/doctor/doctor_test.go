@@ -118,6 +118,11 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"many collections do not hide the keys", func(s *doctor.Input) {
 			s.Regions[0].Upkeep.Limits = []api.Limit{{Name: api.LimitCollections, Used: 1000, Limit: 1024}, {Name: api.LimitKeys, Used: 9, Limit: 10}}
 		}, "limit_near ticket 90 tidalctl explain limit_near\n"},
+		{"a feed that delays an erasure on all members", func(s *doctor.Input) {
+			for _, r := range s.Regions {
+				r.Upkeep.OverdueErasures = []api.ErasureHold{{Cause: api.HeldByFeed, Name: "slow"}}
+			}
+		}, "erasure_overdue ticket 1 tidalctl explain erasure_overdue\n"},
 		{"a refused key file", func(s *doctor.Input) { s.Regions[2].Upkeep.RefusedFiles = []api.RefusedFile{{What: "peer_keys"}} }, "reload_failed ticket 1 tidalctl explain reload_failed\n"},
 		{"a certificate at its limit", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.AddDate(0, 0, 14)) }, ""},
 		{"a certificate that expires", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.Add(time.Hour)) }, "certificate_expires ticket 3600000 tidalctl explain certificate_expires\n"},
@@ -196,7 +201,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near erasure_overdue reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

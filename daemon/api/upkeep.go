@@ -29,6 +29,8 @@ type Upkeep struct {
 	HubSource *HubSource `json:"hub_source,omitempty"`
 	// EraseWithinMS is the setting replication.erase_within; absent: the member does not limit how long its log keeps a deleted user.
 	EraseWithinMS int64 `json:"erase_within_ms,omitempty"`
+	// OverdueErasures are the causes for which a user who was deleted more than EraseWithinMS ago may still be stored.
+	OverdueErasures []ErasureHold `json:"overdue_erasures,omitempty"`
 	// Feeds is absent while the replica of the member is closed, and on members of earlier versions.
 	Feeds *FeedSummary `json:"feeds,omitempty"`
 }
@@ -49,6 +51,24 @@ const (
 	LimitItemAliases = "item_aliases"
 	LimitCollections = "collections"
 	LimitHubClusters = "hub_clusters"
+)
+
+// ErasureHold is something that delays the erasure of a deleted user.
+type ErasureHold struct {
+	Cause string `json:"cause"`          // one of the constants below
+	Name  string `json:"name,omitempty"` // of the feed, the member or the directory
+}
+
+// Causes of an ErasureHold.
+const (
+	HeldByFeed     = "feed"     // the checkpoint of a change feed keeps the log
+	HeldByMember   = "member"   // another member is down, quarantined or behind; only the leader reports it
+	HeldByShards   = "shards"   // a copy of a shard needs the log
+	HeldBySnapshot = "snapshot" // a snapshot, or a backup that follows the log, keeps the log
+	HeldByRead     = "read"     // a scrub or a long read keeps files of the state
+	HeldByDisk     = "disk"     // the disk has no room to rewrite files
+	HeldByKept     = "kept"     // a directory from before a quarantine or a reset of a shard
+	HeldByBacklog  = "backlog"  // the cause has ended, and the erasure has not finished yet
 )
 
 // RequestCount counts the requests of one minute.

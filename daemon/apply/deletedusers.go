@@ -117,7 +117,7 @@ func (w *writer) deletedSince(c *entity.Collection, made ident.Stamp, hashes ...
 			return false, fmt.Errorf("read the tombstone of a user: %w", err)
 		}
 		if deleted := tombstone.In(c); deleted != 0 && made <= deleted {
-			w.batch.EraseLog(w.id.Index)
+			w.batch.NoteDeletion(w.id.Index, max(w.stamp, w.latest))
 			return true, nil
 		}
 	}

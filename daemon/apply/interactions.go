@@ -220,7 +220,7 @@ func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
 	if refused != nil {
 		return done{refused: refused}, nil
 	}
-	w.batch.EraseLog(w.id.Index)
+	w.batch.NoteDeletion(w.id.Index, max(w.stamp, w.latest))
 	if err := w.buryUser(c, d); err != nil {
 		return done{}, err
 	}
@@ -238,17 +238,18 @@ func (w *writer) clearUser(c *entity.Collection, d command.DeleteUser) (done, er
 	if err != nil {
 		return done{}, fmt.Errorf("delete the hard negatives of user %q: %w", d.User, err)
 	}
+	w.erase(entity.HardNegBounds(entity.AppendHardNegPrefix(nil, c.ID, d.User))) // The files may also have keys that an earlier release has deleted.
 	g, ok := w.m.interactions.generations[c.ID]
 	if !ok {
 		return done{void: !had}, nil
 	}
 	if g.Current > 1 {
-		w.batch.Vacate(entity.InteractionsBounds(c.ID, 0, g.Current-1)) // The files may still have expired generations.
+		w.erase(entity.InteractionsBounds(c.ID, 0, g.Current-1)) // The files may still have expired generations.
 	}
 	for _, generation := range g.Stored() {
 		key := userKey{c.ID, generation, w.salt().User(d.User)}
 		stored := entity.AppendInteractionsKey(nil, c.ID, generation, key.user)
-		w.batch.Vacate(stored, append(stored, 0))
+		w.erase(stored, append(stored, 0))
 		u, err := w.itemsOf(key)
 		if err != nil {
 			return done{}, err
@@ -260,6 +261,9 @@ func (w *writer) clearUser(c *entity.Collection, d command.DeleteUser) (done, er
 	}
 	return done{void: !had}, nil
 }
+
+// erase makes the store erase a range of a deleted user's keys from its files.
+func (w *writer) erase(lower, upper []byte) { w.batch.Erase(lower, upper, w.stamp) }
 
 // deleteHardNegs deletes a user's hard negatives, and reports whether there were any.
 func (t *txn) deleteHardNegs(c entity.CollectionID, user string) (had bool, err error) {
@@ -279,7 +283,6 @@ func (t *txn) deleteHardNegs(c entity.CollectionID, user string) (had bool, err 
 			had = true
 		}
 	}
-	t.batch.Vacate(entity.HardNegBounds(prefix)) // The files may also have keys that an earlier release has deleted.
 	return had, nil
 }
 

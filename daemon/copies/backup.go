@@ -15,7 +15,7 @@ const backupPatience = time.Minute
 type Backups struct{ Of *Manager }
 
 // Stage makes a snapshot of the copy of a shard, once that reflects index least. Errors: *NoCopyError, those of a wait that
-// took too long, and those of snapshot.Stager.Lend.
+// took too long, and those of snapshot.Stager.LendErased.
 func (b Backups) Stage(ctx context.Context, number int, least uint64) (*snapshot.Lease, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupPatience)
 	defer cancel()
@@ -23,7 +23,7 @@ func (b Backups) Stage(ctx context.Context, number int, least uint64) (*snapshot
 	if err != nil {
 		return nil, err
 	}
-	return h.stager.Lend(0, least)
+	return h.stager.LendErased(least)
 }
 
 // Staged returns a snapshot that Stage has made. Errors: snapshot.ErrGone, snapshot.ErrBusy.

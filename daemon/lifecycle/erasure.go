@@ -1,13 +1,58 @@
 package lifecycle
 
 import (
+	"cmp"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/feed"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
+
+const (
+	// An erasure rewrites at most the whole state, at about 10 ms of processor time for each MiB. It waits a thousand times as long, but
+	// not for the first promptMiB.
+	delayPerMiB = 10 * time.Second
+	promptMiB   = 4
+	// maxErasureDelay leaves the rest of a day for the erasure itself.
+	maxErasureDelay = 20 * time.Hour
+
+	// maxNamedFeeds bounds the feeds that a status names.
+	maxNamedFeeds = 8
+)
+
+// ErasureDelay returns how long a deleted user waits for others before they are erased from stores with so many bytes.
+func (r Retention) ErasureDelay(bytes uint64) time.Duration {
+	delay := time.Duration(max(bytes>>20, promptMiB)-promptMiB) * delayPerMiB
+	return min(delay, maxErasureDelay, cmp.Or(r.ErasureStep(), maxErasureDelay))
+}
+
+// LogHolds returns what keeps the entry at index in the log of o, which is sound.
+func (s *supplier) LogHolds(o *Opening, index uint64) (holds []api.ErasureHold, err error) {
+	if index < o.Log.FirstIndex() {
+		return nil, nil
+	}
+	if last, sealed := o.Log.SegmentEnd(index); sealed {
+		index = last
+	}
+
+	keeps := func(from uint64) bool { return from > 0 && from <= index }
+	if keeps(s.forShards.Load()) {
+		holds = append(holds, api.ErasureHold{Cause: api.HeldByShards})
+	}
+	if keeps(o.Stager.Announce()) || keeps(o.Stager.Followed()) || keeps(o.Stager.Wanted()) {
+		holds = append(holds, api.ErasureHold{Cause: api.HeldBySnapshot})
+	}
+
+	feeds, err := feed.Needing(o.Replica, s.opts.ClusterID, index)
+	for _, name := range feeds[:min(len(feeds), maxNamedFeeds)] {
+		holds = append(holds, api.ErasureHold{Cause: api.HeldByFeed, Name: name})
+	}
+	return holds, err
+}
 
 // ErasureStep is how long each of the two steps may wait that take a deleted user out of the log: sealing the segment with the
 // deletion, and dropping it. The last third of EraseWithin is a margin.

@@ -58,3 +58,22 @@ func TestErasable_DropsEachDeletionInTimeAndNoEntryEarly(t *testing.T) {
 		t.Errorf("after %d drops the log begins at %d, want about one drop for each step, and an empty log", drops, log.FirstIndex())
 	}
 }
+
+func TestErasureDelay_GrowsWithTheStateUpToItsLimits(t *testing.T) {
+	t.Parallel()
+	const week = 7 * 24 * time.Hour
+	for _, tc := range []struct {
+		bytes        uint64
+		within, want time.Duration
+	}{
+		{1 << 20, week, 0},
+		{1 << 30, week, 170 * time.Minute},
+		{1 << 40, week, 20 * time.Hour},
+		{1 << 40, 0, 20 * time.Hour},
+		{1 << 40, time.Hour, 20 * time.Minute},
+	} {
+		if got := (Retention{EraseWithin: tc.within}).ErasureDelay(tc.bytes); got != tc.want {
+			t.Errorf("%d bytes within %s: the delay is %s, want %s", tc.bytes, tc.within, got, tc.want)
+		}
+	}
+}

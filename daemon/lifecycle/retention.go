@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"log/slog"
 	"sync"
 	"time"
@@ -189,6 +190,7 @@ func (s *supplier) keepLog() {
 	if r.Shards > 0 {
 		r.Copies = s.opts.Copies.Need()
 	}
+	s.forShards.Store(min(r.Shards, cmp.Or(r.Copies, r.Shards)))
 	f := snapshot.Following{Cap: r.Cap}
 	if step := s.opts.Retention.ErasureStep(); step > 0 {
 		deletion, err := o.Store.ErasedEntry()

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3"
 
@@ -20,6 +21,8 @@ type supplier struct {
 	waits    waits
 	permits  permits
 	released snapshot.Released
+
+	forShards atomic.Uint64 // the first entry that keepLog has kept for shards; 0: there are none
 }
 
 // FetchSnapshot serves a snapshot to another member of the cluster. Any replica may that is open and sound: what it

@@ -218,10 +218,10 @@ func (l *Local) ClearKept() ([]datadir.Kept, error) {
 	return k.ClearKept()
 }
 
-// Stage makes a snapshot of this member's state for a backup, see snapshot.Stager.Lend.
+// Stage makes a snapshot of this member's state for a backup, see snapshot.Stager.LendErased.
 func (l *Local) Stage(least uint64) (*snapshot.Lease, error) {
 	if o := l.sound(); o != nil {
-		return o.Stager.Lend(0, least)
+		return o.Stager.LendErased(least)
 	}
 	return nil, snapshot.ErrClosed
 }

@@ -169,6 +169,7 @@ type Member struct {
 	space      *space.Space
 	budget     *memory.Budget
 	indexer    *indexer
+	overdue    overdue
 	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
 	data       *lifecycle.Metrics
@@ -221,6 +222,7 @@ func New(o Options) *Member {
 	m.prober = &prober{dir: o.Dir, topology: o.Topology, book: m.AddressBook}
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
+	m.overdue.export(o.Metrics)
 	m.leadership = leadership.New(leadership.Options{
 		Self: self, Roster: m.Roster, Participating: m.participating, Connected: func() []ident.MemberID { return m.handler.connected.all() },
 		Clocks: func() leadership.Clocks { return m.voters() }, Probe: m.prober.members, Space: m.space,
@@ -365,6 +367,7 @@ func (m *Member) Start() error {
 	m.done.Go(func() { m.clocks.run(ctx, b) })
 	m.done.Go(func() { m.space.Run(ctx, b, m.passRoom) })
 	m.done.Go(func() { m.runReclaim(ctx) })
+	m.done.Go(func() { m.watchErasures(ctx) })
 	m.done.Go(func() { m.indexer.run(ctx, b) })
 	m.done.Go(func() { (&trainer{leads: m.leadership.Leads, log: m.log}).run(ctx, b) })
 	m.done.Go(func() { m.leadership.Run(ctx) })

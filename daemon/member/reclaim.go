@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/apply"
@@ -25,8 +26,8 @@ const (
 	maxErasePause = 5 * time.Minute
 )
 
-// runReclaim gives back the space of deleted data until ctx ends: that of deleted collections and users always, and any other while
-// the disk is short of it.
+// runReclaim gives back the space of deleted data until ctx ends: that of deleted collections at once, that of deleted users when
+// it is due, and any other while the disk is short of it.
 func (m *Member) runReclaim(ctx context.Context) {
 	var next, nextErase, until time.Time
 	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
@@ -41,7 +42,7 @@ func (m *Member) runReclaim(ctx context.Context) {
 			next = time.Now().Add(reclaimPause * time.Since(start))
 		}
 		if begun := time.Now(); !disk.Full && !begun.Before(nextErase) {
-			m.reclaim(ctx, (*state.Store).CompactVacated)
+			m.reclaim(ctx, m.eraseIfDue())
 			nextErase = time.Now().Add(min(reclaimPause*time.Since(begun), maxErasePause))
 		}
 	}
@@ -49,11 +50,7 @@ func (m *Member) runReclaim(ctx context.Context) {
 
 // reclaim makes one pass over the state and the copies of shards.
 func (m *Member) reclaim(ctx context.Context, pass func(*state.Store, context.Context) error) {
-	o := m.sound()
-	if o == nil {
-		return
-	}
-	for _, store := range append(m.copies.Stores(), o.Store) {
+	for _, store := range m.stores() {
 		if err := pass(store, ctx); err != nil && !errors.Is(err, state.ErrClosed) {
 			m.log.Warn("space of deleted data not reclaimed", slog.Any("err", err))
 		}
@@ -79,4 +76,32 @@ func (m *Member) expireKeys() {
 	if err != nil {
 		m.log.Debug("expired idempotency keys not deleted", slog.Any("err", err))
 	}
+}
+
+// eraseIfDue returns a pass that erases a store unless its deleted users can wait for more. The delay depends on the size of all
+// stores, so that the cost does not grow with the number of shards.
+func (m *Member) eraseIfDue() func(*state.Store, context.Context) error {
+	delay := sync.OnceValue(func() time.Duration {
+		var bytes uint64
+		for _, store := range m.stores() {
+			bytes += store.Bytes()
+		}
+		return m.opts.Retention.ErasureDelay(bytes)
+	})
+	return func(store *state.Store, ctx context.Context) error {
+		u := store.Unerased()
+		due := !u.Since.IsZero() && m.opts.Now().Sub(u.Since).Abs() >= delay() // A wrong clock may have stamped a time in the future.
+		if !due && !u.Urgent {
+			return nil
+		}
+		return store.CompactVacated(ctx)
+	}
+}
+
+// stores returns the state and the copies of shards; none unless the replica is sound.
+func (m *Member) stores() []*state.Store {
+	if o := m.sound(); o != nil {
+		return append(m.copies.Stores(), o.Store)
+	}
+	return nil
 }

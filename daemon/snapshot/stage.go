@@ -36,6 +36,7 @@ type Store interface {
 	Checkpoint(dir string, read func(*state.View) error) error
 	FlushedIndex() uint64
 	Erasures() uint64
+	EraseThrough(ctx context.Context, index uint64) (bool, error)
 }
 
 // StagerOptions configures NewStager. Fields without a comment are required.
@@ -199,6 +200,19 @@ func (s *Stager) Lend(consumer ident.MemberID, least uint64) (*Lease, error) {
 	s.mu.Unlock()
 	s.remove(old)
 	return l, err
+}
+
+// LendErased is Lend for a backup, which must lack the users that were deleted up to index least. It erases them first, and can also
+// return state.ErrNoRoomToErase. A member does not need that, because it repeats the erasure.
+func (s *Stager) LendErased(least uint64) (*Lease, error) {
+	erased, err := s.opts.Store.EraseThrough(s.life, least)
+	switch {
+	case s.life.Err() != nil:
+		return nil, ErrClosed
+	case !erased:
+		return nil, cmp.Or(err, ErrStaging)
+	}
+	return s.Lend(0, least)
 }
 
 func (a *artifact) index() uint64 { return a.manifest.Position.Applied.Index }

@@ -15,7 +15,7 @@ type Batch struct {
 	err    error         // the first invalid key; Commit returns it
 
 	deletes bool     // it removes keys
-	vacated *[]piece // nil: nothing; a pointer, so that Batch stays comparable
+	vacated *backlog // nil: nothing; a pointer, so that Batch stays comparable
 }
 
 var errSpent = errors.New("the batch was committed before")
@@ -129,7 +129,8 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		return fmt.Errorf("the limit of a batch is %d bytes", limit)
 	}
 	if b.vacated != nil {
-		s.erasure.note(b)
+		s.erasure.waiting.add(*b.vacated)
+		*b.writes = s.erasure.publish(*b.writes)
 	}
 	s.applyLocked(b, pos)
 	if b.deletes {

@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/record"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
@@ -23,8 +23,6 @@ import (
 // or the last key of a file. CompactVacated removes all three.
 
 const (
-	// maxErased bounds the ranges that wait for CompactVacated. Beyond it, whole tables take their place.
-	maxErased = 1 << 12
 	// maxRewrites bounds how often an erasure rewrites files of the lowest level. In a busy store they keep getting other tombstones.
 	maxRewrites = 2
 	// maxRotationFlushes bounds the flushes that one call of CompactVacated spends on getting a new manifest.
@@ -33,22 +31,18 @@ const (
 	manifestPrefix = "MANIFEST-"
 )
 
-// These keys are local: they are in no digest, and earlier releases ignore them. Snapshots and backups include them.
-var (
-	// erasingKey holds the tables with an unfinished erasure, one byte each. It does not hold the ranges, which contain erased data.
-	erasingKey = []byte{table, 'e'}
-	// erasedEntryKey holds the result of ErasedEntry: u64, little-endian.
-	erasedEntryKey = []byte{table, 'l'}
-)
+// ErrNoRoomToErase reports that the disk has no room for the compactions of an erasure.
+var ErrNoRoomToErase = api.NewError(api.CodeDiskFull, "the disk has no room to erase deleted users from the files; free some space")
 
 // erasure is the progress of CompactVacated.
 type erasure struct {
-	// These are guarded by Store.write.
-	tables  []byte  // the value of erasingKey
-	waiting []piece // the ranges of the next erasure
+	// Store.write guards changes of these. Only the holder of turn changes running.
+	waiting backlog // of the next erasure
+	running backlog // of the erasure under way
+	// pending is the sum of both, without ranges.
+	pending atomic.Pointer[backlog]
 
-	// These belong to the caller of CompactVacated.
-	ranges   []piece       // of the erasure under way; nil: there is none
+	turn     chan struct{} // has an element while a call erases or reclaims, and guards the rest of this group
 	left     []piece       // those that are still to be compacted
 	flushed  pebble.SeqNum // Older snapshots keep the keys in left alive.
 	rewrites int
@@ -57,95 +51,95 @@ type erasure struct {
 	manifest atomic.Value // the path of the current manifest
 	copying  sync.Mutex   // held while a checkpoint reads the manifest
 	done     atomic.Uint64
-}
-
-// Vacate notes that no key in [lower, upper) exists after this batch, so that CompactVacated erases the former keys from the files. The
-// range lies within one table. The batch keeps both slices.
-func (b *Batch) Vacate(lower, upper []byte) {
-	if b.vacated == nil {
-		b.vacated = new([]piece)
-	}
-	if b.checkKey(lower) {
-		*b.vacated = append(*b.vacated, piece{lower, upper})
-	}
-}
-
-// EraseLog notes that the log must lose its entries up to index, see ErasedEntry.
-func (b *Batch) EraseLog(index uint64) {
-	b.add(layer.Set, erasedEntryKey, binary.LittleEndian.AppendUint64(nil, index))
-}
-
-// ErasedEntry returns the last index that was passed to Batch.EraseLog; 0: none was.
-func (s *Store) ErasedEntry() (uint64, error) {
-	value, _, err := s.Get(erasedEntryKey)
-	if len(value) != 8 {
-		return 0, err
-	}
-	return binary.LittleEndian.Uint64(value), nil
+	heldBy   atomic.Value // see Unerased
 }
 
 // Erasures counts the erasures that CompactVacated has finished since Open. An earlier checkpoint may contain their keys.
 func (s *Store) Erasures() uint64 { return s.erasure.done.Load() }
 
-// note queues the ranges of b, and makes b store which tables they are in.
-func (e *erasure) note(b *Batch) {
-	for _, p := range *b.vacated {
-		if !slices.Contains(e.tables, p.first[0]) {
-			e.tables = append(e.tables, p.first[0])
-		}
-	}
-	b.add(layer.Set, erasingKey, e.tables)
-	e.waiting = append(e.waiting, *b.vacated...)
-	if len(e.waiting) > maxErased {
-		e.widen()
-	}
-}
-
-// widen replaces the waiting ranges by their whole tables.
-func (e *erasure) widen() {
-	e.waiting = nil
-	for _, t := range e.tables {
-		e.waiting = append(e.waiting, piece{[]byte{t}, []byte{t + 1}})
-	}
-}
-
-// CompactVacated erases the deleted keys in the ranges of Batch.Vacate from all files of the store, which also frees their space.
+// CompactVacated erases the deleted keys in the ranges of Batch.Vacate and Batch.Erase from all files of the store, which also frees their space.
 // Pebble would do that only when enough new data has arrived. A call does what it can without waiting, and the next one continues:
 // an erasure needs the views from before it to be closed, and room for its compactions. Ranges that arrive meanwhile share the next
 // erasure. An erasure that a restart has interrupted begins again, for its whole tables.
-//
-// Only one goroutine at a time may call it, and not together with Reclaim.
 func (s *Store) CompactVacated(ctx context.Context) error {
+	return s.inTurn(ctx, func() error { return s.erase(ctx) })
+}
+
+// EraseThrough erases at once what Batch.Erase has noted up to an applied index, so that later checkpoints lack it. If it returns false,
+// the erasure waits for a view or a compaction, and the caller should retry. Error: ErrNoRoomToErase, those of the store.
+func (s *Store) EraseThrough(ctx context.Context, index uint64) (done bool, err error) {
+	erased := func() bool {
+		pending := s.erasure.pending.Load()
+		return pending == nil || pending.since == 0 || pending.index > index
+	}
+	if erased() {
+		return true, nil
+	}
+
+	defer s.background.hurry()()
+	err = s.inTurn(ctx, func() error {
+		if erased() {
+			return nil
+		}
+		err := s.erase(ctx)
+		if err == nil && s.Unerased().HeldBy == api.HeldByDisk {
+			return ErrNoRoomToErase
+		}
+		return err
+	})
+	return erased(), err
+}
+
+// inTurn calls compact while the store is open and no other erasure or Reclaim runs. It does nothing if ctx ends first.
+func (s *Store) inTurn(ctx context.Context, compact func() error) error {
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.leave()
-	if err := s.erase(ctx); err != nil {
-		return fmt.Errorf("erase deleted data in %s: %w", s.dir, err)
+
+	select {
+	case s.erasure.turn <- struct{}{}:
+	case <-ctx.Done():
+		return nil
+	}
+	defer func() { <-s.erasure.turn }()
+
+	if err := compact(); err != nil {
+		return fmt.Errorf("remove deleted data from %s: %w", s.dir, err)
 	}
 	return nil
 }
 
 func (s *Store) erase(ctx context.Context) error {
 	e := &s.erasure
-	if e.ranges == nil {
+	var heldBy string
+	defer func() { e.heldBy.Store(heldBy) }()
+
+	if e.running.ranges == nil {
 		s.write.Lock()
-		e.ranges, e.waiting = e.waiting, nil
+		e.running, e.waiting = e.waiting, e.running
+		e.publish(nil)
 		s.write.Unlock()
-		if e.ranges == nil {
+		if e.running.ranges == nil {
 			return nil
 		}
-		e.left, e.rewrites = e.ranges, 0
+		e.left, e.rewrites = e.running.ranges, 0
 		if err := s.flushErased(nil); err != nil {
 			return err
 		}
 	}
 	for e.left != nil {
 		if s.db.Metrics().Snapshots.EarliestSeqNum < e.flushed {
+			heldBy = api.HeldByRead
 			return nil
 		}
-		if complete, err := s.compactLeft(ctx); err != nil || !complete {
+		complete, err := s.compactLeft(ctx)
+		if err != nil || ctx.Err() != nil || s.closing() {
 			return err
+		}
+		if !complete {
+			heldBy = api.HeldByDisk
+			return nil
 		}
 	}
 	// Pebble begins a new manifest only when the changes in the current one outnumber the files.
@@ -162,12 +156,9 @@ func (s *Store) erase(ctx context.Context) error {
 	}
 	s.write.Lock()
 	defer s.write.Unlock()
-	if e.waiting == nil {
-		e.tables = nil
-		s.write.layer.Write(layer.Writes{}.With(layer.Delete, erasingKey, nil))
-	}
-	e.ranges = nil
 	e.done.Add(1)
+	e.running = backlog{}
+	s.write.layer.Write(e.publish(nil))
 	return nil
 }
 
@@ -194,7 +185,7 @@ func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 	e.left = nil
 	for _, t := range levels[len(levels)-1] {
 		p := piece{t.Smallest.UserKey, t.Largest.UserKey}
-		if e.rewrites < maxRewrites && t.Properties.NumDeletions > 0 && slices.ContainsFunc(e.ranges, p.meets) {
+		if e.rewrites < maxRewrites && t.Properties.NumDeletions > 0 && slices.ContainsFunc(e.running.ranges, p.meets) {
 			keys, e.left = append(keys, p.first), append(e.left, p)
 		}
 	}
@@ -203,7 +194,7 @@ func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 		return true, s.flushErased(keys)
 	}
 	e.tainted = e.manifest.Load().(string)
-	if s.obsolete != nil || !s.manifestHas(e.tainted, e.ranges) { // In the foreground, Pebble keeps its manifest.
+	if s.obsolete != nil || !s.manifestHas(e.tainted, e.running.ranges) { // In the foreground, Pebble keeps its manifest.
 		e.tainted = ""
 	}
 	return true, nil

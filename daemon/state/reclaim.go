@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 	"sort"
 	"time"
@@ -27,23 +26,18 @@ func (p piece) meets(o piece) bool {
 //
 // A compaction needs room for its output before it frees its input, so Reclaim compacts one table of the lowest level at a time. It leaves
 // out those for which the disk has no room, and the next call tries them again. It returns early when ctx ends or the store is being
-// closed. Only one goroutine at a time may call it.
+// closed.
 func (s *Store) Reclaim(ctx context.Context) error {
-	if err := s.enter(); err != nil {
+	return s.inTurn(ctx, func() error {
+		if s.reclaimed.Swap(true) {
+			return nil
+		}
+		complete, err := s.reclaim(ctx)
+		if !complete {
+			s.reclaimed.Store(false)
+		}
 		return err
-	}
-	defer s.leave()
-	if s.reclaimed.Swap(true) {
-		return nil
-	}
-	complete, err := s.reclaim(ctx)
-	if !complete {
-		s.reclaimed.Store(false)
-	}
-	if err != nil {
-		return fmt.Errorf("reclaim the space of deleted data in %s: %w", s.dir, err)
-	}
-	return nil
+	})
 }
 
 // Reclaiming reports whether Reclaim is at work.

@@ -7,18 +7,18 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// backlog is a database with a number of waiting compactions.
-type backlog struct {
+// waitingDB is a database with a number of waiting compactions.
+type waitingDB struct {
 	pebble.DBForCompaction
 	waiting, started int
 	decline          func() // if set, the next grant calls it and is declined
 }
 
-func (b *backlog) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
+func (b *waitingDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 	return b.waiting > 0, pebble.WaitingCompaction{}
 }
 
-func (b *backlog) Schedule(pebble.CompactionGrantHandle) bool {
+func (b *waitingDB) Schedule(pebble.CompactionGrantHandle) bool {
 	b.waiting--
 	if decline := b.decline; decline != nil {
 		b.decline = nil
@@ -30,7 +30,7 @@ func (b *backlog) Schedule(pebble.CompactionGrantHandle) bool {
 }
 
 // ask requests a compaction as Pebble does: a refused compaction waits.
-func (b *backlog) ask(s *scheduler) {
+func (b *waitingDB) ask(s *scheduler) {
 	if granted, _ := s.TrySchedule(); granted {
 		b.started++
 	} else {
@@ -42,21 +42,21 @@ func TestScheduler_StartsTheNextCompactionWhenOneEnds(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name        string
-		meanwhile   func(*scheduler, *backlog)
+		meanwhile   func(*scheduler, *waitingDB)
 		wantStarted int
 	}{
-		{"one at a time", func(*scheduler, *backlog) {}, 2},
-		{"after a refusal during a declined grant", func(s *scheduler, b *backlog) {
+		{"one at a time", func(*scheduler, *waitingDB) {}, 2},
+		{"after a refusal during a declined grant", func(s *scheduler, b *waitingDB) {
 			b.waiting = 1
 			b.decline = func() { b.ask(s) }
 		}, 2},
-		{"not after the fuse has blown", func(s *scheduler, _ *backlog) { s.fuse.blow(errors.New("disk failed")) }, 1},
-		{"not after Unregister", func(s *scheduler, _ *backlog) { s.Unregister() }, 1},
+		{"not after the fuse has blown", func(s *scheduler, _ *waitingDB) { s.fuse.blow(errors.New("disk failed")) }, 1},
+		{"not after Unregister", func(s *scheduler, _ *waitingDB) { s.Unregister() }, 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			s := &scheduler{fuse: newFuse()}
-			b := &backlog{}
+			b := &waitingDB{}
 			s.Register(1, b)
 			for range 3 {
 				b.ask(s)

@@ -226,11 +226,9 @@ func (s *Store) findPosition() error {
 	}
 	s.position.Store(&pos)
 	s.derived.announced = s.write.moment.revision
-	s.erasure.tables, _, err = s.Get(erasingKey)
-	if err != nil {
+	if err := s.loadBacklog(); err != nil {
 		return err
 	}
-	s.erasure.widen()
 	_, err = s.Flush()
 	return err
 }
@@ -271,6 +269,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	}
 	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, positionKey: positionKey, fuse: newFuse(), compacted: make(chan struct{}, 1)}
 	s.background.bulky = o.Bulky
+	s.erasure.turn = make(chan struct{}, 1)
 	s.room = newRoom(o)
 	s.derived.budget = o.Budget
 	if o.Foreground {

@@ -253,6 +253,16 @@ groups:
             {{ $labels.job }} is near its limit of {{ $labels.limit }}.
           command: tidalctl explain limit_near
 
+      - alert: TidalErasureOverdue
+        expr: |
+          max by (job, cause) (tidal_member_erasure_overdue) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ $labels.job }} keeps a deleted user beyond replication.erase_within; the cause is: {{ $labels.cause }}. tidalctl doctor has the details.
+          command: tidalctl explain erasure_overdue
+
       - alert: TidalReloadFailed
         expr: |
           tidal_auth_reload_failed == 1

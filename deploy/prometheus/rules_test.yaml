@@ -337,6 +337,8 @@ tests:
       - {series: 'tidal_replica_quarantined{job="tidal", instance="a", cause="divergent"}', values: '1x90'}
       - {series: 'tidal_replica_quarantined{job="tidal", instance="a", cause="amnesia"}', values: '0x90'}
       - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '864000x90'}
+      - {series: 'tidal_member_erasure_overdue{job="tidal", instance="a", cause="feed"}', values: '1x90'}
+      - {series: 'tidal_member_erasure_overdue{job="tidal", instance="a", cause="disk"}', values: '0x90'}
       - {series: 'tidal_auth_reload_failed{job="tidal", instance="a", what="certificate"}', values: '1x90'}
     alert_rule_test:
       - eval_time: 80m
@@ -371,6 +373,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: a}
             exp_annotations: {summary: "The certificate of us-east (version 0.2.0) expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+      - eval_time: 80m
+        alertname: TidalErasureOverdue
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: tidal, cause: feed}
+            exp_annotations: {summary: "tidal keeps a deleted user beyond replication.erase_within; the cause is: feed. tidalctl doctor has the details.", command: tidalctl explain erasure_overdue}
       - eval_time: 80m
         alertname: TidalReloadFailed
         exp_alerts:

@@ -151,7 +151,7 @@ func newUsersDeleteCmd(f *kit.Factory) *cobra.Command {
 		Use:   "delete USER",
 		Short: "Delete the interactions and the hidden items of a user",
 		Long: `Delete the interactions and the hidden items of a user. The totals of items stay. The data
-leaves the state's files promptly, and the log within replication.erase_within. The command
+leaves the state's files within a day, and the log within replication.erase_within. The command
 prints that time, and what holds the erasure back. Earlier backups keep the data.`,
 		Example:     "  tidalctl users delete u7\n  tidalctl users delete u7 --all-collections --confirm=u7",
 		Annotations: ctl.ImpactDestroy.Annotation(),

@@ -1,0 +1,38 @@
+package doctor
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// erasureCauses words the causes of api.ErasureHold.
+var erasureCauses = map[string]string{
+	api.HeldByFeed:     "the change feed {name} keeps the log",
+	api.HeldByMember:   "{name} is down, quarantined or behind",
+	api.HeldByShards:   "a copy of a shard needs the log",
+	api.HeldBySnapshot: "a snapshot or a backup keeps the log",
+	api.HeldByRead:     "a scrub or a long read keeps files of {member}",
+	api.HeldByDisk:     "the disk of {member} is too full to rewrite files",
+	api.HeldByKept:     "{member} keeps the directory {name}",
+	api.HeldByBacklog:  "the erasure is catching up after a delay",
+}
+
+// overdueErasures counts the causes that keep deleted users beyond replication.erase_within.
+func overdueErasures(s Input) measured {
+	var found tally
+	for _, r := range s.Regions {
+		for _, h := range r.Upkeep.OverdueErasures {
+			member := r.Name
+			if h.Cause == api.HeldByMember {
+				member = h.Name
+			}
+			names := strings.NewReplacer("{name}", words.Quote(h.Name), "{member}", r.Name)
+			found.add(member, names.Replace(cmp.Or(erasureCauses[h.Cause], h.Cause)))
+		}
+	}
+	found.count = int64(len(found.details)) // All members report the same feed.
+	return found.measured()
+}

@@ -1,0 +1,34 @@
+package copies
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+
+	"github.com/tidaldb/tidal/daemon/datadir"
+)
+
+// Kept lists the copies from before a reset. Name is the path of each, and Since is the time of its oldest file: a member that
+// returns writes to its outdated copy before it moves that aside.
+func (m *Manager) Kept() ([]datadir.Kept, error) {
+	disk := m.opts.FS
+	root := disk.PathJoin(m.opts.Dir, kept)
+	names, err := disk.List(root)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+
+	var all []datadir.Kept
+	for _, name := range names {
+		k := datadir.Kept{Name: disk.PathJoin(root, name)}
+		files, _ := disk.List(k.Name) // Without them, Since is 0, which means unknown.
+		for _, file := range files {
+			if info, err := disk.Stat(disk.PathJoin(k.Name, file)); err == nil {
+				changed := info.ModTime().UnixMilli()
+				k.Since = min(cmp.Or(k.Since, changed), changed)
+			}
+		}
+		all = append(all, k)
+	}
+	return all, err
+}

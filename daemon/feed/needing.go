@@ -1,0 +1,25 @@
+package feed
+
+import (
+	"github.com/tidaldb/tidal/daemon/change"
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// Needing returns the names of the feeds whose checkpoints keep the log entry at index.
+func Needing(replica Replica, cluster ident.ClusterID, index uint64) (names []string, err error) {
+	log, err := logOf(replica, cluster)
+	if err != nil {
+		return nil, err
+	}
+	defer closing.Into(&err, log.view)
+
+	all, err := stored(log.view)
+	for _, f := range all {
+		p, err := change.ParsePosition(f.Checkpoint.After)
+		if err == nil && log.expired(p) == nil && p.Next() <= index {
+			names = append(names, f.Name)
+		}
+	}
+	return names, err
+}

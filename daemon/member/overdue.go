@@ -1,0 +1,130 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.etcd.io/raft/v3"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/metric"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// maxAbsence bounds how long the leader waits before it counts a member that lacks a deletion, which may just be starting or joining.
+const maxAbsence = 30 * time.Minute
+
+// overdue has the causes that keep deleted users beyond replication.erase_within.
+type overdue struct {
+	holds  atomic.Value // []api.ErasureHold
+	gauges *prometheus.GaugeVec
+	absent map[ident.MemberID]time.Time // since when; it belongs to watchErasures
+}
+
+func (o *overdue) export(reg prometheus.Registerer) {
+	set := metric.Set{Registerer: reg}
+	o.gauges = set.Gauges("tidal_member_erasure_overdue", "1 while this cause keeps a deleted user beyond replication.erase_within.", "cause")
+	o.set(nil)
+}
+
+func (o *overdue) set(holds []api.ErasureHold) {
+	o.holds.Store(holds)
+	for _, cause := range []string{
+		api.HeldByFeed, api.HeldByMember, api.HeldByShards, api.HeldBySnapshot, api.HeldByRead, api.HeldByDisk, api.HeldByKept, api.HeldByBacklog,
+	} {
+		held := slices.ContainsFunc(holds, func(h api.ErasureHold) bool { return h.Cause == cause })
+		o.gauges.WithLabelValues(cause).Set(metric.Truth(held))
+	}
+}
+
+// OverdueErasures returns the value of api.Upkeep.OverdueErasures. It does not block.
+func (m *Member) OverdueErasures() []api.ErasureHold {
+	return m.overdue.holds.Load().([]api.ErasureHold)
+}
+
+// watchErasures looks for overdue erasures until ctx ends.
+func (m *Member) watchErasures(ctx context.Context) {
+	if m.opts.Retention.EraseWithin == 0 {
+		return
+	}
+	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
+		holds, err := m.findOverdue()
+		if err == nil {
+			m.overdue.set(holds)
+		} else if !errors.Is(err, state.ErrClosed) {
+			m.log.Warn("overdue erasures not checked", slog.Any("err", err))
+		}
+	}
+}
+
+// findOverdue compares each place that stores users with the last deletion whose time is up. Later deletions do not affect the result.
+func (m *Member) findOverdue() ([]api.ErasureHold, error) {
+	o, maintainer := m.sound(), m.maintainer()
+	if o == nil || maintainer == nil {
+		return nil, nil // The leader reports this member.
+	}
+	deadline := m.opts.Now().Add(-m.opts.Retention.EraseWithin)
+	index, deleted, err := o.Store.LastDeletion(deadline)
+	if index == 0 || err != nil {
+		return nil, err
+	}
+
+	holds, logErr := maintainer.LogHolds(o, index)
+	late := index >= o.Log.FirstIndex() && len(holds) == 0
+	for _, store := range m.stores() {
+		u := store.Unerased()
+		hold := api.ErasureHold{Cause: u.HeldBy}
+		switch {
+		case u.Since.IsZero() || u.Since.After(deadline):
+		case u.HeldBy == "":
+			late = true
+		case !slices.Contains(holds, hold):
+			holds = append(holds, hold)
+		}
+	}
+	if late && m.space.Now().Full {
+		holds = append(holds, api.ErasureHold{Cause: api.HeldByDisk})
+	} else if late {
+		holds = append(holds, api.ErasureHold{Cause: api.HeldByBacklog})
+	}
+
+	// Files that have not changed since this time may still have the user.
+	erased := deleted.Add(2 * m.opts.Retention.ErasureStep())
+	data, _ := maintainer.Status()
+	copies, keptErr := m.copies.Kept()
+	for _, k := range slices.Concat(data.Kept, copies) {
+		if k.Since < erased.UnixMilli() {
+			holds = append(holds, api.ErasureHold{Cause: api.HeldByKept, Name: k.Name})
+		}
+	}
+
+	if absent := m.absentMembers(index, erased); data.Replica.State == raft.StateLeader { // Only the leader has contact with all.
+		holds = append(holds, absent...)
+	}
+	return holds, errors.Join(logErr, keptErr)
+}
+
+// absentMembers returns the members that have not applied the deletion at index, or were lost before they had erased it.
+func (m *Member) absentMembers(index uint64, erased time.Time) (holds []api.ErasureHold) {
+	now, seen := m.opts.Now(), m.contacts.Seen()
+	absent := map[ident.MemberID]time.Time{}
+	for _, x := range m.Roster().Members {
+		done := seen[x.ID].Applied >= index && seen[x.ID].LastContact.After(erased)
+		if done || x.ID == m.opts.Dir.Member().ID {
+			continue
+		}
+		absent[x.ID] = cmp.Or(m.overdue.absent[x.ID], now)
+		if now.Sub(absent[x.ID]) >= min(m.opts.Retention.ErasureStep(), maxAbsence) {
+			holds = append(holds, api.ErasureHold{Cause: api.HeldByMember, Name: x.Name})
+		}
+	}
+	m.overdue.absent = absent
+	return holds
+}
