@@ -263,7 +263,7 @@ stage_scenarios() {
   packages=$(packages_with 'testenv\.(Long\(|Soak)|^//go:build .*soak' '*_test.go')
   for package in $packages; do
     case $package in
-      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./daemon/events/mysql) ;;
+      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./daemon/events/mysql) ;;
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac
@@ -286,6 +286,16 @@ stage_operator() {
     soak -run Soak -parallel 6 ./testenv/operator -seed $first -seeds 6 || failed=1
   done
   return $failed
+}
+
+stage_site() {
+  local runs
+  if ! deep; then
+    soak -run Soak_Old ./testenv/site
+    return
+  fi
+  runs=$(tests_with '^func TestSoak' ./testenv/site | slice)
+  soak -run "$(exactly <<< "$runs")" ./testenv/site -days 400
 }
 
 stage_mysql() {

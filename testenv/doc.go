@@ -8,6 +8,7 @@
 //   - sweep: a crash and an error at every disk call of a member
 //   - mutants: known bugs, kept as patches, that the tests must find
 //   - cluster: clusters of real processes, killed, paused, short of disk
+//   - site: one workload with all features, on a cluster that grows old or has a busy day
 //   - audit: compares the disks of a stopped cluster with the results that its clients got
 //   - ports: loopback ports that tests reserve against each other
 //

@@ -29,10 +29,16 @@ type CA struct {
 // NewCA makes an authority with its file in dir.
 func NewCA(t testing.TB, dir, name string) *CA {
 	t.Helper()
+	return NewLastingCA(t, dir, name, time.Hour)
+}
+
+// NewLastingCA is NewCA for an authority that expires after valid instead of an hour.
+func NewLastingCA(t testing.TB, dir, name string, valid time.Duration) *CA {
+	t.Helper()
 	key := newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: serial(t), Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageCertSign, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+		KeyUsage: x509.KeyUsageCertSign, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(valid),
 	}
 	ca := &CA{File: filepath.Join(dir, name+".pem"), t: t, key: key}
 	ca.cert = sign(t, template, template, key, key)

@@ -1,0 +1,101 @@
+package site
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const changeFeed = "warehouse"
+
+// consumer follows a change feed from the first write on, and never takes a snapshot.
+type consumer struct {
+	ledger   *ledger
+	position string // of the last batch in ledger; the goroutine owns it while it runs
+	stop     func() // nil: the consumer is away
+}
+
+func (c *consumer) away() bool { return c.stop == nil }
+
+func (c *consumer) handle(batch client.Batch) error {
+	for _, change := range batch.Changes {
+		if err := c.ledger.apply(change); err != nil {
+			return err
+		}
+	}
+	c.position = batch.Position
+	return nil
+}
+
+func (s *site) createChangeFeed() {
+	s.ctl("feeds", "create", changeFeed)
+	s.consumer.ledger = newLedger()
+}
+
+func (s *site) startConsumer() {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var following sync.WaitGroup
+	following.Go(func() {
+		query := client.FeedQuery{Feed: changeFeed, After: s.consumer.position, Checkpoint: true}
+		if err := s.operator.Follow(ctx, query, s.consumer.handle); ctx.Err() == nil {
+			s.t.Errorf("the consumer has ended: %v", err)
+		}
+	})
+
+	s.consumer.stop = func() {
+		cancel()
+		following.Wait()
+	}
+	s.t.Cleanup(s.consumer.stop)
+}
+
+func (s *site) stopConsumer() {
+	s.consumer.stop()
+	s.consumer.stop = nil
+}
+
+func (s *site) checkConsumer() {
+	if !s.consumer.away() {
+		s.until("the consumer to agree with the ledger", func(context.Context) error { return s.ledger.compare(s.consumer.ledger) })
+	}
+}
+
+// checkMembers compares one member with the ledger, another one each day.
+func (s *site) checkMembers() {
+	s.awaitMembers()
+	m := s.members[s.day%len(s.members)]
+	s.compareSnapshot(m.name, s.connect(s.operatorKey, m.url))
+}
+
+// checkDigests compares all members, and the copies of shards, with each other.
+func (s *site) checkDigests() { s.ctl("verify") }
+
+// compareSnapshot reads all data through a change feed, and compares it with the ledger.
+func (s *site) compareSnapshot(name string, c *client.Client) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
+	defer cancel()
+
+	snapshot := newLedger()
+	complete := errors.New("the snapshot is complete")
+	err := c.Follow(ctx, client.FeedQuery{Feed: api.DefaultFeed, After: "snapshot"}, func(batch client.Batch) error {
+		for _, change := range batch.Changes {
+			if change.Phase == "end" {
+				return complete
+			}
+			if err := snapshot.apply(change); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if !errors.Is(err, complete) {
+		s.fatalf("read a snapshot of %s: %v", name, err)
+	}
+
+	if err := s.ledger.compare(snapshot); err != nil {
+		s.fatalf("%s differs from the ledger: %v", name, err)
+	}
+}

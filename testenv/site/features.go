@@ -1,0 +1,100 @@
+package site
+
+// A feature is one part of the workload, with its checks. Every field but the name is optional.
+type feature struct {
+	name string
+	// setUp runs once, before the first day.
+	setUp func(*site)
+	// visits are drawn by concurrent clients all day.
+	visits []visit
+	// chores run one after the other in the middle of the day, while the visits go on.
+	chores []task
+	// evening runs less than 12 hours after the day's first visit.
+	evening func(*site)
+	// checks run at the end of the night, while no client writes.
+	checks []task
+}
+
+// A visit is drawn with a probability that is proportional to its share.
+type visit struct {
+	share int
+	do    func(*visitor) error
+}
+
+// A task is due on the day first, counted from 1, and then at intervals of every days.
+// first must not exceed MinDays, so that every run has the task.
+type task struct {
+	first, every int
+	do           func(*site)
+}
+
+func (t task) due(day int) bool { return day >= t.first && (day-t.first)%t.every == 0 }
+
+func daily(do func(*site)) task              { return task{1, 1, do} }
+func weekly(first int, do func(*site)) task  { return task{first, 7, do} }
+func monthly(first int, do func(*site)) task { return task{first, 30, do} }
+
+// features returns the workload. In each phase of a day, the features take their turns in this order.
+func features() []feature {
+	return []feature{{
+		name:   "consumer",
+		setUp:  (*site).createChangeFeed,
+		chores: []task{weekly(6, (*site).stopConsumer), weekly(1, (*site).startConsumer)},
+	}, {
+		name:   "catalogue",
+		setUp:  (*site).createCollections,
+		chores: []task{daily((*site).importCatalogue)},
+	}, {
+		name: "signals",
+		visits: []visit{
+			{12, (*visitor).signalFromBackend},
+			{12, (*visitor).signalWithEventIDs},
+			{6, (*visitor).signalFromPage},
+			{2, (*visitor).signalToSmallCollection},
+		},
+	}, {
+		name:    "idempotency keys",
+		chores:  []task{daily((*site).sendOrder)},
+		evening: (*site).repeatOrder,
+		checks:  []task{daily((*site).repeatExpiredOrder)},
+	}, {
+		name: "reads",
+		visits: []visit{
+			{1, (*visitor).scrollWithImpressions},
+			{1, (*visitor).search},
+			{1, (*visitor).searchFromPage},
+			{1, (*visitor).readHomePage},
+			{1, (*visitor).readProductPage},
+		},
+		checks: []task{daily((*site).checkSearch), daily((*site).checkScrolling)},
+	}, {
+		name:   "deleted users",
+		chores: []task{daily((*site).deleteUsers)},
+		checks: []task{daily((*site).checkUsersDeleted), daily((*site).checkUsersErased)},
+	}, {
+		name:   "backups",
+		setUp:  (*site).followLog,
+		chores: []task{daily((*site).saveAndPrune)},
+	}, {
+		name:   "catching up",
+		chores: []task{daily((*site).importReviews), monthly(9, (*site).restoreReviews)},
+	}, {
+		name:   "members",
+		chores: []task{weekly(3, (*site).restartMembers), monthly(8, (*site).replaceDisk)},
+	}, {
+		name:   "credentials",
+		chores: []task{monthly(2, (*site).addKey), monthly(4, (*site).switchKey), monthly(5, (*site).revokeKey)},
+		checks: []task{monthly(6, (*site).checkKeyRevoked), daily((*site).renewCertificateIfAdvised)},
+	}, {
+		name: "agreement",
+		checks: []task{
+			daily((*site).checkMembers),
+			daily((*site).checkConsumer),
+			{first: 10, every: 10, do: (*site).checkDigests},
+			{first: 10, every: 10, do: (*site).checkRestore},
+		},
+	}, {
+		name:   "health",
+		checks: []task{daily((*site).checkVerdict), daily((*site).measureResources)},
+	}}
+}

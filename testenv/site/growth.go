@@ -1,0 +1,125 @@
+package site
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const mebibyte = 1 << 20
+
+// A resource must stop growing while the numbers of items and active users stay the same.
+type resource struct {
+	name    string
+	measure func(s *site, m *member, metrics series) float64
+	// noise is the growth that says nothing, in the unit of the resource.
+	noise float64
+	// limit must never be exceeded; 0: there is none.
+	limit float64
+	// retained is set if the resource holds a week of writes, so that it only stops growing in a site that is weeks old.
+	retained bool
+}
+
+var resources = []resource{
+	{name: "MiB of memory", measure: metric("process_resident_memory_bytes", mebibyte), noise: 96, limit: memoryLimit / mebibyte},
+	{name: "goroutines", measure: metric("go_goroutines", 1), noise: 20},
+	{name: "open files", measure: metric("process_open_fds", 1), noise: 20, retained: true},
+	{name: "series", measure: func(_ *site, _ *member, metrics series) float64 { return float64(len(metrics)) }},
+	{name: "KiB of disk", measure: func(s *site, m *member, _ series) float64 { return s.kibibytesIn(m.name) }, retained: true},
+	{name: "KiB of backups", measure: func(s *site, _ *member, _ series) float64 { return s.kibibytesIn(store) }, retained: true},
+}
+
+// series has the values of a member's metrics, by their names with labels.
+type series map[string]float64
+
+// usage has a value for each of the resources: the highest among the members.
+type usage []float64
+
+func (u usage) String() string {
+	var parts []string
+	for i, r := range resources {
+		parts = append(parts, fmt.Sprintf("%.0f %s", u[i], r.name))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func metric(name string, unit float64) func(*site, *member, series) float64 {
+	return func(s *site, m *member, metrics series) float64 {
+		value, ok := metrics[name]
+		if !ok {
+			s.fatalf("%s has no metric %s", m.name, name)
+		}
+		return value / unit
+	}
+}
+
+func (s *site) scrape(m *member) series {
+	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+m.metrics+"/metrics", nil)
+	s.must(err)
+	_, text, err := s.roundTrip(req)
+	s.must(err)
+
+	metrics := series{}
+	for line := range strings.Lines(string(text)) {
+		if space := strings.LastIndexByte(line, ' '); space > 0 && line[0] != '#' {
+			value, err := strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
+			s.must(err)
+			metrics[line[:space]] = value
+		}
+	}
+	return metrics
+}
+
+func (s *site) kibibytesIn(dir string) float64 {
+	var bytes int64
+	s.must(s.eachFile(dir, func(path string) error {
+		info, err := os.Stat(path)
+		if err == nil {
+			bytes += info.Size()
+		}
+		return err
+	}))
+	return float64(bytes) / 1024
+}
+
+func (s *site) measureResources() {
+	today := make(usage, len(resources))
+	for _, m := range s.members {
+		metrics := s.scrape(m)
+		for i, r := range resources {
+			value := r.measure(s, m, metrics)
+			if r.limit > 0 && value > r.limit {
+				s.fatalf("%s has %.0f %s, and the limit is %.0f", m.name, value, r.name, r.limit)
+			}
+			today[i] = max(today[i], value)
+		}
+	}
+	s.usage = append(s.usage, today)
+}
+
+func (s *site) checkGrowth() {
+	weeksOld := s.plan.Ages && s.day >= 28
+	for i, r := range resources {
+		var values []float64
+		for _, day := range s.usage {
+			values = append(values, day[i])
+		}
+		if (weeksOld || !r.retained) && keepsGrowing(values, r.noise) {
+			s.t.Errorf("the number of %s keeps growing: %.0f", r.name, values)
+		}
+	}
+}
+
+// keepsGrowing reports whether the whole last quarter of the values is more than a fifth, plus noise, above the peak of the first
+// half. Steady growth from zero puts it a half above. Compactions, restarts and garbage collections, which come and go, do not.
+func keepsGrowing(values []float64, noise float64) bool {
+	if len(values) < 4 {
+		return false
+	}
+	peak := slices.Max(values[:len(values)/2])
+	floor := slices.Min(values[len(values)*3/4:])
+	return floor > 1.2*peak+noise
+}

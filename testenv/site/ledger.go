@@ -1,0 +1,130 @@
+package site
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A ledger has the items of all collections, with the counts of their signals. The clients keep one of their acknowledged
+// writes, and others are built from change feeds. Its size does not depend on the number of signals. It is safe for concurrent use.
+type ledger struct {
+	mu   sync.Mutex
+	rows map[rowKey]*row
+}
+
+type rowKey struct{ collection, item string }
+
+type row struct {
+	attrs   product
+	signals map[string]uint64 // by type
+	// doubtfulClicks have failed, and may have counted nevertheless.
+	doubtfulClicks uint64
+}
+
+// permits reports whether the writes in r can have led to got.
+func (r *row) permits(got *row) bool {
+	want := maps.Clone(r.signals)
+	if clicks := got.signals[click]; clicks > want[click] && clicks <= want[click]+r.doubtfulClicks {
+		want[click] = clicks
+	}
+	return got.attrs == r.attrs && maps.Equal(got.signals, want)
+}
+
+func newLedger() *ledger { return &ledger{rows: map[rowKey]*row{}} }
+
+func (l *ledger) update(collection, item string, change func(*row)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	key := rowKey{collection, item}
+	if l.rows[key] == nil {
+		l.rows[key] = &row{signals: map[string]uint64{}}
+	}
+	change(l.rows[key])
+}
+
+func (l *ledger) put(collection, item string, attrs product) {
+	l.update(collection, item, func(r *row) { r.attrs = attrs })
+}
+
+func (l *ledger) count(collection, item, signal string) {
+	l.update(collection, item, func(r *row) { r.signals[signal]++ })
+}
+
+func (l *ledger) doubtClick(collection, item string) {
+	l.update(collection, item, func(r *row) { r.doubtfulClicks++ })
+}
+
+func (l *ledger) delete(collection, item string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.rows, rowKey{collection, item})
+}
+
+func (l *ledger) deleteCollection(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.rows, func(key rowKey, _ *row) bool { return key.collection == name })
+}
+
+// apply records a line of a change feed or of its snapshot.
+func (l *ledger) apply(c api.Change) error {
+	switch c.Kind {
+	case api.KindItem:
+		var attrs product
+		if err := json.Unmarshal(c.Attrs, &attrs); err != nil {
+			return fmt.Errorf("the attributes in change %s: %w", c.ID, err)
+		}
+		l.put(c.Collection, c.Item, attrs)
+	case api.KindSignal:
+		l.count(c.Collection, c.Item, c.Signal)
+	case api.KindTotals:
+		for signal, total := range c.Totals {
+			l.update(c.Collection, c.Item, func(r *row) { r.signals[signal] = total.Count })
+		}
+	case api.KindDelete:
+		l.delete(c.Collection, c.Item)
+	case api.KindDeleteCollection:
+		l.deleteCollection(c.Collection)
+	}
+	return nil
+}
+
+// scan returns the set of the items of a collection that match.
+func (l *ledger) scan(collection string, matches func(product) bool) map[string]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	ids := map[string]bool{}
+	for key, r := range l.rows {
+		if key.collection == collection && matches(r.attrs) {
+			ids[key.item] = true
+		}
+	}
+	return ids
+}
+
+// compare returns an error that describes a difference, unless other has the rows of l.
+func (l *ledger) compare(other *ledger) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	other.mu.Lock()
+	defer other.mu.Unlock()
+
+	for key, want := range l.rows {
+		got := other.rows[key]
+		if got == nil || !want.permits(got) {
+			return fmt.Errorf("item %s in %s is %v, want %v", key.item, key.collection, got, want)
+		}
+	}
+	for key, got := range other.rows {
+		if l.rows[key] == nil {
+			return fmt.Errorf("item %s in %s is %v, and should not exist", key.item, key.collection, got)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package site
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// memoryLimit is that of a member in the chart, which sets GOMEMLIMIT to nine tenths of it.
+const memoryLimit = 2 << 30
+
+func (s *site) buildPrograms() {
+	s.must(testenv.DependOnSources(s.plan.Source))
+	s.programs = s.t.TempDir()
+
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", s.programs)
+	build.Dir = s.plan.Source
+	if s.plan.Ages {
+		build.Args = append(build.Args, s.shareClock()...)
+	}
+	build.Args = append(build.Args, "./cmd/tidald", "./cmd/tidalctl")
+	if out, err := build.CombinedOutput(); err != nil {
+		s.fatalf("build the programs: %v\n%s", err, out)
+	}
+}
+
+// command prepares a program, without the contexts and variables of the person who runs the test.
+func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(s.programs, program), args...)
+	cmd.Dir = s.dir
+	cmd.SysProcAttr = local.Attr()
+	cmd.Env = []string{
+		"PATH=" + s.programs + ":" + os.Getenv("PATH"),
+		"HOME=" + s.dir,
+		"TMPDIR=" + os.TempDir(),
+		fmt.Sprint("GOMEMLIMIT=", memoryLimit/10*9),
+	}
+	return cmd
+}
+
+// tryCtl runs tidalctl, and returns its standard output even if it fails.
+func (s *site) tryCtl(ctx context.Context, args ...string) (string, error) {
+	var stderr strings.Builder
+	cmd := s.command(ctx, "tidalctl", args...)
+	cmd.Stderr = &stderr
+
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("tidalctl %s: %w\n%s%s", strings.Join(args, " "), err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out)), err
+}
+
+// ctl runs a command of tidalctl that must succeed. Like send, it repeats the command only if the cluster was unavailable.
+func (s *site) ctl(args ...string) (out string) {
+	s.t.Helper()
+	args = append(args, "--timeout", (2 * s.patience()).String())
+	s.requests.Add(1)
+
+	s.until("the cluster to be available", func(context.Context) (err error) {
+		out, err = s.tryCtl(s.t.Context(), args...)
+		exit, exited := errors.AsType[*exec.ExitError](err)
+		if exited && (exit.ExitCode() == ctl.ExitUnreachable || exit.ExitCode() == ctl.ExitNoLeader) {
+			s.countRetry(err)
+			return err
+		}
+		s.must(err)
+		return nil
+	})
+	return out
+}
+
+// startService runs a program until kill is called or the test ends, with its process id in NAME.pid. Like a service manager, it
+// starts the program again after an orderly exit. Any other exit fails the test.
+func (s *site) startService(name, program string, args ...string) (kill func()) {
+	log, err := os.OpenFile(filepath.Join(s.logs, name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	s.must(err)
+
+	ctx, cancel := context.WithCancel(s.t.Context())
+	runOnce := func() error {
+		cmd := s.command(ctx, program, args...)
+		cmd.Stdout = log
+		cmd.Stderr = log
+		if err := cmd.Start(); err != nil {
+			return err
+		}
+		if err := os.WriteFile(s.path(name+".pid"), []byte(strconv.Itoa(cmd.Process.Pid)), 0o600); err != nil {
+			s.t.Error(err)
+		}
+		return cmd.Wait()
+	}
+
+	var supervisor sync.WaitGroup
+	supervisor.Go(func() {
+		var err error
+		for err == nil {
+			err = runOnce()
+		}
+		if ctx.Err() == nil {
+			s.t.Errorf("%s has ended: %v", name, err)
+		}
+		_ = log.Close() // Only the program has written to it.
+	})
+
+	kill = func() {
+		cancel()
+		supervisor.Wait()
+	}
+	s.t.Cleanup(kill)
+	return kill
+}
+
+// showLogs prints the last lines of each service after a failure.
+func (s *site) showLogs() {
+	if !s.t.Failed() {
+		return
+	}
+
+	const shown = 12
+	paths, err := filepath.Glob(filepath.Join(s.logs, "*.log"))
+	s.must(err)
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		s.must(err)
+		lines := strings.SplitAfter(string(text), "\n")
+		s.t.Logf("the end of %s:\n%s", filepath.Base(path), strings.Join(lines[max(0, len(lines)-shown):], ""))
+	}
+}

@@ -1,0 +1,204 @@
+package site
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/cluster"
+)
+
+// MinDays is the length of the shortest run that has every task.
+const MinDays = 10
+
+const (
+	oneDay = 24 * time.Hour
+	// untilEvening leaves an hour of the time for which idempotency keys are guaranteed.
+	untilEvening = 11 * time.Hour
+
+	pollEvery = 50 * time.Millisecond
+)
+
+// Plan gives the dimensions of a run.
+type Plan struct {
+	// Source is the root of the source tree from which the programs are built.
+	Source string
+
+	// Days is the number of rounds of the workload, at least MinDays.
+	Days int
+	// Ages advances the clocks by 24 hours in each round. Without it, all rounds fall on one day of the calendar.
+	Ages bool
+
+	Items        int // in the catalogue; at least 100
+	Users        int // who are active on a day
+	DeletedUsers int // each day; as many new users arrive
+
+	Signals int // each day
+	Batch   int // signals in a request of a backend
+	Clients int // that send requests at the same time
+}
+
+// site is the state of a run. Its methods without an error result end the test on a failure, so visitors must not call them.
+type site struct {
+	t    testing.TB
+	plan Plan
+	dir  string // has the files of the operator, and is the working directory of all programs
+	logs string
+
+	day  int    // 0 while the site is set up
+	step string // names the current step in a failure
+
+	programs string // the directory of tidald and tidalctl
+	clock    clock
+	members  []*member
+
+	credentials
+	traffic
+	ledger   *ledger
+	consumer consumer
+	reviews  []byte  // the growing file of events
+	usage    []usage // of each day
+
+	readableUsers bool // a search of the members' files has found the id of a user
+}
+
+// Run starts a site, plays the workload on it, and fails the test at the first check that does not hold.
+func Run(t testing.TB, plan Plan) {
+	testenv.NeedsLinux(t, "the metrics of processes")
+	if plan.Days < MinDays {
+		t.Fatalf("the plan has %d days, and needs at least %d", plan.Days, MinDays)
+	}
+
+	s := &site{t: t, plan: plan, dir: t.TempDir(), logs: t.ArtifactDir(), ledger: newLedger(), step: "start"}
+	t.Cleanup(s.showLogs)
+	s.buildPrograms()
+	s.createCredentials()
+	s.startCluster()
+	s.eachFeature(func(f feature) {
+		if f.setUp != nil {
+			f.setUp(s)
+		}
+	})
+
+	for s.day < plan.Days && !t.Failed() {
+		s.day++
+		s.playDay()
+	}
+
+	s.step = "end"
+	s.checkRetries()
+	s.checkGrowth()
+}
+
+func (s *site) playDay() {
+	began := time.Now()
+	s.serveVisitors(func() {
+		s.eachFeature(func(f feature) { s.runDue(f.chores) })
+	})
+
+	s.step = "afternoon"
+	s.pass(untilEvening)
+	s.eachFeature(func(f feature) {
+		if f.evening != nil {
+			f.evening(s)
+		}
+	})
+
+	s.step = "night"
+	s.pass(oneDay - untilEvening)
+	s.eachFeature(func(f feature) { s.runDue(f.checks) })
+	s.t.Logf("day %d took %.1fs: %s", s.day, time.Since(began).Seconds(), s.usage[s.day-1])
+}
+
+func (s *site) eachFeature(do func(feature)) {
+	for _, f := range features() {
+		s.step = f.name
+		do(f)
+	}
+}
+
+func (s *site) runDue(tasks []task) {
+	for _, task := range tasks {
+		if task.due(s.day) {
+			task.do(s)
+		}
+	}
+}
+
+// pass lets time pass without visitors, if the site ages. Every timeout expires at once, so it then waits for the members to reconnect.
+func (s *site) pass(d time.Duration) {
+	if !s.plan.Ages {
+		return
+	}
+
+	s.transport.CloseIdleConnections()
+	s.clock.skip(d)
+	s.awaitMembers()
+}
+
+// must ends the test if err is not nil.
+func (s *site) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.fatalf("%v", err)
+	}
+}
+
+func (s *site) fatalf(format string, args ...any) {
+	s.t.Helper()
+	s.t.Fatalf("day %d, %s: "+format, append([]any{s.day, s.step}, args...)...)
+}
+
+// patience bounds each wait. It only ends a run that is stuck, and allows for a slow machine and for the amount of data.
+func (s *site) patience() time.Duration {
+	const rowsInBudget = 1_000_000
+	rows := s.plan.Items + s.day*s.plan.Signals
+	return cluster.Budget() * time.Duration(1+rows/rowsInBudget)
+}
+
+// until polls a condition until it returns nil.
+func (s *site) until(what string, condition func(context.Context) error) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
+	defer cancel()
+
+	var cause error
+	for {
+		err := condition(ctx)
+		if err == nil {
+			return
+		}
+		if cause == nil || ctx.Err() == nil {
+			cause = err
+		}
+		if client.Sleep(ctx, pollEvery) != nil {
+			s.fatalf("waited %s for %s: %v", s.patience(), what, cause)
+		}
+	}
+}
+
+func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
+
+// writeFile replaces a file of the operator atomically, because members may read it at any time.
+func (s *site) writeFile(name, text string) {
+	s.must(os.WriteFile(s.path(name+".new"), []byte(text), 0o600))
+	s.must(os.Rename(s.path(name+".new"), s.path(name)))
+}
+
+// eachFile calls do for the files below a directory of the site. It leaves out those that are removed meanwhile.
+func (s *site) eachFile(dir string, do func(path string) error) error {
+	return filepath.WalkDir(s.path(dir), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			err = do(path)
+		}
+		if os.IsNotExist(err) {
+			return nil
+		}
+		return err
+	})
+}
