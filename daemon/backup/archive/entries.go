@@ -33,6 +33,16 @@ type Entry struct {
 	Data        []byte
 }
 
+// Doubt says how the time of a write may differ from its stamp.
+type Doubt = ident.Doubt
+
+// The doubts, by rising size.
+const (
+	Exact      = ident.Exact
+	MayBeLater = ident.MayBeLater
+	MayDiffer  = ident.MayDiffer
+)
+
 // Stamp returns the time that the leader gave the writes of e; false: e has no writes.
 func (e Entry) Stamp() (time.Time, ident.Doubt, bool) {
 	stamp, ok := command.StampOf(e.Data)
