@@ -259,3 +259,13 @@ func TestRefusedFile_HasNoFormulaAndReplacesNoFile(t *testing.T) {
 		t.Errorf("the earlier file has %q, %v", kept, err)
 	}
 }
+
+func TestRefusedFile_IsMarkedAsUTF8IfTheInputIsNot(t *testing.T) {
+	f := &RefusedFile{Path: filepath.Join(t.TempDir(), "a.csv"), Form: table.Description{Encoding: "shift_jis"}}
+	if err := errors.Join(f.Add(Refusal{Line: 2, Reason: "why", Row: "大阪"}), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(f.Path); string(text) != "\ufeffline,reason,row\n2,why,大阪\n" {
+		t.Errorf("the file has %q: %v", text, err)
+	}
+}

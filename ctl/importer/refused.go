@@ -92,6 +92,14 @@ func (f *RefusedFile) create() (err error) {
 	if err != nil {
 		return err
 	}
+
+	// The rows are in UTF-8. Without the mark, a spreadsheet or the same --encoding would read them in the encoding of the input.
+	if f.Form.Encoding != "" && f.Form.Encoding != "utf-8" {
+		if _, err := f.file.WriteString("\ufeff"); err != nil {
+			return err
+		}
+	}
+
 	f.csv = csv.NewWriter(f.file)
 	if f.Form.Delimiter == "" {
 		return f.write([]string{"line", "reason", "row"})

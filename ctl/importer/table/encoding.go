@@ -119,7 +119,8 @@ func declaredCharset(in io.Reader, head []byte, name string) (io.Reader, *charse
 		return in, &charset{}, nil
 	}
 	e, err := encodingNamed(name)
-	if err != nil || e == unicode.UTF8 {
+	markedAsUTF8 := bytes.HasPrefix(head, []byte("\ufeff")) // As in browsers, the mark overrides a stated encoding.
+	if err != nil || e == unicode.UTF8 || markedAsUTF8 {
 		return in, &charset{name: nameUTF8}, err
 	}
 	return e.NewDecoder().Reader(in), &charset{name: strings.ToLower(name)}, nil

@@ -34,6 +34,8 @@ func TestReader_ReadsEastAsianTextOnlyWithItsEncoding(t *testing.T) {
 			file := encoded(t, e.encoding, "id|title\r\n1|"+title+"\r\n")
 			cases = append(cases, fileCase{name: title, file: file, want: rows("failed f: …--encoding…")})
 			for name := range strings.FieldsSeq(e.names) {
+				marked := "\ufeffid|title\n1|" + title + "\n" // like the file with the refused rows
+				cases = append(cases, fileCase{name: name + " beside a mark", file: marked, opts: Options{Encoding: name}, want: rows(`id=1 title="` + title + `"`)})
 				cases = append(cases, fileCase{name: name, file: file, opts: Options{Encoding: name}, want: rows(`id=1 title="` + title + `"`)})
 			}
 		}
