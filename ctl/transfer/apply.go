@@ -40,7 +40,7 @@ type Result struct {
 // Run applies the input from the stored cursor on. The Result is valid with every error. Errors: *ConflictError, those of the input
 // and of load.Run.
 func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
-	a := &applier{Plan: p, Observer: o, owned: map[string]bool{}}
+	a := &applier{Plan: p, Observer: o, owned: map[string]bool{}, forgotten: map[[2]string]bool{}}
 	if p.Resumes {
 		a.at, a.result.Refused = p.stored.SourcePosition, p.stored.Refused
 	} else if err := a.begin(ctx); err != nil {
@@ -77,6 +77,10 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 
 // begin forgets what earlier runs have stored. The data that the target has by now is its own.
 func (a *applier) begin(ctx context.Context) error {
+	if len(a.Filled) > 0 {
+		a.Warn("the merge replaces totals, so signals that only the target had for those items are lost; while their idempotency keys " +
+			"or the positions of their imports remain, sending them again changes nothing")
+	}
 	for _, name := range a.Filled {
 		if err := a.setOwned(ctx, name, false); err != nil {
 			return err
@@ -116,6 +120,8 @@ type applier struct {
 	owned  map[string]bool // what this run has passed to setOwned
 	facts  bool            // the input has facts, and the target takes them
 	whole  bool            // the input has sent kindWhole
+
+	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 }
 
 // sendData stores cursor, unless it is empty, and sends lines up to the next one that changes a collection as a whole. It returns
@@ -127,6 +133,9 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 		}
 		for {
 			l, err, ok := next()
+			if ok && err == nil && a.facts {
+				err = a.guard(ctx, &l)
+			}
 			switch {
 			case !ok:
 				return

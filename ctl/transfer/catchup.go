@@ -27,7 +27,8 @@ const ConflictPositions = "positions_unknown"
 
 // withoutFacts is the warning of a transfer that cannot carry facts.
 const withoutFacts = "one side is of version 0.3.0 or earlier, or holds the upgrade back, so idempotency keys, positions of imports " +
-	"and deletions of users are not carried over; an event that is sent again with its key counts twice"
+	"and deletions of users are not carried over; to catch up, send only the events that the data lacks, with new keys, because a key " +
+	"that the target has seen within a day is skipped"
 
 // filling is the progress of the last copy or import of an export into a collection.
 type filling struct {
@@ -125,4 +126,33 @@ func readSettings(ctx context.Context, c *client.Client, name string) (*api.Coll
 		return nil, nil
 	}
 	return &settings, err
+}
+
+// guard keeps a copy from counting events again that clients have also sent to the target. The target skips a signal by the hash of
+// its key. Lines of an import cannot be skipped one by one, so the result is a *ConflictError if the target has imported them too.
+func (a *applier) guard(ctx context.Context, l *Line) error {
+	if l.keyHash != "" {
+		l.Text = fmt.Appendf(nil, `{"key_hash":%q,%s`, l.keyHash, l.Text[1:])
+	}
+	if l.source == nil {
+		return nil
+	}
+
+	// Lines that are still on their way leave the target behind, unless they delete the source.
+	id := [2]string{l.Collection, l.source.Name}
+	if l.source.Lines == 0 {
+		a.forgotten[id] = true
+	}
+	if l.source.From == nil || a.forgotten[id] {
+		return nil
+	}
+
+	return a.target.retry(ctx, func() error {
+		stored, err := a.target.Client.StoredSource(ctx, l.Collection, l.source.Name)
+		if err != nil || stored.Lines <= *l.source.From {
+			return err
+		}
+		return &ConflictError{ConflictPositions, fmt.Sprintf("the same events were imported into %q on both sides, as the source %q, "+
+			"so the copy would count them twice; delete the collection in the target, and copy it again", l.Collection, l.source.Name)}
+	})
 }

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // Line is one step of a transfer.
@@ -19,6 +21,10 @@ type Line struct {
 	Text []byte
 	// Cursor is where the input continues after the line; empty: as after the line before.
 	Cursor string
+
+	// After the snapshot of a copy, these tell whether clients have sent the same events to the target.
+	keyHash string             // api.Change.KeyHash, which Text lacks
+	source  *api.AppliedSource // the position in Text
 }
 
 // kindWhole is the Kind of a Line without text, which follows the last row and the last fact of an input in every run.

@@ -336,13 +336,24 @@ func (s *stream) send(c api.Change) error {
 	}
 	s.needsSalt = s.needsSalt && c.Kind != api.KindInteraction
 	c.ID, c.AsOf = s.at.log, 0 // without as_of, the target applies every line
+
+	line := Line{Kind: c.Kind, Collection: c.Collection, Cursor: s.at.String()}
+	if s.at.stage == stageLog {
+		line.keyHash = c.KeyHash
+		if c.Kind == api.KindApplied {
+			line.source = c.Applied[0].Source
+		}
+	}
+	c.KeyHash = ""
+
 	s.text.Reset()
 	out := json.NewEncoder(&s.text)
 	out.SetEscapeHTML(false) // escapes would count towards the size of an item
 	if err := out.Encode(c); err != nil {
 		return fmt.Errorf("encode the change at %s: %w", c.ID, err)
 	}
-	if !s.yield(Line{Kind: c.Kind, Collection: c.Collection, Text: bytes.TrimSuffix(s.text.Bytes(), []byte("\n")), Cursor: s.at.String()}) {
+	line.Text = bytes.TrimSuffix(s.text.Bytes(), []byte("\n"))
+	if !s.yield(line) {
 		return errAbandoned
 	}
 	return nil

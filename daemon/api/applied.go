@@ -36,6 +36,8 @@ type AppliedSource struct {
 	Name string `json:"name"`
 	SourcePosition
 	Refused uint64 `json:"refused,omitempty"` // lines; only a snapshot counts them
+	// From is the number of lines before the part that has advanced the source. It is set only if changes of that part follow.
+	From *uint64 `json:"from,omitempty"`
 }
 
 // AppliedDeletion says when a user was deleted.

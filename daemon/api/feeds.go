@@ -200,6 +200,9 @@ type Change struct {
 
 	// Applied has the fact of a line of KindApplied. In another line, it has the receipts of the idempotency keys of that change.
 	Applied []Applied `json:"applied,omitempty"`
+	// KeyHash, of a signal, is the AppliedKey.Hash of its key, or else of that of its request. A cluster skips the line if a client
+	// has sent it that request too.
+	KeyHash string `json:"key_hash,omitempty"`
 
 	// AsOf, of a row of a snapshot, is the log index that it reflects: changes up to there are in it.
 	AsOf uint64 `json:"as_of,omitempty"`

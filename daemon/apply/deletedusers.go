@@ -48,9 +48,11 @@ func (w *writer) buryUser(c *entity.Collection, d command.DeleteUser) error {
 	if !w.m.features.Has(ident.CapApplied) {
 		return nil
 	}
+
+	// A deletion that is copied or replayed keeps its time, so that the writes that followed it are not taken for earlier ones.
 	stamp := w.stamp
-	if d.At > 0 && d.At < stamp.Millis() {
-		stamp = ident.MakeStamp(d.At)
+	if made := w.madeAt(d.At); made < stamp {
+		stamp = ident.MakeStamp(made.Millis())
 	}
 	salt := w.m.interactions.salt
 	return w.recordDeletion(c, command.DeletedUser{Salt: salt, User: salt.User(d.User), Stamp: stamp, Everywhere: d.Everywhere})

@@ -60,6 +60,7 @@ func TestDeletedUser_IsNotBroughtBackByEarlierWrites(t *testing.T) {
 	salting := records{command.Interaction{Item: "a", Salt: salt, User: entity.User{1}}}
 	keyed := command.Keyed{Key: numberedKey(1), Record: signal("films", 0)}
 	deletion := command.DeleteUser{Collection: "films", User: user}
+	keyedDeletion := command.Keyed{Key: numberedKey(2), Record: deletion}
 	recreation := records{deletion, command.DeleteCollection{Name: "films"}, declaration("films")}
 	renaming := records{deletion, declaration("books"), command.Carried{Collection: "books", Fact: command.Origin("films")}}
 	copiedTombstone := command.Carried{Collection: "films", Fact: command.DeletedUser{Salt: salt, User: salt.User(user), Stamp: ident.MakeStamp(deleted)}}
@@ -86,6 +87,7 @@ func TestDeletedUser_IsNotBroughtBackByEarlierWrites(t *testing.T) {
 		{name: "a restored interaction", first: salting, deleting: recreation, late: interaction(before)},
 		{name: "a later restored interaction", first: salting, deleting: recreation, late: interaction(after), stored: true},
 		{name: "catching up with a key", first: records{keyed}, deleting: recreation, late: keyed, views: 1},
+		{name: "a replayed deletion keeps its time", first: records{keyedDeletion}, deleting: append(recreation[1:], keyedDeletion), late: hide(before), stored: true},
 		{name: "under another name", deleting: renaming, late: signal("books", before)},
 		{name: "deleted everywhere", deleting: records{command.DeleteUser{User: user, Everywhere: true}, declaration("books")}, late: signal("books", before)},
 		{name: "a copied tombstone", deleting: records{copiedTombstone}, late: hide(before)},

@@ -58,8 +58,29 @@ func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 			return w.repeat(records, w.replaying, n), nil
 		}
 	}
-	if key, ok := records.Key(); ok {
+
+	switch key, keyed := records.Key(); {
+	case !keyed:
+		return w.record(records)
+	case key == command.CopiedKey(key.Hash):
+		return w.copiedRecord(key.Hash, records)
+	default:
 		return w.keyedRecord(key, records)
+	}
+}
+
+// copiedRecord applies a record that another cluster has received with an idempotency key, unless a client has sent its request here
+// too. A carried receipt does not count, because it precedes the records of its own request.
+func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, error) {
+	stored, err := w.find(hash)
+	if err != nil {
+		return done{}, fmt.Errorf("its key: %w", err)
+	}
+	if c := w.collectionOf(*records); stored != nil && c != nil {
+		if scope, ok := stored.ScopeOf(c.ID); ok && !scope.Carried {
+			w.count(1, false)
+			return done{}, nil
+		}
 	}
 	return w.record(records)
 }
@@ -172,7 +193,7 @@ func (w *writer) remember(use *keyUse, created bool, refused []entity.Refusal) {
 			r = *use.earlier
 		}
 		for _, c := range use.named {
-			r.Cover(c.ID, use.Body)
+			r.Cover(entity.Scope{Collection: c.ID}, use.Body)
 		}
 	}
 
@@ -205,7 +226,7 @@ func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, erro
 			r = stored.Receipt
 		}
 	}
-	r.Cover(c.ID, key.Receipt.Body)
+	r.Cover(entity.Scope{Collection: c.ID, Carried: true}, key.Receipt.Body)
 	w.putReceipt(id, r, stored)
 	return done{}, nil
 }

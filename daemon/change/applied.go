@@ -60,7 +60,7 @@ func optionalHex(hash [16]byte) string {
 
 // usedKey returns a receipt as it travels with the collection c.
 func usedKey(period uint32, hash [16]byte, r entity.Receipt, c *entity.Collection) command.UsedKey {
-	if r.RenamedIn(c.ID) {
+	if scope, _ := r.ScopeOf(c.ID); scope.Renamed {
 		r.Body = [16]byte{}
 	}
 	return command.UsedKey{Period: period, Hash: hash, Receipt: r}
@@ -143,8 +143,13 @@ func AttachReceipts(lines []*Line, state entity.Getter, collections map[string]*
 			}
 			if receipt != nil && receipt.Covers(c) {
 				change.Applied = append(change.Applied, describeFact(usedKey(period, hash, *receipt, c)))
-				lines[i] = MakeLine(change, line.Position)
 			}
+		}
+		if n := len(line.keys); n > 0 {
+			if line.Kind == api.KindSignal {
+				change.KeyHash = hex.EncodeToString(line.keys[n-1][:])
+			}
+			lines[i] = MakeLine(change, line.Position)
 		}
 		previous = line
 	}

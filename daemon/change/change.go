@@ -135,6 +135,9 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 	case command.RecordPart:
 		r := records.Part()
 		c = appliedChange(command.Carried{Collection: r.Collection, Fact: command.LoadedSource{Name: r.Source, SourcePosition: r.To}})
+		if records.Len() > 0 {
+			c.Applied[0].Source.From = &r.From.Lines
+		}
 	case command.RecordSourceForget:
 		r := records.SourceForget()
 		c = appliedChange(command.Carried{Collection: r.Collection, Fact: command.LoadedSource{Name: r.Source}})

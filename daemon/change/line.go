@@ -82,6 +82,7 @@ func text(c *api.Change) []byte {
 		b = append(c.TS.AppendFormat(append(b, `,"ts":"`...), time.RFC3339Nano), '"')
 	}
 	b = appendField(b, `,"means":`, c.Means)
+	b = appendField(b, `,"key_hash":`, c.KeyHash)
 	if c.AsOf != 0 {
 		b = strconv.AppendUint(append(b, `,"as_of":`...), c.AsOf, 10)
 	}

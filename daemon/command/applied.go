@@ -120,3 +120,10 @@ func (d *decoder) applied() Carried {
 	}
 	return a
 }
+
+// CopiedKey returns the key of a copied record whose original had the idempotency key with this hash. It leaves no receipt, and needs
+// the capability applied.
+func CopiedKey(hash [16]byte) Key { return Key{Hash: hash, Body: [16]byte([]byte("a copied request"))} }
+
+// KeyLastCopied gives the last added record the CopiedKey with this hash.
+func (w *Builder) KeyLastCopied(hash [16]byte) { w.keyLast(CopiedKey(hash)) }

@@ -46,6 +46,8 @@ type Scope struct {
 	Collection CollectionID
 	// Renamed reports that Body cannot be compared for this collection, because it was computed with another name of the collection.
 	Renamed bool
+	// Carried reports that a restore or a copy has brought the effects, and not the request itself.
+	Carried bool
 }
 
 // Covers reports whether c has the effects of the request.
@@ -53,24 +55,26 @@ func (r *Receipt) Covers(c *Collection) bool {
 	if r.FirstUsed == 0 && c.Created < r.ID.Index {
 		return true
 	}
-	return r.hasScope(c.ID)
+	_, ok := r.ScopeOf(c.ID)
+	return ok
 }
 
-func (r *Receipt) hasScope(c CollectionID) bool {
-	return slices.ContainsFunc(r.Scopes, func(s Scope) bool { return s.Collection == c })
+// ScopeOf returns the scope of a collection, if r has one.
+func (r *Receipt) ScopeOf(c CollectionID) (Scope, bool) {
+	for _, s := range r.Scopes {
+		if s.Collection == c {
+			return s, true
+		}
+	}
+	return Scope{}, false
 }
 
-// RenamedIn reports whether r has a scope for c in which Renamed is set.
-func (r *Receipt) RenamedIn(c CollectionID) bool {
-	return slices.Contains(r.Scopes, Scope{Collection: c, Renamed: true})
-}
-
-// Cover records that c has the effects of the request, whose hash is body with the name of c, or zero if that is unknown. Copies of r
-// do not change.
-func (r *Receipt) Cover(c CollectionID, body [16]byte) {
-	if !r.hasScope(c) {
-		renamed := body != r.Body || body == [16]byte{}
-		r.Scopes = append(slices.Clip(r.Scopes), Scope{Collection: c, Renamed: renamed})
+// Cover adds a scope, unless r has one for its collection. body is the hash of the request with the name of that collection, or zero
+// if that is unknown. Copies of r do not change.
+func (r *Receipt) Cover(s Scope, body [16]byte) {
+	if _, ok := r.ScopeOf(s.Collection); !ok {
+		s.Renamed = body != r.Body || body == [16]byte{}
+		r.Scopes = append(slices.Clip(r.Scopes), s)
 	}
 }
 
@@ -81,7 +85,8 @@ func (r *Receipt) Matches(body [16]byte, named []*Collection) bool {
 		// The Go client uses up a key with a request to no collection, to make sure that a lost one is never applied.
 		fence := len(r.Scopes) == 0 && r.ID.Index > c.Created
 		catchesUp := c.Origin != "" && !r.Covers(c) && !fence
-		return catchesUp || r.RenamedIn(c.ID)
+		scope, _ := r.ScopeOf(c.ID)
+		return catchesUp || scope.Renamed
 	})
 }
 
@@ -120,7 +125,7 @@ type Refusal struct {
 // Flags: 1 created. With flag 2, which needs the capability applied, these fields precede the refusals:
 //
 //	| first used varint | count uvarint | scope … |
-//	scope   | collection u32 | renamed u8 |
+//	scope   | collection u32 | renamed u8 | carried u8 |
 const (
 	receiptVersion = 1
 
@@ -149,6 +154,7 @@ func (r *Receipt) Append(b []byte) []byte {
 	for _, s := range r.Scopes {
 		b = binary.LittleEndian.AppendUint32(b, uint32(s.Collection))
 		b = fields.AppendBool(b, s.Renamed)
+		b = fields.AppendBool(b, s.Carried)
 	}
 	for _, f := range r.Refused {
 		b = binary.AppendUvarint(b, uint64(f.Record))
@@ -170,7 +176,7 @@ func DecodeReceipt(b []byte) (Receipt, error) {
 	if flags&receiptScoped != 0 {
 		r.FirstUsed = d.Varint()
 		for range d.Count(1) {
-			r.Scopes = append(r.Scopes, Scope{Collection: CollectionID(d.U32()), Renamed: d.Bool()})
+			r.Scopes = append(r.Scopes, Scope{Collection: CollectionID(d.U32()), Renamed: d.Bool(), Carried: d.Bool()})
 		}
 		if !r.scoped() {
 			d.Failf("flag %d without a time or a scope", receiptScoped)

@@ -427,7 +427,7 @@ func fixtures() map[string][]fixture {
 	restored.Origin = "books"
 	scoped := receipt
 	scoped.FirstUsed = 1_760_000_000_000
-	scoped.Scopes = []Scope{{Collection: 1}, {Collection: 2, Renamed: true}}
+	scoped.Scopes = []Scope{{Collection: 1, Carried: true}, {Collection: 2, Renamed: true}}
 	return map[string][]fixture{
 		"records-applied.txt": {
 			{"restored collection", restored.Encode()},

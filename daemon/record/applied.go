@@ -122,3 +122,19 @@ func optionalHash(field, text string) ([16]byte, error) {
 	}
 	return parseHash(field, text)
 }
+
+// keyedSignal adds the record of a line that has the field key_hash.
+func (d *Decoder) keyedSignal(kind string, key field) error {
+	if kind != api.KindSignal || has(d.found, "key") {
+		return api.BadField(key.name, "only a signal without a key can have it")
+	}
+	hash, err := d.hash(key)
+	if err != nil {
+		return err
+	}
+	if err := d.change(kind, d.found, 0, false); err != nil {
+		return err
+	}
+	d.Out.KeyLastCopied(hash)
+	return nil
+}

@@ -71,7 +71,12 @@ func (d *Decoder) Change(line []byte) (err error) {
 	if kind == api.KindInteraction {
 		return d.interaction(d.found)
 	}
-	return d.change(kind, d.found, len(line), asOf > 0)
+
+	key, keyed := d.remove("key_hash")
+	if !keyed || !d.KeepsApplied {
+		return d.change(kind, d.found, len(line), asOf > 0)
+	}
+	return d.keyedSignal(kind, key)
 }
 
 // index removes the id of the line, and returns the log index in it: see change.Position.

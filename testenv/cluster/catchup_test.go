@@ -61,7 +61,14 @@ func (s eventSender) importLine(side, collection string, count int) string {
 func (s eventSender) send(side, collection string, count int) {
 	s.t.Helper()
 	s.exits(0, s.importLine(side, collection, count), "")
+	s.sendKeyed(side, collection, count)
+	if err := s.counted(side, collection, count); err != nil {
+		s.t.Fatal(err)
+	}
+}
 
+func (s eventSender) sendKeyed(side, collection string, count int) {
+	s.t.Helper()
 	c, err := client.New(client.Options{Endpoints: []string{s.cluster(side).Members[0].HTTP}})
 	if err != nil {
 		s.t.Fatal(err)
@@ -77,9 +84,6 @@ func (s eventSender) send(side, collection string, count int) {
 		if err := errors.Join(requestErr, recordErr); err != nil {
 			s.t.Fatalf("event %d in %s: %v", n, collection, err)
 		}
-	}
-	if err := s.counted(side, collection, count); err != nil {
-		s.t.Fatal(err)
 	}
 }
 
@@ -158,6 +162,15 @@ func TestCatchUp_AfterACopy(t *testing.T) {
 		s.must(s.new, "DELETE", "/users/visitor-3?collection="+name, "null")
 		s.send("new", name, 20)
 		s.lacks("new", name, 1, 3, 17)
+	}
+
+	// The target has these events already.
+	s.sendKeyed("old", "parts", 20)
+	s.exits(0, copying+" --collection parts", "continuing")
+	s.send("old", "parts", 20)
+	s.exits(ctl.ExitFailed, copying+" --collection parts", "on both sides")
+	if err := s.counted("new", "parts", 20); err != nil {
+		t.Fatal(err)
 	}
 
 	s.must(s.new, "DELETE", "/collections/whole", "null")

@@ -30,7 +30,7 @@ func NewExplainCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "explain [CODE]",
 		Short: "Explain a code, or list all codes",
-		Long: `Explain a code and list the steps that help, or list all codes: those of errors, of
+		Long: `Explain a code and list the steps that help, or list all codes: those of HTTP errors, of
 the checks of doctor, of quarantines, of refused connections between members, and of a
 tidald that does not start. It works without a cluster.`,
 		Example:           "  tidalctl explain amnesia\n  tidalctl explain",

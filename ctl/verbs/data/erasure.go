@@ -97,7 +97,7 @@ func (e *erasure) checkFiles(m api.Region) {
 		e.hold("member", m.Name, "its disk is too full to rewrite files")
 	}
 	if o := m.Outbox; o != nil && (o.Pending > 0 || o.Error != nil) {
-		e.hold("member", m.Name, "its outbox has %s to deliver; those of this user would count as new", words.Plural(o.Pending, "write"))
+		e.hold("member", m.Name, "its outbox has %s to deliver, which may name this user", words.Plural(o.Pending, "write"))
 	}
 }
 
