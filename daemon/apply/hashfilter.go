@@ -11,11 +11,11 @@ import (
 
 const (
 	// A filter grows by filterGrowth once its blocks have more than blockKeys keys each, at which it lets about 3 % of the absent keys
-	// pass. At maxFilterBlocks, which is 8 MiB for 8 million keys, it stops growing and gradually lets more pass.
+	// pass. At maxFilterBlocks, which is 16 MiB for 17 million keys, it stops growing and gradually lets more pass.
 	blockKeys       = 64
 	filterGrowth    = 8
-	minFilterBlocks = 1 << 5
-	maxFilterBlocks = 1 << 17
+	minFilterBlocks = 1 << 6
+	maxFilterBlocks = 1 << 18
 
 	// An incomplete filter reads fillKeys more keys at every fillEvery-th lookup, which costs about as much as those lookups.
 	fillKeys  = 2048

@@ -49,7 +49,7 @@ func TestHashFilter_StopsGrowing(t *testing.T) {
 	t.Parallel()
 	f := newHashFilter(entity.DeletedUserBounds())
 	f.grow(1 << 40)
-	if size := len(f.blocks) * 64; size != 8<<20 {
-		t.Errorf("the filter has %d bytes, want 8 MiB", size)
+	if size := len(f.blocks) * 64; size != 16<<20 {
+		t.Errorf("the filter has %d bytes, want 16 MiB", size)
 	}
 }
