@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
@@ -255,7 +256,8 @@ func (s *Store) removeOldManifests() error {
 	}
 	for _, name := range names {
 		if strings.HasPrefix(name, manifestPrefix) && (len(name) < len(current) || len(name) == len(current) && name < current) {
-			if err := s.fs.Remove(s.fs.PathJoin(s.dir, name)); err != nil {
+			err := s.fs.Remove(s.fs.PathJoin(s.dir, name))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // Pebble removes old manifests too.
 				return err
 			}
 		}
