@@ -55,7 +55,8 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 	if w.replaying != nil {
 		if c := w.collectionOf(*records); c == nil || w.replaying.Covers(c) {
-			return w.repeat(records, w.replaying, n), nil
+			refusal := slices.IndexFunc(w.replaying.Refused, func(r entity.Refusal) bool { return r.Record == n })
+			return w.repeat(records, w.replaying, refusal), nil
 		}
 	}
 
@@ -116,12 +117,12 @@ func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, e
 	return d, nil
 }
 
-// repeat skips the current record, and returns the result that a receipt has for record n.
-func (w *writer) repeat(records *command.Records, earlier *entity.Receipt, n int) done {
+// repeat skips the current record, and returns the result in a receipt, with the element of Refused at index refusal if that exists.
+func (w *writer) repeat(records *command.Records, earlier *entity.Receipt, refusal int) done {
 	w.count(records.CurrentChanges(), false)
 	d := done{created: earlier.Created, first: earlier.ID}
-	if i := slices.IndexFunc(earlier.Refused, func(r entity.Refusal) bool { return r.Record == n }); i >= 0 {
-		d.refused = &earlier.Refused[i]
+	if refusal >= 0 && refusal < len(earlier.Refused) {
+		d.refused = &earlier.Refused[refusal]
 	}
 	return d
 }
