@@ -78,11 +78,13 @@ func Parse(s string) (Position, error) {
 		return Position{}, bad
 	}
 	p := Position{History: History(fmt.Sprintf("%08x", history)), Record: Whole}
-	if p.Index, err = strconv.ParseUint(parts[1], 10, 64); err != nil || p.Index == math.MaxUint64 {
+	p.Index, err = strconv.ParseUint(parts[1], 10, 64)
+	if err != nil || p.Index == math.MaxUint64 {
 		return Position{}, bad
 	}
 	if len(parts) == 3 {
-		if p.Record, err = strconv.ParseUint(parts[2], 10, 64); err != nil {
+		p.Record, err = strconv.ParseUint(parts[2], 10, 64)
+		if err != nil {
 			return Position{}, bad
 		}
 	}
