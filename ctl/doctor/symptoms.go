@@ -559,7 +559,7 @@ var symptoms = []Symptom{
 				  or count by (namespace) (tidal_member_info)
 				    unless sum by (namespace) (rate(tidal_httpd_requests_total{route=~"GET /cluster/snapshot.*", status="200"}[2m])) > 0)`,
 			For:     "5m",
-			Summary: "The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment tidal-backup-follow says why.",
+			Summary: "The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment that runs backup follow says why.",
 		}, {
 			Note: "of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.",
 			Expr: `time() - max by (job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > {limit} + 60

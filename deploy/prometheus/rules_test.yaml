@@ -104,11 +104,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: down}
             exp_annotations:
-              summary: The log of the cluster in namespace down is not being copied. The log of the Deployment tidal-backup-follow says why.
+              summary: The log of the cluster in namespace down is not being copied. The log of the Deployment that runs backup follow says why.
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, namespace: stuck}
             exp_annotations:
-              summary: The log of the cluster in namespace stuck is not being copied. The log of the Deployment tidal-backup-follow says why.
+              summary: The log of the cluster in namespace stuck is not being copied. The log of the Deployment that runs backup follow says why.
               command: tidalctl backup follow {store}
 
   - name: without Kubernetes, followers work, restart, die, cannot write, have an empty store, or never started

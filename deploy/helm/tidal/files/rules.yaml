@@ -316,7 +316,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment tidal-backup-follow says why.
+            The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment that runs backup follow says why.
           command: tidalctl backup follow {store}
 
       - alert: TidalRecoveryPoint   # of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
