@@ -86,11 +86,12 @@ func (r *reopener) round(ctx context.Context) {
 	}
 }
 
-// reseedAdvances reports whether a part of a snapshot has arrived since the last call.
+// reseedAdvances reports whether a part of an incomplete snapshot has arrived since the last call. A complete one that is still here
+// could not be installed, as without the leader's permit. Each attempt then fetches another, which is no progress even if it is larger.
 func (r *reopener) reseedAdvances() bool {
 	was := r.fetched
 	r.fetched = 0
-	if s, _ := r.m.Status(); s.Install != nil {
+	if s, _ := r.m.Status(); s.Install != nil && s.Install.Bytes < s.Install.Total {
 		r.fetched = s.Install.Bytes
 	}
 	return r.fetched > was
