@@ -2,7 +2,7 @@ package doctor
 
 import "github.com/tidaldb/tidal/daemon/api"
 
-//go:generate go test -run TestGeneratedFiles_AreCurrent -update
+//go:generate go run -C verdict/page .
 
 // symptoms has the most urgent symptom first, which is also the order in which remedies are advised.
 var symptoms = []Symptom{

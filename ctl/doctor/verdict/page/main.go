@@ -1,25 +1,25 @@
-package doctor_test
+// Command page writes the alerts, the page Troubleshooting and the explanations of package api from the symptoms and the remedies.
+package main
 
 import (
 	"cmp"
 	_ "embed"
-	"flag"
 	"fmt"
 	"go/format"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-var update = flag.Bool("update", false, "write the files that are generated from the symptoms")
+// root is that of the repository, seen from this directory.
+const root = "../../../../"
 
-//go:embed testdata/troubleshooting.txt
+//go:embed troubleshooting.txt
 var pageTemplate string
 
 const rulesHeader = `# Generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor.
@@ -40,22 +40,34 @@ const (
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}`
 )
 
-func TestGeneratedFiles_AreCurrent(t *testing.T) {
-	t.Parallel()
-	for file, want := range map[string]string{
-		"../../deploy/prometheus/rules.yaml":    rules(),
-		"../../docs/operate/troubleshooting.md": strings.NewReplacer("{remedies}", remedyRows(), "{checks}", checkRows()).Replace(pageTemplate),
-		"../../daemon/api/symptoms.go":          explanations(t),
-	} {
-		if *update {
-			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if have, err := os.ReadFile(file); err != nil || string(have) != want {
-			t.Errorf("%s does not agree with the symptoms (%v); run go generate ./ctl/doctor ./testenv/deploy", file, err)
+func main() {
+	if err := write(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func write() error {
+	files, err := render()
+	if err != nil {
+		return err
+	}
+	for path, text := range files {
+		if err := os.WriteFile(root+path, []byte(text), 0o644); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// render returns the content of each generated file, by its path in the repository.
+func render() (map[string]string, error) {
+	code, err := explanations()
+	return map[string]string{
+		"deploy/prometheus/rules.yaml":    rules(),
+		"docs/operate/troubleshooting.md": strings.NewReplacer("{remedies}", remedyRows(), "{checks}", checkRows()).Replace(pageTemplate),
+		"daemon/api/symptoms.go":          string(code),
+	}, err
 }
 
 func alertName(s doctor.Symptom) string {
@@ -166,8 +178,7 @@ func checkRows() (rows string) {
 }
 
 // explanations returns Go code, because programs read the explanations from package api, which cannot import this package.
-func explanations(t *testing.T) string {
-	t.Helper()
+func explanations() ([]byte, error) {
 	code := "// Code generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor. DO NOT EDIT.\n\n" +
 		"package api\n\nfunc symptomExplanations() []Explanation {\nreturn []Explanation{\n"
 	for _, s := range doctor.Symptoms() {
@@ -193,9 +204,5 @@ func explanations(t *testing.T) string {
 		}
 	}
 
-	formatted, err := format.Source([]byte(code + "}\n}\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(formatted)
+	return format.Source([]byte(code + "}\n}\n"))
 }
