@@ -7,6 +7,7 @@ import (
 	"iter"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/load"
@@ -37,7 +38,7 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 	if err != nil {
 		return nil, err
 	}
-	if first := r.Peek(); strings.HasSuffix(r.Describe().Format, "json") && len(first) == 3 && first["kind"] == "export" && first["version"] != "" {
+	if strings.HasSuffix(r.Describe().Format, "json") && isExportHeader(r.Peek()) {
 		return nil, columnError(`this is a file of "tidalctl export" and not a table; load it with "tidalctl import export FILE"`)
 	}
 	m, err := Map(r, kind, choices)
@@ -45,6 +46,13 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 		return nil, err
 	}
 	return &File{Mapping: m, reader: r}, nil
+}
+
+// isExportHeader reports whether a row is the first line of an export. It ignores other fields, because the header can gain some.
+func isExportHeader(row map[string]string) bool {
+	_, hasID := row["id"]
+	_, err := time.Parse(time.RFC3339, row["at"])
+	return row["kind"] == "export" && row["version"] != "" && err == nil && !hasID
 }
 
 // Form reports how the file is read.
