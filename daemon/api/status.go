@@ -130,6 +130,8 @@ const (
 	ReasonUnresolved   = "divergence_unresolved"
 	ReasonDiskFull     = "disk_full"
 	ReasonDiskHangs    = "disk_hangs"
+	ReasonStuck        = "member_stuck"
+	ReasonSlow         = "member_slow"
 	ReasonOutbox       = "outbox_failed"
 	ReasonDisagree     = "leaders_disagree"
 	ReasonFault        = "fault_injected"
@@ -220,6 +222,10 @@ type Region struct {
 	// Vitals are those of the last whole second; absent: the member does not respond, has just started, or runs a version
 	// without vitals.
 	Vitals *Vitals `json:"vitals,omitempty"`
+	// Progress is absent if the member does not respond, has no open replica, or runs a version that does not measure it.
+	Progress *Progress `json:"progress,omitempty"`
+	// UnchangedMS is that of LocalStatus.
+	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 }
 
 // Link is the connection of a member to another one.
@@ -336,6 +342,11 @@ type LocalStatus struct {
 	ShardCopies int `json:"shard_copies,omitempty"`
 	// Samples are the newest measurements of this member, from which the status takes its vitals.
 	Samples *Samples `json:"samples,omitempty"`
+	// Measurements are absent while the replica is closed, and on members of earlier versions.
+	Measurements *Measurements `json:"measurements,omitempty"`
+	// UnchangedMS is the time since the member's readiness, leader, links or copies last changed, or it received a part of a
+	// snapshot. It shows whether waiting for the member helps.
+	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 }
 
 // Clock is the clock of another member, as the last ping found it.

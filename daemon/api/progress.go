@@ -1,0 +1,84 @@
+package api
+
+// The stages of a write.
+const (
+	StageForward   = "forward"   // from the member that received it to the leader
+	StageSync      = "sync"      // into the log on a member's disk
+	StageReplicate = "replicate" // from the leader to a follower, and its acknowledgement back
+	StageApply     = "apply"     // into a member's state
+)
+
+// The conditions of a member.
+const (
+	ConditionWell  = "well"
+	ConditionSlow  = "slow"  // a stage repeatedly takes much longer than on the other voters
+	ConditionStuck = "stuck" // work has waited so long that writes time out, or the member's reports have stopped
+)
+
+// Timing is how long the work of one stage takes, by the monotonic clock of the member that measures it.
+type Timing struct {
+	// UsualMS is the time that the work took in three of the last ten seconds, at least. It is 0 if there was too little work.
+	UsualMS float64 `json:"usual_ms"`
+	// WaitingMS is the age of the oldest work that is not finished; 0: none waits.
+	WaitingMS float64 `json:"waiting_ms"`
+}
+
+// LongestMS returns the greater of the two times.
+func (t Timing) LongestMS() float64 { return max(t.UsualMS, t.WaitingMS) }
+
+// Measurements are what a member measures of its own progress. Members send them to each other every second.
+type Measurements struct {
+	// Forward is measured with an empty request to the leader. It also waits while no leader is known.
+	Forward Timing `json:"forward"`
+	Sync    Timing `json:"sync"`
+	Apply   Timing `json:"apply"`
+	// Tick is how late the ticks of Raft are, which shows that the process is starved or blocked.
+	Tick Timing `json:"tick"`
+	// RoundTripMS is the time in which pings reach a majority of the voters and return; 0: not known.
+	RoundTripMS float64 `json:"round_trip_ms"`
+	// Acks are, on the leader, the times until other members have stored an entry, by id.
+	Acks map[string]Timing `json:"acks,omitempty"`
+	// Restarts count the recent restarts of other members, by id.
+	Restarts map[string]int `json:"restarts,omitempty"`
+
+	// TransfersAgoMS are the times since this member gave up the leadership because it was not well, within the last hour.
+	TransfersAgoMS []int64 `json:"transfers_ago_ms,omitempty"`
+	// Recovering is set from such a transfer until the member has been well for a minute.
+	Recovering bool `json:"recovering,omitempty"`
+}
+
+// Progress is the judgement of a member's measurements beside those of the others.
+type Progress struct {
+	Condition string `json:"condition"`
+	// Stage is where the member is slow or stuck; absent if it is well.
+	Stage string `json:"stage,omitempty"`
+
+	// Forward is zero on the leader, unless it is the cause of what the followers measure.
+	Forward Timing `json:"forward"`
+	Sync    Timing `json:"sync"`
+	// Replicate includes the sync of the follower. On the leader, it is the time until a majority has stored an entry.
+	Replicate Timing `json:"replicate"`
+	Apply     Timing `json:"apply"`
+
+	// Restarts is the number of recent restarts, if they are so many that the member cannot be relied on; otherwise absent.
+	Restarts int `json:"restarts,omitempty"`
+	// InTime is set if writes would continue in time if they depended on this member. Only then it counts in Quorum.Spare.
+	InTime bool `json:"in_time"`
+	// Serves is set unless clients should send their writes to another member.
+	Serves bool `json:"serves"`
+}
+
+// Of returns the timing of a stage.
+func (p Progress) Of(stage string) Timing {
+	switch stage {
+	case StageForward:
+		return p.Forward
+	case StageSync:
+		return p.Sync
+	case StageReplicate:
+		return p.Replicate
+	case StageApply:
+		return p.Apply
+	}
+	return Timing{}
+}
