@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -22,17 +23,21 @@ type conn struct {
 	closed   bool
 	deadline time.Time   // of reads
 	timer    *time.Timer // wakes the reader at the deadline
+
+	underWay  []packet  // to this end, in the order of the stream
+	sentUntil time.Time // when the link will have sent everything that this end has written
 }
 
 // stalled reports whether nothing arrives.
 func (c *conn) stalled() bool {
-	return c.owner.net.cuts[c.way] || c.owner.paused || c.peer.owner.paused && !c.peer.owner.dead
+	return c.owner.net.cuts[c.way] || c.owner.stopped() || c.peer.owner.stopped()
 }
 
 func (c *conn) Read(p []byte) (int, error) {
 	c.wake.L.Lock()
 	defer c.wake.L.Unlock()
 	for {
+		c.receive()
 		switch {
 		case c.closed:
 			return 0, &net.OpError{Op: "read", Net: "tcp", Err: net.ErrClosed}
@@ -41,11 +46,33 @@ func (c *conn) Read(p []byte) (int, error) {
 		case c.stalled():
 		case c.received.Len() > 0:
 			return c.received.Read(p)
+		case len(c.underWay) > 0:
+			arrival := c.wakeAt(c.underWay[0].arrival)
+			c.wake.Wait()
+			arrival.Stop()
+			continue
 		case c.peer.closed:
 			return 0, io.EOF
 		}
 		c.wake.Wait()
 	}
+}
+
+// receive makes the packets readable that have arrived. As in TCP, a late packet holds back those behind it.
+func (c *conn) receive() {
+	for len(c.underWay) > 0 && !time.Now().Before(c.underWay[0].arrival) {
+		c.received.Write(c.underWay[0].data)
+		c.underWay = c.underWay[1:]
+	}
+}
+
+// wakeAt wakes the reader at a time.
+func (c *conn) wakeAt(t time.Time) *time.Timer {
+	return time.AfterFunc(time.Until(t), func() {
+		c.wake.L.Lock()
+		defer c.wake.L.Unlock()
+		c.wake.Broadcast()
+	})
 }
 
 func (c *conn) Write(p []byte) (int, error) {
@@ -60,7 +87,25 @@ func (c *conn) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	c.peer.wake.Broadcast()
-	return c.peer.received.Write(p)
+
+	link := c.owner.net.links[[2]string{c.owner.machine, c.peer.owner.machine}]
+	if link == (Link{}) && len(c.peer.underWay) == 0 {
+		return c.peer.received.Write(p)
+	}
+	c.send(link, bytes.Clone(p))
+	return len(p), nil
+}
+
+// send puts data on a link, behind everything that this end has written before.
+func (c *conn) send(link Link, data []byte) {
+	if now := time.Now(); c.sentUntil.Before(now) {
+		c.sentUntil = now
+	}
+	for part := range slices.Chunk(data, PacketBytes) {
+		c.sentUntil = c.sentUntil.Add(link.SendTime(len(part)))
+		arrival := c.sentUntil.Add(link.TravelTime(c.owner.net.random))
+		c.peer.underWay = append(c.peer.underWay, packet{part, arrival})
+	}
 }
 
 func (c *conn) Close() error {
@@ -85,12 +130,8 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	}
 	c.deadline = t
 	c.wake.Broadcast()
-	if left := time.Until(t); !t.IsZero() && left > 0 {
-		c.timer = time.AfterFunc(left, func() {
-			c.wake.L.Lock()
-			defer c.wake.L.Unlock()
-			c.wake.Broadcast()
-		})
+	if t.After(time.Now()) {
+		c.timer = c.wakeAt(t)
 	}
 	return nil
 }

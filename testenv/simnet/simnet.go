@@ -2,12 +2,14 @@
 //
 // A connection belongs to the direction in which it was dialled, as it does for a firewall. While that direction is cut, dials
 // get no response and nothing arrives at either end. What was sent meanwhile arrives after the cut, as TCP sends it again.
+// A Link makes the path between two machines long, thin or lossy.
 //
 // Callers: testenv/operator. No binary links this package.
 package simnet
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -25,6 +27,8 @@ type Network struct {
 	listeners map[string]*listener
 	conns     map[*conn]bool
 	cuts      map[[2]string]bool // by the machine that dials and the one that is dialled
+	links     map[[2]string]Link // by the machine that sends and the one that receives
+	random    *rand.Rand         // draws the losses
 	machines  map[string]string  // by address
 	changed   chan struct{}      // closed and replaced when a cut or a process has changed
 }
@@ -33,7 +37,7 @@ type Network struct {
 func New() *Network {
 	return &Network{
 		listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[[2]string]bool{}, machines: map[string]string{},
-		changed: make(chan struct{}),
+		links: map[[2]string]Link{}, random: rand.New(rand.NewPCG(1, 1)), changed: make(chan struct{}),
 	}
 }
 
@@ -59,6 +63,7 @@ type Process struct {
 	net          *Network
 	machine      string
 	paused, dead bool
+	suspended    bool
 }
 
 // Process returns a new process on a machine.
@@ -66,6 +71,12 @@ func (n *Network) Process(machine string) *Process { return &Process{net: n, mac
 
 // Pause stops the process from sending and receiving. Its ports still accept connections, as the kernel does.
 func (p *Process) Pause() { p.net.change(func() { p.paused = true }) }
+
+// SetSuspended holds the traffic of the process back, or lets it continue. Unlike Pause it loses nothing.
+func (p *Process) SetSuspended(suspended bool) { p.net.change(func() { p.suspended = suspended }) }
+
+// stopped reports whether the process exists and does not run.
+func (p *Process) stopped() bool { return (p.paused || p.suspended) && !p.dead }
 
 // Kill closes all sockets of the process. It can open no others.
 func (p *Process) Kill() {
@@ -108,7 +119,7 @@ func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	for first := true; ; first = false {
 		n.mu.Lock()
 		changed, dead := n.changed, p.dead
-		blocked := p.paused || n.cuts[[2]string{p.machine, n.machines[addr]}]
+		blocked := p.stopped() || n.cuts[[2]string{p.machine, n.machines[addr]}]
 		var c *conn
 		if l := n.listeners[addr]; l != nil && !first && !blocked && !dead {
 			c = l.connect(p)

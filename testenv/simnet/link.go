@@ -1,0 +1,64 @@
+package simnet
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	// PacketBytes is the most that one packet carries.
+	PacketBytes = 1448
+
+	// retransmitTime is the shortest retransmission timeout of Linux. It doubles with each further loss of the same packet.
+	retransmitTime = 200 * time.Millisecond
+)
+
+// Link is the quality of the path from one machine to another. The zero Link delivers everything at once.
+type Link struct {
+	// Delay is the time of travel in this direction.
+	Delay time.Duration
+	// BytesPerSecond limits each connection separately, so a small request does not queue behind a stream. 0 is no limit.
+	BytesPerSecond int
+	// Loss is the share of the packets that have to be sent again. It must be less than 1.
+	Loss float64
+}
+
+// SendTime returns how long a packet occupies its connection.
+func (l Link) SendTime(bytes int) time.Duration {
+	if l.BytesPerSecond == 0 {
+		return 0
+	}
+	return time.Duration(bytes) * time.Second / time.Duration(l.BytesPerSecond)
+}
+
+// TravelTime draws how long a packet takes after it was sent, including its retransmissions.
+func (l Link) TravelTime(random *rand.Rand) time.Duration {
+	travel := l.Delay
+	for timeout := retransmitTime; random.Float64() < l.Loss; timeout *= 2 {
+		travel += timeout
+	}
+	return travel
+}
+
+// SetLink sets the quality of everything that the machine from sends to the machine to, on connections that either has dialled.
+// Packets that are under way arrive at once, because a repaired link does not keep the backlog of a thin one.
+func (n *Network) SetLink(from, to string, link Link) {
+	n.change(func() {
+		n.links[[2]string{from, to}] = link
+		for c := range n.conns {
+			if c.peer.owner.machine != from || c.owner.machine != to {
+				continue
+			}
+			c.peer.sentUntil = time.Time{}
+			for i := range c.underWay {
+				c.underWay[i].arrival = time.Time{}
+			}
+		}
+	})
+}
+
+// packet is a part of a stream that is under way.
+type packet struct {
+	data    []byte
+	arrival time.Time
+}
