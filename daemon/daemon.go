@@ -52,7 +52,7 @@ type Options struct {
 	FS     vfs.FS
 	Now    func() time.Time
 	Logger *slog.Logger
-	// Listen and Dial are the network between members and to their clients. Dial is not used for HTTPS to a seed.
+	// Listen and Dial are the network between members and to their clients.
 	Listen func(addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 }

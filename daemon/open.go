@@ -96,7 +96,7 @@ func (d *Daemon) Start() error {
 	d.runFeedRounds()
 	d.run("HTTP", func() error { return d.http.Serve(d.httpListener) }, d.http.Stop)
 	d.onStop("leadership", func(ctx context.Context) error { // first, while requests can still be forwarded
-		d.member.Leadership().Resign(ctx)
+		d.member.Resign(ctx)
 		return nil
 	})
 	d.onStop("journal", func(context.Context) error { // first: followers read the last event, and end
@@ -224,6 +224,7 @@ func (d *Daemon) makeMember() error {
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewRemote(d.proxy),
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
+		StaysWhenSlow: c.Election.StaysWhenSlow, ProbeWrite: d.proxy.ProbeWrite,
 		OnFatal:      func(err error) { d.fail("member", err) },
 		OnRemoved:    func() { d.http.Dismiss(member.ErrRemoved) },
 		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
@@ -300,7 +301,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 		Beat: d.beat, Dial: d.opts.Dial,
 		Self: h.SelfHello, Handler: h, Keys: d.peerKeys,
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
-		Outboxes: h, Services: d.requests.Register,
+		Outboxes: h, Progress: m.Monitor(), Services: d.requests.Register,
 		OnStatus: h.PeerChanged, OnRefusedConnection: m.Leadership().PeerGone,
 		Introduce: h.Introduce, OnOtherCluster: h.OtherCluster,
 		OnDuplicate: h.PeerDuplicated, OnClock: m.PeerClock, Now: d.opts.Now,
@@ -356,7 +357,8 @@ func (d *Daemon) makeSurface() error {
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
 		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare, Upkeep: d.reportUpkeep,
-		Upgrade: d.member.Upgrade, ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
+		Progress: d.member.Monitor(),
+		Upgrade:  d.member.Upgrade, ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
 	d.data = data.New(data.Options{

@@ -152,6 +152,8 @@ const (
 	WhyLeader = "leader" // why could it not lead?
 	WhyShards = "shards" // only if it holds copies of shards
 	WhyRemove = "remove" // why could it not be removed?
+
+	WhyProgress = "progress" // where do its writes spend their time?
 )
 
 // Why is the body of GET /cluster/why/{member}: every gate that holds a member back, with what was

@@ -28,6 +28,7 @@ const (
 	CheckClock     = "clock"     // its clock is not wrong: a leader with a wrong clock transfers its leadership
 	CheckLag       = "lag"       // it is near enough to catch up within a pause
 	CheckIdle      = "idle"      // leadership is not moving already
+	CheckProgress  = "progress"  // it is not stuck; present only if it is
 )
 
 // CheckAgree of a reconcile: what the two sides hold does not contradict each other.

@@ -8,6 +8,9 @@ const (
 	StageApply     = "apply"     // into a member's state
 )
 
+// Stages returns the stages in the order in which a write passes them.
+func Stages() []string { return []string{StageForward, StageSync, StageReplicate, StageApply} }
+
 // The conditions of a member.
 const (
 	ConditionWell  = "well"
@@ -19,16 +22,22 @@ const (
 type Timing struct {
 	// UsualMS is the time that the work took in three of the last ten seconds, at least. It is 0 if there was too little work.
 	UsualMS float64 `json:"usual_ms"`
-	// WaitingMS is the age of the oldest work that is not finished; 0: none waits.
+	// HighMS is the time that it took in two of them. Other members are compared with it, so that none is blamed for noticing
+	// a common delay first.
+	HighMS float64 `json:"high_ms,omitempty"`
+	// WaitingMS is how long unfinished work has waited; 0: none waits.
 	WaitingMS float64 `json:"waiting_ms"`
 }
 
-// LongestMS returns the greater of the two times.
+// LongestMS returns the greater of the usual time and the wait.
 func (t Timing) LongestMS() float64 { return max(t.UsualMS, t.WaitingMS) }
+
+// WorstMS returns the greatest of the times.
+func (t Timing) WorstMS() float64 { return max(t.LongestMS(), t.HighMS) }
 
 // Measurements are what a member measures of its own progress. Members send them to each other every second.
 type Measurements struct {
-	// Forward is measured with an empty request to the leader. It also waits while no leader is known.
+	// Forward is measured with an empty request to the leader. It is zero on the leader, and while none is known.
 	Forward Timing `json:"forward"`
 	Sync    Timing `json:"sync"`
 	Apply   Timing `json:"apply"`
@@ -36,10 +45,15 @@ type Measurements struct {
 	Tick Timing `json:"tick"`
 	// RoundTripMS is the time in which pings reach a majority of the voters and return; 0: not known.
 	RoundTripMS float64 `json:"round_trip_ms"`
-	// Acks are, on the leader, the times until other members have stored an entry, by id.
+	// Acks are, on the leader, the times until the other voters have stored an entry, by id.
 	Acks map[string]Timing `json:"acks,omitempty"`
-	// Restarts count the recent restarts of other members, by id.
+	// Restarts count the recent crashes of other members that are in a crash loop, by id.
 	Restarts map[string]int `json:"restarts,omitempty"`
+	// Boot is the boot epoch of the process. Stopping is set once that has been asked to end.
+	Boot     uint64 `json:"boot"`
+	Stopping bool   `json:"stopping,omitempty"`
+	// Closed is set while the member has no open replica. Its times are 0 then.
+	Closed bool `json:"closed,omitempty"`
 
 	// TransfersAgoMS are the times since this member gave up the leadership because it was not well, within the last hour.
 	TransfersAgoMS []int64 `json:"transfers_ago_ms,omitempty"`
@@ -47,8 +61,8 @@ type Measurements struct {
 	Recovering bool `json:"recovering,omitempty"`
 }
 
-// Progress is the judgement of a member's measurements beside those of the others.
-type Progress struct {
+// MemberProgress is the judgement of a member's measurements beside those of the others.
+type MemberProgress struct {
 	Condition string `json:"condition"`
 	// Stage is where the member is slow or stuck; absent if it is well.
 	Stage string `json:"stage,omitempty"`
@@ -69,7 +83,7 @@ type Progress struct {
 }
 
 // Of returns the timing of a stage.
-func (p Progress) Of(stage string) Timing {
+func (p MemberProgress) Of(stage string) Timing {
 	switch stage {
 	case StageForward:
 		return p.Forward

@@ -65,6 +65,8 @@ type Shard struct {
 	// Slots are the first and the last slot: an item's slot is the first byte of a hash of its collection and id.
 	Slots  [2]int      `json:"slots"`
 	Copies []ShardCopy `json:"copies"` // one for each member that should hold the shard
+	// InLog is set if the log of a member that responds has all writes of the shard, so that a lost copy is rebuilt automatically.
+	InLog bool `json:"in_log,omitempty"`
 }
 
 // The states of a copy of a shard.
@@ -222,8 +224,8 @@ type Region struct {
 	// Vitals are those of the last whole second; absent: the member does not respond, has just started, or runs a version
 	// without vitals.
 	Vitals *Vitals `json:"vitals,omitempty"`
-	// Progress is absent if the member does not respond, has no open replica, or runs a version that does not measure it.
-	Progress *Progress `json:"progress,omitempty"`
+	// Progress is absent if the member does not respond, is cut off, has no open replica, or runs a version that does not measure it.
+	Progress *MemberProgress `json:"progress,omitempty"`
 	// UnchangedMS is that of LocalStatus.
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 }
@@ -344,6 +346,8 @@ type LocalStatus struct {
 	Samples *Samples `json:"samples,omitempty"`
 	// Measurements are absent while the replica is closed, and on members of earlier versions.
 	Measurements *Measurements `json:"measurements,omitempty"`
+	// Progress is how the member judges itself, by the last reports of the others; absent likewise.
+	Progress *MemberProgress `json:"progress,omitempty"`
 	// UnchangedMS is the time since the member's readiness, leader, links or copies last changed, or it received a part of a
 	// snapshot. It shows whether waiting for the member helps.
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`

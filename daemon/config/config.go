@@ -179,6 +179,8 @@ type Election struct {
 	Tick           time.Duration
 	HeartbeatTicks int
 	ElectionTicks  int // at least 5 heartbeats
+	// StaysWhenSlow is set if election.transfer_when_slow is false.
+	StaysWhenSlow bool
 }
 
 // Forward bounds what a member asks of another one for a client.

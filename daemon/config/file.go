@@ -60,6 +60,8 @@ type document struct {
 		Tick           setting[time.Duration] `yaml:"tick"`
 		HeartbeatTicks setting[int]           `yaml:"heartbeat_ticks"`
 		ElectionTicks  setting[int]           `yaml:"election_ticks"`
+
+		TransferWhenSlow setting[bool] `yaml:"transfer_when_slow"`
 	} `yaml:"election"`
 	Forward struct {
 		Connect setting[time.Duration] `yaml:"connect"`
@@ -348,6 +350,7 @@ func (d *document) election(ps *problems) Election {
 		Tick:           e.Tick.within(ps, "election.tick", 100*time.Millisecond, time.Millisecond, 10*time.Second),
 		HeartbeatTicks: e.HeartbeatTicks.within(ps, "election.heartbeat_ticks", 1, 1, 1000),
 		ElectionTicks:  e.ElectionTicks.within(ps, "election.election_ticks", 10, 2, 10000),
+		StaysWhenSlow:  !e.TransferWhenSlow.or(true),
 	}
 }
 

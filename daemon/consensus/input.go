@@ -26,6 +26,10 @@ type Input struct {
 	// before, but ignores Campaign and a transfer to it, and only campaigns after lastResortTimeouts election
 	// timeouts without a leader. If it leads already, it continues, and its owner transfers the leadership.
 	LastResort bool
+	// Reluctant, while true, makes this replica campaign as late as one of last resort. It still accepts a transfer.
+	Reluctant *bool
+	// StepDown makes a leader a follower in its term, as if it had lost its majority. Nothing happens on a follower.
+	StepDown bool
 
 	SnapDone ident.MemberID // this peer of Effects.Stage has installed an artifact
 

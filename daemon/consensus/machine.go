@@ -117,8 +117,9 @@ type Machine struct {
 	// readPatience is how many ticks a read waits for its answer before it is asked again.
 	readPatience int
 
-	// lastResort: see Input.LastResort. quiet then counts the ticks since the last contact with a leader.
+	// lastResort and reluctant: see Input. quiet then counts the ticks since the last contact with a leader.
 	lastResort    bool
+	reluctant     bool
 	quiet         int
 	electionTicks int
 
@@ -295,8 +296,12 @@ func (m *Machine) step(in Input) error {
 		m.lostLead(in.LostLead)
 	case in.LastResort:
 		m.lastResort = true
+	case in.Reluctant != nil:
+		m.reluctant = *in.Reluctant
+	case in.StepDown:
+		err = m.stepDown()
 	case in.Campaign:
-		if m.role.Leader == 0 && !m.lastResort {
+		if m.role.Leader == 0 && !m.holdsBack() {
 			_ = m.rn.Campaign() // with pre-vote; a learner's is refused by raft
 		}
 	case in.Known != nil:
@@ -321,6 +326,21 @@ func (m *Machine) step(in Input) error {
 	}
 }
 
+// stepDown has raft check its quorum twice: the first check forgets which followers have responded, so the second one fails.
+// Raft accepts such a local message only from one of its own threads.
+func (m *Machine) stepDown() error {
+	if m.role.State != raft.StateLeader {
+		return nil
+	}
+
+	m.quiet = 0
+	check := &pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)}
+	return errors.Join(m.rn.Step(check), m.rn.Step(check))
+}
+
+// holdsBack reports whether this replica campaigns only if no other one wins.
+func (m *Machine) holdsBack() bool { return m.lastResort || m.reluctant }
+
 // lastResortTimeouts is how many election timeouts a replica of last resort waits for another leader. By then every
 // eligible voter has campaigned more than once.
 const lastResortTimeouts = 3
@@ -329,7 +349,7 @@ const lastResortTimeouts = 3
 // replaces it: it forgets a silent leader, so that the replica can vote for another candidate.
 func (m *Machine) tick() {
 	defer m.reads.tick(m.readPatience)
-	if !m.lastResort || m.role.State == raft.StateLeader {
+	if !m.holdsBack() || m.role.State == raft.StateLeader {
 		m.rn.Tick()
 		m.tickNonVoter()
 		return

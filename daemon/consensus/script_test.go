@@ -101,6 +101,7 @@ type script struct {
 //	conf id=1 token=5 (voter|learner|remove)=4
 //	read id=1 token=5 · transfer id=1 to=2 · lost-lead id=1 leader=2
 //	campaign id=1 · last-resort id=1 · known id=1 term=2 index=9
+//	reluctant id=1 [no-longer] · step-down id=1
 //	append id=1 [n=1] [twice]                            the append worker: all frames, or n; twice: hands each back twice
 //	apply id=1 [refuse] [lie]                            the apply worker; lie: reports another configuration
 //	deliver from=1 to=2 · drop from=1 to=2 · late from=1 to=2    late: keeps them for the end
@@ -180,6 +181,10 @@ func (s *script) run(d *datadriven.TestData) string {
 		s.step(n, consensus.Input{LostLead: ident.MemberID(leader)})
 	case "last-resort":
 		s.step(n, consensus.Input{LastResort: true})
+	case "reluctant":
+		s.step(n, consensus.Input{Reluctant: new(!d.HasArg("no-longer"))})
+	case "step-down":
+		s.step(n, consensus.Input{StepDown: true})
 	case "known":
 		var term uint64
 		d.ScanArgs(s.t, "term", &term)

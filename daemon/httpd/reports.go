@@ -47,7 +47,7 @@ func (s *reports) readyz(w http.ResponseWriter, _ *request) error {
 	return writeReady(w, s.self.Ready())
 }
 
-// readyzWrites also needs a majority. It ignores full disks, because the deletions that free them are writes.
+// readyzWrites also needs a majority, and a member that is not stuck. It ignores full disks, because the deletions that free them are writes.
 func (s *reports) readyzWrites(w http.ResponseWriter, _ *request) error {
 	ready := s.self.Ready()
 	if ready.Ready {
@@ -56,6 +56,9 @@ func (s *reports) readyzWrites(w http.ResponseWriter, _ *request) error {
 			check.Detail = "this member reaches no leader that has a majority; see tidalctl status"
 		}
 		ready.Ready, ready.Checks = check.OK, append(ready.Checks, check)
+	}
+	if check, failed := s.self.WritesCheck(); failed {
+		ready.Ready, ready.Checks = false, append(ready.Checks, check)
 	}
 	return writeReady(w, ready)
 }

@@ -3,9 +3,11 @@ package leadership
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
 // campaignDelay returns how many ticks self waits before it campaigns to replace the lost leader: none for the first of the
@@ -21,15 +23,27 @@ func campaignDelay(r membership.Roster, self, lost ident.MemberID, electionTicks
 	return rank * (electionTicks/10 + 1)
 }
 
-// successors returns the active voters. Those whose clock is right come first, and among them the one that has most of the
-// log.
-func successors(all []consensus.Progress, clock func(ident.MemberID) bool) []ident.MemberID {
-	var fit []candidate
+// voters returns the other voters, without what they have to be asked for.
+func voters(all []consensus.Progress, clock func(ident.MemberID) bool, judged *progress.Judgement) []candidate {
+	var out []candidate
 	for _, p := range all {
-		if !p.Learner && p.Active {
-			fit = append(fit, candidate{id: p.ID, match: p.Match, clock: clock(p.ID)})
+		if p.Learner {
+			continue
 		}
+
+		its, measured := judged.Of(p.ID), judged.Measured(p.ID)
+		out = append(out, candidate{
+			id: p.ID, match: p.Match, active: p.Active, clock: clock(p.ID),
+			unwell: its.Condition != api.ConditionWell || its.Restarts > 0, recovering: measured.Recovering,
+			worstMS: max(measured.Tick.WorstMS(), measured.Sync.WorstMS(), measured.Apply.WorstMS()),
+		})
 	}
+	return out
+}
+
+// successors returns the active voters, in the order of candidate.compare.
+func successors(all []consensus.Progress, clock func(ident.MemberID) bool, judged *progress.Judgement) []ident.MemberID {
+	fit := slices.DeleteFunc(voters(all, clock, judged), func(c candidate) bool { return !c.active })
 	slices.SortStableFunc(fit, candidate.compare)
 	ids := make([]ident.MemberID, len(fit))
 	for i, c := range fit {

@@ -7,6 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
 // One of the other voters campaigns at once, and no two at the same time.
@@ -31,7 +32,7 @@ func TestSuccessors(t *testing.T) {
 		{ID: 6, Match: 11, Active: true},
 	}
 	right := func(id ident.MemberID) bool { return id != 6 }
-	if got := successors(all, right); !slices.Equal(got, []ident.MemberID{3, 2, 6}) {
+	if got := successors(all, right, &progress.Judgement{}); !slices.Equal(got, []ident.MemberID{3, 2, 6}) {
 		t.Errorf("successors = %v, want the active voters, the longest log first, and last the one whose clock is wrong", got)
 	}
 }

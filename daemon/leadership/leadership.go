@@ -1,5 +1,6 @@
 // Package leadership moves the leadership where Raft would do it late, or never: away from a leader
-// whose disk, clock or state is bad, or which is about to stop, and to a voter at once when the leader's process is gone,
+// that is slow or stuck, whose disk, clock or state is bad, or which is about to stop,
+// and to a voter at once when the leader's process is gone,
 // or when there cannot be a leader yet. Raft alone decides who leads: this package only transfers and campaigns.
 //
 // Callers: member.
@@ -17,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.etcd.io/raft/v3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
@@ -24,6 +26,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/metric"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 	"github.com/tidaldb/tidal/daemon/space"
 )
 
@@ -43,6 +46,9 @@ type Options struct {
 	// Probe asks members what they are; a member that does not respond is absent.
 	Probe func(context.Context, membership.Roster, []ident.MemberID) map[ident.MemberID]peer.ProbeReply
 	Space *space.Space
+	// Monitor judges the progress of the members. With StaysWhenSlow, a leader hands over only if it is stuck.
+	Monitor       *progress.Monitor
+	StaysWhenSlow bool
 	// Connected returns the peers that are connected, in any order.
 	Connected func() []ident.MemberID
 
@@ -59,13 +65,23 @@ type Leadership struct {
 	opts      Options
 	transfers *prometheus.CounterVec // {reason}
 	first     atomic.Bool            // there cannot be a leader yet, see First
+
+	// spell is the time in which this member leads and is not well. Only Check uses it.
+	spell spell
+}
+
+// spell is an uninterrupted time in which a leader is not well.
+type spell struct {
+	term  uint64 // 0: there is none
+	began time.Time
+	tried bool // see health
 }
 
 // New makes the Leadership of a member. It starts nothing.
 func New(o Options) *Leadership {
 	set := metric.Set{Registerer: o.Metrics}
 	l := &Leadership{opts: o, transfers: set.Counters("tidal_member_handovers_total", "Transfers of leadership that this member started automatically.", "reason")}
-	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed} {
+	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed, becauseStuck, becauseSlow} {
 		l.transfers.WithLabelValues(reason)
 	}
 	return l
@@ -82,6 +98,7 @@ func (l *Leadership) Run(ctx context.Context) {
 	pulse := l.opts.Beat.Every(checkEvery)
 	defer pulse.Stop()
 	var again time.Time
+	reluctant := false
 	for {
 		select {
 		case <-ctx.Done():
@@ -98,6 +115,13 @@ func (l *Leadership) Run(ctx context.Context) {
 				}
 			}
 			pulse.Every(pace)
+
+			// This repeats while it holds, because a replica that is opened again has forgotten it.
+			recovering := l.opts.Monitor.Judged().Measured(l.opts.Self()).Recovering
+			if o := l.opts.Participating(); o != nil && (recovering || reluctant) {
+				o.Replica.Reluctant(recovering)
+				reluctant = recovering
+			}
 		}
 	}
 }
@@ -110,7 +134,8 @@ func (l *Leadership) Leads() *lifecycle.Opening {
 	return nil
 }
 
-// Check transfers the leadership if this member leads and there is a reason, and reports whether there was one.
+// Check transfers the leadership if this member leads and there is a reason, and reports whether there was one. It must not
+// be called concurrently.
 func (l *Leadership) Check(ctx context.Context) bool {
 	o := l.Leads()
 	if o == nil {
@@ -123,6 +148,7 @@ func (l *Leadership) Check(ctx context.Context) bool {
 	if !s.UnsyncedSince.IsZero() {
 		d.unsynced = l.opts.Now().Sub(s.UnsyncedSince)
 	}
+	d.health = l.health(s)
 	reason := d.reason()
 	if reason == "" || s.Transferee != 0 {
 		return false
@@ -130,11 +156,44 @@ func (l *Leadership) Check(ctx context.Context) bool {
 	d.voters = l.candidates(ctx, s)
 	to := d.target()
 	l.opts.Logger.Warn("leader should transfer its leadership", slog.String("reason", reason), slog.Duration("unsynced", d.unsynced), slog.Any("to", to))
-	if to != 0 {
-		l.transfers.WithLabelValues(reason).Inc()
+	switch {
+	case d.stepsDown():
+		l.opts.Logger.Warn("leader steps down, because its transfer has not arrived", slog.String("stage", d.health.progress.Stage))
+		o.Replica.Reluctant(true)
+		o.Replica.StepDown()
+	case to != 0:
+		l.noteTransfer(reason, s.Term)
 		o.Replica.Transfer(to)
 	}
 	return true
+}
+
+// health returns the progress of this member, which leads with the status s.
+func (l *Leadership) health(s replica.Status) health {
+	judged := l.opts.Monitor.Judged()
+	own := judged.Own()
+	if own.Condition == api.ConditionWell {
+		l.spell = spell{}
+		return health{}
+	}
+
+	if l.spell.term != s.Term {
+		l.spell = spell{term: s.Term, began: time.Now()}
+	}
+	h := health{progress: own, lasted: time.Since(l.spell.began), tried: l.spell.tried, staysWhenSlow: l.opts.StaysWhenSlow}
+	for _, m := range l.opts.Roster().Members {
+		h.transfersAgoMS = append(h.transfersAgoMS, judged.Measured(m.ID).TransfersAgoMS...)
+	}
+	return h
+}
+
+// noteTransfer records that this member begins to transfer the leadership of a term.
+func (l *Leadership) noteTransfer(reason string, term uint64) {
+	l.transfers.WithLabelValues(reason).Inc()
+	if reason == becauseStuck || reason == becauseSlow || reason == becauseDiskSlow {
+		l.spell.tried = true
+		l.opts.Monitor.HandedOver(term)
+	}
 }
 
 // ForReseed returns the voter that has most of the log and does not need a reseed, as this leader does; 0: there is none.
@@ -145,16 +204,11 @@ func (l *Leadership) ForReseed(ctx context.Context, s replica.Status) ident.Memb
 
 // candidates asks the other voters whether they have room. One that does not say has none.
 func (l *Leadership) candidates(ctx context.Context, s replica.Status) []candidate {
-	clocks := l.opts.Clocks()
-	var all []candidate
+	all := voters(s.Progress, l.opts.Clocks().Right, l.opts.Monitor.Judged())
 	var active []ident.MemberID
-	for _, p := range s.Progress {
-		if p.Learner {
-			continue
-		}
-		all = append(all, candidate{id: p.ID, match: p.Match, active: p.Active, clock: clocks.Right(p.ID)})
-		if p.Active {
-			active = append(active, p.ID)
+	for _, c := range all {
+		if c.active {
+			active = append(active, c.id)
 		}
 	}
 	replies := l.opts.Probe(ctx, l.opts.Roster(), active)
@@ -172,7 +226,7 @@ func (l *Leadership) Successors(s replica.Status) []ident.MemberID {
 	if s.State != raft.StateLeader {
 		return nil
 	}
-	return successors(s.Progress, l.opts.Clocks().Right)
+	return successors(s.Progress, l.opts.Clocks().Right, l.opts.Monitor.Judged())
 }
 
 // Resign transfers the leadership, if this member has it, to another voter before this member stops, so that clients see a

@@ -23,6 +23,8 @@ const (
 	becauseDiskSlow = "disk_slow" // writes to its disk do not finish
 	becauseClock    = "clock"     // its clock is wrong
 	becauseReseed   = "reseed"    // its replica needs a reseed, which a leader cannot get
+	becauseStuck    = "stuck"     // by the measure of progress
+	becauseSlow     = "slow"      // likewise
 )
 
 // decision has everything by which a leader decides whether another member should lead. Raft does not check this: a leader whose
@@ -35,6 +37,7 @@ type decision struct {
 	unsynced    time.Duration // how long the oldest append has been waiting for the disk; 0: none is
 	patience    time.Duration // how long one may
 	clockWrong  bool          // by the clocks of most voters
+	health      health
 
 	durable, commit uint64 // of this member
 	voters          []candidate
@@ -54,6 +57,10 @@ type candidate struct {
 	// reseeds: it has reported that its own replica needs a reseed. As a leader it would transfer its leadership for
 	// that reason, perhaps back to this member, and so on.
 	reseeds bool
+
+	unwell     bool    // it is slow, stuck or in a crash loop
+	recovering bool    // it has handed over itself, and has not been well for long since
+	worstMS    float64 // the longest time of its own stages
 }
 
 // reason returns why another member should lead; empty: there is no reason.
@@ -63,8 +70,12 @@ func (h decision) reason() string {
 		return becauseQuarantined
 	case h.full:
 		return becauseDiskFull
+	case h.health.reason() == becauseStuck:
+		return becauseStuck
 	case h.unsynced > h.patience:
 		return becauseDiskSlow
+	case h.health.reason() == becauseSlow:
+		return becauseSlow
 	case h.clockWrong:
 		return becauseClock
 	case h.reseeds:
@@ -74,7 +85,7 @@ func (h decision) reason() string {
 }
 
 // target returns the voter to transfer leadership to, or 0. It must be active, have room, and have everything that
-// is committed. Voters whose clock is right go first, and of them the one that has most of the log. If this
+// is committed. Voters that are well go first, then those whose clock is right, and of them the one that has most of the log. If this
 // member's clock is wrong, the target's must be right. With a slow disk, the target must also have what this member
 // is still waiting for: that shows that its disk is faster, so leadership does not go round between slow disks.
 //
@@ -87,11 +98,22 @@ func (h decision) target() ident.MemberID {
 			(reason != becauseDiskSlow || c.match > h.durable) &&
 			(reason != becauseClock || c.clock) &&
 			(reason == becauseQuarantined || reason == becauseDiskFull || !c.reseeds)
-		if fit && (best.id == 0 || c.compare(best) < 0) {
+		if fit && h.betterOff(c, reason) && (best.id == 0 || c.compare(best) < 0) {
 			best = c
 		}
 	}
 	return best.id
+}
+
+// doubt is 0 for a voter that has been well for a while, and highest for one that is not well.
+func (c candidate) doubt() int {
+	switch {
+	case c.unwell:
+		return 2
+	case c.recovering:
+		return 1
+	}
+	return 0
 }
 
 // compare puts the better target first.
@@ -101,6 +123,8 @@ func (c candidate) compare(o candidate) int {
 		return -1
 	case o.room && !c.room:
 		return 1
+	case c.doubt() != o.doubt():
+		return cmp.Compare(c.doubt(), o.doubt())
 	case c.clock == o.clock:
 		return cmp.Compare(o.match, c.match)
 	case c.clock:

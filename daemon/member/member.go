@@ -32,6 +32,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/recovery"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 	"github.com/tidaldb/tidal/daemon/restore"
 	"github.com/tidaldb/tidal/daemon/rollback"
 	"github.com/tidaldb/tidal/daemon/space"
@@ -93,6 +94,10 @@ type Options struct {
 	Beat           beat.Beat     // what everything that is done again and again keeps to; zero: one of its own
 	HeartbeatTicks int
 	ElectionTicks  int
+	// StaysWhenSlow keeps a leader that is slow, and not stuck, from handing over.
+	StaysWhenSlow bool
+	// ProbeWrite sends an empty write to the leader of a cluster at addr. nil: forwarding is not measured.
+	ProbeWrite func(ctx context.Context, cluster, addr string) error
 
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
@@ -165,6 +170,7 @@ type Member struct {
 	removal    *removal
 	changes    *reconfig.Coordinator
 	leadership *leadership.Leadership
+	monitor    *progress.Monitor
 	copies     *copies.Manager
 	space      *space.Space
 	budget     *memory.Budget
@@ -223,7 +229,9 @@ func New(o Options) *Member {
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
 	m.overdue.export(o.Metrics)
+	m.monitor = m.newMonitor()
 	m.leadership = leadership.New(leadership.Options{
+		Monitor: m.monitor, StaysWhenSlow: o.StaysWhenSlow,
 		Self: self, Roster: m.Roster, Participating: m.participating, Connected: func() []ident.MemberID { return m.handler.connected.all() },
 		Clocks: func() leadership.Clocks { return m.voters() }, Probe: m.prober.members, Space: m.space,
 		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
@@ -288,7 +296,7 @@ func (m *Member) newCoordinator() *reconfig.Coordinator {
 		policy = membership.DefaultPolicy()
 	}
 	return reconfig.New(reconfig.Options{
-		Contacts: m.contacts, Self: o.Dir.Member, Said: m.said, Applied: m.appliedRoster, Replica: m.serving,
+		Contacts: m.contacts, Monitor: m.monitor, Self: o.Dir.Member, Said: m.said, Applied: m.appliedRoster, Replica: m.serving,
 		Probe: m.prober.members, DiskFull: func() bool { return m.space.Now().Full }, Successors: m.leadership.Successors, Unverified: m.unverified, Copies: m.copies,
 		NotifyRemoval: func(ctx context.Context, addr string, r peer.RemovalNotice) error {
 			return m.net.NotifyRemoval(ctx, addr, r)
@@ -370,6 +378,7 @@ func (m *Member) Start() error {
 	m.done.Go(func() { m.watchErasures(ctx) })
 	m.done.Go(func() { m.indexer.run(ctx, b) })
 	m.done.Go(func() { (&trainer{leads: m.leadership.Leads, log: m.log}).run(ctx, b) })
+	m.done.Go(func() { m.monitor.Run(ctx) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
 	m.done.Go(func() { m.handler.rollback.Run(ctx) })

@@ -341,7 +341,10 @@ func (l *link) write(ctx context.Context, stream grpc.BidiStreamingClient[peerpb
 		}
 		now := l.net.elapsed()
 		l.pinged.Store(int64(now))
-		return stream.Send(&peerpb.Frame{Ping: uint64(now), Pins: l.net.pins(), Reports: l.net.reports(), Digests: l.net.digests(), Copies: l.net.copies(), At: encodePositions(l.net.opts.Self().Groups)})
+		return stream.Send(&peerpb.Frame{
+			Ping: uint64(now), Pins: l.net.pins(), Reports: l.net.reports(), Digests: l.net.digests(), Copies: l.net.copies(),
+			At: encodePositions(l.net.opts.Self().Groups), Progress: l.net.progress(),
+		})
 	}
 	var batch []packet
 	var frame frame
@@ -365,7 +368,7 @@ func (l *link) write(ctx context.Context, stream grpc.BidiStreamingClient[peerpb
 					err = stream.Send(&peerpb.Frame{Opened: encodePositions(opened)})
 				}
 				if err == nil && l.takeReport() {
-					err = stream.Send(&peerpb.Frame{Reports: l.net.reports()})
+					err = stream.Send(&peerpb.Frame{Reports: l.net.reports(), Progress: l.net.progress()})
 				}
 				if ping := l.asked.Swap(0); ping != 0 && err == nil {
 					err = stream.Send(&peerpb.Frame{Pong: ping})

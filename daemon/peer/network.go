@@ -85,6 +85,8 @@ type Options struct {
 	Digests func() []DigestReport
 	// Copies returns how far this member's copies of shards are. Asked likewise; nil: it has none.
 	Copies func() []CopyReport
+	// Progress exchanges the measurements of the members with every ping. May be nil.
+	Progress Progress
 
 	// Faults is the fault table. nil: there are no drills.
 	Faults *Faults

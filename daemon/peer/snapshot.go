@@ -424,6 +424,7 @@ func decodeCopies(p []*peerpb.CopyReport) []CopyReport {
 // notices hands on what a frame says beside its messages.
 func (s *server) notices(from ident.MemberID, f *peerpb.Frame) {
 	s.reported(from, f)
+	s.progressed(from, f)
 	h := s.net.opts.Snapshots
 	if h == nil {
 		return

@@ -29,7 +29,7 @@ type WebOptions struct {
 	TLS  func() *tls.Config // asked at every dial; nil: plain text
 	// HTTPAddr returns the HTTP address of the member whose peers reach it at addr; empty: it is not known.
 	HTTPAddr func(addr string) string
-	// Dial makes connections without TLS; nil: the network of the system.
+	// Dial makes the connections, below TLS; nil: the network of the system.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
@@ -55,7 +55,20 @@ func newTransport(opts Options) *http.Transport {
 			}
 			config := opts.Web.TLS()
 			config.ServerName = host
-			return (&tls.Dialer{NetDialer: d, Config: config}).DialContext(ctx, network, addr)
+
+			ctx, cancel := context.WithTimeout(ctx, opts.ConnectTimeout)
+			defer cancel()
+			plain, err := dial(ctx, network, addr)
+			if err != nil {
+				return nil, err
+			}
+
+			conn := tls.Client(plain, config)
+			if err := conn.HandshakeContext(ctx); err != nil {
+				_ = plain.Close()
+				return nil, err
+			}
+			return conn, nil
 		},
 		IdleConnTimeout:    idleWeb,
 		DisableCompression: true,

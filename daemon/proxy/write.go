@@ -82,6 +82,18 @@ func (c *Client) write(ctx context.Context, cluster, addr string, writes []Write
 	return results, nil
 }
 
+// ProbeWrite sends no writes to the member at addr, on the path that forwarded writes take, and so finds out whether they
+// would arrive. Errors as of Do. A member of a version without that path counts as reached.
+func (c *Client) ProbeWrite(ctx context.Context, cluster, addr string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	if _, err := c.write(ctx, cluster, addr, nil, time.Second); !errors.Is(err, ErrEarlier) {
+		return err
+	}
+	return nil
+}
+
 // Write puts the writes of another member into the log.
 func (s *Server) Write(in *proxypb.Writes, call grpc.ServerStreamingServer[proxypb.Results]) (err error) {
 	defer abort(&err)

@@ -25,6 +25,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
 const (
@@ -49,6 +50,8 @@ type Options struct {
 	Probe func(context.Context, membership.Roster, []ident.MemberID) map[ident.MemberID]peer.ProbeReply
 	// DiskFull reports whether this member refuses the writes of clients for lack of space.
 	DiskFull func() bool
+	// Monitor judges whether writes would continue in time with a member; nil: they would.
+	Monitor *progress.Monitor
 	// Successors are the voters to which this leader could transfer its leadership, the best first.
 	Successors func(replica.Status) []ident.MemberID
 	// Unverified returns why the state of a member is not verified; empty: it is.
@@ -167,8 +170,9 @@ func (c *Coordinator) confirmed(v membership.View, also ...ident.MemberID) membe
 		impaired[id] = reply.DiskFull || reply.Quarantined || reply.Reseeds
 	}
 	v = v.Confirmed(follow, also...)
+	judged := c.opts.Monitor.Judge()
 	for id, seen := range v.Seen {
-		seen.Impaired = impaired[id]
+		seen.Impaired = impaired[id] || judged.Late(id)
 		v.Seen[id] = seen
 	}
 	return v

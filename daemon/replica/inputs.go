@@ -77,6 +77,12 @@ func (r Inputs) Known(id ident.EntryID) {
 // LastResort makes this replica lead only if no other member can, see package consensus.
 func (r Inputs) LastResort() { r.inbox.put(consensus.Input{LastResort: true}) }
 
+// StepDown ends the leadership of this replica without a successor, see package consensus.
+func (r Inputs) StepDown() { r.inbox.put(consensus.Input{StepDown: true}) }
+
+// Reluctant makes this replica leave elections to the others, or take part again, see package consensus.
+func (r Inputs) Reluctant(is bool) { r.inbox.put(consensus.Input{Reluctant: &is}) }
+
 // Compacted says that index is the entry before the first of the log now.
 func (r Inputs) Compacted(index uint64) { r.inbox.put(consensus.Input{Compacted: index}) }
 

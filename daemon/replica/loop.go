@@ -33,8 +33,9 @@ type loop struct {
 	inflight int
 	// rooms is Status.Rooms.
 	rooms map[ident.MemberID]space.Room
-	// pacer is nil under a Driver, which has no timers.
-	pacer *pacer
+	// pacer and meters are nil under a Driver, which has no timers.
+	pacer  *pacer
+	meters *meters
 
 	// standIn counts the ticks until this replica campaigns to replace a lost leader; 0: it does not.
 	standIn int
@@ -72,18 +73,21 @@ func (l *loop) run() {
 	defer pulse.Stop()
 	l.pacer = newPacer()
 	defer l.pacer.stop()
+	l.meters = newMeters()
 	for {
 		select {
 		case <-l.stop:
 			return
 		case <-pulse.C:
 			pulse.Took()
+			l.reading.Store(l.meters.read(l.status.Load(), l.opts.Tick))
 			l.tick()
 		case <-l.pacer.timer.C:
 		case <-l.pacer.ride.C:
 		case <-l.wake:
 		}
 		l.turn()
+		l.meters.follow(l.status.Load(), l.reported, l.reported+uint64(len(l.unsynced)))
 	}
 }
 

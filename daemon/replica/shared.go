@@ -38,6 +38,7 @@ type shared struct {
 	// stateless is why the state is out of use while the log continues; nil: the state is in use.
 	stateless atomic.Pointer[FailedError]
 	room      atomic.Pointer[space.Room] // never nil
+	reading   atomic.Pointer[reading]    // of the meters; nil before the first tick
 
 	// synced counts the frames that a sync covers: written by the appender, checked by the loop.
 	synced atomic.Uint64

@@ -104,6 +104,8 @@ type view struct {
 	// electing is a member of the majority that a fault has cut the leader off from; nil: there is none. That side has not
 	// noticed yet, but it is the cluster, and the leader is the member that is lost.
 	electing *Report
+	// progress is that of the members that measure it.
+	progress map[*Report]api.MemberProgress
 }
 
 // seen returns the last contact of a member with any member that responds, itself included; nil: none.
@@ -230,6 +232,7 @@ func newView(rows []Report) view {
 		v.acked = l.group().AckedIndex
 	}
 	v.electing = v.majorityWithoutLeader()
+	v.progress = v.judge()
 	return v
 }
 
@@ -384,7 +387,10 @@ func (v *view) region(r *Report) api.Region {
 	took := r.Took.Milliseconds()
 	_, out.Partitioned = v.partitioned(r)
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
-	out.Upkeep, out.Identity = a.Upkeep, a.Identity
+	out.Upkeep, out.Identity, out.UnchangedMS = a.Upkeep, a.Identity, a.UnchangedMS
+	if _, measured := v.progress[r]; measured {
+		out.Progress = new(v.progressOf(r))
+	}
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links

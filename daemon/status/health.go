@@ -100,10 +100,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		}
 		find(level, api.Reason{Code: api.ReasonDiskFull, Member: r.Name, Detail: fullText(*r.Disk)})
 	}
-	for _, r := range v.rows {
-		if r.diskHangs() {
-			detail := fmt.Sprintf("an append has waited for %d s", r.group().UnsyncedMS/1000)
-			find(api.HealthDegraded, api.Reason{Code: api.ReasonDiskHangs, Member: r.Member.Name, Detail: detail})
+	for i := range v.rows {
+		if reason, found := v.unwell(&v.rows[i]); found {
+			find(api.HealthDegraded, reason)
 		}
 	}
 	members(api.ReasonOutbox, func(r *api.Region) (string, bool) {

@@ -78,10 +78,11 @@ func heardMS(peers []peer.PeerStatus, now time.Time) map[string]int64 {
 }
 
 // spareVoters returns how many more voters of conf can fail before writes stop, if this member, self, leads: those that
-// can store a write are up. A connection is not enough, because a member keeps it after its disk has failed. On a
+// can store a write, and are not late, are up. A connection is not enough, because a member keeps it after its disk has failed. On a
 // follower, which has no progress, it is 0.
-func spareVoters(conf *pb.ConfState, self ident.MemberID, progress []consensus.Progress) int {
+func spareVoters(conf *pb.ConfState, self ident.MemberID, progress []consensus.Progress, late func(ident.MemberID) bool) int {
 	return membership.QuorumOf(conf, func(id ident.MemberID) bool {
-		return id == self || slices.ContainsFunc(progress, func(p consensus.Progress) bool { return p.ID == id && p.TakesWrites() })
+		stores := id == self || slices.ContainsFunc(progress, func(p consensus.Progress) bool { return p.ID == id && p.TakesWrites() })
+		return stores && !late(id)
 	}).Spare
 }

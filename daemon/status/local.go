@@ -23,6 +23,13 @@ func (s *Self) Local() api.LocalStatus {
 		Ready: m.Ready, Checks: readyChecks(m), Groups: []api.GroupStatus{},
 		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now), Samples: s.vitals.Samples(1), Identity: &m.Identity,
 	}
+	out.UnchangedMS = s.unchanged(m).Milliseconds()
+	if s.opts.Progress != nil {
+		judged := s.opts.Progress.Judge()
+		if measured := judged.Measured(m.ID); m.Data != nil && !measured.Closed {
+			out.Measurements, out.Progress = &measured, new(judged.Own())
+		}
+	}
 	out.JoinsAs = joinsAs(m)
 	out.JoinsWithShards = out.JoinsAs != "" && m.AsksShards
 	if s.opts.UnnamedKeys != nil {

@@ -2,7 +2,6 @@ package status
 
 import (
 	"slices"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -46,18 +45,21 @@ func LargestSide(reports []Report, apart func(a, b string) bool) membership.Quor
 // side counts the voters that can take a write together with pivot.
 func (v *view) side(pivot *Report, apart func(a, b *Report) bool) membership.Quorum {
 	var up []*Report
-	sound := 0
+	sound, inTime := 0, 0
 	for _, pos := range v.voters().Voters {
 		if r := &v.rows[pos-1]; v.takesWrites(r, pivot) && !apart(r, pivot) {
 			up = append(up, r)
 			if g := r.group(); g == nil || g.Quarantine == nil {
 				sound++
 			}
+			if v.progressOf(r).InTime {
+				inTime++
+			}
 		}
 	}
 	q := membership.QuorumOf(v.voters(), func(pos ident.MemberID) bool { return slices.Contains(up, &v.rows[pos-1]) })
 	// A quarantined voter may vote, but it does not serve, so the last sound one never counts as spare.
-	spare := min(q.Spare, sound-1)
+	spare := min(q.Spare, sound-1, inTime-q.Needed)
 	// After a failure, any of these voters may have the longest log, and must then win the election with the voters that it reaches.
 	for _, candidate := range up {
 		reached := slices.DeleteFunc(slices.Clone(up), func(r *Report) bool { return !v.takesPart(r, candidate) })
@@ -73,16 +75,7 @@ func (v *view) takesWrites(r, pivot *Report) bool {
 		return false
 	}
 	full := r.Local.Disk != nil && r.Local.Disk.Full
-	return !full && !r.awaitsSnapshot() && !r.diskHangs()
-}
-
-// hangsAfter is how long an append may take before the disk counts as hanging. By then its writes have timed out.
-const hangsAfter = 5 * time.Second
-
-// diskHangs reports whether r responds to the leader, and does not store what it receives.
-func (r *Report) diskHangs() bool {
-	g := r.group()
-	return g != nil && g.UnsyncedMS >= hangsAfter.Milliseconds()
+	return !full && !r.awaitsSnapshot() && !storesNothing(v.progressOf(r))
 }
 
 // awaitsSnapshot reports whether the log of the leader no longer reaches back to that of r, or r has given up its state for

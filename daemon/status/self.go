@@ -28,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 	"github.com/tidaldb/tidal/daemon/replica"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
@@ -60,6 +61,8 @@ type Options struct {
 	Changes Changes                  // required
 	Peers   func() []peer.PeerStatus // the connections to the other members; nil: there are none
 	Copies  *copies.Manager          // of shards; nil: there are no sharded collections
+	// Progress judges the members; nil: all are well.
+	Progress *progress.Monitor
 	// UnnamedKeys returns the lines of the file of API keys that have a key without a name. May be nil.
 	UnnamedKeys func() []int
 	// Upkeep returns the measurements for the checks of `tidalctl doctor`, without blocking. May be nil.
@@ -81,7 +84,8 @@ type Self struct {
 	opts Options
 	name string // constant
 
-	vitals *vitals.Recorder
+	vitals  *vitals.Recorder
+	changes changes
 
 	// cluster is nil until the cluster is initialized.
 	cluster atomic.Pointer[ident.ClusterID]

@@ -61,7 +61,12 @@ func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target m
 	if s.Transferee != 0 {
 		idle.Detail = fmt.Sprintf("a transfer of leadership to member %s is in progress", s.Transferee)
 	}
-	return []api.Check{voter, reachable, sound, clock, disk, lag, idle}
+	checks := []api.Check{voter, reachable, sound, clock, disk, lag, idle}
+	// The other stages depend on the present leader too, and a transfer may be their cure.
+	if p := local.Progress; p != nil && p.Condition == api.ConditionStuck && (p.Stage == api.StageSync || p.Stage == api.StageApply) {
+		checks = append(checks, api.Check{Code: api.CheckProgress, Detail: target.Name + " is " + progressText(*p)})
+	}
+	return checks
 }
 
 func progressOf(s replica.Status, id ident.MemberID) (p consensus.Progress, voter bool) {

@@ -22,7 +22,9 @@ func (s *Self) Vitals() *vitals.Recorder { return s.vitals }
 func (s *Self) SampleVitals(ctx context.Context) { s.vitals.Run(ctx, s.reading) }
 
 func (s *Self) reading() (out vitals.Reading) {
-	if d := s.opts.Member.Status().Disk; d.TotalBytes != 0 {
+	m := s.opts.Member.Status()
+	s.unchanged(m)
+	if d := m.Disk; d.TotalBytes != 0 {
 		out.DiskFree = &d.FreeBytes
 	}
 	r, err := s.opts.Replica()

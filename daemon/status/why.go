@@ -110,7 +110,7 @@ func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, 
 	for _, g := range local.Groups {
 		q.Checks = append(q.Checks, damage(g, func(id string) string { return nameOfText(c.self.opts.Member.Roster(), id) })...)
 	}
-	return api.Why{Reachable: true, Questions: append([]api.Question{q}, whyCopies(local)...)}
+	return api.Why{Reachable: true, Questions: slices.Concat([]api.Question{q}, whyProgress(local), whyCopies(local))}
 }
 
 // damage says what is wrong with the data of a replica, what shows it, and how far the way out of it is.
@@ -185,7 +185,8 @@ func (c *Cluster) whyLed(ctx context.Context, name string, m membership.Member, 
 	} else if w = c.whoLeads(ctx, name); w.Leader == nil {
 		return unknown("no member that responds is the leader")
 	}
-	w.Questions = slices.DeleteFunc(w.Questions, func(q api.Question) bool { return q.Question == api.WhyReady || q.Question == api.WhyShards })
+	own := []string{api.WhyReady, api.WhyProgress, api.WhyShards}
+	w.Questions = slices.DeleteFunc(w.Questions, func(q api.Question) bool { return slices.Contains(own, q.Question) })
 	w.Unknown = nil
 	return w
 }

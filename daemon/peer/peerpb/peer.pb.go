@@ -45,7 +45,9 @@ type Frame struct {
 	// clock comes with a pong: the time on the callee's clock, in Unix milliseconds.
 	Clock int64 `protobuf:"varint,10,opt,name=clock,proto3" json:"clock,omitempty"`
 	// copies come with a ping: how far the caller's copies of shards are.
-	Copies        []*CopyReport `protobuf:"bytes,20,rep,name=copies,proto3" json:"copies,omitempty"`
+	Copies []*CopyReport `protobuf:"bytes,20,rep,name=copies,proto3" json:"copies,omitempty"`
+	// progress comes with reports: the measurements of the caller, as the JSON of its status has them.
+	Progress      []byte `protobuf:"bytes,21,opt,name=progress,proto3" json:"progress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -153,6 +155,13 @@ func (x *Frame) GetClock() int64 {
 func (x *Frame) GetCopies() []*CopyReport {
 	if x != nil {
 		return x.Copies
+	}
+	return nil
+}
+
+func (x *Frame) GetProgress() []byte {
+	if x != nil {
+		return x.Progress
 	}
 	return nil
 }
@@ -1992,7 +2001,7 @@ const file_peer_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
 	"peer.proto\x12\rtidal.peer.v1\x1a\n" +
-	"raft.proto\"\xc8\x03\n" +
+	"raft.proto\"\xe4\x03\n" +
 	"\x05Frame\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12.\n" +
 	"\abatches\x18\x02 \x03(\v2\x14.tidal.peer.v1.BatchR\abatches\x12\x12\n" +
@@ -2005,7 +2014,8 @@ const file_peer_proto_rawDesc = "" +
 	"\x02at\x18\t \x03(\v2\x1c.tidal.peer.v1.GroupPositionR\x02at\x12\x14\n" +
 	"\x05clock\x18\n" +
 	" \x01(\x03R\x05clock\x121\n" +
-	"\x06copies\x18\x14 \x03(\v2\x19.tidal.peer.v1.CopyReportR\x06copies\"\xa9\x01\n" +
+	"\x06copies\x18\x14 \x03(\v2\x19.tidal.peer.v1.CopyReportR\x06copies\x12\x1a\n" +
+	"\bprogress\x18\x15 \x01(\fR\bprogress\"\xa9\x01\n" +
 	"\n" +
 	"CopyReport\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +

@@ -1,0 +1,46 @@
+package member
+
+import (
+	"context"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+func (m *Member) newMonitor() *progress.Monitor {
+	dir := m.opts.Dir
+	o := progress.Options{
+		Self: func() ident.MemberID { return dir.Member().ID }, Boot: dir.Member().BootEpoch, Roster: m.Roster, Replica: m.measured,
+		Beat: m.opts.Beat, Metrics: m.opts.Metrics,
+	}
+	if probe := m.opts.ProbeWrite; probe != nil {
+		o.Forward = func(ctx context.Context, addr string) error { return probe(ctx, dir.Member().Cluster.String(), addr) }
+	}
+	return progress.NewMonitor(o)
+}
+
+// measured returns the measurements of the replica, and the leader that it knows.
+func (l *Local) measured() (api.Measurements, ident.MemberID) {
+	r := l.Participating()
+	if r == nil {
+		return api.Measurements{Closed: true}, 0
+	}
+	return r.Measured(), r.Status().Leader
+}
+
+// Monitor judges the progress of this member and of its peers.
+func (m *Member) Monitor() *progress.Monitor { return m.monitor }
+
+// Progress returns how this member judges itself. It takes no lock.
+func (m *Member) Progress() api.MemberProgress { return m.monitor.Judged().Own() }
+
+// ProgressOf returns how this member judges any member. One that reports nothing is well. It takes no lock.
+func (m *Member) ProgressOf(id ident.MemberID) api.MemberProgress { return m.monitor.Judged().Of(id) }
+
+// Resign announces the end of this process to the peers, and transfers the leadership if this member has it.
+func (m *Member) Resign(ctx context.Context) {
+	m.monitor.Stopping()
+	m.net.Report()
+	m.leadership.Resign(ctx)
+}

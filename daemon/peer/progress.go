@@ -1,0 +1,37 @@
+package peer
+
+import (
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer/peerpb"
+)
+
+// Progress has the measurements that members send to each other. Its methods must not block. *progress.Monitor implements it.
+type Progress interface {
+	// Report returns the measurements of this member.
+	Report() []byte
+	// Reported takes those of a peer, which are empty if it runs an earlier version, and the time of the last ping to it, or 0.
+	Reported(from ident.MemberID, report []byte, roundTrip time.Duration)
+}
+
+func (n *Network) progress() []byte {
+	if n.opts.Progress == nil {
+		return nil
+	}
+	return n.opts.Progress.Report()
+}
+
+// progressed hands on the measurements in a frame. A ping without any shows that the peer measures nothing.
+func (s *server) progressed(from ident.MemberID, f *peerpb.Frame) {
+	isReport := f.GetPing() != 0 || len(f.GetProgress()) > 0
+	if !isReport || s.net.opts.Progress == nil {
+		return
+	}
+
+	var roundTrip time.Duration
+	if l := s.net.link(from); l != nil {
+		roundTrip = l.snapshot().RTT
+	}
+	s.net.opts.Progress.Reported(from, f.GetProgress(), roundTrip)
+}

@@ -1,0 +1,108 @@
+package replica
+
+import (
+	"maps"
+	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+// meters time the stages of the writes. Only the loop uses them; at each tick it publishes a reading.
+type meters struct {
+	started time.Time
+	ticked  time.Duration // since started
+
+	tick, sync, apply progress.Meter
+	acks              map[ident.MemberID]*ackMeter // of the other voters, on the leader
+}
+
+type ackMeter struct {
+	progress.Meter
+	responded time.Duration // when the voter was last active
+}
+
+// absentAfter is how long a voter may not respond before it is away rather than slow. Its time starts anew when it returns.
+const absentAfter = progress.StuckMS * time.Millisecond
+
+// reading is what the meters showed at one tick. It is never changed.
+type reading struct {
+	api.Measurements
+	at time.Time
+}
+
+func newMeters() *meters {
+	return &meters{started: time.Now(), acks: map[ident.MemberID]*ackMeter{}}
+}
+
+// follow takes the positions after a turn of the loop. Of the frames that were handed to the disk, durable are finished.
+func (m *meters) follow(s *Status, durable, frames uint64) {
+	now := time.Since(m.started)
+	m.sync.Follow(now, durable, frames)
+	m.apply.Follow(now, s.Applied, min(s.Commit, s.Durable)) // An entry is applied only after its sync.
+
+	if s.State != raft.StateLeader {
+		clear(m.acks)
+	}
+	for _, p := range s.Progress {
+		if p.Learner {
+			continue
+		}
+
+		ack := m.acks[p.ID]
+		if ack == nil {
+			ack = &ackMeter{responded: now}
+			m.acks[p.ID] = ack
+		}
+		if p.Active {
+			ack.responded = now
+		}
+
+		if p.Full || p.NeedsSnapshot || now-ack.responded > absentAfter {
+			ack.Meter = progress.Meter{}
+		} else {
+			ack.Follow(now, p.Match, s.Last)
+		}
+	}
+}
+
+// read records a tick, which was due one period after the last, and returns what the meters show.
+func (m *meters) read(s *Status, period time.Duration) *reading {
+	now := time.Since(m.started)
+	m.tick.Add(now, max(now-m.ticked-period, 0))
+	m.ticked = now
+
+	r := &reading{at: time.Now()}
+	r.Tick, r.Sync, r.Apply = m.tick.Timing(now), m.sync.Timing(now), m.apply.Timing(now)
+
+	maps.DeleteFunc(m.acks, func(id ident.MemberID, _ *ackMeter) bool {
+		p := s.ProgressOf(id)
+		return p.ID == 0 || p.Learner
+	})
+	if len(m.acks) > 0 {
+		r.Acks = make(map[string]api.Timing, len(m.acks))
+	}
+	for id, ack := range m.acks {
+		r.Acks[id.String()] = ack.Timing(now)
+	}
+	return r
+}
+
+// Measured returns the times of the stages that the replica measures: Tick, Sync, Apply and Acks, which is read-only. It takes
+// no lock. If the loop is blocked, the wait of Tick grows. Under a Driver, all times are 0.
+func (r *Replica) Measured() api.Measurements {
+	last := r.reading.Load()
+	if last == nil {
+		return api.Measurements{}
+	}
+
+	m := last.Measurements
+	m.Tick.WaitingMS = float64(max(time.Since(last.at)-r.opts.Tick, 0).Milliseconds())
+	if r.stateless.Load() != nil { // It applies nothing on purpose, and its quarantine says so.
+		m.Apply = api.Timing{}
+	}
+	return m
+}

@@ -1,0 +1,252 @@
+package progress
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// The limits of the judgement, in milliseconds.
+const (
+	// StuckMS is how long work may wait. By then its writes have timed out.
+	StuckMS = 5000
+	// inTimeMS is the usual time of a stage from which on writes cannot rely on a member.
+	inTimeMS = 1000
+	// Below these floors, no member is slow, however fast the others are. That of the network allows for members on other continents.
+	localFloorMS   = 150
+	networkFloorMS = 500
+)
+
+// Ratio is how many times longer than on the other voters a stage takes on a slow member.
+const Ratio = 4
+
+// Member is what Judge knows of one member.
+type Member struct {
+	ID            string
+	Voter, Leader bool
+	// Measured is nil for a member that reports nothing, such as one of an earlier version. It is judged to be well.
+	Measured *api.Measurements
+	// Silent is set if the reports of the member have stopped.
+	Silent bool
+}
+
+func (m Member) measures() bool { return m.Measured != nil && !m.Measured.Closed }
+
+func (m Member) reports() bool { return m.measures() && !m.Silent }
+
+// Well is the progress of a member of which nothing is known.
+func Well() api.MemberProgress {
+	return api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true}
+}
+
+// Judge returns the progress of each member, in the same order. At most one of them is the leader.
+func Judge(members []Member) []api.MemberProgress {
+	c := newCluster(members)
+	all := make([]api.MemberProgress, len(members))
+	for i, m := range members {
+		all[i] = c.judge(m)
+	}
+
+	// If no voter is better off, the cause may be the load, and sending the clients away would only add an outage.
+	alternative := false
+	for i, m := range members {
+		closed := m.Measured != nil && m.Measured.Closed
+		if m.Voter && !closed && all[i].Serves && all[i].Condition != api.ConditionStuck {
+			alternative = true
+		}
+	}
+	for i, m := range members {
+		takesWrites := m.Leader && all[i].Stage == api.StageForward
+		if all[i].Condition == api.ConditionStuck && alternative && !takesWrites {
+			all[i].Serves = false
+		}
+	}
+	return all
+}
+
+// cluster has what the judgement of each member needs of the others.
+type cluster struct {
+	voters   []Member // that report
+	majority int
+	acks     map[string]api.Timing // of the leader
+	restarts map[string]int        // the most that any member has seen
+	// leaderDelays is set if the leader is the cause of what the followers measure over the network.
+	leaderDelays bool
+}
+
+func newCluster(members []Member) *cluster {
+	c := &cluster{restarts: map[string]int{}}
+	var leader *Member
+	voters := 0
+	for i, m := range members {
+		if m.Voter {
+			voters++
+		}
+		if m.Leader {
+			leader = &members[i]
+		}
+		if !m.Voter || !m.reports() {
+			continue
+		}
+
+		c.voters = append(c.voters, m)
+		for id, n := range m.Measured.Restarts {
+			c.restarts[id] = max(c.restarts[id], n)
+		}
+	}
+	c.majority = voters/2 + 1
+
+	if leader != nil && leader.measures() {
+		c.acks = leader.Measured.Acks
+		c.leaderDelays = c.judge(*leader).Stage == api.StageReplicate || len(c.leaderStages(*leader)) > 0
+	}
+	return c
+}
+
+// stage is one timing of a member, with what it is compared to.
+type stage struct {
+	name    string
+	timing  api.Timing
+	floorMS float64
+	// othersMS is what the same work takes elsewhere; negative: there is nothing to compare with.
+	othersMS float64
+}
+
+func (s stage) stuck() bool { return s.timing.WaitingMS >= StuckMS }
+
+func (s stage) slow() bool {
+	return s.othersMS >= 0 && s.timing.UsualMS > max(s.floorMS, Ratio*s.othersMS)
+}
+
+func (c *cluster) judge(m Member) api.MemberProgress {
+	p := Well()
+	if !m.measures() {
+		return p
+	}
+	if m.Silent {
+		return api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageReplicate}
+	}
+
+	p.Sync, p.Apply, p.Restarts = m.Measured.Sync, m.Measured.Apply, c.restarts[m.ID]
+	stages := c.localStages(m)
+	if m.Leader {
+		p.Replicate = c.ofFollowers(m, c.majority-1, c.ack)
+		stages = append(stages, c.leaderStages(m)...)
+	} else {
+		p.Replicate, p.Forward = c.ack(m), m.Measured.Forward
+		p.Serves = p.Forward.WaitingMS < StuckMS
+		stages = append(stages, c.followerStages(m)...)
+	}
+
+	blame(&p, stages)
+
+	late := func(s stage) bool { return s.name != api.StageForward && (s.stuck() || s.timing.UsualMS >= inTimeMS) }
+	p.InTime = p.Restarts == 0 && !slices.ContainsFunc(stages, late)
+	return p
+}
+
+// blame sets the condition and the stage of p. The stages are in the order of causes: a starved process is late at all of them,
+// and a slow disk delays the acknowledgement.
+func blame(p *api.MemberProgress, stages []stage) {
+	stuck, slow := slices.IndexFunc(stages, stage.stuck), slices.IndexFunc(stages, stage.slow)
+	waitsForDisk := stuck > slow && slow >= 0 && stages[slow].name == api.StageSync && stages[stuck].name == api.StageReplicate
+
+	var s stage
+	switch {
+	case stuck >= 0 && !waitsForDisk:
+		p.Condition, s = api.ConditionStuck, stages[stuck]
+	case slow >= 0:
+		p.Condition, s = api.ConditionSlow, stages[slow]
+	}
+	p.Stage = s.name
+
+	// The times for which a member is blamed are not always its own timing of the stage.
+	switch {
+	case s.name == api.StageForward:
+		p.Forward = s.timing
+	case s.name == api.StageReplicate && s.timing.LongestMS() > p.Replicate.LongestMS():
+		p.Replicate = s.timing
+	}
+}
+
+// localStages are the stages that depend on m alone.
+func (c *cluster) localStages(m Member) []stage {
+	local := func(name string, of func(Member) api.Timing) stage {
+		return stage{name, of(m), localFloorMS, c.without(m, of)}
+	}
+	return []stage{
+		local(api.StageReplicate, func(m Member) api.Timing { return m.Measured.Tick }),
+		local(api.StageSync, func(m Member) api.Timing { return m.Measured.Sync }),
+		local(api.StageApply, func(m Member) api.Timing { return m.Measured.Apply }),
+	}
+}
+
+// followerStages are the stages between m and the leader. They count against m if the other followers are faster.
+func (c *cluster) followerStages(m Member) []stage {
+	if c.leaderDelays {
+		return nil
+	}
+	return []stage{
+		{api.StageReplicate, c.ack(m), networkFloorMS, c.without(m, c.ack)},
+		{api.StageForward, forward(m), networkFloorMS, c.without(m, forward)},
+	}
+}
+
+// leaderStages are the stages between the leader and its followers. They count against the leader if a majority suffers from
+// them, and neither the disks nor the processors of these voters, nor the distances between them, explain that.
+func (c *cluster) leaderStages(leader Member) []stage {
+	others := len(c.voters) - 1
+	if others < c.majority {
+		return nil
+	}
+
+	explainedMS := c.without(leader, func(m Member) api.Timing {
+		return api.Timing{UsualMS: max(m.Measured.RoundTripMS, m.Measured.Sync.WorstMS(), m.Measured.Tick.WorstMS())}
+	})
+	suffering := others - c.majority + 1 // The rank from which on a majority is at least as slow.
+	stages := []stage{
+		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), inTimeMS, explainedMS},
+		{api.StageForward, c.ofFollowers(leader, suffering, forward), networkFloorMS, explainedMS},
+	}
+	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= max(s.floorMS, Ratio*explainedMS) })
+}
+
+// ack returns the time until m has stored an entry of the leader.
+func (c *cluster) ack(m Member) api.Timing {
+	if m.Leader {
+		return m.Measured.Sync
+	}
+	return c.acks[m.ID]
+}
+
+func forward(m Member) api.Timing { return m.Measured.Forward }
+
+// without returns how long a majority without m takes at worst, or all other voters if they are fewer. It is negative if
+// no other voter reports.
+func (c *cluster) without(m Member, of func(Member) api.Timing) float64 {
+	return c.ranked(m, c.majority, func(other Member) float64 { return of(other).WorstMS() })
+}
+
+// ofFollowers returns the times that the fastest n voters beside the leader stay within.
+func (c *cluster) ofFollowers(leader Member, n int, of func(Member) api.Timing) api.Timing {
+	return api.Timing{
+		UsualMS:   max(c.ranked(leader, n, func(m Member) float64 { return of(m).UsualMS }), 0),
+		WaitingMS: max(c.ranked(leader, n, func(m Member) float64 { return of(m).WaitingMS }), 0),
+	}
+}
+
+// ranked returns the n-th smallest value of the voters other than m, or the largest if they are fewer; -1 if there is none.
+func (c *cluster) ranked(m Member, n int, value func(Member) float64) float64 {
+	var values []float64
+	for _, other := range c.voters {
+		if other.ID != m.ID {
+			values = append(values, value(other))
+		}
+	}
+	if n = min(n, len(values)); n <= 0 {
+		return -1
+	}
+
+	slices.Sort(values)
+	return values[n-1]
+}

@@ -1,0 +1,96 @@
+// Package progress is the one measure of a member's health. A Meter times a stage of the writes, Judge turns the times of
+// all members into well, slow or stuck, and a Monitor does so continuously for one member.
+//
+// Callers: replica measures; member runs the Monitor; leadership, status and data read the result.
+package progress
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// window is the number of seconds that a Meter remembers.
+const window = 10
+
+// Meter times the work of one stage. It does not allocate, and is not safe for concurrent use. Its times are those of a
+// monotonic clock with any origin, and not negative. The zero value has seen no work.
+type Meter struct {
+	seconds [window]second
+
+	// The meter times one piece of work at once, as TCP does, so its cost does not depend on the load.
+	target uint64        // the position at which that work is done; 0: none waits
+	began  time.Duration // when that work was the newest
+	// before is the time of the previous work, if more was waiting at its end.
+	before time.Duration
+}
+
+// second sums up the work that ended within one second, in milliseconds.
+type second struct {
+	number       int64
+	sum, squares float64
+}
+
+// Follow takes the positions of a queue: the work up to given was handed to the stage, and that up to done is finished.
+func (m *Meter) Follow(now time.Duration, done, given uint64) {
+	// A log that a new leader has shortened never reaches the target.
+	m.target = min(m.target, given)
+
+	var took time.Duration
+	if m.target != 0 && done >= m.target {
+		took, m.target = now-m.began, 0
+		m.Add(now, took)
+	}
+
+	if m.target == 0 && done < given {
+		m.target, m.began, m.before = given, now, took
+	}
+}
+
+// Add records work that has ended now.
+func (m *Meter) Add(now, took time.Duration) {
+	number := int64(now / time.Second)
+	m.addTo(number, took)
+
+	// Long work is rare by its nature. It counts twice, so that it is usual if it repeats, and a single stall is not.
+	if took >= time.Second && number > 0 {
+		m.addTo(number-1, took)
+	}
+}
+
+func (m *Meter) addTo(number int64, took time.Duration) {
+	s := &m.seconds[number%window]
+	if s.number != number {
+		*s = second{number: number}
+	}
+
+	ms := milliseconds(took)
+	s.sum += ms
+	s.squares += ms * ms
+}
+
+// Timing returns the times of the stage.
+func (m *Meter) Timing(now time.Duration) api.Timing {
+	// Each time is weighted by itself, which gives the wait of a write that arrives at a random moment. A plain mean would
+	// hide one long pause behind the many quick writes that follow it.
+	var times [window]float64
+	for i, s := range m.seconds {
+		if s.sum > 0 && int64(now/time.Second)-s.number < window {
+			times[i] = s.squares / s.sum
+		}
+	}
+	slices.Sort(times[:])
+
+	t := api.Timing{UsualMS: rounded(times[window-3]), HighMS: rounded(times[window-2])}
+	if m.target != 0 {
+		// A queue that is permanently behind must not look fresh whenever the meter begins to time newer work.
+		t.WaitingMS = rounded(milliseconds(max(now-m.began, m.before)))
+	}
+	return t
+}
+
+func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
+// rounded keeps two decimals, so that reports are short.
+func rounded(ms float64) float64 { return float64(int64(ms*100+0.5)) / 100 }

@@ -1,0 +1,124 @@
+package status
+
+import (
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+// Progress returns how this member judges itself.
+func (s *Self) Progress() api.MemberProgress {
+	if s.opts.Progress == nil {
+		return progress.Well()
+	}
+	return s.opts.Progress.Judged().Own()
+}
+
+// judge returns the progress of the members that measure it. Those that are cut off from the leader are left out, because
+// their times say nothing about them or about the others.
+func (v *view) judge() map[*Report]api.MemberProgress {
+	leader := v.leading()
+	if v.electing != nil {
+		leader = nil
+	}
+
+	members := make([]progress.Member, len(v.rows))
+	for i := range v.rows {
+		r := &v.rows[i]
+		members[i] = progress.Member{ID: r.Member.ID, Voter: r.Member.Role == api.RoleVoter, Leader: r == leader}
+		if v.initialized && v.takesPart(r, leader) {
+			members[i].Measured = r.Local.Measurements
+		}
+	}
+
+	judged := map[*Report]api.MemberProgress{}
+	for i, p := range progress.Judge(members) {
+		if members[i].Measured != nil {
+			judged[&v.rows[i]] = p
+		}
+	}
+	return judged
+}
+
+// progressOf returns the progress of r. A member of an earlier version reports only how long its disk has made it wait.
+func (v *view) progressOf(r *Report) api.MemberProgress {
+	p, ok := v.progress[r]
+	if !ok {
+		p = progress.Well()
+	}
+
+	if g := r.group(); g != nil && g.UnsyncedMS >= progress.StuckMS {
+		p.Condition, p.Stage, p.InTime = api.ConditionStuck, api.StageSync, false
+		p.Sync.WaitingMS = float64(g.UnsyncedMS)
+	}
+	return p
+}
+
+// storesNothing reports whether entries no longer reach the log of a member with this progress.
+func storesNothing(p api.MemberProgress) bool {
+	return p.Condition == api.ConditionStuck && (p.Stage == api.StageSync || p.Stage == api.StageReplicate)
+}
+
+// unwell returns the reason of a member that is slow or stuck, unless another of its reasons explains that.
+func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
+	p := v.progressOf(r)
+	if p.Condition == api.ConditionWell {
+		return api.Reason{}, false
+	}
+
+	reason = api.Reason{Code: api.ReasonSlow, Member: r.Member.Name, Detail: progressText(p)}
+	if p.Condition == api.ConditionStuck {
+		reason.Code = api.ReasonStuck
+	}
+	if reason.Code == api.ReasonStuck && p.Stage == api.StageSync {
+		reason.Code, reason.Detail = api.ReasonDiskHangs, fmt.Sprintf("an append has waited for %d s", int(p.Sync.WaitingMS)/1000)
+		return reason, true
+	}
+
+	full := r.Local.Disk != nil && r.Local.Disk.Full
+	catchesUp := !r.Local.Ready && (p.Stage == api.StageReplicate || p.Condition == api.ConditionSlow)
+	return reason, !full && !catchesUp && r.Sound() && !r.awaitsSnapshot()
+}
+
+// progressText says how a member is: "slow at sync, which usually takes 812 ms".
+func progressText(p api.MemberProgress) string {
+	timing := p.Of(p.Stage)
+	switch p.Condition {
+	case api.ConditionSlow:
+		return fmt.Sprintf("slow at %s, which usually takes %.0f ms", p.Stage, timing.UsualMS)
+	case api.ConditionStuck:
+		return fmt.Sprintf("stuck at %s, where work has waited for %.0f s", p.Stage, timing.LongestMS()/1000)
+	}
+	return "well"
+}
+
+// WritesCheck is the check of /readyz/writes that fails while clients should leave this member; found is false otherwise.
+func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
+	p := s.Progress()
+	if p.Condition == api.ConditionWell { // The cause is at the leader.
+		p.Condition, p.Stage = api.ConditionStuck, api.StageForward
+	}
+	return api.ReadyCheck{Name: "progress", Detail: "this member is " + progressText(p) + "; see tidalctl status"}, !p.Serves
+}
+
+// whyProgress answers where the writes of a member spend their time.
+func whyProgress(local api.LocalStatus) []api.Question {
+	p := local.Progress
+	if p == nil {
+		return nil
+	}
+
+	q := api.Question{Question: api.WhyProgress, OK: p.Condition == api.ConditionWell, Detail: "it is " + progressText(*p)}
+	for _, stage := range api.Stages() {
+		timing := p.Of(stage)
+		check := api.Check{Code: stage, OK: stage != p.Stage, Measured: new(timing.LongestMS()), Unit: "ms"}
+		check.Detail = fmt.Sprintf("%s usually takes %.1f ms, and work has waited for %.0f ms", stage, timing.UsualMS, timing.WaitingMS)
+		q.Checks = append(q.Checks, check)
+	}
+	if p.Restarts > 0 {
+		q.OK, q.Detail = false, "it is in a crash loop"
+		q.Checks = append(q.Checks, api.Check{Code: "restarts", Detail: fmt.Sprintf("it has crashed %d times within minutes", p.Restarts)})
+	}
+	return []api.Question{q}
+}
