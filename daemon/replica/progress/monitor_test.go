@@ -1,0 +1,153 @@
+package progress
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+)
+
+// watched is member 1 of three voters, with a running monitor.
+type watched struct {
+	*Monitor
+	leader     atomic.Uint64
+	hangs      atomic.Bool // its disk
+	refusedVia atomic.Pointer[string]
+}
+
+func watch(t *testing.T) *watched {
+	t.Helper()
+	var roster membership.Roster
+	for id, addr := range []string{"a", "b", "c"} {
+		roster.Members = append(roster.Members, membership.Member{ID: ident.MemberID(id + 1), GRPCAddr: addr, Role: membership.RoleVoter})
+	}
+
+	w := &watched{}
+	w.leader.Store(2)
+	w.refusedVia.Store(new(""))
+	w.Monitor = NewMonitor(Options{
+		Self: func() ident.MemberID { return 1 }, Roster: func() membership.Roster { return roster }, Beat: beat.New(),
+		Replica: func() (m api.Measurements, _ ident.MemberID) {
+			if w.hangs.Load() {
+				m.Sync.WaitingMS = StuckMS
+			}
+			return m, ident.MemberID(w.leader.Load())
+		},
+		Forward: func(_ context.Context, addr string) error {
+			if addr == *w.refusedVia.Load() {
+				return errors.New("refused")
+			}
+			return nil
+		},
+	})
+
+	var running sync.WaitGroup
+	running.Go(func() { w.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	return w
+}
+
+func (w *watched) hear(t *testing.T, from ident.MemberID, m api.Measurements) {
+	t.Helper()
+	report, err := json.Marshal(m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Reported(from, report, time.Millisecond)
+}
+
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func TestMonitor_ReportsThatStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		w.hear(t, 2, api.Measurements{})
+		w.Reported(3, nil, 0)
+		pass(4 * time.Second)
+		if j := w.Judged(); j.Of(2).Condition != api.ConditionStuck || j.Of(3) != Well() {
+			t.Errorf("the silent member is %+v, and that of an earlier version %+v", j.Of(2), j.Of(3))
+		}
+
+		w.Reported(2, nil, 0)
+		if got := w.Judge().Of(2); got != Well() {
+			t.Errorf("after it went back to an earlier version, it is %+v", got)
+		}
+	})
+}
+
+func TestMonitor_IdleMemberFindsOutWhetherItCouldForward(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		pass(time.Minute)
+		if got := w.Judged().Own(); got != Well() {
+			t.Errorf("an idle member is %+v", got)
+		}
+
+		w.refusedVia.Store(new("b"))
+		pass(7 * time.Second)
+		if got := w.Judged().Own(); got.Stage != api.StageForward || got.Serves {
+			t.Errorf("a member whose writes are refused is %+v", got)
+		}
+
+		w.leader.Store(3)
+		pass(2 * time.Second)
+		if got := w.Judged().Own(); got != Well() {
+			t.Errorf("under another leader it is %+v", got)
+		}
+	})
+}
+
+func TestMonitor_CountsCrashesAndNotStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		for boot := range uint64(loopCrashes + 1) {
+			if w.Judge().Late(2) {
+				t.Fatalf("%d starts are a crash loop", boot)
+			}
+			pass(10 * time.Second)
+			w.hear(t, 2, api.Measurements{Boot: boot})
+			w.hear(t, 3, api.Measurements{Boot: boot, Stopping: true})
+		}
+		if j := w.Judge(); !j.Late(2) || j.Late(3) {
+			t.Errorf("the member that crashes is %+v, and the one that is restarted %+v", j.Of(2), j.Of(3))
+		}
+
+		pass(recoverAfter)
+		w.hear(t, 2, api.Measurements{Boot: loopCrashes})
+		if got := w.Judge().Of(2); got != Well() {
+			t.Errorf("after it has run for a while, it is %+v", got)
+		}
+	})
+}
+
+func TestMonitor_RecoversAfterItHasBeenWellForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		w.hangs.Store(true)
+		w.HandedOver(7)
+		w.HandedOver(7)
+		pass(10 * time.Minute)
+		w.hangs.Store(false)
+		pass(recoverAfter - time.Second)
+		if m := w.Measure(); !m.Recovering || len(m.TransfersAgoMS) != 1 {
+			t.Errorf("soon after the cure: %+v, want one handover and no recovery yet", m)
+		}
+
+		pass(transferWindow)
+		if m := w.Measure(); m.Recovering || len(m.TransfersAgoMS) != 0 {
+			t.Errorf("an hour later: %+v", m)
+		}
+	})
+}

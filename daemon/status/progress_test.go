@@ -1,0 +1,71 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
+	stuck := api.Timing{WaitingMS: 6000}
+	thinLink := func(a, _ *Report) { a.Local.Measurements.Acks = map[string]api.Timing{"3": stuck} }
+	for name, c := range map[string]struct {
+		harm          func(leader, c *Report)
+		up, spare     int
+		reason, stage string
+	}{
+		"it is well":           {func(_, _ *Report) {}, 3, 1, "", ""},
+		"its disk is slow":     {func(_, c *Report) { c.Local.Measurements.Sync.UsualMS = 400 }, 3, 1, api.ReasonSlow, api.StageSync},
+		"its disk is too slow": {func(_, c *Report) { c.Local.Measurements.Sync.UsualMS = 1500 }, 3, 0, api.ReasonSlow, api.StageSync},
+		"its disk hangs":       {func(_, c *Report) { c.Local.Measurements.Sync = stuck }, 2, 0, api.ReasonDiskHangs, api.StageSync},
+		"its reads hang":       {func(_, c *Report) { c.Local.Measurements.Apply = stuck }, 3, 0, api.ReasonStuck, api.StageApply},
+		"it cannot forward":    {func(_, c *Report) { c.Local.Measurements.Forward = stuck }, 3, 1, api.ReasonStuck, api.StageForward},
+		"its link is thin":     {thinLink, 2, 0, api.ReasonStuck, api.StageReplicate},
+		"it catches up after a start": {func(a, c *Report) {
+			thinLink(a, c)
+			c.Local.Ready = false
+		}, 2, 0, api.ReasonNotReady, api.StageReplicate},
+		"it is cut off": {func(a, c *Report) {
+			thinLink(a, c)
+			c.Local.Links = []api.Link{{Peer: "a"}}
+		}, 2, 0, api.ReasonPartitioned, ""},
+	} {
+		rows := []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, time.Second), says("3", "c", "1", 7, 9, time.Second)}
+		for _, r := range rows {
+			r.Local.Measurements = &api.Measurements{}
+		}
+		c.harm(&rows[0], &rows[2])
+		s := aggregate("a", rows, testNow)
+
+		var reason, stage string
+		for _, r := range s.Health.Reasons {
+			if r.Code != api.ReasonLinkDown {
+				reason += r.Code + " " + r.Member
+			}
+		}
+		if p := s.Regions[2].Progress; p != nil {
+			stage = p.Stage
+		}
+		if c.reason != "" {
+			c.reason += " c"
+		}
+		if s.Quorum.Up != c.up || s.Quorum.Spare != c.spare || reason != c.reason || stage != c.stage {
+			t.Errorf("%s: %+v, %q at %q; want %d up, %d to spare, %q at %q", name, s.Quorum, reason, stage, c.up, c.spare, c.reason, c.stage)
+		}
+	}
+}
+
+func TestSpareVoters_LeavesOutLateOnes(t *testing.T) {
+	conf := &pb.ConfState{Voters: []uint64{1, 2, 3}}
+	followers := []consensus.Progress{{ID: 2, Active: true}, {ID: 3, Active: true}}
+	for late, want := range map[ident.MemberID]int{0: 1, 1: 0, 3: 0} {
+		if got := spareVoters(conf, 1, followers, func(id ident.MemberID) bool { return id == late }); got != want {
+			t.Errorf("with member %s late, %d voters are spare, want %d", late, got, want)
+		}
+	}
+}
