@@ -14,15 +14,15 @@ func (m *Monitor) export() {
 
 	for _, stage := range api.Stages() {
 		set := metric.Set{Registerer: m.opts.Metrics, Labels: prometheus.Labels{"stage": stage}}
-		set.GaugeFunc("tidal_progress_condition", "1 if this member is slow at the stage, 2 if it is stuck there, and otherwise 0.", func() float64 {
+		set.GaugeFunc("tidal_member_progress_condition", "1 if this member is slow at the stage, 2 if it is stuck there, and otherwise 0.", func() float64 {
 			if p := own(); p.Stage == stage {
 				return levels[p.Condition]
 			}
 			return 0
 		})
-		set.GaugeFunc("tidal_progress_usual_seconds", "The time that the stage took in three of the last ten seconds, at least.",
+		set.GaugeFunc("tidal_member_progress_usual_seconds", "The time that the stage took in three of the last ten seconds, at least.",
 			func() float64 { return own().Of(stage).UsualMS / 1000 })
-		set.GaugeFunc("tidal_progress_waiting_seconds", "How long unfinished work has waited at the stage.",
+		set.GaugeFunc("tidal_member_progress_waiting_seconds", "How long unfinished work has waited at the stage.",
 			func() float64 { return own().Of(stage).WaitingMS / 1000 })
 	}
 }
