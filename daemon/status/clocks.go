@@ -58,20 +58,39 @@ func (v *view) clockLimit() int64 {
 	return 0
 }
 
+// leastSkew returns how far the clock of a member is from the middle clock at least, whatever the errors of the leader's
+// measurements are. skewMS is the measured distance.
+func leastSkew(id string, skewMS int64, measured []api.Clock) int64 {
+	var own api.Clock // The leader's own clock has no skew and no error.
+	if i := slices.IndexFunc(measured, func(c api.Clock) bool { return c.ID == id }); i >= 0 {
+		own = measured[i]
+	}
+
+	// The true middle is later than the measured one only as far as a clock at or before it can be, and vice versa.
+	middle := own.SkewMS - skewMS
+	earliest, latest := middle, middle
+	for _, c := range measured {
+		if c.SkewMS <= middle {
+			latest = max(latest, c.SkewMS+c.ErrorMS)
+		}
+		if c.SkewMS >= middle {
+			earliest = min(earliest, c.SkewMS-c.ErrorMS)
+		}
+	}
+
+	ahead := own.SkewMS - own.ErrorMS - latest
+	behind := earliest - own.SkewMS - own.ErrorMS
+	return max(ahead, behind, 0)
+}
+
 // clockOff says how wrong the clock of a row is; found is false where it is not, give or take what the
 // measurement may be wrong by.
 func clockOff(r *api.Region, leader *api.LocalStatus) (detail string, found bool) {
 	if r.ClockSkewMS == nil || leader == nil {
 		return "", false
 	}
-	var unsure int64 // the leader's own clock is compared with the middle one: as unsure as the worst
-	for _, c := range leader.Clocks {
-		if c.ID == r.ID || r.ID == leader.ID {
-			unsure = max(unsure, c.ErrorMS)
-		}
-	}
 	off, limit := max(*r.ClockSkewMS, -*r.ClockSkewMS), leader.ClockLimitMS
-	if off-unsure <= limit {
+	if leastSkew(r.ID, *r.ClockSkewMS, leader.Clocks) <= limit {
 		return "", false
 	}
 	way := "ahead of"
