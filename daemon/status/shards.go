@@ -19,7 +19,7 @@ func shardsOf(p shard.Placement, own []copies.Own, m member.Status) []api.Shard 
 	var all []api.Shard
 	for i, s := range p.Shards {
 		first, last := p.Slots(i + 1)
-		x := api.Shard{Shard: i + 1, Slots: [2]int{int(first), int(last)}, Copies: []api.ShardCopy{}}
+		x := api.Shard{Shard: i + 1, Slots: [2]int{int(first), int(last)}, Copies: []api.ShardCopy{}, InLog: inLog(s, m)}
 		for _, id := range s.Members {
 			c := api.ShardCopy{Member: NameOf(m.Roster, id), State: api.CopyUnreachable}
 			if at := slices.IndexFunc(own, func(o copies.Own) bool { return id == m.ID && o.Shard == i+1 }); at >= 0 {
@@ -30,6 +30,14 @@ func shardsOf(p shard.Placement, own []copies.Own, m member.Status) []api.Shard 
 		all = append(all, x)
 	}
 	return all
+}
+
+// inLog reports whether the log of a member has all writes of a shard.
+func inLog(s shard.Shard, m member.Status) bool {
+	if m.Data == nil || m.Data.Closed || m.Data.Quarantine != nil {
+		return false
+	}
+	return m.Data.Replica.First <= s.Begin().Index+1
 }
 
 func copyOf(name string, o copies.Own) api.ShardCopy {
@@ -62,6 +70,7 @@ func (v *view) shards() []api.Shard {
 	all := slices.Clone(newest.Shards)
 	for i := range all {
 		all[i].Copies = slices.Clone(all[i].Copies)
+		all[i].InLog = v.inLog(all[i].Shard)
 		for j := range all[i].Copies {
 			c := &all[i].Copies[j]
 			if own, ok := v.copy(all[i].Shard, c.Member); ok {
@@ -75,6 +84,13 @@ func (v *view) shards() []api.Shard {
 		}
 	}
 	return all
+}
+
+// inLog reports whether a shard can be rebuilt automatically. Only the log of the leader counts, because the leader gives a shard
+// without copies to another member only if its own log has the shard.
+func (v *view) inLog(number int) bool {
+	leader := v.leads()
+	return leader != nil && slices.ContainsFunc(leader.Shards, func(s api.Shard) bool { return s.Shard == number && s.InLog })
 }
 
 // copy returns what a member reports of its copy of a shard; false if it does not respond, or is cut off from the leader.

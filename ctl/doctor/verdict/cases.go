@@ -188,17 +188,24 @@ func silentHolders(s *situation) *found {
 }
 
 // lostShard finds a shard of which no member has a copy or is making one. A reset loses writes, so it is not advised while a member
-// that may have a copy of any missing shard could come back.
+// that may have a copy of any missing shard could come back, nor for a shard that is rebuilt from the log. Only a leader reports
+// the latter, and only a leader can reset a shard.
 func lostShard(s *situation) *found {
+	if s.Leader == nil {
+		return nil
+	}
+
 	mayReturn := func(c api.ShardCopy) bool {
 		r := s.row(c.Member)
 		underWay := c.State == api.CopyFetching || c.State == api.CopyMissing && c.AppliedIndex > 0
-		return underWay || c.State == api.CopyUnreachable && r.Name != "" || r.Reachable && uptime(r) < restartTime
+		// A member reports no sound copy while its replica is closed, or before it has applied the placement.
+		unsure := r.Quarantine != nil || r.ReseedRequired || because(api.ReasonBehind)(s, r)
+		return underWay || unsure || c.State == api.CopyUnreachable && r.Name != "" || r.Reachable && uptime(r) < restartTime
 	}
 	var f *found
 	for i, ready := range api.ReadyCopies(s.Shards) {
 		switch shard := s.Shards[i]; {
-		case ready > 0:
+		case ready > 0, shard.InLog:
 		case slices.ContainsFunc(shard.Copies, mayReturn):
 			return nil
 		case f == nil:

@@ -3,6 +3,7 @@ package verdict
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -29,6 +30,37 @@ func TestNext_MissingShards(t *testing.T) {
 		}).Next
 		if got.Command != tc.want {
 			t.Errorf("%s: the advice is %+v, want %s", name, got, tc.want)
+		}
+	}
+}
+
+func TestNext_ResetsNoShardThatReturns(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change func(*api.Status)
+		reset  bool
+	}{
+		"it is lost":                {func(*api.Status) {}, true},
+		"the log has it":            {func(s *api.Status) { s.Shards[0].InLog = true }, false},
+		"there is no leader":        {func(s *api.Status) { s.Leader = nil }, false},
+		"its member is reseeded":    {func(s *api.Status) { s.Regions[1].ReseedRequired = true }, false},
+		"its member is quarantined": {func(s *api.Status) { s.Regions[1].Quarantine = &api.Quarantine{EndsWith: api.EndsWithReseed} }, false},
+		"its member is behind": {func(s *api.Status) {
+			s.Health.Reasons = append(s.Health.Reasons, api.Reason{Code: api.ReasonBehind, Member: "b"})
+		}, false},
+	} {
+		voter := func(name string) api.Region {
+			return api.Region{Name: name, Role: api.RoleVoter, Reachable: true, UptimeMS: new(time.Hour.Milliseconds())}
+		}
+		s := api.Status{
+			ClusterID: "c", Leader: new("a"), Regions: []api.Region{voter("a"), voter("b")},
+			Health: api.Health{Level: api.HealthCritical, Reasons: []api.Reason{{Code: api.ReasonNoCopy}}},
+			Shards: []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "b", State: api.CopyMissing}}}},
+		}
+		tc.change(&s)
+
+		if next := OfStatus(s).Next; (next.Command == "tidalctl shards reset 1") != tc.reset {
+			t.Errorf("%s: the advice is %+v", name, next)
 		}
 	}
 }
