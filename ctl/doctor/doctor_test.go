@@ -18,7 +18,8 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep: &api.Upkeep{Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
+			Upkeep:   &api.Upkeep{Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
+			IsLeader: name == "a", Progress: &api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true},
 		}
 	}
 	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
@@ -43,6 +44,7 @@ func nonVoter(harm func(*api.Region), code string) func(*doctor.Input) {
 	return func(s *doctor.Input) {
 		r := sound().Regions[0]
 		r.Name, r.Role = "edge", api.RoleNonVoter
+		r.IsLeader = false
 		harm(&r)
 		if s.Regions = append(s.Regions, r); code != "" {
 			s.Health.Reasons = []api.Reason{{Code: code, Member: r.Name}}
@@ -61,7 +63,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		want string // check, severity, measured, command
 	}{
 		{"nothing", func(*doctor.Input) {}, ""},
-		{"no leader", func(s *doctor.Input) { s.Leader = nil }, "no_leader page 0 tidalctl status\nunsettled unknown\n"},
+		{"no leader", func(s *doctor.Input) { s.Leader = nil }, "no_leader page 0 tidalctl status\nwrites_slow unknown\nunsettled unknown\n"},
 		{"a voter is down", func(s *doctor.Input) {
 			s.Quorum.Up, s.Quorum.Spare, s.Health.Level = 2, 0, api.HealthDegraded
 			s.Regions[1] = api.Region{Name: "b", Role: api.RoleVoter, LagEvents: new(uint64(5000))}
@@ -201,7 +203,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near erasure_overdue reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near erasure_overdue reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

@@ -26,7 +26,7 @@ func spare(s Input) measured {
 	if copies, limits := s.LimitingCopies(); limits {
 		detail += "; " + words.ShardCopies(copies)
 	}
-	return measured{value: new(int64(q.Spare)), detail: detail, minor: s.Health.Level == api.HealthOK}
+	return measured{value: new(int64(q.Spare)), detail: detail, minor: s.Level() == api.HealthOK}
 }
 
 // reasons counts what the members themselves found, and gave as a reason for the cluster's health.
@@ -55,6 +55,24 @@ func unreachable(s Input) measured {
 	return reasons(codes...)(s)
 }
 
+// stuckMembers counts the members that are stuck at any stage.
+func stuckMembers(s Input) measured {
+	m := reasons(api.ReasonStuck, api.ReasonDiskHangs)(s)
+	if m.value != nil {
+		m.value = new(int64(len(m.members)))
+	}
+	return m
+}
+
+// slowMembers counts the members that are slow. While a member is stuck, the check cannot say that none is slow.
+func slowMembers(s Input) measured {
+	m := reasons(api.ReasonSlow)(s)
+	if stuck := stuckMembers(s).members; len(m.members) == 0 && len(stuck) > 0 {
+		return measured{detail: "stuck: " + strings.Join(stuck, ", ")}
+	}
+	return m
+}
+
 // quarantines counts the quarantined members. It names the reseed if a quarantine waits for an operator to start one.
 func quarantines(s Input) measured {
 	m := reasons("member_quarantined")(s)
@@ -68,9 +86,11 @@ func quarantines(s Input) measured {
 }
 
 // clocks measures the largest skew of a clock. The members allow for the error of their measurement, so their judgement counts.
+// If they name clocks as wrong, only those are measured: another skew may be larger, and within its error.
 func clocks(s Input) measured {
+	wrong := reasons(api.ReasonClockSkew)(s).members
 	m := worst(s, func(r api.Region) *int64 {
-		if r.ClockSkewMS == nil {
+		if r.ClockSkewMS == nil || len(wrong) > 0 && !slices.Contains(wrong, r.Name) {
 			return nil
 		}
 		return new(max(*r.ClockSkewMS, -*r.ClockSkewMS))
@@ -89,13 +109,27 @@ func differingCopies(s Input) measured {
 	return m
 }
 
+// lag measures how many entries a member lacks. On a quiet cluster, few entries can be a long time, so the check also fails for
+// a member that is slow or stuck.
 func lag(s Input) measured {
-	return worst(s, func(r api.Region) *int64 {
+	m := worst(s, func(r api.Region) *int64 {
 		if r.LagEvents == nil || r.AppliedIndex == nil { // the lag of a member that does not respond is a guess
 			return nil
 		}
 		return new(int64(*r.LagEvents))
 	})
+
+	var late tally
+	for _, r := range s.Regions {
+		if fallsBehind(&s.Status, r) {
+			late.add(r.Name, Impediment(*r.Progress))
+		}
+	}
+	farBehind := m.value != nil && *m.value > api.BehindEntries
+	if late.count == 0 || farBehind {
+		return m
+	}
+	return measured{fails: true, members: late.members, detail: late.measured().detail}
 }
 
 // disks measures the free share of the fullest disk.

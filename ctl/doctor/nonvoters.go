@@ -29,7 +29,7 @@ func nonVoterReads(s Input) measured {
 			continue
 		}
 		found = true
-		if why := impairment(r); why != "" {
+		if why := impairment(&s.Status, r); why != "" {
 			impaired.add(r.Name, why)
 		}
 	}
@@ -44,7 +44,7 @@ func nonVoterReads(s Input) measured {
 }
 
 // impairment says why reads from a member fail or are old. It is empty if they are not.
-func impairment(r api.Region) string {
+func impairment(s *api.Status, r api.Region) string {
 	switch {
 	case !r.Reachable:
 		return "no response"
@@ -54,6 +54,8 @@ func impairment(r api.Region) string {
 		return "full disk"
 	case r.Ready != nil && !*r.Ready:
 		return "not ready"
+	case fallsBehind(s, r):
+		return Impediment(*r.Progress)
 	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > api.BehindEntries:
 		return words.Count(*r.LagEvents) + " entries behind"
 	case r.Upkeep != nil && *failingMinutes(Input{Status: api.Status{Regions: []api.Region{r}}}).value > failingMinutesLimit:

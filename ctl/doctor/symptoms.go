@@ -4,6 +4,16 @@ import "github.com/tidaldb/tidal/daemon/api"
 
 //go:generate go run -C verdict/page .
 
+// stageSteps are the steps for a member that is slow or stuck.
+var stageSteps = []string{
+	"to see the stage: tidalctl why NAME",
+	"if the member leads, transfer the leadership to a member that is well: tidalctl promote OTHER",
+	"for forward: check the network from the member to the leader, and the peer key of both",
+	"for sync: check the disk of the member",
+	"for replicate: check the network to the member, and whether its process gets enough CPU",
+	"for apply: check the disk and the CPU of the member",
+}
+
 // symptoms has the most urgent symptom first, which is also the order in which remedies are advised.
 var symptoms = []Symptom{
 	{
@@ -176,6 +186,54 @@ var symptoms = []Symptom{
 		}},
 	},
 	{
+		Name: "stuck_member", Severity: Ticket,
+		Reason: api.ReasonStuck, measure: stuckMembers,
+		Title:   "A member is stuck",
+		Means:   "The member runs, but work has waited at one stage of a write for so long that writes time out. It does not count for the members that can fail, and a stuck leader transfers its leadership.",
+		holds:   "no member is stuck",
+		asks:    "a member is stuck",
+		fails:   "{members} {is|are} stuck",
+		Command: "tidalctl why {member}",
+		Steps:   stageSteps,
+		Alerts: []Alert{{
+			Expr:    `tidal_progress_condition == 2`,
+			For:     "1m",
+			Summary: "{member} is stuck at the stage {{ $labels.stage }} of a write.",
+		}},
+	},
+	{
+		Name: "slow_member", Severity: Ticket,
+		Reason: api.ReasonSlow, measure: slowMembers,
+		Title:   "A member is slow",
+		Means:   "One stage of a write repeatedly takes much longer on this member than on the other voters. A slow leader transfers its leadership, unless election.transfer_when_slow is false.",
+		holds:   "no member is slow",
+		asks:    "a member is slow",
+		fails:   "{members} {is|are} slow",
+		Command: "tidalctl why {member}",
+		Steps:   stageSteps,
+		Alerts: []Alert{{
+			Note:    "also a member that is slow and stuck in turns",
+			Expr:    `tidal_progress_condition > 0 unless min_over_time(tidal_progress_condition[2m]) == 2`,
+			For:     "5m",
+			Summary: "{member} is much slower than the other members at the stage {{ $labels.stage }} of a write.",
+		}},
+	},
+	{
+		Name: "restarts_often", Severity: Ticket,
+		measure: frequentRestarts,
+		Title:   "A member restarts again and again",
+		Means:   "The member runs now, but has crashed so often that it does not count for the members that can fail. The check passes again once the member has kept running for a minute.",
+		holds:   "no member restarts often",
+		asks:    "a member restarts often",
+		fails:   "{members} {restarts|restart} again and again",
+		Command: "tidalctl events",
+		Steps: []string{
+			"tidalctl events",
+			"read the end of the member's log before each start, and the log of its supervisor",
+			"look for a lack of memory, and for a liveness probe that ends the process",
+		},
+	},
+	{
 		Name: "quarantined", Severity: Ticket,
 		Reason: api.ReasonQuarantined, measure: quarantines,
 		Title:   "A replica is quarantined",
@@ -231,8 +289,9 @@ var symptoms = []Symptom{
 		Command: "tidalctl explain clock_skew",
 		Steps:   []string{"check the time synchronization of that member"},
 		Alerts: []Alert{{
-			Note: "by the clocks of all others: of two that differ, the third one tells which is wrong",
-			Expr: `min by (job, peer) (abs(tidal_peer_clock_skew_seconds)) > on (job) group_left ()
+			Note: "by the clocks of all others: of two that differ, the third one tells which is wrong. Half of the round trip is the error of a measurement.",
+			Expr: `min by (job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
+				> on (job) group_left ()
 				(max by (job) (tidal_member_clock_max_drift_seconds) or {limit} * group by (job) (tidal_peer_clock_skew_seconds))`,
 			For:     "10m",
 			Summary: "The clock of {peer} of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}.",
@@ -249,9 +308,9 @@ var symptoms = []Symptom{
 	},
 	{
 		Name: "not_ready", Severity: Ticket,
-		Reason: api.ReasonNotReady, exceptNonVoters: true,
+		Reason: api.ReasonNotReady, measure: unready, exceptNonVoters: true,
 		Title:   "A member cannot serve requests yet",
-		Means:   "The member has just started, gets new data, or waits for a leader. It fails its readiness check, so load balancers send it no requests.",
+		Means:   "The member has just started, gets new data, waits for a leader, or is stuck. It fails a readiness check, so load balancers send it no requests.",
 		holds:   "all voters are ready",
 		fails:   "{members} {is|are} not ready",
 		Command: "tidalctl why {member}",
@@ -264,6 +323,7 @@ var symptoms = []Symptom{
 		holds:   "voters keep up",
 		passes:  "Voters keep up, within {value} log {entry|entries}",
 		fails:   "{members} {is|are} {value} log entries behind",
+		absent:  "A voter does not keep up",
 		Command: "tidalctl why {member}",
 		Alerts: []Alert{{
 			Note:    "no write waits for a non-voter, so nothing else shows that one cannot keep up",
@@ -295,6 +355,23 @@ var symptoms = []Symptom{
 			Label:   "cause: requests_fail",
 			Summary: "The non-voter {member} fails {{ $value | humanizePercentage }} of its requests.",
 		}},
+	},
+	{
+		Name: "writes_slow", Severity: Ticket, Unit: MS, Limit: slowWriteMS,
+		measure: writeTime, from: wholeCluster,
+		Title:   "Writes are slow",
+		Means:   "Measures the usual time of a write, from forward to apply. If no member is slower than the others, all are overloaded, have slow disks or are far apart, and another leader would not help.",
+		holds:   "writes are fast",
+		passes:  "A write takes {value}",
+		fails:   "Writes are slow: they take {value}",
+		Action:  "Writes are slow on all members. Lower the load, or add capacity",
+		Lead:    "Stages:",
+		Command: "tidalctl doctor",
+		Steps: []string{
+			"to see the time of each stage: tidalctl doctor",
+			"for sync or apply: lower the load, or give all members faster disks or more CPU",
+			"for forward or replicate: move the voters closer together, and serve distant regions from non-voters",
+		},
 	},
 	{
 		Name: "reseed_stopped", Severity: Ticket,

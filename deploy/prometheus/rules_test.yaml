@@ -444,3 +444,33 @@ tests:
             exp_annotations: {summary: "The disk of the non-voter sa-east (version 0.2.0) is full. This affects its clients, not the majority.", command: tidalctl status}
           - exp_labels: {severity: ticket, job: j, instance: edge, cause: requests_fail}
             exp_annotations: {summary: "The non-voter sa-east (version 0.2.0) fails 50% of its requests.", command: tidalctl status}
+
+  - name: a is stuck, b is slow, c is slow and stuck in turns, and d is stuck only for a moment
+    interval: 30s
+    input_series:
+      - {series: 'tidal_progress_condition{job="j", instance="a", stage="apply"}', values: 2x20}
+      - {series: 'tidal_progress_condition{job="j", instance="a", stage="sync"}', values: 0x20}
+      - {series: 'tidal_progress_condition{job="j", instance="b", stage="sync"}', values: 1x20}
+      - {series: 'tidal_progress_condition{job="j", instance="c", stage="replicate"}', values: 1 2 1 2 1 2 1 2 1 2 1 2 1 2}
+      - {series: 'tidal_progress_condition{job="j", instance="d", stage="sync"}', values: 0x11 2 0x8}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TidalStuckMember
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a, stage: apply}
+            exp_annotations: {summary: "a is stuck at the stage apply of a write.", command: "tidalctl why {member}"}
+      - eval_time: 6m
+        alertname: TidalSlowMember
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: b, stage: sync}
+            exp_annotations: {summary: "b is much slower than the other members at the stage sync of a write.", command: "tidalctl why {member}"}
+          - exp_labels: {severity: ticket, job: j, instance: c, stage: replicate}
+            exp_annotations: {summary: "c is much slower than the other members at the stage replicate of a write.", command: "tidalctl why {member}"}
+
+  - name: a clock is not blamed within half of the round trip
+    interval: 1m
+    input_series:
+      - {series: 'tidal_peer_clock_skew_seconds{job="j", instance="1", peer="2"}', values: 1x20}
+      - {series: 'tidal_peer_rtt_seconds{job="j", instance="1", peer="2"}', values: 2x20}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: TidalClockSkew}

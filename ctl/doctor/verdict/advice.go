@@ -60,6 +60,9 @@ type Remedy struct {
 	Within  time.Duration // of a Wait, unless the case has its own bound
 	Example string        // stands for {value} in the manual
 
+	// timed is set for a Wait that ends by the clock alone. Any other Wait is replaced by overdue once its bound has passed.
+	timed bool
+
 	find func(*situation) *found
 }
 
@@ -76,8 +79,11 @@ type found struct {
 	members []string
 	value   string
 	within  time.Duration
-	command string // in place of that of the remedy
-	late    bool   // the members have been away for a minute
+	late    bool // the members have been away for a minute
+
+	// These take the place of those of the remedy.
+	kind          Kind
+	lead, command string
 }
 
 // among returns the case of a symptom that these members have; nil if there are none.
@@ -105,16 +111,28 @@ func (s *situation) advice() Advice {
 	}{{blockers(), s}, {repairs(), voters}, {repairs(), s}, {recoveries(), s}, {upkeep(), s}} {
 		for _, r := range pass.remedies {
 			if f := r.find(pass.of); f != nil {
-				return r.apply(*f)
+				return s.adviceFor(r, *f)
 			}
 		}
 	}
 	return Advice{}
 }
 
+// adviceFor returns the advice for a case of a remedy, or overdue if that is a wait which has not helped.
+func (s *situation) adviceFor(r Remedy, f found) Advice {
+	advice := r.apply(f)
+	if r.Kind != Wait || r.timed {
+		return advice
+	}
+	if late := s.stalled(advice); late != nil {
+		return overdue.apply(*late)
+	}
+	return advice
+}
+
 // Remedies returns the table, in the order in which its rows are tried.
 func Remedies() []Remedy {
-	return slices.Concat(blockers(), repairs(), recoveries(), upkeep())
+	return slices.Concat(blockers(), repairs(), recoveries(), []Remedy{overdue}, upkeep())
 }
 
 func (r Remedy) apply(f found) Advice {
@@ -127,6 +145,9 @@ func (r Remedy) apply(f found) Advice {
 		r.Lead = r.LaterLead
 		r.Command = r.IfGone
 	}
+	r.Kind = cmp.Or(f.kind, r.Kind)
+	r.Lead = cmp.Or(f.lead, r.Lead)
+
 	text := strings.NewReplacer("{members}", list(f.members), "{member}", first, "{value}", f.value)
 	command := strings.NewReplacer("{member}", words.Quote(first), "{value}", words.Quote(f.value))
 	return Advice{

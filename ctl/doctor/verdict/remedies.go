@@ -34,7 +34,7 @@ func blockers() []Remedy {
 		{
 			Code: "drill", Kind: Wait, Symptom: "A drill cuts members off or delays them.", Example: "TIME",
 			Action: "This fault belongs to a drill and ends automatically in {value}", Lead: "To end it now:", Command: "tidalctl heal ID",
-			find: drillFault,
+			find: drillFault, timed: true,
 		},
 		{
 			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster.", Example: "ID",
@@ -86,7 +86,8 @@ func blockers() []Remedy {
 			Code: "election", Kind: Wait, Symptom: "There is no leader, and enough voters reach each other.", Within: 30 * time.Second,
 			Action: "The voters elect a leader automatically", Lead: "To wait for it:", Command: waitForLeader,
 			find: func(s *situation) *found {
-				return when(s.Health.Has(api.ReasonNoLeader) && s.Quorum.Up >= s.Quorum.Needed && len(s.members(disconnected)) == 0, &found{})
+				possible := s.Quorum.Up >= s.Quorum.Needed && len(s.members(disconnected)) == 0
+				return when(s.Health.Has(api.ReasonNoLeader) && possible && len(s.voters(local)) == 0, &found{})
 			},
 		},
 	}
@@ -138,6 +139,17 @@ func repairs() []Remedy {
 			find: failedDisks(needsRestart),
 		},
 		{
+			Code: "restarts_often", Kind: Outside, Symptom: "A member runs now, but has crashed again and again.", Example: "NUMBER",
+			Action: "{member} has crashed {value} times. Look for the cause in its log", Lead: "When:", Command: "tidalctl events",
+			find: crashLoop,
+		},
+		{
+			Code: "slow_member", Kind: Outside, Example: "slow at STAGE (TIME). Check its PARTS",
+			Symptom: "A member is [slow or stuck](#a-slow-or-stuck-member). While it leads, the advice is to run `tidalctl promote`.",
+			Action:  "{member} is {value}", Lead: "Details:", Command: "tidalctl why {member}",
+			find: slowMember,
+		},
+		{
 			Code: "cut_off", Kind: Outside, Symptom: "A member runs, but lacks a connection to other members.",
 			Action: "Repair the network to and from {members}", Lead: "To see the peer address:", Command: showMember,
 			find: func(s *situation) *found { return when(!s.starting(), among(s.members(disconnected))) },
@@ -181,7 +193,7 @@ func recoveries() []Remedy {
 		{
 			Code: "restarting", Kind: Wait, Symptom: "A member went away less than a minute ago.", Within: restartTime,
 			Action: "{member} went away moments ago, and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
-			find: with(restarting),
+			find: with(restarting), timed: true,
 		},
 		{
 			Code: "no_sound_data", Kind: Outside, Symptom: "All members are quarantined.",
@@ -261,7 +273,7 @@ func upkeep() []Remedy {
 	all := []Remedy{{
 		Code: "requests_failed", Kind: Wait, Symptom: "Requests failed in the last minutes, and no longer do.", Within: 5 * time.Minute,
 		Action: "Requests no longer fail", Lead: "To see what happened:", Command: "tidalctl events",
-		find: pastFailures,
+		find: pastFailures, timed: true,
 	}}
 	for _, s := range doctor.Symptoms() {
 		if s.Action != "" && s.Reason == "" { // A reason of the health has its place among the repairs and recoveries.

@@ -76,7 +76,7 @@ func (s *situation) acceptsWrites() bool {
 		return false
 	}
 	leader := s.row(*s.Leader)
-	return leader.Quarantine == nil && !full(s, leader)
+	return leader.Quarantine == nil && !full(s, leader) && !leaderIsStuck(leader)
 }
 
 // outvoted reports whether the voters that have one of these properties leave no majority.

@@ -34,6 +34,7 @@ type Verdict struct {
 
 // Of judges a status, and the backups as far as they are known.
 func Of(in doctor.Input) Verdict {
+	in.Health.Level = in.Level()
 	s := newSituation(in)
 	v := Verdict{
 		Level:         in.Health.Level,

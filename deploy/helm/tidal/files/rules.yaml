@@ -114,6 +114,28 @@ groups:
             The cluster in namespace {{ $labels.namespace }} has more members than replicas, and its majority may depend on absent ones. Raise the replicas again, or remove the members with tidalctl members scale.
           command: tidalctl status
 
+      - alert: TidalStuckMember
+        expr: |
+          tidal_progress_condition == 2
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is stuck at the stage {{ $labels.stage }} of a write.
+          command: tidalctl why {member}
+
+      - alert: TidalSlowMember   # also a member that is slow and stuck in turns
+        expr: |
+          tidal_progress_condition > 0 unless min_over_time(tidal_progress_condition[2m]) == 2
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is much slower than the other members at the stage {{ $labels.stage }} of a write.
+          command: tidalctl why {member}
+
       - alert: TidalQuarantined
         expr: |
           tidal_replica_quarantined == 1
@@ -145,9 +167,10 @@ groups:
             Copies of a shard of {{ $labels.job }} differ.
           command: tidalctl verify
 
-      - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong
+      - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong. Half of the round trip is the error of a measurement.
         expr: |
-          min by (job, peer) (abs(tidal_peer_clock_skew_seconds)) > on (job) group_left ()
+          min by (job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
+          > on (job) group_left ()
           (max by (job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (job) (tidal_peer_clock_skew_seconds))
         for: 10m
         labels: {severity: ticket}

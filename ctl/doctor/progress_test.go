@@ -1,0 +1,68 @@
+package doctor_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
+)
+
+func TestExamine_PassesNothingThatASlowMemberContradicts(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		member, condition, stage string
+		want                     string // the checks that fail; "?" marks an unknown result
+	}{
+		{"us-west", api.ConditionSlow, api.StageReplicate, "none_to_spare slow_member behind"},
+		{"us-west", api.ConditionStuck, api.StageApply, "none_to_spare stuck_member slow_member? not_ready behind"},
+		{"us-west", api.ConditionStuck, api.StageForward, "none_to_spare stuck_member slow_member? not_ready"},
+		{"us-east", api.ConditionSlow, api.StageSync, "none_to_spare slow_member writes_slow"},
+		{"us-east", api.ConditionStuck, api.StageSync, "none_to_spare stuck_member slow_member? not_ready writes_slow"},
+		{"eu-west", api.ConditionSlow, api.StageApply, "none_to_spare slow_member non_voter_reads"},
+	} {
+		s := scenes.WithNonVoters(0)
+		scenes.Measure(&s)
+		before := doctor.Examine(doctor.Input{Status: s})
+		scenes.Impede(&s, tc.member, tc.condition, tc.stage, 6000)
+
+		var got []string
+		for i, f := range doctor.Examine(doctor.Input{Status: s}) {
+			if f.Bad() {
+				got = append(got, f.Check)
+			} else if f.OK == nil && before[i].OK != nil {
+				got = append(got, f.Check+"?")
+			}
+		}
+		if strings.Join(got, " ") != tc.want {
+			t.Errorf("%+v: got %v", tc, got)
+		}
+	}
+}
+
+func TestWritePath_AddsTheStagesThatFollowEachOther(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status(scenes.Members(3), 0)
+	scenes.Measure(&s)
+	s.Regions[2].Progress.Forward.UsualMS = 900 // A majority is closer than that.
+	s.Regions[0].Progress.Apply.WaitingMS = 900 // A single pause.
+
+	f := doctor.Named("writes_slow").Check(doctor.Input{Status: s})
+	if f.Bad() || *f.Measured != 24+27+1 || f.Detail != "forward 24ms, sync 3ms, replicate 27ms, apply 1ms" {
+		t.Errorf("%s: %s", f.Sentence(), f.Detail)
+	}
+}
+
+func TestClockSkew_NamesOnlyTheClocksThatAreWrong(t *testing.T) {
+	t.Parallel()
+	s := sound()
+	s.ClockLimitMS = 500
+	s.Regions[1].ClockSkewMS = new(int64(700))
+	s.Regions[2].ClockSkewMS = new(int64(2000)) // within the error of a slow link
+	s.Health.Reasons = []api.Reason{{Code: api.ReasonClockSkew, Member: "b"}}
+
+	if got, want := doctor.Named("clock_skew").Check(s).Claim(), "b has a clock that is off by 700ms."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,72 @@
+package verdict
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// overdue takes the place of a wait whose bound has passed.
+var overdue = Remedy{
+	Code: "overdue", Kind: Outside, Symptom: "The time of a wait has passed, and the members show no progress.", Example: "TIME",
+	Action: "{member} has made no progress for {value}, so waiting does not help", Lead: "Why:", Command: "tidalctl why {member}",
+}
+
+// stalled returns the case of overdue if the members that a wait depends on have not changed within its bound; otherwise nil.
+// A wait that names no member depends on all members together.
+func (s *situation) stalled(wait Advice) *found {
+	bound := time.Duration(wait.WithinMS) * time.Millisecond
+	for _, name := range wait.Members {
+		if idle := s.unchanged(s.row(name)); idle > bound {
+			return &found{members: []string{name}, value: words.Age(idle)}
+		}
+	}
+	if len(wait.Members) > 0 {
+		return nil
+	}
+
+	var times []time.Duration
+	for _, r := range s.Regions {
+		if r.Reachable {
+			times = append(times, s.unchanged(r))
+		}
+	}
+	if len(times) == 0 || slices.Min(times) <= bound {
+		return nil
+	}
+	return &found{members: []string{s.suspect()}, value: words.Age(slices.Min(times))}
+}
+
+// unchanged returns for how long a member has shown no progress. It is 0 for a member of an earlier version.
+func (s *situation) unchanged(r api.Region) time.Duration {
+	// Applying the log changes nothing that UnchangedMS watches. A member that has stopped applying it is stuck.
+	applies := r.Progress != nil && r.Progress.Condition != api.ConditionStuck
+	if applies && r.Reseed == nil && because(api.ReasonBehind)(s, r) {
+		return 0
+	}
+
+	idle := time.Duration(r.UnchangedMS) * time.Millisecond
+	if r.Reseed != nil { // A member stays ready when it begins to wait for a snapshot.
+		idle = min(idle, s.At.Sub(r.Reseed.Since))
+	}
+	return idle
+}
+
+// suspect returns the member to look at first if the whole cluster makes no progress.
+func (s *situation) suspect() string {
+	for _, reason := range s.Health.Reasons {
+		if s.row(reason.Member).Reachable {
+			return reason.Member
+		}
+	}
+	for _, shard := range s.Shards {
+		for _, c := range shard.Copies {
+			if c.State != api.CopyReady && s.row(c.Member).Reachable {
+				return c.Member
+			}
+		}
+	}
+	return s.Observer
+}

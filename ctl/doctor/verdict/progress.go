@@ -1,0 +1,86 @@
+package verdict
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// suspects says for each stage which parts of a member can delay it.
+var suspects = map[string]string{
+	api.StageForward:   "network and peer key",
+	api.StageSync:      "disk",
+	api.StageReplicate: "network and CPU",
+	api.StageApply:     "disk and CPU",
+}
+
+// local reports whether a member is slow or stuck at a stage that depends on no other member.
+func local(s *situation, r api.Region) bool {
+	return doctor.Impeded(&s.Status, r) && (r.Progress.Stage == api.StageSync || r.Progress.Stage == api.StageApply)
+}
+
+// remote reports whether a member is slow or stuck at a stage between members, and no other advice explains that.
+func remote(s *situation, r api.Region) bool {
+	if !doctor.Impeded(&s.Status, r) || s.Leader == nil || !s.row(*s.Leader).Reachable {
+		return false
+	}
+	return !disconnected(s, r) && !recovers(s, r)
+}
+
+// recovers reports whether a member is late only because it is making up for an absence.
+func recovers(s *situation, r api.Region) bool {
+	if empty(s, r) || r.Reseed != nil || r.Install != nil {
+		return true
+	}
+
+	late := because(api.ReasonBehind, api.ReasonNotReady)(s, r)
+	gains := r.Vitals != nil && s.Vitals != nil && r.Vitals.Writes > s.Vitals.Writes
+	return late && (gains || uptime(r) < restartTime)
+}
+
+// leads reports whether a member is the leader.
+func leads(_ *situation, r api.Region) bool { return r.IsLeader }
+
+// slowMember finds one member that is slow or stuck. If there are several, it is the one that most likely delays the others:
+// a member that is late on its own machine comes first, and then the leader.
+func slowMember(s *situation) *found {
+	for _, all := range [][]property{{local, leads}, {local}, {remote, leads}, {remote}} {
+		names := s.members(all...)
+		if len(names) == 0 {
+			continue
+		}
+
+		r := s.row(names[0])
+		f := &found{members: names[:1], value: doctor.Impediment(*r.Progress)}
+		if parts, known := suspects[r.Progress.Stage]; known {
+			f.value += ". Check its " + parts
+		}
+		if next := slices.IndexFunc(s.Regions, doctor.CanTakeOver); r.IsLeader && next >= 0 {
+			f.kind = Run
+			f.lead = "First:"
+			f.command = "tidalctl promote " + words.Quote(s.Regions[next].Name)
+		}
+		return f
+	}
+	return nil
+}
+
+// crashLoop finds a member that restarts often. The value is the number of its restarts.
+func crashLoop(s *situation) *found {
+	restarts := func(_ *situation, r api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
+	if len(s.members(restarts)) == 0 {
+		return nil
+	}
+
+	r := s.first(restarts)
+	return &found{members: []string{r.Name}, value: strconv.Itoa(r.Progress.Restarts)}
+}
+
+// leaderIsStuck reports whether the leader completes no write, not even one that a client sends to it directly.
+func leaderIsStuck(leader api.Region) bool {
+	p := leader.Progress
+	return p != nil && p.Condition == api.ConditionStuck && p.Stage != api.StageForward
+}

@@ -1,0 +1,44 @@
+package scenes
+
+import "github.com/tidaldb/tidal/daemon/api"
+
+// Measure gives each member that responds the progress of a member that is well.
+func Measure(s *api.Status) {
+	for i := range s.Regions {
+		r := &s.Regions[i]
+		if !r.Reachable || r.AppliedIndex == nil {
+			continue
+		}
+
+		r.Progress = &api.MemberProgress{
+			Condition: api.ConditionWell, InTime: true, Serves: true,
+			Sync: api.Timing{UsualMS: 3}, Replicate: api.Timing{UsualMS: 27}, Apply: api.Timing{UsualMS: 1},
+		}
+		if !r.IsLeader {
+			r.Progress.Forward.UsualMS = 24
+		}
+	}
+}
+
+// Impede makes a member slow or stuck at a stage, which then takes ms. The status must have been given to Measure.
+func Impede(s *api.Status, name, condition, stage string, ms float64) {
+	r := Row(s, name)
+	p := r.Progress
+	p.Condition = condition
+	p.Stage = stage
+	p.InTime = false
+	s.Quorum.Spare = max(0, s.Quorum.Spare-1)
+
+	timing := map[string]*api.Timing{
+		api.StageForward: &p.Forward, api.StageSync: &p.Sync, api.StageReplicate: &p.Replicate, api.StageApply: &p.Apply,
+	}[stage]
+	if condition == api.ConditionSlow {
+		timing.UsualMS = ms
+		Because(s, api.HealthDegraded, api.ReasonSlow, name, stage)
+		return
+	}
+
+	timing.WaitingMS = ms
+	p.Serves = false
+	Because(s, api.HealthDegraded, api.ReasonStuck, name, stage)
+}
