@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -32,7 +33,10 @@ func RollingRestart() Runbook {
 func rollingRestart(s api.Status, a Args) ([]Step, error) {
 	var steps []Step
 	order := leaderLast(s)
-	follower := slices.IndexFunc(order, func(m api.Region) bool { return m.Role == api.RoleVoter && !m.IsLeader })
+	follower := slices.IndexFunc(order, doctor.CanTakeOver)
+	if follower < 0 { // The restart begins only once the cluster is healthy.
+		follower = slices.IndexFunc(order, func(m api.Region) bool { return m.Role == api.RoleVoter && !m.IsLeader })
+	}
 	for _, m := range order {
 		if m.BootEpoch == nil {
 			return nil, fmt.Errorf("%s does not respond", m.Name)

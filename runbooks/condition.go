@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -18,7 +19,7 @@ import (
 
 // Condition is something that a status shows, as `tidalctl wait --for=` takes it:
 //
-//	healthy                the health is ok
+//	healthy                the health is ok, and no voter is late beside a majority that is in time
 //	leader                 there is a leader, and all members that respond agree on it
 //	leader=NAME            NAME leads
 //	leader!=NAME           another member than NAME leads
@@ -108,6 +109,9 @@ func healthy(s api.Status) (bool, string) {
 	seen := words.Or(v.Level) + ", " + viewmodel.Voters(s.Quorum)
 	if lines := viewmodel.Reasons(s.Health.Reasons); len(lines) > 0 {
 		seen += " (" + strings.ReplaceAll(strings.Join(lines, "; "), "  ", " ") + ")"
+	}
+	if late := doctor.LateVoters(&s); v.Healthy && len(late) > 0 {
+		return false, seen + " (writes would be late with " + strings.Join(late, ", ") + ")"
 	}
 	return v.Healthy, seen
 }

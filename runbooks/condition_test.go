@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
 func TestCondition_Holds(t *testing.T) {
@@ -48,5 +49,37 @@ func TestCondition_Holds(t *testing.T) {
 		if _, err := ParseCondition(bad); err == nil {
 			t.Errorf("%q was accepted", bad)
 		}
+	}
+}
+
+func TestHealthy_CountsOnlyVotersThatAreInTime(t *testing.T) {
+	t.Parallel()
+	healthy, err := ParseCondition("healthy")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// If all voters are late, a restart makes nothing worse, and may be the cure.
+	for late, want := range map[int]bool{0: true, 1: false, 3: true} {
+		s := scenes.Status(scenes.Members(3), 0)
+		scenes.Measure(&s)
+		for _, r := range s.Regions[:late] {
+			r.Progress.InTime = false
+		}
+		if got, seen := healthy.Holds(s); got != want {
+			t.Errorf("with %d late voters: %t, %s", late, got, seen)
+		}
+	}
+}
+
+func TestRollingRestart_TransfersToAVoterThatIsWell(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Measure(&s)
+	scenes.Impede(&s, "b", api.ConditionSlow, api.StageSync, 700)
+
+	steps, err := RollingRestart().Plan(s, Args{Restart: func(api.Region) string { return "true" }})
+	if err != nil || steps[2].Command != "tidalctl promote c --yes" {
+		t.Errorf("%+v, %v", steps, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -154,5 +155,5 @@ func nextLeader(m kit.Candidate) (string, bool) {
 	if m.AgeMS != nil {
 		lag += ", last contact with the leader " + words.AgeOf(m.AgeMS) + " ago"
 	}
-	return lag, m.Reachable && !m.Partitioned && m.Quarantine == nil
+	return lag, doctor.CanTakeOver(m.Region)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -229,8 +230,11 @@ func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
 func healthCheck(s api.Status) api.Check {
 	v := verdict.OfStatus(s)
 	check := api.Check{Code: "healthy", OK: v.Healthy, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
-	switch {
+	switch late := doctor.LateVoters(&s); {
 	case !v.Healthy:
+	case len(late) > 0:
+		check.OK = false
+		check.Detail += "; writes would be late with " + strings.Join(late, ", ")
 	case v.CanLose == 0:
 		check.Warning, check.Detail = true, check.Detail+"; writes or shards are unavailable during each restart"
 	case len(v.Failed) > 0:
