@@ -23,16 +23,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// The peer keys.
-const (
-	rightKey = "0123456789abcdef0123456789abcdef"
-	wrongKey = "fedcba9876543210fedcba9876543210"
-)
-
 // machine is what is true of a machine, whatever the verdict says.
 type machine struct {
-	name, http, grpc string
-	declared         bool // in the topology file; otherwise it joins as a non-voter
+	Addresses
+	name     string
+	declared bool // in the topology file; otherwise it joins as a non-voter
 
 	running, paused bool
 	gone            bool // it will never be back
@@ -43,6 +38,11 @@ type machine struct {
 	spent           bool // its disk has no room even for a deletion
 	wrongKey        bool
 	brokenKey       bool
+	oldKey          bool      // a rotation of the peer key has missed it
+	deleted         bool      // its data directory was deleted, and its process still runs
+	sickness        Kind      // empty: none
+	sickSince       time.Time // or since when its disk hangs
+	starts          []time.Time
 	skew            time.Duration
 	unseen          bool // the operator's own network does not reach it
 	rejoin          bool
@@ -52,19 +52,22 @@ type machine struct {
 // cluster is the cluster of one incident.
 type cluster struct {
 	Incident
-	t        *testing.T
-	site     Site
-	dir      string // for configurations, keys and plans
-	random   *rand.Rand
-	began    time.Time
-	machines []*machine // in the order of Fault.Machine
-	file     string     // the members of the topology file
-	cuts     map[[2]*machine]bool
-	web      *http.Client
-	ledger   ledger
-	id       string
+	t           *testing.T
+	site        Site
+	dir         string // for configurations, keys and plans
+	random      *rand.Rand
+	began       time.Time
+	machines    []*machine // in the order of Fault.Machine
+	file        string     // the members of the topology file
+	cuts        map[[2]*machine]bool
+	web         *http.Transport // of the operator
+	credentials credentials
+	traffic     traffic
+	ledger      ledger
+	id          string
 
 	twoClusters bool // the incident has created a second one
+	rotated     bool // the incident has begun a rotation of the peer key
 }
 
 // newCluster starts the cluster, and returns when it is healthy and has data.
@@ -73,15 +76,22 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 		Incident: in, t: t, site: site, dir: t.TempDir(), random: rand.New(rand.NewPCG(in.Seed, 2)), began: time.Now(),
 		file: "members:\n", cuts: map[[2]*machine]bool{},
 	}
-	c.web = &http.Client{Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
+	c.traffic.c = c
 	for i := range in.Voters + in.NonVoters {
 		m := &machine{name: fmt.Sprintf("m%d", i+1), declared: i < in.Voters}
-		m.http, m.grpc = site.Add(m.name)
+		m.Addresses = site.Add(m.name)
 		if m.declared {
-			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.grpc, m.http)
+			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.GRPC, m.HTTP)
 		}
 		c.machines = append(c.machines, m)
 	}
+	t.Cleanup(c.traffic.stop)
+	if in.Secure {
+		c.credentials = c.createCredentials()
+	}
+	c.web = c.transport(c.dial)
+	c.web.DisableKeepAlives = true
+
 	for _, m := range c.machines {
 		c.mustStart(m)
 	}
@@ -92,6 +102,7 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 	}
 	c.until("a healthy cluster", healthy)
 	c.ledger.begin(c)
+	pass(in.Age)
 	c.until("a healthy cluster with data", healthy)
 	c.id = s.ClusterID
 	leader := slices.Index(c.machines, c.named(*s.Leader))
@@ -100,7 +111,7 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 }
 
 func (c *cluster) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	if slices.ContainsFunc(c.machines, func(m *machine) bool { return m.http == addr && m.unseen }) {
+	if slices.ContainsFunc(c.machines, func(m *machine) bool { return m.HTTP == addr && m.unseen }) {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
 	}
 	return c.site.Dial(ctx, network, addr)
@@ -160,32 +171,35 @@ func (c *cluster) write(name, text string) string {
 	return path
 }
 
-func (c *cluster) writeKey(m *machine) string {
-	m.brokenKey = false
-	if m.wrongKey {
-		return c.write(m.name+".key", wrongKey)
-	}
-	return c.write(m.name+".key", rightKey)
-}
-
 // start starts the member of a machine. The error is its refusal.
 func (c *cluster) start(m *machine) error {
-	settings := c.file + fmt.Sprintf("auth: {peer_key_file: %q}\nreplication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\n", c.writeKey(m))
+	settings := c.file + "replication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\n"
+	settings += fmt.Sprintf("auth:\n  peer_key_file: %q\n", c.writeKey(m)) + c.credentials.settings
 	if m.clusterID != "" {
 		settings += fmt.Sprintf("cluster_id: %q\n", m.clusterID)
 	}
-	flags := config.Flags{Config: c.write(m.name+".yaml", settings), Name: m.name, Rejoin: m.rejoin}
+	flags := config.Flags{Config: c.write(m.name+".yaml", settings), Name: m.name, Metrics: m.Metrics, Rejoin: m.rejoin}
 	if !m.declared {
-		flags.NonVoter, flags.AdvertiseHTTP, flags.AdvertiseGRPC = true, m.http, m.grpc
+		flags.NonVoter = true
+		flags.AdvertiseHTTP = m.HTTP
+		flags.AdvertiseGRPC = m.GRPC
 	}
 	for _, other := range c.machines {
 		if other != m && (!m.declared || m.rejoin) {
-			flags.Seeds = append(flags.Seeds, "http://"+other.http)
+			flags.Seeds = append(flags.Seeds, c.url(other))
 		}
 	}
 	err := c.site.Start(flags, m.skew)
-	m.running = err == nil
-	return err
+	if err != nil {
+		return err
+	}
+
+	m.running = true
+	m.starts = append(m.starts, time.Now())
+	if m.sickness == SlowSyncs || m.sickness == Starved { // These belong to the machine, and outlast a process.
+		c.applySickness(m, true)
+	}
+	return nil
 }
 
 func (c *cluster) mustStart(m *machine) {
@@ -196,9 +210,37 @@ func (c *cluster) mustStart(m *machine) {
 
 func (c *cluster) kill(m *machine) {
 	if m.running {
+		c.checkNotEnded(m)
 		c.site.Kill(m.name)
 	}
 	m.running, m.paused, m.hangs = false, false, false
+	if m.sickness == ReadsHang || m.sickness == LogBlocked {
+		c.cure(m)
+	}
+	if m.deleted { // The open files were all that was left.
+		m.deleted = false
+		c.site.Wipe(m.name)
+	}
+}
+
+// settle lets the time pass after which the verdict has to be true.
+func (c *cluster) settle() {
+	c.crash()
+	pass(settleTime)
+
+	for _, m := range c.machines {
+		if m.running && c.site.Ended(m.name) != nil {
+			c.kill(m)
+			pass(settleTime)
+		}
+	}
+}
+
+// checkNotEnded fails if a member has ended without a kill, unless it has lost its directory.
+func (c *cluster) checkNotEnded(m *machine) {
+	if err := c.site.Ended(m.name); err != nil && !m.deleted {
+		c.fail("the process of %s has ended: %v", m.name, err)
+	}
 }
 
 func (c *cluster) setCut(from, to *machine, cut bool) {
@@ -212,7 +254,7 @@ func (c *cluster) setCut(from, to *machine, cut bool) {
 // endpoints returns the URLs of all machines in a random order.
 func (c *cluster) endpoints() (urls []string) {
 	for _, i := range c.random.Perm(len(c.machines)) {
-		urls = append(urls, "http://"+c.machines[i].http)
+		urls = append(urls, c.url(c.machines[i]))
 	}
 	return urls
 }
@@ -220,8 +262,8 @@ func (c *cluster) endpoints() (urls []string) {
 // tidalctl runs a command, and returns its exit code and its output or, if it has none, its errors.
 func (c *cluster) tidalctl(args ...string) (exit int, output string) {
 	streams, out, errs := iostreams.Test()
-	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ",")}
-	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web.Transport}
+	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
+	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web}
 	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
 	if exit != ctl.ExitOK {
 		return exit, out.String() + errs.String()

@@ -34,6 +34,20 @@ const (
 	Moved        Kind = "moved"
 	Demoted      Kind = "demoted"
 	WrongClock   Kind = "wrong-clock"
+
+	DirectoryDeleted Kind = "directory-deleted" // while the member runs
+)
+
+// The kinds that are sicknesses.
+const (
+	SlowSyncs      Kind = "slow-syncs"
+	ReadsHang      Kind = "reads-hang"
+	LogBlocked     Kind = "log-blocked" // nothing reads its standard error
+	Starved        Kind = "starved"     // it is paused a third of the time
+	ThinLink       Kind = "thin-link"   // to all other members
+	LossyLink      Kind = "lossy-link"
+	CrashLoop      Kind = "crash-loop"
+	MissedRotation Kind = "missed-rotation" // the others show a new peer key, which it refuses on new requests
 )
 
 // reserveBytes is what a member reserves of its disk.
@@ -92,12 +106,11 @@ func faults() []fault {
 			m.spent = depth == 2
 		}},
 		{DiskHangs, func(c *cluster, m *machine) {
-			// Nothing shows that a disk hangs until there is something to store. Fake time stands still while a compaction
-			// waits for the lock of the log, so the log has to be short.
-			if m.running && c.ledger.loadedBytes == 0 && c.status().Verdict.Healthy {
-				c.site.SetHanging(m.name, true)
+			if m.running && m.sickness == "" && c.logIsShort() && c.status().Verdict.Healthy {
+				c.site.SetDisk(m.name, DiskFault{SyncsHang: true})
 				m.hangs = true
-				c.ledger.write(replicated)
+				m.sickSince = time.Now()
+				c.ledger.write(replicated) // Nothing shows that a disk hangs until there is something to store.
 			}
 		}},
 		{Forgotten, (*cluster).forget},
@@ -114,7 +127,7 @@ func faults() []fault {
 		{LongAbsence, func(c *cluster, m *machine) { c.absence(m, func() {}) }},
 		{WrongKey, func(c *cluster, m *machine) {
 			// If most members had it, it would be the right key.
-			if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.wrongKey }) {
+			if !slices.ContainsFunc(c.machines, func(m *machine) bool { return m.wrongKey || m.oldKey }) {
 				c.restart(m, func() { m.wrongKey = true })
 			}
 		}},
@@ -129,12 +142,27 @@ func faults() []fault {
 				m.skew = []time.Duration{-time.Hour, -5 * time.Second, 5 * time.Second, time.Hour}[c.random.IntN(4)]
 			})
 		}},
+		{DirectoryDeleted, (*cluster).deleteDirectory},
+		sicken(SlowSyncs),
+		sicken(ReadsHang),
+		sicken(LogBlocked),
+		sicken(Starved),
+		sicken(ThinLink),
+		sicken(LossyLink),
+		sicken(CrashLoop),
+		sicken(MissedRotation),
 	}
+}
+
+// inject lets a fault happen to a machine.
+func (c *cluster) inject(kind Kind, m *machine) {
+	c.note("%s: %s", m.name, kind)
+	all := faults()
+	all[slices.IndexFunc(all, func(f fault) bool { return f.kind == kind })].inject(c, m)
 }
 
 // suffer injects the faults of the incident, with writes in between.
 func (c *cluster) suffer() {
-	all := faults()
 	for i, f := range c.Faults {
 		m := c.machines[f.Machine]
 		if m.gone {
@@ -145,8 +173,7 @@ func (c *cluster) suffer() {
 			pass(time.Duration(c.random.Int64N(int64(3 * time.Second))))
 			c.ledger.write(replicated)
 		}
-		c.note("%s: %s", m.name, f.Kind)
-		all[slices.IndexFunc(all, func(x fault) bool { return x.kind == f.Kind })].inject(c, m)
+		c.inject(f.Kind, m)
 		// Only the members with the data know of a second cluster, so no verdict is true if they fail too.
 		if c.twoClusters || m.hangs {
 			return
@@ -154,10 +181,23 @@ func (c *cluster) suffer() {
 	}
 }
 
+// deleteDirectory deletes the data directory of a running member.
+func (c *cluster) deleteDirectory(m *machine) {
+	if !c.runs(m) || m.filled || !c.othersHaveData(m) {
+		return
+	}
+	c.site.Delete(m.name)
+	m.deleted = true
+	m.wiped = true
+	m.clusterID = c.id // Its next start may come while no member can call it.
+}
+
 // forget lets the voters create a second cluster, if a non-voter has the data of the first.
 func (c *cluster) forget(*machine) {
 	s := c.status()
-	harmed := func(m *machine) bool { return m.gone || m.wiped || m.filled || m.hangs || m.skew != 0 }
+	harmed := func(m *machine) bool {
+		return m.gone || m.wiped || m.filled || m.hangs || m.skew != 0 || m.sickness != ""
+	}
 	if c.NonVoters == 0 || s.Quorum.Voters != c.Voters || !s.Verdict.Healthy || slices.ContainsFunc(c.machines, harmed) || !c.connected() {
 		return
 	}
@@ -182,7 +222,9 @@ func (c *cluster) forget(*machine) {
 
 // remove removes a member of a cluster that works, and checks that it sends its clients away.
 func (c *cluster) remove(m *machine) {
-	troubled := func(m *machine) bool { return !m.running || m.paused || m.wiped || m.filled || m.hangs || m.wrongKey }
+	troubled := func(m *machine) bool {
+		return !m.running || m.paused || m.wiped || m.filled || m.hangs || m.wrongKey || m.sickness != ""
+	}
 	if slices.ContainsFunc(c.machines, troubled) || !c.connected() || !c.status().Verdict.Healthy {
 		return
 	}
@@ -195,14 +237,10 @@ func (c *cluster) remove(m *machine) {
 
 // keepsConnections reports whether a client can send a second request on its connection to m.
 func (c *cluster) keepsConnections(m *machine) bool {
-	transport := &http.Transport{DialContext: c.dial}
+	transport := c.transport(c.dial)
 	defer transport.CloseIdleConnections()
-	resp, err := (&http.Client{Transport: transport, Timeout: requestLimit}).Get("http://" + m.http + "/readyz")
-	if err != nil {
-		return false
-	}
-	_ = resp.Body.Close() // The header decides.
-	return !resp.Close
+	r := c.exchange(c.t.Context(), transport, http.MethodGet, c.url(m)+"/readyz", nil)
+	return r.status != 0 && !r.closes
 }
 
 // connected reports whether the network has no fault.
@@ -218,7 +256,8 @@ func (c *cluster) othersHaveData(m *machine) bool {
 // mayBeCalled reports whether a member with data can connect to m.
 func (c *cluster) mayBeCalled(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(o *machine) bool {
-		return o.running && !o.paused && !o.removed && !o.wiped && o.wrongKey == m.wrongKey && !c.cuts[[2]*machine{o, m}]
+		keyAccepted := o.wrongKey == m.wrongKey && !m.oldKey
+		return c.runs(o) && !o.removed && !o.wiped && keyAccepted && !c.cuts[[2]*machine{o, m}]
 	})
 }
 

@@ -4,24 +4,29 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// gates carry the connections between real members, and stall those that are cut. The members cannot tell them from a network.
+// gates carry the connections between real members, stall those that are cut, and slow those on a bad link. The members cannot
+// tell them from a network.
 type gates struct {
 	mu      sync.Mutex
 	changed *sync.Cond
-	cuts    map[[2]string]bool // by the member that dials and the one that is dialled
+	cuts    map[[2]string]bool        // by the member that dials and the one that is dialled
+	links   map[[2]string]simnet.Link // by the member that sends and the one that receives
 	pids    map[string]int
 }
 
 func newGates() *gates {
-	g := &gates{cuts: map[[2]string]bool{}, pids: map[string]int{}}
+	g := &gates{cuts: map[[2]string]bool{}, links: map[[2]string]simnet.Link{}, pids: map[string]int{}}
 	g.changed = sync.NewCond(&g.mu)
 	return g
 }
@@ -35,6 +40,16 @@ func (g *gates) change(do func()) {
 
 func (g *gates) setCut(from, to string, cut bool) {
 	g.change(func() { g.cuts[[2]string{from, to}] = cut })
+}
+
+func (g *gates) setLink(from, to string, link simnet.Link) {
+	g.change(func() { g.links[[2]string{from, to}] = link })
+}
+
+func (g *gates) link(from, to string) simnet.Link {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.links[[2]string{from, to}]
 }
 
 // open forwards the connections at front to the process of a member, which listens at behind. Call closeGate after that has ended.
@@ -70,11 +85,15 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 		return
 	}
 	defer func() { _ = far.Close() }()
-	carry := func(source, sink net.Conn) {
+	carry := func(source, sink net.Conn, sender, receiver string) {
 		defer func() { _, _ = source.Close(), sink.Close() }()
 		buffer := make([]byte, 32<<10)
+		random := rand.New(rand.NewPCG(rand.Uint64(), 0))
 		for {
 			n, err := source.Read(buffer)
+			if link := g.link(sender, receiver); link != (simnet.Link{}) {
+				pass(link.SendTime(n) + link.TravelTime(random))
+			}
 			if !g.pass(from, to) || err != nil {
 				return
 			}
@@ -84,8 +103,8 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 		}
 	}
 	var back sync.WaitGroup
-	back.Go(func() { carry(far, near) })
-	carry(near, far)
+	back.Go(func() { carry(far, near, to, from) })
+	carry(near, far, from, to)
 	back.Wait()
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 )
 
 // Incident is a cluster and what happens to it.
@@ -12,6 +13,8 @@ type Incident struct {
 	Voters    int
 	NonVoters int
 	Shards    bool
+	Secure    bool          // the cluster has TLS and API keys
+	Age       time.Duration // how long the members have run before the first fault
 	Faults    []Fault
 }
 
@@ -34,12 +37,26 @@ func Draw(seed uint64) Incident {
 			kind = all[r.IntN(len(all))].kind
 		}
 	}
+	in.Secure = r.IntN(2) == 0
+	in.Age = drawAge(seed)
 	return in
+}
+
+// drawAge returns the age of the members. Much that a member reports refers to its start or to the last minutes, so a young
+// cluster hides mistakes. Even fake time costs a ticking cluster about half a minute per hour, so few clusters are hours old.
+func drawAge(seed uint64) time.Duration {
+	switch {
+	case seed%50 == 0:
+		return 2 * time.Hour
+	case seed%5 == 0:
+		return 6 * time.Minute
+	}
+	return 0
 }
 
 func (in Incident) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%d voters, %d non-voters, shards %t", in.Voters, in.NonVoters, in.Shards)
+	fmt.Fprintf(&text, "%d voters, %d non-voters, shards %t, secure %t, age %s", in.Voters, in.NonVoters, in.Shards, in.Secure, in.Age)
 	for _, f := range in.Faults {
 		fmt.Fprintf(&text, "; %s on %d", f.Kind, f.Machine)
 	}

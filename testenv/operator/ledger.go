@@ -1,12 +1,8 @@
 package operator
 
 import (
-	"bytes"
-	"context"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
-	"io"
 	"math"
 	"math/rand/v2"
 	"net/http"
@@ -14,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -24,8 +21,11 @@ const (
 	bulky      = "files"
 )
 
-// requestLimit is how long a client waits for one member: longer than a member waits for a majority.
-const requestLimit = 4 * time.Second
+// shardWrites is a number of items that most likely has one in each shard.
+const shardWrites = 12
+
+// coldMegabytes is how much is loaded for a member that has to read from its disk.
+const coldMegabytes = 2
 
 // item is a write that was acknowledged.
 type item struct {
@@ -33,6 +33,8 @@ type item struct {
 	index          uint64
 	at             time.Time
 }
+
+func (it item) path() string { return "/items/" + it.id + "?collection=" + it.collection }
 
 // ledger has the acknowledged writes, and the losses that commands have announced.
 type ledger struct {
@@ -58,43 +60,20 @@ func (l *ledger) begin(c *cluster) {
 		return
 	}
 	declare(sharded, map[string]bool{"sharded": true})
-	for range 12 {
+	for range shardWrites {
 		c.until("a write to a shard", func() bool { return l.write(sharded) })
 	}
-}
-
-// request returns the status and the header of a response; 0 if there is none.
-func (l *ledger) request(method, url string, body any) (int, http.Header) {
-	ctx, cancel := context.WithTimeout(l.c.t.Context(), requestLimit)
-	defer cancel()
-	var text bytes.Buffer
-	if body != nil {
-		if err := json.NewEncoder(&text).Encode(body); err != nil {
-			l.c.t.Fatal(err)
-		}
-	}
-	req, err := http.NewRequestWithContext(ctx, method, url, &text)
-	if err != nil {
-		l.c.t.Fatal(err)
-	}
-	resp, err := l.c.web.Do(req)
-	if err != nil {
-		return 0, nil
-	}
-	_, _ = io.Copy(io.Discard, resp.Body) // The status decides.
-	_ = resp.Body.Close()
-	return resp.StatusCode, resp.Header
 }
 
 // send tries one endpoint after the other, and returns the header of the first success; nil if there is none.
 func (l *ledger) send(method, path string, body any) http.Header {
 	endpoints := l.c.endpoints()
 	if l.only != nil {
-		endpoints = []string{"http://" + l.only.http}
+		endpoints = []string{l.c.url(l.only)}
 	}
 	for _, endpoint := range endpoints {
-		if status, header := l.request(method, endpoint+path, body); status/100 == 2 {
-			return header
+		if r := l.c.request(method, endpoint+path, body); r.succeeded() {
+			return r.header
 		}
 	}
 	return nil
@@ -116,11 +95,22 @@ func (l *ledger) write(collection string) bool {
 	return true
 }
 
+// writeThrough is write for a client of one member.
+func (l *ledger) writeThrough(m *machine, collection string) bool {
+	l.only = m
+	defer func() { l.only = nil }()
+	return l.write(collection)
+}
+
 // deletes reports whether the deletion of an item that does not exist was acknowledged.
 func (l *ledger) deletes() bool { return l.send(http.MethodDelete, "/items/absent", nil) != nil }
 
 // load writes so many megabytes that do not compress, always to the same items. It reports whether all were acknowledged.
+// It writes nothing while the logs have to stay short.
 func (l *ledger) load(megabytes int) bool {
+	if l.c.syncsWait() {
+		return false
+	}
 	l.loadedBytes += megabytes << 20
 	noise, content := rand.NewChaCha8([32]byte{byte(l.written)}), make([]byte, 37_500)
 	for megabyte := range megabytes {
@@ -136,10 +126,24 @@ func (l *ledger) load(megabytes int) bool {
 	return true
 }
 
+// rewrite replaces the items of a load, for which each member reads their present versions. It does not wait for long.
+func (l *ledger) rewrite() {
+	var items []map[string]string
+	for megabyte := range coldMegabytes {
+		for i := range 20 {
+			items = append(items, map[string]string{"collection": bulky, "id": fmt.Sprint(megabyte, "-", i)})
+		}
+	}
+	l.send(http.MethodPost, "/items", items)
+}
+
+// mayFillDisks reports whether the loads have rewritten so much data that a member may have filled its disk with earlier versions.
+func (l *ledger) mayFillDisks() bool { return l.loadedBytes > diskBytes/3 }
+
 // find reads an item linearizably. It returns http.StatusOK, http.StatusNotFound, or 0 if no member can say.
 func (l *ledger) find(it item) int {
 	for _, endpoint := range l.c.endpoints() {
-		status, _ := l.request(http.MethodGet, endpoint+"/items/"+it.id+"?consistency=linearizable&collection="+it.collection, nil)
+		status := l.c.request(http.MethodGet, endpoint+it.path()+"&consistency=linearizable", nil).status
 		if status == http.StatusOK || status == http.StatusNotFound {
 			return status
 		}
@@ -150,16 +154,61 @@ func (l *ledger) find(it item) int {
 // checkAge fails if a read with max_lag lacks the newest write that is older than that, at any member.
 func (l *ledger) checkAge() {
 	const maxLag = 2 * time.Second
-	for _, it := range slices.Backward(l.items) {
-		if it.collection != replicated || it.index > l.safeUpTo || time.Since(it.at) <= maxLag {
-			continue
-		}
+	for _, it := range l.newest(replicated, maxLag, 1) {
 		for _, endpoint := range l.c.endpoints() {
-			if status, _ := l.request(http.MethodGet, endpoint+"/items/"+it.id+"?max_lag="+maxLag.String(), nil); status == http.StatusNotFound {
+			if l.c.request(http.MethodGet, endpoint+it.path()+"&max_lag="+maxLag.String(), nil).status == http.StatusNotFound {
 				l.c.fail("%s lacks %s in a read with max_lag=%s, %s after its acknowledgement", endpoint, it.id, maxLag, time.Since(it.at))
 			}
 		}
-		return
+	}
+}
+
+// newest returns up to count of the latest writes to a collection that have at least an age, and that no command has given up.
+func (l *ledger) newest(collection string, age time.Duration, count int) (found []item) {
+	for _, it := range slices.Backward(l.items) {
+		if it.collection == collection && !l.givenUp(it) && time.Since(it.at) > age && len(found) < count {
+			found = append(found, it)
+		}
+	}
+	return found
+}
+
+// givenUp reports whether a command has announced that a write may be lost.
+func (l *ledger) givenUp(it item) bool {
+	return it.index > l.safeUpTo || it.collection == sharded && l.shardsReset
+}
+
+// lacksOldWrite reports whether a member serves a state without the latest write of at least an age.
+func (l *ledger) lacksOldWrite(m *machine, age time.Duration) bool {
+	return slices.ContainsFunc(l.newest(replicated, age, 1), func(it item) bool { return l.c.get(m, it.path()).status == http.StatusNotFound })
+}
+
+// readFailure reads through a member that claims to serve, and returns what is wrong; empty if nothing is.
+func (l *ledger) readFailure(m *machine, s kit.Judged) string {
+	for _, it := range l.newest(replicated, 0, 1) {
+		if status := l.c.get(m, it.path()+"&consistency=linearizable").status; status != http.StatusOK {
+			return fmt.Sprintf("gives %d for a linearizable read of %s", status, it.id)
+		}
+	}
+
+	due := l.newest(replicated, staleLimit, 1)
+	if l.c.shardsHaveCurrentCopies(s) {
+		due = append(due, l.newest(sharded, staleLimit, shardWrites)...)
+	}
+	for _, it := range due {
+		if status := l.c.get(m, it.path()).status; status != http.StatusOK {
+			return fmt.Sprintf("gives %d for %s of %s, %s after its acknowledgement", status, it.id, it.collection, time.Since(it.at))
+		}
+	}
+	return ""
+}
+
+// writeToShards writes an item to each shard, most likely, so that a copy that has stopped lacks one. It ends at the first refusal.
+func (l *ledger) writeToShards() {
+	for range shardWrites {
+		if !l.write(sharded) {
+			return
+		}
 	}
 }
 
@@ -186,8 +235,7 @@ func (l *ledger) recovered(last uint64) {
 // audit fails if an acknowledged write is lost without an announcement.
 func (l *ledger) audit() {
 	for _, it := range l.items {
-		announced := it.index > l.safeUpTo || it.collection == sharded && l.shardsReset
-		if status := l.find(it); status == 0 || status == http.StatusNotFound && !announced {
+		if status := l.find(it); status == 0 || status == http.StatusNotFound && !l.givenUp(it) {
 			l.c.fail("%s of %s was acknowledged at index %d, and a read gives %d", it.id, it.collection, it.index, status)
 		}
 	}

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -30,9 +31,17 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 	t.Log(in)
 	c := newCluster(t, site, in)
 	c.suffer()
-	pass(settleTime)
+	if in.Shards && !c.twoClusters {
+		c.ledger.writeToShards()
+	}
+	c.settle()
 	spareChecks := 2 // They take long. The first is during the incident, if its verdict has members to spare.
 	for step := range mostSteps {
+		if !c.twoClusters {
+			c.checkMembers()
+			c.checkMetrics()
+			c.checkFindings()
+		}
 		s := c.checkWrites()
 		if s.Verdict.CanLose > 0 && spareChecks > 0 && (step == 0 || c.random.IntN(3) == 0) {
 			spareChecks--
@@ -46,6 +55,9 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			s = c.checkOneVerdict()
 		}
 		if s.Verdict.Healthy && !c.hasWork(s.Next) {
+			if c.restartDeleted() {
+				continue
+			}
 			c.checkCured(s)
 			return codes
 		}
@@ -60,7 +72,32 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 
 // hasWork reports whether the advice for a healthy cluster concerns a fault of the incident.
 func (c *cluster) hasWork(next *verdict.Advice) bool {
-	return next != nil && (next.Code == "reload_failed" || next.Code == "given_up" && !c.allGone(next.Members))
+	if next == nil {
+		return false
+	}
+	switch next.Code {
+	case "reload_failed", "slow_member", "writes_slow", "restarts_often":
+		return true
+	case "given_up":
+		return !c.allGone(next.Members)
+	}
+	return false
+}
+
+// restartDeleted restarts the members whose deleted directories have done no harm so far, and reports whether there were any.
+// The cure has to outlast such a restart.
+func (c *cluster) restartDeleted() (restarted bool) {
+	for _, m := range c.machines {
+		if m.deleted && !m.gone {
+			c.note("restarting %s, whose directory was deleted", m.name)
+			c.restart(m, func() {})
+			restarted = true
+		}
+	}
+	if restarted {
+		c.settle()
+	}
+	return restarted
 }
 
 // adviceOf returns the advice of a status. If no member responds, a person looks at all machines.
@@ -142,8 +179,8 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	// The worst losses are those of the leader and of the members to which nothing has happened.
 	harmless := func(r api.Region) int {
 		m := c.named(r.Name)
-		troubled := m.filled || m.hangs || m.brokenKey || slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
-		if troubled {
+		cut := slices.ContainsFunc(c.machines, func(o *machine) bool { return c.cuts[[2]*machine{m, o}] || c.cuts[[2]*machine{o, m}] })
+		if cut || m.filled || m.hangs || m.brokenKey || m.deleted || m.sickness != "" {
 			return 1
 		}
 		return 0
@@ -160,7 +197,7 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	for _, name := range victims {
 		c.mustStart(c.named(name))
 	}
-	pass(settleTime)
+	c.settle()
 }
 
 // checkCured checks a cluster that the verdict calls healthy.
@@ -171,12 +208,30 @@ func (c *cluster) checkCured(s kit.Judged) {
 	if want := (s.Quorum.Voters - 1) / 2; s.Verdict.CanLose != want {
 		c.fail("a healthy cluster of %d voters can lose %d, want %d", s.Quorum.Voters, s.Verdict.CanLose, want)
 	}
+	c.checkNoSickVoter(s)
 	if c.Shards && !c.ledger.write(sharded) {
 		c.fail("a healthy cluster refuses a write to a shard")
 	}
 	c.checkOneVerdict()
 	c.ledger.audit()
+	for _, m := range c.machines {
+		c.checkNotEnded(m)
+	}
 	c.note("cured")
+}
+
+// checkNoSickVoter fails if a verdict without advice overlooks that one voter of three or more is sick. Slow is relative to a
+// majority, so with more sick voters it is a matter of judgement.
+func (c *cluster) checkNoSickVoter(s kit.Judged) {
+	var sick []*machine
+	for _, r := range s.Regions {
+		if m := c.named(r.Name); r.Role == api.RoleVoter && (m.slowed() || m.sickness == CrashLoop) {
+			sick = append(sick, m)
+		}
+	}
+	if len(sick) == 1 && s.Quorum.Voters >= 3 {
+		c.fail("the verdict is %s without advice for %s, which has the fault %s", s.Verdict.Level, sick[0].name, cmp.Or(sick[0].sickness, DiskHangs))
+	}
 }
 
 // obey does what the advice says.
@@ -186,7 +241,7 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 		c.wait(next)
 	case verdict.Run:
 		c.run(next.Command, s)
-		pass(settleTime)
+		c.settle()
 	case verdict.Outside:
 		if !c.act(next) {
 			if next.IfGone == "" || !c.allGone(next.Members) {
@@ -194,7 +249,7 @@ func (c *cluster) obey(next verdict.Advice, s kit.Judged) {
 			}
 			c.run(next.IfGone, s)
 		}
-		pass(settleTime)
+		c.settle()
 	default:
 		c.fail("the advice has the kind %q", next.Kind)
 	}
@@ -204,16 +259,18 @@ func (c *cluster) allGone(names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !c.named(name).gone })
 }
 
-// wait returns when the advice has changed.
+// wait returns when the advice has changed. It fails if the advice is the same after its own bound.
 func (c *cluster) wait(next verdict.Advice) {
 	bound := time.Duration(next.WithinMS) * time.Millisecond
-	changed := within(bound, 5*time.Second, func() bool {
-		now := c.status().Next
-		return now == nil || now.Code != next.Code || !slices.Equal(now.Members, next.Members)
-	})
+	changed := within(bound, 5*time.Second, func() bool { return !c.stillAdvises(next) })
 	if !changed {
 		c.fail("waiting for %s has not helped: %s", bound, next.Text)
 	}
+}
+
+func (c *cluster) stillAdvises(next verdict.Advice) bool {
+	now := c.status().Next
+	return now != nil && now.Code == next.Code && slices.Equal(now.Members, next.Members)
 }
 
 // run runs a command of the advice, and gives the confirmation that it asks for.
@@ -228,7 +285,7 @@ func (c *cluster) run(command string, s kit.Judged) {
 		c.ledger.shardsReset = true
 	}
 	confirmation := "--confirm=" + args[len(args)-1]
-	if args[0] == "verify" {
+	if args[0] == "verify" || args[0] == "promote" {
 		confirmation = "--yes"
 	}
 	c.mustRun(append(args, confirmation)...)

@@ -4,10 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/tidaldb/tidal/testenv"
 )
@@ -40,14 +38,16 @@ var reported = map[string]struct {
 	"BrokenKeyFile":          {Incident{Voters: 3, Faults: []Fault{{BrokenKey, 1}}}, "reload_failed"},
 	"MovedDirectory":         {Incident{Voters: 1, Faults: []Fault{{Moved, 0}}}, "no_response"},
 	"TwoGoneWithShards":      {Incident{Voters: 5, Shards: true, Faults: []Fault{{Gone, 3}, {Gone, 4}}}, "down"},
+	"HangingDiskWithShards":  {Incident{Voters: 3, Shards: true, Secure: true, Faults: []Fault{{DiskHangs, 1}}}, "disk_hangs"},
+	"SlowLeader":             {Incident{Voters: 3, Faults: []Fault{{SlowSyncs, 0}}}, "slow_member"},
+	"ThinFollower":           {Incident{Voters: 3, Faults: []Fault{{ThinLink, 1}}}, "slow_member"},
+	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
+	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, ""},
 }
 
 // simulate plays an incident in fake time.
 func simulate(t *testing.T, in Incident) (codes []string) {
-	// Pools of the libraries hold timers and channels, which must not pass from one bubble to the next.
-	runtime.GC()
-	runtime.GC()
-	synctest.Test(t, func(t *testing.T) { codes = Play(t, NewSimulated(t), in) })
+	inBubble(t, func(t *testing.T) { codes = Play(t, NewSimulated(t), in) })
 	return codes
 }
 

@@ -2,6 +2,8 @@ package operator
 
 import (
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 )
@@ -26,7 +28,18 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		"other_cluster":        c.startEmpty,
 		"given_up":             c.rejoin,
 		"new_disk":             c.startEmpty,
+		"slow_member":          c.speedUp,
+		"overdue":              c.repairAnything,
 	}[next.Code]
+	switch next.Code {
+	case "restarts_often":
+		return c.endCrashLoops(next)
+	case "writes_slow": // No member is slower than the others, so the person looks at all.
+		for _, m := range c.machines {
+			acted = c.speedUp(m) || acted
+		}
+		return acted
+	}
 	if next.Code == "data_elsewhere" { // The advice cannot name the members that have the data.
 		for _, m := range c.machines {
 			acted = c.revive(m) || acted
@@ -73,7 +86,42 @@ func (c *cluster) revive(m *machine) bool {
 		c.kill(m)
 	}
 	reconnected := c.reconnect(m)
-	return c.startAgain(m) || reconnected
+	cured := c.cure(m)
+	return c.startAgain(m) || reconnected || cured
+}
+
+// speedUp repairs whatever slows a member that runs.
+func (c *cluster) speedUp(m *machine) bool {
+	return m.slowed() && (c.repairDisk(m) || c.cure(m))
+}
+
+// repairAnything is for advice that names a member and no cause.
+func (c *cluster) repairAnything(m *machine) bool {
+	return c.speedUp(m) || c.revive(m) || c.makeRoom(m) || c.correctKey(m)
+}
+
+// endCrashLoops removes the cause of the restarts of members, and waits until the verdict has noticed that they have stopped.
+// The operator's own restarts count too, because no member can tell them from crashes.
+func (c *cluster) endCrashLoops(next verdict.Advice) bool {
+	const (
+		memory        = 15 * time.Minute
+		leastRestarts = 3
+	)
+	for _, name := range next.Members {
+		m := c.named(name)
+		restarts := slices.DeleteFunc(slices.Clone(m.starts[1:]), func(at time.Time) bool { return time.Since(at) > memory })
+		if len(restarts) < leastRestarts {
+			return false
+		}
+		if m.sickness == CrashLoop {
+			c.cure(m)
+		}
+	}
+
+	if !within(memory, 15*time.Second, func() bool { return !c.stillAdvises(next) }) {
+		c.fail("%v have not restarted for %s, and the advice is the same: %s", next.Members, memory, next.Text)
+	}
+	return true
 }
 
 // reconnect repairs the network of a machine.
@@ -83,7 +131,7 @@ func (c *cluster) reconnect(m *machine) (repaired bool) {
 		c.setCut(m, other, false)
 		c.setCut(other, m, false)
 	}
-	repaired = repaired || m.unseen
+	repaired = m.hasBadLink() && c.cure(m) || repaired || m.unseen
 	m.unseen = false
 	return repaired
 }
@@ -91,7 +139,7 @@ func (c *cluster) reconnect(m *machine) (repaired bool) {
 // makeRoom removes the files of other programs. If the incident has rewritten all data, a member may have filled its disk with
 // earlier versions of it, and gets a larger one.
 func (c *cluster) makeRoom(m *machine) bool {
-	if !m.filled && c.ledger.loadedBytes > diskBytes/3 {
+	if !m.filled && c.ledger.mayFillDisks() {
 		c.site.Fill(m.name, diskBytes/2)
 		return true
 	}
@@ -104,15 +152,21 @@ func (c *cluster) makeRoom(m *machine) bool {
 }
 
 func (c *cluster) repairDisk(m *machine) bool {
+	if m.sickness == SlowSyncs || m.sickness == ReadsHang {
+		return c.cure(m)
+	}
 	if !m.hangs {
 		return false
 	}
-	c.site.SetHanging(m.name, false)
+	c.site.SetDisk(m.name, DiskFault{})
 	m.hangs = false
 	return true
 }
 
 func (c *cluster) correctKey(m *machine) bool {
+	if m.oldKey {
+		return c.cure(m)
+	}
 	if !m.wrongKey && !m.brokenKey {
 		return false
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // Programs are the paths of two builds of tidald.
@@ -35,12 +36,16 @@ type Processes struct {
 }
 
 type realMachine struct {
-	disk, dir          string
-	http, grpc, behind string // behind is where the process listens for peers
-	log                tail
-	process            *os.Process // nil: none runs
-	ended              chan struct{}
-	closeGate          func()
+	disk, dir string
+	Addresses
+	behind    string // where the process listens for peers
+	log       tail
+	process   *os.Process // nil: none runs
+	ended     chan struct{}
+	closeGate func()
+	stderr    *logPipe
+	tracer    *exec.Cmd // delays its calls to the disk; nil: none does
+	starver   starver
 }
 
 // NewProcesses returns a site without machines, which ends with the test. It skips the test if it may not mount file systems.
@@ -59,8 +64,9 @@ func (p *Processes) check(err error) {
 }
 
 // Add implements Site.
-func (p *Processes) Add(name string) (http, grpc string) {
-	m := &realMachine{disk: p.t.TempDir(), http: ports.Addr(p.t), grpc: ports.Addr(p.t), behind: ports.Addr(p.t)}
+func (p *Processes) Add(name string) Addresses {
+	m := &realMachine{disk: p.t.TempDir(), behind: ports.Addr(p.t)}
+	m.Addresses = Addresses{HTTP: ports.Addr(p.t), GRPC: ports.Addr(p.t), Metrics: ports.Addr(p.t)}
 	m.dir, p.machines[name] = filepath.Join(m.disk, "data"), m
 	if err := unix.Mount("tidal", m.disk, "tmpfs", 0, fmt.Sprint("size=", diskBytes)); err != nil {
 		p.t.Skipf("skipped: mount: %v", err)
@@ -69,7 +75,7 @@ func (p *Processes) Add(name string) (http, grpc string) {
 		p.Kill(name)
 		p.check(unix.Unmount(m.disk, unix.MNT_DETACH))
 	})
-	return m.http, m.grpc
+	return m.Addresses
 }
 
 // Dial implements Site.
@@ -85,7 +91,7 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 		cmd = exec.Command(p.programs.Skewed)
 		cmd.Env = append(os.Environ(), "CLOCK_SKEW="+skew.String())
 	}
-	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind)
+	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind, "--metrics", flags.Metrics)
 	if flags.NonVoter {
 		cmd.Args = append(cmd.Args, "--non-voter", "--advertise-http", flags.AdvertiseHTTP, "--advertise-grpc", flags.AdvertiseGRPC)
 	}
@@ -96,14 +102,18 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 		cmd.Args = append(cmd.Args, "--seed", seed)
 	}
 	var said tail
-	cmd.Stderr, cmd.SysProcAttr = &teeLines{to: []*tail{&m.log, &said}}, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	stderr, err := newLogPipe(&m.log, &said)
+	p.check(err)
+	m.stderr = stderr
+	cmd.Stderr = stderr.writer
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	p.check(cmd.Start())
 	ended := make(chan struct{})
 	go func() { // ends with the process, for which Kill waits
 		defer close(ended)
 		_ = cmd.Wait() // Its output says why.
 	}()
-	closeGate, err := p.gates.open(flags.Name, cmd.Process.Pid, m.grpc, m.behind)
+	closeGate, err := p.gates.open(flags.Name, cmd.Process.Pid, m.GRPC, m.behind)
 	m.process, m.ended, m.closeGate = cmd.Process, ended, closeGate
 	p.check(err)
 	for !strings.Contains(said.String(), "listening") {
@@ -120,30 +130,65 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 	return nil
 }
 
-// teeLines writes each line to several tails.
-type teeLines struct{ to []*tail }
-
-func (w *teeLines) Write(text []byte) (int, error) {
-	for line := range strings.Lines(string(text)) {
-		for _, t := range w.to {
-			_, _ = t.Write([]byte(line)) // It never fails.
-		}
-	}
-	return len(text), nil
-}
-
 // Kill implements Site.
 func (p *Processes) Kill(name string) {
 	if m := p.machines[name]; m.process != nil {
+		m.starver.stop()
 		_ = m.process.Kill() // It may have ended.
+		p.SetDisk(name, DiskFault{})
 		<-m.ended
 		m.closeGate()
 		m.process = nil
+		p.check(m.stderr.close())
+	}
+}
+
+// Ended implements Site.
+func (p *Processes) Ended(name string) error {
+	m := p.machines[name]
+	if m.process == nil {
+		return nil
+	}
+	select {
+	case <-m.ended:
+		return errors.New("its log says why")
+	default:
+		return nil
 	}
 }
 
 // Pause implements Site.
-func (p *Processes) Pause(name string) { p.check(p.machines[name].process.Signal(syscall.SIGSTOP)) }
+func (p *Processes) Pause(name string) {
+	m := p.machines[name]
+	m.starver.stop() // It would let the process continue.
+	p.check(m.process.Signal(syscall.SIGSTOP))
+}
+
+// SetStarved implements Site.
+func (p *Processes) SetStarved(name string, starved bool) {
+	m := p.machines[name]
+	m.starver.stop()
+	if !starved || m.process == nil {
+		return
+	}
+	m.starver.start(func(paused bool) {
+		signal := syscall.SIGCONT
+		if paused {
+			signal = syscall.SIGSTOP
+		}
+		_ = m.process.Signal(signal) // It may have ended.
+	})
+}
+
+// SetLogBlocked implements Site.
+func (p *Processes) SetLogBlocked(name string, blocked bool) {
+	if m := p.machines[name]; m.process != nil {
+		m.stderr.setBlocked(blocked)
+	}
+}
+
+// SetLink implements Site.
+func (p *Processes) SetLink(from, to string, link simnet.Link) { p.gates.setLink(from, to, link) }
 
 // SetCut implements Site.
 func (p *Processes) SetCut(from, to string, cut bool) { p.gates.setCut(from, to, cut) }
@@ -170,8 +215,12 @@ func (p *Processes) Fill(name string, free int64) {
 	p.check(errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, size), f.Close()))
 }
 
-// SetHanging implements Site. It ends the test, so only Simulated plays such incidents.
-func (p *Processes) SetHanging(string, bool) { p.t.Skip("skipped: a tmpfs cannot hang") }
+// Delete implements Site. The member may create a file while the directory is emptied, so it is renamed first.
+func (p *Processes) Delete(name string) {
+	dir := p.machines[name].dir
+	p.check(os.Rename(dir, dir+".deleted"))
+	p.check(os.RemoveAll(dir + ".deleted"))
+}
 
 // Move implements Site. The copy passes through another file system, because the disk may be full.
 func (p *Processes) Move(name string) {

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	processes "github.com/tidaldb/tidal/testenv/cluster"
 	"github.com/tidaldb/tidal/testenv/mutants"
@@ -27,5 +28,19 @@ func TestSoak_OperatorCuresIncidentsOfProcesses(t *testing.T) {
 			t.Parallel()
 			Play(t, NewProcesses(t, programs), Draw(seed))
 		})
+	}
+}
+
+// The simulated site has no standard error, and cannot stop the timers of a member.
+func TestSoak_SickProcessSlowsNoOther(t *testing.T) {
+	const noise = 300 * time.Millisecond // Other tests share the machine.
+	programs := Programs{Tidald: processes.Binary(t)}
+	for _, kind := range []Kind{LogBlocked, Starved} {
+		for machine, place := range places {
+			t.Run(fmt.Sprint(kind, "/", place), func(t *testing.T) {
+				c := newCluster(t, NewProcesses(t, programs), Incident{Voters: 3, Secure: true})
+				checkGoals(c, kind, c.machines[machine], noise)
+			})
+		}
 	}
 }

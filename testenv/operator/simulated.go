@@ -7,14 +7,10 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/config"
@@ -38,7 +34,10 @@ type simulatedMachine struct {
 	log     tail
 	process *simnet.Process
 	stop    func() // kills the daemon; nil: none runs
-	release func() // lets the syncs continue; nil: the disk does not hang
+	release func() // lets the calls to the disk continue; nil: the disk has no fault
+	failed  <-chan error
+	ended   error
+	starver starver
 }
 
 // NewSimulated returns a site without machines, which ends with the test.
@@ -57,11 +56,11 @@ func NewSimulated(t *testing.T) *Simulated {
 }
 
 // Add implements Site.
-func (s *Simulated) Add(name string) (http, grpc string) {
+func (s *Simulated) Add(name string) Addresses {
 	s.machines[name] = &simulatedMachine{}
 	s.Wipe(name)
 	host := fmt.Sprint("127.0.0.", len(s.machines))
-	return host + ":9501", host + ":9601"
+	return Addresses{HTTP: host + ":9501", GRPC: host + ":9601", Metrics: host + ":9701"}
 }
 
 // Dial implements Site.
@@ -89,14 +88,14 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	} else if err != nil {
 		return err
 	}
-	process, ended := m.process, make(chan struct{})
-	var watching sync.WaitGroup
+	m.failed = d.Failed()
 	m.stop = func() {
-		close(ended)
-		watching.Wait()
-		process.Kill()
+		m.failed = nil
+		m.ended = nil
+		m.starver.stop()
+		m.process.Kill()
 		m.disk = m.disk.afterKill()
-		s.SetHanging(flags.Name, false)
+		s.SetDisk(flags.Name, DiskFault{})
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = d.Stop(ctx) // What it does reaches neither the network nor the disk of the next process.
@@ -105,14 +104,17 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 		s.Kill(flags.Name)
 		return err
 	}
-	watching.Go(func() {
-		select {
-		case err := <-d.Failed():
-			s.t.Errorf("the process of %s has ended: %v", flags.Name, err)
-		case <-ended:
-		}
-	})
 	return nil
+}
+
+// Ended implements Site.
+func (s *Simulated) Ended(name string) error {
+	m := s.machines[name]
+	select {
+	case m.ended = <-m.failed:
+	default:
+	}
+	return m.ended
 }
 
 // Kill implements Site.
@@ -125,6 +127,21 @@ func (s *Simulated) Kill(name string) {
 
 // Pause implements Site. The timers of the daemon continue, which no other member can tell.
 func (s *Simulated) Pause(name string) { s.machines[name].process.Pause() }
+
+// SetStarved implements Site. As with Pause, only the traffic of the daemon stops.
+func (s *Simulated) SetStarved(name string, starved bool) {
+	m := s.machines[name]
+	m.starver.stop()
+	if starved && m.stop != nil {
+		m.starver.start(m.process.SetSuspended)
+	}
+}
+
+// SetLogBlocked implements Site. It does nothing, because standard error belongs to the program tidald and not to the daemon.
+func (s *Simulated) SetLogBlocked(string, bool) {}
+
+// SetLink implements Site.
+func (s *Simulated) SetLink(from, to string, link simnet.Link) { s.network.SetLink(from, to, link) }
 
 // SetCut implements Site.
 func (s *Simulated) SetCut(from, to string, cut bool) { s.network.SetCut(from, to, cut) }
@@ -147,25 +164,28 @@ func (s *Simulated) Fill(name string, free int64) {
 	d.SetQuota(quota)
 }
 
-// SetHanging implements Site.
-func (s *Simulated) SetHanging(name string, hangs bool) {
+// SetDisk implements Site.
+func (s *Simulated) SetDisk(name string, fault DiskFault) {
 	m := s.machines[name]
 	if m.release != nil {
 		m.disk.SetFault(nil)
 		m.release()
 		m.release = nil
 	}
-	if !hangs {
+	if fault == (DiskFault{}) || m.stop == nil {
 		return
 	}
+
 	released := make(chan struct{})
 	m.release = func() { close(released) }
-	m.disk.SetFault(func(op simfs.Op) (f simfs.Fault) {
-		if op.Kind == simfs.OpSync && path.Ext(op.Path) == ".wal" {
-			f.Before = func() { <-released }
-		}
-		return f
-	})
+	m.disk.delay(fault, released)
+}
+
+// Delete implements Site.
+func (s *Simulated) Delete(name string) {
+	if err := s.machines[name].disk.RemoveAll(simulatedDir); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // Move implements Site.
@@ -185,47 +205,6 @@ func (s *Simulated) Adopt(name string) error {
 
 // Log implements Site.
 func (s *Simulated) Log(name string) string { return s.machines[name].log.String() }
-
-// disk is a file system that shares its space with other programs.
-type disk struct {
-	*simfs.FS
-	quota atomic.Int64
-	// inode lends its identity to the member's file, by which a member recognizes a directory that was moved.
-	inode *os.File
-}
-
-// afterKill returns the disk as the next process finds it.
-func (d *disk) afterKill() *disk {
-	next := &disk{FS: d.Kill(), inode: d.inode}
-	next.quota.Store(d.quota.Load())
-	next.SetQuota(d.quota.Load())
-	d.Forget()
-	return next
-}
-
-// GetDiskUsage implements vfs.FS.
-func (d *disk) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	free := uint64(max(d.quota.Load()-d.Used(), 0))
-	return vfs.DiskUsage{TotalBytes: diskBytes, AvailBytes: free, UsedBytes: diskBytes - free}, nil
-}
-
-// Open implements vfs.FS.
-func (d *disk) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	f, err := d.FS.Open(name, opts...)
-	if err != nil || !strings.HasPrefix(path.Base(name), "member") {
-		return f, err
-	}
-	return identified{f, d.inode.Fd()}, nil
-}
-
-// identified is a simulated file with the descriptor of a real one.
-type identified struct {
-	vfs.File
-	fd uintptr
-}
-
-// Fd implements vfs.File.
-func (f identified) Fd() uintptr { return f.fd }
 
 // tail keeps the last lines of a log. Each write is a line.
 type tail struct {

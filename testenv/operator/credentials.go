@@ -1,0 +1,76 @@
+package operator
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/auth/authtest"
+)
+
+// The peer keys.
+const (
+	rightKey   = "0123456789abcdef0123456789abcdef"
+	wrongKey   = "fedcba9876543210fedcba9876543210"
+	rotatedKey = "00112233445566778899aabbccddeeff"
+)
+
+// apiKey is the key of all clients of a secure cluster.
+const apiKey = "5f0c1d9a7b3e48c2a6d1e9f04b7c83a25f0c1d9a7b3e48c2a6d1e9f04b7c83a2"
+
+// certificateLifetime is so long that doctor does not advise a renewal.
+const certificateLifetime = 365 * 24 * time.Hour
+
+// credentials are what the members and the clients of a secure cluster need. The zero value is that of an open cluster.
+type credentials struct {
+	settings  string // of the members, after the peer key in the section auth
+	tokenFile string
+	tls       *tls.Config
+}
+
+// createCredentials makes an API key, and a certificate for all machines.
+func (c *cluster) createCredentials() credentials {
+	var hosts []string
+	for _, m := range c.machines {
+		host, _, err := net.SplitHostPort(m.HTTP)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		hosts = append(hosts, host)
+	}
+	authority := authtest.NewLastingCA(c.t, c.dir, "ca", certificateLifetime)
+	certFile, keyFile := filepath.Join(c.dir, "member.pem"), filepath.Join(c.dir, "member.key")
+	authority.Issue(certFile, keyFile, certificateLifetime, hosts...)
+
+	pem, err := os.ReadFile(authority.File)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(pem)
+
+	apiKeys := c.write("api.keys", "on-call read,write,operate "+apiKey+"\n")
+	return credentials{
+		settings:  fmt.Sprintf("  key_file: %q\ntls: {cert_file: %q, key_file: %q, ca_file: %q}\n", apiKeys, certFile, keyFile, authority.File),
+		tokenFile: c.write("on-call.key", apiKey),
+		// The operator opens a connection for each request, and resumed sessions make that cheaper.
+		tls: &tls.Config{RootCAs: roots, ClientSessionCache: tls.NewLRUClientSessionCache(0), CurvePreferences: []tls.CurveID{tls.X25519}},
+	}
+}
+
+// writeKey writes the file with the peer keys of a member, and returns its path.
+func (c *cluster) writeKey(m *machine) string {
+	m.brokenKey = false
+	keys := rightKey
+	switch {
+	case m.wrongKey:
+		keys = wrongKey
+	case c.rotated && !m.oldKey: // This is the second step of a rotation: the member shows the new key, and accepts both.
+		keys = rotatedKey + rightKey
+	}
+	return c.write(m.name+".key", keys)
+}

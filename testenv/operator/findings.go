@@ -1,0 +1,83 @@
+package operator
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+)
+
+// checkFindings fails if a finding of doctor keeps saying ok about something that the incident has broken. A reader rules a cause
+// out by such a line, even if another finding fails.
+func (c *cluster) checkFindings() {
+	var check, culprit string
+	truthful := func() bool {
+		s := c.status()
+		if s.Observer == "" {
+			return true
+		}
+		for _, f := range c.findings() {
+			check = f.Check
+			culprit = c.contradiction(f, s)
+			if culprit != "" {
+				return false
+			}
+		}
+		return true
+	}
+	if !within(5*time.Second, time.Second, truthful) {
+		c.fail("doctor says that the check %s is ok, which is not true of %s", check, culprit)
+	}
+}
+
+// findings returns the checks of doctor; none if no member responds.
+func (c *cluster) findings() []doctor.Finding {
+	_, output := c.tidalctl("doctor", "-o", "json")
+	var report struct {
+		Checks []doctor.Finding `json:"checks"`
+	}
+	// After a failed check, a summary follows the document.
+	if err := json.NewDecoder(strings.NewReader(output)).Decode(&report); err != nil && c.status().Observer != "" {
+		c.fail("the output of doctor is not JSON: %v\n%s", err, output)
+	}
+	return report.Checks
+}
+
+// contradiction returns the name of a member that has what a finding rules out; empty if there is none.
+func (c *cluster) contradiction(f doctor.Finding, s kit.Judged) string {
+	if f.OK == nil || !*f.OK {
+		return ""
+	}
+	leads := func(m *machine) bool { return s.Leader != nil && *s.Leader == m.name }
+	otherClock := func(m *machine) bool {
+		return slices.ContainsFunc(c.visible(), func(other *machine) bool { return isMember(s, other) && other.skew != m.skew })
+	}
+
+	has, known := map[string]func(*machine) bool{
+		"no_leader":         func(m *machine) bool { return leads(m) && !c.runs(m) },
+		"none_to_spare":     func(m *machine) bool { return leads(m) && s.Verdict.CanLose == 0 && !s.Verdict.Healthy },
+		"unreachable":       func(m *machine) bool { return !c.runs(m) },
+		"not_ready":         func(m *machine) bool { return c.runs(m) && !m.unseen && !c.passes(m, "/readyz") },
+		"behind":            func(m *machine) bool { return c.runs(m) && !m.unseen && c.ledger.lacksOldWrite(m, time.Minute) },
+		"stuck_member":      func(m *machine) bool { return m.hangs && !m.unseen },
+		"restarts_often":    func(m *machine) bool { return m.sickness == CrashLoop && len(c.Faults) == 1 && c.Voters >= 3 },
+		"disk_full":         func(m *machine) bool { return c.runs(m) && m.spent && m.declared },
+		"disk_low":          func(m *machine) bool { return c.runs(m) && m.spent },
+		"clock_skew":        func(m *machine) bool { return c.runs(m) && otherClock(m) },
+		"reload_failed":     func(m *machine) bool { return c.runs(m) && m.brokenKey },
+		"shard_unavailable": func(m *machine) bool { return leads(m) && s.Verdict.AcceptsWrites && !c.ledger.shardsServe() },
+	}[f.Check]
+	if !known {
+		return "" // No fault of the table has this symptom, or the symptom is a judgement that checkCured tests.
+	}
+
+	for _, m := range c.machines {
+		if isMember(s, m) && has(m) {
+			return m.name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,84 @@
+package operator
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+)
+
+// The metrics on which alerts page.
+const (
+	isLeader         = "tidal_replica_is_leader"
+	spareVoters      = "tidal_membership_spare_voters"
+	otherCluster     = "tidal_peer_other_cluster_members"
+	unresolved       = "tidal_replica_divergence_unresolved"
+	diskFull         = "tidal_member_disk_full"
+	shardUnavailable = "tidal_shard_unavailable"
+)
+
+// checkMetrics checks that the alerts would page if the verdict calls for it, and not in a healthy cluster. An alert has to hold
+// for a while, so a disagreement counts only if it lasts.
+func (c *cluster) checkMetrics() {
+	var disagreement string
+	agrees := func() bool {
+		before := c.status()
+		highest := c.scrape()
+		after := c.status()
+		disagreement = ""
+		if sameVerdict(before, after) {
+			disagreement = compareMetrics(highest, after)
+		}
+		return disagreement == ""
+	}
+	if !within(5*time.Second, time.Second, agrees) {
+		c.fail("%s", disagreement)
+	}
+}
+
+// compareMetrics returns how the highest values of the metrics contradict a status; empty if they do not.
+func compareMetrics(highest map[string]int, s kit.Judged) string {
+	spare := highest[spareVoters]
+	if spare > s.Verdict.CanLose || s.Verdict.Healthy && spare != s.Verdict.CanLose {
+		return spareVoters + " is " + strconv.Itoa(spare) + ", and the verdict says can lose " + strconv.Itoa(s.Verdict.CanLose)
+	}
+	if !s.Verdict.Healthy {
+		return ""
+	}
+
+	if highest[isLeader] == 0 {
+		return "the cluster is healthy, and no member has " + isLeader
+	}
+	for _, name := range []string{otherCluster, unresolved, diskFull, shardUnavailable} {
+		if highest[name] > 0 {
+			return "the cluster is healthy, and " + name + " pages"
+		}
+	}
+	return ""
+}
+
+// scrape returns the highest value of each metric on the members that the operator can reach. It fails if one of them does not
+// respond, because the metrics of a sick member matter most.
+func (c *cluster) scrape() map[string]int {
+	highest := map[string]int{}
+	for _, m := range c.visible() {
+		r := c.request(http.MethodGet, "http://"+m.Metrics+"/metrics", nil)
+		if !r.succeeded() {
+			c.fail("%s runs, and a scrape of its metrics gives %d", m.name, r.status)
+		}
+
+		for line := range strings.Lines(string(r.body)) {
+			fields := strings.Fields(line)
+			if len(fields) < 2 {
+				continue
+			}
+			name, _, _ := strings.Cut(fields[0], "{")
+			if value, err := strconv.Atoi(fields[len(fields)-1]); err == nil {
+				highest[name] = max(highest[name], value)
+			}
+		}
+	}
+	return highest
+}

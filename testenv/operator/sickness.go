@@ -1,0 +1,194 @@
+package operator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/testenv/simnet"
+)
+
+// The severity of the sicknesses.
+const (
+	slowSyncTime = 800 * time.Millisecond
+
+	// A starved process is paused for starvedPause, and then runs twice as long. No pause lasts for an election timeout.
+	starvedPause = 600 * time.Millisecond
+
+	// thinBytesPerSecond is a fifth of what the clients write through two members while a link is thin.
+	thinBytesPerSecond = 16 << 10
+	lossyShare         = 0.3
+
+	// A crash loop begins with firstCrashes, each after crashInterval. The member is down for downTime after each.
+	firstCrashes  = 5
+	crashInterval = 8 * time.Second
+	downTime      = 2 * time.Second
+)
+
+// sicken returns the fault that gives a member a sickness: the member runs and has its connections, but does not work well.
+// A machine has one sickness at most.
+func sicken(kind Kind) fault {
+	return fault{kind, func(c *cluster, m *machine) {
+		if !c.canSicken(m, kind) {
+			return
+		}
+		if kind == ReadsHang && !c.emptyCache(m) {
+			return
+		}
+
+		m.sickness = kind
+		m.sickSince = time.Now()
+		c.applySickness(m, true)
+		c.adjustTraffic()
+		c.provoke(m)
+	}}
+}
+
+// canSicken reports whether the incident so far leaves room for a sickness.
+func (c *cluster) canSicken(m *machine, kind Kind) bool {
+	if !m.running || m.paused || m.sickness != "" {
+		return false
+	}
+	switch kind {
+	case SlowSyncs:
+		return c.logIsShort()
+	case ThinLink:
+		return !c.syncsWait()
+	case MissedRotation:
+		// A third key would leave no right one.
+		otherKey := func(m *machine) bool { return m.wrongKey || m.brokenKey || m.sickness == MissedRotation }
+		return !slices.ContainsFunc(c.machines, otherKey)
+	}
+	return true
+}
+
+// logIsShort reports whether no member compacts its log. A compaction waits for the lock of the log, and fake time stands still
+// while a goroutine waits for a lock. So an incident can have syncs that wait or a long log, but not both.
+func (c *cluster) logIsShort() bool { return c.ledger.loadedBytes == 0 && !c.traffic.wasHeavy() }
+
+// syncsWait reports whether a member holds the lock of its log while time passes.
+func (c *cluster) syncsWait() bool {
+	return slices.ContainsFunc(c.machines, func(m *machine) bool { return m.hangs || m.sickness == SlowSyncs })
+}
+
+// applySickness makes the site begin or end the sickness of a machine.
+func (c *cluster) applySickness(m *machine, sick bool) {
+	var disk DiskFault
+	var link simnet.Link
+	if sick {
+		disk = map[Kind]DiskFault{SlowSyncs: {SyncTime: slowSyncTime}, ReadsHang: {ReadsHang: true}}[m.sickness]
+		link = map[Kind]simnet.Link{ThinLink: {BytesPerSecond: thinBytesPerSecond}, LossyLink: {Loss: lossyShare}}[m.sickness]
+	}
+
+	switch m.sickness {
+	case SlowSyncs, ReadsHang:
+		c.site.SetDisk(m.name, disk)
+	case ThinLink, LossyLink:
+		c.setLinks(m, link)
+	case Starved:
+		c.site.SetStarved(m.name, sick)
+	case LogBlocked:
+		c.site.SetLogBlocked(m.name, sick)
+	case MissedRotation:
+		c.rotated = true
+		m.oldKey = sick
+		for _, other := range c.machines {
+			if !other.brokenKey {
+				c.writeKey(other)
+			}
+		}
+	}
+}
+
+// setLinks sets the quality of the paths between a machine and all others. It leaves those alone that another sickness has harmed.
+func (c *cluster) setLinks(m *machine, link simnet.Link) {
+	for _, other := range c.machines {
+		if other != m && !other.hasBadLink() {
+			c.site.SetLink(m.name, other.name, link)
+			c.site.SetLink(other.name, m.name, link)
+		}
+	}
+}
+
+func (m *machine) hasBadLink() bool { return m.sickness == ThinLink || m.sickness == LossyLink }
+
+// slowed reports whether the work of a member takes longer than it should.
+func (m *machine) slowed() bool {
+	return m.hangs || m.sickness != "" && m.sickness != LogBlocked && m.sickness != CrashLoop
+}
+
+// provoke causes the work without which a sickness would have no effect.
+func (c *cluster) provoke(m *machine) {
+	switch m.sickness {
+	case ReadsHang:
+		c.ledger.rewrite()
+	case LogBlocked:
+		// A member logs that it has lost a peer. The loss is no fault of the incident, so the cluster must have a member to spare.
+		if other := c.machines[len(c.machines)-1]; other != m && c.status().Verdict.CanLose > 0 && other.running && !other.paused {
+			c.restart(other, func() {})
+		}
+	case CrashLoop:
+		for range firstCrashes {
+			pass(crashInterval)
+			c.crash()
+		}
+	}
+}
+
+// emptyCache restarts a member after the cluster has stored bulky items, so that the member has to read them from its disk.
+// A leader gets its leadership back. It reports whether that has worked.
+func (c *cluster) emptyCache(m *machine) bool {
+	before := c.status()
+	if !before.Verdict.Healthy || !c.ledger.load(coldMegabytes) {
+		return false
+	}
+
+	pass(10 * time.Second) // The state is flushed, so the restart replays nothing into the cache.
+	c.restart(m, func() {})
+	if !within(time.Minute, time.Second, func() bool { return c.status().Verdict.Healthy }) {
+		return false
+	}
+
+	if *before.Leader == m.name {
+		c.tidalctl("promote", m.name, "--yes", "--timeout", "20s")
+	}
+	return m.running
+}
+
+// crash kills and starts each member that is in a crash loop. The operator calls it between its steps, so that no check sees
+// half of a crash.
+func (c *cluster) crash() {
+	for _, m := range c.machines {
+		if m.sickness == CrashLoop && m.running && !m.paused {
+			c.restart(m, func() { pass(downTime) })
+		}
+	}
+}
+
+// cure ends the sickness of a machine, and reports whether it had one.
+func (c *cluster) cure(m *machine) bool {
+	if m.sickness == "" {
+		return false
+	}
+	c.note("curing %s of %s", m.name, m.sickness)
+	c.applySickness(m, false)
+	m.sickness = ""
+	c.adjustTraffic()
+	return true
+}
+
+// adjustTraffic lets clients write while a member is sick, because an idle member shows no sickness.
+func (c *cluster) adjustTraffic() {
+	has := func(kind Kind) bool {
+		return slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness == kind && !m.gone })
+	}
+	anySick := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness != "" && !m.gone })
+
+	switch {
+	case has(ThinLink):
+		c.traffic.start(heavyTraffic)
+	case anySick:
+		c.traffic.start(lightTraffic)
+	default:
+		c.traffic.stop()
+	}
+}

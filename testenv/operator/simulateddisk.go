@@ -1,0 +1,75 @@
+package operator
+
+import (
+	"os"
+	"path"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/tidaldb/tidal/testenv/simfs"
+)
+
+// disk is a file system that shares its space with other programs.
+type disk struct {
+	*simfs.FS
+	quota atomic.Int64
+	// inode lends its identity to the member's file, by which a member recognizes a directory that was moved.
+	inode *os.File
+}
+
+// afterKill returns the disk as the next process finds it.
+func (d *disk) afterKill() *disk {
+	next := &disk{FS: d.Kill(), inode: d.inode}
+	next.quota.Store(d.quota.Load())
+	next.SetQuota(d.quota.Load())
+	d.Forget()
+	return next
+}
+
+// GetDiskUsage implements vfs.FS.
+func (d *disk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	free := uint64(max(d.quota.Load()-d.Used(), 0))
+	return vfs.DiskUsage{TotalBytes: diskBytes, AvailBytes: free, UsedBytes: diskBytes - free}, nil
+}
+
+// Open implements vfs.FS.
+func (d *disk) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := d.FS.Open(name, opts...)
+	if err != nil || !strings.HasPrefix(path.Base(name), "member") {
+		return f, err
+	}
+	return identified{f, d.inode.Fd()}, nil
+}
+
+// identified is a simulated file with the descriptor of a real one.
+type identified struct {
+	vfs.File
+	fd uintptr
+}
+
+// Fd implements vfs.File.
+func (f identified) Fd() uintptr { return f.fd }
+
+// delay makes the calls wait that a fault concerns, until released is closed at the latest. Only the log has slow syncs, and only
+// tables have hanging reads: other files are used under locks, and fake time stands still while a goroutine waits for a lock.
+func (d *disk) delay(fault DiskFault, released <-chan struct{}) {
+	d.SetFault(func(op simfs.Op) (f simfs.Fault) {
+		syncsLog := op.Kind == simfs.OpSync && path.Ext(op.Path) == ".wal"
+		readsTable := op.Kind == simfs.OpRead && path.Ext(op.Path) == ".sst"
+		switch {
+		case syncsLog && fault.SyncsHang, readsTable && fault.ReadsHang:
+			f.Before = func() { <-released }
+		case syncsLog && fault.SyncTime > 0:
+			f.Before = func() {
+				select {
+				case <-time.After(fault.SyncTime):
+				case <-released:
+				}
+			}
+		}
+		return f
+	})
+}

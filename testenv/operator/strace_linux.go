@@ -1,0 +1,51 @@
+package operator
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// hangTime is longer than any incident.
+const hangTime = 30 * time.Minute
+
+// SetDisk implements Site. A tmpfs is never slow, so strace delays the system calls of the member. The test is skipped without it.
+func (p *Processes) SetDisk(name string, fault DiskFault) {
+	m := p.machines[name]
+	if m.tracer != nil {
+		_ = m.tracer.Process.Kill() // It ends with the member too.
+		_ = m.tracer.Wait()
+		m.tracer = nil
+	}
+	if fault == (DiskFault{}) || m.process == nil {
+		return
+	}
+
+	if _, err := exec.LookPath("strace"); err != nil {
+		p.t.Skip("skipped: a slow disk needs strace")
+	}
+	calls, delay := "fsync,fdatasync", fault.SyncTime
+	if fault.SyncsHang || fault.ReadsHang {
+		delay = hangTime
+	}
+	if fault.ReadsHang {
+		calls = "pread64"
+	}
+
+	m.tracer = exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(m.process.Pid),
+		"-e", "trace="+calls, "-e", fmt.Sprintf("inject=%s:delay_enter=%d", calls, delay.Microseconds()))
+	m.tracer.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.check(m.tracer.Start())
+	if !within(10*time.Second, 20*time.Millisecond, func() bool { return isTraced(m.process.Pid) }) {
+		p.t.Skip("skipped: strace may not attach to a member")
+	}
+}
+
+func isTraced(pid int) bool {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return err == nil && !strings.Contains(string(status), "TracerPid:\t0\n")
+}
