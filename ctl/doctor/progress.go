@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -15,7 +14,7 @@ import (
 const slowWriteMS = 500
 
 // Impeded reports whether the health names a member as slow or stuck. The condition in its row is not enough: the members
-// leave out the reason if another one explains the delay, such as a missing leader.
+// leave out the reason if another one explains the delay, such as a full disk.
 func Impeded(s *api.Status, r api.Region) bool {
 	if r.Progress == nil || r.Progress.Condition == api.ConditionWell {
 		return false
@@ -31,7 +30,7 @@ func Impeded(s *api.Status, r api.Region) bool {
 func Impediment(p api.MemberProgress) string {
 	text := p.Condition + " at " + p.Stage
 	if ms := p.Of(p.Stage).LongestMS(); ms > 0 { // A member whose reports have stopped has no time.
-		text += " (" + words.Age(time.Duration(ms*float64(time.Millisecond))) + ")"
+		text += " (" + words.Quantity(ms, MS) + ")"
 	}
 	return text
 }
@@ -136,8 +135,22 @@ func (w WritePath) Longest() StageTime {
 	return slices.MaxFunc(w, func(a, b StageTime) int { return cmp.Compare(own(a), own(b)) })
 }
 
-// String returns the stage with its time, such as "sync 4ms".
-func (t StageTime) String() string { return t.Stage + " " + words.Quantity(t.MS, MS) }
+// String lists the stages with their times.
+func (w WritePath) String() string {
+	var parts []string
+	for _, t := range w {
+		parts = append(parts, t.Stage+" "+t.Time())
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Time returns the time for people; "-" if the stage had too little work to measure.
+func (t StageTime) Time() string {
+	if t.MS == 0 {
+		return "-"
+	}
+	return words.Quantity(t.MS, MS)
+}
 
 // writeTime measures how long a write takes.
 func writeTime(s Input) measured {
@@ -148,12 +161,7 @@ func writeTime(s Input) measured {
 	if path.TotalMS() == 0 {
 		return measured{passes: true, detail: "there were too few writes to measure"}
 	}
-
-	var parts []string
-	for _, t := range path {
-		parts = append(parts, t.String())
-	}
-	return measured{value: new(int64(path.TotalMS())), detail: strings.Join(parts, ", "), brief: true}
+	return measured{value: new(int64(path.TotalMS())), detail: path.String(), brief: true}
 }
 
 // frequentRestarts counts the members that restart too often to be relied on.

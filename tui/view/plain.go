@@ -21,6 +21,9 @@ func Plain(s viewmodel.Screen, ascii bool) string {
 		f.cut(fmt.Sprintf("%s; leader %s, term %s, commit %s", f.arithmetic(), f.Screen.Leader, f.Term, f.Commit), wide),
 		f.cut(fmt.Sprintf("cluster %s, %s, %s", cluster, f.Clock, f.From), wide),
 	}
+	if len(f.Stages) > 0 {
+		lines = append(lines, f.stages())
+	}
 	for _, e := range f.Endpoints {
 		lines = append(lines, f.cut("  "+e.URL+"  "+e.Text, wide))
 	}

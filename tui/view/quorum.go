@@ -41,6 +41,8 @@ func (f *frame) cells(text func(viewmodel.Voter) string) string {
 			style = f.Voter
 		case viewmodel.MarkBusy:
 			style = f.OK
+		case viewmodel.MarkSlow:
+			style = f.Warn
 		default:
 			style = f.Crit
 		}

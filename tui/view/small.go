@@ -35,13 +35,19 @@ func (f *frame) small() []string {
 func (f *frame) smallCharts(room int) []string {
 	const events, mostRows = 4, 5
 	spare := room - 2 - min(f.Known, 9)
-	switch {
-	case f.width < narrow || spare < 2:
+	if f.width < narrow || spare < 2 {
 		return nil
-	case f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0:
-		return f.gaugeStrips(0)
 	}
-	return f.gaugeStrips(min(max(0, (spare-events)/2-1), mostRows))
+
+	var stages []string
+	if len(f.Stages) > 0 && spare > 2 {
+		stages = []string{fill(" "+f.stages(), f.width)}
+	}
+	rows := min(max(0, (spare-len(stages)-events)/2-1), mostRows)
+	if f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0 {
+		rows = 0
+	}
+	return append(f.gaugeStrips(rows), stages...)
 }
 
 // share is how many of room lines the members get: what they need, but for a pane that was opened, and for the last

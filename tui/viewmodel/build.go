@@ -42,6 +42,7 @@ func Build(s State, c Choices, e Setting) Screen {
 	b.charts()
 	if s.Known() {
 		b.cluster()
+		b.stages()
 		b.members()
 		b.links()
 		b.detail()

@@ -37,10 +37,13 @@ const (
 	stuck     // a learner that will not become a voter soon without help
 	notReady
 	reseeding
+	slowStage // one stage of a write takes much longer than on the other voters
+	crashLoop
 	fullDisk
 	diverged // its state differs from others, and no majority says which is right
 	downLearner
 	cutOff
+	stuckStage // writes time out at one stage
 	down
 	quarantined
 )
@@ -81,7 +84,7 @@ func worstOf(r *api.Region, found condition, leader *string) condition {
 		return down
 	case r.Partitioned && (leader != nil || r.Role != api.RoleVoter && CutOff(r, leader)):
 		return cutOff
-	case found >= fullDisk:
+	case found >= slowStage:
 		return found
 	case r.Reseed != nil && r.Reseed.NeedBytes > 0:
 		return fullDisk
@@ -120,6 +123,10 @@ func findings(s *api.Status) map[string]condition {
 			find(r.Member, diverged)
 		case "disk_full":
 			find(r.Member, fullDisk)
+		case api.ReasonSlow:
+			find(r.Member, slowStage)
+		case api.ReasonStuck, api.ReasonDiskHangs:
+			find(r.Member, stuckStage)
 		case "member_behind":
 			find(r.Member, behind)
 		case "clock_skew":
@@ -147,6 +154,9 @@ func findings(s *api.Status) map[string]condition {
 	for i := range s.Regions {
 		if r := &s.Regions[i]; len(r.Faults) > 0 && !cutsOff(s, r.Faults[0].ID) {
 			find(r.Name, faulty)
+		}
+		if r := &s.Regions[i]; crashes(r) {
+			find(r.Name, crashLoop)
 		}
 	}
 	return found

@@ -33,8 +33,11 @@ var conditionWords = map[condition]struct {
 		means:    "It responds, but has no contact with the leader.",
 		nonVoter: "It responds, but has no contact with the leader, so reads from it are old. It has no vote, so writes go on.",
 	},
-	diverged: {headline: "Members have different states.", symptom: "unresolved"},
-	fullDisk: {one: "has a full disk", many: "have full disks", symptom: "disk_full"},
+	stuckStage: {one: "is stuck", many: "are stuck", symptom: "stuck_member"},
+	slowStage:  {one: "is slow", many: "are slow", symptom: "slow_member"},
+	crashLoop:  {one: "keeps crashing", many: "keep crashing", symptom: "restarts_often"},
+	diverged:   {headline: "Members have different states.", symptom: "unresolved"},
+	fullDisk:   {one: "has a full disk", many: "have full disks", symptom: "disk_full"},
 	reseeding: {
 		one: "is being reseeded", many: "are being reseeded",
 		means:    "Its data is being replaced by that of another member. Until then it serves what it has, and votes.",

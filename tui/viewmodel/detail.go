@@ -24,7 +24,7 @@ func (b *builder) detail() {
 		b.out.Detail = append(b.out.Detail, Field{"now", m.Now, m.Severity})
 	}
 	field("means", "%s", meaning(judge(st)(r), r))
-	if note := Note(*r); note != "" {
+	if note := Note(*r); note != "" && note != m.Now {
 		field("reason", "%s", note)
 	}
 	field("behind", "%s entries, %s", m.Behind, m.Delay)
@@ -47,6 +47,9 @@ func (b *builder) detail() {
 // process is what only the member itself can say.
 func process(r *api.Region, field func(label, format string, args ...any)) {
 	field("log", "applied %s, committed %s, durable %s, last %s", Applied(*r), words.CountOf(r.CommitIndex), words.CountOf(r.DurableIndex), words.CountOf(r.LastIndex))
+	if r.Progress != nil {
+		field("stages", "%s", stagesText(r.Progress))
+	}
 	if r.Disk != nil {
 		field("disk", "%s", Disk(*r.Disk))
 	}

@@ -107,6 +107,13 @@ func (b *builder) trouble() string {
 	if c <= leading {
 		return shardsTrouble(b.good.Status)
 	}
+	if (c == slowStage || c == stuckStage) && len(names) == 1 {
+		rows := b.good.Status.Regions
+		i := slices.IndexFunc(rows, func(r api.Region) bool { return r.Name == names[0] && r.Reachable })
+		if i >= 0 {
+			return names[0] + " is " + atStage(&rows[i]) + "."
+		}
+	}
 	return inCondition(c, names, "members")
 }
 
@@ -170,6 +177,7 @@ func (b *builder) outlook() string {
 		more = ""
 	}
 	_, byCopies := st.LimitingCopies()
+	byTime := st.Quorum.Up > st.Quorum.Needed && slices.ContainsFunc(st.Regions, func(r api.Region) bool { return late(&r) })
 	noun := "member"
 	if _, nonVoters := NonVoters(st); nonVoters > 0 {
 		noun = "voter"
@@ -183,6 +191,8 @@ func (b *builder) outlook() string {
 		return "It has one voter, so any failure stops writes."
 	case st.Quorum.Spare == 0 && byCopies:
 		return "One " + more + "failure can cost a shard."
+	case st.Quorum.Spare == 0 && byTime:
+		return "One " + more + "failure can stall writes."
 	case st.Quorum.Spare == 0:
 		return "One " + more + "failure stops writes."
 	case st.Quorum.Spare == 1:

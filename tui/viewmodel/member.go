@@ -99,12 +99,29 @@ func Note(r api.Region) string {
 		return reseedNote(r)
 	case len(r.Faults) > 0:
 		return Faults(r.Faults)
+	case crashes(&r):
+		return fmt.Sprintf("crashed %d times", r.Progress.Restarts)
+	case Unwell(r) != "":
+		return impediment(&r)
 	case r.Outbox != nil && r.Outbox.Error != nil:
 		return *r.Outbox.Error
 	case r.Outbox != nil && r.Outbox.Pending > 0:
 		return words.Count(uint64(r.Outbox.Pending)) + " writes wait for a leader, the oldest for " + words.AgeOf(r.Outbox.OldestAgeMS)
 	}
 	return ""
+}
+
+// Unwell returns the condition of a member that is slow or stuck; otherwise it is empty. A member that is not ready is
+// expected to replicate late, because it is catching up.
+func Unwell(r api.Region) string {
+	p := r.Progress
+	if p == nil || p.Condition == api.ConditionWell {
+		return ""
+	}
+	if r.Ready != nil && !*r.Ready && p.Stage == api.StageReplicate {
+		return ""
+	}
+	return p.Condition
 }
 
 // Waiting says that a member holds writes, and has for more than a moment; empty: it does not.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -40,12 +41,14 @@ func ballot(st *api.Status) (voters []*api.Region, up int) {
 	}
 	doubt := func(r *api.Region) int {
 		switch {
-		case slices.Contains(side, r):
+		case slices.Contains(side, r) && !late(r):
 			return 0
-		case r.Reachable:
+		case slices.Contains(side, r):
 			return 1
+		case r.Reachable:
+			return 2
 		}
-		return 2
+		return 3
 	}
 	slices.SortStableFunc(voters, func(a, b *api.Region) int { return cmp.Compare(doubt(a), doubt(b)) })
 	return voters, min(max(0, st.Quorum.Up), len(voters))
@@ -76,6 +79,8 @@ func (b *builder) quorum() {
 	for i, r := range voters {
 		v := Voter{Name: r.Name, Mark: MarkDown}
 		switch {
+		case i < up && late(r), doctor.Impeded(st, *r):
+			v.Mark = MarkSlow
 		case i < up:
 			v.Mark, v.Leads = MarkUp, r.IsLeader
 		case r.Reachable && !r.Partitioned && (r.ReseedRequired || r.Disk != nil && r.Disk.Full):

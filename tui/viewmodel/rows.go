@@ -160,6 +160,10 @@ func (b *builder) now(r *api.Region, t *track, c condition) string {
 			return "drill fault, " + b.left(verdict.Longest(r.Faults)) + " left"
 		}
 		return "no contact with leader"
+	case slowStage, stuckStage:
+		return impediment(r)
+	case crashLoop:
+		return fmt.Sprintf("crashed %d times", r.Progress.Restarts)
 	case diverged:
 		return "its state differs"
 	case fullDisk:

@@ -73,6 +73,8 @@ type Screen struct {
 	Unreported                int           // members that reads, errors and latencies do not include
 	Span                      time.Duration // that is worth drawing: five minutes, or less while less is known
 
+	Stages []Stage // of a write; empty: no member measures them
+
 	Members []Member
 	Old     bool   // the members are as they were when one last answered
 	Known   int    // members before the filter
@@ -96,6 +98,12 @@ type Screen struct {
 	Help    []string // empty: not asked for
 	Keys    []Key
 	Message string
+}
+
+// Stage is the time that a write spends in one of its stages.
+type Stage struct {
+	Name, Time string
+	Severity   Severity
 }
 
 // Mark is the state of a member or of a link as a shape.

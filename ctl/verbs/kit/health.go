@@ -100,6 +100,10 @@ func StateOf(r api.Region, leader *string) string {
 		return "full"
 	case r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted:
 		return "behind"
+	case r.Progress != nil && r.Progress.Restarts > 0:
+		return "crashing"
+	case viewmodel.Unwell(r) != "":
+		return viewmodel.Unwell(r)
 	}
 	return "up"
 }

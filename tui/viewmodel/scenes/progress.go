@@ -42,3 +42,11 @@ func Impede(s *api.Status, name, condition, stage string, ms float64) {
 	p.Serves = false
 	Because(s, api.HealthDegraded, api.ReasonStuck, name, stage)
 }
+
+// slowDisk is a cluster of three whose leader has had a slow disk for some seconds.
+func slowDisk(look int, s *api.Status) {
+	Measure(s)
+	if look >= looks-2 {
+		Impede(s, "us-east", api.ConditionSlow, api.StageSync, 702)
+	}
+}

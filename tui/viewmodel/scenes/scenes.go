@@ -32,7 +32,7 @@ const (
 
 // All returns every scene.
 func All() []Scene {
-	calm := play(Members(5), looks, func(int, *api.Status) {})
+	calm := play(Members(5), looks, func(_ int, s *api.Status) { Measure(s) })
 	event(calm, 0, "us-east", "leader_elected", "info", "us-east leads term 42", `{"name":"us-east","term":42}`)
 	all := []Scene{
 		{"connecting", nil},
@@ -49,6 +49,7 @@ func All() []Scene {
 		})},
 		{"non-voters", nonVoters()},
 		{"quarantine", play(Members(5), looks, quarantine)},
+		{"slow-disk", play(Members(3), looks, slowDisk)},
 		{"silent", append(play(Members(5), looks, func(int, *api.Status) {}), silence(looks), silence(looks+1))},
 	}
 	for _, s := range all {

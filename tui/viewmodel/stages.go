@@ -1,0 +1,79 @@
+package viewmodel
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// stages says where a write spends its time, and marks the stage that holds it up.
+func (b *builder) stages() {
+	st := b.good.Status
+	if !slices.ContainsFunc(st.Regions, func(r api.Region) bool { return r.Progress != nil }) {
+		return
+	}
+
+	path := doctor.WritePathOf(st)
+	if path == nil || b.out.Old { // The line keeps its place during an election.
+		for _, name := range api.Stages() {
+			b.out.Stages = append(b.out.Stages, Stage{Name: name, Time: words.Unknown})
+		}
+		return
+	}
+
+	marked := lateStage(st, path)
+	for _, t := range path {
+		stage := Stage{Name: t.Stage, Time: t.Time()}
+		if t.Stage == marked {
+			stage.Severity = Warn
+		}
+		b.out.Stages = append(b.out.Stages, stage)
+	}
+}
+
+// lateStage returns the stage at which the leader is slow or stuck, or else the longest one if writes are slow. It is empty
+// if nothing holds writes up.
+func lateStage(st *api.Status, path doctor.WritePath) string {
+	for _, r := range st.Regions {
+		if r.IsLeader && doctor.Impeded(st, r) {
+			return r.Progress.Stage
+		}
+	}
+	if path.Slow() {
+		return path.Longest().Stage
+	}
+	return ""
+}
+
+// atStage names the stage at which a member is slow or stuck. A member of an earlier version is only ever stuck at sync.
+func atStage(r *api.Region) string {
+	if r.Progress == nil {
+		return "stuck at " + api.StageSync
+	}
+	return r.Progress.Condition + " at " + r.Progress.Stage
+}
+
+// impediment is atStage with the time of the stage.
+func impediment(r *api.Region) string {
+	if r.Progress == nil {
+		return atStage(r)
+	}
+	return doctor.Impediment(*r.Progress)
+}
+
+// crashes reports whether a member is in a crash loop.
+func crashes(r *api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
+
+// late reports whether writes would not continue in time if they depended on a member.
+func late(r *api.Region) bool { return r.Progress != nil && !r.Progress.InTime }
+
+// stagesText lists the usual times of one member.
+func stagesText(p *api.MemberProgress) string {
+	var path doctor.WritePath
+	for _, stage := range api.Stages() {
+		path = append(path, doctor.StageTime{Stage: stage, MS: p.Of(stage).UsualMS})
+	}
+	return path.String()
+}
