@@ -47,6 +47,8 @@ type Options struct {
 	Version string
 	// Logs returns the lines that Logger has written after the line with a number, as far as they are kept. nil: none are.
 	Logs func(after uint64) api.Logs
+	// LogDropped returns how many lines of Logger have not reached its output. nil: all do.
+	LogDropped func() uint64
 
 	// The seams; nil means the real thing.
 	FS     vfs.FS

@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/dev"
 )
 
 func newDev() *cobra.Command {
-	o := dev.Options{Out: os.Stdout, Err: os.Stderr}
+	var o dev.Options
 	restart, output := "on", "text"
 	cmd := &cobra.Command{
 		Use:   "dev",
@@ -27,6 +28,11 @@ func newDev() *cobra.Command {
   tidald dev --empty -o json --for 10m      # for scripts`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			o.Err = queueStderr(cmd, config.Log{})
+			stdout := newQueue(config.Log{}, os.Stdout)
+			defer stdout.Close(flushWithin)
+			o.Out = stdout
+
 			switch restart {
 			case "on":
 				o.Restart = true

@@ -18,12 +18,23 @@ const keptLogBytes = 1 << 20
 
 // newLogger returns the logger of a member, which writes to out and to the returned tail.
 func newLogger(c config.Log, out io.Writer) (*slog.Logger, *logTail) {
-	options := &slog.HandlerOptions{Level: c.Level, ReplaceAttr: readableDurations}
 	tail := &logTail{started: time.Now()}
 	if c.JSON {
-		return slog.New(slog.NewJSONHandler(io.MultiWriter(tail, out), options)), tail
+		return slog.New(newHandler(c, io.MultiWriter(tail, out))), tail
 	}
-	return slog.New(slog.NewMultiHandler(slog.NewJSONHandler(tail, options), slog.NewTextHandler(out, options))), tail
+
+	asJSON := c
+	asJSON.JSON = true
+	return slog.New(slog.NewMultiHandler(newHandler(asJSON, tail), newHandler(c, out))), tail
+}
+
+// newHandler returns a handler that writes to out, with the format and the level of c.
+func newHandler(c config.Log, out io.Writer) slog.Handler {
+	options := &slog.HandlerOptions{Level: c.Level, ReplaceAttr: readableDurations}
+	if c.JSON {
+		return slog.NewJSONHandler(out, options)
+	}
+	return slog.NewTextHandler(out, options)
 }
 
 // readableDurations gives a duration its unit in JSON too, where it would be a bare number of nanoseconds.

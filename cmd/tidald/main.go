@@ -48,11 +48,16 @@ func usage(err error) error {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err := newRoot().ExecuteContext(ctx)
+
+	cmd, err := newRoot().ExecuteContextC(ctx)
 	if err == nil {
+		flushStderr(cmd)
 		return
 	}
-	fmt.Fprintln(os.Stderr, "error:", err)
+
+	cmd.PrintErrln("error:", err)
+	flushStderr(cmd)
+
 	code := exitFailed
 	if e, ok := errors.AsType[*exitError](err); ok {
 		code = e.code

@@ -49,7 +49,7 @@ directory. 1: it failed, or another process has the port or the directory.`,
   tidald serve --config tidal.yaml --name eu-west --data-dir /var/lib/tidal --seed http://10.0.0.1:9501 \
     --advertise-grpc 10.0.0.4:9601 --advertise-http 10.0.0.4:9501`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), flags) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd, flags) },
 	}
 	cmd.Flags().StringVar(&flags.Config, "config", "", "topology file (TIDAL_CONFIG)")
 	addFlags(cmd.Flags(), &flags)
@@ -76,16 +76,20 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 	f.StringVar(&flags.LogSlow, "log-slow", "", "log requests that take this `DURATION` or longer (TIDAL_LOG_SLOW; default 1s)")
 }
 
-func serve(ctx context.Context, flags config.Flags) error {
+func serve(cmd *cobra.Command, flags config.Flags) error {
+	ctx := cmd.Context()
 	c, err := config.Load(flags, os.Getenv)
 	if err != nil {
+		queueStderr(cmd, config.Log{}) // After a restart, the pipe may still be full.
 		return &exitError{exitConfig, err}
 	}
-	log, tail := newLogger(c.Log, os.Stderr)
+
+	stderr := queueStderr(cmd, c.Log)
+	log, tail := newLogger(c.Log, stderr)
 	if addr := os.Getenv(config.EnvDefaultHTTP); addr != "" && c.File == "" && c.Auth.APIKey == "" {
 		log.Warn("without a key, HTTP listens on loopback only, which a published port does not reach; set TIDAL_API_KEY to listen at " + addr)
 	}
-	d, err := daemon.New(daemon.Options{Config: c, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after})
+	d, err := daemon.New(daemon.Options{Config: c, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after, LogDropped: stderr.Dropped})
 	if err != nil {
 		return withCode(err)
 	}

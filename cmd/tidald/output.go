@@ -1,0 +1,60 @@
+package main
+
+import (
+	"io"
+	stdlog "log"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/grpclog"
+
+	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/daemon/log"
+)
+
+// flushWithin bounds the wait for an output at exit. Together with stopWithin, it is less than the 10 s that Docker allows.
+const flushWithin = time.Second
+
+// newQueue returns a queue in front of out, whose notices have the format of the log.
+func newQueue(c config.Log, out io.Writer) *log.Queue {
+	return log.NewQueue(out, newHandler(c, out))
+}
+
+// queueStderr keeps a long-running command independent of the reader of its standard error. What the command and the libraries
+// write there goes through the returned queue, which flushStderr closes. It must be called before gRPC is used.
+func queueStderr(cmd *cobra.Command, c config.Log) *log.Queue {
+	// By default, a write to a closed pipe on descriptor 1 or 2 ends the process. Child processes would inherit signal.Ignore.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+
+	queue := newQueue(c, os.Stderr)
+	cmd.SetErr(queue)
+	stdlog.SetOutput(queue) // The default logger of slog writes there, too.
+	grpclog.SetLoggerV2(newGRPCLogger(queue))
+	return queue
+}
+
+// flushStderr writes the lines that are still queued, if cmd has called queueStderr.
+func flushStderr(cmd *cobra.Command) {
+	if queue, ok := cmd.ErrOrStderr().(*log.Queue); ok {
+		queue.Close(flushWithin)
+	}
+}
+
+// newGRPCLogger returns a logger that writes to out, at the levels that the environment sets for the default logger of gRPC.
+func newGRPCLogger(out io.Writer) grpclog.LoggerV2 {
+	verbosity, _ := strconv.Atoi(os.Getenv("GRPC_GO_LOG_VERBOSITY_LEVEL")) // An invalid value means 0.
+
+	// Each writer also gets the lines of the higher levels.
+	switch strings.ToLower(os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL")) {
+	case "info":
+		return grpclog.NewLoggerV2WithVerbosity(out, io.Discard, io.Discard, verbosity)
+	case "warning":
+		return grpclog.NewLoggerV2WithVerbosity(io.Discard, out, io.Discard, verbosity)
+	}
+	return grpclog.NewLoggerV2WithVerbosity(io.Discard, io.Discard, out, verbosity)
+}
