@@ -399,6 +399,7 @@ func (d *Daemon) makeSurface() error {
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs
+	h.Serves = func() bool { return d.member.Progress().Serves }
 	d.audit = journal.NewAudit(d.journal)
 	h.Audit, h.Activate, h.Finalize = d.audit, d.member.Changes().Activate, d.member.Changes().Finalize
 	if d.apiKeys != nil {

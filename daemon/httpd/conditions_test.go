@@ -3,6 +3,7 @@ package httpd_test
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"regexp"
@@ -73,6 +74,10 @@ func headThenGet(addr, target string) error {
 		}
 		if err := resp.Body.Close(); err != nil || resp.StatusCode == http.StatusInternalServerError {
 			return fmt.Errorf("%s: status %d, error %v", req[0], resp.StatusCode, err)
+		}
+		if resp.Close { // The connection, too, ends only after the handler has returned.
+			_, err := io.Copy(io.Discard, responses)
+			return err
 		}
 	}
 	return nil

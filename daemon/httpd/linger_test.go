@@ -37,7 +37,7 @@ func responseOf(t *testing.T, c net.Conn) got {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return got{resp.StatusCode, resp.Header, body}
+	return got{resp.StatusCode, resp.Header, body, resp.Close}
 }
 
 // A client that reads only after it has sent its body gets the refusal. The body is larger than the buffers of a connection.

@@ -234,7 +234,7 @@ func (n *node) head(method, path, body string, header ...string) got {
 			n.t.Fatal(err)
 		}
 	}
-	return got{resp.StatusCode, resp.Header, problem}
+	return got{resp.StatusCode, resp.Header, problem, resp.Close}
 }
 
 func TestOpenAPI_ParametersAreAccepted(t *testing.T) {

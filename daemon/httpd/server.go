@@ -66,6 +66,9 @@ type Options struct {
 	// Election is the election timeout. A member that has no majority for several of them tells the readers of feeds.
 	Election time.Duration
 
+	// Serves reports whether clients should stay with this member. It is called for each request. nil: they should.
+	Serves func() bool
+
 	// Events is the event hub. Required.
 	Events *events.Hub
 
@@ -403,6 +406,7 @@ func (s *Server) endpoint(rt route) http.Handler {
 		if err := s.serve(rec, r, rt); err != nil {
 			pr := api.ProblemOf(err)
 			req.note(pr)
+			s.releaseClient(rec, req, err)
 			if pr.Status == http.StatusUnauthorized || pr.Status == http.StatusForbidden {
 				s.opts.Audit.Refused(req.seen.Key, journal.RequestRefused{Code: pr.Code, Route: rt.method + " " + rt.path, Client: hostOf(r.RemoteAddr)})
 			}
@@ -446,6 +450,7 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 		return err
 	}
 	req.earlier = req.marked && !ofMember
+	s.releaseClient(w, req, nil)
 	keyName, err := s.opts.authorize(req, rt)
 	req.seen.Key = keyName
 	if err != nil {

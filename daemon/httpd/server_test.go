@@ -68,6 +68,7 @@ type options struct {
 	log        *slog.Logger
 	slow       time.Duration
 	revoked    *atomic.Bool // no key is valid any longer; nil: they are
+	serves     func() bool
 }
 
 // start runs the members called names; the first leads term 2.
@@ -175,7 +176,7 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 		m.Activate(t, c)
 		return nil
 	}
-	s := httpd.New(httpd.Options{Audit: audit, Rates: o.rates, Logger: o.log, Slow: o.slow, Activate: activate, Finalize: func(ctx context.Context) error { return activate(ctx, ident.Eager) }, Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Request: o.request, Feeds: feeds, Events: hub, Access: httpd.Access{PeerKeys: peerKeys, Key: key, Origins: o.origins}, LeaderWait: o.leaderWait, Heartbeat: o.heartbeat, Ack: o.ack, StreamIdle: o.idle, Recheck: o.recheck, Metrics: reg})
+	s := httpd.New(httpd.Options{Serves: o.serves, Audit: audit, Rates: o.rates, Logger: o.log, Slow: o.slow, Activate: activate, Finalize: func(ctx context.Context) error { return activate(ctx, ident.Eager) }, Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Request: o.request, Feeds: feeds, Events: hub, Access: httpd.Access{PeerKeys: peerKeys, Key: key, Origins: o.origins}, LeaderWait: o.leaderWait, Heartbeat: o.heartbeat, Ack: o.ack, StreamIdle: o.idle, Recheck: o.recheck, Metrics: reg})
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln.http) }()
 	serveMembers(t, ln.grpc, peer.Options{Keys: peerKeys, Faults: faults}, proxy.ServerOptions{Handler: s.ServeMember, Write: s.WriteForMember})
@@ -254,6 +255,7 @@ type got struct {
 	status int
 	header http.Header
 	body   []byte
+	closes bool // the member closes the connection
 }
 
 func (n *node) do(method, path, body string, header ...string) got {
@@ -274,7 +276,7 @@ func (n *node) do(method, path, body string, header ...string) got {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	return got{resp.StatusCode, resp.Header, b}
+	return got{resp.StatusCode, resp.Header, b, resp.Close}
 }
 
 func (n *node) get(path string, header ...string) got {
