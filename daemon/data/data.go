@@ -279,6 +279,7 @@ type Reflected struct {
 	api.Reflects
 
 	fresh uint64 // the index that satisfies Read.MaxLag, which copies of shards must reflect too
+	stale bool   // a shard was read from a copy that is behind, see scatter.stale
 }
 
 // Item returns one item with its totals. Errors: those of package query, those of a read.
@@ -324,7 +325,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	if len(req.Sort) > 0 {
 		return d.sortedFeed(ctx, req)
 	}
-	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	read := func(p partSet) error { return readFeed(&out, p, req) }
 	ref, missing, err := d.readParts(ctx, how, read)
@@ -335,7 +336,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 		ref, missing, err = d.readParts(ctx, how, read)
 	}
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
-	out.Degraded = out.Degraded || len(missing) > 0
+	out.Degraded = out.Degraded || len(missing) > 0 || ref.stale
 	return out, ref, overdue(ctx, err)
 }
 

@@ -31,7 +31,7 @@ func newMetrics(reg prometheus.Registerer, pool *budget.Pool) *metrics {
 		func() float64 { return float64(pool.Usage().Bytes) })
 	buckets := prometheus.ExponentialBuckets(5e-4, 2, 14) // 0.5 ms to 4.1 s
 	searches := set.Counters("tidal_data_searches_total",
-		"Searches by outcome: complete, degraded (a shard or a part of the index is missing), busy (no core became free in time), refused (the request is wrong) or failed.",
+		"Searches by outcome: complete, degraded (a shard is missing or behind, or a part of the index is missing), busy (no core became free in time), refused (the request is wrong) or failed.",
 		"outcome")
 	shardReads := set.Counters("tidal_shard_reads_total",
 		"Reads of one shard for requests to this member, by outcome: ok, or missing if no copy responded in time.", "outcome")
@@ -44,7 +44,7 @@ func newMetrics(reg prometheus.Registerer, pool *budget.Pool) *metrics {
 		searchSeconds: set.Histogram("tidal_data_search_seconds", "Time of a search that returned a result.", buckets),
 		shardsRead:    shardReads.WithLabelValues("ok"),
 		shardsMissing: shardReads.WithLabelValues("missing"),
-		shardRetries:  set.Counter("tidal_shard_read_retries_total", "Reads of a shard that were sent to a further copy, because one failed or was slow."),
+		shardRetries:  set.Counter("tidal_shard_read_retries_total", "Reads of a shard that were sent to a further copy, because one failed, was slow or was behind."),
 		shardSeconds:  set.Histogram("tidal_shard_read_seconds", "Time of one round of reads of shards. A feed or a search takes one or more rounds.", buckets),
 	}
 }

@@ -21,7 +21,7 @@ func (s *Shards) Pages(collection string, keys change.Range, least uint64, limit
 // pages asks every shard for its share of limit pairs of q.Range. Each call is a read of its own, which has the whole deadline.
 // Errors: *ShardUnavailableError, *api.Problem.
 func (s *scatter) pages(q ShardQuery, limit int) ([]change.Page, error) {
-	s.began, s.applied = time.Now(), 0
+	s.began = time.Now()
 	got := s.ask(q, s.shares(limit))
 	if _, err := s.end(&Reflected{}); err != nil {
 		return nil, err

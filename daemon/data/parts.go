@@ -26,6 +26,7 @@ type plan struct {
 	needs      ident.Capabilities // that the log must use, whichever collection is read
 	shardsNeed ident.Capabilities // that the log must use if the collection is sharded
 	partial    bool               // the result may lack shards, and items that are not indexed yet
+	current    bool               // a shard without a current copy counts as missing
 	queued     bool               // the read is charged to the budget of its request, see Data.inTurn
 }
 
@@ -94,11 +95,22 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	if err != nil || !p.c.Sharded {
 		return ref, []api.UnavailableShard{}, err
 	}
-	p.shards = d.Shards.over(ctx, placement, d.Shards.query(p.c, how.Read, ref))
+
+	common := d.Shards.query(p.c, how.Read, ref)
+	if how.current {
+		common.Least = max(common.Least, common.Hope)
+	}
+	p.shards = d.Shards.over(ctx, placement, common)
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
-	if err := run(p); err != nil {
+
+	err = run(p)
+	if absent, ok := errors.AsType[*query.NoItemError](err); ok && p.shards.stale() { // The copy may not have the item yet.
+		err = &ShardUnavailableError{d.Shards.unavailable(placement, []int{p.shards.shardOf(absent.ID)})}
+	}
+	if err != nil {
 		return ref, nil, err
 	}
+
 	missing, err = p.shards.end(&ref)
 	return ref, missing, err
 }

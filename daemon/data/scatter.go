@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state/budget"
@@ -38,13 +39,20 @@ type scatter struct {
 func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery) *scatter {
 	x := &scatter{owner: s, placement: p, shards: len(p.Shards), common: common, began: time.Now(), missing: map[int]bool{}, behind: map[int]uint64{}}
 	x.turn = budget.Of(ctx).Turn(ctx)
+	servedBy := map[int]ident.MemberID{} // by shard; later rounds do not search for a current copy again
 	x.read = func(q ShardQuery) map[int]ShardPart {
 		round, cancel := context.WithDeadline(ctx, x.began.Add(s.Deadline))
 		defer cancel()
 		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
 		q.Scope = x.common.Scope
-		got, size := s.gather(round, p, q), 0
-		for _, part := range got {
+		if x.stale() {
+			q.Hope = x.applied // The result is behind already, and a wait in each round would exceed the deadline.
+		}
+
+		got := s.gather(round, p, q, servedBy)
+		size := 0
+		for number, part := range got {
+			servedBy[number] = part.holder
 			size += part.bytes()
 		}
 		if err := cmp.Or(context.Cause(ctx), budget.Of(ctx).Hold(ctx, size)); err != nil {
@@ -55,6 +63,10 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 	}
 	return x
 }
+
+// stale reports whether a shard was read from a copy that is behind this member, because no current copy responded. A copy waits
+// for ShardQuery.Hope before it responds, so the usual lag of a few milliseconds does not count.
+func (s *scatter) stale() bool { return s.applied > 0 && s.applied < s.common.Hope }
 
 // shardOf returns the shard that has an item, from 1.
 func (s *scatter) shardOf(id string) int {
@@ -179,14 +191,22 @@ func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items f
 	}
 }
 
-// end returns the shards that did not respond, which is an error unless the result may be partial. It sets the index of ref to that
-// of the shards. Errors: *ShardUnavailableError, *query.IndexBehindError, *api.Problem, those of the budget.
+// end returns the shards that did not respond, which is an error unless the result may be partial. It sets the index and the lag of
+// ref to those of the shards. Errors: *ShardUnavailableError, *query.IndexBehindError, *api.Problem, those of the budget.
 func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
 	if s.failed != nil {
 		return nil, s.failed
 	}
 	if s.refused != nil {
 		return nil, s.refused
+	}
+	if s.stale() {
+		last := s.common.Hope
+		if ref.LagEvents != nil {
+			last = max(last, ref.AppliedIndex+*ref.LagEvents)
+		}
+		ref.LagEvents = new(last - s.applied)
+		ref.stale = true
 	}
 	if s.applied > 0 {
 		ref.AppliedIndex = s.applied

@@ -18,7 +18,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/reconfig"
@@ -40,8 +39,6 @@ const (
 	partBytes = 4 << 20
 	// hitBytes is about what an item takes in that response beside its id, its attributes and its explanation.
 	hitBytes = 256
-	// upToDate is how many entries a copy may be behind the most advanced one to be asked first.
-	upToDate = 1024
 )
 
 // Copies are the copies of shards that this member holds, and what it knows of others. *copies.Manager implements it.
@@ -60,6 +57,8 @@ type ShardOptions struct {
 	// Place makes the shards of the cluster, on the leader, unless there are some.
 	Place  func(context.Context, reconfig.ShardOptions) error
 	Remote proxy.Doer // runs reads on the members that hold a shard
+	// Progress returns the condition of a member, by which the holders of a shard are ranked. nil: all are well.
+	Progress func(ident.MemberID) api.MemberProgress
 }
 
 // Shards reads sharded collections: each shard from one of the members that hold it.
@@ -156,6 +155,8 @@ type ShardPart struct {
 	History    *query.History      `json:"history,omitempty"`
 	Latest     *int64              `json:"latest,omitempty"` // Unix ms
 	Bytes      *uint64             `json:"bytes,omitempty"`
+
+	holder ident.MemberID // that returned the part; the receiver sets it
 }
 
 // answers reports whether p has what q asks for: an older binary may not know that.
@@ -315,7 +316,7 @@ func (s *Shards) Read(ctx context.Context, q ShardQuery) []ShardPart {
 			err = read(func(view *state.View) error { view.Until(ctx); return nil })
 		}
 		if err != nil {
-			parts[i] = ShardPart{Failed: err.Error()}
+			parts[i] = ShardPart{Failed: err.Error(), Applied: parts[i].Applied} // A member that is behind may refuse by an old schema.
 			if e, ok := errors.AsType[api.ClientError](err); ok && e.Problem().Status == http.StatusBadRequest {
 				parts[i].Refused = e.Problem()
 			}
@@ -443,130 +444,6 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		return out, err
 	}
 	return out, err
-}
-
-// holders returns the members that hold a shard, in the order in which they are asked: this one and then the others, those
-// whose copies are up to date first, and those without contact last.
-func (s *Shards) holders(p shard.Placement, number int) []membership.Member {
-	roster, reported := s.data.opts.Member.Roster(), s.Copies.Holders(p, number)
-	var newest uint64
-	for _, h := range reported {
-		newest = max(newest, h.Applied)
-	}
-	var all []membership.Member
-	for _, id := range p.Members(number) {
-		if m, ok := roster.Member(id); ok {
-			all = append(all, m)
-		}
-	}
-	rank := func(m membership.Member) (n int) {
-		i := slices.IndexFunc(reported, func(h copies.Holder) bool { return h.Member == m.ID })
-		if i < 0 || reported[i].Applied+upToDate < newest {
-			n += 2
-		}
-		if i >= 0 && reported[i].Late {
-			n += 4
-		}
-		if m.Name != s.data.name {
-			n++
-		}
-		return n
-	}
-	slices.SortStableFunc(all, func(a, b membership.Member) int { return rank(a) - rank(b) })
-	return all
-}
-
-// gather reads the shards of q, each from one of the members that hold it. After a refusal, and after each quarter of the time
-// that ctx leaves, it asks another one; the first response counts. Shards without a response within three quarters of that time are
-// missing in the result: the others can still be asked for more.
-func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery) map[int]ShardPart {
-	others := map[int][]membership.Member{} // that were not asked yet
-	for _, top := range q.Tops {
-		others[top.Shard] = s.holders(p, top.Shard)
-	}
-	var running sync.WaitGroup
-	defer running.Wait()
-	until, _ := ctx.Deadline()
-	left := time.Until(until)
-	ctx, cancel := context.WithTimeout(ctx, left*3/4)
-	defer cancel() // before the wait: what is late is not needed
-	responses, pending := make(chan []ShardPart), 0
-	ask := func(tops []ShardTop) (asked int) {
-		var members []membership.Member
-		parts := map[ident.MemberID][]ShardTop{}
-		for _, top := range tops {
-			if len(others[top.Shard]) == 0 {
-				continue
-			}
-			m := others[top.Shard][0]
-			others[top.Shard] = others[top.Shard][1:]
-			if parts[m.ID] == nil {
-				members = append(members, m)
-			}
-			parts[m.ID] = append(parts[m.ID], top)
-			asked++
-		}
-		for _, m := range members {
-			one := q
-			one.Tops = parts[m.ID]
-			pending++
-			running.Go(func() {
-				select {
-				case responses <- s.ask(ctx, m, one):
-				case <-ctx.Done():
-				}
-			})
-		}
-		return asked
-	}
-	retry := func(tops []ShardTop) { s.data.metrics.shardRetries.Add(float64(ask(tops))) }
-	got, start := map[int]ShardPart{}, time.Now()
-	defer func() { s.data.metrics.gathered(len(q.Tops), len(got), time.Since(start)) }()
-	missing := func() []ShardTop {
-		return slices.DeleteFunc(slices.Clone(q.Tops), func(t ShardTop) bool { _, ok := got[t.Shard]; return ok })
-	}
-	late := time.NewTimer(left / 4)
-	defer late.Stop()
-	ask(q.Tops)
-	for len(got) < len(q.Tops) && pending > 0 {
-		select {
-		case parts := <-responses:
-			pending--
-			var failed []int
-			for _, part := range parts {
-				if _, ok := got[part.Shard]; ok {
-					continue
-				}
-				if part.Failed == "" && part.answers(q) || part.Refused != nil {
-					got[part.Shard] = part
-				} else {
-					failed = append(failed, part.Shard)
-				}
-			}
-			retry(slices.DeleteFunc(missing(), func(t ShardTop) bool { return !slices.Contains(failed, t.Shard) }))
-		case <-late.C:
-			retry(missing())
-			late.Reset(left / 4)
-		case <-ctx.Done():
-			return got
-		}
-	}
-	return got
-}
-
-// ask has a member read its copies.
-func (s *Shards) ask(ctx context.Context, m membership.Member, q ShardQuery) []ShardPart {
-	if m.Name == s.data.name {
-		return s.Read(ctx, q)
-	}
-	parts, err := proxy.Ask[[]ShardPart](ctx, s.Remote, m.GRPCAddr, proxy.Post(s.data.opts.Member.Status().Cluster.String(), PathShards, q))
-	if err != nil {
-		parts = make([]ShardPart, len(q.Tops))
-		for i, top := range q.Tops {
-			parts[i] = ShardPart{Shard: top.Shard, Failed: err.Error()}
-		}
-	}
-	return parts
 }
 
 // unavailable describes shards that did not respond.

@@ -70,7 +70,9 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 		if err != nil {
 			return err
 		}
-		ref.AppliedIndex = min(ref.AppliedIndex, shards.AppliedIndex)
+		if shards.AppliedIndex < ref.AppliedIndex {
+			*ref = shards
+		}
 	}
 	return nil
 }

@@ -1,0 +1,159 @@
+package data
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// gathering is the state of one call of Shards.gather. Only the goroutine of that call uses it.
+type gathering struct {
+	q       ShardQuery
+	unasked map[int][]candidate // by shard, in the order in which they are asked
+	got     map[int]ShardPart   // the best part of each shard so far
+}
+
+// request asks a member for some of its shards.
+type request struct {
+	member membership.Member
+	tops   []ShardTop
+}
+
+// gather reads the shards of q, each from one of the members that hold it. It asks another holder after a failure, after a part
+// that does not reflect q.Hope, and after each quarter of the time that ctx leaves. The first part that reflects q.Hope counts,
+// or else the most advanced one. Shards without a response within three quarters of that time are missing in the result: the
+// others can still be asked for more.
+//
+// preferred names, by shard, the holder to ask first. It may be nil.
+func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, preferred map[int]ident.MemberID) map[int]ShardPart {
+	g := gathering{q: q, unasked: map[int][]candidate{}, got: map[int]ShardPart{}}
+	for _, top := range q.Tops {
+		g.unasked[top.Shard] = s.holders(p, top.Shard, preferred[top.Shard])
+	}
+
+	start := time.Now()
+	defer func() { s.data.metrics.gathered(len(q.Tops), len(g.got), time.Since(start)) }()
+
+	var running sync.WaitGroup
+	defer running.Wait()
+	until, _ := ctx.Deadline()
+	left := time.Until(until)
+	ctx, cancel := context.WithTimeout(ctx, left*3/4)
+	defer cancel() // before the wait: what is late is not needed
+
+	responses := make(chan []ShardPart)
+	pending := 0
+	ask := func(tops []ShardTop) (asked int) {
+		for _, r := range g.nextRequests(tops) {
+			one := q
+			one.Tops = r.tops
+			asked += len(r.tops)
+			pending++
+			running.Go(func() {
+				select {
+				case responses <- s.ask(ctx, r.member, one):
+				case <-ctx.Done():
+				}
+			})
+		}
+		return asked
+	}
+	retry := func(tops []ShardTop) { s.data.metrics.shardRetries.Add(float64(ask(tops))) }
+
+	late := time.NewTimer(left / 4)
+	defer late.Stop()
+	ask(q.Tops)
+	for pending > 0 && len(g.unsettled()) > 0 {
+		select {
+		case parts := <-responses:
+			pending--
+			retry(g.receive(parts))
+		case <-late.C:
+			retry(g.unsettled())
+			late.Reset(left / 4)
+		case <-ctx.Done():
+			return g.got
+		}
+	}
+	return g.got
+}
+
+// settled reports whether a shard has a part that reflects q.Hope.
+func (g *gathering) settled(number int) bool {
+	part, ok := g.got[number]
+	return ok && part.Applied >= g.q.Hope
+}
+
+// unsettled returns the shards for which another response could be of use.
+func (g *gathering) unsettled() []ShardTop {
+	return slices.DeleteFunc(slices.Clone(g.q.Tops), func(top ShardTop) bool { return g.settled(top.Shard) })
+}
+
+// receive keeps the parts of a response that are better than the earlier ones, and returns those of its shards that are still
+// unsettled.
+func (g *gathering) receive(parts []ShardPart) []ShardTop {
+	for _, part := range parts {
+		best, ok := g.got[part.Shard]
+		usable := part.Failed == "" && part.answers(g.q) || part.Refused != nil
+		better := !ok || !g.settled(part.Shard) && part.Applied > best.Applied
+		if usable && better {
+			g.got[part.Shard] = part
+		}
+	}
+
+	return slices.DeleteFunc(g.unsettled(), func(top ShardTop) bool {
+		return !slices.ContainsFunc(parts, func(part ShardPart) bool { return part.Shard == top.Shard })
+	})
+}
+
+// nextRequests takes the next holder of each shard in tops, and returns one request for each of these members.
+func (g *gathering) nextRequests(tops []ShardTop) (requests []request) {
+	for _, top := range tops {
+		unasked := g.unasked[top.Shard]
+		if len(unasked) == 0 {
+			continue
+		}
+
+		// A doubtful holder is unlikely to improve on a part that is behind, and may use up the time of the read.
+		next := unasked[0]
+		if _, ok := g.got[top.Shard]; ok && next.doubtful() {
+			continue
+		}
+		g.unasked[top.Shard] = unasked[1:]
+
+		i := slices.IndexFunc(requests, func(r request) bool { return r.member.ID == next.ID })
+		if i < 0 {
+			i = len(requests)
+			requests = append(requests, request{member: next.Member})
+		}
+		requests[i].tops = append(requests[i].tops, top)
+	}
+	return requests
+}
+
+// ask has a member read its copies.
+func (s *Shards) ask(ctx context.Context, m membership.Member, q ShardQuery) (parts []ShardPart) {
+	var err error
+	if m.Name == s.data.name {
+		parts = s.Read(ctx, q)
+	} else {
+		parts, err = proxy.Ask[[]ShardPart](ctx, s.Remote, m.GRPCAddr, proxy.Post(s.data.opts.Member.Status().Cluster.String(), PathShards, q))
+	}
+
+	if err != nil {
+		parts = make([]ShardPart, len(q.Tops))
+		for i, top := range q.Tops {
+			parts[i] = ShardPart{Shard: top.Shard, Failed: err.Error()}
+		}
+	}
+	for i := range parts {
+		parts[i].holder = m.ID
+	}
+	return parts
+}

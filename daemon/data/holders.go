@@ -1,0 +1,86 @@
+package data
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+// rank orders the holders of a shard by how likely they are to return a current part soon. The lowest is asked first.
+type rank int
+
+const (
+	rankPreferred rank = iota // the holder has served an earlier round of the same read
+	rankWell
+	rankSlow
+	rankStuck // or the holder has reported no healthy copy
+	rankLate  // the holder's last report is old, so it may not respond at all
+)
+
+// candidate is a member that the placement names as a holder of a shard.
+type candidate struct {
+	membership.Member
+	rank rank
+}
+
+// doubtful reports whether the member is worth asking only for a shard that would otherwise be missing.
+func (c candidate) doubtful() bool { return c.rank >= rankStuck }
+
+// rankOf ranks a holder by its report of the copy, which is nil if there is none, and by its progress.
+func rankOf(report *copies.Holder, progress api.MemberProgress) rank {
+	switch {
+	case report == nil:
+		return rankStuck
+	case report.Late:
+		return rankLate
+	case progress.Stage == api.StageForward: // The member still receives and applies the log.
+		return rankWell
+	case progress.Condition == api.ConditionStuck:
+		return rankStuck
+	case progress.Condition == api.ConditionSlow:
+		return rankSlow
+	}
+	return rankWell
+}
+
+// holders returns the members that hold a shard, in the order in which they are asked: by rank, and this member before others
+// of its rank. preferred is 0 if no holder is.
+func (s *Shards) holders(p shard.Placement, number int, preferred ident.MemberID) []candidate {
+	roster := s.data.opts.Member.Roster()
+	reports := s.Copies.Holders(p, number)
+
+	var all []candidate
+	for _, id := range p.Members(number) {
+		m, ok := roster.Member(id)
+		if !ok {
+			continue
+		}
+
+		var report *copies.Holder
+		if i := slices.IndexFunc(reports, func(h copies.Holder) bool { return h.Member == id }); i >= 0 {
+			report = &reports[i]
+		}
+		var progress api.MemberProgress
+		if s.Progress != nil {
+			progress = s.Progress(id)
+		}
+
+		c := candidate{m, rankOf(report, progress)}
+		if id == preferred {
+			c.rank = rankPreferred
+		}
+		if m.Name == s.data.name {
+			all = slices.Insert(all, 0, c)
+		} else {
+			all = append(all, c)
+		}
+	}
+
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
+	return all
+}
