@@ -27,6 +27,7 @@ type majority struct {
 	limit   time.Duration // of a probe
 
 	watching sync.Once
+	first    <-chan struct{} // the probe that watch waits for; nil: none was needed
 
 	mu      sync.Mutex
 	probing chan struct{} // closed when the probe ends; nil: none runs
@@ -83,7 +84,7 @@ func (m *majority) lost() bool {
 	return cutOff
 }
 
-// watch is lost for callers that ask seldom. The first call waits for a probe, and from then on probes run until m.ctx ends.
+// watch is lost for callers that ask seldom. The first calls wait for a probe, and from then on probes run until m.ctx ends.
 func (m *majority) watch() (lost bool) {
 	m.watching.Do(func() {
 		go func() {
@@ -91,10 +92,11 @@ func (m *majority) watch() (lost bool) {
 				m.look()
 			}
 		}()
-		if _, pending := m.look(); pending != nil {
-			<-pending
-		}
+		_, m.first = m.look()
 	})
+	if m.first != nil {
+		<-m.first
+	}
 	return m.lost()
 }
 
