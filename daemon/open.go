@@ -34,6 +34,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/log"
 	"github.com/tidaldb/tidal/daemon/member"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/ops"
@@ -59,6 +60,7 @@ func New(o Options) (*Daemon, error) {
 	}
 	d := &Daemon{opts: o, log: o.Logger, beat: beat.New(), registry: prometheus.NewRegistry(), failed: make(chan error, 1)}
 	d.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	d.registry.MustRegister(log.DroppedMetric(o.LogDropped))
 	for _, step := range []func() error{
 		d.readSecrets,
 		d.listen,
@@ -363,7 +365,7 @@ func (d *Daemon) makeSurface() error {
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
 	d.data = data.New(data.Options{
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
-		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy},
+		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy, Progress: d.member.ProgressOf},
 		Backups:       copies.Backups{Of: d.member.Copies()},
 		Disk:          d.member.Disk,
 		KeepLog:       d.member.KeepLog,
@@ -397,6 +399,7 @@ func (d *Daemon) makeSurface() error {
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs
+	h.Serves = func() bool { return d.member.Progress().Serves }
 	d.audit = journal.NewAudit(d.journal)
 	h.Audit, h.Activate, h.Finalize = d.audit, d.member.Changes().Activate, d.member.Changes().Finalize
 	if d.apiKeys != nil {
