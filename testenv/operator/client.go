@@ -46,13 +46,10 @@ func (c *cluster) get(m *machine, path string) response {
 	return c.request(http.MethodGet, c.url(m)+path, nil)
 }
 
-// exchange sends one request, within requestLimit unless ctx has a deadline. It is safe for concurrent use.
+// exchange sends one request. It is safe for concurrent use.
 func (c *cluster) exchange(ctx context.Context, transport http.RoundTripper, method, url string, body any) response {
-	if _, limited := ctx.Deadline(); !limited {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, requestLimit)
-		defer cancel()
-	}
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
 
 	var text bytes.Buffer
 	if body != nil {

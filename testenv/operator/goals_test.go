@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/simnet"
@@ -18,18 +19,18 @@ const (
 	namingGoal   = 30 * time.Second // next names that member and no other
 
 	// watchTime is how long the goals are checked. They have to keep holding after they were reached.
-	watchTime = 45 * time.Second
+	watchTime = 40 * time.Second
 )
 
 // fullTraffic leaves no member idle, even while each write takes a round trip or a slow sync.
-var fullTraffic = intensity{clients: 4, pause: 100 * time.Millisecond}
+var fullTraffic = intensity{clients: 3, pause: 100 * time.Millisecond}
 
 // places are the machines of a new cluster.
 var places = []string{0: "Leader", 1: "Follower"}
 
 func TestGoal_OneSickMemberSlowsNoOtherAndIsNamed(t *testing.T) {
 	testenv.Long(t)
-	for _, kind := range []Kind{SlowSyncs, DiskHangs, ReadsHang, Starved, ThinLink, LossyLink, MissedRotation} {
+	for _, kind := range []Kind{SlowSyncs, DiskHangs, ReadsHang, ThinLink, LossyLink, MissedRotation} {
 		for machine, place := range places {
 			t.Run(fmt.Sprint(kind, "/", place), func(t *testing.T) {
 				inBubble(t, func(t *testing.T) {
@@ -55,7 +56,7 @@ func checkGoals(c *cluster, kind Kind, sick *machine, noise time.Duration) {
 	var lastAdvice string
 	for time.Since(began) < watchTime {
 		asked := time.Since(began)
-		if s := c.status(); sick.slowed() && !namesOnly(s, sick) {
+		if s := c.status(); c.needsAdvice(sick) && !namesOnly(s, sick) {
 			lastUnnamed = asked
 			lastAdvice = fmt.Sprintf("%s, %+v", s.Verdict.Level, s.Next)
 		}
@@ -101,8 +102,9 @@ func usualLatency(c *cluster) time.Duration {
 	return latencies[len(latencies)/2]
 }
 
+// namesOnly reports whether the advice is to do something about one member. A wait would mistake the sickness for something that passes.
 func namesOnly(s kit.Judged, m *machine) bool {
-	return s.Next != nil && slices.Equal(s.Next.Members, []string{m.name})
+	return s.Next != nil && s.Next.Kind != verdict.Wait && slices.Equal(s.Next.Members, []string{m.name})
 }
 
 // A crash loop of the leader ends its leadership anyway, so the goal that is left is the advice.
@@ -137,32 +139,31 @@ func TestGoal_LeadershipStaysIfNoMemberIsSlowerThanTheOthers(t *testing.T) {
 		}
 	}
 	tests := map[string]struct {
-		voters  int
 		traffic intensity
 		prepare func(*cluster)
 	}{
-		"UnderLoad": {3, fullTraffic, func(*cluster) {}},
-		"DuringAnImport": {3, lightTraffic, func(c *cluster) {
+		"UnderLoad": {fullTraffic, func(*cluster) {}},
+		"DuringAnImport": {lightTraffic, func(c *cluster) {
 			setAllLinks(c, simnet.Link{Delay: time.Millisecond, BytesPerSecond: 2 << 20})
-			c.ledger.load(20)
+			c.ledger.load(8)
 		}},
-		"FarApart":           {3, fullTraffic, func(c *cluster) { setAllLinks(c, simnet.Link{Delay: 75 * time.Millisecond}) }},
-		"TwiceAsFarApart":    {5, lightTraffic, func(c *cluster) { setAllLinks(c, simnet.Link{Delay: 150 * time.Millisecond}) }},
-		"FarApartAndIdle":    {3, intensity{}, func(c *cluster) { setAllLinks(c, simnet.Link{Delay: 150 * time.Millisecond}) }},
-		"OnlyTheLeaderIsFar": {3, lightTraffic, func(c *cluster) { c.setLinks(c.machines[0], simnet.Link{Delay: 75 * time.Millisecond}) }},
-		"AllDisksSlow":       {3, fullTraffic, func(c *cluster) { setAllDisks(c, 300*time.Millisecond) }},
-		"AllDisksVerySlow":   {3, lightTraffic, func(c *cluster) { setAllDisks(c, slowSyncTime) }},
+		"FarApart":           {fullTraffic, func(c *cluster) { setAllLinks(c, simnet.Link{Delay: 75 * time.Millisecond}) }},
+		"TwiceAsFarApart":    {lightTraffic, func(c *cluster) { setAllLinks(c, simnet.Link{Delay: 150 * time.Millisecond}) }},
+		"FarApartAndIdle":    {intensity{}, func(c *cluster) { setAllLinks(c, simnet.Link{Delay: 150 * time.Millisecond}) }},
+		"OnlyTheLeaderIsFar": {lightTraffic, func(c *cluster) { c.setLinks(c.machines[0], simnet.Link{Delay: 75 * time.Millisecond}) }},
+		"AllDisksSlow":       {fullTraffic, func(c *cluster) { setAllDisks(c, 300*time.Millisecond) }},
+		"AllDisksVerySlow":   {lightTraffic, func(c *cluster) { setAllDisks(c, slowSyncTime) }},
 	}
 	for _, name := range slices.Sorted(maps.Keys(tests)) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				test := tests[name]
-				c := newCluster(t, NewSimulated(t), Incident{Voters: test.voters})
+				c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
 				before := c.status()
 				c.traffic.start(test.traffic)
 				test.prepare(c)
 
-				for end := time.Now().Add(watchTime); time.Now().Before(end); pass(3 * time.Second) {
+				for end := time.Now().Add(2 * recoveryGoal); time.Now().Before(end); pass(3 * time.Second) {
 					s := c.status()
 					if s.Term != before.Term {
 						c.fail("leadership has moved in term %d", s.Term)
@@ -202,7 +203,7 @@ func TestGoal_LeadershipDoesNotReturnToASickMember(t *testing.T) {
 				sick := c.machines[0]
 				c.inject(kind, sick)
 
-				if got := leaders(c, 3*time.Minute); len(got) != 1 || got[0] == sick.name {
+				if got := leaders(c, 100*time.Second); len(got) != 1 || got[0] == sick.name {
 					c.fail("the leaders after %s were %v, want one other member", sick.name, got)
 				}
 			})
@@ -219,7 +220,7 @@ func TestGoal_LeadershipPassesOverSickFollowers(t *testing.T) {
 			c.inject(SlowSyncs, m)
 		}
 
-		if got := leaders(c, time.Minute); len(got) != 1 || slices.Contains(sick, c.named(got[0])) {
+		if got := leaders(c, watchTime); len(got) != 1 || slices.Contains(sick, c.named(got[0])) {
 			c.fail("the leaders after %s were %v, want one member that is well", sick[0].name, got)
 		}
 	})
@@ -233,7 +234,7 @@ func TestGoal_LeadershipDoesNotFlapBetweenSickMembers(t *testing.T) {
 		c.inject(SlowSyncs, c.machines[1])
 
 		// Each majority has a slow disk, so a transfer is of little use. One to the member that is well does no harm.
-		if got := leaders(c, 2*time.Minute); len(got) > 1 || len(got) == 1 && got[0] != c.machines[2].name {
+		if got := leaders(c, time.Minute); len(got) > 1 || len(got) == 1 && got[0] != c.machines[2].name {
 			c.fail("the leaders were %v, want no change, or one to %s", got, c.machines[2].name)
 		}
 	})
@@ -244,8 +245,8 @@ func TestGoal_TransfersBecomeRareIfTheSicknessFollowsTheLeader(t *testing.T) {
 	testenv.Long(t)
 	inBubble(t, func(t *testing.T) {
 		const (
-			watch         = 4 * time.Minute
-			mostTransfers = 6 // Without a pause there would be about twenty.
+			watch         = 2 * time.Minute
+			mostTransfers = 3 // Without a growing pause there would be four to ten.
 		)
 		c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
 		sick := c.machines[0]

@@ -24,9 +24,6 @@ const (
 // shardWrites is a number of items that most likely has one in each shard.
 const shardWrites = 12
 
-// coldMegabytes is how much is loaded for a member that has to read from its disk.
-const coldMegabytes = 2
-
 // item is a write that was acknowledged.
 type item struct {
 	collection, id string
@@ -124,17 +121,6 @@ func (l *ledger) load(megabytes int) bool {
 		}
 	}
 	return true
-}
-
-// rewrite replaces the items of a load, for which each member reads their present versions. It does not wait for long.
-func (l *ledger) rewrite() {
-	var items []map[string]string
-	for megabyte := range coldMegabytes {
-		for i := range 20 {
-			items = append(items, map[string]string{"collection": bulky, "id": fmt.Sprint(megabyte, "-", i)})
-		}
-	}
-	l.send(http.MethodPost, "/items", items)
 }
 
 // mayFillDisks reports whether the loads have rewritten so much data that a member may have filled its disk with earlier versions.

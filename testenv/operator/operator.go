@@ -225,7 +225,7 @@ func (c *cluster) checkCured(s kit.Judged) {
 func (c *cluster) checkNoSickVoter(s kit.Judged) {
 	var sick []*machine
 	for _, r := range s.Regions {
-		if m := c.named(r.Name); r.Role == api.RoleVoter && (m.slowed() || m.sickness == CrashLoop) {
+		if m := c.named(r.Name); r.Role == api.RoleVoter && c.needsAdvice(m) {
 			sick = append(sick, m)
 		}
 	}

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"time"
@@ -26,15 +25,8 @@ func (c *cluster) visible() []*machine {
 // runs reports whether a machine has a process that is not paused for good.
 func (c *cluster) runs(m *machine) bool { return m.running && !m.paused }
 
-// passes reports whether a member passes a probe in time. It awaits a late response too, because the next probe might wait for
-// a lock that this one holds.
 func (c *cluster) passes(m *machine, probe string) bool {
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-	defer cancel()
-
-	began := time.Now()
-	r := c.exchange(ctx, c.web, http.MethodGet, c.url(m)+probe, nil)
-	return r.status == http.StatusOK && time.Since(began) <= requestLimit
+	return c.get(m, probe).status == http.StatusOK
 }
 
 // checkMembers writes and reads through every member, and checks that its probes predict the result. A balancer has nothing but

@@ -180,6 +180,9 @@ func (p *Processes) SetStarved(name string, starved bool) {
 	})
 }
 
+// StopsTimers implements Site.
+func (p *Processes) StopsTimers() bool { return true }
+
 // SetLogBlocked implements Site.
 func (p *Processes) SetLogBlocked(name string, blocked bool) {
 	if m := p.machines[name]; m.process != nil {

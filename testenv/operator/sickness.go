@@ -31,9 +31,6 @@ func sicken(kind Kind) fault {
 		if !c.canSicken(m, kind) {
 			return
 		}
-		if kind == ReadsHang && !c.emptyCache(m) {
-			return
-		}
 
 		m.sickness = kind
 		m.sickSince = time.Now()
@@ -63,7 +60,7 @@ func (c *cluster) canSicken(m *machine, kind Kind) bool {
 
 // logIsShort reports whether no member compacts its log. A compaction waits for the lock of the log, and fake time stands still
 // while a goroutine waits for a lock. So an incident can have syncs that wait or a long log, but not both.
-func (c *cluster) logIsShort() bool { return c.ledger.loadedBytes == 0 && !c.traffic.wasHeavy() }
+func (c *cluster) logIsShort() bool { return c.ledger.loadedBytes == 0 && !c.traffic.heavy }
 
 // syncsWait reports whether a member holds the lock of its log while time passes.
 func (c *cluster) syncsWait() bool {
@@ -111,16 +108,34 @@ func (c *cluster) setLinks(m *machine, link simnet.Link) {
 
 func (m *machine) hasBadLink() bool { return m.sickness == ThinLink || m.sickness == LossyLink }
 
-// slowed reports whether the work of a member takes longer than it should.
+// slowed reports whether the work of a member may take longer than it should.
 func (m *machine) slowed() bool {
 	return m.hangs || m.sickness != "" && m.sickness != LogBlocked && m.sickness != CrashLoop
+}
+
+// needsAdvice reports whether a verdict is wrong if it overlooks the state of a member. A blocked log has to do no harm, and a
+// missed rotation does none once the member follows.
+func (c *cluster) needsAdvice(m *machine) bool {
+	switch m.sickness {
+	case "":
+		return m.hangs
+	case LogBlocked, MissedRotation:
+		return false
+	case Starved: // If only its traffic is late, the delays are within what a long link may have.
+		return c.site.StopsTimers()
+	}
+	return true
 }
 
 // provoke causes the work without which a sickness would have no effect.
 func (c *cluster) provoke(m *machine) {
 	switch m.sickness {
 	case ReadsHang:
-		c.ledger.rewrite()
+		// Reads are served from memory until the member has flushed its state, so the sickness begins only then.
+		if !within(time.Minute, 250*time.Millisecond, func() bool { return c.site.ReadsWait(m.name) }) {
+			c.cure(m)
+		}
+		m.sickSince = time.Now()
 	case LogBlocked:
 		// A member logs that it has lost a peer. The loss is no fault of the incident, so the cluster must have a member to spare.
 		if other := c.machines[len(c.machines)-1]; other != m && c.status().Verdict.CanLose > 0 && other.running && !other.paused {
@@ -132,26 +147,6 @@ func (c *cluster) provoke(m *machine) {
 			c.crash()
 		}
 	}
-}
-
-// emptyCache restarts a member after the cluster has stored bulky items, so that the member has to read them from its disk.
-// A leader gets its leadership back. It reports whether that has worked.
-func (c *cluster) emptyCache(m *machine) bool {
-	before := c.status()
-	if !before.Verdict.Healthy || !c.ledger.load(coldMegabytes) {
-		return false
-	}
-
-	pass(10 * time.Second) // The state is flushed, so the restart replays nothing into the cache.
-	c.restart(m, func() {})
-	if !within(time.Minute, time.Second, func() bool { return c.status().Verdict.Healthy }) {
-		return false
-	}
-
-	if *before.Leader == m.name {
-		c.tidalctl("promote", m.name, "--yes", "--timeout", "20s")
-	}
-	return m.running
 }
 
 // crash kills and starts each member that is in a crash loop. The operator calls it between its steps, so that no check sees

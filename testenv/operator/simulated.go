@@ -137,6 +137,9 @@ func (s *Simulated) SetStarved(name string, starved bool) {
 	}
 }
 
+// StopsTimers implements Site.
+func (s *Simulated) StopsTimers() bool { return false }
+
 // SetLogBlocked implements Site. It does nothing, because standard error belongs to the program tidald and not to the daemon.
 func (s *Simulated) SetLogBlocked(string, bool) {}
 
@@ -180,6 +183,9 @@ func (s *Simulated) SetDisk(name string, fault DiskFault) {
 	m.release = func() { close(released) }
 	m.disk.delay(fault, released)
 }
+
+// ReadsWait implements Site.
+func (s *Simulated) ReadsWait(name string) bool { return s.machines[name].disk.waitingReads.Load() > 0 }
 
 // Delete implements Site.
 func (s *Simulated) Delete(name string) {

@@ -15,7 +15,8 @@ import (
 // disk is a file system that shares its space with other programs.
 type disk struct {
 	*simfs.FS
-	quota atomic.Int64
+	quota        atomic.Int64
+	waitingReads atomic.Int64
 	// inode lends its identity to the member's file, by which a member recognizes a directory that was moved.
 	inode *os.File
 }
@@ -60,7 +61,13 @@ func (d *disk) delay(fault DiskFault, released <-chan struct{}) {
 		syncsLog := op.Kind == simfs.OpSync && path.Ext(op.Path) == ".wal"
 		readsTable := op.Kind == simfs.OpRead && path.Ext(op.Path) == ".sst"
 		switch {
-		case syncsLog && fault.SyncsHang, readsTable && fault.ReadsHang:
+		case readsTable && fault.ReadsHang:
+			f.Before = func() {
+				d.waitingReads.Add(1)
+				defer d.waitingReads.Add(-1)
+				<-released
+			}
+		case syncsLog && fault.SyncsHang:
 			f.Before = func() { <-released }
 		case syncsLog && fault.SyncTime > 0:
 			f.Before = func() {

@@ -41,6 +41,8 @@ type Site interface {
 	Pause(name string)
 	// SetStarved pauses a running member for a third of the time, or ends that. A kill ends it too.
 	SetStarved(name string, starved bool)
+	// StopsTimers reports whether a pause stops the whole member, and not only its traffic.
+	StopsTimers() bool
 	// SetLogBlocked stalls the reader of a running member's standard error, or lets it continue. A kill ends that too.
 	SetLogBlocked(name string, blocked bool)
 
@@ -55,6 +57,8 @@ type Site interface {
 	Fill(name string, free int64)
 	// SetDisk replaces the fault of a running member's disk. The zero DiskFault lets waiting calls continue, and so does a kill.
 	SetDisk(name string, fault DiskFault)
+	// ReadsWait reports whether a read has met the hanging disk of a member.
+	ReadsWait(name string) bool
 	// Delete deletes the data directory of a running member, which keeps its open files.
 	Delete(name string)
 	// Move copies the data directory of a member that does not run, and deletes the original. Adopt states that.

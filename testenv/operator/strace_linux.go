@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -43,6 +45,15 @@ func (p *Processes) SetDisk(name string, fault DiskFault) {
 	if !within(10*time.Second, 20*time.Millisecond, func() bool { return isTraced(m.process.Pid) }) {
 		p.t.Skip("skipped: strace may not attach to a member")
 	}
+}
+
+// ReadsWait implements Site.
+func (p *Processes) ReadsWait(name string) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.machines[name].process.Pid)) // The pattern is valid.
+	return slices.ContainsFunc(threads, func(thread string) bool {
+		call, err := os.ReadFile(thread)
+		return err == nil && strings.HasPrefix(string(call), fmt.Sprint(syscall.SYS_PREAD64, " "))
+	})
 }
 
 func isTraced(pid int) bool {

@@ -72,8 +72,6 @@ func (tr *traffic) stop() {
 	}
 }
 
-func (tr *traffic) wasHeavy() bool { return tr.heavy }
-
 // write is one client. It is on the network of the members, so it reaches those that the operator does not.
 func (tr *traffic) write(ctx context.Context, m *machine, client int, level intensity) {
 	transport := tr.c.transport(tr.c.site.Dial)
