@@ -45,6 +45,10 @@ type Measurements struct {
 	Tick Timing `json:"tick"`
 	// RoundTripMS is the time in which pings reach a majority of the voters and return; 0: not known.
 	RoundTripMS float64 `json:"round_trip_ms"`
+	// Unheard are the ids of the voters whose reports do not arrive.
+	Unheard []string `json:"unheard,omitempty"`
+	// BytesPerSecond is the payload that the member has applied in the last seconds.
+	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
 	// Acks are, on the leader, the times until the other voters have stored an entry, by id.
 	Acks map[string]Timing `json:"acks,omitempty"`
 	// Restarts count the recent crashes of other members that are in a crash loop, by id.

@@ -66,7 +66,7 @@ type Leadership struct {
 	transfers *prometheus.CounterVec // {reason}
 	first     atomic.Bool            // there cannot be a leader yet, see First
 
-	// spell is the time in which this member leads and is not well. Only Check uses it.
+	// spell is the time in which this member leads and is not well. Only Run and Check use it.
 	spell spell
 }
 
@@ -113,6 +113,10 @@ func (l *Leadership) Run(ctx context.Context) {
 				if !now.Before(again) && l.Check(ctx) {
 					again = now.Add(checkAgain)
 				}
+			} else if l.spell.term != 0 {
+				// A sick leader that has lost its majority has the longest log, and would be elected again.
+				l.opts.Monitor.HandedOver(l.spell.term)
+				l.spell = spell{}
 			}
 			pulse.Every(pace)
 

@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// A leader hands over once it has been stuck or slow for this long. A burst of slow work stays in the measure for up to
+	// A leader hands over once it has been stuck, too slow to be in time, or slow for this long. A burst of slow work stays in the measure for up to
 	// eight seconds, so a leader that is slow for longer has been so repeatedly.
 	stuckFor = 500 * time.Millisecond
+	lateFor  = 3 * time.Second
 	slowFor  = 8 * time.Second
 
 	// The pause after a handover doubles with each one that the cluster has had within an hour.
@@ -33,7 +34,8 @@ type health struct {
 // reason returns becauseStuck, becauseSlow, or nothing if the leader has to stay for now.
 func (h health) reason() string {
 	stuck := h.progress.Condition == api.ConditionStuck && h.lasted >= stuckFor
-	slow := h.progress.Condition == api.ConditionSlow && h.lasted >= slowFor && !h.staysWhenSlow
+	persists := h.lasted >= slowFor || h.lasted >= lateFor && !h.progress.InTime
+	slow := h.progress.Condition == api.ConditionSlow && persists && !h.staysWhenSlow
 
 	// A network that fails for every leader looks like a fault of each. A disk or a state that hangs is this member's own.
 	hangs := stuck && (h.progress.Stage == api.StageSync || h.progress.Stage == api.StageApply)

@@ -12,7 +12,7 @@ func TestDecision_OfALeaderThatIsNotWell(t *testing.T) {
 	t.Parallel()
 	slow := func(d *decision) {
 		d.health.progress = api.MemberProgress{Condition: api.ConditionSlow, Stage: api.StageSync, Sync: api.Timing{UsualMS: 800}}
-		d.health.lasted = slowFor
+		d.health.progress.InTime, d.health.lasted = true, slowFor
 	}
 	stuckAt := func(stage string) func(*decision) {
 		return func(d *decision) {
@@ -26,6 +26,7 @@ func TestDecision_OfALeaderThatIsNotWell(t *testing.T) {
 	wrongClock := func(d *decision) { d.clockWrong = true }
 
 	briefly := func(d *decision) { d.health.lasted -= time.Millisecond }
+	late := func(d *decision) { d.health.progress.InTime, d.health.lasted = false, lateFor }
 	turnedOff := func(d *decision) { d.health.staysWhenSlow = true }
 	tried := func(d *decision) { d.health.tried = true }
 	handedOver := func(agoMS ...int64) func(*decision) { return func(d *decision) { d.health.transfersAgoMS = agoMS } }
@@ -43,6 +44,8 @@ func TestDecision_OfALeaderThatIsNotWell(t *testing.T) {
 		"well":                                  {nil, 0, false},
 		"slow":                                  {changes{slow}, 2, false},
 		"slow for a moment":                     {changes{slow, briefly}, 0, false},
+		"too slow to be in time":                {changes{slow, late}, 2, false},
+		"too slow for a moment":                 {changes{slow, late, briefly}, 0, false},
 		"slow, and turned off":                  {changes{slow, turnedOff}, 0, false},
 		"slow, and needed for the majority":     {changes{slow, dead}, 0, false},
 		"slow, and one voter recovers":          {changes{slow, firstRecovers}, 3, false},

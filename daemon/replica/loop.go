@@ -80,7 +80,7 @@ func (l *loop) run() {
 			return
 		case <-pulse.C:
 			pulse.Took()
-			l.reading.Store(l.meters.read(l.status.Load(), l.opts.Tick))
+			l.reading.Store(l.meters.read(l.status.Load(), l.opts.Tick, l.appliedBytes.Load()))
 			l.tick()
 		case <-l.pacer.timer.C:
 		case <-l.pacer.ride.C:

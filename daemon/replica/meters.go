@@ -2,6 +2,7 @@ package replica
 
 import (
 	"maps"
+	"math"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -16,6 +17,9 @@ type meters struct {
 	started time.Time
 	ticked  time.Duration // since started
 
+	appliedBytes   uint64 // at the last tick
+	bytesPerSecond float64
+
 	tick, sync, apply progress.Meter
 	acks              map[ident.MemberID]*ackMeter // of the other voters, on the leader
 }
@@ -27,6 +31,9 @@ type ackMeter struct {
 
 // absentAfter is how long a voter may not respond before it is away rather than slow. Its time starts anew when it returns.
 const absentAfter = progress.StuckMS * time.Millisecond
+
+// rateSeconds is the time constant of the moving average of the applied bytes.
+const rateSeconds = 5
 
 // reading is what the meters showed at one tick. It is never changed.
 type reading struct {
@@ -70,12 +77,15 @@ func (m *meters) follow(s *Status, durable, frames uint64) {
 }
 
 // read records a tick, which was due one period after the last, and returns what the meters show.
-func (m *meters) read(s *Status, period time.Duration) *reading {
+func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *reading {
 	now := time.Since(m.started)
 	m.tick.Add(now, max(now-m.ticked-period, 0))
-	m.ticked = now
+	decay := math.Exp(-(now - m.ticked).Seconds() / rateSeconds)
+	m.bytesPerSecond = m.bytesPerSecond*decay + float64(appliedBytes-m.appliedBytes)/rateSeconds
+	m.ticked, m.appliedBytes = now, appliedBytes
 
 	r := &reading{at: time.Now()}
+	r.BytesPerSecond = math.Round(m.bytesPerSecond)
 	r.Tick, r.Sync, r.Apply = m.tick.Timing(now), m.sync.Timing(now), m.apply.Timing(now)
 
 	maps.DeleteFunc(m.acks, func(id ident.MemberID, _ *ackMeter) bool {
@@ -91,8 +101,8 @@ func (m *meters) read(s *Status, period time.Duration) *reading {
 	return r
 }
 
-// Measured returns the times of the stages that the replica measures: Tick, Sync, Apply and Acks, which is read-only. It takes
-// no lock. If the loop is blocked, the wait of Tick grows. Under a Driver, all times are 0.
+// Measured returns the times of the stages that the replica measures: Tick, Sync, Apply, BytesPerSecond and Acks, which is
+// read-only. It takes no lock. If the loop is blocked, the wait of Tick grows. Under a Driver, all times are 0.
 func (r *Replica) Measured() api.Measurements {
 	last := r.reading.Load()
 	if last == nil {

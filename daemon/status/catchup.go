@@ -10,10 +10,18 @@ import (
 // newestPlacement returns the placement in the replicated state if it is newer than followed, which the copies have. While a
 // member opens its copies after a start, its status would otherwise say that there are no shards, and that all is well.
 func (s *Self) newestPlacement(followed shard.Placement) shard.Placement {
-	if s.opts.Placement != nil {
-		if p, err := s.opts.Placement(); err == nil && p.Version > followed.Version {
+	if s.opts.Placement == nil {
+		return followed
+	}
+
+	stored := s.placement.get(func() shard.Placement {
+		if p, err := s.opts.Placement(); err == nil {
 			return p
 		}
+		return shard.Placement{}
+	})
+	if stored.Version > followed.Version {
+		return stored
 	}
 	return followed
 }

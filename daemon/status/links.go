@@ -80,9 +80,25 @@ func heardMS(peers []peer.PeerStatus, now time.Time) map[string]int64 {
 // spareVoters returns how many more voters of conf can fail before writes stop, if this member, self, leads: those that
 // can store a write, and are not late, are up. A connection is not enough, because a member keeps it after its disk has failed. On a
 // follower, which has no progress, it is 0.
-func spareVoters(conf *pb.ConfState, self ident.MemberID, progress []consensus.Progress, late func(ident.MemberID) bool) int {
-	return membership.QuorumOf(conf, func(id ident.MemberID) bool {
-		stores := id == self || slices.ContainsFunc(progress, func(p consensus.Progress) bool { return p.ID == id && p.TakesWrites() })
-		return stores && !late(id)
-	}).Spare
+func spareVoters(conf *pb.ConfState, self ident.MemberID, followers []consensus.Progress, judged judgement) int {
+	up := func(id ident.MemberID) bool {
+		stores := id == self || slices.ContainsFunc(followers, func(p consensus.Progress) bool { return p.ID == id && p.TakesWrites() })
+		return stores && !judged.Late(id)
+	}
+	spare := membership.QuorumOf(conf, up).Spare
+
+	// After a failure, any of these voters may have the longest log, and must then win the election with those that it reaches.
+	for _, voter := range conf.GetVoters() {
+		if candidate := ident.MemberID(voter); up(candidate) {
+			reached := func(id ident.MemberID) bool { return up(id) && !judged.Apart(candidate, id) }
+			spare = min(spare, membership.QuorumOf(conf, reached).Spare)
+		}
+	}
+	return spare
+}
+
+// judgement is what spareVoters needs of a *progress.Judgement.
+type judgement interface {
+	Late(id ident.MemberID) bool
+	Apart(a, b ident.MemberID) bool
 }

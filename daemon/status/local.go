@@ -36,7 +36,7 @@ func (s *Self) Local() api.LocalStatus {
 		out.UnnamedKeyLines = s.opts.UnnamedKeys()
 	}
 	if s.opts.Upgrade != nil {
-		out.Upgrade = s.opts.Upgrade()
+		out.Upgrade = s.upgrade.get(s.opts.Upgrade)
 	}
 	if s.opts.Upkeep != nil {
 		out.Upkeep = s.opts.Upkeep()

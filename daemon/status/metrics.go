@@ -24,7 +24,7 @@ func (s *Self) export() {
 				return 0
 			}
 			now := r.Status()
-			return float64(api.CanLose(spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress, s.opts.Progress.Judge().Late), s.reportedCopies()))
+			return float64(api.CanLose(spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress, s.opts.Progress.Judge()), s.reportedCopies()))
 		})
 	set.GaugeFunc("tidal_shard_unavailable", "Shards without a copy that responds, on the leader; 0 on the others.", func() float64 {
 		unavailable, _ := s.countShards()

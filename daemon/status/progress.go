@@ -102,6 +102,16 @@ func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 	return api.ReadyCheck{Name: "progress", Detail: "this member is " + progressText(p) + "; see tidalctl status"}, !p.Serves
 }
 
+func timingText(t api.Timing) string {
+	switch {
+	case t.WaitingMS > t.UsualMS && t.WaitingMS >= 100:
+		return fmt.Sprintf("work has waited for %.0f ms", t.WaitingMS)
+	case t.UsualMS == 0:
+		return "there was too little work to measure"
+	}
+	return fmt.Sprintf("it usually takes %.1f ms", t.UsualMS)
+}
+
 // whyProgress answers where the writes of a member spend their time.
 func whyProgress(local api.LocalStatus) []api.Question {
 	p := local.Progress
@@ -112,9 +122,8 @@ func whyProgress(local api.LocalStatus) []api.Question {
 	q := api.Question{Question: api.WhyProgress, OK: p.Condition == api.ConditionWell, Detail: "it is " + progressText(*p)}
 	for _, stage := range api.Stages() {
 		timing := p.Of(stage)
-		check := api.Check{Code: stage, OK: stage != p.Stage, Measured: new(timing.LongestMS()), Unit: "ms"}
-		check.Detail = fmt.Sprintf("%s usually takes %.1f ms, and work has waited for %.0f ms", stage, timing.UsualMS, timing.WaitingMS)
-		q.Checks = append(q.Checks, check)
+		ok := stage != p.Stage && timing.WaitingMS < progress.StuckMS
+		q.Checks = append(q.Checks, api.Check{Code: stage, OK: ok, Detail: timingText(timing), Measured: new(timing.LongestMS()), Unit: "ms"})
 	}
 	if p.Restarts > 0 {
 		q.OK, q.Detail = false, "it is in a crash loop"

@@ -60,12 +60,19 @@ func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
 	}
 }
 
-func TestSpareVoters_LeavesOutLateOnes(t *testing.T) {
+// judged is a judgement with one late member, and one pair that lacks a connection; 0: none.
+type judged struct{ late, a, b ident.MemberID }
+
+func (j judged) Late(id ident.MemberID) bool { return id == j.late }
+
+func (j judged) Apart(a, b ident.MemberID) bool { return a == j.a && b == j.b || a == j.b && b == j.a }
+
+func TestSpareVoters_ReadsTheMeasureOfProgress(t *testing.T) {
 	conf := &pb.ConfState{Voters: []uint64{1, 2, 3}}
 	followers := []consensus.Progress{{ID: 2, Active: true}, {ID: 3, Active: true}}
-	for late, want := range map[ident.MemberID]int{0: 1, 1: 0, 3: 0} {
-		if got := spareVoters(conf, 1, followers, func(id ident.MemberID) bool { return id == late }); got != want {
-			t.Errorf("with member %s late, %d voters are spare, want %d", late, got, want)
+	for j, want := range map[judged]int{{}: 1, {late: 1}: 0, {late: 3}: 0, {a: 2, b: 3}: 0} {
+		if got := spareVoters(conf, 1, followers, j); got != want {
+			t.Errorf("%+v: %d voters are spare, want %d", j, got, want)
 		}
 	}
 }

@@ -87,6 +87,9 @@ type Self struct {
 	vitals  *vitals.Recorder
 	changes changes
 
+	upgrade   lastKnown[*api.Upgrade]
+	placement lastKnown[shard.Placement]
+
 	// cluster is nil until the cluster is initialized.
 	cluster atomic.Pointer[ident.ClusterID]
 }

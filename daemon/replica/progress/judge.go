@@ -17,6 +17,9 @@ const (
 	networkFloorMS = 500
 )
 
+// busyBytes is the payload per second from which on the links of a leader may be slow because it fills them.
+const busyBytes = 512 << 10
+
 // Ratio is how many times longer than on the other voters a stage takes on a slow member.
 const Ratio = 4
 
@@ -200,13 +203,19 @@ func (c *cluster) leaderStages(leader Member) []stage {
 		return nil
 	}
 
+	// Only the leader's links carry the writes, so no other member shows whether it would do better with as many.
+	floorMS := float64(networkFloorMS)
+	if leader.Measured.BytesPerSecond >= busyBytes {
+		floorMS = StuckMS
+	}
+
 	explainedMS := c.without(leader, func(m Member) api.Timing {
 		return api.Timing{UsualMS: max(m.Measured.RoundTripMS, m.Measured.Sync.WorstMS(), m.Measured.Tick.WorstMS())}
 	})
 	suffering := others - c.majority + 1 // The rank from which on a majority is at least as slow.
 	stages := []stage{
-		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), inTimeMS, explainedMS},
-		{api.StageForward, c.ofFollowers(leader, suffering, forward), networkFloorMS, explainedMS},
+		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), floorMS, explainedMS},
+		{api.StageForward, c.ofFollowers(leader, suffering, forward), floorMS, explainedMS},
 	}
 	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= max(s.floorMS, Ratio*explainedMS) })
 }
@@ -229,8 +238,14 @@ func (c *cluster) without(m Member, of func(Member) api.Timing) float64 {
 
 // ofFollowers returns the times that the fastest n voters beside the leader stay within.
 func (c *cluster) ofFollowers(leader Member, n int, of func(Member) api.Timing) api.Timing {
+	usual := func(m Member) float64 {
+		if t := of(m); t.WaitingMS >= StuckMS { // It finishes nothing, and so has no usual time.
+			return t.LongestMS()
+		}
+		return of(m).UsualMS
+	}
 	return api.Timing{
-		UsualMS:   max(c.ranked(leader, n, func(m Member) float64 { return of(m).UsualMS }), 0),
+		UsualMS:   max(c.ranked(leader, n, usual), 0),
 		WaitingMS: max(c.ranked(leader, n, func(m Member) float64 { return of(m).WaitingMS }), 0),
 	}
 }

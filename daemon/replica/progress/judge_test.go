@@ -90,13 +90,18 @@ func TestJudge(t *testing.T) {
 			s.disk(usually(3000), 1)
 			s.ack(1, waits(6000))
 		}, "well slow/sync-late well"},
-		"a hanging disk":            {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
-		"a busy disk":               {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
-		"hanging disks everywhere":  {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
-		"hanging reads":             {3, func(s site) { s[0].Measured.Apply = waits(6000) }, "stuck/apply-late-out well well"},
-		"a thin link of a follower": {3, func(s site) { s.ack(2, waits(12000)) }, "well well stuck/replicate-late-out"},
-		"a lossy link":              {3, func(s site) { s.link(usually(700), 2) }, "well well slow/replicate"},
-		"a thin link of the leader": {3, func(s site) { s.link(usually(2000), 1, 2) }, "slow/replicate-late well well"},
+		"a hanging disk":             {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
+		"a busy disk":                {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
+		"hanging disks everywhere":   {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
+		"hanging reads":              {3, func(s site) { s[0].Measured.Apply = waits(6000) }, "stuck/apply-late-out well well"},
+		"a thin link of a follower":  {3, func(s site) { s.ack(2, waits(12000)) }, "well well stuck/replicate-late-out"},
+		"a lossy link":               {3, func(s site) { s.link(usually(700), 2) }, "well well slow/replicate"},
+		"a thin link of the leader":  {3, func(s site) { s.link(usually(2000), 1, 2) }, "slow/replicate-late well well"},
+		"a lossy link of the leader": {3, func(s site) { s.link(usually(700), 1, 2) }, "slow/replicate well well"},
+		"an import that fills equal links": {3, func(s site) {
+			s.link(usually(900), 1, 2)
+			s[0].Measured.BytesPerSecond = 5 << 20
+		}, "well well well"},
 		"members that are far apart": {3, func(s site) {
 			s.link(usually(700), 1, 2)
 			s[1].Measured.RoundTripMS, s[2].Measured.RoundTripMS = 650, 650
@@ -128,6 +133,14 @@ func TestJudge(t *testing.T) {
 		if got := summary(Judge(s)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestJudge_LeaderReplicatesAsFastAsItsMajority(t *testing.T) {
+	s := healthy(3)
+	s.disk(api.Timing{WaitingMS: 20000}, 2)
+	if got := Judge(s)[0].Replicate; got.UsualMS != 3 || got.WaitingMS != 0 {
+		t.Errorf("beside a follower whose disk hangs, the leader has %+v, want the times of the other one", got)
 	}
 }
 

@@ -90,6 +90,11 @@ func (j *Judgement) Of(id ident.MemberID) api.MemberProgress {
 	return Well()
 }
 
+// Apart reports whether the reports of one of two members do not reach the other one.
+func (j *Judgement) Apart(a, b ident.MemberID) bool {
+	return slices.Contains(j.Measured(a).Unheard, b.String()) || slices.Contains(j.Measured(b).Unheard, a.String())
+}
+
 // Measured returns the last measurements of a member, which are zero if it reports none.
 func (j *Judgement) Measured(id ident.MemberID) api.Measurements {
 	if m := j.members[id].Measured; m != nil {
@@ -178,7 +183,7 @@ func (m *Monitor) Judge() *Judgement {
 func (m *Monitor) Measure() api.Measurements {
 	own, _ := m.opts.Replica()
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
-	roster := m.opts.Roster()
+	self, roster := m.opts.Self(), m.opts.Roster()
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -196,6 +201,9 @@ func (m *Monitor) Measure() api.Measurements {
 		p := m.peers[x.ID]
 		if x.Role == membership.RoleVoter {
 			voters++
+			if silent := p == nil || time.Since(p.reportedAt) > silentAfter; silent && x.ID != self {
+				own.Unheard = append(own.Unheard, x.ID.String())
+			}
 		}
 		if p == nil {
 			continue

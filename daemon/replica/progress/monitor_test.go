@@ -80,6 +80,10 @@ func TestMonitor_ReportsThatStop(t *testing.T) {
 			t.Errorf("the silent member is %+v, and that of an earlier version %+v", j.Of(2), j.Of(3))
 		}
 
+		if j := w.Judged(); !j.Apart(2, 1) {
+			t.Errorf("the reports that do not arrive are %q", j.Measured(1).Unheard)
+		}
+
 		w.Reported(2, nil, 0)
 		if got := w.Judge().Of(2); got != Well() {
 			t.Errorf("after it went back to an earlier version, it is %+v", got)

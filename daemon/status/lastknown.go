@@ -1,0 +1,56 @@
+package status
+
+import (
+	"sync"
+	"time"
+)
+
+// readPatience is how long a status waits for one read of the state. Two of them fit into the time that a member has to respond.
+const readPatience = 200 * time.Millisecond
+
+// lastKnown reads a value from the state for the status, which is needed most when reads of the disk hang. The zero value is
+// ready for use, and it is safe for concurrent use.
+type lastKnown[T any] struct {
+	mu      sync.Mutex
+	value   T
+	overdue int // reads that have exceeded readPatience and still run
+}
+
+// get returns the result of read, or that of the last read if this one is late. A read of the disk cannot be interrupted, so
+// its goroutine remains, and no further one begins until it has ended.
+func (l *lastKnown[T]) get(read func() T) T {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.overdue > 0 {
+		return l.value
+	}
+
+	done := make(chan struct{})
+	late := false
+	go func() {
+		value := read()
+
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.value = value
+		if late {
+			l.overdue--
+		}
+		close(done)
+	}()
+
+	l.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(readPatience):
+	}
+	l.mu.Lock()
+
+	select {
+	case <-done:
+	default:
+		late = true
+		l.overdue++
+	}
+	return l.value
+}
