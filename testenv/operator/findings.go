@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // checkFindings fails if a finding of doctor keeps saying ok about something that the incident has broken. A reader rules a cause
@@ -52,23 +53,30 @@ func (c *cluster) contradiction(f doctor.Finding, s kit.Judged) string {
 		return ""
 	}
 	leads := func(m *machine) bool { return s.Leader != nil && *s.Leader == m.name }
+	votes := func(m *machine) bool {
+		return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == m.name && r.Role == api.RoleVoter })
+	}
+	visibleVoter := func(m *machine) bool { return votes(m) && c.runs(m) && !m.unseen }
 	otherClock := func(m *machine) bool {
 		return slices.ContainsFunc(c.visible(), func(other *machine) bool { return isMember(s, other) && other.skew != m.skew })
 	}
+	readsInTime := s.Verdict.AcceptsWrites && !slices.ContainsFunc(c.machines, (*machine).slowed)
 
 	has, known := map[string]func(*machine) bool{
-		"no_leader":         func(m *machine) bool { return leads(m) && !c.runs(m) },
-		"none_to_spare":     func(m *machine) bool { return leads(m) && s.Verdict.CanLose == 0 && !s.Verdict.Healthy },
-		"unreachable":       func(m *machine) bool { return !c.runs(m) },
-		"not_ready":         func(m *machine) bool { return c.runs(m) && !m.unseen && !c.passes(m, "/readyz") },
-		"behind":            func(m *machine) bool { return c.runs(m) && !m.unseen && c.ledger.lacksOldWrite(m, time.Minute) },
-		"stuck_member":      func(m *machine) bool { return m.hangs && !m.unseen },
-		"restarts_often":    func(m *machine) bool { return m.sickness == CrashLoop && len(c.Faults) == 1 && c.Voters >= 3 },
-		"disk_full":         func(m *machine) bool { return c.runs(m) && m.spent && m.declared },
+		"no_leader":     func(m *machine) bool { return leads(m) && !c.runs(m) },
+		"none_to_spare": func(m *machine) bool { return leads(m) && s.Verdict.CanLose == 0 && !s.Verdict.Healthy },
+		"unreachable":   func(m *machine) bool { return votes(m) && !c.runs(m) },
+		"not_ready":     func(m *machine) bool { return visibleVoter(m) && !c.passes(m, "/readyz") },
+		"behind":        func(m *machine) bool { return visibleVoter(m) && c.ledger.lacksOldWrite(m, time.Minute) },
+		"stuck_member":  func(m *machine) bool { return visibleVoter(m) && m.hangs },
+		"restarts_often": func(m *machine) bool {
+			return votes(m) && m.sickness == CrashLoop && len(c.Faults) == 1 && c.Voters >= 3
+		},
+		"disk_full":         func(m *machine) bool { return visibleVoter(m) && m.spent },
 		"disk_low":          func(m *machine) bool { return c.runs(m) && m.spent },
 		"clock_skew":        func(m *machine) bool { return c.runs(m) && otherClock(m) },
 		"reload_failed":     func(m *machine) bool { return c.runs(m) && m.brokenKey },
-		"shard_unavailable": func(m *machine) bool { return leads(m) && s.Verdict.AcceptsWrites && !c.ledger.shardsServe() },
+		"shard_unavailable": func(m *machine) bool { return leads(m) && readsInTime && !c.ledger.shardsServe() },
 	}[f.Check]
 	if !known {
 		return "" // No fault of the table has this symptom, or the symptom is a judgement that checkCured tests.

@@ -64,7 +64,7 @@ func (c *cluster) checkMembers() {
 
 // checkMember reports whether a member passes /readyz/writes throughout, and fails if it does so without serving its clients.
 func (c *cluster) checkMember(m *machine, s kit.Judged) (serves bool) {
-	// The probe ignores full disks, because the deletions that free them must arrive.
+	// The probe ignores full disks, because the deletions that free them must arrive. Such a member may also lack entries.
 	mayRefuse := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.filled }) || c.ledger.mayFillDisks()
 
 	var failure string
@@ -77,7 +77,10 @@ func (c *cluster) checkMember(m *machine, s kit.Judged) (serves bool) {
 			continue
 		}
 
-		failure = c.ledger.readFailure(m, s)
+		failure = ""
+		if !m.filled {
+			failure = c.ledger.readFailure(m, s)
+		}
 		if failure == "" && !c.ledger.writeThrough(m, replicated) && !mayRefuse {
 			failure = "does not acknowledge a write"
 		}
