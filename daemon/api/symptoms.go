@@ -86,7 +86,7 @@ func symptomExplanations() []Explanation {
 			"A non-voter is down, cut off, not ready, full or behind, or fails requests. No write waits for it, and as many voters can fail as before.",
 			[]string{"tidalctl status"}},
 		{"writes_slow", []string{AboutWarning}, "Writes are slow",
-			"Measures the usual time of a write, from forward to apply. If no member is slower than the others, all are overloaded, have slow disks or are far apart, and another leader would not help. The check passes with at most 500ms.",
+			"Adds up the usual times of the stages of a write, which under load also waits between them. If no member is slower than the others, all are overloaded, have slow disks or are far apart, and another leader would not help. The check passes with at most 500ms.",
 			[]string{"to see the time of each stage: tidalctl doctor", "for sync or apply: lower the load, or give all members faster disks or more CPU", "for forward or replicate: move the voters closer together, and serve distant regions from non-voters"}},
 		{"reseed_stopped", []string{AboutWarning}, "A reseed is stuck",
 			"A member needs the data of another member, and the reseed failed or was refused.",

@@ -448,11 +448,11 @@ tests:
   - name: a is stuck, b is slow, c is slow and stuck in turns, and d is stuck only for a moment
     interval: 30s
     input_series:
-      - {series: 'tidal_progress_condition{job="j", instance="a", stage="apply"}', values: 2x20}
-      - {series: 'tidal_progress_condition{job="j", instance="a", stage="sync"}', values: 0x20}
-      - {series: 'tidal_progress_condition{job="j", instance="b", stage="sync"}', values: 1x20}
-      - {series: 'tidal_progress_condition{job="j", instance="c", stage="replicate"}', values: 1 2 1 2 1 2 1 2 1 2 1 2 1 2}
-      - {series: 'tidal_progress_condition{job="j", instance="d", stage="sync"}', values: 0x11 2 0x8}
+      - {series: 'tidal_member_progress_condition{job="j", instance="a", stage="apply"}', values: 2x20}
+      - {series: 'tidal_member_progress_condition{job="j", instance="a", stage="sync"}', values: 0x20}
+      - {series: 'tidal_member_progress_condition{job="j", instance="b", stage="sync"}', values: 1x20}
+      - {series: 'tidal_member_progress_condition{job="j", instance="c", stage="replicate"}', values: 1 2 1 2 1 2 1 2 1 2 1 2 1 2}
+      - {series: 'tidal_member_progress_condition{job="j", instance="d", stage="sync"}', values: 0x11 2 0x8}
     alert_rule_test:
       - eval_time: 6m
         alertname: TidalStuckMember

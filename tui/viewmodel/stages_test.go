@@ -45,7 +45,7 @@ func TestBuild_NamesTheMemberAndTheStage(t *testing.T) {
 				s.Regions[0].Progress.Sync.UsualMS = 700
 				s.Regions[0].Progress.Replicate.UsualMS = 730
 			},
-			"Writes are slow: they take 755ms. One member can fail.", "", "sync",
+			"Writes are slow: 755ms or more. One member can fail.", "", "sync",
 		},
 	} {
 		s := scenes.Status([]string{"a", "b", "c"}, 0)

@@ -168,7 +168,7 @@ func TestOf_BlamesNoMemberIfAllAreSlow(t *testing.T) {
 		}
 
 		v := verdict.OfStatus(s)
-		advised := summary(v.Next) == "outside writes_slow [] tidalctl doctor"
+		advised := summary(v.Next) == "outside writes_slow [] tidalctl explain writes_slow"
 		if v.Level != want || !v.Healthy || advised != (want == verdict.Attention) {
 			t.Errorf("with syncs of %v ms: %+v", syncMS, v)
 		}

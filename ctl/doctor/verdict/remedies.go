@@ -145,7 +145,7 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "slow_member", Kind: Outside, Example: "slow at STAGE (TIME). Check its PARTS",
-			Symptom: "A member is [slow or stuck](#a-slow-or-stuck-member). While it leads, the advice is to run `tidalctl promote`.",
+			Symptom: "A member is [slow or stuck](../reference/progress.md). While it leads, the advice is to run `tidalctl promote`.",
 			Action:  "{member} is {value}", Lead: "Details:", Command: "tidalctl why {member}",
 			find: slowMember,
 		},

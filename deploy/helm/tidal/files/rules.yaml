@@ -116,7 +116,7 @@ groups:
 
       - alert: TidalStuckMember
         expr: |
-          tidal_progress_condition == 2
+          tidal_member_progress_condition == 2
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -127,7 +127,7 @@ groups:
 
       - alert: TidalSlowMember   # also a member that is slow and stuck in turns
         expr: |
-          tidal_progress_condition > 0 unless min_over_time(tidal_progress_condition[2m]) == 2
+          tidal_member_progress_condition > 0 unless min_over_time(tidal_member_progress_condition[2m]) == 2
         for: 5m
         labels: {severity: ticket}
         annotations:
