@@ -35,6 +35,9 @@ func Impediment(p api.MemberProgress) string {
 	return text
 }
 
+// Crashes reports whether a member is in a crash loop.
+func Crashes(r api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
+
 // CanTakeOver reports whether the leadership may be transferred to a member. A member of an earlier version only has to be up.
 func CanTakeOver(r api.Region) bool {
 	follows := r.Role == api.RoleVoter && !r.IsLeader && r.Reachable && !r.Partitioned
@@ -59,9 +62,7 @@ func LateVoters(s *api.Status) (names []string) {
 
 // Level returns the level of the health, which is degraded also while a voter restarts too often to be relied on.
 func (s Input) Level() string {
-	unreliable := slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return r.Role == api.RoleVoter && r.Progress != nil && r.Progress.Restarts > 0
-	})
+	unreliable := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Role == api.RoleVoter && Crashes(r) })
 	if unreliable && s.Health.Level == api.HealthOK {
 		return api.HealthDegraded
 	}
@@ -113,7 +114,8 @@ func stageMS(p *api.MemberProgress, stage string) float64 {
 	return p.Of(stage).UsualMS
 }
 
-// TotalMS returns the time of the whole write. The leader syncs while it replicates, so only the longer of the two counts.
+// TotalMS returns the time of the whole write, without its waits between the stages. The leader syncs while it replicates, so
+// only the longer of the two counts.
 func (w WritePath) TotalMS() float64 {
 	forward, sync, replicate, apply := w[0], w[1], w[2], w[3]
 	return forward.MS + max(sync.MS, replicate.MS) + apply.MS
@@ -168,7 +170,7 @@ func writeTime(s Input) measured {
 func frequentRestarts(s Input) measured {
 	var found tally
 	for _, r := range s.Regions {
-		if r.Progress != nil && r.Progress.Restarts > 0 {
+		if Crashes(r) {
 			found.add(r.Name, fmt.Sprintf("%d crashes within minutes", r.Progress.Restarts))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -155,7 +156,7 @@ func findings(s *api.Status) map[string]condition {
 		if r := &s.Regions[i]; len(r.Faults) > 0 && !cutsOff(s, r.Faults[0].ID) {
 			find(r.Name, faulty)
 		}
-		if r := &s.Regions[i]; crashes(r) {
+		if r := &s.Regions[i]; doctor.Crashes(*r) {
 			find(r.Name, crashLoop)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -99,7 +100,7 @@ func Note(r api.Region) string {
 		return reseedNote(r)
 	case len(r.Faults) > 0:
 		return Faults(r.Faults)
-	case crashes(&r):
+	case doctor.Crashes(r):
 		return fmt.Sprintf("crashed %d times", r.Progress.Restarts)
 	case Unwell(r) != "":
 		return impediment(&r)

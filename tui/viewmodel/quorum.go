@@ -41,7 +41,7 @@ func ballot(st *api.Status) (voters []*api.Region, up int) {
 	}
 	doubt := func(r *api.Region) int {
 		switch {
-		case slices.Contains(side, r) && !late(r):
+		case slices.Contains(side, r) && !late(r) && !doctor.Impeded(st, *r):
 			return 0
 		case slices.Contains(side, r):
 			return 1

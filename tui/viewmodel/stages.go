@@ -63,9 +63,6 @@ func impediment(r *api.Region) string {
 	return doctor.Impediment(*r.Progress)
 }
 
-// crashes reports whether a member is in a crash loop.
-func crashes(r *api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
-
 // late reports whether writes would not continue in time if they depended on a member.
 func late(r *api.Region) bool { return r.Progress != nil && !r.Progress.InTime }
 

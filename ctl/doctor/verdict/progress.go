@@ -70,7 +70,7 @@ func slowMember(s *situation) *found {
 
 // crashLoop finds a member that restarts often. The value is the number of its restarts.
 func crashLoop(s *situation) *found {
-	restarts := func(_ *situation, r api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
+	restarts := func(_ *situation, r api.Region) bool { return doctor.Crashes(r) }
 	if len(s.members(restarts)) == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -25,8 +26,9 @@ func NewWhyCmd(f *kit.Factory) *cobra.Command {
 		Use:   "why MEMBER",
 		Short: "Show what a member can do, and why not",
 		Long: `Show why a member is not ready for requests, is not a voter, cannot become the leader,
-or cannot be removed. What it cannot do has a list of checks with the measured values and the
-limits; -o wide shows all checks. It works without a leader; values that only the leader has are "?" then.`,
+or cannot be removed, and at which stage of a write it is slow or stuck. What it cannot do
+has a list of checks with the measured values and the limits; -o wide shows all checks.
+It works without a leader; values that only the leader has are "?" then.`,
 		Example: `  tidalctl why eu-west
   tidalctl why eu-west -o 'template={{json .promotion_pending}}'`,
 		Annotations:       ctl.ImpactRead.Annotation(),
@@ -50,6 +52,9 @@ func whyDocument(w api.Why, _ client.Source, s *api.Status) output.Document {
 	a := whyAnswer{w, kit.HealthOf(s)}
 	return output.Document{Kind: "why", Value: a, Names: []string{w.Member}, View: func(wide bool) output.View {
 		v := kit.HealthView(a.Health, a.Quorum, w.Leader, w.Term)
+		if s != nil {
+			v.Level = words.Or(doctor.Input{Status: *s}.Level())
+		}
 		who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
 		if w.Error != nil {
 			who += ", does not respond: " + w.Error.Detail
@@ -83,9 +88,25 @@ func nextFor(s *api.Status, member string) []string {
 	}
 	about := *s
 	about.Health.Reasons = slices.DeleteFunc(slices.Clone(s.Health.Reasons), func(r api.Reason) bool { return r.Member != "" && r.Member != member })
-	if len(about.Health.Reasons) == 0 {
+
+	// A crash loop is no reason of the health, but a part of a row.
+	crashes := false
+	about.Regions = slices.Clone(s.Regions)
+	for i, r := range about.Regions {
+		switch {
+		case !doctor.Crashes(r):
+		case r.Name == member:
+			crashes = true
+		default:
+			progress := *r.Progress
+			progress.Restarts = 0
+			about.Regions[i].Progress = &progress
+		}
+	}
+	if len(about.Health.Reasons) == 0 && !crashes {
 		return nil
 	}
+
 	next := verdict.OfStatus(about).Next
 	if next.Command == "" {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -100,7 +101,7 @@ func StateOf(r api.Region, leader *string) string {
 		return "full"
 	case r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted:
 		return "behind"
-	case r.Progress != nil && r.Progress.Restarts > 0:
+	case doctor.Crashes(r):
 		return "crashing"
 	case viewmodel.Unwell(r) != "":
 		return viewmodel.Unwell(r)
