@@ -110,7 +110,7 @@ func differingCopies(s Input) measured {
 }
 
 // lag measures how many entries a member lacks. On a quiet cluster, few entries can be a long time, so the check also fails for
-// a member that is slow or stuck.
+// a member that is slow or stuck, and does not pass while a member is not up.
 func lag(s Input) measured {
 	m := worst(s, func(r api.Region) *int64 {
 		if r.LagEvents == nil || r.AppliedIndex == nil { // the lag of a member that does not respond is a guess
@@ -119,17 +119,28 @@ func lag(s Input) measured {
 		return new(int64(*r.LagEvents))
 	})
 
-	var late tally
-	for _, r := range s.Regions {
-		if fallsBehind(&s.Status, r) {
-			late.add(r.Name, Impediment(*r.Progress))
-		}
-	}
-	farBehind := m.value != nil && *m.value > api.BehindEntries
-	if late.count == 0 || farBehind {
+	if m.value != nil && *m.value > api.BehindEntries {
 		return m
 	}
-	return measured{fails: true, members: late.members, detail: late.measured().detail}
+
+	var late tally
+	var detached []string
+	for _, r := range s.Regions {
+		switch {
+		case fallsBehind(&s.Status, r):
+			late.add(r.Name, Impediment(*r.Progress))
+		case r.Reachable && (r.Partitioned || r.Up != nil && !*r.Up):
+			detached = append(detached, r.Name)
+		}
+	}
+
+	switch {
+	case late.count > 0:
+		return measured{fails: true, members: late.members, detail: late.measured().detail}
+	case len(detached) > 0:
+		return measured{detail: "new entries may not reach " + strings.Join(detached, ", ")}
+	}
+	return m
 }
 
 // disks measures the free share of the fullest disk.

@@ -195,7 +195,11 @@ func unready(s Input) measured {
 		}
 	}
 	for _, r := range s.Regions {
-		if Impeded(&s.Status, r) && !r.Progress.Serves && !slices.Contains(found.members, r.Name) {
+		switch {
+		case slices.Contains(found.members, r.Name):
+		case r.Quarantine != nil && r.Ready != nil && !*r.Ready:
+			found.add(r.Name, "quarantined")
+		case Impeded(&s.Status, r) && !r.Progress.Serves:
 			found.add(r.Name, Impediment(*r.Progress))
 		}
 	}

@@ -66,3 +66,19 @@ func TestClockSkew_NamesOnlyTheClocksThatAreWrong(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestExamine_PassesNothingOfAMemberThatDoesNotFollow(t *testing.T) {
+	t.Parallel()
+	s := sound()
+	s.Regions[1].Partitioned = true
+	if f := doctor.Named("behind").Check(s); f.OK != nil {
+		t.Errorf("with a voter that is cut off: %s", f.Sentence())
+	}
+
+	s = sound()
+	s.Regions[1].Ready = new(false)
+	s.Regions[1].Quarantine = &api.Quarantine{Cause: "state_error"}
+	if f := doctor.Named("not_ready").Check(s); !f.Bad() {
+		t.Errorf("with a quarantined voter: %s", f.Sentence())
+	}
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -41,6 +42,13 @@ func recovers(s *situation, r api.Region) bool {
 	return late && (gains || uptime(r) < restartTime)
 }
 
+// tooSlowToReport reports whether the status of a member has timed out although its messages reach the observer. Such a member
+// is not restarting, and its last contact never ages.
+func tooSlowToReport(s *situation, r api.Region) bool {
+	linked := slices.ContainsFunc(s.row(s.Observer).Links, func(l api.Link) bool { return l.Peer == r.Name && l.Up })
+	return linked && silent(s, r) && failsWith(string(reach.Timeout))(s, r)
+}
+
 // leads reports whether a member is the leader.
 func leads(_ *situation, r api.Region) bool { return r.IsLeader }
 
@@ -64,6 +72,10 @@ func slowMember(s *situation) *found {
 			f.command = "tidalctl promote " + words.Quote(s.Regions[next].Name)
 		}
 		return f
+	}
+
+	if names := s.members(tooSlowToReport); len(names) > 0 {
+		return &found{members: names[:1], value: "too slow to report. Check its network, disk and CPU"}
 	}
 	return nil
 }

@@ -89,6 +89,13 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 			},
 			"outside cut_off [c] tidalctl members show c",
 		},
+		"a member in contact with the others is not restarting": {
+			func(s *api.Status) {
+				scenes.Lose(s, "c", "timeout", 0)
+				scenes.Row(s, s.Observer).Links = []api.Link{{Peer: "c", Up: true}}
+			},
+			"outside slow_member [c] tidalctl why c",
+		},
 		"a stuck member is named during an election": {
 			func(s *api.Status) {
 				scenes.Impede(s, "c", stuck, api.StageApply, 9000)
