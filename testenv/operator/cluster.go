@@ -102,7 +102,9 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 	}
 	c.until("a healthy cluster", healthy)
 	c.ledger.begin(c)
-	pass(in.Age)
+	if !site.RealTime() {
+		pass(in.Age)
+	}
 	c.until("a healthy cluster with data", healthy)
 	c.id = s.ClusterID
 	leader := slices.Index(c.machines, c.named(*s.Leader))

@@ -14,7 +14,7 @@ type Incident struct {
 	NonVoters int
 	Shards    bool
 	Secure    bool          // the cluster has TLS and API keys
-	Age       time.Duration // how long the members have run before the first fault
+	Age       time.Duration // how long the members have run before the first fault; only in fake time
 	Faults    []Fault
 }
 

@@ -95,8 +95,12 @@ func (c *cluster) speedUp(m *machine) bool {
 	return m.slowed() && (c.repairDisk(m) || c.cure(m))
 }
 
-// repairAnything is for advice that names a member and no cause.
+// repairAnything is for advice that names a member and no cause. A restart is part of that advice.
 func (c *cluster) repairAnything(m *machine) bool {
+	if m.deleted {
+		c.restart(m, func() {})
+		return true
+	}
 	return c.speedUp(m) || c.revive(m) || c.makeRoom(m) || c.correctKey(m)
 }
 

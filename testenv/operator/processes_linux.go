@@ -180,8 +180,8 @@ func (p *Processes) SetStarved(name string, starved bool) {
 	})
 }
 
-// StopsTimers implements Site.
-func (p *Processes) StopsTimers() bool { return true }
+// RealTime implements Site.
+func (p *Processes) RealTime() bool { return true }
 
 // SetLogBlocked implements Site.
 func (p *Processes) SetLogBlocked(name string, blocked bool) {

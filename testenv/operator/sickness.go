@@ -48,6 +48,8 @@ func (c *cluster) canSicken(m *machine, kind Kind) bool {
 	switch kind {
 	case SlowSyncs:
 		return c.logIsShort()
+	case ReadsHang: // The copies of shards are read under a lock.
+		return !c.Shards || c.site.RealTime()
 	case ThinLink:
 		return !c.syncsWait()
 	case MissedRotation:
@@ -121,8 +123,10 @@ func (c *cluster) needsAdvice(m *machine) bool {
 		return m.hangs
 	case LogBlocked, MissedRotation:
 		return false
+	case ReadsHang: // With shards, the read that waits may be that of a compaction which holds up nothing.
+		return !c.Shards
 	case Starved: // If only its traffic is late, the delays are within what a long link may have.
-		return c.site.StopsTimers()
+		return c.site.RealTime()
 	}
 	return true
 }

@@ -137,8 +137,8 @@ func (s *Simulated) SetStarved(name string, starved bool) {
 	}
 }
 
-// StopsTimers implements Site.
-func (s *Simulated) StopsTimers() bool { return false }
+// RealTime implements Site.
+func (s *Simulated) RealTime() bool { return false }
 
 // SetLogBlocked implements Site. It does nothing, because standard error belongs to the program tidald and not to the daemon.
 func (s *Simulated) SetLogBlocked(string, bool) {}

@@ -41,8 +41,6 @@ type Site interface {
 	Pause(name string)
 	// SetStarved pauses a running member for a third of the time, or ends that. A kill ends it too.
 	SetStarved(name string, starved bool)
-	// StopsTimers reports whether a pause stops the whole member, and not only its traffic.
-	StopsTimers() bool
 	// SetLogBlocked stalls the reader of a running member's standard error, or lets it continue. A kill ends that too.
 	SetLogBlocked(name string, blocked bool)
 
@@ -65,6 +63,9 @@ type Site interface {
 	Move(name string)
 	Adopt(name string) error
 
+	// RealTime reports whether the members run in real time. In fake time a pause stops only the traffic of a member, and no
+	// call may hang under a lock for which another goroutine waits.
+	RealTime() bool
 	// Log returns the last lines of a member.
 	Log(name string) string
 }
