@@ -11,11 +11,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A restore stores its state in two sources of the collection that it fills. It therefore touches no other collection, and a
+// A restore stores its state in sources of the collection that it fills. It therefore touches no other collection, and a
 // deletion of the collection resets it.
 const (
 	claimSource = "restore"      // Its mark is a claim.
 	rowsSource  = "restore-rows" // Its mark is the position of the last row in the snapshot.
+	// signalsSource has the signals of clients that were applied again. Its mark is the number of the last one.
+	signalsSource = "restore-signals"
 )
 
 // ConflictOtherRestore is the code of a ConflictError for a collection that has a part of another restore.
@@ -42,6 +44,8 @@ type claim struct {
 	Origin
 	Began string `json:"began"` // a position in the change feed before the first row
 	Done  bool   `json:"done"`
+	// ReceiptsFirst reports that the receipts of keys precede the rows. It is false if an earlier release has sent the first rows.
+	ReceiptsFirst bool `json:"receipts_first,omitempty"`
 }
 
 // parseClaim returns the zero claim for a mark that no restore has written.

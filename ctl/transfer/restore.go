@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -39,6 +37,7 @@ type Restore struct {
 	to             *Destination
 	noInteractions bool
 	facts          bool // the source sends facts, and the destination takes them
+	meanwhile      Meanwhile
 }
 
 // NewRestore counts the rows of a collection in source, and checks that the collection name of target can take them. It changes
@@ -137,12 +136,41 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 		}
 	}
 
-	return r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
-		if row.Kind == api.KindApplied && !r.facts {
-			return nil
-		}
+	pass := func(row api.Change) error {
 		for _, fact := range row.Applied {
 			confine(fact, renamed)
+		}
+		return fn(row)
+	}
+
+	// A client may repeat an event that the backup has. After the totals of its item, only its receipt keeps it from counting twice.
+	if r.facts && r.to.rows.Mark == "" {
+		err := r.receipts(ctx, func(row api.Change) error {
+			row.ID = "" // The cursor stays before the first row.
+			return pass(row)
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	return r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
+		unwanted := row.Kind == api.KindApplied && !r.facts
+		sent := isReceipt(row) && r.to.claim.ReceiptsFirst
+		if unwanted || sent {
+			return nil
+		}
+		return pass(row)
+	})
+}
+
+func isReceipt(row api.Change) bool { return row.Kind == api.KindApplied && row.Applied[0].Key != nil }
+
+// receipts passes the receipts of idempotency keys that the collection has in the backup to fn.
+func (r *Restore) receipts(ctx context.Context, fn func(api.Change) error) error {
+	return r.source.rows(ctx, r.source.factsQuery(r.from.Collection), 0, func(row api.Change) error {
+		if row.Collection != r.from.Collection || !isReceipt(row) {
+			return nil
 		}
 		return fn(row)
 	})
@@ -192,6 +220,16 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 		return Result{}, err
 	}
 
+	if r.facts && r.to.rows.Mark == "" {
+		err := r.to.updateClaim(ctx, func(stored claim) claim {
+			stored.ReceiptsFirst = true
+			return stored
+		})
+		if err != nil {
+			return Result{}, err
+		}
+	}
+
 	stored := r.to.rows
 	// After a resume, the interactions of one user may come again, which changes nothing but the count.
 	total := func(done load.Result) uint64 { return min(stored.Lines+done.Lines, r.Lines) }
@@ -212,6 +250,9 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 		},
 	}, r.lines(reading))
 	result := Result{Lines: total(done), Refused: stored.Refused + done.Refused + done.RefusedEarlier}
+	if err == nil {
+		err = r.keepClientSignals(ctx)
+	}
 	if client.HasCode(err, api.CodeUnknownCollection) {
 		err = ErrDestinationDeleted
 	}
@@ -282,36 +323,4 @@ func (r *Restore) finish(ctx context.Context) error {
 		}
 		return stored
 	})
-}
-
-// LaterSignals counts the signals that clients have sent to the collection since the restore began. The restored totals of an item
-// have replaced those that arrived before them. The caller has called Run. Errors: those of package client, also if the log no longer
-// reaches back.
-func (r *Restore) LaterSignals(ctx context.Context) (count uint64, err error) {
-	c := r.to.cluster
-	end, err := c.committed(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for at := r.to.claim.Began; !position.Passed(at, end) && err == nil; {
-		query := url.Values{"kind": {api.KindSignal}, "after": {at}, "limit": {strconv.Itoa(maxPageLimit)}}
-		maps.Copy(query, selecting(r.to.Name))
-		err = c.retry(ctx, func() error {
-			page, _, err := c.Client.Changes(ctx, api.DefaultFeed, query)
-			if err != nil {
-				return err
-			}
-			if page.Position == "" || page.Position == at {
-				return errBehind
-			}
-			for _, change := range page.Changes {
-				if change.Kind == api.KindSignal && change.Collection == r.to.Name {
-					count++
-				}
-			}
-			at = page.Position
-			return nil
-		})
-	}
-	return count, err
 }

@@ -107,6 +107,14 @@ func (s *Source) query(collections ...string) url.Values {
 	return query
 }
 
+// factsQuery is query for the facts alone.
+func (s *Source) factsQuery(collections ...string) url.Values {
+	query := s.query(collections...)
+	query.Set("kind", api.KindApplied)
+	query.Del("include")
+	return query
+}
+
 // rowsAtCursor passes the rest of a snapshot to visit, and sends the changes up to the index of each row before it.
 func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(api.Change) error) error {
 	least := func() uint64 { return indexOf(s.at.log) }
@@ -128,10 +136,7 @@ func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(a
 // sendFacts sends the rest of the facts. They have one snapshot for all collections, because receipts are not stored by collection.
 func (s *stream) sendFacts(ctx context.Context) error {
 	if s.facts {
-		only := s.query(s.Collections...)
-		only.Set("kind", api.KindApplied)
-		only.Del("include")
-		err := s.rowsAtCursor(ctx, only, func(row api.Change) error {
+		err := s.rowsAtCursor(ctx, s.factsQuery(s.Collections...), func(row api.Change) error {
 			if row.Kind != api.KindApplied || !s.selects(row.Collection) {
 				return nil
 			}

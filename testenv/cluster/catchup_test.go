@@ -4,11 +4,16 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,8 +30,8 @@ type eventSender struct {
 	began time.Time
 }
 
-func startEventSender(t *testing.T) eventSender {
-	s := eventSender{startTwoClusters(t, 1), time.Now().Add(-time.Hour)}
+func startEventSender(t *testing.T, args ...string) eventSender {
+	s := eventSender{startTwoClusters(t, 1, args...), time.Now().Add(-time.Hour)}
 	for _, name := range []string{"parts", "whole"} {
 		s.addItems(s.old, name)
 		s.must(s.old, "POST", "/hardnegs", fmt.Sprintf(`{"collection":%q,"user":"visitor-1","item":"file","op":"hide"}`, name))
@@ -204,4 +209,60 @@ func TestCatchUp_AfterAnExport(t *testing.T) {
 	s.lacks("new", "whole", 1)
 	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 12), "without the positions of its imports")
 	s.exits(0, s.importLine("new", "whole", 12)+" --source other-events", "")
+}
+
+func TestCatchUp_DuringARestore(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := startEventSender(t)
+	r := collectionRestorer{s.twoClusters, t.TempDir()}
+	for _, name := range []string{"parts", "whole"} {
+		var hides []string // With them, the totals and the last rows are in different parts.
+		for i := range 3000 {
+			hides = append(hides, fmt.Sprintf(`{"collection":%q,"user":"shy%d","item":"f0001","op":"hide"}`, name, i))
+		}
+		s.must(s.old, "POST", "/hardnegs", "["+strings.Join(hides, ",")+"]")
+	}
+	s.exits(0, "-c old backup save DIR/store", "")
+
+	// The backup has the first ten events. Clients send them again with new ones, both before and after the totals are restored.
+	for _, name := range []string{"parts", "whole"} {
+		s.must(s.old, "DELETE", "/collections/"+name, "null")
+		line := "DIR/store --yes --collection " + name
+		r.killedBefore(line, `"kind":"totals"`)
+		s.sendKeyed("old", name, 12)
+		r.killedBefore(line, `"source":`)
+		s.sendKeyed("old", name, 13)
+		r.restores(0, line, "continuing")
+		s.send("old", name, 14)
+	}
+}
+
+// killedBefore runs a restore through a proxy, which passes only the parts before the first one that matches pattern.
+func (r collectionRestorer) killedBefore(line, pattern string) {
+	r.t.Helper()
+	to, err := url.Parse(r.old.Members[0].HTTP)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+
+	var cut atomic.Bool
+	member := httputil.NewSingleHostReverseProxy(to)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		body, _ := io.ReadAll(req.Body)
+		req.Body = io.NopCloser(bytes.NewReader(body))
+		isPart := req.Method == http.MethodPost && req.URL.Path == "/sources/restore-rows"
+		if isPart && (cut.Load() || regexp.MustCompile(pattern).Match(body)) {
+			cut.Store(true)
+			http.Error(w, "cut", http.StatusTeapot)
+			return
+		}
+		member.ServeHTTP(w, req)
+	}))
+	defer proxy.Close()
+
+	out, err := r.command(line + " --timeout 5s --endpoint " + proxy.URL).CombinedOutput()
+	if err == nil || !cut.Load() {
+		r.t.Fatalf("backup restore %s was not cut before %s: %v\n%s", line, pattern, err, out)
+	}
 }

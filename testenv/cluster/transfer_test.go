@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -43,9 +44,9 @@ type twoClusters struct {
 	signals  atomic.Int64   // how many were made
 }
 
-func startTwoClusters(t *testing.T, nodes int) *twoClusters {
+func startTwoClusters(t *testing.T, nodes int, args ...string) *twoClusters {
 	// On a busy machine, the default limits would cause elections and missing shards that no test has asked for.
-	o := Options{Nodes: nodes, Args: append(patient(), "--set", "shards.count=3")}
+	o := Options{Nodes: nodes, Args: slices.Concat(patient(), []string{"--set", "shards.count=3"}, args)}
 	p := &twoClusters{t: t, dir: t.TempDir(), old: Start(t, Binary(t), o), new: Start(t, Binary(t), o)}
 	endpoints := func(c *Cluster) (all []string) {
 		for _, m := range c.Members {

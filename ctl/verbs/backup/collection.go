@@ -322,7 +322,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	if err != nil {
 		return r.stopped(err)
 	}
-	return r.f.Finish(r.report(ctx, job, result).document())
+	return r.f.Finish(r.report(job, result).document())
 }
 
 // stopped returns the error of a run that has begun to write.

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -36,19 +35,15 @@ type restoredCollection struct {
 }
 
 // report describes a restore that has ended, with all in which the collection may differ from the backup.
-func (r *collectionRestore) report(ctx context.Context, job *transfer.Restore, result transfer.Result) restoredCollection {
+func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result) restoredCollection {
 	out := restoredCollection{Collection: r.collection, As: r.name(), Target: r.from.Target, Backup: r.data.Plan.Backup.ID, Sharded: job.Schema.Sharded,
 		Items: job.Items, Rows: job.Rows, Refused: result.Refused, Resumed: job.Resumes, Warnings: []string{r.deletedUsersNote(job.CarriedFacts())}}
 	if expired := time.Now().Add(-entity.KeyPeriod); r.data.Plan.Backup.TakenAt.Before(expired) {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("idempotency keys from before %s may have expired; "+
 			"to catch up, send only the events that came after the target", expired.UTC().Format(time.RFC3339)))
 	}
-	switch signals, err := job.LaterSignals(ctx); {
-	case err != nil:
-		out.Warnings = append(out.Warnings, "it is unknown whether clients wrote to the collection during the restore: "+err.Error())
-	case signals > 0:
-		out.Warnings = append(out.Warnings, fmt.Sprintf("clients sent %s to the collection during the restore; "+
-			"a signal counts only if it arrived after the restored totals of its item", words.Plural(int(signals), "signal")))
+	if warning := meanwhileWarning(job.Meanwhile()); warning != "" {
+		out.Warnings = append(out.Warnings, warning)
 	}
 	switch {
 	case job.Schema.NewItemScore == 0:
@@ -58,6 +53,22 @@ func (r *collectionRestore) report(ctx context.Context, job *transfer.Restore, r
 		out.Warnings = append(out.Warnings, "the restored items have lost what was left of their new_item_score")
 	}
 	return out
+}
+
+// meanwhileWarning says what has become of the signals that clients have sent during a restore. It is empty if there were none.
+func meanwhileWarning(m transfer.Meanwhile) string {
+	const loss = "a signal counts only if it arrived after the restored totals of its item, and sending a lost one again with its key " +
+		"changes nothing; for exact counts, stop the clients, delete the collection, restore it again, and then catch up"
+	sent := fmt.Sprintf("clients sent %s to the collection during the restore; ", words.Plural(int(m.Signals), "signal"))
+	switch {
+	case m.Unknown != nil:
+		return fmt.Sprintf("it is unknown whether clients wrote to the collection during the restore (%v); %s", m.Unknown, loss)
+	case m.Signals == 0:
+		return ""
+	case m.Kept:
+		return sent + "each counts once"
+	}
+	return sent + loss
 }
 
 func (c restoredCollection) document() output.Document {
