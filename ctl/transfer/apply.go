@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,13 +61,19 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	defer stop()
 	for cursor := ""; ; {
 		barrier, err := a.sendData(ctx, cursor, next, stopReading)
-		if err != nil || barrier == nil {
-			return a.result, err
-		}
-		if barrier.Kind == kindWhole {
+		switch {
+		case err != nil:
+		case barrier == nil:
+			return a.result, nil
+		case barrier.Kind == kindWhole:
 			err = a.markWhole(ctx)
-		} else {
+		default:
 			err = a.changeCollection(ctx, *barrier)
+		}
+
+		conflict, ok := errors.AsType[*ConflictError](err)
+		if ok && (conflict.Reason == ConflictPositions || conflict.Reason == ConflictOwnData) {
+			err = cmp.Or(a.recordStop(ctx), err)
 		}
 		if err != nil {
 			return a.result, err

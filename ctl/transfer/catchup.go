@@ -72,7 +72,7 @@ func (c *Cluster) FormerName(ctx context.Context, collection string) (string, er
 func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 	unsettled := func(transfer string) error {
 		return &ConflictError{ConflictPositions, fmt.Sprintf("%s into %q is running or was interrupted, so it is unknown which events the collection has; "+
-			"let it finish or repeat its command, or pass --again to count all rows", transfer, collection)}
+			"let it finish or repeat its command; if that fails, delete the collection and load it again", transfer, collection)}
 	}
 
 	mark, err := load.Note(ctx, c.Client, c.note(collection, claimSource))
@@ -93,10 +93,35 @@ func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 
 	// The position of a source precedes its lines in their log entry, and a copy can stop between them.
 	mark, err = load.Note(ctx, c.Client, c.note(cursorCollection, f.Input))
-	if at, notOfCopy := parseCursor(mark); notOfCopy == nil && !position.Passed(at.log, indexOf(at.log)) {
-		return unsettled("a copy")
+	at, notOfCopy := parseCursor(mark)
+	if notOfCopy != nil || position.Passed(at.log, indexOf(at.log)) {
+		return err
 	}
-	return err
+
+	stop, err := load.Note(ctx, c.Client, c.stopNote(f.Input))
+	if err != nil || stop == mark {
+		return err
+	}
+	return unsettled("a copy")
+}
+
+// stopNote is the note beside the cursor of an input with the cursor at which it has last stopped between two writes of the source.
+// The suffix makes it bookkeeping, and no idNote is as short.
+func (c *Cluster) stopNote(input string) load.Job { return c.note(cursorCollection, input+"-0") }
+
+// recordStop lets imports into the target continue after a conflict that repeating the copy cannot resolve. The lines before the
+// conflict are decided, and it is at the beginning of a write, so the positions of imports agree with the signals.
+func (a *applier) recordStop(ctx context.Context) error {
+	mark, err := load.Note(ctx, a.target.Client, a.target.note(cursorCollection, a.in.name))
+	at, notOfCopy := parseCursor(mark)
+	if err != nil || notOfCopy != nil || at.stage != stageLog {
+		return err
+	}
+
+	if err := a.markWhole(ctx); err != nil {
+		return err
+	}
+	return load.SetNote(ctx, a.target.Client, a.target.stopNote(a.in.name), mark)
 }
 
 // CheckKnown returns a *ConflictError if a collection may have the events of a file without a position of it. oldest is the time of
@@ -153,6 +178,7 @@ func (a *applier) guard(ctx context.Context, l *Line) error {
 			return err
 		}
 		return &ConflictError{ConflictPositions, fmt.Sprintf("the same events were imported into %q on both sides, as the source %q, "+
-			"so the copy would count them twice; delete the collection in the target, and copy it again", l.Collection, l.source.Name)}
+			"so the copy would count them twice and cannot continue; to begin anew, delete all copied collections in the target and repeat the command, "+
+			"or pass --again --merge, which replaces the totals in the target", l.Collection, l.source.Name)}
 	})
 }

@@ -211,6 +211,32 @@ func TestCatchUp_AfterAnExport(t *testing.T) {
 	s.exits(0, s.importLine("new", "whole", 12)+" --source other-events", "")
 }
 
+func TestCatchUp_AfterACopyHasStopped(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := startEventSender(t)
+	const copying = "-c old copy --to new"
+	s.exits(0, copying, "")
+	s.sendKeyed("old", "whole", 13)
+	s.exits(0, s.importLine("old", "whole", 13), "")
+	s.exits(0, s.importLine("new", "whole", 13), "")
+
+	for range 2 {
+		exit, printed := s.run(t.Context(), nil, copying)
+		if exit != ctl.ExitFailed || !strings.Contains(printed, "on both sides") || strings.Contains(printed, " unknown") {
+			t.Errorf("the copy exits with %d, want a deliberate stop with a known state:\n%s", exit, printed)
+		}
+	}
+	s.send("new", "whole", 15)
+	s.send("new", "parts", 15)
+
+	// The remedy in the message works.
+	s.send("old", "whole", 15)
+	s.send("old", "parts", 15)
+	s.exits(0, copying+" --again --merge --yes", "is complete")
+	s.send("new", "whole", 16)
+}
+
 func TestCatchUp_DuringARestore(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

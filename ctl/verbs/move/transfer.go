@@ -163,7 +163,10 @@ func transferStopped(what string, err error) error {
 		stopped.Try = []string{}
 	}
 	if _, conflict := errors.AsType[*transfer.ConflictError](err); conflict {
-		stopped.What, stopped.Exit = what+" has stopped", ctl.ExitFailed // ExitRefused would say that nothing has changed
+		stopped.What = what + " has stopped"
+		stopped.Exit = ctl.ExitFailed // ExitRefused would say that nothing has changed
+		stopped.Effect = api.EffectApplied
+		stopped.State = "the target keeps what was written before the stop"
 	}
 	return stopped
 }
