@@ -25,6 +25,16 @@ func (c *Client) StoredSource(ctx context.Context, collection, name string) (api
 	return s, err
 }
 
+// StoredSources returns a page of the sources of a collection, with all acknowledged writes. after is empty, or the Next of the page before.
+func (c *Client) StoredSources(ctx context.Context, collection, after string) (api.Sources, error) {
+	query := url.Values{"collection": {collection}, "consistency": {api.ConsistencyLinearizable}}
+	if after != "" {
+		query.Set("after", after)
+	}
+	page, _, err := get[api.Sources](ctx, c, "/sources", query)
+	return page, err
+}
+
 // ForgetSource deletes the position of s, unless it has advanced since it was read. It makes one attempt. Errors: those of SendPart.
 func (c *Client) ForgetSource(ctx context.Context, s api.Source) error {
 	query := url.Values{"collection": {s.Collection}, "index": {strconv.FormatUint(s.Index, 10)}}

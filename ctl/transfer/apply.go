@@ -25,8 +25,8 @@ type Observer struct {
 	Reached func(first, cursor string)
 	// Refused gets a sentence about each line that the target has refused.
 	Refused func(string)
-	// Warn is called once if the target cannot store cursors, once if facts cannot be carried, and whenever the target
-	// has lost the cursors of other inputs.
+	// Warn is called once if the target cannot store cursors, once if facts cannot be carried, for what a merge may lose, and
+	// whenever the target has lost the cursors of other inputs.
 	Warn func(string)
 }
 
@@ -41,7 +41,10 @@ type Result struct {
 // Run applies the input from the stored cursor on. The Result is valid with every error. Errors: *ConflictError, those of the input
 // and of load.Run.
 func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
-	a := &applier{Plan: p, Observer: o, owned: map[string]bool{}, forgotten: map[[2]string]bool{}}
+	a := &applier{
+		Plan: p, Observer: o,
+		owned: map[string]bool{}, forgotten: map[[2]string]bool{}, own: map[string]map[string]uint64{}, replaced: map[string]bool{},
+	}
 	if p.Resumes {
 		a.at, a.result.Refused = p.stored.SourcePosition, p.stored.Refused
 	} else if err := a.begin(ctx); err != nil {
@@ -85,8 +88,9 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 // begin forgets what earlier runs have stored. The data that the target has by now is its own.
 func (a *applier) begin(ctx context.Context) error {
 	if len(a.Filled) > 0 {
-		a.Warn("the merge replaces totals, so signals that only the target had for those items are lost; while their idempotency keys " +
-			"or the positions of their imports remain, sending them again changes nothing")
+		if err := a.beginMerge(ctx); err != nil {
+			return err
+		}
 	}
 	for _, name := range a.Filled {
 		if err := a.setOwned(ctx, name, false); err != nil {
@@ -129,6 +133,9 @@ type applier struct {
 	whole  bool            // the input has sent kindWhole
 
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
+
+	own      map[string]map[string]uint64 // the lines of ownPositions, by collection and name
+	replaced map[string]bool              // the collections for which this run has sent totals
 }
 
 // sendData stores cursor, unless it is empty, and sends lines up to the next one that changes a collection as a whole. It returns
@@ -143,6 +150,9 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 			if ok && err == nil && a.facts {
 				err = a.guard(ctx, &l)
 			}
+			if ok && err == nil && a.facts {
+				err = a.keepOwnPosition(ctx, &l)
+			}
 			switch {
 			case !ok:
 				return
@@ -151,6 +161,8 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 				return
 			case l.Kind == api.KindInteraction && a.options.NoInteractions, l.Kind == api.KindApplied && !a.facts:
 				l.Text = nil
+			case l.Kind == api.KindTotals:
+				a.replaced[l.Collection] = true
 			}
 			if len(l.Text) > 0 {
 				a.result.Lines++
@@ -262,6 +274,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 			"in the target, if there were any; a copy or an import of an export begins anew with --merge", c.Collection))
 	case c.Kind == api.KindDeleteCollection:
 		delete(a.owned, c.Collection)
+		delete(a.own, c.Collection)
 		return nil
 	}
 	return a.claim(ctx, c.Collection)

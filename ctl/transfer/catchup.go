@@ -159,26 +159,26 @@ func (a *applier) guard(ctx context.Context, l *Line) error {
 	if l.keyHash != "" {
 		l.Text = fmt.Appendf(nil, `{"key_hash":%q,%s`, l.keyHash, l.Text[1:])
 	}
-	if l.source == nil {
+	if l.position == nil || !l.afterSnapshot {
 		return nil
 	}
 
 	// Lines that are still on their way leave the target behind, unless they delete the source.
-	id := [2]string{l.Collection, l.source.Name}
-	if l.source.Lines == 0 {
+	id := [2]string{l.Collection, l.position.Name}
+	if l.position.Lines == 0 {
 		a.forgotten[id] = true
 	}
-	if l.source.From == nil || a.forgotten[id] {
+	if l.position.From == nil || a.forgotten[id] {
 		return nil
 	}
 
 	return a.target.retry(ctx, func() error {
-		stored, err := a.target.Client.StoredSource(ctx, l.Collection, l.source.Name)
-		if err != nil || stored.Lines <= *l.source.From {
+		stored, err := a.target.Client.StoredSource(ctx, l.Collection, l.position.Name)
+		if err != nil || stored.Lines <= *l.position.From {
 			return err
 		}
 		return &ConflictError{ConflictPositions, fmt.Sprintf("the same events were imported into %q on both sides, as the source %q, "+
 			"so the copy would count them twice and cannot continue; to begin anew, delete all copied collections in the target and repeat the command, "+
-			"or pass --again --merge, which replaces the totals in the target", l.Collection, l.source.Name)}
+			"or pass --again --merge, which replaces the totals in the target", l.Collection, l.position.Name)}
 	})
 }

@@ -130,7 +130,8 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 			if n <= done && err == nil {
 				continue
 			}
-			if !yield(Line{Kind: l.Kind, Collection: l.Collection, Text: l.dated(), Cursor: strconv.FormatUint(n, 10)}, err) || err != nil {
+			line := Line{Kind: l.Kind, Collection: l.Collection, Text: l.dated(), Cursor: strconv.FormatUint(n, 10), position: l.position()}
+			if !yield(line, err) || err != nil {
 				return
 			}
 		}
@@ -147,9 +148,19 @@ type exportLine struct {
 	Salt       string          `json:"salt"`
 	Schema     *api.Schema     `json:"schema"`
 	At         json.RawMessage `json:"at"`
+	Applied    json.RawMessage `json:"applied"`
 
 	text   []byte
 	header *header // of the export
+}
+
+// position returns the position of a source that the line has, or nil.
+func (l exportLine) position() *api.AppliedSource {
+	var facts []api.Applied
+	if l.Kind != api.KindApplied || json.Unmarshal(l.Applied, &facts) != nil || len(facts) == 0 { // The target refuses a bad fact.
+		return nil
+	}
+	return facts[0].Source
 }
 
 // dated returns the text of the line. A hidden item without a time gets that of the export, so that it does not bring back a user

@@ -15,7 +15,7 @@ import (
 
 // bookkeeping matches the names of the sources in which transfers store their own progress.
 var bookkeeping = regexp.MustCompile(`^((copy|export)-[0-9a-f]{32}(-[0-9a-f]+)?|` +
-	claimSource + `|` + rowsSource + `|` + signalsSource + `|` + ownerSource + `|` + fillingSource + `)$`)
+	claimSource + `|` + rowsSource + `|` + signalsSource + `|` + ownerSource + `|` + fillingSource + `|` + mergeSource + `)$`)
 
 // travels reports false for a line that describes an earlier transfer into the source, and would be wrong in the target.
 func travels(c api.Change) bool {

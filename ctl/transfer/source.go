@@ -22,9 +22,11 @@ type Line struct {
 	// Cursor is where the input continues after the line; empty: as after the line before.
 	Cursor string
 
-	// After the snapshot of a copy, these tell whether clients have sent the same events to the target.
-	keyHash string             // api.Change.KeyHash, which Text lacks
-	source  *api.AppliedSource // the position in Text
+	position *api.AppliedSource // the position in Text; nil: it has none
+
+	// After the snapshot of a copy, clients may have sent the same events to the target.
+	afterSnapshot bool
+	keyHash       string // api.Change.KeyHash, which Text lacks
 }
 
 // kindWhole is the Kind of a Line without text, which follows the last row and the last fact of an input in every run.

@@ -343,11 +343,12 @@ func (s *stream) send(c api.Change) error {
 	c.ID, c.AsOf = s.at.log, 0 // without as_of, the target applies every line
 
 	line := Line{Kind: c.Kind, Collection: c.Collection, Cursor: s.at.String()}
+	if c.Kind == api.KindApplied {
+		line.position = c.Applied[0].Source
+	}
 	if s.at.stage == stageLog {
+		line.afterSnapshot = true
 		line.keyHash = c.KeyHash
-		if c.Kind == api.KindApplied {
-			line.source = c.Applied[0].Source
-		}
 	}
 	c.KeyHash = ""
 

@@ -98,6 +98,9 @@ func (a *applier) markWhole(ctx context.Context) error {
 		if f.Input != a.in.name {
 			continue
 		}
+		if err := a.endMerge(ctx, name); err != nil {
+			return err
+		}
 		if !a.facts {
 			if err := a.target.markUnknown(ctx, name, cmp.Or(a.in.taken, time.Now())); err != nil {
 				return err

@@ -211,6 +211,34 @@ func TestCatchUp_AfterAnExport(t *testing.T) {
 	s.exits(0, s.importLine("new", "whole", 12)+" --source other-events", "")
 }
 
+func TestCatchUp_AfterAMerge(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := startEventSender(t)
+	s.exits(0, "-c old export DIR/early.ndjson", "")
+	s.exits(0, "-c old copy --to new", "")
+	s.exits(0, s.importLine("new", "whole", 13), "")
+
+	// The target has loaded the file further in "whole", and as far as the input in "parts".
+	for _, merge := range []string{"-c new import export DIR/early.ndjson --merge --yes", "-c old copy --to new --again --merge --yes"} {
+		s.exits(0, merge, "is complete")
+		s.exits(ctl.ExitRefused, s.importLine("new", "whole", 13), "a merge")
+		s.exits(0, s.importLine("new", "parts", 10), "")
+	}
+	s.send("new", "parts", 12)
+
+	// The doubt travels with the data.
+	s.exits(0, "-c new export DIR/merged.ndjson --collection whole", "")
+	s.must(s.new, "DELETE", "/collections/whole", "null")
+	s.exits(0, "-c new import export DIR/merged.ndjson", "")
+	s.exits(ctl.ExitRefused, s.importLine("new", "whole", 13), "a merge")
+
+	// An input that has loaded the file further replaces all totals with events of it.
+	s.send("old", "whole", 15)
+	s.exits(0, "-c old copy --to new --collection whole --merge --yes", "is complete")
+	s.send("new", "whole", 16)
+}
+
 func TestCatchUp_AfterACopyHasStopped(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -246,13 +246,20 @@ func (r *importRun) checkOverlap(ctx context.Context) error {
 
 func (r *importRun) cluster() *transfer.Cluster { return &transfer.Cluster{Client: r.client} }
 
-// findPosition is findEarlier, and refuses a file of which a restore or a copy may have brought events without their position.
+// findPosition is findEarlier, and refuses a file whose position may disagree with the events that the collection has.
 func (r *importRun) findPosition(ctx context.Context) error {
 	if err := r.cluster().CheckSettled(ctx, r.choices.Collection); err != nil {
 		return transferError(err)
 	}
-	if err := r.findEarlier(ctx); err != nil || r.earlier.Lines > 0 || r.source != "" {
+	if err := r.findEarlier(ctx); err != nil {
 		return err
+	}
+
+	if r.earlier.Lines > 0 {
+		return transferError(r.cluster().CheckComplete(ctx, r.choices.Collection, r.earlier))
+	}
+	if r.source != "" {
+		return nil
 	}
 	return transferError(r.cluster().CheckKnown(ctx, r.choices.Collection, r.survey.Oldest))
 }

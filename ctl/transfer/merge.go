@@ -1,0 +1,101 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// A merge replaces the totals of the items that the input has, and leaves those of other items. If the input has loaded a source at
+// least as far as the target, it has every item with events of that source, so its position holds. Of any other source of the
+// target, some events remain and some are lost: its position stays, so that no event counts twice, and gets a doubt.
+
+// mergeSource is the note of a collection with the log index at which an unfinished merge began. The sources that have not advanced
+// since then are the target's own.
+const mergeSource = "merging-since"
+
+// mergeWarning is the warning before every merge.
+const mergeWarning = "the merge replaces the totals of items that both sides have, so signals that only the target had for them are lost " +
+	"and cannot be caught up: their idempotency keys stay used, and files of which the target has imported more than the input are refused afterwards"
+
+// beginMerge records the beginning of a merge in the collections that have data.
+func (a *applier) beginMerge(ctx context.Context) error {
+	a.Warn(mergeWarning)
+	index, err := a.target.committed(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, name := range a.Filled {
+		if err := load.SetNote(ctx, a.target.Client, a.target.note(name, mergeSource), strconv.FormatUint(index, 10)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ownPositions returns the positions that a collection had before an unfinished merge, and that the input has not replaced.
+func (a *applier) ownPositions(ctx context.Context, collection string) ([]api.Source, error) {
+	text, err := load.Note(ctx, a.target.Client, a.target.note(collection, mergeSource))
+	began, noMerge := strconv.ParseUint(text, 10, 64)
+	if noMerge != nil {
+		return nil, err
+	}
+	return a.target.positionsUpTo(ctx, collection, began)
+}
+
+// keepOwnPosition empties a line that would move a position of the target back or delete it. The position is read once, because
+// the lines that replace it may still be on their way.
+func (a *applier) keepOwnPosition(ctx context.Context, l *Line) error {
+	if l.position == nil {
+		return nil
+	}
+
+	own, known := a.own[l.Collection]
+	if !known {
+		positions, err := a.ownPositions(ctx, l.Collection)
+		if err != nil {
+			return err
+		}
+		own = map[string]uint64{}
+		for _, s := range positions {
+			own[s.Name] = s.Lines
+		}
+		a.own[l.Collection] = own
+	}
+
+	if l.position.Lines < own[l.position.Name] {
+		l.Text = nil
+	} else {
+		delete(own, l.position.Name)
+	}
+	return nil
+}
+
+// endMerge records a doubt about each import that only the target has, or has loaded further. All rows and facts are decided.
+func (a *applier) endMerge(ctx context.Context, collection string) error {
+	positions, err := a.ownPositions(ctx, collection)
+	if err != nil {
+		return err
+	}
+	if !a.Resumes && !a.replaced[collection] { // An earlier run may have replaced totals.
+		positions = nil
+	}
+
+	for _, s := range positions {
+		if !isImport(s) {
+			a.Warn(fmt.Sprintf("the source %q of %q stays at line %d, but the merge may have replaced some of its signals", s.Name, collection, s.Lines))
+			continue
+		}
+		note := a.target.note(collection, doubtSource(s.Name))
+		if err := load.SetNote(ctx, a.target.Client, note, doubt{Cause: causeMerge, Mark: s.Mark}.text()); err != nil {
+			return err
+		}
+	}
+
+	delete(a.own, collection)
+	return load.SetNote(ctx, a.target.Client, a.target.note(collection, mergeSource), "")
+}
