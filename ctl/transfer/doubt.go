@@ -19,6 +19,7 @@ import (
 // The causes of a doubt.
 const (
 	causeMerge = "merge"
+	causeReset = "shard_reset"
 )
 
 // doubt says that a collection may lack some of the events up to the position of a source.
@@ -75,9 +76,70 @@ func (c *Cluster) positionsUpTo(ctx context.Context, collection string, index ui
 	}
 }
 
+// resetDoubts passes a line with a doubt to fn for each import that precedes the reset of a shard. In this cluster, log indexes show
+// those imports, but indexes do not travel.
+func (c *Cluster) resetDoubts(ctx context.Context, collection string, fn func(api.Change) error) error {
+	settings, err := c.settings(ctx, collection)
+	if err != nil || settings == nil || settings.ResetIndex == 0 {
+		return err
+	}
+	positions, err := c.positionsUpTo(ctx, collection, settings.ResetIndex)
+	if err != nil {
+		return err
+	}
+
+	for _, s := range positions {
+		if !isImport(s) {
+			continue
+		}
+		note := &api.AppliedSource{Name: doubtSource(s.Name)}
+		note.Lines = 1
+		note.Mark = doubt{Cause: causeReset, Mark: s.Mark}.text()
+		if err := fn(factLine(collection, api.Applied{Source: note})); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RecordReset stores the doubts that follow from the reset of a shard in their collections. A backup then has them too, although a
+// cluster that starts from it has new shards. Errors: those of package client.
+func (c *Cluster) RecordReset(ctx context.Context) error {
+	least, err := c.committed(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := c.list(ctx, least)
+	if err != nil {
+		return err
+	}
+
+	for name, schema := range all.schemas {
+		if !schema.Sharded {
+			continue
+		}
+		err := c.resetDoubts(ctx, name, func(line api.Change) error {
+			note := line.Applied[0].Source
+			return load.SetNote(ctx, c.Client, c.note(name, note.Name), note.Mark)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // CheckComplete returns a *ConflictError if a collection may lack events that precede the position of an import. Other errors: those
 // of package client.
 func (c *Cluster) CheckComplete(ctx context.Context, collection string, earlier api.Source) error {
+	settings, err := c.settings(ctx, collection)
+	if err != nil {
+		return err
+	}
+	if settings != nil && earlier.Index <= settings.ResetIndex {
+		return incomplete(collection, earlier, causeReset)
+	}
+
 	text, err := load.Note(ctx, c.Client, c.note(collection, doubtSource(earlier.Name)))
 	var d doubt
 	_ = json.Unmarshal([]byte(text), &d) // Without a note, there is no doubt.
@@ -90,6 +152,7 @@ func (c *Cluster) CheckComplete(ctx context.Context, collection string, earlier 
 func incomplete(collection string, earlier api.Source, cause string) error {
 	loss := map[string]string{
 		causeMerge: "a merge has replaced the totals of some items since",
+		causeReset: "the reset of a shard has given up writes since",
 	}[cause]
 	return &ConflictError{ConflictPositions, fmt.Sprintf("%d events of this file were imported into %q, but %s, so it is unknown which of them the "+
 		"collection has; for exact counts, delete the collection, restore, copy or create it again, and repeat the import; "+

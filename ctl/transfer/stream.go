@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -145,6 +146,14 @@ func (s *stream) sendFacts(ctx context.Context) error {
 		})
 		if err != nil {
 			return err
+		}
+		for _, name := range slices.Sorted(maps.Keys(s.schemas)) {
+			if !s.schemas[name].Sharded {
+				continue
+			}
+			if err := s.resetDoubts(ctx, name, s.send); err != nil {
+				return err
+			}
 		}
 		s.at.row = afterFacts
 	}

@@ -145,6 +145,8 @@ type CollectionAnswer struct {
 	LikeMinUsers int `json:"like_min_users,omitempty"`
 	// ID differs between collections that have had the same name. Older members leave it out.
 	ID uint32 `json:"id,omitempty"`
+	// ResetIndex is the log index of the last reset of a shard that may have given up writes to the collection; left out: there was none.
+	ResetIndex uint64 `json:"reset_index,omitempty"`
 	Reflects
 }
 

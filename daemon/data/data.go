@@ -454,7 +454,13 @@ func (d *Data) Collection(ctx context.Context, name string, read Read) (api.Coll
 			return err
 		}
 		out = collectionAnswer(c)
-		return nil
+		if !c.Sharded {
+			return nil
+		}
+
+		placement, err := apply.Placement(view)
+		out.ResetIndex = placement.LastLoss(c.Created)
+		return err
 	})
 	out.Reflects = ref.Reflects
 	return out, ref, err

@@ -67,6 +67,19 @@ func (p Placement) Begin() ident.EntryID {
 	return slices.MinFunc(p.Shards, func(a, b Shard) int { return cmp.Compare(a.Begin().Index, b.Begin().Index) }).Begin()
 }
 
+// LastLoss returns the index of the last reset that may have given up writes to a collection, or 0. created is the index of the
+// entry that created the collection, or 0 if that is unknown.
+func (p Placement) LastLoss(created uint64) (index uint64) {
+	for _, s := range p.Shards {
+		// A reset that keeps all writes begins where the shards that were never reset do.
+		keptAll := slices.ContainsFunc(p.Shards, func(other Shard) bool { return other.From == ident.EntryID{} && other.First == s.From })
+		if s.From.Index > created && !keptAll {
+			index = max(index, s.First.Index)
+		}
+	}
+	return index
+}
+
 // New returns the first placement: count shards of equal size, with copies on the given members. count is 1 to MaxCount,
 // copies at least 1.
 func New(count int, members []ident.MemberID, copies int) Placement {

@@ -320,3 +320,23 @@ func TestPlace_MovesPlannedCopiesFirst(t *testing.T) {
 		t.Errorf("%v becomes %v: the first shard moves without a reason", now, target)
 	}
 }
+
+func TestPlacement_LastLoss(t *testing.T) {
+	at := func(index uint64) ident.EntryID { return ident.EntryID{Term: 1, Index: index} }
+	intact := shard.Shard{First: at(5)}
+	for name, c := range map[string]struct {
+		shards        []shard.Shard
+		created, want uint64
+	}{
+		"no reset":                  {[]shard.Shard{intact, intact}, 0, 0},
+		"the logs had all writes":   {[]shard.Shard{intact, {First: at(90), From: at(5)}}, 0, 0},
+		"writes were given up":      {[]shard.Shard{intact, {First: at(90), From: at(50)}}, 10, 90},
+		"the creation is unknown":   {[]shard.Shard{intact, {First: at(90), From: at(50)}}, 0, 90},
+		"the collection is younger": {[]shard.Shard{intact, {First: at(90), From: at(50)}}, 60, 0},
+		"the last of two":           {[]shard.Shard{{First: at(95), From: at(50)}, {First: at(90), From: at(50)}}, 10, 95},
+	} {
+		if got := (shard.Placement{Version: 1, Shards: c.shards}).LastLoss(c.created); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
