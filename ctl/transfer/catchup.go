@@ -136,6 +136,30 @@ func (c *Cluster) CheckKnown(ctx context.Context, collection string, oldest time
 		"file up to %s; import only later rows, or pass --source with a new name if the collection has none of these events", collection, text)}
 }
 
+// FilledAfter reports whether a restore, a copy or the import of an export has filled a collection after the log entry with this
+// index. Errors: those of package client.
+func (c *Cluster) FilledAfter(ctx context.Context, collection string, index uint64) (bool, error) {
+	for _, name := range []string{claimSource, fillingSource} {
+		note, err := c.storedSource(ctx, collection, name)
+		if err != nil || note.Index > index {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// storedSource returns a source, which has no lines if the cluster is of a release without sources.
+func (c *Cluster) storedSource(ctx context.Context, collection, name string) (s api.Source, err error) {
+	err = c.retry(ctx, func() error {
+		s, err = c.Client.StoredSource(ctx, collection, name)
+		return err
+	})
+	if client.HasCode(err, api.CodeNoRoute) {
+		return api.Source{}, nil
+	}
+	return s, err
+}
+
 // settings returns the present settings of a collection, or nil if it does not exist.
 func (c *Cluster) settings(ctx context.Context, name string) (settings *api.CollectionAnswer, err error) {
 	err = c.retry(ctx, func() error {

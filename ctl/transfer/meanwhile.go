@@ -40,11 +40,7 @@ type numberedSignal struct {
 
 // keepClientSignals applies the signals again that restored totals have replaced, each exactly once. All rows have been decided.
 func (r *Restore) keepClientSignals(ctx context.Context) error {
-	var stored api.Source
-	err := r.to.cluster.retry(ctx, func() (err error) {
-		stored, err = r.to.readSource(ctx, signalsSource)
-		return err
-	})
+	stored, err := r.to.cluster.storedSource(ctx, r.to.Name, signalsSource)
 	if err != nil {
 		return err
 	}

@@ -172,7 +172,28 @@ func (r *importRun) understand(ctx context.Context) error {
 	if err := r.checkOverlap(ctx); err != nil {
 		return err
 	}
+	if err := r.checkUntimedUsers(ctx); err != nil {
+		return err
+	}
 	return r.checkItems(ctx)
+}
+
+// checkUntimedUsers warns of a file that may catch up on events from before the deletion of their users. Without a time, an event
+// counts as new, so no tombstone holds it back.
+func (r *importRun) checkUntimedUsers(ctx context.Context) error {
+	hasUsers := r.file.Columns[importer.User] != ""
+	hasRowsLeft := r.earlier.Lines < r.survey.Events
+	if r.plan.Create || !r.survey.Newest.IsZero() || !hasUsers || !hasRowsLeft {
+		return nil
+	}
+
+	filled, err := r.cluster().FilledAfter(ctx, r.choices.Collection, r.earlier.Index)
+	if filled {
+		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
+			"%q was restored or copied, and the file has no times, so its events count as new and bring deleted users back; "+
+				"remove the rows of those users first, or delete the users again afterwards", r.choices.Collection))
+	}
+	return err
 }
 
 // open begins the first pass. The file is read as the earlier files of the collection were.
