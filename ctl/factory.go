@@ -211,6 +211,10 @@ func (f *Factory) token() (string, error) {
 	if err != nil {
 		return "", &ConfigError{f.where(envTokenFile), err}
 	}
+	if err := keyfile.CheckEncoding(string(b)); err != nil {
+		return "", &ConfigError{f.where(envTokenFile), fmt.Errorf("%s: %w", path, err)}
+	}
+
 	token := strings.TrimSpace(string(b))
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return "", &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, without its name and roles", path)}

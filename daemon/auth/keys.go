@@ -91,6 +91,10 @@ func (k *Keys) parse(text []byte) error {
 	before := len(k.all)
 	var wrong []string
 	for n, line := range keyfile.Lines(text) {
+		if err := keyfile.CheckEncoding(line); err != nil {
+			return fmt.Errorf("line %d: %w", n, err)
+		}
+
 		fields := strings.Fields(line)
 		key, err := parseKey(fields)
 		if err == nil {

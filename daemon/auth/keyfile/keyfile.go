@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -93,6 +94,17 @@ func fromUTF16(content []byte) (text []byte, ok bool) {
 		return []byte(string(utf16.Decode(units))), true
 	}
 	return nil, false
+}
+
+// unmarkedUTF16 matches ASCII in UTF-16, in either byte order.
+var unmarkedUTF16 = regexp.MustCompile(`(?:[ -~]\x00){3}`)
+
+// CheckEncoding returns an error for a Text, or a line of it, that is still UTF-16 because no byte order mark began the file.
+func CheckEncoding(text string) error {
+	if unmarkedUTF16.MatchString(text) {
+		return errors.New("the text is in UTF-16, but the file does not begin with a byte order mark of UTF-16; save the whole file as UTF-8")
+	}
+	return nil
 }
 
 // Text is Decode for a file of lines. It ends them with line feeds, and removes the byte order marks that joined files have in the

@@ -146,7 +146,10 @@ func readKeys(path string) ([]string, error) {
 	}
 
 	var lines []string
-	for _, line := range keyfile.Lines(text) {
+	for n, line := range keyfile.Lines(text) {
+		if err := keyfile.CheckEncoding(line); err != nil {
+			return nil, fmt.Errorf("%s, line %d: %w", path, n, err)
+		}
 		lines = append(lines, line)
 	}
 	return lines, nil
