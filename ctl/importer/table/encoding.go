@@ -126,6 +126,19 @@ func declaredCharset(in io.Reader, head []byte, name string) (io.Reader, *charse
 	return e.NewDecoder().Reader(in), &charset{name: strings.ToLower(name)}, nil
 }
 
+// contradicts reports whether a declared legacy encoding is unlikely, because the first bytes of the file are UTF-8 beyond ASCII.
+func (c *charset) contradicts(head []byte) bool {
+	if c.name == "" || strings.HasPrefix(c.name, "utf") {
+		return false
+	}
+
+	// The head may end within a character.
+	if len(head) >= sniffSize {
+		head = bytes.TrimRightFunc(head, func(r rune) bool { return r == utf8.RuneError })
+	}
+	return utf8.Valid(head) && !isASCII(head)
+}
+
 // decide chooses the encoding if b has bytes outside ASCII.
 func (c *charset) decide(b []byte) error {
 	if c.name != "" {

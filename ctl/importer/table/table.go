@@ -101,6 +101,11 @@ func (r *Reader) open(in io.Reader) error {
 	if err != nil {
 		return err
 	}
+	if r.charset.contradicts(head) {
+		r.desc.Notes = append(r.desc.Notes, fmt.Sprintf("the file begins with valid UTF-8, which --encoding %s garbles; leave the flag out "+
+			"unless the first rows look right", r.opts.Encoding))
+	}
+
 	w := window{in: in, line: 1}
 	if err := w.fill(); err != nil {
 		return err
