@@ -89,6 +89,13 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 			},
 			"outside cut_off [c] tidalctl members show c",
 		},
+		"a member in contact with the others is not restarting": {
+			func(s *api.Status) {
+				scenes.Lose(s, "c", "timeout", 0)
+				scenes.Row(s, s.Observer).Links = []api.Link{{Peer: "c", Up: true}}
+			},
+			"outside slow_member [c] tidalctl why c",
+		},
 		"a stuck member is named during an election": {
 			func(s *api.Status) {
 				scenes.Impede(s, "c", stuck, api.StageApply, 9000)
@@ -168,7 +175,7 @@ func TestOf_BlamesNoMemberIfAllAreSlow(t *testing.T) {
 		}
 
 		v := verdict.OfStatus(s)
-		advised := summary(v.Next) == "outside writes_slow [] tidalctl doctor"
+		advised := summary(v.Next) == "outside writes_slow [] tidalctl explain writes_slow"
 		if v.Level != want || !v.Healthy || advised != (want == verdict.Attention) {
 			t.Errorf("with syncs of %v ms: %+v", syncMS, v)
 		}
