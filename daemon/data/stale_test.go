@@ -44,7 +44,7 @@ func TestShards_SayThatTheirOnlyCopyIsBehind(t *testing.T) {
 	}
 
 	view := m.Replica().View()
-	defer view.Close()
+	defer func() { _ = view.Close() }()
 	d.Shards.Copies = frozenCopy{view}
 	d.Shards.Deadline = time.Minute
 
