@@ -1,0 +1,62 @@
+package operator
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// hangTime is longer than any incident.
+const hangTime = 30 * time.Minute
+
+// SetDisk implements Site. A tmpfs is never slow, so strace delays the system calls of the member. The test is skipped without it.
+func (p *Processes) SetDisk(name string, fault DiskFault) {
+	m := p.machines[name]
+	if m.tracer != nil {
+		_ = m.tracer.Process.Kill() // It ends with the member too.
+		_ = m.tracer.Wait()
+		m.tracer = nil
+	}
+	if fault == (DiskFault{}) || m.process == nil {
+		return
+	}
+
+	if _, err := exec.LookPath("strace"); err != nil {
+		p.t.Skip("skipped: a slow disk needs strace")
+	}
+	calls, delay := "fsync,fdatasync", fault.SyncTime
+	if fault.SyncsHang || fault.ReadsHang {
+		delay = hangTime
+	}
+	if fault.ReadsHang {
+		calls = "pread64"
+	}
+
+	m.tracer = exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(m.process.Pid),
+		"-e", "trace="+calls, "-e", fmt.Sprintf("inject=%s:delay_enter=%d", calls, delay.Microseconds()))
+	m.tracer.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.check(m.tracer.Start())
+	if !within(10*time.Second, 20*time.Millisecond, func() bool { return isTraced(m.process.Pid) }) {
+		p.t.Skip("skipped: strace may not attach to a member")
+	}
+}
+
+// ReadsWait implements Site.
+func (p *Processes) ReadsWait(name string) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.machines[name].process.Pid)) // The pattern is valid.
+	return slices.ContainsFunc(threads, func(thread string) bool {
+		call, err := os.ReadFile(thread)
+		return err == nil && strings.HasPrefix(string(call), fmt.Sprint(syscall.SYS_PREAD64, " "))
+	})
+}
+
+func isTraced(pid int) bool {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return err == nil && !strings.Contains(string(status), "TracerPid:\t0\n")
+}
