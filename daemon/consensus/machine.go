@@ -326,6 +326,10 @@ func (m *Machine) step(in Input) error {
 	}
 }
 
+// stepDownTimeouts is how many election timeouts a reluctant replica waits for another leader after it has stepped down. Its
+// last heartbeats may still be queued in a thin link, and the others wait for a timeout only after these have arrived.
+const stepDownTimeouts = 10
+
 // stepDown has raft check its quorum twice: the first check forgets which followers have responded, so the second one fails.
 // Raft accepts such a local message only from one of its own threads.
 func (m *Machine) stepDown() error {
@@ -333,7 +337,7 @@ func (m *Machine) stepDown() error {
 		return nil
 	}
 
-	m.quiet = 0
+	m.quiet = (lastResortTimeouts - stepDownTimeouts) * m.electionTicks
 	check := &pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)}
 	return errors.Join(m.rn.Step(check), m.rn.Step(check))
 }

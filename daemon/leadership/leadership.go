@@ -162,7 +162,10 @@ func (l *Leadership) Check(ctx context.Context) bool {
 	l.opts.Logger.Warn("leader should transfer its leadership", slog.String("reason", reason), slog.Duration("unsynced", d.unsynced), slog.Any("to", to))
 	switch {
 	case d.stepsDown():
-		l.opts.Logger.Warn("leader steps down, because its transfer has not arrived", slog.String("stage", d.health.progress.Stage))
+		l.opts.Logger.Warn("leader steps down, because a transfer does not arrive", slog.String("stage", d.health.progress.Stage))
+		if !d.health.tried {
+			l.noteTransfer(reason, s.Term)
+		}
 		o.Replica.Reluctant(true)
 		o.Replica.StepDown()
 	case to != 0:
@@ -187,6 +190,9 @@ func (l *Leadership) health(s replica.Status) health {
 	h := health{progress: own, lasted: time.Since(l.spell.began), tried: l.spell.tried, staysWhenSlow: l.opts.StaysWhenSlow}
 	for _, m := range l.opts.Roster().Members {
 		h.transfersAgoMS = append(h.transfersAgoMS, judged.Measured(m.ID).TransfersAgoMS...)
+	}
+	if mine := judged.Measured(l.opts.Self()).TransfersAgoMS; len(mine) > 0 {
+		h.returned = slices.Min(mine) <= slices.Min(h.transfersAgoMS)
 	}
 	return h
 }

@@ -25,6 +25,8 @@ type health struct {
 	lasted   time.Duration // since it was last well
 	// transfersAgoMS are the times since the recent handovers of all voters.
 	transfersAgoMS []int64
+	// returned is set if the last of these was its own, so that it has not cured anything.
+	returned bool
 	// tried is set once it has asked a voter to take over.
 	tried bool
 	// staysWhenSlow is set if the operator has turned off handovers for slowness.
@@ -40,7 +42,7 @@ func (h health) reason() string {
 	// A network that fails for every leader looks like a fault of each. A disk or a state that hangs is this member's own.
 	hangs := stuck && (h.progress.Stage == api.StageSync || h.progress.Stage == api.StageApply)
 	switch {
-	case paused(h.transfersAgoMS) && !hangs && !h.tried:
+	case paused(h.transfersAgoMS) && !hangs && !h.tried && !h.returned:
 		return ""
 	case stuck:
 		return becauseStuck
@@ -88,10 +90,11 @@ func (h decision) replaceable() bool {
 	return fit > (len(h.voters)+1)/2
 }
 
-// stepsDown reports whether this leader stops leading without a successor: its transfer has not arrived, as over a link that
-// is too thin for the target to catch up, and the others can elect one of them.
+// stepsDown reports whether this leader stops leading without a successor: its transfer has not arrived, or would not
+// because no target catches up in time, and the others can elect one of them.
 func (h decision) stepsDown() bool {
 	reason := h.reason()
 	unwell := reason == becauseStuck || reason == becauseSlow
-	return unwell && h.health.tried && h.target() != 0 && h.replaceable()
+	hopeless := h.health.progress.Stage == api.StageReplicate && !h.health.progress.InTime
+	return unwell && (h.health.tried || hopeless) && h.target() != 0 && h.replaceable()
 }

@@ -27,6 +27,8 @@ func TestDecision_OfALeaderThatIsNotWell(t *testing.T) {
 
 	briefly := func(d *decision) { d.health.lasted -= time.Millisecond }
 	late := func(d *decision) { d.health.progress.InTime, d.health.lasted = false, lateFor }
+	overItsLinks := func(d *decision) { d.health.progress.Stage = api.StageReplicate }
+	returned := func(d *decision) { d.health.returned = true }
 	turnedOff := func(d *decision) { d.health.staysWhenSlow = true }
 	tried := func(d *decision) { d.health.tried = true }
 	handedOver := func(agoMS ...int64) func(*decision) { return func(d *decision) { d.health.transfersAgoMS = agoMS } }
@@ -46,6 +48,8 @@ func TestDecision_OfALeaderThatIsNotWell(t *testing.T) {
 		"slow for a moment":                     {changes{slow, briefly}, 0, false},
 		"too slow to be in time":                {changes{slow, late}, 2, false},
 		"too slow for a moment":                 {changes{slow, late, briefly}, 0, false},
+		"too slow for a transfer to arrive":     {changes{slow, late, overItsLinks}, 2, true},
+		"slow, and elected again":               {changes{slow, handedOver(9000), returned}, 2, false},
 		"slow, and turned off":                  {changes{slow, turnedOff}, 0, false},
 		"slow, and needed for the majority":     {changes{slow, dead}, 0, false},
 		"slow, and one voter recovers":          {changes{slow, firstRecovers}, 3, false},

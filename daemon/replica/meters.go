@@ -68,7 +68,7 @@ func (m *meters) follow(s *Status, durable, frames uint64) {
 			ack.responded = now
 		}
 
-		if p.Full || p.NeedsSnapshot || now-ack.responded > absentAfter {
+		if p.Full || now-ack.responded > absentAfter {
 			ack.Meter = progress.Meter{}
 		} else {
 			ack.Follow(now, p.Match, s.Last)
