@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -107,6 +108,14 @@ func (s *Source) query(collections ...string) url.Values {
 	return query
 }
 
+// factsQuery is query for the facts alone.
+func (s *Source) factsQuery(collections ...string) url.Values {
+	query := s.query(collections...)
+	query.Set("kind", api.KindApplied)
+	query.Del("include")
+	return query
+}
+
 // rowsAtCursor passes the rest of a snapshot to visit, and sends the changes up to the index of each row before it.
 func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(api.Change) error) error {
 	least := func() uint64 { return indexOf(s.at.log) }
@@ -128,10 +137,7 @@ func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(a
 // sendFacts sends the rest of the facts. They have one snapshot for all collections, because receipts are not stored by collection.
 func (s *stream) sendFacts(ctx context.Context) error {
 	if s.facts {
-		only := s.query(s.Collections...)
-		only.Set("kind", api.KindApplied)
-		only.Del("include")
-		err := s.rowsAtCursor(ctx, only, func(row api.Change) error {
+		err := s.rowsAtCursor(ctx, s.factsQuery(s.Collections...), func(row api.Change) error {
 			if row.Kind != api.KindApplied || !s.selects(row.Collection) {
 				return nil
 			}
@@ -140,6 +146,14 @@ func (s *stream) sendFacts(ctx context.Context) error {
 		})
 		if err != nil {
 			return err
+		}
+		for _, name := range slices.Sorted(maps.Keys(s.schemas)) {
+			if !s.schemas[name].Sharded {
+				continue
+			}
+			if err := s.resetDoubts(ctx, name, s.send); err != nil {
+				return err
+			}
 		}
 		s.at.row = afterFacts
 	}
@@ -338,11 +352,12 @@ func (s *stream) send(c api.Change) error {
 	c.ID, c.AsOf = s.at.log, 0 // without as_of, the target applies every line
 
 	line := Line{Kind: c.Kind, Collection: c.Collection, Cursor: s.at.String()}
+	if c.Kind == api.KindApplied {
+		line.position = c.Applied[0].Source
+	}
 	if s.at.stage == stageLog {
+		line.afterSnapshot = true
 		line.keyHash = c.KeyHash
-		if c.Kind == api.KindApplied {
-			line.source = c.Applied[0].Source
-		}
 	}
 	c.KeyHash = ""
 
