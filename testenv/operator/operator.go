@@ -141,26 +141,42 @@ func (c *cluster) checkDeletions() {
 	}
 }
 
-// checkOneVerdict checks that doctor and wait agree with the status, and returns the newest one.
+// checkOneVerdict checks that doctor and wait agree with the status, and returns the newest one. The level of a cluster with a lossy
+// link can change and change back between two commands, so there a disagreement has to repeat.
 func (c *cluster) checkOneVerdict() kit.Judged {
+	lossy := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness == LossyLink })
+	for attempt := 1; ; attempt++ {
+		s, disagreement := c.compareVerdicts()
+		if disagreement == "" {
+			return s
+		}
+		if !lossy || attempt == attempts {
+			c.fail("%s", disagreement)
+		}
+		pass(5 * time.Second)
+	}
+}
+
+// compareVerdicts returns the newest status, and how doctor or wait contradict it; empty if they do not.
+func (c *cluster) compareVerdicts() (s kit.Judged, disagreement string) {
 	before := c.status()
 	doctor, findings := c.tidalctl("doctor")
 	wait, _ := c.tidalctl("wait", "--for=healthy", "--timeout", "5s")
 	after := c.status()
 	if before.Verdict.Level != after.Verdict.Level || before.Observer == "" {
-		return after
+		return after, ""
 	}
 	if after.Verdict.Level == api.HealthOK && doctor != ctl.ExitOK {
-		c.fail("the verdict is ok, and doctor exits with %d:\n%s", doctor, findings)
+		return after, fmt.Sprintf("the verdict is ok, and doctor exits with %d:\n%s", doctor, findings)
 	}
 	// The exit code of doctor follows from the level, so it cannot show that the level ignores a check.
 	if after.Verdict.Level == api.HealthOK && len(after.Verdict.Failed) > 0 {
-		c.fail("the verdict is ok, and the check %s fails", after.Verdict.Failed[0].Check)
+		return after, fmt.Sprintf("the verdict is ok, and the check %s fails", after.Verdict.Failed[0].Check)
 	}
 	if !after.Verdict.Healthy && wait == ctl.ExitOK {
-		c.fail("the verdict is %s, and wait --for=healthy passes", after.Verdict.Level)
+		return after, fmt.Sprintf("the verdict is %s, and wait --for=healthy passes", after.Verdict.Level)
 	}
-	return after
+	return after, ""
 }
 
 // worksUnseen reports whether a majority of the voters runs beyond the operator's network.

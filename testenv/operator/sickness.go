@@ -50,8 +50,12 @@ func (c *cluster) canSicken(m *machine, kind Kind) bool {
 		return c.logIsShort()
 	case ReadsHang: // The copies of shards are read under a lock.
 		return !c.Shards || c.site.RealTime()
-	case ThinLink:
-		return !c.syncsWait()
+	case ThinLink, LossyLink:
+		// With bad links on a majority, leadership churns and the verdict misses it. The package page states this limit.
+		if slices.ContainsFunc(c.machines, (*machine).hasBadLink) {
+			return false
+		}
+		return kind == LossyLink || !c.syncsWait()
 	case MissedRotation:
 		// A third key would leave no right one.
 		otherKey := func(m *machine) bool { return m.wrongKey || m.brokenKey || m.sickness == MissedRotation }
@@ -98,10 +102,10 @@ func (c *cluster) applySickness(m *machine, sick bool) {
 	}
 }
 
-// setLinks sets the quality of the paths between a machine and all others. It leaves those alone that another sickness has harmed.
+// setLinks sets the quality of the paths between a machine and all others.
 func (c *cluster) setLinks(m *machine, link simnet.Link) {
 	for _, other := range c.machines {
-		if other != m && !other.hasBadLink() {
+		if other != m {
 			c.site.SetLink(m.name, other.name, link)
 			c.site.SetLink(other.name, m.name, link)
 		}
