@@ -42,7 +42,7 @@ var reported = map[string]struct {
 	"SlowLeader":             {Incident{Voters: 3, Faults: []Fault{{SlowSyncs, 0}}}, "slow_member"},
 	"ThinFollower":           {Incident{Voters: 3, Faults: []Fault{{ThinLink, 1}}}, "slow_member"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
-	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, ""},
+	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "overdue"},
 }
 
 // simulate plays an incident in fake time.
