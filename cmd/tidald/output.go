@@ -2,7 +2,7 @@ package main
 
 import (
 	"io"
-	stdlog "log"
+	"log"
 	"os"
 	"os/signal"
 	"strconv"
@@ -14,33 +14,33 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/tidaldb/tidal/daemon/config"
-	"github.com/tidaldb/tidal/daemon/log"
+	"github.com/tidaldb/tidal/daemon/journal/logqueue"
 )
 
 // flushWithin bounds the wait for an output at exit. Together with stopWithin, it is less than the 10 s that Docker allows.
 const flushWithin = time.Second
 
 // newQueue returns a queue in front of out, whose notices have the format of the log.
-func newQueue(c config.Log, out io.Writer) *log.Queue {
-	return log.NewQueue(out, newHandler(c, out))
+func newQueue(c config.Log, out io.Writer) *logqueue.Queue {
+	return logqueue.NewQueue(out, newHandler(c, out))
 }
 
 // queueStderr keeps a long-running command independent of the reader of its standard error. What the command and the libraries
 // write there goes through the returned queue, which flushStderr closes. It must be called before gRPC is used.
-func queueStderr(cmd *cobra.Command, c config.Log) *log.Queue {
+func queueStderr(cmd *cobra.Command, c config.Log) *logqueue.Queue {
 	// By default, a write to a closed pipe on descriptor 1 or 2 ends the process. Child processes would inherit signal.Ignore.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 
 	queue := newQueue(c, os.Stderr)
 	cmd.SetErr(queue)
-	stdlog.SetOutput(queue) // The default logger of slog writes there, too.
+	log.SetOutput(queue) // The default logger of slog writes there, too.
 	grpclog.SetLoggerV2(newGRPCLogger(queue))
 	return queue
 }
 
 // flushStderr writes the lines that are still queued, if cmd has called queueStderr.
 func flushStderr(cmd *cobra.Command) {
-	if queue, ok := cmd.ErrOrStderr().(*log.Queue); ok {
+	if queue, ok := cmd.ErrOrStderr().(*logqueue.Queue); ok {
 		queue.Close(flushWithin)
 	}
 }

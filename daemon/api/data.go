@@ -247,7 +247,8 @@ type FeedAnswer struct {
 	DiversityExhausted bool `json:"diversity_exhausted"`
 	Reflects
 	// Degraded says that results lack the items of UnavailableShards, none of whose copies responded in time; or, with filter or like, items
-	// that are not indexed yet. It is also set while the order lacks what other users have done. Only a sharded collection has shards.
+	// that are not indexed yet. It is also set while the order lacks what other users have done, and if all copies of a shard are behind.
+	// Only a sharded collection has shards.
 	Degraded          bool               `json:"degraded"`
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
 	// Next is the cursor of the next page; left out: this page is the last one.

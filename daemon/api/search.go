@@ -87,7 +87,7 @@ type SearchAnswer struct {
 	// Indexing is there while some items are not indexed yet, or not with the settings in force.
 	Indexing *Indexing `json:"indexing,omitempty"`
 	Reflects
-	Degraded          bool               `json:"degraded"` // the results may be incomplete: see indexing and unavailable_shards
+	Degraded          bool               `json:"degraded"` // the results may be incomplete: see indexing, unavailable_shards and lag_events
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
 	// Next is the cursor of the next page; left out: this page is the last one.
 	Next string `json:"next,omitempty"`

@@ -250,15 +250,19 @@ func (s *Server) ServeMember(w http.ResponseWriter, r *http.Request) error {
 
 // WriteForMember puts writes of another member, of cluster, into the log. An error says that it did not.
 func (s *Server) WriteForMember(ctx context.Context, cluster string, writes []proxy.Write) (results []proxy.Result, err error) {
+	refusal := s.checkClusterID(cluster)
+	if !s.opts.isMember(proxy.TLSOf(ctx)) { // it has checked the API keys of its clients
+		refusal = api.NewProblem(api.CodeUnauthorized, "only members may send the writes of their clients: this needs the credential of the members")
+	}
+	if len(writes) == 0 && refusal != nil { // A probe of the forwarding has no result that could carry the refusal.
+		return nil, refusal
+	}
+
 	err = s.forMember(ctx, func(ctx context.Context) {
-		err := s.checkClusterID(cluster)
-		if !s.opts.isMember(proxy.TLSOf(ctx)) { // it has checked the API keys of its clients
-			err = api.NewProblem(api.CodeUnauthorized, "only members may send the writes of their clients: this needs the credential of the members")
-		}
-		if err != nil {
+		if refusal != nil {
 			results = make([]proxy.Result, len(writes))
 			for i := range results {
-				results[i].Err = api.ProblemOf(err)
+				results[i].Err = api.ProblemOf(refusal)
 			}
 			return
 		}

@@ -1,8 +1,8 @@
-// Package log keeps a process from waiting for the reader of its log. A member logs while it holds locks that writes need, so
+// Package logqueue keeps a process from waiting for the reader of its log. A member logs while it holds locks that writes need, so
 // a stalled log collector would otherwise stop the cluster.
 //
 // Callers: cmd/tidald, and daemon for the metric.
-package log
+package logqueue
 
 import (
 	"bytes"
@@ -137,7 +137,7 @@ func (q *Queue) report(lines uint64) error {
 // DroppedMetric returns the metric for a function such as Queue.Dropped. If dropped is nil, its value is 0.
 func DroppedMetric(dropped func() uint64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "tidal_log_dropped_total",
+		Name: "tidal_journal_log_dropped_total",
 		Help: "Lines of the log that were dropped because standard error was blocked or failed.",
 	}, func() float64 {
 		if dropped == nil {
