@@ -111,6 +111,9 @@ func TestWriteForMember_NeedsTheCredential(t *testing.T) {
 		if err != nil || len(results) != 1 || api.ProblemOf(results[0].Err).Code != tc.want {
 			t.Errorf("with %s: %+v, %v; want %s", tc.name, results, err, tc.want)
 		}
+		if _, err := s.WriteForMember(t.Context(), "another cluster", nil); err == nil || api.ProblemOf(err).Code != tc.want {
+			t.Errorf("a probe with %s: %v; want %s", tc.name, err, tc.want)
+		}
 	}
 }
 
