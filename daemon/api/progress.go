@@ -25,6 +25,8 @@ type Timing struct {
 	// HighMS is the time that it took in two of them. Other members are compared with it, so that none is blamed for noticing
 	// a common delay first.
 	HighMS float64 `json:"high_ms,omitempty"`
+	// LeastMS is the shortest time in these ten seconds. Over the network, it shows the distance.
+	LeastMS float64 `json:"least_ms,omitempty"`
 	// WaitingMS is how long unfinished work has waited; 0: none waits.
 	WaitingMS float64 `json:"waiting_ms"`
 }

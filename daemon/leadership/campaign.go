@@ -3,7 +3,6 @@ package leadership
 import (
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -31,10 +30,10 @@ func voters(all []consensus.Progress, clock func(ident.MemberID) bool, judged *p
 			continue
 		}
 
-		its, measured := judged.Of(p.ID), judged.Measured(p.ID)
+		measured := judged.Measured(p.ID)
 		out = append(out, candidate{
 			id: p.ID, match: p.Match, active: p.Active, clock: clock(p.ID),
-			unwell: its.Condition != api.ConditionWell || its.Restarts > 0, recovering: measured.Recovering,
+			unwell: judged.Unwell(p.ID), recovering: measured.Recovering,
 			worstMS: max(measured.Tick.WorstMS(), measured.Sync.WorstMS(), measured.Apply.WorstMS()),
 		})
 	}

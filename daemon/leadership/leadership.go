@@ -70,11 +70,12 @@ type Leadership struct {
 	spell spell
 }
 
-// spell is an uninterrupted time in which a leader is not well.
+// spell is a time in which a leader is not well, or only for less than relapseWithin.
 type spell struct {
 	term  uint64 // 0: there is none
 	began time.Time
-	tried bool // see health
+	last  time.Time // when it was last not well
+	tried bool      // see health
 }
 
 // New makes the Leadership of a member. It starts nothing.
@@ -180,13 +181,17 @@ func (l *Leadership) health(s replica.Status) health {
 	judged := l.opts.Monitor.Judged()
 	own := judged.Own()
 	if own.Condition == api.ConditionWell {
-		l.spell = spell{}
+		if time.Since(l.spell.last) > relapseWithin {
+			l.spell = spell{}
+		}
 		return health{}
 	}
 
 	if l.spell.term != s.Term {
 		l.spell = spell{term: s.Term, began: time.Now()}
 	}
+	l.spell.last = time.Now()
+
 	h := health{progress: own, lasted: time.Since(l.spell.began), tried: l.spell.tried, staysWhenSlow: l.opts.StaysWhenSlow}
 	for _, m := range l.opts.Roster().Members {
 		h.transfersAgoMS = append(h.transfersAgoMS, judged.Measured(m.ID).TransfersAgoMS...)

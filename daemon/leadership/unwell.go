@@ -14,6 +14,9 @@ const (
 	lateFor  = 3 * time.Second
 	slowFor  = 8 * time.Second
 
+	// relapseWithin keeps a leader whose times hover around a limit from beginning its wait again and again.
+	relapseWithin = 5 * time.Second
+
 	// The pause after a handover doubles with each one that the cluster has had within an hour.
 	firstPause   = 30 * time.Second
 	mostDoubling = 5
@@ -22,7 +25,7 @@ const (
 // health is what a leader knows of its own progress. The zero value is that of a leader that is well.
 type health struct {
 	progress api.MemberProgress
-	lasted   time.Duration // since it was last well
+	lasted   time.Duration // since its spell began
 	// transfersAgoMS are the times since the recent handovers of all voters.
 	transfersAgoMS []int64
 	// returned is set if the last of these was its own, so that it has not cured anything.

@@ -12,9 +12,10 @@ const (
 	StuckMS = 5000
 	// inTimeMS is the usual time of a stage from which on writes cannot rely on a member.
 	inTimeMS = 1000
-	// Below these floors, no member is slow, however fast the others are. That of the network allows for members on other continents.
-	localFloorMS   = 150
-	networkFloorMS = 500
+	// Below floorMS, no member is slow, however fast the others are. Over the network, the floor rises with the distance, up to
+	// farthestFloorMS, which allows for other continents.
+	floorMS         = 150
+	farthestFloorMS = 500
 )
 
 // busyBytes is the payload per second from which on the links of a leader may be slow because it fills them.
@@ -175,7 +176,7 @@ func blame(p *api.MemberProgress, stages []stage) {
 // localStages are the stages that depend on m alone.
 func (c *cluster) localStages(m Member) []stage {
 	local := func(name string, of func(Member) api.Timing) stage {
-		return stage{name, of(m), localFloorMS, c.without(m, of)}
+		return stage{name, of(m), floorMS, c.without(m, of)}
 	}
 	return []stage{
 		local(api.StageReplicate, func(m Member) api.Timing { return m.Measured.Tick }),
@@ -190,9 +191,14 @@ func (c *cluster) followerStages(m Member) []stage {
 		return nil
 	}
 	return []stage{
-		{api.StageReplicate, c.ack(m), networkFloorMS, c.without(m, c.ack)},
-		{api.StageForward, forward(m), networkFloorMS, c.without(m, forward)},
+		overNetwork(api.StageReplicate, c.ack(m), c.without(m, c.ack)),
+		overNetwork(api.StageForward, forward(m), c.without(m, forward)),
 	}
+}
+
+// overNetwork returns a stage between members. A long link delays all work alike, while a lossy one lets some pass quickly.
+func overNetwork(name string, t api.Timing, othersMS float64) stage {
+	return stage{name, t, min(floorMS+2*t.LeastMS, farthestFloorMS), othersMS}
 }
 
 // leaderStages are the stages between the leader and its followers. They count against the leader if a majority suffers from
@@ -203,19 +209,18 @@ func (c *cluster) leaderStages(leader Member) []stage {
 		return nil
 	}
 
-	// Only the leader's links carry the writes, so no other member shows whether it would do better with as many.
-	floorMS := float64(networkFloorMS)
-	if leader.Measured.BytesPerSecond >= busyBytes {
-		floorMS = StuckMS
-	}
-
 	explainedMS := c.without(leader, func(m Member) api.Timing {
 		return api.Timing{UsualMS: max(m.Measured.RoundTripMS, m.Measured.Sync.WorstMS(), m.Measured.Tick.WorstMS())}
 	})
 	suffering := others - c.majority + 1 // The rank from which on a majority is at least as slow.
 	stages := []stage{
-		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), floorMS, explainedMS},
-		{api.StageForward, c.ofFollowers(leader, suffering, forward), floorMS, explainedMS},
+		overNetwork(api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), explainedMS),
+		overNetwork(api.StageForward, c.ofFollowers(leader, suffering, forward), explainedMS),
+	}
+
+	// Only the leader's links carry the writes, so no other member shows whether it would do better with as many.
+	if leader.Measured.BytesPerSecond >= busyBytes {
+		stages[0].floorMS, stages[1].floorMS = StuckMS, StuckMS
 	}
 	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= max(s.floorMS, Ratio*explainedMS) })
 }
@@ -246,6 +251,7 @@ func (c *cluster) ofFollowers(leader Member, n int, of func(Member) api.Timing) 
 	}
 	return api.Timing{
 		UsualMS:   max(c.ranked(leader, n, usual), 0),
+		LeastMS:   max(c.ranked(leader, n, func(m Member) float64 { return of(m).LeastMS }), 0),
 		WaitingMS: max(c.ranked(leader, n, func(m Member) float64 { return of(m).WaitingMS }), 0),
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-func usually(ms float64) api.Timing { return api.Timing{UsualMS: ms, HighMS: ms} }
+func usually(ms float64) api.Timing { return api.Timing{UsualMS: ms, HighMS: ms, LeastMS: ms} }
+
+func often(ms float64) api.Timing { return api.Timing{UsualMS: ms, HighMS: ms, LeastMS: 2} }
 
 func waits(ms float64) api.Timing { return api.Timing{UsualMS: 2, HighMS: 2, WaitingMS: ms} }
 
@@ -90,14 +92,16 @@ func TestJudge(t *testing.T) {
 			s.disk(usually(3000), 1)
 			s.ack(1, waits(6000))
 		}, "well slow/sync-late well"},
-		"a hanging disk":             {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
-		"a busy disk":                {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
-		"hanging disks everywhere":   {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
-		"hanging reads":              {3, func(s site) { s[0].Measured.Apply = waits(6000) }, "stuck/apply-late-out well well"},
-		"a thin link of a follower":  {3, func(s site) { s.ack(2, waits(12000)) }, "well well stuck/replicate-late-out"},
-		"a lossy link":               {3, func(s site) { s.link(usually(700), 2) }, "well well slow/replicate"},
-		"a thin link of the leader":  {3, func(s site) { s.link(usually(2000), 1, 2) }, "slow/replicate-late well well"},
-		"a lossy link of the leader": {3, func(s site) { s.link(usually(700), 1, 2) }, "slow/replicate well well"},
+		"a hanging disk":                  {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
+		"a busy disk":                     {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
+		"hanging disks everywhere":        {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
+		"hanging reads":                   {3, func(s site) { s[0].Measured.Apply = waits(6000) }, "stuck/apply-late-out well well"},
+		"a thin link of a follower":       {3, func(s site) { s.ack(2, waits(12000)) }, "well well stuck/replicate-late-out"},
+		"a lossy link":                    {3, func(s site) { s.link(often(250), 2) }, "well well slow/replicate"},
+		"a thin link of the leader":       {3, func(s site) { s.link(usually(2000), 1, 2) }, "slow/replicate-late well well"},
+		"a lossy link of the leader":      {3, func(s site) { s.link(often(250), 1, 2) }, "slow/replicate well well"},
+		"a follower on another continent": {3, func(s site) { s.link(usually(300), 2) }, "well well well"},
+		"a leader on another continent":   {3, func(s site) { s.link(usually(300), 1, 2) }, "well well well"},
 		"an import that fills equal links": {3, func(s site) {
 			s.link(usually(900), 1, 2)
 			s[0].Measured.BytesPerSecond = 5 << 20

@@ -5,6 +5,7 @@
 package progress
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -28,8 +29,8 @@ type Meter struct {
 
 // second sums up the work that ended within one second, in milliseconds.
 type second struct {
-	number       int64
-	sum, squares float64
+	number              int64
+	sum, squares, least float64
 }
 
 // Follow takes the positions of a queue: the work up to given was handed to the stage, and that up to done is finished.
@@ -60,12 +61,13 @@ func (m *Meter) Add(now, took time.Duration) {
 }
 
 func (m *Meter) addTo(number int64, took time.Duration) {
+	ms := milliseconds(took)
 	s := &m.seconds[number%window]
-	if s.number != number {
-		*s = second{number: number}
+	if s.number != number || s.sum == 0 {
+		*s = second{number: number, least: ms}
 	}
 
-	ms := milliseconds(took)
+	s.least = min(s.least, ms)
 	s.sum += ms
 	s.squares += ms * ms
 }
@@ -75,14 +77,16 @@ func (m *Meter) Timing(now time.Duration) api.Timing {
 	// Each time is weighted by itself, which gives the wait of a write that arrives at a random moment. A plain mean would
 	// hide one long pause behind the many quick writes that follow it.
 	var times [window]float64
+	least := 0.0
 	for i, s := range m.seconds {
 		if s.sum > 0 && int64(now/time.Second)-s.number < window {
 			times[i] = s.squares / s.sum
+			least = min(cmp.Or(least, s.least), s.least)
 		}
 	}
 	slices.Sort(times[:])
 
-	t := api.Timing{UsualMS: rounded(times[window-3]), HighMS: rounded(times[window-2])}
+	t := api.Timing{UsualMS: rounded(times[window-3]), HighMS: rounded(times[window-2]), LeastMS: rounded(least)}
 	if m.target != 0 {
 		// A queue that is permanently behind must not look fresh whenever the meter begins to time newer work.
 		t.WaitingMS = rounded(milliseconds(max(now-m.began, m.before)))

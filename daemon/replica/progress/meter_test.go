@@ -40,7 +40,7 @@ func TestMeter_UsualTime(t *testing.T) {
 	} {
 		var m Meter
 		got := m.Timing(play(&m, 0, c.work...))
-		if got.UsualMS < c.least || got.UsualMS > c.most || got.HighMS < got.UsualMS || got.WaitingMS != 0 {
+		if got.UsualMS < c.least || got.UsualMS > c.most || got.HighMS < got.UsualMS || got.LeastMS > got.UsualMS || got.WaitingMS != 0 {
 			t.Errorf("%s: %+v, want a usual time from %g to %g ms, and no wait", name, got, c.least, c.most)
 		}
 	}

@@ -90,6 +90,12 @@ func (j *Judgement) Of(id ident.MemberID) api.MemberProgress {
 	return Well()
 }
 
+// Unwell reports whether a member reports, and is slow, stuck or in a crash loop. Its silence may be the fault of this member's link.
+func (j *Judgement) Unwell(id ident.MemberID) bool {
+	p := j.Of(id)
+	return !j.members[id].Silent && (p.Condition != api.ConditionWell || p.Restarts > 0)
+}
+
 // Apart reports whether the reports of one of two members do not reach the other one.
 func (j *Judgement) Apart(a, b ident.MemberID) bool {
 	return slices.Contains(j.Measured(a).Unheard, b.String()) || slices.Contains(j.Measured(b).Unheard, a.String())
