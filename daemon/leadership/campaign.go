@@ -22,7 +22,7 @@ func campaignDelay(r membership.Roster, self, lost ident.MemberID, electionTicks
 	return rank * (electionTicks/10 + 1)
 }
 
-// voters returns the other voters, without what they have to be asked for.
+// voters returns the other voters as they have last reported, without asking them.
 func voters(all []consensus.Progress, clock func(ident.MemberID) bool, judged *progress.Judgement) []candidate {
 	var out []candidate
 	for _, p := range all {
@@ -32,7 +32,7 @@ func voters(all []consensus.Progress, clock func(ident.MemberID) bool, judged *p
 
 		measured := judged.Measured(p.ID)
 		out = append(out, candidate{
-			id: p.ID, match: p.Match, active: p.Active, clock: clock(p.ID),
+			id: p.ID, match: p.Match, active: p.Active, clock: clock(p.ID), room: !p.Full && !measured.Closed,
 			unwell: judged.Unwell(p.ID), recovering: measured.Recovering,
 			worstMS: max(measured.Tick.WorstMS(), measured.Sync.WorstMS(), measured.Apply.WorstMS()),
 		})

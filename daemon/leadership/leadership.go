@@ -158,7 +158,12 @@ func (l *Leadership) Check(ctx context.Context) bool {
 	if reason == "" || s.Transferee != 0 {
 		return false
 	}
-	d.voters = l.candidates(ctx, s)
+	if d.overNetwork() {
+		// A question would time out on the links that are the cause, so the last reports have to do.
+		d.voters = voters(s.Progress, l.opts.Clocks().Right, l.opts.Monitor.Judged())
+	} else {
+		d.voters = l.candidates(ctx, s)
+	}
 	to := d.target()
 	l.opts.Logger.Warn("leader should transfer its leadership", slog.String("reason", reason), slog.Duration("unsynced", d.unsynced), slog.Any("to", to))
 	switch {

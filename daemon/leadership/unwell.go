@@ -101,3 +101,10 @@ func (h decision) stepsDown() bool {
 	hopeless := h.health.progress.Stage == api.StageReplicate && !h.health.progress.InTime
 	return unwell && (h.health.tried || hopeless) && h.target() != 0 && h.replaceable()
 }
+
+// overNetwork reports whether this leader hands over because of a stage between it and the others.
+func (h decision) overNetwork() bool {
+	reason, stage := h.reason(), h.health.progress.Stage
+	unwell := reason == becauseStuck || reason == becauseSlow
+	return unwell && (stage == api.StageReplicate || stage == api.StageForward)
+}

@@ -317,7 +317,7 @@ func (l *link) read(stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame])
 			rtt := l.net.elapsed() - time.Duration(pong)
 			l.net.metrics.rtt.WithLabelValues(l.label).Set(rtt.Seconds())
 			l.mu.Lock()
-			l.mu.status.RTT = rtt
+			l.mu.status.RTT = max(rtt, 1) // 0 would mean that it is not known.
 			l.mu.Unlock()
 			if read := f.GetClock(); read != 0 { // an older binary does not say
 				c := clockOf(read, now, rtt)

@@ -43,6 +43,23 @@ func TestGoal_OneSickMemberSlowsNoOtherAndIsNamed(t *testing.T) {
 	}
 }
 
+// A leader whose round trips take longer than a question to another member may take cannot ask which of them should take over.
+func TestGoal_ALeaderWithVeryLongRoundTripsHandsOver(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
+		sick := c.machines[0]
+		c.setLinks(sick, simnet.Link{Delay: 400 * time.Millisecond})
+		c.traffic.start(lightTraffic)
+		pass(namingGoal)
+
+		c.setLinks(sick, simnet.Link{})
+		if s := c.status(); s.Leader == nil || *s.Leader == sick.name {
+			c.fail("%s has not handed over", sick.name)
+		}
+	})
+}
+
 // checkGoals checks the goals for a sickness. A write has its usual latency if it takes no more than noise longer than before.
 func checkGoals(c *cluster, kind Kind, sick *machine, noise time.Duration) {
 	usual := usualLatency(c)

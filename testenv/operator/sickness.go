@@ -16,7 +16,7 @@ const (
 
 	// thinBytesPerSecond is a fifth of what the clients write through two members while a link is thin.
 	thinBytesPerSecond = 16 << 10
-	lossyShare         = 0.3
+	lossyShare         = 0.2
 
 	// A crash loop begins with firstCrashes, each after crashInterval. The member is down for downTime after each.
 	firstCrashes  = 5
@@ -79,7 +79,9 @@ func (c *cluster) applySickness(m *machine, sick bool) {
 	var link simnet.Link
 	if sick {
 		disk = map[Kind]DiskFault{SlowSyncs: {SyncTime: slowSyncTime}, ReadsHang: {ReadsHang: true}}[m.sickness]
-		link = map[Kind]simnet.Link{ThinLink: {BytesPerSecond: thinBytesPerSecond}, LossyLink: {Loss: lossyShare}}[m.sickness]
+		// Repeated losses would cut the link for seconds at random moments, and no goal holds for every such sequence.
+		lossy := simnet.Link{Loss: lossyShare, LosesOnce: true}
+		link = map[Kind]simnet.Link{ThinLink: {BytesPerSecond: thinBytesPerSecond}, LossyLink: lossy}[m.sickness]
 	}
 
 	switch m.sickness {

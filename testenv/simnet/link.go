@@ -21,6 +21,8 @@ type Link struct {
 	BytesPerSecond int
 	// Loss is the share of the packets that have to be sent again. It must be less than 1.
 	Loss float64
+	// LosesOnce makes every retransmission arrive, so that the delay of a packet is bounded.
+	LosesOnce bool
 }
 
 // SendTime returns how long a packet occupies its connection.
@@ -36,6 +38,9 @@ func (l Link) TravelTime(random *rand.Rand) time.Duration {
 	travel := l.Delay
 	for timeout := retransmitTime; random.Float64() < l.Loss; timeout *= 2 {
 		travel += timeout
+		if l.LosesOnce {
+			break
+		}
 	}
 	return travel
 }

@@ -191,14 +191,15 @@ func (c *cluster) followerStages(m Member) []stage {
 		return nil
 	}
 	return []stage{
-		overNetwork(api.StageReplicate, c.ack(m), c.without(m, c.ack)),
-		overNetwork(api.StageForward, forward(m), c.without(m, forward)),
+		{api.StageReplicate, c.ack(m), networkFloorMS(forward(m)), c.without(m, c.ack)},
+		{api.StageForward, forward(m), networkFloorMS(forward(m)), c.without(m, forward)},
 	}
 }
 
-// overNetwork returns a stage between members. A long link delays all work alike, while a lossy one lets some pass quickly.
-func overNetwork(name string, t api.Timing, othersMS float64) stage {
-	return stage{name, t, min(floorMS+2*t.LeastMS, farthestFloorMS), othersMS}
+// networkFloorMS returns the floor of a link. The quickest probe shows the distance: a long link delays all probes alike, while
+// a lossy one lets some pass quickly.
+func networkFloorMS(probes api.Timing) float64 {
+	return min(floorMS+2*probes.LeastMS, farthestFloorMS)
 }
 
 // leaderStages are the stages between the leader and its followers. They count against the leader if a majority suffers from
@@ -213,14 +214,17 @@ func (c *cluster) leaderStages(leader Member) []stage {
 		return api.Timing{UsualMS: max(m.Measured.RoundTripMS, m.Measured.Sync.WorstMS(), m.Measured.Tick.WorstMS())}
 	})
 	suffering := others - c.majority + 1 // The rank from which on a majority is at least as slow.
-	stages := []stage{
-		overNetwork(api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), explainedMS),
-		overNetwork(api.StageForward, c.ofFollowers(leader, suffering, forward), explainedMS),
-	}
+	probes := c.ofFollowers(leader, suffering, forward)
+	limitMS := networkFloorMS(probes)
 
 	// Only the leader's links carry the writes, so no other member shows whether it would do better with as many.
 	if leader.Measured.BytesPerSecond >= busyBytes {
-		stages[0].floorMS, stages[1].floorMS = StuckMS, StuckMS
+		limitMS = StuckMS
+	}
+
+	stages := []stage{
+		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), limitMS, explainedMS},
+		{api.StageForward, probes, limitMS, explainedMS},
 	}
 	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= max(s.floorMS, Ratio*explainedMS) })
 }
@@ -264,7 +268,8 @@ func (c *cluster) ranked(m Member, n int, value func(Member) float64) float64 {
 			values = append(values, value(other))
 		}
 	}
-	if n = min(n, len(values)); n <= 0 {
+	n = min(n, len(values))
+	if n <= 0 {
 		return -1
 	}
 

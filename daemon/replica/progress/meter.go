@@ -61,7 +61,7 @@ func (m *Meter) Add(now, took time.Duration) {
 }
 
 func (m *Meter) addTo(number int64, took time.Duration) {
-	ms := milliseconds(took)
+	ms := milliseconds(max(took, 1)) // Work that is quicker than the clock counts too.
 	s := &m.seconds[number%window]
 	if s.number != number || s.sum == 0 {
 		*s = second{number: number, least: ms}
