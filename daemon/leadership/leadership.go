@@ -67,7 +67,8 @@ type Leadership struct {
 	first     atomic.Bool            // there cannot be a leader yet, see First
 
 	// spell is the time in which this member leads and is not well. Only Run and Check use it.
-	spell spell
+	spell   spell
+	deposal deposal
 }
 
 // spell is a time in which a leader is not well, or only for less than relapseWithin.
@@ -123,10 +124,15 @@ func (l *Leadership) Run(ctx context.Context) {
 
 			// This repeats while it holds, because a replica that is opened again has forgotten it.
 			recovering := l.opts.Monitor.Judged().Measured(l.opts.Self()).Recovering
-			if o := l.opts.Participating(); o != nil && (recovering || reluctant) {
-				o.Replica.Reluctant(recovering)
-				reluctant = recovering
+			var leader ident.MemberID
+			if o := l.opts.Participating(); o != nil {
+				leader = o.Replica.Status().Leader
+				if recovering || reluctant {
+					o.Replica.Reluctant(recovering)
+					reluctant = recovering
+				}
 			}
+			l.watchLeader(leader)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 // that has not accepted the handshake of this process yet are kept until then.
 func (s *Handler) Deliver(from ident.MemberID, _ ident.GroupID, msgs []*pb.Message) {
 	s.rollback.Received(from, msgs)
-	if r := s.local.Participating(); r != nil && s.gate.Pass(from, msgs) {
+	if r := s.local.Participating(); r != nil && !s.leadership.Ignores(from) && s.gate.Pass(from, msgs) {
 		r.Receive(msgs)
 	}
 }

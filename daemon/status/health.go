@@ -43,6 +43,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 			find(api.HealthCritical, api.Reason{Code: api.ReasonOtherCluster, Member: r.Name, Detail: fmt.Sprintf("it has met %s of cluster %s", other.Member, other.ClusterID)})
 		}
 	}
+	if v.leaderOutOfReach() {
+		find(api.HealthCritical, api.Reason{Code: api.ReasonStuck, Member: v.leading().Member.Name, Detail: "no member can forward a write to it"})
+	}
 	if lost != "" {
 		find(api.HealthCritical, api.Reason{Code: api.ReasonNoCopy, Detail: lost})
 	}

@@ -30,11 +30,14 @@ func (v *view) judge() map[*Report]api.MemberProgress {
 		if v.initialized && v.takesPart(r, leader) {
 			members[i].Measured = r.Local.Measurements
 		}
+		if r == leader && r.Local == nil { // The followers must not be blamed for what they cannot forward to it.
+			members[i].Measured, members[i].Silent = &api.Measurements{}, true
+		}
 	}
 
 	judged := map[*Report]api.MemberProgress{}
 	for i, p := range progress.Judge(members) {
-		if members[i].Measured != nil {
+		if members[i].Measured != nil && !members[i].Silent {
 			judged[&v.rows[i]] = p
 		}
 	}
@@ -53,6 +56,20 @@ func (v *view) progressOf(r *Report) api.MemberProgress {
 		p.Sync.WaitingMS = float64(g.UnsyncedMS)
 	}
 	return p
+}
+
+// leaderOutOfReach reports whether the leader does not respond, and no member that measures its progress can forward to it.
+func (v *view) leaderOutOfReach() bool {
+	if leader := v.leading(); leader == nil || leader.Local != nil {
+		return false
+	}
+
+	for _, p := range v.progress {
+		if p.Forward.WaitingMS < progress.StuckMS {
+			return false
+		}
+	}
+	return len(v.progress) > 0
 }
 
 // storesNothing reports whether entries no longer reach the log of a member with this progress.

@@ -60,6 +60,24 @@ func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
 	}
 }
 
+func TestAggregate_BlamesTheLeaderThatNoMemberReaches(t *testing.T) {
+	rows := []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, time.Second), says("3", "c", "1", 7, 9, time.Second)}
+	for _, r := range rows {
+		r.Local.Measurements = &api.Measurements{Forward: api.Timing{WaitingMS: 6000}}
+	}
+	rows[0].Local = nil
+
+	h := aggregate("b", rows, testNow).Health
+	for _, r := range h.Reasons {
+		if r.Member != "a" {
+			t.Errorf("the reason %+v is not about the leader", r)
+		}
+	}
+	if h.Level != api.HealthCritical {
+		t.Errorf("the level is %s, although no write succeeds", h.Level)
+	}
+}
+
 // judged is a judgement with one late member, and one pair that lacks a connection; 0: none.
 type judged struct{ late, a, b ident.MemberID }
 

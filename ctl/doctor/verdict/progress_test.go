@@ -152,6 +152,17 @@ func TestOf_AStuckLeaderAcceptsNoWrites(t *testing.T) {
 	}
 }
 
+func TestOf_ALeaderThatNoMemberReachesAcceptsNoWrites(t *testing.T) {
+	t.Parallel()
+	s := measured()
+	s.Regions[0].Reachable = false
+	s.Regions[0].Progress = nil
+	s.Health.Reasons = []api.Reason{{Code: api.ReasonStuck, Member: "a"}}
+	if verdict.OfStatus(s).AcceptsWrites {
+		t.Error("the verdict promises writes")
+	}
+}
+
 func TestOf_IsNotOKBetweenTwoCrashes(t *testing.T) {
 	t.Parallel()
 	s := measured()

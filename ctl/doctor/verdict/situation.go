@@ -76,6 +76,9 @@ func (s *situation) acceptsWrites() bool {
 		return false
 	}
 	leader := s.row(*s.Leader)
+	if outOfReach := !leader.Reachable && because(api.ReasonStuck)(s, leader); outOfReach {
+		return false
+	}
 	return leader.Quarantine == nil && !full(s, leader) && !leaderIsStuck(leader)
 }
 

@@ -149,15 +149,13 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 	return p
 }
 
-// blame sets the condition and the stage of p. The stages are in the order of causes: a starved process is late at all of them,
-// and a slow disk delays the acknowledgement.
+// blame sets the condition and the stage of p. The stages are in the order of causes: a starved process is late at all of them.
 func blame(p *api.MemberProgress, stages []stage) {
 	stuck, slow := slices.IndexFunc(stages, stage.stuck), slices.IndexFunc(stages, stage.slow)
-	waitsForDisk := stuck > slow && slow >= 0 && stages[slow].name == api.StageSync && stages[stuck].name == api.StageReplicate
 
 	var s stage
 	switch {
-	case stuck >= 0 && !waitsForDisk:
+	case stuck >= 0:
 		p.Condition, s = api.ConditionStuck, stages[stuck]
 	case slow >= 0:
 		p.Condition, s = api.ConditionSlow, stages[slow]
@@ -190,10 +188,18 @@ func (c *cluster) followerStages(m Member) []stage {
 	if c.leaderDelays {
 		return nil
 	}
-	return []stage{
-		{api.StageReplicate, c.ack(m), networkFloorMS(forward(m)), c.without(m, c.ack)},
-		{api.StageForward, forward(m), networkFloorMS(forward(m)), c.without(m, forward)},
+
+	limitMS := networkFloorMS(forward(m))
+	stages := []stage{
+		{api.StageReplicate, c.ack(m), limitMS, c.without(m, c.ack)},
+		{api.StageForward, forward(m), limitMS, c.without(m, forward)},
 	}
+
+	// An acknowledgement waits for up to two syncs, so a disk that takes a third of its time explains it.
+	if 3*m.Measured.Sync.WorstMS() >= c.ack(m).LongestMS() {
+		return stages[1:]
+	}
+	return stages
 }
 
 // networkFloorMS returns the floor of a link. The quickest probe shows the distance: a long link delays all probes alike, while

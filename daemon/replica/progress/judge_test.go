@@ -92,6 +92,10 @@ func TestJudge(t *testing.T) {
 			s.disk(usually(3000), 1)
 			s.ack(1, waits(6000))
 		}, "well slow/sync-late well"},
+		"equally slow disks whose acknowledgements queue up": {3, func(s site) {
+			s.disk(usually(2500), 0, 1, 2)
+			s.ack(2, waits(5200))
+		}, "well-late well-late well-late"},
 		"a hanging disk":                  {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
 		"a busy disk":                     {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
 		"hanging disks everywhere":        {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},

@@ -1,0 +1,84 @@
+package leadership
+
+import (
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+const (
+	// deposeAfter is how long the followers leave a leader that they cannot reach to hand over by itself.
+	deposeAfter = 3 * time.Second
+	// ignoreTimeouts is for how many election timeouts they then ignore it, which is enough for an election with a split vote.
+	ignoreTimeouts = 5
+)
+
+// deposal replaces a leader to which a majority cannot forward. Such a leader may have stepped down long ago, while its
+// heartbeats still trickle out of a choked link and keep the followers from an election.
+type deposal struct {
+	ignored atomic.Uint64 // the member whose messages are dropped; 0: none
+
+	// Only Run uses these.
+	since   time.Time   // when the majority was first seen to be stuck; zero: it is not
+	deposed []time.Time // when this member has begun to ignore a leader, oldest first
+}
+
+// Ignores reports whether the Raft messages of a member have to be dropped. It takes no lock.
+func (l *Leadership) Ignores(id ident.MemberID) bool { return l.deposal.ignored.Load() == uint64(id) }
+
+// watchLeader begins or ends ignoring the leader, which is 0 if none is known.
+func (l *Leadership) watchLeader(leader ident.MemberID) {
+	d := &l.deposal
+	if ignored := ident.MemberID(d.ignored.Load()); ignored != 0 {
+		replaced := leader != 0 && leader != ignored
+		limit := ignoreTimeouts * time.Duration(l.opts.ElectionTicks) * l.opts.Tick
+		if replaced || time.Since(d.deposed[len(d.deposed)-1]) > limit {
+			d.ignored.Store(0)
+		}
+		return
+	}
+
+	judged := l.opts.Monitor.Judged()
+	stuck := func(id ident.MemberID) bool { return judged.Measured(id).Forward.WaitingMS >= progress.StuckMS }
+	if leader == 0 || !stuck(l.opts.Self()) || !mostVoters(l.opts.Roster(), stuck) {
+		d.since = time.Time{}
+		return
+	}
+	if d.since.IsZero() {
+		d.since = time.Now()
+	}
+
+	d.deposed = slices.DeleteFunc(d.deposed, func(at time.Time) bool { return time.Since(at) > time.Hour })
+	var agoMS []int64
+	for _, at := range d.deposed {
+		agoMS = append(agoMS, time.Since(at).Milliseconds())
+	}
+	if time.Since(d.since) < deposeAfter || paused(agoMS) {
+		return
+	}
+
+	l.opts.Logger.Warn("leader is ignored, because a majority cannot forward to it", slog.Any("leader", leader))
+	d.since, d.deposed = time.Time{}, append(d.deposed, time.Now())
+	d.ignored.Store(uint64(leader))
+}
+
+// mostVoters reports whether a majority of the voters has a property.
+func mostVoters(r membership.Roster, has func(ident.MemberID) bool) bool {
+	voters, with := 0, 0
+	for _, m := range r.Members {
+		if m.Role != membership.RoleVoter {
+			continue
+		}
+
+		voters++
+		if has(m.ID) {
+			with++
+		}
+	}
+	return with > voters/2
+}
