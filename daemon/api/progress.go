@@ -49,7 +49,7 @@ type Measurements struct {
 	RoundTripMS float64 `json:"round_trip_ms"`
 	// Unheard are the ids of the voters whose reports do not arrive.
 	Unheard []string `json:"unheard,omitempty"`
-	// BytesPerSecond is the payload that the member has applied in the last seconds.
+	// BytesPerSecond is the most payload that the member has applied in one of the last twelve seconds.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
 	// Acks are, on the leader, the times until the other voters have stored an entry, by id.
 	Acks map[string]Timing `json:"acks,omitempty"`

@@ -2,7 +2,7 @@ package replica
 
 import (
 	"maps"
-	"math"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -17,8 +17,9 @@ type meters struct {
 	started time.Time
 	ticked  time.Duration // since started
 
-	appliedBytes   uint64 // at the last tick
-	bytesPerSecond float64
+	appliedBytes uint64 // at the last tick
+	// recentBytes are those of each recent second, by its number. They reach further back than the times that they explain.
+	recentBytes [12]uint64
 
 	tick, sync, apply progress.Meter
 	acks              map[ident.MemberID]*ackMeter // of the other voters, on the leader
@@ -31,9 +32,6 @@ type ackMeter struct {
 
 // absentAfter is how long a voter may not respond before it is away rather than slow. Its time starts anew when it returns.
 const absentAfter = progress.StuckMS * time.Millisecond
-
-// rateSeconds is the time constant of the moving average of the applied bytes.
-const rateSeconds = 5
 
 // reading is what the meters showed at one tick. It is never changed.
 type reading struct {
@@ -80,12 +78,16 @@ func (m *meters) follow(s *Status, durable, frames uint64) {
 func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *reading {
 	now := time.Since(m.started)
 	m.tick.Add(now, max(now-m.ticked-period, 0))
-	decay := math.Exp(-(now - m.ticked).Seconds() / rateSeconds)
-	m.bytesPerSecond = m.bytesPerSecond*decay + float64(appliedBytes-m.appliedBytes)/rateSeconds
+
+	second, seconds := int(now/time.Second), len(m.recentBytes)
+	for begun := max(int(m.ticked/time.Second), second-seconds) + 1; begun <= second; begun++ {
+		m.recentBytes[begun%seconds] = 0
+	}
+	m.recentBytes[second%seconds] += appliedBytes - m.appliedBytes
 	m.ticked, m.appliedBytes = now, appliedBytes
 
 	r := &reading{at: time.Now()}
-	r.BytesPerSecond = math.Round(m.bytesPerSecond)
+	r.BytesPerSecond = float64(slices.Max(m.recentBytes[:]))
 	r.Tick, r.Sync, r.Apply = m.tick.Timing(now), m.sync.Timing(now), m.apply.Timing(now)
 
 	maps.DeleteFunc(m.acks, func(id ident.MemberID, _ *ackMeter) bool {

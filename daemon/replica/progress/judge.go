@@ -18,7 +18,7 @@ const (
 	farthestFloorMS = 500
 )
 
-// busyBytes is the payload per second from which on the links of a leader may be slow because it fills them.
+// busyBytes is the payload per second from which on the links of a member may be slow because the writes fill them.
 const busyBytes = 512 << 10
 
 // Ratio is how many times longer than on the other voters a stage takes on a slow member.
@@ -193,6 +193,11 @@ func (c *cluster) followerStages(m Member) []stage {
 	stages := []stage{
 		{api.StageReplicate, c.ack(m), limitMS, c.without(m, c.ack)},
 		{api.StageForward, forward(m), limitMS, c.without(m, forward)},
+	}
+
+	// A probe queues behind the writes that its member forwards, and an import may all go through one member.
+	if m.Measured.BytesPerSecond >= busyBytes {
+		stages[1].floorMS = StuckMS
 	}
 
 	// An acknowledgement waits for up to two syncs, so a disk that takes a third of its time explains it.

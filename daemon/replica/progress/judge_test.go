@@ -110,6 +110,9 @@ func TestJudge(t *testing.T) {
 			s.link(usually(900), 1, 2)
 			s[0].Measured.BytesPerSecond = 5 << 20
 		}, "well well well"},
+		"an import through one follower": {3, func(s site) {
+			s[2].Measured.Forward, s[2].Measured.BytesPerSecond = often(900), 2<<20
+		}, "well well well"},
 		"members that are far apart": {3, func(s site) {
 			s.link(usually(700), 1, 2)
 			s[1].Measured.RoundTripMS, s[2].Measured.RoundTripMS = 650, 650
