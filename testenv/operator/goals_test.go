@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,6 +57,9 @@ func TestGoal_ALeaderWithVeryLongRoundTripsHandsOver(t *testing.T) {
 		c.setLinks(sick, simnet.Link{})
 		if s := c.status(); s.Leader == nil || *s.Leader == sick.name {
 			c.fail("%s has not handed over", sick.name)
+		}
+		if strings.Contains(c.site.Log(sick.name), "to=0") {
+			c.fail("%s has found no successor", sick.name)
 		}
 	})
 }
