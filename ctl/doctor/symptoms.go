@@ -232,6 +232,11 @@ var symptoms = []Symptom{
 			"read the end of the member's log before each start, and the log of its supervisor",
 			"look for a lack of memory, and for a liveness probe that ends the process",
 		},
+		Alerts: []Alert{{
+			Note:    "sees only the starts that a scrape has met",
+			Expr:    `changes(process_start_time_seconds[10m]) >= 4 and on (job, instance) tidal_member_role`,
+			Summary: "{member} has restarted {{ $value }} times within ten minutes.",
+		}},
 	},
 	{
 		Name: "quarantined", Severity: Ticket,
@@ -372,6 +377,13 @@ var symptoms = []Symptom{
 			"for sync or apply: lower the load, or give all members faster disks or more CPU",
 			"for forward or replicate: move the voters closer together, and serve distant regions from non-voters",
 		},
+		Alerts: []Alert{{
+			Note: "by the longest stage of the leader",
+			Expr: `max by (job) (tidal_member_progress_usual_seconds
+				    and on (job, instance) tidal_replica_is_leader == 1) > 0.5`,
+			For:     "10m",
+			Summary: "One stage of a write takes {{ $value | humanizeDuration }} in {{ $labels.job }}.",
+		}},
 	},
 	{
 		Name: "reseed_stopped", Severity: Ticket,

@@ -25,10 +25,24 @@ func ReadyCopies(shards []Shard) []int {
 	return copies
 }
 
-// LimitingCopies returns the fewest ready copies of any shard. limits reports whether these copies, and not the majority of the
+// ReliableCopies returns for each shard the number of ready copies whose members keep up with the writes.
+func (s Status) ReliableCopies() []int {
+	copies := ReadyCopies(s.Shards)
+	for i, shard := range s.Shards {
+		for _, c := range shard.Copies {
+			late := func(r Region) bool { return r.Name == c.Member && r.Progress != nil && !r.Progress.InTime }
+			if c.State == CopyReady && slices.ContainsFunc(s.Regions, late) {
+				copies[i]--
+			}
+		}
+	}
+	return copies
+}
+
+// LimitingCopies returns the fewest reliable copies of any shard. limits reports whether these copies, and not the majority of the
 // voters, determine Quorum.Spare.
 func (s Status) LimitingCopies() (fewest int, limits bool) {
-	copies, log := ReadyCopies(s.Shards), s.Quorum.Up-s.Quorum.Needed
+	copies, log := s.ReliableCopies(), s.Quorum.Up-s.Quorum.Needed
 	if len(copies) == 0 {
 		return 0, false
 	}

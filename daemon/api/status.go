@@ -236,6 +236,8 @@ type Link struct {
 	// Up: the connection is open, and a message of the peer arrived within the last 3 s.
 	Up    bool   `json:"up"`
 	RTTMS *int64 `json:"rtt_ms"` // round trip of the last ping; null: none was answered
+	// Failure says why the last attempt to connect has failed, mostly with a code of RowError; absent while connected.
+	Failure string `json:"failure,omitempty"`
 }
 
 // RowError says why a row did not respond. Codes: timeout, refused, unresolved, wrong_member (another member responds

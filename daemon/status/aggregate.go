@@ -172,7 +172,7 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 	}
 	s.Shards = v.shards()
 	lost, short := judgeShards(s.Shards, v.copiesWanted(q.Voters))
-	q.Spare = api.CanLose(q.Spare, api.ReadyCopies(s.Shards))
+	q.Spare = api.CanLose(q.Spare, s.ReliableCopies())
 	s.Quorum = api.Quorum{Voters: q.Voters, Up: q.Up, Needed: q.Needed, Spare: q.Spare}
 	s.Health = v.health(q, s.Consistent, s.Regions, lost, short)
 	return s

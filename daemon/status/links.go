@@ -31,7 +31,7 @@ func links(peers []peer.PeerStatus, roster membership.Roster, now time.Time) []a
 		if !ok || m.Role != membership.RoleVoter {
 			continue
 		}
-		l := api.Link{Peer: m.Name, Up: linked(p, now)}
+		l := api.Link{Peer: m.Name, Up: linked(p, now), Failure: string(p.Failure)}
 		if p.RTT > 0 {
 			l.RTTMS = new(p.RTT.Milliseconds())
 		}

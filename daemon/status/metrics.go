@@ -23,8 +23,9 @@ func (s *Self) export() {
 			if err != nil {
 				return 0
 			}
-			now := r.Status()
-			return float64(api.CanLose(spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress, s.opts.Progress.Judge()), s.reportedCopies()))
+			now, judged := r.Status(), s.opts.Progress.Judge()
+			voters := spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress, judged)
+			return float64(api.CanLose(voters, s.reportedCopies(judged.Late)))
 		})
 	set.GaugeFunc("tidal_shard_unavailable", "Shards without a copy that responds, on the leader; 0 on the others.", func() float64 {
 		unavailable, _ := s.countShards()

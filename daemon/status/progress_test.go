@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -57,6 +58,26 @@ func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
 		if s.Quorum.Up != c.up || s.Quorum.Spare != c.spare || reason != c.reason || stage != c.stage {
 			t.Errorf("%s: %+v, %q at %q; want %d up, %d to spare, %q at %q", name, s.Quorum, reason, stage, c.up, c.spare, c.reason, c.stage)
 		}
+	}
+}
+
+func TestAggregate_CountsNoCopyOnALateMember(t *testing.T) {
+	copies := []api.ShardCopy{{Member: "d", State: api.CopyReady}, {Member: "e", State: api.CopyReady}}
+	var rows []Report
+	for i, name := range []string{"a", "b", "c", "d", "e"} {
+		r := says(strconv.Itoa(i+1), name, "1", 7, 9, 0)
+		r.Local.Measurements = &api.Measurements{}
+		r.Local.Placed, r.Local.ShardCopies, r.Local.Shards = 1, 2, []api.Shard{{Shard: 1, Copies: copies}}
+		rows = append(rows, r)
+	}
+	if got := aggregate("a", rows, testNow).Quorum.Spare; got != 1 {
+		t.Fatalf("with two copies, it can lose %d members, want 1", got)
+	}
+
+	rows[4].Local.Measurements.Apply.WaitingMS = 6000
+	s := aggregate("a", rows, testNow)
+	if fewest, limits := s.LimitingCopies(); s.Quorum.Spare != 0 || fewest != 1 || !limits {
+		t.Errorf("with one copy on a stuck member, it can lose %d; %d copies limit that: %t", s.Quorum.Spare, fewest, limits)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/copies"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/member"
 	"github.com/tidaldb/tidal/daemon/shard"
 )
@@ -219,7 +220,7 @@ func (s *Self) countShards() (unavailable, short int) {
 	if now.State != raft.StateLeader {
 		return 0, 0
 	}
-	for _, ready := range s.reportedCopies() {
+	for _, ready := range s.reportedCopies(func(ident.MemberID) bool { return false }) {
 		switch {
 		case ready == 0:
 			unavailable++
@@ -230,15 +231,16 @@ func (s *Self) countShards() (unavailable, short int) {
 	return unavailable, short
 }
 
-// reportedCopies returns for each shard the number of healthy copies that members have recently reported to this one.
-func (s *Self) reportedCopies() []int {
+// reportedCopies returns for each shard the number of healthy copies that members have recently reported to this one, without
+// those of the members that are left out.
+func (s *Self) reportedCopies(leftOut func(ident.MemberID) bool) []int {
 	if s.opts.Copies == nil {
 		return nil
 	}
 	p := s.opts.Copies.Placement()
 	ready := make([]int, len(p.Shards))
 	for i := range ready {
-		ready[i] = len(slices.DeleteFunc(s.opts.Copies.Holders(p, i+1), func(h copies.Holder) bool { return h.Late }))
+		ready[i] = len(slices.DeleteFunc(s.opts.Copies.Holders(p, i+1), func(h copies.Holder) bool { return h.Late || leftOut(h.Member) }))
 	}
 	return ready
 }

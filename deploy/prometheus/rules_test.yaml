@@ -467,6 +467,35 @@ tests:
           - exp_labels: {severity: ticket, job: j, instance: c, stage: replicate}
             exp_annotations: {summary: "c is much slower than the other members at the stage replicate of a write.", command: "tidalctl why {member}"}
 
+  - name: a crash loop, beside one restart and another program
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="j", instance="a"}', values: 0+60x20}
+      - {series: 'process_start_time_seconds{job="j", instance="b"}', values: 0x5 360x14}
+      - {series: 'process_start_time_seconds{job="other", instance="a"}', values: 0+60x20}
+      - {series: 'tidal_member_role{job="j", instance="a", role="voter"}', values: 1x20}
+      - {series: 'tidal_member_role{job="j", instance="b", role="voter"}', values: 1x20}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TidalRestartsOften
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a}
+            exp_annotations: {summary: "a has restarted 6 times within ten minutes.", command: "tidalctl events"}
+
+  - name: writes are slow if the leader is, and not if a follower is
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_progress_usual_seconds{job="j", instance="a", stage="sync"}', values: 0.8x20}
+      - {series: 'tidal_replica_is_leader{job="j", instance="a"}', values: 1x20}
+      - {series: 'tidal_member_progress_usual_seconds{job="k", instance="a", stage="sync"}', values: 0.8x20}
+      - {series: 'tidal_replica_is_leader{job="k", instance="a"}', values: 0x20}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: TidalWritesSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j}
+            exp_annotations: {summary: "One stage of a write takes 800ms in j.", command: "tidalctl explain writes_slow"}
+
   - name: a clock is not blamed within half of the round trip
     interval: 1m
     input_series:

@@ -41,6 +41,8 @@ var reported = map[string]struct {
 	"HangingDiskWithShards":  {Incident{Voters: 3, Shards: true, Secure: true, Faults: []Fault{{DiskHangs, 1}}}, "disk_hangs"},
 	"SlowLeader":             {Incident{Voters: 3, Faults: []Fault{{SlowSyncs, 0}}}, "slow_member"},
 	"ThinFollower":           {Incident{Voters: 3, Faults: []Fault{{ThinLink, 1}}}, "slow_member"},
+	"HangingOnlyVoter":       {Incident{Voters: 1, NonVoters: 1, Faults: []Fault{{DiskHangs, 0}}}, "disk_hangs"},
+	"RestartWithTheOldKey":   {Incident{Voters: 3, Faults: []Fault{{MissedRotation, 2}, {Killed, 2}}}, "wrong_key"},
 	"CrashLoop":              {Incident{Voters: 3, Faults: []Fault{{CrashLoop, 1}}}, "restarts_often"},
 	"DeletedDirectory":       {Incident{Voters: 3, Faults: []Fault{{DirectoryDeleted, 0}}}, "overdue"},
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -107,12 +108,36 @@ func givenUp(s *situation) *found {
 func wrongKey(s *situation) *found {
 	names := s.members(refusesKey)
 	if len(names) == 0 {
-		return nil
+		return refusedLinks(s)
 	}
 	if s.Quorum.Up < max(s.Quorum.Needed, 2) {
 		names = append(names, s.Observer)
 	}
 	return &found{members: names}
+}
+
+// refusedLinks is wrongKey for the connections between the other members. A member that has missed a new key or authority still
+// reaches all of them, so it finds no refusal when it is the observer.
+func refusedLinks(s *situation) *found {
+	var names []string
+	for _, caller := range s.Regions {
+		var refusing []string
+		accepting := 1 // The caller counts for its own side.
+		for _, l := range caller.Links {
+			switch {
+			case l.Up:
+				accepting++
+			case l.Failure == api.RowUnauthenticated, l.Failure == string(reach.TLS):
+				refusing = append(refusing, l.Peer)
+			}
+		}
+
+		names = append(names, refusing...)
+		if len(refusing) > 0 && accepting < max(s.Quorum.Needed, 2) {
+			names = append(names, caller.Name)
+		}
+	}
+	return among(s.members(func(_ *situation, r api.Region) bool { return slices.Contains(names, r.Name) }))
 }
 
 // tlsDiffers finds the members with which the observer has no TLS connection. The value is the cause for the first of them.
@@ -170,7 +195,8 @@ func failedDisks(p property) func(*situation) *found {
 	}
 }
 
-// silentHolders finds the members that do not respond and hold a shard without a ready copy.
+// silentHolders finds the members that do not respond and hold a shard without a ready copy. A shard that the log has needs
+// no advice of its own, because the leader rebuilds it on other members.
 func silentHolders(s *situation) *found {
 	away := s.about(s.Regions).members(silent)
 	for i, ready := range api.ReadyCopies(s.Shards) {
@@ -180,7 +206,7 @@ func silentHolders(s *situation) *found {
 				holders = append(holders, c.Member)
 			}
 		}
-		if len(holders) > 0 {
+		if len(holders) > 0 && !s.Shards[i].InLog {
 			return &found{members: holders, value: strconv.Itoa(s.Shards[i].Shard)}
 		}
 	}

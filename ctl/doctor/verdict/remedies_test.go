@@ -103,6 +103,39 @@ func TestNext_NamesTheCauseOfTLS(t *testing.T) {
 	}
 }
 
+// A member that has missed a new key or authority still reaches all others, so its own status shows no refusal in a row.
+func TestNext_NamesTheMemberThatRefusesALink(t *testing.T) {
+	for name, c := range map[string]struct {
+		links         []api.Link // of c
+		code, members string
+	}{
+		"b refuses the key of c":         {[]api.Link{{Peer: "a", Up: true}, {Peer: "b", Failure: "unauthenticated"}}, "wrong_key", "b"},
+		"b refuses the certificate of c": {[]api.Link{{Peer: "a", Up: true}, {Peer: "b", Failure: "tls"}}, "wrong_key", "b"},
+		"no member accepts c":            {[]api.Link{{Peer: "a", Failure: "tls"}, {Peer: "b", Failure: "tls"}}, "wrong_key", "a b c"},
+		"b does not respond to c":        {[]api.Link{{Peer: "a", Up: true}, {Peer: "b", Failure: "timeout"}}, "cut_off", "c"},
+	} {
+		s := scenes.Status([]string{"a", "b", "c"}, 0)
+		scenes.Row(&s, "c").Links = c.links
+		scenes.Because(&s, api.HealthDegraded, api.ReasonLinkDown, "c", "")
+		if got := verdict.OfStatus(s).Next; got.Code != c.code || strings.Join(got.Members, " ") != c.members {
+			t.Errorf("%s: %+v, want %s of %s", name, got, c.code, c.members)
+		}
+	}
+}
+
+// The leader rebuilds such a shard elsewhere once its holder is removed.
+func TestNext_OffersNoResetOfAShardThatTheLogHas(t *testing.T) {
+	for inLog, want := range map[bool]string{false: "tidalctl shards reset 1", true: "tidalctl members remove b"} {
+		s := scenes.Status([]string{"a", "b", "c"}, 20)
+		scenes.Lose(&s, "b", "refused", 0)
+		scenes.Because(&s, api.HealthCritical, api.ReasonNoCopy, "", "")
+		s.Shards = []api.Shard{{Shard: 1, InLog: inLog, Copies: []api.ShardCopy{{Member: "b", State: api.CopyUnreachable}}}}
+		if got := verdict.OfStatus(s).Next; got.IfGone != want {
+			t.Errorf("in the log: %t: %+v, want %s", inLog, got, want)
+		}
+	}
+}
+
 func TestNext_KeepsAFullStopInsideItsAction(t *testing.T) {
 	s := scenes.Status([]string{"a", "b", "c"}, 0)
 	scenes.Lose(&s, "b", "tls", 0)

@@ -61,11 +61,17 @@ func Judge(members []Member) []api.MemberProgress {
 	}
 	for i, m := range members {
 		takesWrites := m.Leader && all[i].Stage == api.StageForward
-		if all[i].Condition == api.ConditionStuck && alternative && !takesWrites {
+		if all[i].Condition == api.ConditionStuck && (alternative && !takesWrites || m.standsStill()) {
 			all[i].Serves = false
 		}
 	}
 	return all
+}
+
+// standsStill reports whether the disk or the state of m has had work, and m has applied nothing, for as long as it remembers.
+// No load explains that.
+func (m Member) standsStill() bool {
+	return m.reports() && m.Measured.BytesPerSecond == 0 && max(m.Measured.Sync.WaitingMS, m.Measured.Apply.WaitingMS) >= 2*StuckMS
 }
 
 // cluster has what the judgement of each member needs of the others.
@@ -128,7 +134,7 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 		return p
 	}
 	if m.Silent {
-		return api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageReplicate}
+		return api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageReplicate, Replicate: c.acks[m.ID]}
 	}
 
 	p.Sync, p.Apply, p.Restarts = m.Measured.Sync, m.Measured.Apply, c.restarts[m.ID]

@@ -96,9 +96,20 @@ func TestJudge(t *testing.T) {
 			s.disk(usually(2500), 0, 1, 2)
 			s.ack(2, waits(5200))
 		}, "well-late well-late well-late"},
-		"a hanging disk":                  {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
-		"a busy disk":                     {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
-		"hanging disks everywhere":        {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
+		"a hanging disk": {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
+		"a busy disk":    {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
+		"overloaded disks everywhere": {3, func(s site) {
+			s.disk(waits(9000), 0, 1, 2)
+			for _, m := range s {
+				m.Measured.BytesPerSecond = 1 << 20
+			}
+		}, "stuck/sync-late stuck/sync-late stuck/sync-late"},
+		"a first write that waits everywhere": {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
+		"hanging disks everywhere":            {3, func(s site) { s.disk(waits(13000), 0, 1, 2) }, "stuck/sync-late-out stuck/sync-late-out stuck/sync-late-out"},
+		"a long queue of the only voter": {1, func(s site) {
+			s[0].Measured.Apply, s[0].Measured.BytesPerSecond = waits(60000), 1<<20
+		}, "stuck/apply-late"},
+		"hanging reads of the only voter": {1, func(s site) { s[0].Measured.Apply = waits(13000) }, "stuck/apply-late-out"},
 		"hanging reads":                   {3, func(s site) { s[0].Measured.Apply = waits(6000) }, "stuck/apply-late-out well well"},
 		"a thin link of a follower":       {3, func(s site) { s.ack(2, waits(12000)) }, "well well stuck/replicate-late-out"},
 		"a lossy link":                    {3, func(s site) { s.link(often(250), 2) }, "well well slow/replicate"},

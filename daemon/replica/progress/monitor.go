@@ -78,9 +78,14 @@ type Judgement struct {
 // Own returns the progress of the member that has judged.
 func (j *Judgement) Own() api.MemberProgress { return j.Of(j.self) }
 
-// Late reports whether a member reports, and writes would not continue in time with it. Raft knows sooner than the reports
-// whether a silent member has returned.
-func (j *Judgement) Late(id ident.MemberID) bool { return !j.Of(id).InTime && !j.members[id].Silent }
+// Late reports whether writes would not continue in time with a member. If its reports have stopped, its acknowledgements decide,
+// because they show sooner whether it has returned.
+func (j *Judgement) Late(id ident.MemberID) bool {
+	if j.members[id].Silent {
+		return j.Of(id).Replicate.LongestMS() >= inTimeMS
+	}
+	return !j.Of(id).InTime
+}
 
 // Of returns the progress of a member, which is Well if nothing is known of it.
 func (j *Judgement) Of(id ident.MemberID) api.MemberProgress {

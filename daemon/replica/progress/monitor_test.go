@@ -113,6 +113,22 @@ func TestMonitor_IdleMemberFindsOutWhetherItCouldForward(t *testing.T) {
 	})
 }
 
+// The reports of a member on a very thin link do not arrive, and Raft still counts it as active.
+func TestMonitor_JudgesASilentMemberByItsAcknowledgements(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		w.hear(t, 3, api.Measurements{})
+		pass(2 * silentAfter)
+
+		for waitingMS, want := range map[float64]bool{0: false, 4000: true} {
+			w.hear(t, 2, api.Measurements{Acks: map[string]api.Timing{"3": {WaitingMS: waitingMS}}})
+			if got := w.Judge().Late(3); got != want {
+				t.Errorf("after an entry has waited for %.0f ms, it is late: %t", waitingMS, got)
+			}
+		}
+	})
+}
+
 func TestMonitor_CountsCrashesAndNotStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)

@@ -142,6 +142,16 @@ spec:
               {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is much slower than the other members at the stage {{ $labels.stage }} of a write.
             command: tidalctl why {member}
 
+        - alert: TidalRestartsOften   # sees only the starts that a scrape has met
+          expr: |
+            changes(process_start_time_seconds[10m]) >= 4 and on (job, instance) tidal_member_role
+          labels: {severity: ticket}
+          annotations:
+            summary: >-
+              {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+              {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} has restarted {{ $value }} times within ten minutes.
+            command: tidalctl events
+
         - alert: TidalQuarantined
           expr: |
             tidal_replica_quarantined == 1
@@ -220,6 +230,17 @@ spec:
               The non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
               {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} fails {{ $value | humanizePercentage }} of its requests.
             command: tidalctl status
+
+        - alert: TidalWritesSlow   # by the longest stage of the leader
+          expr: |
+            max by (job) (tidal_member_progress_usual_seconds
+                and on (job, instance) tidal_replica_is_leader == 1) > 0.5
+          for: 10m
+          labels: {severity: ticket}
+          annotations:
+            summary: >-
+              One stage of a write takes {{ $value | humanizeDuration }} in {{ $labels.job }}.
+            command: tidalctl explain writes_slow
 
         - alert: TidalFeedExpired
           expr: |
