@@ -223,6 +223,9 @@ func newView(rows []Report) view {
 			v.leader, v.term = *g.Leader, g.Term
 		}
 	}
+	if l := v.leading(); l != nil && l.resigned(v.term) {
+		v.leader = ""
+	}
 	if v.leader == "" {
 		v.term = newest
 	}
@@ -234,6 +237,12 @@ func newView(rows []Report) view {
 	v.electing = v.majorityWithoutLeader()
 	v.progress = v.judge()
 	return v
+}
+
+// resigned reports whether r has stopped leading in a term. Its followers still name it for as long as its old heartbeats arrive.
+func (r *Report) resigned(term uint64) bool {
+	g := r.group()
+	return g != nil && !r.closed() && g.Term == term && g.Leader == nil && g.State != "candidate"
 }
 
 // majorityWithoutLeader returns the value of view.electing.

@@ -155,9 +155,9 @@ func TestAggregate(t *testing.T) {
 			want: want{leader: "b", term: 8, relay: new(uint64(130)), level: "degraded", reasons: []string{"leaders_disagree"}, quorum: q(3, 3, 2, 1), rows: []string{"125/5", "130/0", "130/0"}, views: "8 b: b; 7 a: a; 8 -: c"},
 		},
 		{
-			name: "the named leader answers that it follows: its word is not the leader's",
+			name: "the named leader answers that it has stepped down: no member leads",
 			rows: []Report{with(says("1", "a", "", 7, 125, sec), func(_ *api.LocalStatus, g *api.GroupStatus) { g.LeaderLast = nil }), with(says("2", "b", "1", 7, 125, sec), heardOf(124)), with(says("3", "c", "1", 7, 125, sec), heardOf(124))},
-			want: want{leader: "a", term: 7, relay: new(uint64(124)), relayAge: new(int64(1000)), level: "ok", quorum: q(3, 3, 2, 1), rows: []string{"125/0", "125/0", "125/0"}, consistent: true},
+			want: want{term: 7, relay: new(uint64(124)), relayAge: new(int64(1000)), level: "critical", reasons: []string{"no_leader"}, quorum: q(3, 3, 2, 1), rows: []string{"125/0", "125/0", "125/0"}, consistent: true},
 		},
 		{
 			name: "quarantined",

@@ -27,8 +27,8 @@
 // root for its small disks, and strace for slow ones. Only it can block a log output, stop the timers of a starved member, and
 // make reads hang in a cluster with shards.
 //
-// Only one machine of an incident gets a thin or lossy link. If a majority has one, the daemon has a known fault: leadership
-// churns, each term resets the measurements, and the verdict can say ok while most writes fail.
+// Only one machine of an incident gets a thin or lossy link. If a majority has one, all links of any leader are bad, and no
+// measurement tells on which machines the cause is.
 //
 // When a new kind of failure is reported, add it to the table in faults.go, so that all its combinations are drawn.
 package operator

@@ -51,7 +51,7 @@ func (c *cluster) canSicken(m *machine, kind Kind) bool {
 	case ReadsHang: // The copies of shards are read under a lock.
 		return !c.Shards || c.site.RealTime()
 	case ThinLink, LossyLink:
-		// With bad links on a majority, leadership churns and the verdict misses it. The package page states this limit.
+		// With bad links on a majority, the verdict names whichever member leads. The package page states this limit.
 		if slices.ContainsFunc(c.machines, (*machine).hasBadLink) {
 			return false
 		}

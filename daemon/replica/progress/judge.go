@@ -68,8 +68,8 @@ func Judge(members []Member) []api.MemberProgress {
 	return all
 }
 
-// standsStill reports whether the disk or the state of m has had work, and m has applied nothing, for as long as it remembers.
-// No load explains that.
+// standsStill reports whether the disk or the state of m has had work for twice as long as makes it stuck, while m has applied
+// nothing. No load explains that.
 func (m Member) standsStill() bool {
 	return m.reports() && m.Measured.BytesPerSecond == 0 && max(m.Measured.Sync.WaitingMS, m.Measured.Apply.WaitingMS) >= 2*StuckMS
 }
