@@ -59,13 +59,29 @@ func Judge(members []Member) []api.MemberProgress {
 			alternative = true
 		}
 	}
+	stopped := writesHaveStopped(members, c.majority)
 	for i, m := range members {
 		takesWrites := m.Leader && all[i].Stage == api.StageForward
-		if all[i].Condition == api.ConditionStuck && (alternative && !takesWrites || m.standsStill()) {
+		replaceable := all[i].Condition == api.ConditionStuck && alternative && !takesWrites
+		if replaceable || stopped && m.measures() {
 			all[i].Serves = false
 		}
 	}
 	return all
+}
+
+// writesHaveStopped reports whether the leader stands still, or so many voters that the others are no majority.
+func writesHaveStopped(members []Member, majority int) bool {
+	moving := 0
+	for _, m := range members {
+		if m.Leader && m.standsStill() {
+			return true
+		}
+		if m.Voter && !m.standsStill() {
+			moving++
+		}
+	}
+	return moving < majority
 }
 
 // standsStill reports whether the disk or the state of m has had work for twice as long as makes it stuck, while m has applied

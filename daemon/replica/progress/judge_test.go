@@ -106,6 +106,11 @@ func TestJudge(t *testing.T) {
 		}, "stuck/sync-late stuck/sync-late stuck/sync-late"},
 		"a first write that waits everywhere": {3, func(s site) { s.disk(waits(9000), 0, 1, 2) }, "stuck/sync-late stuck/sync-late stuck/sync-late"},
 		"hanging disks everywhere":            {3, func(s site) { s.disk(waits(13000), 0, 1, 2) }, "stuck/sync-late-out stuck/sync-late-out stuck/sync-late-out"},
+		"hanging disks of the followers":      {3, func(s site) { s.disk(waits(13000), 1, 2) }, "well-out stuck/sync-late-out stuck/sync-late-out"},
+		"a hanging leader that no member can replace": {2, func(s site) {
+			s.disk(waits(13000), 0)
+			s[1].Voter = false
+		}, "stuck/sync-late-out well-out"},
 		"a long queue of the only voter": {1, func(s site) {
 			s[0].Measured.Apply, s[0].Measured.BytesPerSecond = waits(60000), 1<<20
 		}, "stuck/apply-late"},
