@@ -282,7 +282,8 @@ func (w *writer) setTotals(c *entity.Collection, item string, totals []entity.To
 	if r.row.Totals = totals; !same {
 		r.row.Recent = entity.Recent{} // totals do not say which of their signals are recent
 	}
-	return done{void: same}, nil
+	// A restore learns from change feeds which signals its totals have replaced, also if those added up to the same.
+	return done{void: same && !w.m.features.Has(ident.CapApplied)}, nil
 }
 
 // item creates or replaces an item. The index of the entry becomes its version.
