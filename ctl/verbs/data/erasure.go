@@ -75,10 +75,14 @@ func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 		}
 	}
 	for _, f := range feeds {
-		if f.Checkpoint == nil || f.Lag == nil || *f.Lag == 0 && f.State == api.FeedNormal { // Without a lag it has expired.
+		if f.Checkpoint == nil || f.Lag == nil { // Without a lag it has expired.
 			continue
 		}
-		if !position.Passed(f.Checkpoint.After, index) {
+
+		// The leader advances the checkpoint of a feed without changes, also of a paused one. But if the member that responds
+		// has not applied the deletion, the feed may still get it, and then needs a consumer.
+		advances := *f.Lag == 0 && (f.State == api.FeedNormal || position.Passed(f.Newest, index))
+		if !advances && !position.Passed(f.Checkpoint.After, index) {
 			e.hold("feed", f.Name, "all members keep the log until its checkpoint has passed the deletion; it is %s, with a lag of %s", f.State, words.Count(*f.Lag))
 		}
 	}

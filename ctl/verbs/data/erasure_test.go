@@ -17,6 +17,11 @@ func TestForeseeErasure(t *testing.T) {
 	feed := func(name, state, after string, lag *uint64) api.Feed {
 		return api.Feed{Name: name, State: state, Checkpoint: &api.Checkpoint{After: "7f3a91c2-" + after}, Lag: lag}
 	}
+	pausedAt := func(name, newest string) api.Feed {
+		f := feed(name, api.FeedPaused, "2", new(uint64(0)))
+		f.Newest = "7f3a91c2-" + newest
+		return f
+	}
 	kept := member("b", time.Hour)
 	kept.Kept = []api.Kept{{Name: "old"}}
 	for name, tc := range map[string]struct {
@@ -42,6 +47,11 @@ func TestForeseeErasure(t *testing.T) {
 				feed("idle", api.FeedNormal, "2", new(uint64(0))), feed("expired", api.FeedExpired, "2", nil),
 			},
 			within: time.Hour, held: []string{"feed behind"},
+		},
+		"paused feeds without a lag": {
+			members: []api.Region{member("a", time.Hour)},
+			feeds:   []api.Feed{pausedAt("without the deletion", "10"), pausedAt("read before the deletion", "9")},
+			within:  time.Hour, held: []string{"feed read before the deletion"},
 		},
 	} {
 		e := foreseeErasure(api.Status{At: now, Regions: tc.members, Shards: tc.shards}, tc.feeds, 10)
