@@ -25,8 +25,8 @@ type Observer struct {
 	Reached func(first, cursor string)
 	// Refused gets a sentence about each line that the target has refused.
 	Refused func(string)
-	// Warn is called once if the target cannot store cursors, once if facts cannot be carried, for what a merge may lose, and
-	// whenever the target has lost the cursors of other inputs.
+	// Warn is called once if the target cannot store cursors, if facts cannot be carried, for what a merge or a client of the
+	// target may lose, and whenever the target has lost the cursors of other inputs.
 	Warn func(string)
 }
 
@@ -52,9 +52,18 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	}
 	a.first = a.at.Mark
 
-	var err error
-	a.facts, err = p.target.takesFacts(ctx, p.in.facts, o.Warn)
+	stores, err := p.target.storesFacts(ctx)
 	if err != nil {
+		return Result{}, err
+	}
+	a.facts = stores && p.in.facts
+	if !a.facts {
+		o.Warn(withoutFacts)
+	}
+
+	if !stores {
+		o.Warn(withoutWatch)
+	} else if err := a.openWatch(ctx); err != nil {
 		return Result{}, err
 	}
 
@@ -69,7 +78,7 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 		case barrier == nil:
 			return a.result, nil
 		case barrier.Kind == kindWhole:
-			err = a.markWhole(ctx)
+			err = a.finishFilling(ctx)
 		default:
 			err = a.changeCollection(ctx, *barrier)
 		}
@@ -97,7 +106,7 @@ func (a *applier) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := a.forgetCursor(ctx); err != nil {
+	if err := a.forget(ctx, a.stored); err != nil {
 		return err
 	}
 	for _, name := range a.in.Collections() {
@@ -105,15 +114,16 @@ func (a *applier) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return a.beginWatch(ctx)
 }
 
-func (p *Plan) forgetCursor(ctx context.Context) error {
-	if p.stored.Lines == 0 {
+// forget deletes a source of the target, if it exists.
+func (p *Plan) forget(ctx context.Context, source api.Source) error {
+	if source.Lines == 0 {
 		return nil
 	}
 	return p.target.retry(ctx, func() error {
-		if err := p.target.Client.ForgetSource(ctx, p.stored); !client.HasCode(err, api.CodeNotFound) {
+		if err := p.target.Client.ForgetSource(ctx, source); !client.HasCode(err, api.CodeNotFound) {
 			return err
 		}
 		return nil
@@ -131,6 +141,7 @@ type applier struct {
 	owned  map[string]bool // what this run has passed to setOwned
 	facts  bool            // the input has facts, and the target takes them
 	whole  bool            // the input has sent kindWhole
+	watch  *watch          // nil: the collections are whole, or the target stores no facts
 
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
@@ -147,11 +158,8 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 		}
 		for {
 			l, err, ok := next()
-			if ok && err == nil && a.facts {
-				err = a.guard(ctx, &l)
-			}
-			if ok && err == nil && a.facts {
-				err = a.keepOwnPosition(ctx, &l)
+			if ok && err == nil {
+				err = a.prepare(ctx, &l)
 			}
 			switch {
 			case !ok:
@@ -192,6 +200,29 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 		a.at = load.Position{Lines: a.at.Lines + done.Lines, Mark: done.Cursor}
 	}
 	return barrier, err
+}
+
+// prepare adapts a line to what the target has.
+func (a *applier) prepare(ctx context.Context, l *Line) error {
+	if a.watch != nil {
+		a.watch.tick(ctx)
+	}
+
+	// The target skips a signal by the hash of its key if a client has sent it there too.
+	switch {
+	case a.watch != nil && l.Kind == api.KindSignal:
+		l.setKeyHash(ownKeyHash)
+	case a.facts && l.keyHash != "":
+		l.setKeyHash(l.keyHash)
+	}
+
+	if !a.facts {
+		return nil
+	}
+	if err := a.guard(ctx, l); err != nil {
+		return err
+	}
+	return a.keepOwnPosition(ctx, l)
 }
 
 func (a *applier) warn(text string) {
@@ -272,6 +303,12 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		a.at = load.Position{}
 		a.Warn(fmt.Sprintf("the collection %q was deleted as in the source, and with it the positions of other copies and imports "+
 			"in the target, if there were any; a copy or an import of an export begins anew with --merge", c.Collection))
+		if a.watch != nil {
+			err = a.saveWatch(ctx, a.watch.from)
+		}
+		if err != nil {
+			return err
+		}
 	case c.Kind == api.KindDeleteCollection:
 		delete(a.owned, c.Collection)
 		delete(a.own, c.Collection)

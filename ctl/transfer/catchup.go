@@ -177,13 +177,10 @@ func readSettings(ctx context.Context, c *client.Client, name string) (*api.Coll
 	return &settings, err
 }
 
-// guard keeps a copy from counting events again that clients have also sent to the target. The target skips a signal by the hash of
-// its key. Lines of an import cannot be skipped one by one, so the result is a *ConflictError if the target has imported them too.
+// guard returns a *ConflictError before lines of an import that the target has imported too, because they cannot be skipped one by
+// one. That includes those in the snapshot of a merge: the target keeps its totals of the items that were new to the source.
 func (a *applier) guard(ctx context.Context, l *Line) error {
-	if l.keyHash != "" {
-		l.Text = fmt.Appendf(nil, `{"key_hash":%q,%s`, l.keyHash, l.Text[1:])
-	}
-	if l.position == nil || !l.afterSnapshot {
+	if l.position == nil {
 		return nil
 	}
 
@@ -201,8 +198,12 @@ func (a *applier) guard(ctx context.Context, l *Line) error {
 		if err != nil || stored.Lines <= *l.position.From {
 			return err
 		}
+		merge := "pass --again --merge"
+		if a.in.deletes != nil {
+			merge = "export the source again while it imports nothing, and import that file with --merge"
+		}
 		return &ConflictError{ConflictPositions, fmt.Sprintf("the same events were imported into %q on both sides, as the source %q, "+
-			"so the copy would count them twice and cannot continue; to begin anew, delete all copied collections in the target and repeat the command, "+
-			"or pass --again --merge, which replaces the totals in the target", l.Collection, l.position.Name)}
+			"so they would count twice; to begin anew, delete all copied collections in the target and repeat the command, "+
+			"or %s, which replaces the totals in the target", l.Collection, l.position.Name, merge)}
 	})
 }

@@ -42,7 +42,7 @@ func (o Origin) same(other Origin) bool {
 // claim says which restore fills a collection, or has filled it.
 type claim struct {
 	Origin
-	Began string `json:"began"` // a position in the change feed before the first row
+	Began string `json:"began"` // see watch.from
 	Done  bool   `json:"done"`
 	// ReceiptsFirst reports that the receipts of keys precede the rows. It is false if an earlier release has sent the first rows.
 	ReceiptsFirst bool `json:"receipts_first,omitempty"`

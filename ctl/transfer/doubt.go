@@ -102,33 +102,6 @@ func (c *Cluster) resetDoubts(ctx context.Context, collection string, fn func(ap
 	return nil
 }
 
-// RecordReset stores the doubts that follow from the reset of a shard in their collections. A backup then has them too, although a
-// cluster that starts from it has new shards. Errors: those of package client.
-func (c *Cluster) RecordReset(ctx context.Context) error {
-	least, err := c.committed(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := c.list(ctx, least)
-	if err != nil {
-		return err
-	}
-
-	for name, schema := range all.schemas {
-		if !schema.Sharded {
-			continue
-		}
-		err := c.resetDoubts(ctx, name, func(line api.Change) error {
-			note := line.Applied[0].Source
-			return load.SetNote(ctx, c.Client, c.note(name, note.Name), note.Mark)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // CheckComplete returns a *ConflictError if a collection may lack events that precede the position of an import. Other errors: those
 // of package client.
 func (c *Cluster) CheckComplete(ctx context.Context, collection string, earlier api.Source) error {

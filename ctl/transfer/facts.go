@@ -53,19 +53,13 @@ func (c *Cluster) sendsFacts(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// takesFacts reports whether facts are offered and the cluster stores them, and otherwise warns. It sends a fact without an effect,
-// because only the leader can tell while the capability is being activated.
-func (c *Cluster) takesFacts(ctx context.Context, offered bool, warn func(string)) (bool, error) {
+// storesFacts reports whether the cluster stores facts. It sends a fact without an effect, because only the leader can tell while the
+// capability is being activated.
+func (c *Cluster) storesFacts(ctx context.Context) (bool, error) {
 	const probe = `{"id":"00000000-1","kind":"applied","collection":"default","applied":[{"source":{"name":"transfer-probe"}}]}`
-	if offered {
-		job := load.Job{Feed: true, Patience: c.Patience}
-		result, err := load.Run(ctx, c.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: []byte(probe)}, nil) })
-		if err != nil || result.Refused == 0 {
-			return err == nil, err
-		}
-	}
-	warn(withoutFacts)
-	return false, nil
+	job := load.Job{Feed: true, Patience: c.Patience}
+	result, err := load.Run(ctx, c.Client, job, func(yield func(load.Line, error) bool) { yield(load.Line{Text: []byte(probe)}, nil) })
+	return err == nil && result.Refused == 0, err
 }
 
 // confine makes a fact of a backup hold only for the collection that is restored, which may get another name.

@@ -5,123 +5,170 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/change/position"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Clients can write to a collection while a restore fills it. The restored totals of an item replace the signals that have arrived
-// before them, but the receipts of their keys remain, so the clients cannot send them again. The restore therefore finds those
+// Clients can write to a collection while a transfer fills it. The transferred totals of an item replace the signals that have arrived
+// before them, but the receipts of their keys remain, so the clients cannot send them again. The transfer therefore finds those
 // signals in the log, and applies them once more.
 
-// Meanwhile describes the signals that clients have sent to a collection during its restore.
+// Meanwhile describes the signals that clients have sent to collections while a transfer filled them.
 type Meanwhile struct {
 	Signals uint64
-	// Kept reports that each of them counts once. Otherwise, a signal counts only if it arrived after the totals of its item.
+	// Kept reports that each of them counts once. Otherwise, Doubt has the reason.
 	Kept bool
+	// Lost counts those that totals have replaced and that were not applied again. The totals may include them.
+	Lost uint64
+	// Twice counts those that the input has too, and that arrived after their totals but before their receipts.
+	Twice uint64
 	// Unknown is the reason why the log was not read, or nil.
 	Unknown error
 }
 
-// Meanwhile returns what clients have sent during the restore. The caller has called Run.
-func (r *Restore) Meanwhile() Meanwhile { return r.meanwhile }
+// Doubt says why counts may be wrong. It is empty if each signal counts once.
+func (m Meanwhile) Doubt() string {
+	const used = "sending a lost signal again with its key changes nothing"
+	if m.Unknown != nil {
+		return fmt.Sprintf("it is unknown whether clients sent signals that the totals have replaced (%v); %s", m.Unknown, used)
+	}
 
-// numberedSignal is a signal with its number among those that the collection has received since the restore began. The number is
-// the same in every run.
-type numberedSignal struct {
-	number uint64
+	var doubts []string
+	if m.Lost > 0 {
+		doubts = append(doubts, fmt.Sprintf("the totals have replaced %s that clients sent meanwhile; %s", words.Plural(int(m.Lost), "signal"), used))
+	}
+	if m.Twice > 0 {
+		doubts = append(doubts, fmt.Sprintf("%s that clients sent meanwhile also came with the data, and counted twice", words.Plural(int(m.Twice), "signal")))
+	}
+	return strings.Join(doubts, "; ")
+}
+
+// clientSignal is a signal with its number among those that clients have sent during a transfer. The number is the same in every run.
+type clientSignal struct {
 	api.Change
+	number   uint64
+	replaced bool // by totals
 }
 
-// keepClientSignals applies the signals again that restored totals have replaced, each exactly once. All rows have been decided.
-func (r *Restore) keepClientSignals(ctx context.Context) error {
-	stored, err := r.to.cluster.storedSource(ctx, r.to.Name, signalsSource)
-	if err != nil {
-		return err
-	}
+// inCollection identifies an item or the hash of a key.
+type inCollection struct{ collection, id string }
 
-	// Most collections get no signals during a restore, which shows without reading all their totals.
-	var signals uint64
-	err = r.changesSinceBegin(ctx, api.KindSignal, func(api.Change) { signals++ })
-	var replaced []numberedSignal
-	if err == nil && signals > 0 && r.facts {
-		replaced, err = r.replacedSignals(ctx)
-	}
-
-	logIsGone := client.HasCode(err, api.CodeCompacted, api.CodeHistoryChanged)
-	if err != nil && r.facts && !logIsGone {
-		return err
-	}
-	r.meanwhile = Meanwhile{Signals: signals - min(signals, stored.Lines), Kept: r.facts && err == nil, Unknown: err}
-	return r.applyAgain(ctx, stored, replaced)
+// ledger works out from the log what has become of the signals of clients. Its size depends only on their number.
+type ledger struct {
+	count   uint64
+	byItem  map[inCollection][]clientSignal
+	inInput map[inCollection]bool // has the keys of the signals; true: the input has the receipt, so it has the signal too
 }
 
-// replacedSignals returns the signals that restored totals have replaced and do not include, in the order of the log.
-func (r *Restore) replacedSignals(ctx context.Context) ([]numberedSignal, error) {
-	var number uint64
-	counting := map[string][]numberedSignal{} // by item
-	replaced := map[string][]numberedSignal{}
-	err := r.changesSinceBegin(ctx, api.KindSignal+","+api.KindTotals+","+api.KindDelete, func(c api.Change) {
-		switch c.Kind {
-		case api.KindSignal:
-			number++
-			c.Applied = nil
-			counting[c.Item] = append(counting[c.Item], numberedSignal{number, c})
-		case api.KindTotals:
-			if earlier, ok := counting[c.Item]; ok {
-				replaced[c.Item] = append(replaced[c.Item], earlier...)
-				delete(counting, c.Item)
+func newLedger() *ledger {
+	return &ledger{byItem: map[inCollection][]clientSignal{}, inInput: map[inCollection]bool{}}
+}
+
+// ledgerKinds are the kinds of changes that ledger.add needs.
+var ledgerKinds = strings.Join([]string{api.KindSignal, api.KindTotals, api.KindDelete, api.KindDeleteCollection, api.KindApplied}, ",")
+
+// add takes the next change of the log.
+func (l *ledger) add(c api.Change) {
+	item := inCollection{c.Collection, c.Item}
+	switch c.Kind {
+	case api.KindSignal:
+		l.count++
+		c.Applied = nil
+		l.byItem[item] = append(l.byItem[item], clientSignal{Change: c, number: l.count})
+		l.inInput[inCollection{c.Collection, c.KeyHash}] = false
+	case api.KindTotals:
+		for i := range l.byItem[item] {
+			l.byItem[item][i].replaced = true
+		}
+	case api.KindDelete: // The signals of an item are deleted with it.
+		delete(l.byItem, item)
+	case api.KindDeleteCollection:
+		for other := range l.byItem {
+			if other.collection == c.Collection {
+				delete(l.byItem, other)
 			}
-		case api.KindDelete: // The signals of an item are deleted with it.
-			delete(counting, c.Item)
-			delete(replaced, c.Item)
 		}
-	})
-	if err != nil || len(replaced) == 0 {
-		return nil, err
-	}
-
-	all := slices.Concat(slices.Collect(maps.Values(replaced))...)
-	slices.SortFunc(all, func(a, b numberedSignal) int { return cmp.Compare(a.number, b.number) })
-
-	// If the backup has the key of a signal, the restored totals include that signal.
-	inBackup := map[string]bool{}
-	for _, signal := range all {
-		inBackup[signal.KeyHash] = false
-	}
-	err = r.receipts(ctx, func(row api.Change) error {
-		hash := row.Applied[0].Key.Hash
-		if _, used := inBackup[hash]; used {
-			inBackup[hash] = true
+	case api.KindApplied:
+		// A signal that arrives after its receipt is skipped, so earlier receipts do not matter.
+		if !isReceipt(c) {
+			return
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
+		key := inCollection{c.Collection, c.Applied[0].Key.Hash}
+		if _, used := l.inInput[key]; used {
+			l.inInput[key] = true
+		}
 	}
-	return slices.DeleteFunc(all, func(s numberedSignal) bool { return inBackup[s.KeyHash] }), nil
 }
 
-// applyAgain sends the signals that follow the stored position.
-func (r *Restore) applyAgain(ctx context.Context, stored api.Source, signals []numberedSignal) error {
-	last, _ := strconv.ParseUint(stored.Mark, 10, 64) // A new source has no mark.
-	signals = slices.DeleteFunc(signals, func(s numberedSignal) bool { return s.number <= last })
-	if len(signals) == 0 {
-		return nil
+// balance returns the signals that no longer count, in the order of the log, and the number of those that count twice.
+func (l *ledger) balance() (lost []clientSignal, twice uint64) {
+	for _, signals := range l.byItem {
+		for _, s := range signals {
+			inInput := l.inInput[inCollection{s.Collection, s.KeyHash}]
+			switch {
+			case s.replaced && !inInput:
+				lost = append(lost, s)
+			case !s.replaced && inInput:
+				twice++
+			}
+		}
+	}
+	slices.SortFunc(lost, func(a, b clientSignal) int { return cmp.Compare(a.number, b.number) })
+	return lost, twice
+}
+
+// settle applies the signals again that totals have replaced, each exactly once. All rows and facts have been decided.
+func (w *watch) settle(ctx context.Context) (Meanwhile, error) {
+	// Most collections get no signals meanwhile, which shows without reading all their totals.
+	found := false
+	_, err := w.scan(ctx, api.KindSignal, func(api.Change) { found = true })
+
+	l := newLedger()
+	kinds := ledgerKinds
+	if !w.stores { // Earlier releases refuse kinds that they lack.
+		kinds = api.KindSignal + "," + api.KindTotals + "," + api.KindDelete
+	}
+	if err == nil && found {
+		_, err = w.scan(ctx, kinds, l.add)
+	}
+	switch {
+	case err == nil:
+	case logIsGone(err), !w.stores:
+		return Meanwhile{Unknown: err}, nil
+	default:
+		return Meanwhile{}, err
 	}
 
-	job := r.to.cluster.note(r.to.Name, signalsSource)
+	lost, twice := l.balance()
+	m := Meanwhile{Signals: l.count, Lost: uint64(len(lost)), Twice: twice}
+	if w.carries && len(lost) > 0 { // Without the receipts of the input, the totals may include these signals.
+		m.Lost, err = w.applyAgain(ctx, lost)
+	}
+	m.Kept = err == nil && m.Doubt() == ""
+	return m, err
+}
+
+// applyAgain sends the signals that no earlier run has sent, and returns how many were refused in all runs.
+func (w *watch) applyAgain(ctx context.Context, signals []clientSignal) (refused uint64, err error) {
+	stored, err := w.cluster.storedSource(ctx, w.again.Collection, w.again.Source)
+	if err != nil {
+		return 0, err
+	}
+	last, _ := strconv.ParseUint(stored.Mark, 10, 64) // A new source has no mark.
+	signals = slices.DeleteFunc(signals, func(s clientSignal) bool { return s.number <= last })
+
+	job := w.again
 	job.From = &stored.SourcePosition
 	job.Feed = true
-	result, err := load.Run(ctx, r.to.cluster.Client, job, func(yield func(load.Line, error) bool) {
+	result, err := load.Run(ctx, w.cluster.Client, job, func(yield func(load.Line, error) bool) {
 		for _, signal := range signals {
 			// The receipt of the key would drop the signal, and the interaction of its user was not replaced.
-			signal.KeyHash = ""
+			signal.KeyHash = ownKeyHash
 			signal.User = ""
 
 			text, err := json.Marshal(signal.Change)
@@ -131,46 +178,7 @@ func (r *Restore) applyAgain(ctx context.Context, stored api.Source, signals []n
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("apply the signals that clients sent during the restore: %w", err)
+		return 0, fmt.Errorf("apply the signals that clients sent meanwhile: %w", err)
 	}
-	r.meanwhile.Kept = stored.Refused+result.Refused == 0
-	return nil
-}
-
-// changesSinceBegin passes the changes of the collection from the beginning of the restore up to now to visit. kinds is a list with
-// commas. Errors: those of package client, also if the log no longer reaches back.
-func (r *Restore) changesSinceBegin(ctx context.Context, kinds string, visit func(api.Change)) error {
-	c := r.to.cluster
-	end, err := c.committed(ctx)
-	if err != nil {
-		return err
-	}
-
-	query := selecting(r.to.Name)
-	query.Set("kind", kinds)
-	query.Set("limit", strconv.Itoa(maxPageLimit))
-	if r.facts {
-		query.Set("applied", "true")
-	}
-
-	for at := r.to.claim.Began; !position.Passed(at, end) && err == nil; {
-		query.Set("after", at)
-		err = c.retry(ctx, func() error {
-			page, _, err := c.Client.Changes(ctx, api.DefaultFeed, query)
-			if err != nil {
-				return err
-			}
-			if page.Position == "" || page.Position == at {
-				return errBehind
-			}
-			for _, change := range page.Changes {
-				if change.Collection == r.to.Name && change.Kind != api.KindApplied && !change.IsMessage() {
-					visit(change)
-				}
-			}
-			at = page.Position
-			return nil
-		})
-	}
-	return err
+	return stored.Refused + result.Refused, nil
 }

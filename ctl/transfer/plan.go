@@ -51,6 +51,7 @@ type Plan struct {
 	options   Options
 	stored    api.Source
 	needsSalt bool
+	checkedAt string // a position in the log of the target from before Filled was found
 }
 
 // NewPlan checks whether target can take in. Errors: *ConflictError, those of package client.
@@ -74,6 +75,7 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	if err != nil {
 		return nil, err
 	}
+	p.checkedAt = there.begin
 	otherSharding, endangered := "", ""
 	for _, name := range in.Collections() {
 		schema, ok := there.schemas[name]

@@ -33,6 +33,7 @@ type Restore struct {
 
 	source         *Source
 	log            string // a position in the log of the source
+	checkedAt      string // a position in the log of the destination from before its state was read
 	from           Origin
 	to             *Destination
 	noInteractions bool
@@ -74,6 +75,12 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 	if err != nil {
 		return nil, err
 	}
+
+	_, there, err := (&Source{Cluster: target}).open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.checkedAt = there.begin
 	r.to, err = target.Destination(ctx, name)
 	if err != nil {
 		return nil, err
@@ -154,7 +161,7 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 		}
 	}
 
-	return r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
+	err := r.visit(ctx, r.to.rows.Mark, func(row api.Change) error {
 		unwanted := row.Kind == api.KindApplied && !r.facts
 		sent := isReceipt(row) && r.to.claim.ReceiptsFirst
 		if unwanted || sent {
@@ -162,6 +169,10 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 		}
 		return pass(row)
 	})
+	if err != nil || !r.facts {
+		return err
+	}
+	return r.source.resetDoubts(ctx, r.from.Collection, fn)
 }
 
 func isReceipt(row api.Change) bool { return row.Kind == api.KindApplied && row.Applied[0].Key != nil }
@@ -177,13 +188,14 @@ func (r *Restore) receipts(ctx context.Context, fn func(api.Change) error) error
 }
 
 // lines returns the rows that the destination lacks, under its name.
-func (r *Restore) lines(ctx context.Context) iter.Seq2[load.Line, error] {
+func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		var text bytes.Buffer
 		out := json.NewEncoder(&text)
 		out.SetEscapeHTML(false) // Escapes would count towards the size of an item.
 		wanted := true           // The error does not show it: the end of ctx replaces errAbandoned.
 		err := r.missing(ctx, func(row api.Change) error {
+			w.tick(ctx)
 			mark := position.RowOf(row.ID)
 			row.ID, row.AsOf, row.Collection = r.log, 0, r.to.Name // Without as_of, the target applies every line.
 			text.Reset()
@@ -205,6 +217,26 @@ func (r *Restore) lines(ctx context.Context) iter.Seq2[load.Line, error] {
 // CarriedFacts reports whether Run has also restored idempotency keys and positions of imports, and has left out deleted users.
 func (r *Restore) CarriedFacts() bool { return r.facts }
 
+// Meanwhile returns what clients have sent during the restore. The caller has called Run.
+func (r *Restore) Meanwhile() Meanwhile { return r.meanwhile }
+
+// newWatch returns the watch of a restore that has its claim.
+func (r *Restore) newWatch(storesFacts bool) *watch {
+	d := r.to
+	save := func(ctx context.Context, from string) error {
+		return d.updateClaim(ctx, func(stored claim) claim {
+			if stored.same(r.from) {
+				stored.Began = from
+			}
+			return stored
+		})
+	}
+	return &watch{
+		cluster: d.cluster, collections: []string{d.Name}, from: d.claim.Began, save: save, again: d.cluster.note(d.Name, signalsSource),
+		stores: storesFacts, carries: r.facts,
+	}
+}
+
 // ErrDestinationDeleted reports that the collection was deleted while a restore filled it.
 var ErrDestinationDeleted = errors.New("the collection was deleted during the restore")
 
@@ -214,11 +246,15 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	if err := r.begin(ctx); err != nil {
 		return Result{}, err
 	}
-	var err error
-	r.facts, err = r.to.cluster.takesFacts(ctx, r.source.facts, o.Warn)
+	stores, err := r.to.cluster.storesFacts(ctx)
 	if err != nil {
 		return Result{}, err
 	}
+	r.facts = stores && r.source.facts
+	if !r.facts {
+		o.Warn(withoutFacts)
+	}
+	w := r.newWatch(stores)
 
 	if r.facts && r.to.rows.Mark == "" {
 		err := r.to.updateClaim(ctx, func(stored claim) claim {
@@ -248,10 +284,10 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 			o.Refused(fmt.Sprintf("%s of item %q: %s", row.Kind, row.Item, refusal.Detail))
 			return nil
 		},
-	}, r.lines(reading))
+	}, r.lines(reading, w))
 	result := Result{Lines: total(done), Refused: stored.Refused + done.Refused + done.RefusedEarlier}
 	if err == nil {
-		err = r.keepClientSignals(ctx)
+		r.meanwhile, err = w.settle(ctx)
 	}
 	if client.HasCode(err, api.CodeUnknownCollection) {
 		err = ErrDestinationDeleted
@@ -265,15 +301,7 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 // begin creates the collection, claims it, and gives it the settings that it has while it is filled.
 func (r *Restore) begin(ctx context.Context) error {
 	d := r.to
-	least, err := d.cluster.committed(ctx)
-	if err != nil {
-		return err
-	}
-	there, err := d.cluster.list(ctx, least)
-	if err != nil {
-		return err
-	}
-	err = d.declare(ctx, relaxed(r.Schema), func(s *api.CollectionAnswer) (bool, error) { return s == nil, nil })
+	err := d.declare(ctx, relaxed(r.Schema), func(s *api.CollectionAnswer) (bool, error) { return s == nil, nil })
 	if err != nil {
 		return fmt.Errorf("create the collection: %w", err)
 	}
@@ -281,7 +309,7 @@ func (r *Restore) begin(ctx context.Context) error {
 		if stored.Target != "" {
 			return stored
 		}
-		return claim{Origin: r.from, Began: there.begin}
+		return claim{Origin: r.from, Began: r.checkedAt}
 	})
 	if err != nil {
 		return err
@@ -318,9 +346,6 @@ func (r *Restore) finish(ctx context.Context) error {
 	}
 	return d.updateClaim(ctx, func(stored claim) claim {
 		stored.Done = stored.Done || stored.same(r.from)
-		if stored.Target == "" {
-			stored.Began = d.claim.Began // The cluster cannot store claims.
-		}
 		return stored
 	})
 }

@@ -24,9 +24,13 @@ type Line struct {
 
 	position *api.AppliedSource // the position in Text; nil: it has none
 
-	// After the snapshot of a copy, clients may have sent the same events to the target.
-	afterSnapshot bool
-	keyHash       string // api.Change.KeyHash, which Text lacks
+	// keyHash is api.Change.KeyHash, which Text lacks. It is set only after the snapshot of a copy.
+	keyHash string
+}
+
+// setKeyHash adds the field key_hash to Text.
+func (l *Line) setKeyHash(hash string) {
+	l.Text = fmt.Appendf(nil, `{"key_hash":%q,%s`, hash, l.Text[1:])
 }
 
 // kindWhole is the Kind of a Line without text, which follows the last row and the last fact of an input in every run.

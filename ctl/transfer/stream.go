@@ -356,7 +356,6 @@ func (s *stream) send(c api.Change) error {
 		line.position = c.Applied[0].Source
 	}
 	if s.at.stage == stageLog {
-		line.afterSnapshot = true
 		line.keyHash = c.KeyHash
 	}
 	c.KeyHash = ""

@@ -3,8 +3,6 @@
 package cluster
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -30,10 +28,8 @@ func TestCatchUp_AfterAShardWasReset(t *testing.T) {
 	})
 	for number := 1; number <= 3; number++ {
 		s.old.Until("the reset of a shard", func() error {
-			if exit, printed := s.run(t.Context(), nil, fmt.Sprintf("-c old shards reset %d --confirm=%[1]d", number)); exit != 0 {
-				return errors.New(printed)
-			}
-			return nil
+			_, _, err := s.client.ResetShard(t.Context(), api.ShardResetRequest{Shard: number})
+			return err
 		})
 	}
 	s.old.shards(member, 1)
@@ -41,6 +37,14 @@ func TestCatchUp_AfterAShardWasReset(t *testing.T) {
 	s.exits(ctl.ExitRefused, s.importLine("old", "parts", 10), "reset of a shard")
 	s.exits(ctl.ExitRefused, s.importLine("old", "parts", 12), "reset of a shard")
 	s.send("old", "whole", 12)
+
+	// The keys of the lost signals count once more.
+	s.addItems(s.old, "parts")
+	for range 2 {
+		s.sendKeyed("old", "parts", 11)
+		s.hasViews("old", "parts", "record", 11)
+		s.hasViews("old", "parts", "request", 11)
+	}
 
 	// The doubt travels with the data.
 	s.exits(0, "-c old copy --to new", "")

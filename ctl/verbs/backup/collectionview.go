@@ -32,6 +32,8 @@ type restoredCollection struct {
 	Refused    uint64   `json:"refused"` // rows, also of the earlier runs
 	Resumed    bool     `json:"resumed"` // an earlier run had begun
 	Warnings   []string `json:"warnings"`
+
+	inDoubt bool // signals that clients sent during the restore may not count once
 }
 
 // report describes a restore that has ended, with all in which the collection may differ from the backup.
@@ -42,6 +44,7 @@ func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result
 		out.Warnings = append(out.Warnings, fmt.Sprintf("idempotency keys from before %s may have expired; "+
 			"to catch up, send only the events that came after the target", expired.UTC().Format(time.RFC3339)))
 	}
+	out.inDoubt = !job.Meanwhile().Kept
 	if warning := meanwhileWarning(job.Meanwhile()); warning != "" {
 		out.Warnings = append(out.Warnings, warning)
 	}
@@ -57,29 +60,27 @@ func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result
 
 // meanwhileWarning says what has become of the signals that clients have sent during a restore. It is empty if there were none.
 func meanwhileWarning(m transfer.Meanwhile) string {
-	const loss = "a signal counts only if it arrived after the restored totals of its item, and sending a lost one again with its key " +
-		"changes nothing; for exact counts, stop the clients, delete the collection, restore it again, and then catch up"
-	sent := fmt.Sprintf("clients sent %s to the collection during the restore; ", words.Plural(int(m.Signals), "signal"))
 	switch {
-	case m.Unknown != nil:
-		return fmt.Sprintf("it is unknown whether clients wrote to the collection during the restore (%v); %s", m.Unknown, loss)
+	case !m.Kept:
+		return m.Doubt() + "; for exact counts, stop the clients, delete the collection, restore it again, and then catch up"
 	case m.Signals == 0:
 		return ""
-	case m.Kept:
-		return sent + "each counts once"
 	}
-	return sent + loss
+	return fmt.Sprintf("clients sent %s to the collection during the restore; each counts once", words.Plural(int(m.Signals), "signal"))
 }
 
 func (c restoredCollection) document() output.Document {
 	d := output.Document{Kind: "collection-restore", Value: c, Names: []string{c.As}, View: func(bool) output.View {
 		headline := fmt.Sprintf("%s was restored as it was at %s: %s in %s", words.Quote(c.As), c.Target, words.Plural(int(c.Items), "item"), words.Plural(int(c.Rows), "row"))
+		if c.inDoubt {
+			headline += ", but its counts may be wrong"
+		}
 		if c.Refused > 0 {
 			headline = fmt.Sprintf("%s was restored in part: the cluster has refused %s of %s", words.Quote(c.As), words.Count(c.Refused), words.Plural(int(c.Rows), "row"))
 		}
 		return output.View{Headline: headline, Notes: c.Warnings}
 	}}
-	if c.Refused > 0 {
+	if c.Refused > 0 || c.inDoubt {
 		d.Exit = ctl.ExitPartial
 	}
 	return d

@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
@@ -83,7 +81,7 @@ copy move it to shards/kept in their data directory, where it stays until you de
 					Summary: func(_ context.Context, s *api.Status) []string {
 						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + ".", restoreInstead(number)}
 					},
-					Do:       kit.Sending(resetAndRecord(f, c), api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation}),
+					Do:       kit.Sending(c.ResetShard, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation}),
 					Document: shardResetDocument,
 				}
 			})
@@ -93,26 +91,6 @@ copy move it to shards/kept in their data directory, where it stays until you de
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no copy responds, and show which writes would be kept")
 	f.FromCluster(shardNames).Complete(cmd, "confirm")
 	return cmd
-}
-
-// recordResetWithin bounds the wait for the notes that follow a reset.
-const recordResetWithin = 10 * time.Second
-
-// resetAndRecord returns c.ResetShard, followed by the record of the imports that have lost events. The reset holds without that record.
-func resetAndRecord(f *kit.Factory, c *client.Client) func(context.Context, api.ShardResetRequest) (api.ShardReset, client.Source, error) {
-	return func(ctx context.Context, req api.ShardResetRequest) (api.ShardReset, client.Source, error) {
-		reset, source, err := c.ResetShard(ctx, req)
-		if err != nil || reset.DryRun || reset.KeptAfter == 0 {
-			return reset, source, err
-		}
-
-		ctx, cancel := context.WithTimeout(ctx, recordResetWithin)
-		defer cancel()
-		if err := (&transfer.Cluster{Client: c}).RecordReset(ctx); err != nil {
-			f.Note("warning: later backups will not show which imports have lost events, because that was not recorded: " + err.Error())
-		}
-		return reset, source, nil
-	}
 }
 
 // checkShard refuses the number of a shard that the cluster does not have, before the operator is asked to type it. If the
@@ -166,7 +144,7 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 		}
 		if r.KeptAfter > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
-			v.Notes = append(v.Notes, "to get its earlier signals back, delete their collection, restore or create it again, and then send them again")
+			v.Notes = append(v.Notes, "send its earlier signals again with their keys; for those of files, delete the collection, restore or create it again, and repeat the imports")
 		}
 		if r.KeptAfter > 0 && r.DryRun {
 			v.Notes = append(v.Notes, restoreInstead(r.Shard))

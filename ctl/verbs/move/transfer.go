@@ -117,7 +117,8 @@ type transferAnswer struct {
 // run asks if data would be replaced, applies the input, and prints the result. what is "the copy" or "the import".
 func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what string) error {
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
-	summary := ctl.Lines("The settings of " + strings.Join(j.plan.Filled, ", ") + " are replaced, and so are items with the same ids, with their totals.")
+	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" are replaced, and so are items with the same ids, with their totals.",
+		"The signals that only the target has for those items are lost, and count again only if they are sent with new idempotency keys.")
 	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
 		return ctl.Failed(what+" was not begun", err)
 	}
@@ -162,11 +163,17 @@ func transferStopped(what string, err error) error {
 		stopped.What = what + " cannot continue, because the source no longer has the changes that it needs; delete the collections in the target, and copy them again"
 		stopped.Try = []string{}
 	}
-	if _, conflict := errors.AsType[*transfer.ConflictError](err); conflict {
+	conflict, ok := errors.AsType[*transfer.ConflictError](err)
+	if ok {
 		stopped.What = what + " has stopped"
 		stopped.Exit = ctl.ExitFailed // ExitRefused would say that nothing has changed
 		stopped.Effect = api.EffectApplied
 		stopped.State = "the target keeps what was written before the stop"
+	}
+	if ok && conflict.Reason == transfer.ConflictSignals {
+		stopped.What = what + " has brought all data, but counts may be wrong"
+		stopped.Exit = ctl.ExitPartial
+		stopped.State = "the target has all rows of the input"
 	}
 	return stopped
 }
