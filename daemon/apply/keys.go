@@ -8,7 +8,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // keyUse is one use of an idempotency key.
@@ -34,7 +33,7 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 	case use.denied != nil:
 		w.count(records.Changes(), false)
 		return command.Outcome{Denied: use.denied}, nil
-	case use.repeated && !w.lostAny(use.earlier, records):
+	case use.repeated:
 		w.count(records.Changes(), false)
 		return command.Outcome{Refused: use.earlier.Refused, Created: use.earlier.Created, First: use.earlier.ID}, nil
 	}
@@ -55,7 +54,7 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 // nextRecord applies record n of a write, unless the key of the write or its own shows that its collection has it already.
 func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 	if w.replaying != nil {
-		if c := w.collectionOf(*records); c == nil || w.replaying.Covers(c) && !w.lost(w.replaying, *records) {
+		if c := w.collectionOf(*records); c == nil || w.replaying.Covers(c) {
 			refusal := slices.IndexFunc(w.replaying.Refused, func(r entity.Refusal) bool { return r.Record == n })
 			return w.repeat(records, w.replaying, refusal), nil
 		}
@@ -98,7 +97,7 @@ func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, e
 	case use.denied != nil:
 		w.count(records.CurrentChanges(), false)
 		return done{refused: use.denied}, nil
-	case use.repeated && !w.lost(use.earlier, *records):
+	case use.repeated:
 		return w.repeat(records, use.earlier, 0), nil
 	}
 
@@ -116,30 +115,6 @@ func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, e
 	}
 	w.remember(&use, d.created, refused)
 	return d, nil
-}
-
-// lost reports whether the current record is a signal of the request of r that the reset of its shard has given up. A carried receipt
-// does not show when the totals arrived.
-func (t *txn) lost(r *entity.Receipt, records command.Records) bool {
-	name, item := records.Subject()
-	c := t.m.collections[name]
-	if records.Kind() != command.RecordSignal || c == nil || !c.Sharded || r.FirstUsed == 0 {
-		return false
-	}
-
-	scope, _ := r.ScopeOf(c.ID)
-	number := t.m.placement.Of(shard.SlotOf(name, item))
-	return !scope.Carried && r.ID.Index <= t.m.placement.Shards[number-1].From.Index
-}
-
-// lostAny is lost for the remaining records.
-func (t *txn) lostAny(r *entity.Receipt, records command.Records) bool {
-	for records.Next() {
-		if t.lost(r, records) {
-			return true
-		}
-	}
-	return false
 }
 
 // repeat skips the current record, and returns the result in a receipt, with the element of Refused at index refusal if that exists.
@@ -251,9 +226,6 @@ func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, erro
 		if stored.Body == r.Body || !w.m.orphaned(&stored.Receipt) {
 			r = stored.Receipt
 		}
-	}
-	if c.Sharded && r.FirstUsed != 0 && r.Covers(c) {
-		r.ID = w.id // A merge has brought back the signals that a reset may have lost.
 	}
 	r.Cover(entity.Scope{Collection: c.ID, Carried: true}, key.Receipt.Body)
 	w.putReceipt(id, r, stored)

@@ -13,7 +13,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // newCurrentGroup returns a group whose log uses every capability.
@@ -213,55 +212,5 @@ func TestKeys_CoverACollectionThatTheirWriteCreates(t *testing.T) {
 	g.send(stamp, w)
 	if got := g.viewsOf("books", "a"); got != 1 {
 		t.Errorf("the repeated write counts %d times", got)
-	}
-}
-
-func TestKeys_RepeatOnlyTheSignalsThatAResetHasLost(t *testing.T) {
-	t.Parallel()
-	g := newCurrentGroup(t)
-	defer g.close()
-	p := g.place(2)
-	now := ident.MakeStamp(1_800_000_000_000)
-	g.send(now, command.Write{Records: []command.Record{command.Collection{Name: "parts", Schema: entity.DefaultCollection().Schema, Sharded: true}}})
-
-	// Each request has a signal for shard 1, and then one for shard 2.
-	var items [2]string
-	for n := 0; slices.Contains(items[:], ""); n++ {
-		id := fmt.Sprint("item-", n)
-		items[p.Of(shard.SlotOf("parts", id))-1] = id
-	}
-	request := func(key string) command.Write {
-		w := keyedViews(key)
-		for _, id := range items {
-			w.Records = append(w.Records, keyedViews(id, "parts").Records...)
-		}
-		return w
-	}
-
-	g.send(now, command.Write{Records: []command.Record{usedKey("parts", request("carried"), now)}})
-	g.send(now, request("lost"))
-	g.send(now, request("merged"))
-	keptAfter := g.store.Position().Applied
-	g.send(now, request("kept"))
-	reset := &Run{Entries: []*pb.Entry{g.next(command.EncodePlacement(p.Reset(2, 1, keptAfter).Encode()))}}
-	if err := g.m.Apply([]*Run{reset}); err != nil || !reset.Placed {
-		t.Fatalf("reset: %v, placed %t", err, reset.Placed)
-	}
-	g.send(now, command.Write{Records: []command.Record{usedKey("parts", request("merged"), now)}})
-
-	for _, c := range []struct {
-		key  string
-		want [2]bool
-	}{{"lost", [2]bool{false, true}}, {"lost", [2]bool{}}, {"kept", [2]bool{}}, {"carried", [2]bool{}}, {"merged", [2]bool{}}} {
-		g.send(now, request(c.key))
-		index := g.store.Position().Applied.Index
-		view := g.store.NewView()
-		voids, err := Voids(view, index, index+1)
-		if err := errors.Join(err, view.Close()); err != nil {
-			t.Fatal(err)
-		}
-		if got := [2]bool{!voids[index].Has(0), !voids[index].Has(1)}; got != c.want {
-			t.Errorf("the request %q at index %d counts in the shards %v, want %v", c.key, index, got, c.want)
-		}
 	}
 }

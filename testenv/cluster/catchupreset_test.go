@@ -38,14 +38,6 @@ func TestCatchUp_AfterAShardWasReset(t *testing.T) {
 	s.exits(ctl.ExitRefused, s.importLine("old", "parts", 12), "reset of a shard")
 	s.send("old", "whole", 12)
 
-	// The keys of the lost signals count once more.
-	s.addItems(s.old, "parts")
-	for range 2 {
-		s.sendKeyed("old", "parts", 11)
-		s.hasViews("old", "parts", "record", 11)
-		s.hasViews("old", "parts", "request", 11)
-	}
-
 	// The doubt travels with the data.
 	s.exits(0, "-c old copy --to new", "")
 	s.exits(ctl.ExitRefused, s.importLine("new", "parts", 12), "reset of a shard")

@@ -144,7 +144,7 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 		}
 		if r.KeptAfter > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
-			v.Notes = append(v.Notes, "send its earlier signals again with their keys; for those of files, delete the collection, restore or create it again, and repeat the imports")
+			v.Notes = append(v.Notes, "the keys of its earlier signals stay used; to get those back, delete their collection, restore or create it again, and then send them again")
 		}
 		if r.KeptAfter > 0 && r.DryRun {
 			v.Notes = append(v.Notes, restoreInstead(r.Shard))
