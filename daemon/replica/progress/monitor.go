@@ -33,7 +33,7 @@ const (
 // Options configures NewMonitor. Every field without a remark is required.
 type Options struct {
 	Self   func() ident.MemberID
-	Boot   uint64 // differs at every start of the process
+	Boot   uint64 // grows at every start of the process
 	Roster func() membership.Roster
 	// Replica returns what the replica has measured, and the leader that it knows, or zero values. It must not block.
 	Replica func() (api.Measurements, ident.MemberID)
@@ -63,6 +63,7 @@ type Monitor struct {
 // peerRecord is what a Monitor knows of another member.
 type peerRecord struct {
 	measured   *api.Measurements // nil: it reports none
+	boot       uint64            // the highest that it has reported
 	reportedAt time.Time
 	roundTrip  time.Duration
 	crashes    []time.Time // oldest first
@@ -259,9 +260,12 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 		m.peers[from] = p
 	}
 
-	restarted := measured != nil && p.measured != nil && measured.Boot != p.measured.Boot
-	if restarted && !p.measured.Stopping {
-		p.crashes = append(within(p.crashes, loopWindow), time.Now())
+	// On a thin link, the last reports of a process can arrive between those of the next one.
+	if measured != nil && measured.Boot > p.boot {
+		if p.measured != nil && !p.measured.Stopping {
+			p.crashes = append(within(p.crashes, loopWindow), time.Now())
+		}
+		p.boot = measured.Boot
 	}
 	p.measured, p.reportedAt, p.roundTrip = measured, time.Now(), roundTrip
 }

@@ -129,6 +129,19 @@ func TestMonitor_JudgesASilentMemberByItsAcknowledgements(t *testing.T) {
 	})
 }
 
+func TestMonitor_CountsNoCrashForALateReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		for range loopCrashes {
+			w.hear(t, 2, api.Measurements{Boot: 1})
+			w.hear(t, 2, api.Measurements{Boot: 2})
+		}
+		if got := w.Judge().Of(2); got.Restarts > 0 {
+			t.Errorf("after one crash, it is %+v", got)
+		}
+	})
+}
+
 func TestMonitor_CountsCrashesAndNotStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
