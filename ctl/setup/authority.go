@@ -1,0 +1,189 @@
+package setup
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+const (
+	// DefaultLifetime is how long the certificate of a member is valid.
+	DefaultLifetime   = 365 * 24 * time.Hour
+	authorityLifetime = 10 * DefaultLifetime
+	// backdate lets a host whose clock is behind, or in the wrong time zone, accept a new certificate.
+	backdate = 24 * time.Hour
+)
+
+// Authority signs the certificates of members.
+type Authority struct {
+	// Chain begins with the certificate that signs. Those above it follow, if it is an intermediate authority.
+	Chain []*x509.Certificate
+
+	key crypto.Signer
+	// keyPath names the key of an authority of the user's own, which is never copied. It is empty for a generated key.
+	keyPath string
+}
+
+// NewAuthority generates an authority for a cluster, which is valid for ten years.
+func NewAuthority(cluster string, now time.Time) (*Authority, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+
+	// The subject is unique because some clients try only the first authority of a name, and a rotation trusts two.
+	template := &x509.Certificate{
+		Subject:               pkix.Name{Organization: []string{cluster}, CommonName: "Tidal authority " + rand.Text()[:8]},
+		NotBefore:             now.Add(-backdate),
+		NotAfter:              now.Add(authorityLifetime),
+		KeyUsage:              x509.KeyUsageCertSign,
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+	}
+	cert, err := sign(template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	return &Authority{Chain: []*x509.Certificate{cert}, key: key}, nil
+}
+
+// LoadAuthority reads an authority from files in PEM format. The first certificate must be that of the key.
+func LoadAuthority(certPath, keyPath string) (*Authority, error) {
+	pair, err := readPair(certPath, keyPath)
+	if err != nil {
+		return nil, err
+	}
+	chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", certPath, err)
+	}
+
+	key, signs := pair.PrivateKey.(crypto.Signer)
+	if !signs || !chain[0].IsCA {
+		return nil, fmt.Errorf("%s is the certificate of %q, which is not an authority", certPath, chain[0].Subject)
+	}
+	return &Authority{Chain: chain, key: key, keyPath: keyPath}, nil
+}
+
+// Trust returns the certificate that members and clients must trust, in PEM format. It is the signing certificate even if that
+// is an intermediate one, so that the other authorities below the same root cannot sign members.
+func (a *Authority) Trust() []byte { return EncodeCertificates(a.Chain[0]) }
+
+// Issue returns a new certificate for m as a server and as a client, followed by its chain and its private key, in PEM format.
+// The certificate does not outlast the authority.
+func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration) ([]byte, error) {
+	issuer := a.Chain[0]
+	if now.After(issuer.NotAfter) {
+		return nil, fmt.Errorf("the authority %q expired on %s", issuer.Subject, issuer.NotAfter.UTC().Format(time.RFC3339))
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+
+	template := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: m.Name},
+		NotBefore:             now.Add(-backdate),
+		NotAfter:              now.Add(min(lifetime, issuer.NotAfter.Sub(now))),
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		BasicConstraintsValid: true,
+	}
+	if ip := net.ParseIP(m.Host()); ip != nil {
+		template.IPAddresses = []net.IP{ip}
+	} else {
+		template.DNSNames = []string{m.Host()}
+	}
+
+	cert, err := sign(template, issuer, key.Public(), a.key)
+	if err != nil {
+		return nil, err
+	}
+	keyText, err := encodeKey(key)
+	return slices.Concat(EncodeCertificates(cert), EncodeCertificates(a.Chain...), keyText), err
+}
+
+// verify returns an error unless members that trust the authorities would accept the chain in text from m.
+func verify(m bundle.Member, text, authorities []byte, now time.Time) error {
+	pair, err := tls.X509KeyPair(text, text)
+	if err != nil {
+		return err
+	}
+
+	options := x509.VerifyOptions{DNSName: m.Host(), CurrentTime: now, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+	options.Intermediates.AppendCertsFromPEM(text)
+	if !options.Roots.AppendCertsFromPEM(authorities) {
+		return errors.New("the file of the authority has no certificate in PEM format")
+	}
+	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		options.KeyUsages = []x509.ExtKeyUsage{use}
+		if _, err := pair.Leaf.Verify(options); err != nil {
+			return fmt.Errorf("it must be valid for %s, as a server and as a client: %w", m.Host(), err)
+		}
+	}
+	return nil
+}
+
+// readPair reads a chain and its key, and names the files in its errors.
+func readPair(certPath, keyPath string) (tls.Certificate, error) {
+	pair, err := keyfile.ReadPair(certPath, keyPath)
+	if err == nil {
+		return pair, nil
+	}
+
+	key, _ := keyfile.Read(keyPath, keyfile.MaxBytes) // ReadPair has reported the error.
+	if strings.Contains(string(key), "ENCRYPTED") {
+		return pair, fmt.Errorf("%s is protected by a passphrase; name a decrypted copy", keyPath)
+	}
+	return pair, fmt.Errorf("%s with the key %s: %w", certPath, keyPath, err)
+}
+
+func sign(template, issuer *x509.Certificate, public crypto.PublicKey, key crypto.Signer) (*x509.Certificate, error) {
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer, public, key)
+	if err != nil {
+		return nil, fmt.Errorf("sign a certificate: %w", err)
+	}
+	return x509.ParseCertificate(der)
+}
+
+// EncodeCertificates returns certificates in PEM format.
+func EncodeCertificates(certs ...*x509.Certificate) (text []byte) {
+	for _, cert := range certs {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})...)
+	}
+	return text
+}
+
+// ParseCertificates returns the certificates of a text in PEM format, and skips its private keys. A text without any is an error.
+func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
+	var der []byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			der = append(der, block.Bytes...)
+		}
+	}
+	if der == nil {
+		return nil, errors.New("there is no certificate in PEM format")
+	}
+	return x509.ParseCertificates(der)
+}
+
+func encodeKey(key crypto.PrivateKey) ([]byte, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
+}

@@ -1,0 +1,46 @@
+package bundle
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+)
+
+// NoGroup makes WriteFile keep the group that a new file gets.
+const NoGroup = -1
+
+// WriteFile replaces or creates a file durably, and completely or not at all. The file never has a wider mode than the given one.
+func WriteFile(path string, content []byte, mode fs.FileMode, group int) error {
+	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(temp.Name()) }() // After the rename there is nothing to remove.
+
+	_, err = temp.Write(content)
+	if err == nil && group != NoGroup {
+		err = temp.Chown(-1, group)
+	}
+	if err := errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
+		return err
+	}
+
+	if err := os.Rename(temp.Name(), path); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(path))
+}
+
+func syncDir(path string) error {
+	if runtime.GOOS == "windows" { // It cannot sync a directory.
+		return nil
+	}
+
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}

@@ -1,0 +1,251 @@
+package setup
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+const (
+	// OperatorKeyName is the name of the API key that init makes.
+	OperatorKeyName = "operator"
+	// CreateWindow is how long the bundles of a new directory let their members create the cluster.
+	CreateWindow = 24 * time.Hour
+)
+
+// ErrExists is wrapped by the error of Plan and Create if the directory has content.
+var ErrExists = errors.New("exists and is not an empty directory, and init overwrites nothing")
+
+// Options describes a new cluster.
+type Options struct {
+	Path    string
+	Name    string
+	Members []bundle.Member
+	// Lifetime is how long certificates are valid, in whole hours; 0: DefaultLifetime.
+	Lifetime time.Duration
+
+	// CAFile is the user's own authority; empty: one is generated. It needs either CAKeyFile, with which the certificates are issued,
+	// or Certs, a directory with NAME.pem and NAME.key of each member.
+	CAFile, CAKeyFile, Certs string
+}
+
+// Draft is an operator's directory that was checked and not yet written.
+type Draft struct {
+	dir       Dir
+	authority *Authority // nil: the certificates are issued elsewhere
+	files     map[string][]byte
+}
+
+// Plan checks the options, and generates the credentials. It writes nothing.
+func Plan(o Options, now time.Time) (*Draft, error) {
+	if err := errors.Join(bundle.CheckName("cluster", o.Name), CheckDistinct(o.Members)); err != nil {
+		return nil, err
+	}
+	path, err := filepath.Abs(o.Path)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkEmpty(path); err != nil {
+		return nil, err
+	}
+	source, err := o.certificateSource(now)
+	if err != nil {
+		return nil, err
+	}
+
+	operatorKey := NewAPIKey()
+	draft := &Draft{
+		dir: Dir{
+			Path: path, Version: stateVersion, Name: o.Name, Origin: rand.Text(), Members: o.Members,
+			CreateUntil:   now.Add(CreateWindow).UTC().Truncate(time.Second),
+			LifetimeHours: int64(source.lifetime / time.Hour),
+		},
+		authority: source.authority,
+		files: map[string][]byte{
+			".gitignore":       []byte("# This directory has secrets.\n*\n"),
+			bundle.Settings:    settings(o.Name, o.Members),
+			bundle.Authorities: source.trusted,
+			bundle.PeerKeys:    NewPeerKey(),
+			bundle.APIKeys:     []byte(OperatorKeyName + " operate,read,write " + operatorKey + "\n"),
+			bundle.OperatorKey: []byte(operatorKey + "\n"),
+		},
+	}
+	for _, m := range o.Members {
+		draft.dir.Founders = append(draft.dir.Founders, m.Name)
+		draft.files[CertificateFile(m.Name)], err = source.certificate(m, now)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return draft, nil
+}
+
+func (o Options) certificateSource(now time.Time) (s certificateSource, err error) {
+	s.lifetime = cmp.Or(o.Lifetime, DefaultLifetime)
+	switch {
+	case o.Certs != "":
+		s.certs = o.Certs
+		s.trusted, err = ReadAuthorities(o.CAFile)
+		return s, err
+	case o.CAFile != "":
+		s.authority, err = LoadAuthority(o.CAFile, o.CAKeyFile)
+	default:
+		s.authority, err = NewAuthority(o.Name, now)
+	}
+	if err != nil {
+		return s, err
+	}
+
+	s.trusted = s.authority.Trust()
+	return s, nil
+}
+
+// ReadAuthorities returns the certificates of a file in PEM format. It leaves out a private key, which must not reach the hosts.
+func ReadAuthorities(path string) ([]byte, error) {
+	text, err := keyfile.Read(path, keyfile.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+
+	certs, err := ParseCertificates(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return EncodeCertificates(certs...), nil
+}
+
+// Create writes the directory with its bundles. After an error, it removes what it has written.
+func (draft *Draft) Create() (*Dir, error) {
+	d := &draft.dir
+	if err := checkEmpty(d.Path); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(d.Path, 0o700); err != nil {
+		return nil, err
+	}
+
+	// Of two commands that run at once, only one creates this directory.
+	if err := os.Mkdir(d.File(membersDir), 0o700); err != nil {
+		return nil, err
+	}
+	if err := draft.write(); err != nil {
+		return nil, errors.Join(err, d.Discard())
+	}
+	return d, nil
+}
+
+func (draft *Draft) write() error {
+	d := &draft.dir
+	for name, content := range draft.files {
+		if err := d.Write(name, content); err != nil {
+			return err
+		}
+	}
+	if draft.authority != nil {
+		if err := d.SetAuthority(draft.authority); err != nil {
+			return err
+		}
+	}
+	return d.WriteBundles()
+}
+
+// Discard empties a directory that Create has just written, if the rest of init has failed.
+func (d *Dir) Discard() error {
+	entries, err := os.ReadDir(d.Path)
+	for _, entry := range entries {
+		err = errors.Join(err, os.RemoveAll(d.File(entry.Name())))
+	}
+	return err
+}
+
+func checkEmpty(path string) error {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	entries, err := os.ReadDir(path)
+	if !info.IsDir() || len(entries) > 0 {
+		return fmt.Errorf("%s %w", path, ErrExists)
+	}
+	return err
+}
+
+// CheckDistinct returns an error if two members have the same name or share an address. Names that differ only in case are the
+// same, because they name files.
+func CheckDistinct(members []bundle.Member) error {
+	names := map[string]bundle.Member{}
+	addresses := map[string]bundle.Member{}
+	for _, m := range members {
+		for _, address := range []string{m.HTTPAddr, m.GRPCAddr} {
+			if other, taken := addresses[address]; taken {
+				return fmt.Errorf("%s and %s would both use the address %s; give each member its own host or port", other.Name, m.Name, address)
+			}
+			addresses[address] = m
+		}
+
+		name := strings.ToLower(m.Name)
+		if other, taken := names[name]; taken {
+			return fmt.Errorf("the members at %s and %s would both be named %s; name them, as in NAME=%[2]s", other.HTTPAddr, m.HTTPAddr, m.Name)
+		}
+		names[name] = m
+	}
+	return nil
+}
+
+// NewPeerKey returns a random key for bundle.PeerKeys.
+func NewPeerKey() []byte { return random(auth.PeerKeyBytes) }
+
+// NewAPIKey returns a random secret for a line of bundle.APIKeys.
+func NewAPIKey() string { return hex.EncodeToString(random(api.MinSigningKeyBytes)) }
+
+func random(n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.Read(b) // It never fails.
+	return b
+}
+
+// settings returns the first tidal.yaml of a cluster.
+func settings(cluster string, members []bundle.Member) []byte {
+	const text = `# The settings of the cluster %s. Edit them in the directory of tidalctl init, and run tidalctl bundle write.
+
+# These are the members of the first start. The list stays as it is when members join or leave.
+members:
+%s
+auth:
+  peer_key_file: peer.key
+  key_file: api.keys
+
+tls:
+  cert_file: member.pem
+  key_file: member.pem
+  ca_file: ca.pem
+
+membership:
+  bootstrap: manual   # empty disks never create a second cluster
+
+# This listener asks for no key. Give it an internal address that Prometheus can reach.
+# metrics:
+#   bind: "127.0.0.1:9090"
+`
+	var list strings.Builder
+	for _, m := range members {
+		fmt.Fprintf(&list, "  - {name: %q, grpc_addr: %q, http_addr: %q}\n", m.Name, m.GRPCAddr, m.HTTPAddr)
+	}
+	return fmt.Appendf(nil, text, cluster, list.String())
+}

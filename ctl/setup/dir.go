@@ -1,0 +1,134 @@
+// Package setup maintains the operator's directory of a cluster, which "tidalctl init" creates.
+//
+//	cluster.json     the members, and the serial number of their bundles
+//	tidal.yaml       the settings of all members
+//	ca.pem           every authority that members and clients trust
+//	authority.pem    the authority that signs, and authority.key, which is in no bundle
+//	peer.key         the keys of the members
+//	api.keys         the keys of clients, and operator.key, the one that tidalctl sends
+//	members/NAME.pem the certificate and private key of a member
+//	NAME.bundle      all that the host of a member needs
+//
+// The files are the only state, so a bundle can be written again at any time. Each file is replaced atomically.
+//
+// Callers: the commands "init", "bundle" and "rotate".
+package setup
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// The files that only the operator has. Package bundle names those that the hosts get too.
+const (
+	StateFile     = "cluster.json"
+	AuthorityCert = "authority.pem"
+	AuthorityKey  = "authority.key"
+
+	membersDir = "members"
+)
+
+// stateVersion is the newest version of StateFile that this program reads.
+const stateVersion = 1
+
+// Dir is an operator's directory. Its fields are stored by Save and WriteBundles.
+type Dir struct {
+	Path string `json:"-"` // absolute
+
+	Version int    `json:"version"`
+	Name    string `json:"name"`
+	// Origin, Serial and CreateUntil are as in bundle.Manifest.
+	Origin      string    `json:"origin"`
+	Serial      uint64    `json:"serial"`
+	CreateUntil time.Time `json:"create_until"`
+
+	// Members are those that get bundles. Founders names the members that tidal.yaml declares, also after their removal.
+	Members  []bundle.Member `json:"members"`
+	Founders []string        `json:"founders"`
+
+	// LifetimeHours is how long a new certificate is valid.
+	LifetimeHours int64 `json:"lifetime_hours"`
+	// OwnKey is the absolute path of the key of the user's own authority; empty: the key is AuthorityKey, or there is none.
+	OwnKey string `json:"own_key,omitempty"`
+}
+
+// Open reads an operator's directory. The error wraps fs.ErrNotExist if path is not one.
+func Open(path string) (*Dir, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return nil, err
+	}
+
+	d := &Dir{Path: path}
+	text, err := keyfile.Read(d.File(StateFile), keyfile.MaxBytes)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a directory of tidalctl init: %w", path, err)
+	}
+	if err := json.Unmarshal(text, d); err != nil {
+		return nil, fmt.Errorf("%s: %w", d.File(StateFile), err)
+	}
+	if d.Version > stateVersion {
+		return nil, fmt.Errorf("%s has version %d, and this tidalctl reads up to %d; upgrade tidalctl", d.File(StateFile), d.Version, stateVersion)
+	}
+	return d, nil
+}
+
+// Save stores the fields of d.
+func (d *Dir) Save() error {
+	text, err := json.MarshalIndent(d, "", "  ")
+	if err != nil {
+		return err
+	}
+	return d.Write(StateFile, append(text, '\n'))
+}
+
+// File returns the absolute path of a file of the directory.
+func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
+
+// Read returns the content of a file of the directory.
+func (d *Dir) Read(name string) ([]byte, error) { return os.ReadFile(d.File(name)) }
+
+// Write replaces or creates a file of the directory atomically. Only its owner can read it.
+func (d *Dir) Write(name string, content []byte) error {
+	return bundle.WriteFile(d.File(name), content, 0o600, bundle.NoGroup)
+}
+
+// CertificateFile returns the name of the file with the chain and the private key of a member.
+func CertificateFile(member string) string { return filepath.Join(membersDir, member+".pem") }
+
+// BundlePath returns the absolute path of the bundle of a member.
+func (d *Dir) BundlePath(member string) string { return d.File(member + ".bundle") }
+
+// Member returns the member with a name.
+func (d *Dir) Member(name string) (bundle.Member, bool) {
+	i := slices.IndexFunc(d.Members, func(m bundle.Member) bool { return m.Name == name })
+	if i < 0 {
+		return bundle.Member{}, false
+	}
+	return d.Members[i], true
+}
+
+// Remove deletes the bundle and the certificate of a member, which gets no further bundles.
+func (d *Dir) Remove(name string) error {
+	d.Members = slices.DeleteFunc(d.Members, func(m bundle.Member) bool { return m.Name == name })
+	if err := d.Save(); err != nil {
+		return err
+	}
+	return errors.Join(removeIfExists(d.BundlePath(name)), removeIfExists(d.File(CertificateFile(name))))
+}
+
+func removeIfExists(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
