@@ -52,6 +52,9 @@ func rollingRestart(s api.Status, a Args) ([]Step, error) {
 			})
 		}
 		until := []string{fmt.Sprintf("member=%s:boot=%d", m.Name, *m.BootEpoch+1), "healthy"}
+		if a.RestartWaits {
+			until[0] = "member=" + m.Name + ":ready"
+		}
 		if a.Version != "" {
 			until = slices.Insert(until, 1, fmt.Sprintf("member=%s:version=%s", m.Name, a.Version))
 		}

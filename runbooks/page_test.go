@@ -51,10 +51,11 @@ func byUnit(name, flags string) string {
 // onPages are the commands that pages show where an operator's own belong.
 func onPages() Args {
 	return Args{
-		Restart: func(m api.Region) string { return "ssh " + m.Name + ".example systemctl restart tidald" },
-		Start:   byUnit,
-		Stop:    func(string) string { return "systemctl disable --now tidald" },
-		New:     []string{"eu-west", "eu-north", "sa-east"},
+		Restart:      func(m api.Region) string { return "ssh " + m.Name + ".example systemctl restart tidald" },
+		RestartWaits: true,
+		Start:        byUnit,
+		Stop:         func(string) string { return "systemctl disable --now tidald" },
+		New:          []string{"eu-west", "eu-north", "sa-east"},
 	}
 }
 
@@ -180,6 +181,19 @@ func TestDrills_BoundTheirFaults(t *testing.T) {
 			if limit, err := time.ParseDuration(lasts); faulty && (err != nil || limit > 30*time.Second || limit > d.Fault || !strings.Contains(cut, "--keep-quorum")) {
 				t.Errorf("%s: %s", d.Name, s.Command)
 			}
+		}
+	}
+}
+
+// The number of a start differs from cluster to cluster, so a wait for the number of an example never ends, or ends too early.
+func TestPages_WaitForNoNumberOfAStart(t *testing.T) {
+	pages := drillsPage(t)
+	for _, b := range Books() {
+		pages += page(t, b)
+	}
+	for line := range strings.Lines(pages) {
+		if strings.Contains(line, ":boot=") {
+			t.Errorf("a page has the line %q", line)
 		}
 	}
 }

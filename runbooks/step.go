@@ -98,7 +98,10 @@ type Runbook struct {
 type Args struct {
 	// Restart returns the command that restarts a member.
 	Restart func(api.Region) string
-	Version string // that members must run after it; empty: any
+	// RestartWaits says that this command returns only after the old process has ended, as systemctl does. The steps then
+	// need no number of a start, which a page cannot know.
+	RestartWaits bool
+	Version      string // that members must run after it; empty: any
 
 	// Hold is how long a drill goes on after its last step, before its faults are ended; 0: as its steps say.
 	Hold time.Duration
