@@ -2,8 +2,6 @@ package ctl
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -19,7 +17,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -71,6 +68,8 @@ type Factory struct {
 
 	// format is flags.output as the root's pre-run parsed it.
 	format output.Format
+
+	credentials credentialFiles
 
 	// chosen is what context returns.
 	chosen struct {
@@ -137,22 +136,16 @@ func (f *Factory) clientOf(endpoints []string, fromEnv bool, timeout time.Durati
 	if _, err := f.context(); err != nil {
 		return nil, err
 	}
-	token, err := f.token()
-	if err != nil {
-		return nil, err
-	}
-	tlsConfig, err := f.tls()
-	if err != nil {
+	if _, err := f.Credentials(); err != nil {
 		return nil, err
 	}
 	c, err := client.New(client.Options{
-		Endpoints: endpoints,
-		Token:     token,
-		UserAgent: "tidalctl/" + f.Build.Version,
-		Timeout:   timeout,
-		TLS:       tlsConfig,
-		Transport: f.Transport,
-		Wrap:      f.Traced,
+		Endpoints:   endpoints,
+		Credentials: f.usableCredentials,
+		UserAgent:   "tidalctl/" + f.Build.Version,
+		Timeout:     timeout,
+		Transport:   f.Transport,
+		Wrap:        f.Traced,
 	})
 	if e, ok := errors.AsType[*client.EndpointError](err); ok {
 		if fromEnv {
@@ -170,8 +163,7 @@ func (f *Factory) Target() (endpoints []string, token string, err error) {
 		return nil, "", err
 	}
 	endpoints, _ = f.endpoints()
-	token, err = f.token()
-	return endpoints, token, err
+	return endpoints, f.usableCredentials().Token, nil
 }
 
 // endpoints returns the list to use: of the flag, else of the context or the environment, else the default.
@@ -199,63 +191,6 @@ func (f *Factory) origin(fromEnv bool) string {
 		return "these are the endpoints in " + EnvEndpoints
 	}
 	return "no context and no endpoint is set, so these are the addresses of \"tidald dev\""
-}
-
-// token reads the bearer key; empty where no file is named. Nothing of the file is ever shown.
-func (f *Factory) token() (string, error) {
-	path := f.setting(envTokenFile)
-	if path == "" {
-		return "", nil
-	}
-	b, err := keyfile.Read(path, keyfile.MaxBytes)
-	if err != nil {
-		return "", &ConfigError{f.where(envTokenFile), err}
-	}
-	if err := keyfile.CheckEncoding(string(b)); err != nil {
-		return "", &ConfigError{f.where(envTokenFile), fmt.Errorf("%s: %w", path, err)}
-	}
-
-	token := strings.TrimSpace(string(b))
-	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, without its name and roles", path)}
-	}
-	return token, nil
-}
-
-// tls returns what the context or the environment says of TLS; nil: nothing, the system's authorities are trusted.
-func (f *Factory) tls() (*tls.Config, error) {
-	ca, cert, key := f.setting(envCAFile), f.setting(envCertFile), f.setting(envKeyFile)
-	if ca == "" && cert == "" && key == "" {
-		return nil, nil
-	}
-	c := &tls.Config{MinVersion: tls.VersionTLS12}
-	if ca != "" {
-		b, err := keyfile.Read(ca, keyfile.MaxBytes)
-		if err != nil {
-			return nil, &ConfigError{f.where(envCAFile), err}
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(b) {
-			return nil, &ConfigError{f.where(envCAFile), fmt.Errorf("%s contains no certificate in PEM format", ca)}
-		}
-	}
-	switch {
-	case cert == "" && key != "":
-		return nil, &ConfigError{f.where(envCertFile), fmt.Errorf("is required with %s", f.where(envKeyFile))}
-	case cert != "" && key == "":
-		return nil, &ConfigError{f.where(envKeyFile), fmt.Errorf("is required with %s", f.where(envCertFile))}
-	case cert != "":
-		load := func() (*tls.Certificate, error) {
-			pair, err := keyfile.ReadPair(cert, key)
-			return &pair, err
-		}
-		if _, err := load(); err != nil {
-			return nil, &ConfigError{f.where(envCertFile), err}
-		}
-		// Read for each connection: a command that runs for months outlives its certificate.
-		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return load() }
-	}
-	return c, nil
 }
 
 // Timeout returns --timeout, or def where it is not given.

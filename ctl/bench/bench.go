@@ -11,6 +11,7 @@ package bench
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -43,7 +44,7 @@ func Ops() []string {
 // window is how many lines an ingest client has on their way.
 const window = 256
 
-// Options configures Run. All fields but Token, Transport, Progress and Collection are required.
+// Options configures Run. All fields but Token, TLS, Transport, Progress and Collection are required.
 type Options struct {
 	Endpoints []string // URLs
 	Token     string   // bearer key; empty: none
@@ -59,6 +60,7 @@ type Options struct {
 	Collection string
 
 	Transport http.RoundTripper // nil: the network, with a connection a client
+	TLS       *tls.Config       // for the network; nil: the system's authorities and no certificate
 	// Wrap, unless it is nil, is put around the transport.
 	Wrap     func(http.RoundTripper) http.RoundTripper
 	Progress func(sent uint64, of time.Duration) // called every second; nil: not called
@@ -119,7 +121,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 	transport := o.Transport
 	if transport == nil {
-		t := &http.Transport{MaxIdleConns: o.Clients, MaxIdleConnsPerHost: o.Clients, DisableCompression: true}
+		t := &http.Transport{MaxIdleConns: o.Clients, MaxIdleConnsPerHost: o.Clients, DisableCompression: true, TLSClientConfig: o.TLS}
 		defer t.CloseIdleConnections()
 		transport = t
 	}

@@ -21,7 +21,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -65,6 +64,10 @@ type Options struct {
 	// TLS is for https endpoints; nil means the system's authorities and no certificate.
 	TLS *tls.Config
 
+	// Credentials, unless it is nil, replaces Token and TLS for a client that outlives them. It is called concurrently, for
+	// each request. A change feed whose key is revoked continues with the new key.
+	Credentials func() Credentials
+
 	// Transport is the seam to the network, TLS included; nil means a fresh http.Transport.
 	Transport http.RoundTripper
 
@@ -87,14 +90,14 @@ func (e *EndpointError) Error() string { return fmt.Sprintf("endpoint %q: %s", e
 // Client asks a cluster. It is safe for concurrent use.
 type Client struct {
 	endpoints []*url.URL
-	token     string
 	agent     string
 	timeout   time.Duration
 	http      *retryablehttp.Client
 	patient   *http.Client // for what changes something: never again, and as long as the caller waits
 
-	advertised *advertised
-	joiner     *joiner // nil: calls are not joined
+	credentials func() Credentials
+	advertised  *advertised
+	joiner      *joiner // nil: calls are not joined
 
 	mu struct {
 		sync.Mutex
@@ -108,7 +111,10 @@ func New(o Options) (*Client, error) {
 	if len(o.Endpoints) == 0 {
 		return nil, &EndpointError{"", "at least one is needed", exampleEndpoint}
 	}
-	c := &Client{token: o.Token, agent: o.UserAgent, timeout: o.Timeout}
+	c := &Client{credentials: o.Credentials, agent: o.UserAgent, timeout: o.Timeout}
+	if c.credentials == nil {
+		c.credentials = func() Credentials { return Credentials{Token: o.Token, TLS: o.TLS} }
+	}
 	for _, e := range o.Endpoints {
 		u, err := parseEndpoint(e)
 		if err != nil {
@@ -124,16 +130,8 @@ func New(o Options) (*Client, error) {
 	}
 	transport, patient := o.Transport, o.Transport
 	if transport == nil {
-		t := &http.Transport{
-			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: EndpointTimeout}).DialContext,
-			TLSHandshakeTimeout: EndpointTimeout,
-			TLSClientConfig:     o.TLS,
-			ForceAttemptHTTP2:   true,
-		}
-		patient = t.Clone()
-		t.ResponseHeaderTimeout = EndpointTimeout
-		transport = t
+		transport = &renewingTransport{credentials: c.credentials, headerTimeout: EndpointTimeout}
+		patient = &renewingTransport{credentials: c.credentials}
 	}
 	if o.Wrap != nil {
 		transport, patient = o.Wrap(transport), o.Wrap(patient)
@@ -157,7 +155,7 @@ func New(o Options) (*Client, error) {
 
 // at returns c for other endpoints.
 func (c *Client) at(endpoints ...*url.URL) *Client {
-	return &Client{endpoints: endpoints, token: c.token, agent: c.agent, timeout: c.timeout, http: c.http, patient: c.patient, advertised: c.advertised}
+	return &Client{endpoints: endpoints, credentials: c.credentials, agent: c.agent, timeout: c.timeout, http: c.http, patient: c.patient, advertised: c.advertised}
 }
 
 const exampleEndpoint = "http://127.0.0.1:9501"

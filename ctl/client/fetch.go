@@ -89,8 +89,8 @@ func (c *Client) dress(ctx context.Context, h http.Header, accept string) {
 	if c.agent != "" {
 		h.Set("User-Agent", c.agent)
 	}
-	if c.token != "" {
-		h.Set("Authorization", "Bearer "+c.token)
+	if token := c.credentials().Token; token != "" {
+		h.Set("Authorization", "Bearer "+token)
 	}
 }
 

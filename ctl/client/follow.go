@@ -104,6 +104,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		try = c.nextResponding(ctx, endpoints, try)
 		var failed error // of handle
 		start, at := time.Now(), endpoints[try]
+		token := c.credentials().Token
 		err := c.followAt(ctx, at, q, stored.opened, func(b Batch) error {
 			failures = 0
 			if b.Rewound, b.Epoch = stored.rewound, stored.epoch; q.Checkpoint {
@@ -141,6 +142,10 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 		}
 		if cause := context.Cause(ctx); cause != nil {
 			return cause
+		}
+		if HasCode(err, api.CodeUnauthorized) && c.credentials().Token != token {
+			try-- // The stream has outlived its key, and the member is not at fault.
+			continue
 		}
 		if finalRefusal(err) {
 			return err

@@ -1,0 +1,146 @@
+package ctl
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// credentialFiles follows the files with the API key, the authorities and the client certificate. A command that runs for
+// months outlives all of them, so they are read again for each request.
+type credentialFiles struct {
+	mu sync.Mutex
+
+	// usable has the last key and the last TLS configuration that could be used.
+	usable client.Credentials
+	// tlsFiles are the contents from which usable.TLS was made.
+	tlsFiles [][]byte
+	// pipes has the contents of the files that can be read only once, by path.
+	pipes map[string][]byte
+}
+
+// Credentials reads the files that the context or the environment names. If one cannot be used, the error is a
+// *ConfigError, and the result has the last usable value in its place. Nothing of a file is ever shown.
+func (f *Factory) Credentials() (client.Credentials, error) {
+	files := &f.credentials
+	files.mu.Lock()
+	defer files.mu.Unlock()
+
+	tokenErr := f.loadToken(files)
+	tlsErr := f.loadTLS(files)
+	if tokenErr != nil {
+		return files.usable, tokenErr
+	}
+	return files.usable, tlsErr
+}
+
+// usableCredentials is Credentials for a client that is running. It ignores errors, as members do: a file may be half written,
+// or a certificate may have been replaced before its key.
+func (f *Factory) usableCredentials() client.Credentials {
+	usable, _ := f.Credentials()
+	return usable
+}
+
+// read returns the text of a file, or nil for an empty path.
+func (c *credentialFiles) read(path string) ([]byte, error) {
+	if content, known := c.pipes[path]; known || path == "" {
+		return content, nil
+	}
+
+	info, statErr := os.Stat(path)
+	content, err := keyfile.Read(path, keyfile.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+
+	if statErr == nil && !info.Mode().IsRegular() {
+		if c.pipes == nil {
+			c.pipes = map[string][]byte{}
+		}
+		c.pipes[path] = content
+	}
+	return content, nil
+}
+
+func (f *Factory) loadToken(files *credentialFiles) error {
+	path := f.setting(envTokenFile)
+	if path == "" {
+		return nil
+	}
+
+	content, err := files.read(path)
+	if err != nil {
+		return &ConfigError{f.where(envTokenFile), err}
+	}
+	if err := keyfile.CheckEncoding(string(content)); err != nil {
+		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s: %w", path, err)}
+	}
+
+	token := strings.TrimSpace(string(content))
+	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, without its name and roles", path)}
+	}
+	files.usable.Token = token
+	return nil
+}
+
+// loadTLS makes a new configuration only if a file has changed, because that costs the client its connections.
+func (f *Factory) loadTLS(files *credentialFiles) error {
+	caPath := f.setting(envCAFile)
+	certPath := f.setting(envCertFile)
+	keyPath := f.setting(envKeyFile)
+	switch {
+	case caPath == "" && certPath == "" && keyPath == "":
+		return nil
+	case certPath == "" && keyPath != "":
+		return &ConfigError{f.where(envCertFile), fmt.Errorf("is required with %s", f.where(envKeyFile))}
+	case certPath != "" && keyPath == "":
+		return &ConfigError{f.where(envKeyFile), fmt.Errorf("is required with %s", f.where(envCertFile))}
+	}
+
+	authorities, err := files.read(caPath)
+	if err != nil {
+		return &ConfigError{f.where(envCAFile), err}
+	}
+	cert, err := files.read(certPath)
+	if err != nil {
+		return &ConfigError{f.where(envCertFile), err}
+	}
+	key, err := files.read(keyPath)
+	if err != nil {
+		return &ConfigError{f.where(envKeyFile), err}
+	}
+
+	contents := [][]byte{authorities, cert, key}
+	if slices.EqualFunc(contents, files.tlsFiles, bytes.Equal) {
+		return nil
+	}
+
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if caPath != "" {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(authorities) {
+			return &ConfigError{f.where(envCAFile), fmt.Errorf("%s contains no certificate in PEM format", caPath)}
+		}
+	}
+	if certPath != "" {
+		pair, err := tls.X509KeyPair(cert, key)
+		if err != nil {
+			return &ConfigError{f.where(envCertFile), err}
+		}
+		// The certificate is shown even if the member does not list its authority, so that the member's error names the cause.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	}
+
+	files.usable.TLS = config
+	files.tlsFiles = contents
+	return nil
+}
