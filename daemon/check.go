@@ -3,6 +3,9 @@ package daemon
 import (
 	"errors"
 	"net"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/config"
@@ -13,9 +16,12 @@ import (
 // Check reports everything that would keep New from opening the member of c on this machine, as a
 // *config.InvalidError. It applies the rules of New and changes nothing. It is not an error if another process, such
 // as the member itself, uses the ports or the data directory.
-func Check(c *config.Config) error {
+func Check(c *config.Config) error { return check(c, vfs.Default, nil) }
+
+// check is Check for a data directory in fs. It does not try the listeners that are open already.
+func check(c *config.Config, fs vfs.FS, open []listener) error {
 	problems := checkFiles(c)
-	namesCluster, err := datadir.Check(datadir.Options{Path: c.DataDir, Name: c.Name, Cluster: c.ClusterID})
+	namesCluster, err := datadir.Check(datadir.Options{Path: c.DataDir, Name: c.Name, Cluster: c.ClusterID, FS: fs})
 	if err == nil {
 		err = canJoin(c, namesCluster)
 	}
@@ -23,6 +29,9 @@ func Check(c *config.Config) error {
 		problems = append(problems, config.Problem{Key: dataDirKeys, Detail: err.Error()})
 	}
 	for _, l := range listeners(c) {
+		if slices.Contains(open, l) {
+			continue
+		}
 		ln, err := reach.Listen(l.what, l.addr, l.where)
 		if err == nil {
 			err = ln.Close()
@@ -110,6 +119,18 @@ func checkFiles(c *config.Config) []config.Problem {
 		for _, e := range tlsFiles(c).Check() {
 			add(tlsKey(c.TLS, e.Path), e)
 		}
+	}
+	for _, h := range c.Events.Publish {
+		if h.KeyFile != "" {
+			_, err := auth.ReadAPIKey(h.KeyFile)
+			add("events.publish", err)
+		}
+	}
+	if m := c.Events.MySQL; m.Addr != "" {
+		_, err := auth.ReadPassword(m.PasswordFile)
+		add("mysql.password_file", err)
+		_, err = auth.ReadCertificates(m.CAFile)
+		add("mysql.ca_file", err)
 	}
 	return problems
 }

@@ -45,6 +45,8 @@ import (
 type Options struct {
 	Config  *config.Config
 	Version string
+	// Reload reads the configuration again, as the next start would. nil: Config does not come from a file.
+	Reload func() (*config.Config, error)
 	// Logs returns the lines that Logger has written after the line with a number, as far as they are kept. nil: none are.
 	Logs func(after uint64) api.Logs
 	// LogDropped returns how many lines of Logger have not reached its output. nil: all do.
@@ -92,6 +94,9 @@ type Daemon struct {
 
 	httpListener, grpcListener, metricsListener net.Listener
 	peersServed                                 sync.Once
+
+	// readingFiles holds a token while checkRestart reads the files.
+	readingFiles chan struct{}
 
 	// failed gets the first error of a part that should run until Stop.
 	failed chan error

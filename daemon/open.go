@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/bootstrap"
@@ -59,6 +60,7 @@ func New(o Options) (*Daemon, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	d := &Daemon{opts: o, log: o.Logger, beat: beat.New(), registry: prometheus.NewRegistry(), failed: make(chan error, 1)}
+	d.readingFiles = make(chan struct{}, 1)
 	d.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	d.registry.MustRegister(logqueue.DroppedMetric(o.LogDropped))
 	for _, step := range []func() error{
@@ -400,6 +402,13 @@ func (d *Daemon) makeSurface() error {
 	}
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs
 	h.Serves = func() bool { return d.member.Progress().Serves }
+	h.Setup = func(ctx context.Context, check bool) (r api.SetupReport, err error) {
+		if check {
+			r.Restart, err = d.checkRestart(ctx, cluster)
+		}
+		r.Setup = d.setup()
+		return r, err
+	}
 	d.audit = journal.NewAudit(d.journal)
 	h.Audit, h.Activate, h.Finalize = d.audit, d.member.Changes().Activate, d.member.Changes().Finalize
 	if d.apiKeys != nil {
@@ -426,9 +435,6 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 		t := events.Target{URL: h.URL}
 		if h.KeyFile != "" {
 			t.Key = func() (string, error) { return auth.ReadAPIKey(h.KeyFile) }
-			if _, err := t.Key(); err != nil {
-				return err
-			}
 		}
 		publish = append(publish, t)
 	}
@@ -475,13 +481,11 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 	if c.MySQL.Verify {
 		verify = &mysql.Verify{CAFile: c.MySQL.CAFile, ServerName: c.MySQL.ServerName}
 	}
-	_, err := password()
-	if err == nil {
-		d.source, err = mysql.New(mysql.Options{
-			Addr: c.MySQL.Addr, Database: c.MySQL.Database, User: c.MySQL.User, Password: password, Verify: verify, TimeZone: c.MySQL.TimeZone,
-			Kubernetes: c.MySQL.Kubernetes, Poll: c.MySQL.Poll, Scan: c.MySQL.Scan, Hub: o,
-		})
-	}
+	var err error
+	d.source, err = mysql.New(mysql.Options{
+		Addr: c.MySQL.Addr, Database: c.MySQL.Database, User: c.MySQL.User, Password: password, Verify: verify, TimeZone: c.MySQL.TimeZone,
+		Kubernetes: c.MySQL.Kubernetes, Poll: c.MySQL.Poll, Scan: c.MySQL.Scan, Hub: o,
+	})
 	if err != nil {
 		return err
 	}

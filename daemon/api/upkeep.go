@@ -8,7 +8,7 @@ type Upkeep struct {
 	// RefusedFiles are the files with keys or certificates that have changed and cannot be used. The member continues
 	// with their previous content until it restarts.
 	RefusedFiles []RefusedFile `json:"refused_files,omitempty"`
-	// CertificateExpiresAt is the end of the certificate in use; absent: the member does not use TLS.
+	// CertificateExpiresAt is the earliest expiry in the chain of the certificate in use; absent: the member does not use TLS.
 	CertificateExpiresAt *time.Time `json:"certificate_expires_at,omitempty"`
 	// DiskBytesPerHour is how fast the free space of the disk has shrunk in up to six hours; negative: it has grown.
 	// It is absent in the first hour after a start.

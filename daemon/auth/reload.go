@@ -27,7 +27,8 @@ type Reloader struct {
 	log     *slog.Logger
 	reloads *prometheus.CounterVec // {what}
 	stale   *prometheus.GaugeVec   // {what}
-	expiry  prometheus.Gauge
+
+	expiry, chainExpiry prometheus.Gauge
 
 	mu    sync.Mutex // guards files, and what each of them remembers
 	files []*files
@@ -72,6 +73,8 @@ func NewReloader(logger *slog.Logger, reg prometheus.Registerer) *Reloader {
 		reloads: set.Counters("tidal_auth_reloads_total", "Changed files that were put into use without a restart.", "what"),
 		stale:   set.Gauges("tidal_auth_reload_failed", "1 while a changed file cannot be used and what it held before is in use.", "what"),
 		expiry:  set.Gauge("tidal_auth_certificate_expiry_timestamp_seconds", "When the certificate in use expires; 0 without one."),
+
+		chainExpiry: set.Gauge("tidal_auth_chain_expiry_timestamp_seconds", "When the certificate in use or the first of its issuers expires; 0 without one."),
 	}
 }
 

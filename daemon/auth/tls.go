@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -35,11 +36,14 @@ type TLS struct {
 
 // material is what the files hold.
 type material struct {
-	cert     tls.Certificate
-	peers    *x509.CertPool // nil: the system's
-	clients  *x509.CertPool // nil: clients need no certificate
-	outside  *x509.CertPool // for servers outside the cluster: peers and the system's; nil: the system's
-	notAfter time.Time
+	cert    tls.Certificate
+	peers   *x509.CertPool // nil: the system's
+	clients *x509.CertPool // nil: clients need no certificate
+	outside *x509.CertPool // for servers outside the cluster: peers and the system's; nil: the system's
+
+	sent                           []*x509.Certificate // those of cert
+	chain                          []*x509.Certificate // from cert to its authority
+	authorities, clientAuthorities []*x509.Certificate
 }
 
 // TLS reads the files, and follows them from then on.
@@ -57,7 +61,8 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 			return err
 		}
 		t.now.Store(m)
-		r.expiry.Set(float64(m.notAfter.Unix()))
+		r.expiry.Set(float64(m.cert.Leaf.NotAfter.Unix()))
+		r.chainExpiry.Set(float64(expiry(m.chain).Unix()))
 		return nil
 	})
 	if err != nil {
@@ -66,8 +71,24 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 	return t, nil
 }
 
-// Expiry returns when the certificate in use expires.
-func (t *TLS) Expiry() time.Time { return t.now.Load().notAfter }
+// Expiry returns when the certificate in use expires, or one of its issuers if that is earlier.
+func (t *TLS) Expiry() time.Time { return expiry(t.now.Load().chain) }
+
+func expiry(chain []*x509.Certificate) time.Time {
+	return slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+}
+
+// LongestChain returns the chain from certs[0], through others of certs, to one of roots that stays valid longest. Nil roots are
+// those of the system. If there is no chain, and was none when certs[0] was issued, it returns certs.
+func LongestChain(certs []*x509.Certificate, roots *x509.CertPool) []*x509.Certificate {
+	o := x509.VerifyOptions{Roots: roots, Intermediates: poolOf(certs[1:]), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	for _, o.CurrentTime = range []time.Time{time.Now(), certs[0].NotBefore} {
+		if chains, err := certs[0].Verify(o); err == nil {
+			return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return expiry(a).Compare(expiry(b)) })
+		}
+	}
+	return certs
+}
 
 // Check reads the files and returns an error for each one that cannot be used.
 func (f TLSFiles) Check() []*FileError {
@@ -92,29 +113,26 @@ func fileErrors(err error) []*FileError {
 func (f TLSFiles) load() (*material, error) {
 	m := &material{}
 	errs := []error{f.loadCertificate(m)}
-	if f.CA != "" {
-		m.peers = x509.NewCertPool()
-		errs = append(errs, addTo(m.peers, f.CA))
-		m.clients = m.peers.Clone() // members are clients of each other
-	}
-	if f.ClientCA != "" {
-		if m.clients == nil {
-			m.clients = x509.NewCertPool()
-		}
-		errs = append(errs, addTo(m.clients, f.ClientCA))
-	}
-	if err := errors.Join(errs...); err != nil {
+	var err error
+	m.authorities, err = ReadCertificates(f.CA)
+	errs = append(errs, err)
+	m.clientAuthorities, err = ReadCertificates(f.ClientCA)
+	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
+	if f.CA != "" || f.ClientCA != "" {
+		m.clients = poolOf(slices.Concat(m.authorities, m.clientAuthorities)) // members are clients of each other
+	}
 	if f.CA != "" {
-		var err error
+		m.peers = poolOf(m.authorities)
 		if m.outside, err = x509.SystemCertPool(); err != nil { // a container may have none
 			m.outside = x509.NewCertPool()
 		}
-		if err := addTo(m.outside, f.CA); err != nil {
-			return nil, err
+		for _, c := range m.authorities {
+			m.outside.AddCert(c)
 		}
 	}
+	m.chain = LongestChain(m.sent, m.peers)
 	return m, f.suitsMembers(m)
 }
 
@@ -129,12 +147,7 @@ func (f TLSFiles) suitsMembers(m *material) error {
 			return &FileError{Path: f.Cert, Detail: "other members reach this one as " + host, Err: err}
 		}
 	}
-	intermediates := x509.NewCertPool()
-	for _, der := range m.cert.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil { // one that cannot be parsed signs nothing
-			intermediates.AddCert(c)
-		}
-	}
+	intermediates := poolOf(m.sent[1:])
 	verify := func(roots *x509.CertPool, file string, use x509.ExtKeyUsage) error {
 		_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use}})
 		if err != nil {
@@ -167,7 +180,7 @@ func (f TLSFiles) loadCertificate(m *material) error {
 		return &FileError{Path: f.Cert, Detail: "with the key in " + f.Key, Err: err}
 	}
 	leaf := m.cert.Leaf
-	m.notAfter = leaf.NotAfter
+	m.sent = parseCertificates(cert)
 	switch now := time.Now(); {
 	case now.After(leaf.NotAfter):
 		return &FileError{Path: f.Cert, Detail: "the certificate expired on " + leaf.NotAfter.UTC().Format(time.RFC3339)}
@@ -177,15 +190,38 @@ func (f TLSFiles) loadCertificate(m *material) error {
 	return nil
 }
 
-func addTo(pool *x509.CertPool, path string) error {
+// ReadCertificates returns the certificates of a PEM file, at least one, or none for an empty path. The error is a *FileError.
+func ReadCertificates(path string) ([]*x509.Certificate, error) {
+	if path == "" {
+		return nil, nil
+	}
 	b, err := keyfile.Read(path, keyfile.MaxBytes)
 	if err != nil {
-		return &FileError{Path: path, Detail: "read", Err: cause(err)}
+		return nil, &FileError{Path: path, Detail: "read", Err: cause(err)}
 	}
-	if !pool.AppendCertsFromPEM(b) {
-		return &FileError{Path: path, Detail: "holds no certificate in PEM"}
+	certs := parseCertificates(b)
+	if len(certs) == 0 {
+		return nil, &FileError{Path: path, Detail: "holds no certificate in PEM"}
 	}
-	return nil
+	return certs, nil
+}
+
+// parseCertificates skips the blocks of text that are no valid certificates, which sign nothing.
+func parseCertificates(text []byte) (certs []*x509.Certificate) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			certs = append(certs, c)
+		}
+	}
+	return certs
+}
+
+func poolOf(certs []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range certs {
+		pool.AddCert(c)
+	}
+	return pool
 }
 
 // ForClients is how the HTTP surface is served.
@@ -255,10 +291,7 @@ func (t *TLS) StillValid(s *tls.ConnectionState) bool {
 
 // verifies reports whether roots have signed the certificate that the other side of a connection has shown.
 func verifies(s *tls.ConnectionState, roots *x509.CertPool) bool {
-	intermediates := x509.NewCertPool()
-	for _, c := range s.PeerCertificates[1:] {
-		intermediates.AddCert(c)
-	}
+	intermediates := poolOf(s.PeerCertificates[1:])
 	_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	return err == nil
 }

@@ -165,6 +165,7 @@ func (s *Server) routes() []route {
 		{"GET", "/cluster/vitals", here, []string{"seconds"}, 0, auth.Read, "200", s.reports.ofCluster(s.reports.getVitals)},
 		{"GET", "/cluster/requests", here, []string{"seconds"}, 0, auth.Read, "200", s.reports.getRequests},
 		{"GET", "/cluster/logs", here, []string{"after"}, 0, auth.Operate, "200", s.getLogs},
+		{"GET", "/cluster/config", here, []string{"check"}, 0, auth.Read, "200", s.getSetup},
 		{"GET", status.PathSamples, here, []string{"seconds"}, 0, auth.Read, "200; for members alone", s.reports.getSamples},
 		{"GET", status.PathFeedReport, here, nil, 0, auth.Read, "200; for members alone", s.getFeedReport},
 		{"GET", status.PathFeedRound, here, nil, 0, auth.Read, "200; for members alone", s.getFeedRound},

@@ -102,6 +102,8 @@ type Options struct {
 	Slow time.Duration
 	// Logs returns the lines of the log after the one with a number. nil: none are kept.
 	Logs func(after uint64) api.Logs
+	// Setup makes the response to GET /cluster/config. nil: it is empty.
+	Setup func(ctx context.Context, check bool) (api.SetupReport, error)
 
 	Logger  *slog.Logger          // nil: silent
 	Metrics prometheus.Registerer // nil: kept, not exported

@@ -1,0 +1,45 @@
+package api
+
+import "time"
+
+// Setup is the settings and the credentials of one member. It contains no secret.
+type Setup struct {
+	// Settings are the values in effect, defaults included, by their keys in the topology file.
+	Settings map[string]string `json:"settings,omitempty"`
+	// Chain is the member's certificate, followed by its issuers up to a trusted authority; absent: it does not use TLS.
+	Chain             []Certificate `json:"chain,omitempty"`
+	Authorities       []Certificate `json:"authorities,omitempty"`        // in tls.ca_file
+	ClientAuthorities []Certificate `json:"client_authorities,omitempty"` // in tls.client_ca_file
+	// PeerKeys are the fingerprints of the peer keys. The member sends the first key, and accepts all.
+	PeerKeys []string `json:"peer_keys,omitempty"`
+	APIKeys  []APIKey `json:"api_keys,omitempty"`
+}
+
+// Certificate describes an X.509 certificate.
+type Certificate struct {
+	Fingerprint string    `json:"fingerprint"` // its SHA-256, in hex
+	Subject     string    `json:"subject"`
+	ExpiresAt   time.Time `json:"expires_at"`
+}
+
+// APIKey describes an API key without its secret.
+type APIKey struct {
+	Name  string   `json:"name"`
+	Roles []string `json:"roles"`
+	// Fingerprint can be compared among members that send the same peer key: see auth.APIKeyFingerprint. It may be absent.
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+// SetupReport is the body of GET /cluster/config: the setup that one member runs with.
+type SetupReport struct {
+	Setup
+	Restart *RestartCheck `json:"restart,omitempty"` // only with the parameter check
+}
+
+// RestartCheck is what a member would find if it restarted now, with the same flags and environment.
+type RestartCheck struct {
+	Problems []string `json:"problems,omitempty"` // that would keep it from starting
+	Setup    *Setup   `json:"setup,omitempty"`    // in its files; absent if there are problems
+	// Connections has an entry for each other member: why a new connection to it has failed, or "".
+	Connections map[string]string `json:"connections"`
+}

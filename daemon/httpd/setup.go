@@ -1,0 +1,20 @@
+package httpd
+
+import (
+	"net/http"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// getSetup returns the settings and the credentials of this member and, with the parameter check, what a restart would find.
+func (s *Server) getSetup(w http.ResponseWriter, r *request) error {
+	check, err := r.params.flag("check")
+	var report api.SetupReport
+	if err == nil && s.opts.Setup != nil {
+		report, err = s.opts.Setup(r.Context(), check)
+	}
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, report)
+}

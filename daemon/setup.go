@@ -1,0 +1,83 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/status"
+)
+
+// setup returns the settings and the credentials that are in use.
+func (d *Daemon) setup() api.Setup {
+	s := auth.Describe(d.tls, d.peerKeys, d.apiKeys)
+	s.Settings = d.opts.Config.Settings()
+	return s
+}
+
+// checkRestart reports what a restart would find. It changes nothing, and fails only if ctx ends.
+func (d *Daemon) checkRestart(ctx context.Context, cluster *status.Cluster) (*api.RestartCheck, error) {
+	check := &api.RestartCheck{Connections: d.connectAgain(ctx, cluster)}
+
+	// A read of a disk that hangs cannot be canceled, so only one request reads at a time.
+	select {
+	case d.readingFiles <- struct{}{}:
+		defer func() { <-d.readingFiles }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	next, err := d.readFiles()
+	if err != nil {
+		check.Problems = strings.Split(err.Error(), "\n")
+		return check, nil
+	}
+	check.Setup = new(next.setup())
+	return check, nil
+}
+
+// readFiles returns a daemon that has read its configuration and its secrets, as the next start would, and opened nothing.
+func (d *Daemon) readFiles() (_ *Daemon, err error) {
+	c := d.opts.Config
+	if d.opts.Reload != nil {
+		c, err = d.opts.Reload()
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := check(c, d.opts.FS, listeners(d.opts.Config)); err != nil {
+		return nil, err
+	}
+
+	next := &Daemon{opts: Options{Config: c}, registry: prometheus.NewRegistry()}
+	return next, next.readSecrets()
+}
+
+// connectAgain sends a request to each other member over a new connection. Those that are open outlast an expired
+// certificate, a lost name or a new firewall rule.
+func (d *Daemon) connectAgain(ctx context.Context, cluster *status.Cluster) map[string]string {
+	client := newClient(d)
+	defer client.Close()
+
+	others := slices.DeleteFunc(slices.Clone(d.member.Roster().Members), func(m membership.Member) bool {
+		return m.Name == d.opts.Config.Name
+	})
+	errs := cluster.Each(ctx, others, func(ctx context.Context, _ int, m membership.Member) error {
+		_, err := proxy.Ask[struct{}](ctx, client, m.GRPCAddr, proxy.Get("/cluster/status/local"))
+		return err
+	})
+
+	results := map[string]string{}
+	for i, m := range others {
+		results[m.Name] = ""
+		if errs[i] != nil {
+			results[m.Name] = errs[i].Error()
+		}
+	}
+	return results
+}
