@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -81,7 +82,7 @@ func (f *files) open(ctx context.Context, feed string, from Follower, report fun
 // await returns once it has the lock. Only a forwarder of the same feed waits.
 func (f *files) await(ctx context.Context, lock *os.File, feed, cluster string, report func(string, error)) error {
 	for first := true; ; first = false {
-		if ok, err := tryLock(lock); err != nil {
+		if ok, err := filelock.Try(lock); err != nil {
 			return fmt.Errorf("lock %s: %w", lock.Name(), err)
 		} else if ok {
 			return nil
