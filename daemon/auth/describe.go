@@ -35,7 +35,7 @@ func APIKeyFingerprint(peerKey, secret string) string {
 func (k *Keys) Describe(peerKey string) (all []api.APIKey) {
 	for _, key := range k.all {
 		all = append(all, api.APIKey{
-			Name:        key.Name,
+			Name:        key.Name + key.suffix,
 			Roles:       strings.Split(joined(key.Roles), ","),
 			Fingerprint: APIKeyFingerprint(peerKey, string(key.secret)),
 		})

@@ -37,8 +37,26 @@ type Keys struct {
 	doubts []string
 }
 
+// While a key is replaced, a second line has its name with one of these suffixes. Both secrets then authenticate the same
+// principal, so rates, consumers of change feeds and scoped tokens work with either.
+const (
+	NextSuffix = "+next"
+	OldSuffix  = "+old"
+)
+
+// CutKeySuffix splits the first field of a line into the name of the key and NextSuffix, OldSuffix or "".
+func CutKeySuffix(field string) (name, suffix string) {
+	for _, suffix := range []string{NextSuffix, OldSuffix} {
+		if name, found := strings.CutSuffix(field, suffix); found {
+			return name, suffix
+		}
+	}
+	return field, ""
+}
+
 type apiKey struct {
 	Principal
+	suffix string // of its name in the file
 	// sum is the SHA-256 of the secret. All sums have one length, so a comparison reveals nothing about the
 	// length of a secret.
 	sum [sha256.Size]byte
@@ -130,8 +148,14 @@ func (k *Keys) add(key apiKey) error {
 		if key.sum == other.sum && !bare {
 			return fmt.Errorf("the same key stands %s", where)
 		}
-		if key.Name == other.Name && key.Name != unnamedKey {
-			return fmt.Errorf("the name is taken %s; a second key needs a name of its own", where)
+		if key.Name != other.Name || key.Name == unnamedKey {
+			continue
+		}
+		if key.suffix == other.suffix {
+			return fmt.Errorf("the name is taken %s; a second key needs a name of its own, or NAME%s to replace the first", where, NextSuffix)
+		}
+		if !slices.Equal(slices.Sorted(slices.Values(key.Roles)), slices.Sorted(slices.Values(other.Roles))) {
+			return fmt.Errorf("the key of the same name %s has other roles", where)
 		}
 	}
 	if key.Name == unnamedKey {
@@ -154,14 +178,14 @@ func parseKey(fields []string) (apiKey, error) {
 	switch len(fields) {
 	case 1:
 	case 3:
-		if !IsKeyName(fields[0]) {
+		key.Name, key.suffix = CutKeySuffix(fields[0])
+		if !IsKeyName(key.Name) {
 			return key, errors.New("the name must have up to 63 letters, digits, dashes, dots and underscores, and must not be " + unnamedKey + "; expected " + keyFileForm)
 		}
 		var err error
 		if key.Roles, err = parseRoles(fields[1]); err != nil {
 			return key, err
 		}
-		key.Name = fields[0]
 	default:
 		return key, fmt.Errorf("%d fields; expected %s", len(fields), keyFileForm)
 	}

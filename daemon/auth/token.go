@@ -56,7 +56,7 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	var parent Principal
 	_, err := tokenParser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
 		var signers jwt.VerificationKeySet
-		for _, key := range k.all { // Keys without a name share one, and have the same roles.
+		for _, key := range k.all { // Keys that share a name have the same roles.
 			if t.Header["kid"] == key.Name && len(key.secret) >= api.MinSigningKeyBytes {
 				parent, signers.Keys = key.Principal, append(signers.Keys, key.secret)
 			}
