@@ -1,0 +1,360 @@
+package rotation
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/authtest"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+func requests() []Request {
+	return []Request{{Kind: Certificates}, {Kind: Authority}, {Kind: PeerKey}, {Kind: APIKey, Key: "gateway"}, {Kind: APIKey, Key: "operator"}}
+}
+
+func eachRequest(t *testing.T, test func(*testing.T, *fakeCluster, Request)) {
+	t.Parallel()
+	for _, q := range requests() {
+		t.Run(string(q.Kind)+q.Key, func(t *testing.T) {
+			t.Parallel()
+			test(t, newCluster(t), q)
+		})
+	}
+}
+
+// inUse returns the fingerprints of the credential of q on all members.
+func (c *fakeCluster) inUse(q Request) (all []string) {
+	for _, h := range c.hosts {
+		s := h.setup()
+		switch q.Kind {
+		case Certificates:
+			all = append(all, s.Chain[0].Fingerprint)
+		case Authority:
+			all = append(all, fingerprints(slices.Concat(s.Chain[:1], s.Authorities))...)
+		case PeerKey:
+			all = append(all, s.PeerKeys...)
+		}
+		for _, key := range s.APIKeys {
+			if name, _ := auth.CutKeySuffix(key.Name); name == q.Key {
+				all = append(all, key.Fingerprint)
+			}
+		}
+	}
+	return all
+}
+
+// expectReplaced checks that each member has as many credentials as before, all of them new, and that the rotation has left no file.
+func (c *fakeCluster) expectReplaced(q Request, before []string) {
+	c.t.Helper()
+	after := c.inUse(q)
+	kept := slices.ContainsFunc(after, func(fingerprint string) bool { return slices.Contains(before, fingerprint) })
+	if kept || len(after) != len(before) {
+		c.t.Errorf("the members had %q, and have %q", before, after)
+	}
+
+	for _, pattern := range []string{"rotation-*", "next-*"} {
+		if left := must(filepath.Glob(filepath.Join(c.path, pattern))); len(left) > 0 {
+			c.t.Errorf("the rotation has left %q", left)
+		}
+	}
+}
+
+func expectRefusal(t *testing.T, err error, code, text string) {
+	t.Helper()
+	refused, ok := errors.AsType[*RefusedError](err)
+	if !ok || refused.Code != code || !strings.Contains(refused.Detail, text) {
+		t.Fatalf("got %v, want %s with %q", err, code, text)
+	}
+}
+
+func TestRun_ReplacesTheCredentialWithoutAFailingRequest(t *testing.T) {
+	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
+		for _, install := range []func(context.Context, Lag) error{c.install, nil} {
+			before := c.inUse(q)
+			c.rotate(q, install)
+			c.expectReplaced(q, before)
+		}
+		if keys := string(must(c.dir().Read(bundle.APIKeys))); !strings.Contains(keys, "# our keys") {
+			t.Error("the comment in the key file is lost")
+		}
+	})
+}
+
+// Every second installation fails, and each step is written again, as after a crash before the state was stored.
+func TestRun_ContinuesAfterInterruptions(t *testing.T) {
+	testenv.Slow(t)
+	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
+		before := c.inUse(q)
+		r := must(Open(c.dir(), q, time.Now()))
+		check(t, r.begin())
+
+		calls := 0
+		repeated := map[int]bool{}
+		c.rotate(q, func(ctx context.Context, lag Lag) error {
+			r := must(Open(c.dir(), q, time.Now()))
+			if !repeated[r.Step()] {
+				repeated[r.Step()] = true
+				check(t, r.write(time.Now()))
+			}
+
+			calls++
+			if calls%2 == 0 {
+				return errInterrupted
+			}
+			return c.install(ctx, lag)
+		})
+		c.expectReplaced(q, before)
+	})
+}
+
+func TestRun_WaitsForEveryMember(t *testing.T) {
+	testenv.Slow(t)
+	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
+		o := Options{ClientsReady: true, Install: func(ctx context.Context, lag Lag) error {
+			if lag.Member == "b" {
+				return nil // The command succeeds, and installs nothing.
+			}
+			return c.install(ctx, lag)
+		}}
+
+		for range 2 {
+			_, _, err := c.run(q, o)
+			late, ok := errors.AsType[*TimeoutError](err)
+			if !ok || !slices.Equal(late.Lags.Members(), []string{"b"}) {
+				t.Fatalf("got %v, want a timeout for b", err)
+			}
+		}
+		if step := must(Open(c.dir(), q, time.Now())).Step(); step != 0 || c.installs != 2 {
+			t.Errorf("the rotation is at step %d after %d installations, want 0 and 2", step, c.installs)
+		}
+	})
+}
+
+func TestRun_WithAMemberThatIsDown(t *testing.T) {
+	testenv.Slow(t)
+	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
+		c.hosts[0].down = true
+		serial := c.dir().Serial
+		_, _, err := c.run(q, Options{Install: c.install})
+
+		if q.Kind != Certificates {
+			expectRefusal(t, err, CodeMembersDiffer, "a: connection refused")
+			if c.dir().Serial != serial || must(Open(c.dir(), q, time.Now())).Begun() {
+				t.Error("the refused rotation has changed the directory")
+			}
+		} else if err == nil || c.installs != 2 {
+			t.Errorf("got %v after %d installations, want an error after both other members", err, c.installs)
+		}
+
+		c.hosts = c.hosts[1:] // It is removed, and stays in the directory.
+		c.rotate(q, c.install)
+	})
+}
+
+func TestRun_RefusesTheDirectoryOfAnotherCluster(t *testing.T) {
+	testenv.Slow(t)
+	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
+		c.path = newCluster(t).path
+		_, _, err := c.run(q, Options{Install: c.install})
+		expectRefusal(t, err, CodeMembersDiffer, "a, b, c: its ")
+	})
+}
+
+// Without a roster, a host that has left could get the new secrets.
+func TestRun_InstallsNothingWithoutARoster(t *testing.T) {
+	testenv.Slow(t)
+	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
+		_, _, err := c.run(q, Options{})
+		check(t, err)
+
+		c.unreachable = true
+		_, _, err = c.run(q, Options{Install: c.install})
+		if _, ok := errors.AsType[*client.UnreachableError](err); !ok || c.installs > 0 {
+			t.Errorf("got %v after %d installations", err, c.installs)
+		}
+	})
+}
+
+func TestRun_ChecksAMemberThatJoinsWhileClientsPrepare(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	dir := c.dir()
+	m := must(bundle.ParseMember("d.example"))
+	dir.Members = append(dir.Members, m)
+	check(t, dir.Issue(m, time.Now()))
+	check(t, dir.WriteBundles())
+	early := must(os.ReadFile(dir.BundlePath("d")))
+
+	q := Request{Kind: Authority}
+	if outcome, _, err := c.run(q, Options{Install: c.install}); outcome != AwaitingClients {
+		t.Fatalf("got %q, %v", outcome, err)
+	}
+
+	c.join("d", early)
+	c.prepareClients(q)
+	if outcome, _, err := c.run(q, Options{Install: c.install, ClientsReady: true}); outcome != Finished {
+		t.Fatalf("got %q, %v", outcome, err)
+	}
+}
+
+func TestRun_WaitsForThePublishersOfAHub(t *testing.T) {
+	t.Parallel()
+	for publishers, want := range []Outcome{Finished, AwaitingClients} {
+		c := newCluster(t)
+		c.publishers = publishers
+		key := c.hosts[0].peerKeys.PublishKey("carts-*")
+
+		outcome, _, err := c.run(Request{Kind: PeerKey}, Options{Install: c.install})
+		_, valid := c.hosts[0].peerKeys.FindPublisher(key)
+		if outcome != want || valid != (want == AwaitingClients) {
+			t.Errorf("with %d publishers: %q, %v, and their key is valid: %t", publishers, outcome, err, valid)
+		}
+	}
+}
+
+func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	o := Options{Install: c.install, ClientsReady: true, Token: func() string { return gatewaySecret }}
+	_, _, err := c.run(Request{Kind: APIKey, Key: "gateway"}, o)
+	if err == nil || !strings.Contains(err.Error(), "still sends the old key") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestRun_AfterExpiry(t *testing.T) {
+	t.Parallel()
+	for kind, age := range map[Kind]time.Duration{Certificates: 2 * setup.DefaultLifetime, Authority: 11 * setup.DefaultLifetime} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			q := Request{Kind: kind}
+			before := c.inUse(q)
+			time.Sleep(age)
+
+			c.unreachable = true
+			c.rotate(q, func(ctx context.Context, lag Lag) error {
+				err := c.install(ctx, lag)
+				c.unreachable = c.installs < len(c.hosts)
+				return err
+			})
+			c.expectReplaced(q, before)
+		})
+	}
+}
+
+func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	rotate := func(q Request) {
+		t.Helper()
+		before := c.inUse(q)
+		c.rotate(q, c.install)
+		c.expectReplaced(q, before)
+	}
+
+	own := &setup.Dir{Path: t.TempDir()}
+	check(t, own.WriteAuthority(must(setup.NewAuthority("own", time.Now())), "own.pem", "own.key"))
+	withKey := Request{Kind: Authority, CAFile: own.File("own.pem"), CAKeyFile: own.File("own.key")}
+	rotate(withKey)
+	rotate(Request{Kind: Certificates})
+	if _, err := c.dir().Read(setup.AuthorityKey); err == nil {
+		t.Error("the directory has the key of an authority")
+	}
+	if _, _, err := c.run(withKey, Options{}); err == nil || !strings.Contains(err.Error(), "is in use") {
+		t.Errorf("with the same authority again: %v", err)
+	}
+
+	certs := t.TempDir()
+	ca := authtest.NewCA(t, certs, "ca")
+	issue := func(names ...string) {
+		for _, name := range names {
+			ca.Issue(filepath.Join(certs, name+".pem"), filepath.Join(certs, name+".key"), time.Hour, name+".example")
+		}
+	}
+	elsewhere := Request{Kind: Authority, CAFile: ca.File, Certs: certs}
+	issue("a", "b")
+	if _, _, err := c.run(elsewhere, Options{}); err == nil || !strings.Contains(err.Error(), "the certificate of c") {
+		t.Errorf("without the certificate of a member: %v", err)
+	}
+
+	issue("c")
+	rotate(elsewhere)
+	if _, _, err := c.run(Request{Kind: Certificates}, Options{}); !errors.Is(err, setup.ErrNoAuthority) {
+		t.Errorf("without --certs: %v", err)
+	}
+	issue("a", "b", "c")
+	rotate(Request{Kind: Certificates, Certs: certs})
+}
+
+func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	for _, q := range []Request{{Kind: Authority}, {Kind: APIKey, Key: "gateway"}} {
+		_, _, err := c.run(q, Options{Install: c.install})
+		check(t, err)
+	}
+
+	_, _, err := c.run(Request{Kind: Certificates}, Options{})
+	expectRefusal(t, err, CodeUnfinished, "tidalctl rotate authority")
+	_, _, err = c.run(Request{Kind: Authority, CAFile: "/other.pem", CAKeyFile: "/other.key"}, Options{})
+	expectRefusal(t, err, CodeUnfinished, "other files")
+	_, _, err = c.run(Request{Kind: APIKey, Key: "gatewya"}, Options{})
+	expectRefusal(t, err, CodeUnknownKey, "it has gateway, operator")
+
+	for _, q := range slices.Backward(requests()) {
+		c.rotate(q, c.install)
+	}
+}
+
+func TestLock_AdmitsOneRotation(t *testing.T) {
+	t.Parallel()
+	dir := &setup.Dir{Path: t.TempDir()}
+	first := must(Lock(dir))
+	_, err := Lock(dir)
+	expectRefusal(t, err, CodeBusy, dir.Path)
+
+	check(t, first.Close())
+	check(t, must(Lock(dir)).Close())
+}
+
+func FuzzParseState(f *testing.F) {
+	f.Add([]byte(`{"version":1,"kind":"peer-key","step":2,"old":"AA==","new":"AQ=="}`))
+	f.Add([]byte(`{"version":1,"kind":"peer-key","step":3}`))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		for _, q := range requests() {
+			s, err := parseState(text, q)
+			if err == nil && s.Steps()[s.Step].Title != q.Steps()[s.Step].Title {
+				t.Errorf("%q is taken for a state of %v", text, q)
+			}
+		}
+	})
+}
+
+func FuzzKeyFile(f *testing.F) {
+	f.Add("# a b\na read x\nb write y\na+next read z\nalone")
+	f.Fuzz(func(t *testing.T, text string) {
+		before := keyFile(text)
+		after := before.with("a", map[string][]byte{"": []byte("new")})
+		for _, name := range before.names() {
+			want := before.secrets(name)
+			if name == "a" {
+				want = map[string]string{"a": "new"}
+			}
+			if got := after.secrets(name); !maps.Equal(got, want) {
+				t.Errorf("%s has %q, want %q", name, got, want)
+			}
+		}
+	})
+}

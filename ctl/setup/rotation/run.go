@@ -1,0 +1,200 @@
+package rotation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/filelock"
+	"github.com/tidaldb/tidal/ctl/setup"
+)
+
+const (
+	lockFile     = ".rotation.lock"
+	pollInterval = 250 * time.Millisecond
+)
+
+// Options configures Run. Cluster and Timeout are required.
+type Options struct {
+	Cluster Cluster
+	// Timeout bounds each wait for the members, which read their files every five seconds.
+	Timeout time.Duration
+	// Install installs the bundle of a member on its host. nil: the operator does, so Run ends when it has written new bundles.
+	Install func(context.Context, Lag) error
+
+	// ClientsReady says that the clients have done what Step.Clients asks. Without it, Run ends before such a step.
+	ClientsReady bool
+	// Token is the API key that Cluster sends now. It may be nil.
+	Token func() string
+
+	// Waiting is called with the members that a step waits for, and Done when every member has taken it. Both may be nil.
+	Waiting func(Lags)
+	Done    func(step int)
+}
+
+// Outcome says where a run has ended.
+type Outcome string
+
+// The outcomes of a run without an error.
+const (
+	Finished        Outcome = "finished"
+	AwaitingBundles Outcome = "awaiting_bundles" // the operator must install the bundles of the current step
+	AwaitingClients Outcome = "awaiting_clients" // the clients must prepare for the next step
+)
+
+// TimeoutError reports the members that have not taken a step in time.
+type TimeoutError struct{ Lags Lags }
+
+func (e *TimeoutError) Error() string { return e.Lags.String() }
+
+// Lock keeps other rotations out of a directory until the result is closed. The caller takes it before Open, unless it only reads.
+func Lock(dir *setup.Dir) (io.Closer, error) {
+	file, err := os.OpenFile(dir.File(lockFile), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+
+	locked, err := filelock.Try(file)
+	if err == nil && !locked {
+		err = &RefusedError{CodeBusy, "another tidalctl rotate is running in " + dir.Path}
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
+// Run carries out steps until the rotation is finished or needs the operator. With AwaitingBundles, it returns the members that need
+// their bundles. After an error, a later run continues. The caller must have called CheckStart.
+func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
+	if !r.begun {
+		if err := r.begin(); err != nil {
+			return "", nil, err
+		}
+	}
+
+	for {
+		lags, err := r.runStep(ctx, o)
+		if err != nil {
+			return "", nil, err
+		}
+		if len(lags) > 0 {
+			return AwaitingBundles, lags, nil
+		}
+		if o.Done != nil {
+			o.Done(r.state.Step)
+		}
+
+		if r.state.Step == len(r.state.Steps())-1 {
+			return Finished, nil, r.finish()
+		}
+
+		// The rotation stays at the finished step, so the next run checks it again: a member may join while the clients prepare.
+		if r.needsClients(ctx, o) {
+			return AwaitingClients, nil, nil
+		}
+		if err := r.checkOwnKey(o); err != nil {
+			return "", nil, err
+		}
+		if err := r.advance(); err != nil {
+			return "", nil, err
+		}
+	}
+}
+
+// needsClients reports whether the next step must wait until the operator confirms that the clients are ready.
+func (r *Rotation) needsClients(ctx context.Context, o Options) bool {
+	if o.ClientsReady || r.state.Steps()[r.state.Step+1].Clients == "" {
+		return false
+	}
+	if r.state.Kind != PeerKey {
+		return true
+	}
+
+	// Only the publishers of an event hub have keys that are derived from the peer key.
+	fleet, _, err := o.Cluster.FleetStatus(ctx, client.FleetQuery{Limit: 1})
+	return err != nil || len(fleet.Rows) > 0
+}
+
+// runStep returns no members once all have taken the current step.
+func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
+	fresh := !r.state.Written
+	if fresh {
+		if err := r.write(time.Now()); err != nil {
+			return nil, err
+		}
+	}
+
+	// No connection can be made under an expired authority, so the first step has nothing to protect and cannot be checked.
+	if r.state.Kind == Authority && r.state.Expired && r.state.Step == 0 {
+		return nil, nil
+	}
+
+	lags, err := r.Lagging(ctx, o.Cluster)
+	switch {
+	case err != nil || len(lags) == 0:
+		return nil, err
+	case o.Install != nil:
+		if err := install(ctx, lags, o); err != nil {
+			return nil, err
+		}
+	case fresh:
+		return lags, nil
+	}
+	return nil, r.await(ctx, o)
+}
+
+// checkOwnKey refuses to revoke the key with which the rotation would have to check its last step.
+func (r *Rotation) checkOwnKey(o Options) error {
+	revokes := r.state.Kind == APIKey && r.state.Step+1 == len(r.state.Steps())-1
+	if revokes && o.Token != nil && o.Token() == string(r.state.Old) {
+		return fmt.Errorf("this tidalctl still sends the old key; copy %s over its token file", r.dir.File(KeyFile(r.state.Key)))
+	}
+	return nil
+}
+
+// install goes on after a failure, so that one dead host does not keep new certificates from the others.
+func install(ctx context.Context, lags Lags, o Options) error {
+	var errs []error
+	for _, lag := range lags {
+		if lag.Bundle == "" {
+			continue
+		}
+
+		err := o.Install(ctx, lag)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", lag.Member, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// await returns when every member has taken the current step. It reads the roster each time, so a member that joins counts too.
+func (r *Rotation) await(ctx context.Context, o Options) error {
+	deadline := time.Now().Add(o.Timeout)
+	for {
+		lags, err := r.Lagging(ctx, o.Cluster)
+		late := time.Now().After(deadline)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case client.Retryable(err) && !late:
+		case err != nil || len(lags) == 0:
+			return err
+		case late:
+			return &TimeoutError{lags}
+		case o.Waiting != nil:
+			o.Waiting(lags)
+		}
+		if err := client.Sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+}
