@@ -98,7 +98,7 @@ func (f *Factory) addFlags(flags *pflag.FlagSet) {
 }
 
 // withoutCluster are the commands that never ask a cluster.
-var withoutCluster = []string{"help", "explain", "schema", "completion", "docs", "context"}
+var withoutCluster = []string{"help", "explain", "schema", "completion", "docs", "context", "init", "start", "bundle"}
 
 // completeFlag offers words for the value of a flag that cmd has.
 func completeFlag(cmd *cobra.Command, flag string, words ...cobra.Completion) {

@@ -224,6 +224,7 @@ func (d *Daemon) makeMember() error {
 		Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
+		ManualBootstrap: c.Membership.Bootstrap == "manual",
 		Join: member.JoinOptions{
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewRemote(d.proxy),
 		},
@@ -379,6 +380,7 @@ func (d *Daemon) makeSurface() error {
 		Replica: func() (ops.Replica, error) { return d.member.Replica() }, Remote: d.proxy,
 		Copies: d.member.Copies(), Disk: d.lost, Memory: d.dir, Journal: d.journal,
 		Faults: d.faults, MaxFault: c.Drills.MaxDuration, JoinWait: c.Membership.JoinWait,
+		TrySeeds: d.member.TrySeeds, Reach: d.member.Reach,
 		Now: d.opts.Now, Logger: d.log,
 	})
 	d.onStop("operations", func(context.Context) error {

@@ -214,7 +214,7 @@ func withoutClusterID(s Input) measured {
 	}
 	var found tally
 	for _, r := range s.Regions {
-		if id := r.Identity; id != nil && id.Declared && id.Configured == "" && s.ClusterID != "" {
+		if id := r.Identity; id != nil && id.Declared && id.Configured == "" && !id.ManualBootstrap && s.ClusterID != "" {
 			found.add(r.Name, "set cluster_id: "+s.ClusterID)
 		}
 	}

@@ -38,6 +38,8 @@ type JoinRequest struct {
 	NonVoter bool `json:"non_voter,omitempty"`
 	// HoldShards lets a non-voter hold copies of shards. It needs NonVoter.
 	HoldShards bool `json:"hold_shards,omitempty"`
+	// DryRun only checks that the member would be admitted, and that the leader can connect to it. Joined then has no id.
+	DryRun bool `json:"dry_run,omitempty"`
 }
 
 // Joined is the answer of POST /cluster/join.
@@ -58,6 +60,8 @@ type SeedRequest struct {
 	// NonVoter and HoldShards are as in JoinRequest.
 	NonVoter   bool `json:"non_voter,omitempty"`
 	HoldShards bool `json:"hold_shards,omitempty"`
+	// DryRun only checks that each seed would admit the member, which keeps none of them.
+	DryRun bool `json:"dry_run,omitempty"`
 }
 
 // Seeded is the answer of POST /cluster/seeds.
@@ -67,7 +71,15 @@ type Seeded struct {
 	Phase     string `json:"phase"`
 	ID        string `json:"id"` // empty: none yet
 	ClusterID string `json:"cluster_id"`
+	// Checks has the result for each seed in a dry run. The join is possible if any of them has passed.
+	Checks []Check `json:"checks,omitempty"`
 }
+
+// The codes of Seeded.Checks, beside those of the leader's refusals, and CheckReachable if the leader cannot connect to the member.
+const (
+	CheckSeed    = "seed"    // the member reaches the seed and its leader, which would admit it
+	CheckUnknown = "unknown" // the cluster runs a version without this dry run
+)
 
 // MemberRequest is the body of POST /cluster/members/promote, /demote, /remove and /replace. It names the member in Name
 // or in Region.

@@ -36,6 +36,16 @@ func (s *Seeker) Awaited() ident.ClusterID {
 	return cmp.Or(s.opts.Cluster, s.mu.calledBy)
 }
 
+// JoinsOnly reports whether Options.Manual keeps this declared voter, which belongs to no cluster, from creating one.
+func (s *Seeker) JoinsOnly() bool {
+	return s.opts.Manual && !s.joins() && !s.permitted.Load()
+}
+
+// readPermission looks at the directory, so that a permission needs no restart, and so that JoinsOnly never waits for a disk.
+func (s *Seeker) readPermission() {
+	s.permitted.Store(s.opts.Manual && s.opts.Dir.PermitsNewCluster())
+}
+
 // Caller returns the HTTP address of the latest caller from the awaited cluster, if there is one.
 func (s *Seeker) Caller() []string {
 	s.mu.Lock()

@@ -54,6 +54,16 @@ type JoinResponse struct {
 
 // Invite replaces the seeds of this member, which belongs to no cluster yet. The error is an *api.Problem.
 func (s *Seeker) Invite(req api.SeedRequest) error {
+	if err := s.checkRole(req); err != nil {
+		return err
+	}
+	s.accept(req)
+	beat.Wake(s.invited)
+	return nil
+}
+
+// checkRole refuses a role that this member can no longer get.
+func (s *Seeker) checkRole(req api.SeedRequest) error {
 	if req.NonVoter && s.DeclaredVoter() {
 		// The other declared members may create the cluster with this one as a voter at any moment.
 		return api.BadField("non_voter", "the topology file declares %s as a voter; set non_voter: true for it there, and restart it", s.opts.Name)
@@ -61,8 +71,6 @@ func (s *Seeker) Invite(req api.SeedRequest) error {
 	if req.NonVoter && !s.invitation().NonVoter && s.opts.Dir.Member().ID != 0 {
 		return api.BadField("non_voter", "%s was already admitted without it; to take its vote away: tidalctl members demote %[1]s", s.opts.Name)
 	}
-	s.accept(req)
-	beat.Wake(s.invited)
 	return nil
 }
 
@@ -268,10 +276,11 @@ func (s *Seeker) ask(ctx context.Context, seed string, as api.SeedRequest) (Join
 	in, err := s.opts.Remote.Join(ctx, seed, membership.Candidate{
 		Name: id.Name, Incarnation: id.Incarnation, GRPCAddr: s.opts.GRPCAddr, HTTPAddr: s.opts.HTTPAddr,
 		Capabilities: s.opts.Capabilities, Rejoin: as.Rejoin, NonVoter: as.NonVoter, HoldShards: as.HoldShards, Cluster: s.opts.Cluster,
+		DryRun: as.DryRun,
 	})
 	switch {
-	case err != nil:
-		return JoinResponse{}, err
+	case err != nil || as.DryRun:
+		return in, err
 	case in.ID == 0 || in.Cluster.IsZero() || in.Term == 0 || in.Leader.GRPCAddr == "":
 		return JoinResponse{}, fmt.Errorf("invalid join response: member %s of cluster %s, term %d, leader at %q", in.ID, in.Cluster, in.Term, in.Leader.GRPCAddr)
 	case !id.Cluster.IsZero() && id.Cluster != in.Cluster:

@@ -13,9 +13,18 @@ import (
 )
 
 // NewRemote returns a Remote that asks over the network.
-func NewRemote(client *proxy.Client) Remote { return remote{client} }
+func NewRemote(client *proxy.Client) Remote { return NewReportingRemote(client, func([]string) {}) }
 
-type remote struct{ client *proxy.Client }
+// NewReportingRemote is NewRemote, and calls found with the addresses of a seed's members before it asks to be admitted. Those
+// members can send requests from the moment of the admission, which is before this member receives their roster.
+func NewReportingRemote(client *proxy.Client, found func(addrs []string)) Remote {
+	return remote{client, found}
+}
+
+type remote struct {
+	client *proxy.Client
+	found  func(addrs []string)
+}
 
 // Locate implements Remote.
 func (r remote) Locate(ctx context.Context, seed string) (Location, error) {
@@ -35,9 +44,13 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 	if !who.Cluster.IsZero() && at.ClusterID != who.Cluster.String() {
 		return JoinResponse{}, fmt.Errorf("it does not belong to cluster %s, which cluster_id names", who.Cluster)
 	}
+	if !who.DryRun {
+		r.found(append(at.Others, at.HTTPAddr, at.GRPCAddr))
+	}
 	ask := proxy.Post("", "/cluster/join", api.JoinRequest{
 		Name: who.Name, Incarnation: who.Incarnation.String(), GRPCAddr: who.GRPCAddr, HTTPAddr: who.HTTPAddr,
 		Capabilities: strconv.FormatUint(uint64(who.Capabilities), 10), Rejoin: who.Rejoin, NonVoter: who.NonVoter, HoldShards: who.HoldShards,
+		DryRun: who.DryRun,
 	})
 	ask.First = true
 	joined, err := proxy.Ask[api.Joined](ctx, r.client, at.GRPCAddr, ask)
@@ -50,6 +63,9 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 	}
 	if err != nil {
 		return JoinResponse{}, err
+	}
+	if who.DryRun {
+		return JoinResponse{Leader: membership.Member{Name: joined.Leader.Name, GRPCAddr: joined.Leader.GRPCAddr}}, nil
 	}
 	return joinResponse(joined)
 }

@@ -4,6 +4,7 @@
 //	declared, all of them fresh → one genesis record, the same first data everywhere
 //	declared, the others belong to a cluster → joins it, like one that no file declares
 //	declared, called by a member of a cluster or configured with its id → joins it or waits, and never makes one
+//	declared, with a manual bootstrap and no permission in its directory → likewise
 //	declared as a non-voter → joins through the other declared members, once they have a cluster
 //	not declared → asks the seeds, receives a snapshot
 //
@@ -18,6 +19,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -57,6 +59,8 @@ type Options struct {
 
 	// Cluster is the setting cluster_id; zero: it is not set.
 	Cluster ident.ClusterID
+	// Manual keeps the member from creating a cluster unless its directory permits that.
+	Manual bool
 	// AwaitCalls returns when the members of an existing cluster have had time to call this one. It may be nil.
 	AwaitCalls func(context.Context)
 
@@ -98,6 +102,8 @@ type Seeker struct {
 	turn    int           // which seed is asked first: the one after those that were of no use
 	stuck   int           // attempts in a row that brought no data
 
+	permitted atomic.Bool // see readPermission
+
 	mu struct {
 		sync.Mutex
 		invitation api.SeedRequest
@@ -113,6 +119,7 @@ type Seeker struct {
 func New(opts Options) *Seeker {
 	s := &Seeker{opts: opts, log: opts.Logger, invited: make(chan struct{}, 1)}
 	s.mu.calledBy = opts.Dir.Awaited()
+	s.readPermission()
 	stored := opts.Dir.Invitation()
 	s.mu.invitation = api.SeedRequest{Seeds: stored.Seeds, NonVoter: stored.NonVoter, HoldShards: stored.HoldShards}
 	s.accept(api.SeedRequest{Seeds: opts.Seeds, Rejoin: opts.Rejoin, NonVoter: opts.NonVoter, HoldShards: opts.HoldShards})
@@ -176,7 +183,13 @@ func (s *Seeker) Seek(ctx context.Context) (serves bool, err error) {
 	if s.joins() {
 		return s.join(ctx, s.declaredSeeds())
 	}
+	s.readPermission()
 	b, d := s.decide(ctx)
+	if d.Act == membership.BootstrapMake && s.JoinsOnly() && s.Awaited().IsZero() {
+		s.setJoining(false)
+		waits("the other members are empty too")
+		return false, nil
+	}
 	if d.Act == membership.BootstrapMake && s.opts.AwaitCalls != nil && s.Awaited().IsZero() {
 		// All declared members listen now, but the last one may have started too recently to be called.
 		s.opts.AwaitCalls(ctx)
@@ -273,6 +286,9 @@ func (s *Seeker) setWaiting(w []membership.Waiting) {
 	if awaited := s.Awaited(); len(w) > 0 && !awaited.IsZero() && !s.joins() {
 		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: fmt.Sprintf("cluster %s exists, so this member creates none; "+
 			"to start over or to use --restore, stop all members of that cluster, unset cluster_id, and empty %s and the other data directories", awaited, s.opts.DataDir)})
+	} else if len(w) > 0 && s.JoinsOnly() && !s.Joining() {
+		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: s.opts.DataDir + " is empty and membership.bootstrap is manual, so this member " +
+			"only joins; if no member has data and a new cluster is wanted, run tidalctl start --new-cluster on each host"})
 	}
 	s.mu.Lock()
 	s.mu.waiting = w

@@ -154,6 +154,7 @@ type Replication struct {
 type Membership struct {
 	JoinWait      time.Duration // how long the leader takes to answer a join
 	LearnerTTL    time.Duration // after this time a learner that never connected expires
+	Bootstrap     string        // auto: empty voters create a cluster; manual: only with api.NewClusterFile in their data directories
 	ReplaceLost   string        // auto: a member with an empty disk replaces its old self; manual: when an operator says so
 	ReplaceGrace  time.Duration // a member only counts as lost after this time without contact
 	RemovalGiveup time.Duration // how long to try to notify a removed member

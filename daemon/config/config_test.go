@@ -57,7 +57,7 @@ func TestParse_Defaults(t *testing.T) {
 			Reseed: "auto", ReseedWindow: 30 * time.Second, ScrubEvery: 24 * time.Hour, ScrubRate: 20 << 20,
 		},
 		Membership: Membership{
-			JoinWait: 4 * time.Second, LearnerTTL: 15 * time.Minute, ReplaceLost: "auto", ReplaceGrace: 10 * time.Second, RemovalGiveup: 10 * time.Minute,
+			Bootstrap: "auto", JoinWait: 4 * time.Second, LearnerTTL: 15 * time.Minute, ReplaceLost: "auto", ReplaceGrace: 10 * time.Second, RemovalGiveup: 10 * time.Minute,
 		},
 		Shards:   Shards{Count: 8, RecopyAfter: 10 * time.Minute, Deadline: time.Second},
 		State:    State{Cache: 32 << 20, Columns: 512 << 20},
@@ -85,7 +85,7 @@ members:
 replication:
   {ack: leader, quorum_timeout: 1s, log_keep: 1MiB, pin_cap: 3GiB, pin_age: 1m, artifact_ttl: 2m, snapshot_rate: 64 KiB, log_segment: 8MiB,
    learner_promote_lag: 10, learner_promote_rounds: 5, reseed: manual, reseed_window: 1m, scrub_every: 1h, scrub_rate: 0, erase_within: 2h}
-membership: {join_wait: 2s, learner_ttl: 1h, replace_lost: manual, replace_grace: 20s, removal_giveup: 1m}
+membership: {bootstrap: manual, join_wait: 2s, learner_ttl: 1h, replace_lost: manual, replace_grace: 20s, removal_giveup: 1m}
 shards: {count: 16, copies: 3, recopy_after: 1h, deadline: 2s}
 state: {cache: 1GiB, columns: 2GiB}
 election: {tick: 20ms, heartbeat_ticks: 2, election_ticks: 15}
@@ -113,7 +113,7 @@ metrics: {bind: "127.0.0.1:5"}
 			PromoteLag: 10, PromoteRounds: 5,
 			Reseed: "manual", ReseedWindow: time.Minute, ScrubEvery: time.Hour, EraseWithin: 2 * time.Hour,
 		},
-		Membership: Membership{JoinWait: 2 * time.Second, LearnerTTL: time.Hour, ReplaceLost: "manual", ReplaceGrace: 20 * time.Second, RemovalGiveup: time.Minute},
+		Membership: Membership{Bootstrap: "manual", JoinWait: 2 * time.Second, LearnerTTL: time.Hour, ReplaceLost: "manual", ReplaceGrace: 20 * time.Second, RemovalGiveup: time.Minute},
 		Shards:     Shards{Count: 16, Copies: 3, RecopyAfter: time.Hour, Deadline: 2 * time.Second},
 		State:      State{Cache: 1 << 30, Columns: 2 << 30},
 		Election:   Election{Tick: 20 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 15},

@@ -40,6 +40,7 @@ type document struct {
 		ScrubRate     setting[size]          `yaml:"scrub_rate"`
 	} `yaml:"replication"`
 	Membership struct {
+		Bootstrap     setting[string]        `yaml:"bootstrap"`
 		JoinWait      setting[time.Duration] `yaml:"join_wait"`
 		LearnerTTL    setting[time.Duration] `yaml:"learner_ttl"`
 		ReplaceLost   setting[string]        `yaml:"replace_lost"`
@@ -325,7 +326,12 @@ func (d *document) membership(ps *problems) Membership {
 	if lost != "auto" && lost != "manual" {
 		ps.add(m.ReplaceLost.line, "membership.replace_lost", "is %q; expected auto or manual", lost)
 	}
+	bootstrap := m.Bootstrap.or("auto")
+	if bootstrap != "auto" && bootstrap != "manual" {
+		ps.add(m.Bootstrap.line, "membership.bootstrap", "is %q; expected auto or manual", bootstrap)
+	}
 	return Membership{
+		Bootstrap:     bootstrap,
 		JoinWait:      m.JoinWait.within(ps, "membership.join_wait", 4*time.Second, 100*time.Millisecond, 10*time.Minute),
 		LearnerTTL:    m.LearnerTTL.within(ps, "membership.learner_ttl", 15*time.Minute, time.Second, 30*24*time.Hour),
 		ReplaceLost:   lost,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/durable"
 )
 
@@ -23,6 +24,7 @@ func ownNames() map[string]ownName {
 		// What a member that died in its first start may leave, and what outlives a member file.
 		lockName: {}, memberName + durable.TempSuffix: {}, votesName + durable.TempSuffix: {},
 		witnessName: {}, operationsName: {}, removedName: {}, rosterName: {}, seedsName: {}, awaitedName: {}, outboxName: {isDir: true},
+		api.NewClusterFile: {},
 		// A data directory may be a mount root, and a fresh file system has this one.
 		"lost+found": {isDir: true},
 	}

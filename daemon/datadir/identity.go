@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -26,6 +27,20 @@ func (d *Dir) Awaited() (id ident.ClusterID) {
 // SetAwaited stores that a member of an existing cluster has called this one. After an error it may be tried again.
 func (d *Dir) SetAwaited(id ident.ClusterID) error {
 	return d.replace(awaitedName, awaitedFormat().Encode(id[:]))
+}
+
+// PermitsNewCluster reports whether an operator has put api.NewClusterFile into the directory.
+func (d *Dir) PermitsNewCluster() bool {
+	_, err := d.opts.FS.Stat(d.path.of(api.NewClusterFile))
+	return err == nil
+}
+
+// dropUsedPermission removes api.NewClusterFile once the member belongs to a cluster. After an error or a crash the file stays,
+// which has no effect on such a member.
+func (d *Dir) dropUsedPermission() {
+	if d.Member().ID != 0 && d.PermitsNewCluster() {
+		_ = d.opts.FS.Remove(d.path.of(api.NewClusterFile))
+	}
 }
 
 // Since returns when the directory first got data, in Unix milliseconds, or 0 if that is not known. The directory of

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/bootstrap"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -21,7 +22,7 @@ func (s *commands) join(w http.ResponseWriter, r *request) error {
 	if err := record.Object(r.body, &req); err != nil {
 		return err
 	}
-	c := membership.Candidate{Name: req.Name, GRPCAddr: req.GRPCAddr, HTTPAddr: req.HTTPAddr, Rejoin: req.Rejoin}
+	c := membership.Candidate{Name: req.Name, GRPCAddr: req.GRPCAddr, HTTPAddr: req.HTTPAddr, Rejoin: req.Rejoin, DryRun: req.DryRun}
 	c.NonVoter, c.HoldShards = req.NonVoter, req.HoldShards
 	var err error
 	if c.Incarnation, err = ident.ParseIncarnation(req.Incarnation); err != nil {
@@ -60,6 +61,12 @@ func (s *commands) seeds(w http.ResponseWriter, r *request) error {
 	}
 	if req.HoldShards && !req.NonVoter {
 		return api.BadField("hold_shards", "needs non_voter: every voter holds shards")
+	}
+	if req.DryRun {
+		if err := extend(w, time.Duration(len(req.Seeds))*bootstrap.TryWithin); err != nil {
+			return err
+		}
+		return writeJSON(w, http.StatusOK, s.ops.TrySeeds(r.Context(), req))
 	}
 	seeded, err := s.ops.Invite(req)
 	if err != nil {

@@ -39,7 +39,7 @@ type handshakes struct {
 func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 	id := s.dir.Member()
 	reply := peer.ProbeReply{
-		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0,
+		Cluster: id.Cluster, ID: id.ID, Name: id.Name, Incarnation: id.Incarnation, Fresh: id.ID == 0 && !s.seeker.JoinsOnly(),
 		TopologyDigest: s.topology, Genesis: id.Genesis, RosterVersion: s.book.Roster().Version, Version: s.version,
 		DiskFull: s.space.Now().Full, TakesDeletions: !s.space.Now().Exhausted, Capabilities: s.book.capabilities,
 	}

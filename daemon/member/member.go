@@ -87,6 +87,8 @@ type Options struct {
 	// Cluster and AwaitCalls are those of bootstrap.Options. Both may be zero.
 	Cluster    ident.ClusterID
 	AwaitCalls func(context.Context)
+	// ManualBootstrap is bootstrap.Options.Manual.
+	ManualBootstrap bool
 	// Join is for a member that no file declares, whose Declared is empty, or that lost its disk.
 	Join JoinOptions
 
@@ -277,7 +279,8 @@ func (m *Member) newSeeker() *bootstrap.Seeker {
 	return bootstrap.New(bootstrap.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Name: o.Name, GRPCAddr: o.GRPCAddr, HTTPAddr: o.HTTPAddr,
 		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities, Cluster: o.Cluster, AwaitCalls: o.AwaitCalls,
-		Seeds: o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
+		Manual: o.ManualBootstrap,
+		Seeds:  o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
 		Probe: m.prober.Probe, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
 		Leave: m.removal.store, Gone: func() bool { return m.removal.gone() != nil },
 		Fatal: func(err error) {
@@ -430,6 +433,23 @@ func (m *Member) Invite(req api.SeedRequest) (accepted bool, err error) {
 	}
 	err = m.seeker.Invite(req)
 	return err == nil, err
+}
+
+// TrySeeds is the dry run of Invite. It returns no checks if this member belongs to a cluster.
+func (m *Member) TrySeeds(ctx context.Context, req api.SeedRequest) []api.Check {
+	if p := m.phase(); p != PhaseWaiting && p != PhaseJoining {
+		return nil
+	}
+	return m.seeker.Try(ctx, req)
+}
+
+// Reach returns an error unless this member can connect to a candidate at the address that it advertises.
+func (m *Member) Reach(ctx context.Context, c membership.Candidate) error {
+	reply, err := m.prober.Probe(ctx, c.GRPCAddr)
+	if err == nil && reply.Incarnation != c.Incarnation {
+		return fmt.Errorf("another process responds there, as %s", reply.Name)
+	}
+	return err
 }
 
 // opened takes from the state what this member goes by, before its replica opens.

@@ -60,6 +60,8 @@ func (m *Member) Status() Status {
 		Removed: m.removal.gone(), Clocks: m.clocks.all(), MaxDrift: m.opts.MaxDrift, Capabilities: m.capabilities,
 	}
 	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
+	s.Identity.ManualBootstrap = m.opts.ManualBootstrap
+	s.Identity.JoinsOnly = m.seeker.JoinsOnly()
 	if !m.opts.Cluster.IsZero() {
 		s.Identity.Configured = m.opts.Cluster.String()
 	}

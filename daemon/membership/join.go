@@ -26,6 +26,8 @@ type Candidate struct {
 	NonVoter, HoldShards bool
 	// Cluster is the only cluster that the candidate asks; zero: any.
 	Cluster ident.ClusterID
+	// DryRun asks only whether the candidate would be admitted.
+	DryRun bool
 }
 
 // CandidateError refuses a candidate because of a field of its request.

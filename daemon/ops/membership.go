@@ -59,6 +59,11 @@ func (o Membership) Join(ctx context.Context, c membership.Candidate) (api.Joine
 		}
 		return api.Joined{}, err
 	}
+	if c.DryRun {
+		if err := o.opts.Reach(ctx, c); err != nil {
+			return api.Joined{}, api.BadField("grpc_addr", "the leader %s cannot connect to %s at %s: %v", a.Leader.Name, c.Name, c.GRPCAddr, err)
+		}
+	}
 	out := api.Joined{
 		ID: a.ID.String(), ClusterID: a.Cluster.String(), Role: a.Role.String(), Term: a.Term, Index: a.Index, Roster: status.RosterOf(a.Roster),
 	}
@@ -76,8 +81,19 @@ func (o Membership) Invite(req api.SeedRequest) (api.Seeded, error) {
 	if err != nil {
 		return api.Seeded{}, err
 	}
+	return o.seeded(accepted), nil
+}
+
+// TrySeeds is the dry run of Invite.
+func (o Membership) TrySeeds(ctx context.Context, req api.SeedRequest) api.Seeded {
+	out := o.seeded(false)
+	out.Checks = o.opts.TrySeeds(ctx, req)
+	return out
+}
+
+func (o Membership) seeded(accepted bool) api.Seeded {
 	s := o.opts.Member.Status()
-	return api.Seeded{Name: s.Name, Accepted: accepted, Phase: string(s.Phase), ID: status.IDText(s.ID), ClusterID: status.ClusterText(s.Cluster)}, nil
+	return api.Seeded{Name: s.Name, Accepted: accepted, Phase: string(s.Phase), ID: status.IDText(s.ID), ClusterID: status.ClusterText(s.Cluster)}
 }
 
 // ChangeMember promotes, demotes, removes or replaces a member, from here, the leader. It returns the operation:

@@ -70,12 +70,15 @@ type Remote interface {
 
 // Options configures New. A duration of 0 means its default.
 type Options struct {
-	Self    *status.Self            // required
-	Cluster *status.Cluster         // required
-	Member  Member                  // required
-	Changes Changes                 // required
-	Replica func() (Replica, error) // required; the error says why none is open
-	Remote  Remote                  // required
+	Self    *status.Self    // required
+	Cluster *status.Cluster // required
+	Member  Member          // required
+	// TrySeeds and Reach are the methods of *member.Member. The dry run of a join requires them.
+	TrySeeds func(context.Context, api.SeedRequest) []api.Check
+	Reach    func(context.Context, membership.Candidate) error
+	Changes  Changes                 // required
+	Replica  func() (Replica, error) // required; the error says why none is open
+	Remote   Remote                  // required
 
 	// Copies compares and replaces the copies of shards; nil: there are none.
 	Copies interface {

@@ -1,6 +1,7 @@
 package reconfig
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -175,6 +176,9 @@ func (c *Coordinator) await(ctx context.Context, x *Request) error {
 func (c *Coordinator) BeginJoin(who membership.Candidate) (*Request, error) {
 	return c.ask(&Request{patient: true, decide: func(v membership.View, out *Change) (membership.Record, error) {
 		record, is, err := v.Join(who)
+		if who.DryRun {
+			return membership.Record{}, cmp.Or(err, errDryRun)
+		}
 		if out.Member = is; err == nil && record.Empty() {
 			c.opts.Contacts.change(is.ID, func(c *contact) { c.lastContact = v.Now }) // its request shows that it is alive
 		}

@@ -101,7 +101,7 @@ func (v *view) voters() *pb.ConfState {
 // lost the data of an existing cluster.
 func (v *view) takesPart(r, pivot *Report) bool {
 	if !v.initialized {
-		return r.Local != nil && (r.Local.Identity == nil || r.Local.Identity.Awaited == "")
+		return r.Local != nil && (r.Local.Identity == nil || !r.Local.Identity.AwaitsCluster())
 	}
 	if r.group() == nil || r.closed() || v.leader != "" && r.cutOff() {
 		return false

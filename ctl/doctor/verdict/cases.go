@@ -58,7 +58,7 @@ func secondCluster(s *situation) *found {
 // cluster has called, the command asks it.
 func awaitedCluster(s *situation) (f *found) {
 	for _, r := range s.Regions {
-		if s.ClusterID != "" || r.Identity == nil || r.Identity.Awaited == "" {
+		if s.ClusterID != "" || r.Identity == nil || !r.Identity.AwaitsCluster() {
 			continue
 		}
 		f = &found{members: s.members()}

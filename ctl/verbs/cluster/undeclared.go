@@ -20,7 +20,7 @@ func clusterIDAdvice(s *api.Status, verb, name string) string {
 		if r.Role == api.RoleVoter && r.Name != name {
 			return ""
 		}
-		unset = unset || r.Identity.Configured == ""
+		unset = unset || r.Identity.Configured == "" && !r.Identity.ManualBootstrap
 	}
 	if !unset {
 		return ""
