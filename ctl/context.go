@@ -116,6 +116,9 @@ func (f *Factory) chooseContext() (*clusterContext, error) {
 	if err != nil {
 		return nil, err
 	}
+	if host, err := f.hostContextFor(name, file); host != nil || err != nil {
+		return host, err
+	}
 	if name == "" {
 		name = file.Current
 	}

@@ -71,6 +71,9 @@ type Factory struct {
 
 	credentials credentialFiles
 
+	// prefersHost is set by PreferHost.
+	prefersHost bool
+
 	// chosen is what context returns.
 	chosen struct {
 		once    sync.Once
@@ -109,11 +112,11 @@ func (f *Factory) Client(timeout time.Duration) (*client.Client, error) {
 
 // Local returns a client of the member on this machine, for which no other may respond: of the first --endpoint, or else of
 // the first endpoint of the context or the environment that is on this machine. If they name only other machines, it is the
-// address that tidald has by default.
+// member whose bundle is installed here, or else the address that tidald has by default.
 func (f *Factory) Local(timeout time.Duration) (*client.Client, error) {
 	endpoints, fromEnv := f.endpoints()
 	if fromEnv {
-		endpoints = append(slices.DeleteFunc(slices.Clone(endpoints), elsewhere), defaultEndpoints()...)
+		endpoints = slices.Concat(slices.DeleteFunc(slices.Clone(endpoints), elsewhere), f.hostEndpoints(), defaultEndpoints())
 	}
 	return f.clientOf(endpoints[:1], fromEnv, timeout)
 }

@@ -83,7 +83,6 @@ func Plan(o Options, now time.Time) (*Draft, error) {
 		},
 	}
 	for _, m := range o.Members {
-		draft.dir.Founders = append(draft.dir.Founders, m.Name)
 		draft.files[CertificateFile(m.Name)], err = source.certificate(m, now)
 		if err != nil {
 			return nil, err

@@ -51,9 +51,8 @@ type Dir struct {
 	Serial      uint64    `json:"serial"`
 	CreateUntil time.Time `json:"create_until"`
 
-	// Members are those that get bundles. Founders names the members that tidal.yaml declares, also after their removal.
-	Members  []bundle.Member `json:"members"`
-	Founders []string        `json:"founders"`
+	// Members are those that get bundles. The roster of the cluster may have more or fewer.
+	Members []bundle.Member `json:"members"`
 
 	// LifetimeHours is how long a new certificate is valid.
 	LifetimeHours int64 `json:"lifetime_hours"`

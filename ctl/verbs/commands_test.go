@@ -85,7 +85,7 @@ func TestCommands_KnowEveryCommand(t *testing.T) {
 	t.Parallel()
 	io, _, _ := iostreams.Test()
 	f := withContexts(t, io, twoContexts)
-	alone := []string{"completion", "context", "docs", "explain", "help", "schema"}
+	alone := []string{"bundle", "completion", "context", "docs", "explain", "help", "init", "schema", "start"}
 	for _, cmd := range ctl.NewRoot(f, verbs.All).Commands() {
 		text := "tidalctl " + cmd.Name()
 		if named := f.Commands(text) != text; named == slices.Contains(alone, cmd.Name()) {
@@ -187,6 +187,9 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"members scale":      "db --voters 3 --confirm=db",
 		"users delete":       "ada --confirm=ada",
 	})
+	for _, command := range []string{"init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"} {
+		line[command] = "" // They change files on this machine, and send no change to the cluster of a context.
+	}
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line["import "+kind] = "testdata/import.csv --yes"
 	}

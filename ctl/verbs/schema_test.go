@@ -66,6 +66,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	all := schemas(t)
 	cluster := threeWithEvents(t, time.Now())
 	stored := storedBackup(t)
+	initialized := initializedDir(t)
 	lines := map[string][]string{
 		"tidalctl status":           {"status"},
 		"tidalctl doctor":           {"doctor"},
@@ -115,6 +116,12 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl events":           {"events", "events nowhere"},
 		"tidalctl shards list":      {"shards list"},
 		"tidalctl drill list":       {"drill list"},
+		"tidalctl init":             {"init prod a b c --dry-run --dir " + t.TempDir(), "init prod"},
+		"tidalctl start":            {"start --dir " + t.TempDir()},
+		"tidalctl bundle add":       {"bundle add d --dir " + initialized, "bundle add d --dry-run"},
+		"tidalctl bundle write":     {"bundle write --dir " + initialized},
+		"tidalctl bundle remove":    {"bundle remove c --dir " + initialized},
+		"tidalctl bundle install":   {"bundle install " + filepath.Join(initialized, "a.bundle") + " --overwrite --dir " + t.TempDir()},
 		"tidalctl context list":     {"context list"},
 		"tidalctl context add":      {"context add prod http://p:1", "context add prod http://p:1 --dry-run", "context add prod"},
 		"tidalctl context remove":   {"context remove prod", "context remove prod --dry-run"},

@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/data"
 	"github.com/tidaldb/tidal/ctl/verbs/drill"
 	"github.com/tidaldb/tidal/ctl/verbs/feeds"
+	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/move"
 	"github.com/tidaldb/tidal/ctl/verbs/requests"
@@ -37,6 +38,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 			cluster.NewHistoryCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f), console.NewReportCmd(f), cluster.NewWaitCmd(f),
 		),
 		group(ctl.GroupMembers,
+			install.NewInitCmd(f), install.NewStartCmd(f), install.NewBundleCmd(f),
 			cluster.NewMembersCmd(f), cluster.NewJoinCmd(f), cluster.NewLeaderCmd(f), cluster.NewPromoteCmd(f),
 			drill.NewRollingCmd(f), cluster.NewUpgradeCmd(f), cluster.NewOpsCmd(f),
 		),

@@ -279,7 +279,12 @@ func (s *Seeker) Waiting() []membership.Waiting {
 }
 
 // Found ends what it waits for.
-func (s *Seeker) Found() { s.setWaiting(nil) }
+func (s *Seeker) Found() {
+	s.setWaiting(nil)
+	if s.permitted.Swap(false) {
+		_ = s.opts.Dir.DropPermission() // The file has no effect on a member of a cluster, and the next start tries again.
+	}
+}
 
 // setWaiting publishes what it waits for, and logs it.
 func (s *Seeker) setWaiting(w []membership.Waiting) {

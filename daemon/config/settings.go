@@ -17,6 +17,7 @@ func (c *Config) Settings() map[string]string {
 			"scrub_every": r.ScrubEvery, "scrub_rate": size(r.ScrubRate),
 		},
 		"membership.": {
+			"bootstrap": m.Bootstrap,
 			"join_wait": m.JoinWait, "learner_ttl": m.LearnerTTL, "replace_lost": m.ReplaceLost, "replace_grace": m.ReplaceGrace,
 			"removal_giveup": m.RemovalGiveup,
 		},

@@ -311,7 +311,6 @@ func (d *Dir) Admit(cluster ident.ClusterID, id ident.MemberID, genesis []byte) 
 	if id == 0 || cluster.IsZero() || len(genesis) > maxGenesisBytes {
 		return fmt.Errorf("admit member %s to cluster %s with %d bytes of genesis: out of range", id, cluster, len(genesis))
 	}
-	defer d.dropUsedPermission()
 	return d.changeMember(func(m *Member) (bool, error) {
 		if m.ID == id && m.Cluster == cluster {
 			return false, nil

@@ -35,13 +35,8 @@ func (d *Dir) PermitsNewCluster() bool {
 	return err == nil
 }
 
-// dropUsedPermission removes api.NewClusterFile once the member belongs to a cluster. After an error or a crash the file stays,
-// which has no effect on such a member.
-func (d *Dir) dropUsedPermission() {
-	if d.Member().ID != 0 && d.PermitsNewCluster() {
-		_ = d.opts.FS.Remove(d.path.of(api.NewClusterFile))
-	}
-}
+// DropPermission removes api.NewClusterFile.
+func (d *Dir) DropPermission() error { return d.opts.FS.Remove(d.path.of(api.NewClusterFile)) }
 
 // Since returns when the directory first got data, in Unix milliseconds, or 0 if that is not known. The directory of
 // the groups is modified only then.

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"

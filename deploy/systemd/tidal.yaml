@@ -1,4 +1,5 @@
 # An example of /etc/tidal/tidal.yaml, for a cluster on three machines. Every machine gets the same file.
+# You need it only for a setup by hand: "tidalctl init" writes such a file, with keys and certificates.
 # Check it with: tidald config check /etc/tidal/tidal.yaml --name $(hostname) --data-dir /var/lib/tidal
 # All settings: https://github.com/tidaldb/tidal/blob/main/docs/configuration.md
 

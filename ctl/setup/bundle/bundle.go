@@ -57,6 +57,8 @@ type Manifest struct {
 	Member Member `json:"member"`
 	// Joins is set if tidal.yaml does not declare the member, so that it waits for "tidalctl join".
 	Joins bool `json:"joins,omitempty"`
+	// Seed is the endpoint of another member, which messages suggest for the join.
+	Seed string `json:"seed,omitempty"`
 	// CreateUntil ends the time in which the first start on a host lets the member create the cluster.
 	CreateUntil time.Time `json:"create_until"`
 	// Sums has the SHA-256 of each file. The host uses them to recognize the files that were edited there.

@@ -54,12 +54,18 @@ func NewJoinCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join --seed URL",
 		Short: "Make the member on this machine join a cluster",
-		Long: `Make the member on this machine join a cluster. It must have been started with "tidald
-serve --await-join" or with --seed. The command sends it the address of a seed, which
-can be any member of the cluster, and shows its progress until it is a voter: admit,
-snapshot, catch up, promote. The joining member is the first --endpoint, by default
-http://127.0.0.1:9501. An endpoint of the context, or of TIDALCTL_ENDPOINTS, is only used
-if it is on this machine.
+		Long: `Make the member on this machine join a cluster. It must have been started with "tidalctl
+start", or with "tidald serve" and --await-join or --seed. The command sends it the address
+of a seed, which can be any member of the cluster, and shows its progress until it is a
+voter: admit, snapshot, catch up, promote.
+
+A member that was started from a bundle needs no other flag: its address, the authority and
+a key are on this machine. Otherwise the joining member is the first --endpoint, or an
+endpoint on this machine of the context or of TIDALCTL_ENDPOINTS. The default is
+http://127.0.0.1:9501, and then the port of the seed on this machine.
+
+--dry-run has the leader check the admission, and connects in both directions between the
+leader and the member. It exits with 6 if the join would not succeed now.
 
 With --non-voter, the member serves reads and forwards writes, but never votes, and the
 command returns as soon as the member is ready. It is refused if this member or one of the
@@ -69,9 +75,10 @@ if it was started with that flag. A --hold-shards that can no longer take effect
 The command can be repeated at any time. Ctrl-C only stops the display, and the member
 continues to join. There is no time limit unless --timeout is given, but without
 progress for --stall-timeout, the command ends with exit code 124. Exit 6: this member
-belongs to another cluster than the seed, or cannot join as a non-voter.`,
-		Example: `  tidalctl join --seed http://10.0.0.1:9501 --yes
-  tidalctl join --seed http://10.0.0.1:9501 --non-voter --yes
+belongs to another cluster than the seed, was removed, cannot join as a non-voter, or the
+leader cannot connect to it.`,
+		Example: `  tidalctl join --seed https://db1.example:9500
+  tidalctl join --seed https://db1.example:9500 --non-voter --yes
   tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		PreRun:      func(cmd *cobra.Command, _ []string) { o.ShardsGiven = o.NonVoter && cmd.Flags().Changed("hold-shards") },
@@ -108,18 +115,19 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if o.HoldShards && !o.NonVoter {
 		return nil, s, kit.BadArgument("--hold-shards needs --non-voter: every voter holds shards", "tidalctl join --seed URL --non-voter --hold-shards")
 	}
-	c, err = o.f.Local(client.EndpointTimeout)
+	o.f.PreferHost()
+	candidates, err := o.candidates()
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
 	}
-	s, err = o.find(ctx, c)
+	c, s, err = o.find(ctx, candidates)
 	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
 		seed := "URL"
 		if len(o.Seeds) > 0 {
 			seed = words.Quote(o.Seeds[0])
 		}
 		return nil, s, &ctl.ActionError{What: "the member on this machine does not respond, so it did not join", Err: err,
-			Try: []string{"tidalctl --endpoint http://HOST:9501 join --seed " + seed + "  # if it listens at another address"}}
+			Try: []string{"tidalctl start BUNDLE  # if it does not run", "tidalctl --endpoint http://HOST:9501 join --seed " + seed + "  # if it listens at another address"}}
 	}
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
@@ -135,6 +143,9 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 			return nil, s, ctl.Failed(s.Name+" did not join as a non-voter", err)
 		}
 	}
+	if err := o.checkSchemes(c); err != nil {
+		return nil, s, ctl.Failed(s.Name+" did not join", err)
+	}
 	for _, seed := range o.Seeds {
 		if err := o.compare(ctx, s, seed, joins(s)); err != nil {
 			return nil, s, ctl.Failed(s.Name+" did not join", err)
@@ -147,7 +158,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 func joins(s api.LocalStatus) bool { return s.Phase == api.PhaseWaiting || s.Phase == api.PhaseJoining }
 
 func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, error) {
-	_, s, err := o.inspect(ctx)
+	c, s, err := o.inspect(ctx)
 	switch {
 	case err != nil:
 		return nil, err
@@ -156,7 +167,9 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 	case len(o.Seeds) == 0:
 		return nil, noSeed()
 	}
-	return []api.Check{kit.Effect("%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))}, nil
+
+	checks, err := o.trySeeds(ctx, c, s.Name)
+	return kit.WithEffect(checks, kit.AllPass(checks), "%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s)), err
 }
 
 // admission says in which role the member joins.
@@ -222,20 +235,43 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 	return nil
 }
 
-// find waits a little for a member that is just being started.
-func (o *joinOptions) find(ctx context.Context, c *client.Client) (api.LocalStatus, error) {
+// candidates returns the addresses at which the joining member may be, the most likely first. If no setting names it, it may use the
+// port of the seed, as the members of one cluster usually do.
+func (o *joinOptions) candidates() ([]*client.Client, error) {
+	c, err := o.f.Local(client.EndpointTimeout)
+	if err != nil {
+		return nil, err
+	}
+
+	all := []*client.Client{c}
+	if len(o.Seeds) > 0 {
+		if guess := o.f.LocalLike(o.Seeds[0], client.EndpointTimeout); guess != nil {
+			all = append(all, guess)
+		}
+	}
+	return all, nil
+}
+
+// find returns the first candidate that responds, and waits a little for a member that is just being started.
+func (o *joinOptions) find(ctx context.Context, candidates []*client.Client) (*client.Client, api.LocalStatus, error) {
 	p := o.f.Progress("waiting for the member on this machine")
 	defer p.End()
 	ctx, cancel := context.WithTimeout(ctx, min(startsWithin, o.Stall))
 	defer cancel()
 	for {
-		s, _, err := c.LocalStatus(ctx)
-		if !client.Retryable(err) {
-			return s, err
+		var first error
+		for _, c := range candidates {
+			s, _, err := c.LocalStatus(ctx)
+			_, isMember := errors.AsType[*client.ProblemError](err)
+			counts := err == nil || isMember || c == candidates[0] // Another program may have the port that was guessed.
+			if counts && !client.Retryable(err) {
+				return c, s, err
+			}
+			first = cmp.Or(first, err)
 		}
 		p.Show("no response yet")
 		if client.Sleep(ctx, joinPoll) != nil {
-			return s, err
+			return nil, api.LocalStatus{}, first
 		}
 	}
 }
@@ -255,7 +291,10 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {
 		return err
 	}
-	_, _, err := c.Invite(ctx, api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards})
+	if err := o.refuseHopeless(ctx, c, s.Name); err != nil {
+		return err
+	}
+	_, _, err := c.Invite(ctx, o.request())
 	return err
 }
 

@@ -1,0 +1,63 @@
+package ctl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// SetEndpoints replaces the endpoints of a context. It changes the file as Use does. Errors: *ConfigError.
+func (c Contexts) SetEndpoints(name string, endpoints []string) error {
+	return c.edit(func(text []byte) ([]byte, error) { return withEndpoints(text, name, endpoints) })
+}
+
+// withEndpoints returns the text of a file in which a context has other endpoints.
+func withEndpoints(text []byte, name string, endpoints []string) ([]byte, error) {
+	d, err := newDraft(text)
+	if err != nil {
+		return nil, err
+	}
+	index := slices.Index(d.want.names(), name)
+	list := d.endpointsNode(index)
+	if list == nil {
+		return nil, fmt.Errorf("the context %q has no list of endpoints of its own; edit the file", name)
+	}
+	d.want.Contexts[index].Endpoints = endpoints
+
+	var replacement yaml.Node
+	if err := replacement.Encode(endpoints); err != nil {
+		return nil, err
+	}
+	replacement.Style = yaml.FlowStyle
+	encoded, err := encodeYAML(&replacement)
+	if err != nil {
+		return nil, err
+	}
+
+	// Add writes the list at the end of one line. Any other form is left to finish.
+	lines := slices.Clone(d.lines)
+	if list.Line <= len(lines) {
+		line := lines[list.Line-1]
+		before, _, _ := strings.Cut(line, "[")
+		lines[list.Line-1] = before + strings.TrimSpace(string(encoded)) + line[strings.LastIndex(line, "]")+1:]
+	}
+	return d.finish([]byte(strings.Join(lines, "")), func() { list.Content = replacement.Content })
+}
+
+// endpointsNode returns the list of endpoints of the context at an index; nil: there is none.
+func (d *contextsDraft) endpointsNode(index int) *yaml.Node {
+	at := d.find("contexts")
+	if at < 0 || index < 0 || index >= len(d.top()[at+1].Content) {
+		return nil
+	}
+
+	fields := d.top()[at+1].Content[index].Content
+	for i := 0; i+1 < len(fields); i += 2 {
+		if fields[i].Value == "endpoints" {
+			return fields[i+1]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package bundle
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+const (
+	// OwnEnvFile has the variables that the operator sets on a host. No bundle changes it.
+	OwnEnvFile = "tidald.env"
+	// startedFile records that the member was started on this host, and has the path of its data directory.
+	startedFile = "started"
+)
+
+// MayCreate reports whether a start without data lets the member create the cluster. A host that has started it before has lost its
+// disk. A new host cannot know that, so an old bundle is taken for one that replaces a lost machine.
+func (m Manifest) MayCreate(startedBefore bool, now time.Time) bool {
+	return !m.Joins && !startedBefore && now.Before(m.CreateUntil)
+}
+
+// StartedWith returns the data directory with which the member in dir was last started; empty: it never was.
+func StartedWith(dir string) string {
+	text, _ := os.ReadFile(filepath.Join(dir, startedFile)) // MarkStarted reports a directory that cannot be used.
+	return strings.TrimSuffix(string(text), "\n")
+}
+
+// MarkStarted stores what StartedWith returns.
+func MarkStarted(dir, dataDir string) error {
+	if StartedWith(dir) == dataDir { // The directory may have become read-only.
+		return nil
+	}
+	return WriteFile(filepath.Join(dir, startedFile), []byte(dataDir+"\n"), 0o644, NoGroup)
+}
+
+// HasData reports whether a member has stored the data of a cluster in dataDir.
+func HasData(dataDir string) bool {
+	groups, _ := os.ReadDir(filepath.Join(dataDir, "groups")) // tidald reports a directory that cannot be read.
+	return len(groups) > 0
+}
+
+// PermitNewCluster lets the member of dataDir create a cluster, until it belongs to one.
+func PermitNewCluster(dataDir string) error {
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return err
+	}
+
+	// WriteFile would leave a temporary file after a crash, for which tidald would refuse the directory.
+	if err := os.WriteFile(filepath.Join(dataDir, api.NewClusterFile), nil, 0o600); err != nil {
+		return err
+	}
+	return syncDir(dataDir)
+}
+
+// Environment returns the variables that tidald.service would give to the member in dir.
+func (m Manifest) Environment(dir string) (map[string]string, error) {
+	own, err := keyfile.Read(filepath.Join(dir, OwnEnvFile), keyfile.MaxBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+
+	env := map[string]string{"TIDAL_CONFIG": filepath.Join(dir, Settings)}
+	return env, errors.Join(parseEnv([]byte(strings.Join(m.Env(), "\n")), env), parseEnv(own, env))
+}
+
+var assignment = regexp.MustCompile(`^([A-Za-z_]\w*)\s*=\s*(?:"([^"\\]*)"|'([^']*)'|([^"'\\][^\\]*))?$`)
+
+// parseEnv adds the lines NAME=VALUE of an environment file to env. It refuses the escapes and continued lines that systemd also
+// has, instead of reading them differently. Its errors contain no value, which may be a secret.
+func parseEnv(text []byte, env map[string]string) error {
+	for number, line := range keyfile.Lines(text) {
+		if strings.HasPrefix(line, ";") {
+			continue
+		}
+
+		parts := assignment.FindStringSubmatch(line)
+		if parts == nil {
+			return fmt.Errorf("line %d is not NAME=VALUE; quotes may enclose the value, and a backslash needs single quotes", number)
+		}
+		env[parts[1]] = parts[2] + parts[3] + parts[4]
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// seedWithin is how long the member may take for the dry run with one seed.
+const seedWithin = 12 * time.Second
+
+func (o *joinOptions) request() api.SeedRequest {
+	return api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards}
+}
+
+// checkSchemes refuses a seed without TLS for a member with TLS, before a key is sent to that seed as plain text.
+func (o *joinOptions) checkSchemes(member *client.Client) error {
+	if !strings.HasPrefix(member.Endpoints()[0], "https://") {
+		return nil
+	}
+	for _, seed := range o.Seeds {
+		if address, plain := strings.CutPrefix(seed, "http://"); plain {
+			return kit.BadArgument("--seed "+seed+" has no TLS, and the joining member has", "tidalctl join --seed "+words.Quote("https://"+address))
+		}
+	}
+	return nil
+}
+
+// trySeeds has the member go through its join without changing anything, and returns a check for each seed. One seed is enough for
+// a join, so the failures beside a check that has passed are warnings.
+func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name string) ([]api.Check, error) {
+	ctx, cancel := o.f.Within(ctx, seedWithin*time.Duration(len(o.Seeds)))
+	defer cancel()
+
+	req := o.request()
+	req.DryRun = true
+	seeded, _, err := member.Invite(ctx, req)
+	checks := seeded.Checks
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Field == "dry_run" {
+		checks = o.askSeeds(ctx, name)
+	} else if err != nil {
+		return nil, err
+	}
+
+	possible := slices.ContainsFunc(checks, func(c api.Check) bool { return c.OK || c.Code == api.CheckUnknown })
+	for i := range checks {
+		checks[i].Warning = possible && !checks[i].OK
+		checks[i].OK = possible
+	}
+	return checks, nil
+}
+
+// askSeeds checks what it can for a member whose version has no dry run.
+func (o *joinOptions) askSeeds(ctx context.Context, name string) (checks []api.Check) {
+	for _, seed := range o.Seeds {
+		var there api.LocalStatus
+		c, err := o.f.At(seed, client.EndpointTimeout)
+		if err == nil {
+			there, _, err = c.LocalStatus(ctx)
+		}
+
+		check := api.Check{Code: api.CheckSeed}
+		switch {
+		case err != nil:
+			check.Detail = fmt.Sprintf("%s: %v", seed, err)
+		case there.ClusterID == "":
+			check.Detail = fmt.Sprintf("%s: %s belongs to no cluster", seed, there.Name)
+		default:
+			check.Code = api.CheckUnknown
+			check.Detail = fmt.Sprintf("%s responds, but the version of tidald on %s has no dry run of a join", seed, name)
+		}
+		checks = append(checks, check)
+	}
+	return checks
+}
+
+// refuseHopeless returns an error if the join needs an operator first. The member retries after all other failures, such as a seed
+// that is still starting. A member that the leader cannot connect to would be admitted, and then be reported as down.
+func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client, name string) error {
+	p := o.f.Progress("checking the join of " + name)
+	defer p.End()
+
+	// A new host name or firewall rule may need a moment.
+	deadline := time.Now().Add(min(startsWithin, o.Stall))
+	for {
+		checks, _ := o.trySeeds(ctx, member, name) // The join itself reports such an error.
+		i := slices.IndexFunc(checks, func(c api.Check) bool {
+			return !c.OK && (c.Code == api.CheckReachable || c.Code == string(api.CodeRemoved))
+		})
+		if i < 0 {
+			return nil
+		}
+
+		failed := checks[i]
+		if failed.Code != api.CheckReachable || time.Now().After(deadline) {
+			return &ctl.RefusedError{Code: failed.Code, Detail: failed.Detail}
+		}
+		p.Show(failed.Detail)
+		if err := client.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}

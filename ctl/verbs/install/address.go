@@ -1,0 +1,47 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+)
+
+// resolveWithin bounds the lookup of the member's own host name, which only decides about a warning.
+const resolveWithin = 2 * time.Second
+
+// checkAddress notices a bundle that was copied to the wrong host, before it is unpacked. A member cannot listen at an IP address
+// of another machine. A host name that leads elsewhere may be that of a gateway, so it causes only a warning.
+func (o *startOptions) checkAddress(ctx context.Context, l *launch) error {
+	listensElsewhere := cmp.Or(l.env["TIDAL_HTTP"], o.f.Env("TIDAL_HTTP")) != ""
+	if listensElsewhere || len(l.Changed) == 0 {
+		return nil
+	}
+
+	m := l.Bundle.Member
+	ctx, cancel := context.WithTimeout(ctx, resolveWithin)
+	defer cancel()
+	addresses, err := net.DefaultResolver.LookupHost(ctx, m.Host())
+
+	switch {
+	case slices.ContainsFunc(addresses, isLocal):
+	case net.ParseIP(m.Host()) != nil:
+		return &ctl.RefusedError{Code: "other_host", Detail: fmt.Sprintf("the bundle is for %s at %s, which is not an address of this machine; "+
+			"if a gateway forwards that address, set TIDAL_HTTP and TIDAL_GRPC in tidald.env", m.Name, m.Host())}
+	case err != nil:
+		o.f.Note(fmt.Sprintf("warning: the bundle is for %s, and this machine cannot resolve that name: %v", m.Host(), err))
+	default:
+		o.f.Note(fmt.Sprintf("warning: the bundle is for %s, whose address %s is not one of this machine", m.Host(), addresses[0]))
+	}
+	return nil
+}
+
+// isLocal reports whether a process on this machine can listen at an IP address.
+func isLocal(ip string) bool {
+	listener, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	return err == nil && listener.Close() == nil
+}

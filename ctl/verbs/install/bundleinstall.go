@@ -1,0 +1,203 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// serviceUser is the user and the group that tidald.service runs as.
+const serviceUser = "tidal"
+
+// hostOptions are the flags of the commands that unpack a bundle.
+type hostOptions struct {
+	f *kit.Factory
+
+	Dir       string
+	Overwrite bool
+}
+
+func (o *hostOptions) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&o.Dir, "dir", "", "the `directory` of the member's files; default: that of TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
+	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from a newer bundle or of another member")
+	kit.FlagFiles(cmd, "dir")
+}
+
+func newBundleInstallCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("host", "The member on this machine: start, bundle install.", hostAnswer{})
+	o := &hostOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "install BUNDLE",
+		Short: "Unpack a newer bundle on its host, while the member runs",
+		Long: `Unpack a bundle on its host, or read it from stdin if BUNDLE is "-". A member that runs takes
+the keys and certificates within seconds, and changed settings at its next restart.
+
+A file that was edited on the host stays as it is. If the bundle has changed that file too,
+the command refuses, as it does for an older bundle or that of another member (exit 6).`,
+		Example:           "  tidalctl bundle install db1.bundle\n  ssh db1.example sudo tidalctl bundle install - < prod/db1.bundle",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE: func(_ *cobra.Command, args []string) error {
+			const notInstalled = "the bundle was not installed"
+			in, err := o.plan(args[0])
+			if err != nil {
+				return ctl.Failed(notInstalled, refusal(err))
+			}
+
+			_, notYetInstalled := bundle.Installed(in.Dir)
+			if err := o.apply(in); err != nil {
+				return err
+			}
+			if notYetInstalled == nil && slices.Contains(in.Changed, bundle.Settings) {
+				f.Note("the settings have changed, and take effect when the member restarts")
+			}
+			return f.Finish(hostDocument(in, "installed"))
+		},
+	}
+	o.addFlags(cmd)
+	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
+		in, err := o.plan(args[0])
+		if err != nil {
+			return nil, refusal(err)
+		}
+		return []api.Check{kit.Effect("%s", effectOf(in))}, nil
+	})
+}
+
+// hostDir returns the absolute path of the member's directory.
+func (o *hostOptions) hostDir() (string, error) {
+	dir := cmp.Or(o.Dir, o.f.HostDir())
+	if dir == "" {
+		return "", kit.BadArgument("--dir is required, because there is no home directory")
+	}
+	return filepath.Abs(dir)
+}
+
+// plan reads a bundle, and compares it with the member's directory.
+func (o *hostOptions) plan(path string) (*bundle.Installation, error) {
+	dir, err := o.hostDir()
+	if err != nil {
+		return nil, err
+	}
+	if err := o.checkUser(dir); err != nil {
+		return nil, err
+	}
+
+	b, err := o.read(path)
+	if err != nil {
+		return nil, &ctl.ConfigError{Where: path, Err: err}
+	}
+	return bundle.Plan(dir, b, o.Overwrite)
+}
+
+// checkUser keeps a user who forgot sudo from making a second installation that the service would never read.
+func (o *hostOptions) checkUser(dir string) error {
+	chosen := o.Dir != "" || o.f.Env("TIDAL_CONFIG") != ""
+	if chosen || dir == bundle.SystemDir || exists(dir) || !exists(filepath.Join(bundle.SystemDir, bundle.EnvFile)) {
+		return nil
+	}
+	return kit.BadArgument("the member on this machine is in " + bundle.SystemDir + "; run the command with sudo, or name another directory with --dir")
+}
+
+func (o *hostOptions) read(path string) (*bundle.Bundle, error) {
+	var source io.Reader = o.f.IO.In
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, errors.Unwrap(err) // The caller names the path.
+		}
+		defer func() { _ = file.Close() }()
+		source = file
+	}
+	return bundle.Read(source)
+}
+
+// apply writes the files, for the service of the packages if they are in its directory.
+func (o *hostOptions) apply(in *bundle.Installation) error {
+	group := bundle.NoGroup
+	if _, gid, ok := serviceIDs(); ok && in.Dir == bundle.SystemDir {
+		group = gid
+	}
+	if err := in.Apply(group); err != nil {
+		return kit.Halfway("the bundle was not installed completely", err, "some files may be new; the command can be repeated")
+	}
+
+	for _, name := range in.Kept {
+		o.f.Note(filepath.Join(in.Dir, name) + " was edited on this host, and stays as it is")
+	}
+	return nil
+}
+
+// serviceIDs returns the ids of serviceUser, if it exists and this process may give files to it.
+func serviceIDs() (uid, gid int, ok bool) {
+	u, err := user.Lookup(serviceUser)
+	if err != nil || os.Geteuid() != 0 {
+		return 0, 0, false
+	}
+
+	uid, uidErr := strconv.Atoi(u.Uid)
+	gid, gidErr := strconv.Atoi(u.Gid)
+	return uid, gid, uidErr == nil && gidErr == nil
+}
+
+// refusal gives a conflict the exit code of a refusal, and returns other errors as they are.
+func refusal(err error) error {
+	conflict, ok := errors.AsType[*bundle.ConflictError](err)
+	if !ok {
+		return err
+	}
+	return &ctl.RefusedError{Code: conflict.Code, Detail: conflict.Detail + "; --overwrite replaces the files nevertheless"}
+}
+
+func effectOf(in *bundle.Installation) string {
+	if len(in.Changed) == 0 {
+		return fmt.Sprintf("no file of %s in %s would change", in.Bundle.Member.Name, in.Dir)
+	}
+	return fmt.Sprintf("%s would get %s for %s", in.Dir, strings.Join(in.Changed, ", "), in.Bundle.Member.Name)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// hostAnswer describes the member on this machine.
+type hostAnswer struct {
+	Cluster  string   `json:"cluster"`
+	Member   string   `json:"member"`
+	Endpoint string   `json:"endpoint"`
+	Dir      string   `json:"dir"`
+	Serial   uint64   `json:"serial"`
+	State    string   `json:"state"`   // "installed" if the command starts nothing, or else the phase of the member
+	Changed  []string `json:"changed"` // names of files
+}
+
+func hostDocument(in *bundle.Installation, state string) output.Document {
+	m := in.Bundle.Manifest
+	a := hostAnswer{
+		Cluster: m.Cluster, Member: m.Member.Name, Endpoint: m.Member.URL(), Dir: in.Dir, Serial: m.Serial, State: state,
+		Changed: append([]string{}, in.Changed...),
+	}
+	return output.Document{Kind: "host", Value: a, Names: []string{a.Member}, View: func(bool) output.View {
+		t := kit.Table("member", "cluster", "state", "directory", "changed")
+		kit.AddRow(&t, a.Member, a.Cluster, a.State, a.Dir, cmp.Or(strings.Join(a.Changed, ", "), "-"))
+		return output.View{Sections: []output.Section{t}}
+	}}
+}

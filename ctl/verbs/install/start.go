@@ -1,0 +1,232 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	notStarted = "the member was not started"
+	// systemDataDir is the data directory of tidald.service.
+	systemDataDir = "/var/lib/tidal"
+)
+
+type startOptions struct {
+	hostOptions
+
+	DataDir    string
+	Foreground bool
+	NewCluster bool
+}
+
+// launch is a start that was checked.
+type launch struct {
+	*bundle.Installation
+	unpack bool // false: the files in Dir stay as they are
+
+	systemd bool
+	tidald  string            // the path of the program
+	env     map[string]string // of tidald, beside that of this process
+	dataDir string
+	hadData bool
+	// permit is set if the member may create the cluster together with the others.
+	permit bool
+}
+
+// NewStartCmd makes "tidalctl start".
+func NewStartCmd(f *kit.Factory) *cobra.Command {
+	o := &startOptions{hostOptions: hostOptions{f: f}}
+	cmd := &cobra.Command{
+		Use:   "start [BUNDLE]",
+		Short: "Start the member of a bundle on this machine",
+		Long: `Unpack a bundle of "tidalctl init" or "tidalctl bundle add", and start its member. BUNDLE may be
+"-" for stdin, and can be left out once it was unpacked. The command can be repeated.
+
+For root on a machine with the package, it enables and starts tidald.service, and returns
+when the member responds. Otherwise it becomes "tidald serve", and runs until it is stopped.
+More variables of tidald go into tidald.env in the member's directory.
+
+The members create the cluster only at the first start on each host, within a day of init.
+Later, a member with an empty disk joins the others or waits, so that the same bundle safely
+replaces a lost disk. --new-cluster on each host lifts that, to start over or to restore.`,
+		Example: `  tidalctl start db1.bundle
+  tidalctl start db1.bundle --foreground --data-dir /mnt/tidal
+  tidalctl start --new-cluster`,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
+	}
+	o.addFlags(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&o.DataDir, "data-dir", "", "the `directory` of the data, which later starts keep; default: /var/lib/tidal for root, ~/.local/state/tidal, or data in --dir")
+	flags.BoolVar(&o.Foreground, "foreground", false, "run tidald in this process, although the machine has the service")
+	flags.BoolVar(&o.NewCluster, "new-cluster", false, "let the member create a new cluster with the others, if all their disks are empty")
+	kit.FlagFiles(cmd, "data-dir")
+	return f.WithPreview(cmd, o.preview)
+}
+
+func (o *startOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+	l, err := o.check(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+
+	how := "in the foreground"
+	if l.systemd {
+		how = "as " + serviceUnit
+	}
+	effect := fmt.Sprintf("%s would start %s, with its data in %s", l.Bundle.Member.Name, how, l.dataDir)
+	if l.permit {
+		effect += ", and may create the cluster"
+	}
+	return []api.Check{kit.Passed("files", "%s", effectOf(l.Installation)), kit.Effect("%s", effect)}, nil
+}
+
+func (o *startOptions) run(ctx context.Context, args []string) error {
+	l, err := o.check(ctx, args)
+	if err != nil {
+		return ctl.Failed(notStarted, err)
+	}
+	if l.unpack {
+		if err := o.apply(l.Installation); err != nil {
+			return err
+		}
+	}
+
+	if err := l.prepare(ctx); err != nil {
+		return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
+	}
+	if l.systemd {
+		return o.startService(ctx, l)
+	}
+	return o.startInForeground(ctx, l)
+}
+
+// check plans the start, and changes nothing.
+func (o *startOptions) check(ctx context.Context, args []string) (*launch, error) {
+	l, err := o.files(args)
+	if err != nil {
+		return nil, err
+	}
+	l.tidald, err = local.FindTidald()
+	if err != nil {
+		return nil, err
+	}
+	if err := o.chooseService(ctx, l); err != nil {
+		return nil, err
+	}
+	if err := o.chooseEnvironment(l); err != nil {
+		return nil, err
+	}
+	if err := o.checkAddress(ctx, l); err != nil {
+		return nil, err
+	}
+
+	l.hadData = bundle.HasData(l.dataDir)
+	switch {
+	case o.NewCluster && l.Bundle.Joins:
+		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members in tidal.yaml, so it can only join a cluster"}
+	case o.NewCluster && l.hadData:
+		return nil, &ctl.RefusedError{Code: "has_data", Detail: l.dataDir + " has the data of a cluster; to begin a new one, stop the member and move the directory away"}
+	}
+
+	first := l.Bundle.MayCreate(bundle.StartedWith(l.Dir) != "", time.Now())
+	l.permit = !l.hadData && (first || o.NewCluster)
+	return l, nil
+}
+
+// files returns a launch with the bundle of the arguments, or with the one that is installed.
+func (o *startOptions) files(args []string) (*launch, error) {
+	if len(args) > 0 {
+		in, err := o.plan(args[0])
+		conflict, refused := errors.AsType[*bundle.ConflictError](err)
+		if !refused || conflict.Code != bundle.CodeOlderBundle {
+			return &launch{Installation: in, unpack: true}, refusal(err)
+		}
+
+		// The command of the first day still starts the member after a rotation.
+		o.f.Note(conflict.Detail + "; the newer files stay")
+	}
+
+	dir, err := o.hostDir()
+	if err == nil {
+		err = o.checkUser(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	manifest, err := bundle.Installed(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, kit.BadArgument("no bundle was unpacked into "+dir+"; name the file that tidalctl init has written for this host", "tidalctl start BUNDLE")
+	}
+	return &launch{Installation: &bundle.Installation{Dir: dir, Bundle: &bundle.Bundle{Manifest: manifest}}}, err
+}
+
+// chooseEnvironment sets the variables and the data directory of l. They are those that the service would have.
+func (o *startOptions) chooseEnvironment(l *launch) (err error) {
+	l.env, err = l.Bundle.Environment(l.Dir)
+	if err != nil {
+		return &ctl.ConfigError{Where: filepath.Join(l.Dir, bundle.OwnEnvFile), Err: err}
+	}
+
+	const variable = "TIDAL_DATA_DIR"
+	if l.systemd {
+		l.dataDir = cmp.Or(l.env[variable], systemDataDir)
+	} else {
+		l.dataDir = cmp.Or(o.DataDir, l.env[variable], o.f.Env(variable), bundle.StartedWith(l.Dir), o.defaultDataDir(l.Dir))
+	}
+	if l.systemd && o.DataDir != "" && filepath.Clean(o.DataDir) != l.dataDir {
+		return kit.BadArgument(fmt.Sprintf("%s keeps its data in %s; for another directory, set %s in %s, and add ReadWritePaths= with systemctl edit tidald",
+			serviceUnit, l.dataDir, variable, filepath.Join(l.Dir, bundle.OwnEnvFile)))
+	}
+
+	l.dataDir, err = filepath.Abs(l.dataDir)
+	l.env[variable] = l.dataDir
+	return err
+}
+
+func (o *startOptions) defaultDataDir(dir string) string {
+	inside := filepath.Join(dir, "data")
+	switch dir {
+	case bundle.SystemDir:
+		return systemDataDir
+	case bundle.UserDir(o.f.Env, "XDG_CONFIG_HOME", ".config"):
+		return cmp.Or(bundle.UserDir(o.f.Env, "XDG_STATE_HOME", ".local/state"), inside)
+	}
+	return inside
+}
+
+// prepare has tidald check the files, and then gives the member its permission, if any.
+func (l *launch) prepare(ctx context.Context) error {
+	if err := l.checkWithTidald(ctx); err != nil {
+		return err
+	}
+
+	if l.permit {
+		if err := bundle.PermitNewCluster(l.dataDir); err != nil {
+			return err
+		}
+	}
+	if uid, gid, ok := serviceIDs(); ok && l.permit && l.systemd {
+		if err := os.Chown(l.dataDir, uid, gid); err != nil {
+			return err
+		}
+	}
+	return bundle.MarkStarted(l.Dir, l.dataDir)
+}
