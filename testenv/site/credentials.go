@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/daemon/auth/authtest"
+	"github.com/tidaldb/tidal/ctl/setup"
 )
 
 const (
+	keyFile = clusterName + "/api.keys"
+
 	certificateLifetime = 90 * oneDay
 	// Doctor must name a certificate that expires within leastNotice, and none that lasts beyond mostNotice.
 	leastNotice = 7 * oneDay
@@ -29,7 +31,6 @@ type apiKey struct {
 
 // credentials has the keys and certificates of the site, and the clients that use them.
 type credentials struct {
-	authority         *authtest.CA
 	certificateExpiry time.Time
 
 	keyFile                         string
@@ -41,23 +42,18 @@ type credentials struct {
 	backend   atomic.Pointer[client.Client]
 }
 
-// createCredentials follows docs/operate/security.md.
+// createCredentials adds the keys of the applications to the one that init has made.
 func (s *site) createCredentials() {
-	s.operatorKey = s.newKey("on-call", "read,write,operate")
+	keys, err := os.ReadFile(s.path(keyFile))
+	s.must(err)
+	s.keyFile = string(keys)
+	s.operatorKey = parseKey(s.keyFile)
+
 	s.eventsKey = s.newKey("events", "write")
 	s.pageKey = s.newKey("shop", "search,signal")
 	s.backendKey = s.newKey("backend", "read,write")
-	s.writeFile("on-call.key", s.operatorKey.secret)
 
-	// The first certificate is due for renewal within the run.
-	s.authority = authtest.NewLastingCA(s.t, s.dir, "ca", 3650*oneDay)
-	if s.plan.Ages {
-		s.issueCertificate(20 * oneDay)
-	} else {
-		s.issueCertificate(leastNotice)
-	}
-
-	pem, err := os.ReadFile(s.authority.File)
+	pem, err := os.ReadFile(s.path(clusterName + "/ca.pem"))
 	s.must(err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
@@ -71,8 +67,14 @@ func (s *site) createCredentials() {
 func (s *site) newKey(name, roles string) apiKey {
 	line := s.ctl("keys", "new", name, "--roles", roles) + "\n"
 	s.keyFile += line
-	s.writeFile("api.keys", s.keyFile)
-	return apiKey{name: name, secret: strings.Fields(line)[2], line: line}
+	s.writeFile(keyFile, s.keyFile)
+	s.distribute()
+	return parseKey(line)
+}
+
+func parseKey(line string) apiKey {
+	fields := strings.Fields(line)
+	return apiKey{name: fields[0], secret: fields[2], line: line}
 }
 
 // addKey begins a rotation of the backend's key, which switchKey and revokeKey continue on later days.
@@ -88,7 +90,8 @@ func (s *site) switchKey() {
 
 func (s *site) revokeKey() {
 	s.keyFile = strings.Replace(s.keyFile, s.formerBackendKey.line, "", 1)
-	s.writeFile("api.keys", s.keyFile)
+	s.writeFile(keyFile, s.keyFile)
+	s.distribute()
 }
 
 func (s *site) checkKeyRevoked() { s.awaitKey(s.formerBackendKey, http.StatusUnauthorized) }
@@ -108,7 +111,15 @@ func (s *site) awaitKey(key apiKey, want int) {
 
 func (s *site) issueCertificate(lifetime time.Duration) {
 	s.certificateExpiry = s.clock.now().Add(lifetime)
-	s.authority.Issue(s.path("member.pem"), s.path("member.key"), time.Until(s.certificateExpiry), "127.0.0.1")
+
+	d, err := setup.Open(s.path(clusterName))
+	s.must(err)
+	d.LifetimeHours = int64(lifetime / time.Hour)
+	for _, m := range d.Members {
+		s.must(d.Issue(m, s.clock.now()))
+	}
+	s.must(d.Save())
+	s.distribute()
 }
 
 // renewCertificateIfAdvised plays an operator who has no calendar, and relies on doctor.

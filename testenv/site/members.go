@@ -3,18 +3,17 @@ package site
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
-// settings is all of tidal.yaml but the members and the id of the cluster. It must raise no limit.
-const settings = `
-auth: {key_file: api.keys}
-tls: {cert_file: member.pem, key_file: member.key, ca_file: ca.pem}
-`
+// clusterName names the context, and the directory that init writes. Its settings are not edited, so no limit is raised.
+const clusterName = "prod"
 
 type member struct {
 	name    string // also of its data directory
@@ -23,32 +22,52 @@ type member struct {
 	kill    func()
 }
 
-// startCluster follows docs/operate/start-a-cluster.md.
-func (s *site) startCluster() {
-	config := settings + "members:\n"
+// hostDir is the directory that stands for /etc/tidal on the member's host.
+func (m *member) hostDir() string { return m.name + "-etc" }
+
+func (m *member) bundle() string { return filepath.Join(clusterName, m.name+".bundle") }
+
+// initCluster follows docs/operate/start-a-cluster.md, as startCluster does.
+func (s *site) initCluster() {
+	// The first certificates are due for renewal within the run.
+	lifetime := leastNotice
+	if s.plan.Ages {
+		lifetime = 20 * oneDay
+	}
+	s.certificateExpiry = s.clock.now().Add(lifetime)
+
+	args := []string{"init", clusterName, "--backup", s.path(store), "--valid-days", fmt.Sprint(int(lifetime / oneDay))}
 	for _, name := range []string{"us-east", "us-west", "ap-south"} {
 		addr := ports.Addr(s.t)
-		config += fmt.Sprintf("  - {name: %s, http_addr: %q, grpc_addr: %q}\n", name, addr, ports.Addr(s.t))
+		_, peerPort, err := net.SplitHostPort(ports.Addr(s.t))
+		s.must(err)
+		args = append(args, name+"="+addr+":"+peerPort)
 		s.members = append(s.members, &member{name: name, url: "https://" + addr, metrics: ports.Addr(s.t)})
 	}
-	s.writeFile("tidal.yaml", config)
+	s.ctl(args...)
+}
+
+func (s *site) startCluster() {
 	for _, m := range s.members {
+		s.writeFile(filepath.Join(m.hostDir(), "tidald.env"), "TIDAL_METRICS="+m.metrics+"\n")
 		s.startMember(m)
 	}
 
-	addContext := append([]string{"context", "add", "prod"}, s.urls()...)
-	s.ctl(append(addContext, "--token-file", "on-call.key", "--ca-file", "ca.pem", "--backup", s.path(store), "--use")...)
 	s.ctl("wait", "--for=healthy")
 	s.operator = s.connect(s.operatorKey, s.urls()...)
 	s.backend.Store(s.connect(s.backendKey, s.urls()...))
-
-	// The id takes effect with the first rolling restart.
-	s.writeFile("tidal.yaml", config+fmt.Sprintf("cluster_id: %q\n", s.ctl("status", "-o", "template={{.cluster_id}}")))
 }
 
 func (s *site) startMember(m *member) {
-	m.kill = s.startService(m.name, "tidald", "serve",
-		"--config", "tidal.yaml", "--name", m.name, "--data-dir", s.path(m.name), "--metrics", m.metrics)
+	m.kill = s.startService(m.name, "tidalctl", "start", m.bundle(), "--dir", m.hostDir(), "--data-dir", s.path(m.name))
+}
+
+// distribute takes the changes in the directory of init to all hosts.
+func (s *site) distribute() {
+	s.ctl("bundle", "write")
+	for _, m := range s.members {
+		s.ctl("bundle", "install", m.bundle(), "--dir", m.hostDir())
+	}
 }
 
 func (s *site) urls() (urls []string) {

@@ -77,6 +77,7 @@ func Run(t testing.TB, plan Plan) {
 	s := &site{t: t, plan: plan, dir: t.TempDir(), logs: t.ArtifactDir(), ledger: newLedger(), step: "start"}
 	t.Cleanup(s.showLogs)
 	s.buildPrograms()
+	s.initCluster()
 	s.createCredentials()
 	s.startCluster()
 	s.eachFeature(func(f feature) {
