@@ -166,7 +166,8 @@ func contextsText() string {
       protected: true               # a change needs "-c prod" on the command line
 
 The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
-current_context. With -c, --endpoint replaces only the endpoints of the context.
+current_context, the context of the member that "tidalctl start" has started on this machine.
+With -c, --endpoint replaces only the endpoints of the context.
 
 "tidalctl context add NAME URL..." writes a context, and "tidalctl context remove NAME" removes
 it. "tidalctl context list" shows them, and "tidalctl context use NAME" sets current_context.`
@@ -185,6 +186,8 @@ func environmentText() string {
                        the client certificate and its key, for a cluster that requires them
   ` + envContext + `     the context, if neither -c nor endpoints are given: tidalctl help contexts
   ` + envConfig + `      the file of contexts
+  TIDAL_CONFIG         the tidal.yaml of the member on this machine, for start, join and
+                       bundle install. Default: in /etc/tidal, or ~/.config/tidal.
   ` + envNoInput + `    any value: never ask for a confirmation (also implied by CI)
   NO_COLOR             any value: no colour
   FORCE_COLOR          colour even in a pipe; 0 or false: none. CLICOLOR_FORCE does the same.

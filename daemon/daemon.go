@@ -16,6 +16,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -103,6 +104,8 @@ type Daemon struct {
 
 	mu       sync.Mutex // guards cleanups
 	cleanups []cleanup
+
+	seedAddrs atomic.Pointer[[]string] // see foundSeed
 }
 
 // cleanup is one named step of the teardown stack.

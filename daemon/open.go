@@ -226,7 +226,7 @@ func (d *Daemon) makeMember() error {
 		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		ManualBootstrap: c.Membership.Bootstrap == "manual",
 		Join: member.JoinOptions{
-			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewRemote(d.proxy),
+			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		StaysWhenSlow: c.Election.StaysWhenSlow, ProbeWrite: d.proxy.ProbeWrite,
@@ -422,7 +422,7 @@ func (d *Daemon) makeSurface() error {
 		h.TLS, h.ClientCert = d.tls.ForClients(), d.tls.StillValid
 		if d.tls.Mutual() {
 			h.PeerCert = d.tls.IsPeer
-			h.MemberCert = func(s *tls.ConnectionState) bool { return auth.NamesOneOf(s, d.hosts()) }
+			h.MemberCert = func(s *tls.ConnectionState) bool { return auth.NamesOneOf(s, d.hosts()) || auth.NamesOneOf(s, d.newHosts()) }
 		}
 	}
 	d.http = httpd.New(h)

@@ -20,6 +20,9 @@ type changing struct {
 	steps  []api.LocalStatus
 
 	invited api.SeedRequest // the last one
+
+	seedChecks []api.Check // the result of a dry run of the seeds
+	noDryRun   bool        // the member is of a version without that dry run
 }
 
 func (c *changing) start(t *testing.T) string {
@@ -92,6 +95,14 @@ func (c *changing) start(t *testing.T) string {
 		var req api.SeedRequest
 		if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
 			t.Error(err)
+		}
+		if req.DryRun && c.noDryRun {
+			reply(w, http.StatusBadRequest, api.BadField("dry_run", "is not a field"))
+			return
+		}
+		if req.DryRun {
+			reply(w, http.StatusOK, api.Seeded{Name: "eu-west", Checks: c.seedChecks})
+			return
 		}
 		c.seeds, c.invited = append(c.seeds, req.Seeds...), req
 		reply(w, http.StatusOK, api.Seeded{Name: "eu-west", Accepted: true})

@@ -164,6 +164,7 @@ func (s *Seeker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.invited:
+			s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "the response of a seed"}})
 			wait = probeEvery
 		case <-time.After(wait/2 + rand.N(wait)):
 		}

@@ -524,7 +524,7 @@ func (l *link) down(err *ConnectError) {
 		l.net.metrics.refusals.WithLabelValues("received", reasonLabel(err.Refusal.Reason)).Inc()
 	}
 	if held, ok := l.lost.allow(time.Now()); ok {
-		l.net.opts.Logger.Warn("peer not connected", slog.Any("peer", l.peer.ID), slog.String("addr", err.Addr),
+		l.net.opts.Logger.Log(context.Background(), refusalLevel(err.Refusal), "peer not connected", slog.Any("peer", l.peer.ID), slog.String("addr", err.Addr),
 			slog.String("failure", string(err.Failure)), slog.Any("err", err.Err), slog.Int("held_back", held))
 	}
 	l.net.opts.OnStatus(l.snapshot())

@@ -186,10 +186,19 @@ func (s *server) receive(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fr
 	return f, err
 }
 
+// refusalLevel returns the level at which a failed connection is logged; r may be nil. Every join and every first start has a
+// moment in which the others call a member that belongs to no cluster yet.
+func refusalLevel(r *Refusal) slog.Level {
+	if r != nil && r.Reason == ReasonNotInitialized {
+		return slog.LevelInfo
+	}
+	return slog.LevelWarn
+}
+
 func (s *server) refuse(stream grpc.ServerStream, hello Hello, r *Refusal) error {
 	s.net.metrics.refusals.WithLabelValues("given", reasonLabel(r.Reason)).Inc()
 	if held, ok := s.net.refusals.allow(time.Now()); ok {
-		s.net.opts.Logger.Warn("peer session refused", slog.Any("peer", hello.Member), slog.String("name", hello.Name),
+		s.net.opts.Logger.Log(stream.Context(), refusalLevel(r), "peer session refused", slog.Any("peer", hello.Member), slog.String("name", hello.Name),
 			slog.String("reason", r.Reason), slog.String("detail", r.Detail), slog.Int("held_back", held))
 	}
 	return Refuse(stream, r.Reason, r.Detail)

@@ -123,7 +123,7 @@ func (o *operator) checkWrites() {
 		o.t.Fatal("the load has written nothing")
 	}
 
-	export := o.Run("tidalctl export default")
+	export := o.Run("tidalctl export")
 	for _, id := range o.load.written {
 		if !strings.Contains(export, `"`+id+`"`) {
 			o.t.Fatalf("%s is lost, of %d items", id, len(o.load.written))

@@ -141,7 +141,12 @@ func unusable(d *setup.Dir, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &ctl.ConfigError{Where: "the cluster " + d.Name, Err: err}
+	return badFile("no bundle was written", "the cluster "+d.Name, err, "tidalctl bundle write --dry-run  # checks the files again")
+}
+
+// badFile is the error of a file that cannot be used. The usual advice for such an error is about the variables of tidalctl.
+func badFile(what, where string, err error, try string) error {
+	return &ctl.ActionError{What: what, Err: &ctl.ConfigError{Where: where, Err: err}, Try: []string{try}}
 }
 
 // updateContexts takes one endpoint out of the contexts that use d, and puts another one in, so that they still reach the cluster

@@ -102,7 +102,7 @@ func (o *hostOptions) plan(path string) (*bundle.Installation, error) {
 
 	b, err := o.read(path)
 	if err != nil {
-		return nil, &ctl.ConfigError{Where: path, Err: err}
+		return nil, badFile("the bundle was not read", path, err, "tidalctl start --help")
 	}
 	return bundle.Plan(dir, b, o.Overwrite)
 }

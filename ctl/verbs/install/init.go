@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -117,6 +119,13 @@ func (o *initOptions) parse(args []string) error {
 		return kit.BadArgument("--ca-file needs either --ca-key-file, to issue the certificates, or --certs, which has them")
 	case o.ValidDays < 1 || o.ValidDays > maxValidDays:
 		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
+	}
+
+	// A user who forgets the name would get a cluster without its first host.
+	_, domain, dotted := strings.Cut(args[0], ".")
+	sharesDomain := dotted && strings.HasSuffix(args[1], "."+domain)
+	if sharesDomain || net.ParseIP(args[0]) != nil {
+		return kit.BadArgument(fmt.Sprintf("the first argument is the name of the cluster, and %q looks like a host", args[0]), "tidalctl init NAME HOST...")
 	}
 
 	o.Name = args[0]

@@ -1,0 +1,63 @@
+package bundle
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestParseMember_TakesEveryForm(t *testing.T) {
+	for arg, want := range map[string]Member{
+		"db1":                   {"db1", "db1:9500", "db1:9600"},
+		"DB1.Example.":          {"db1", "db1.example:9500", "db1.example:9600"},
+		"us-east=10.0.0.1":      {"us-east", "10.0.0.1:9500", "10.0.0.1:9600"},
+		"10.0.0.1:8000":         {"10-0-0-1", "10.0.0.1:8000", "10.0.0.1:8100"},
+		"fd00::1":               {"fd00--1", "[fd00::1]:9500", "[fd00::1]:9600"},
+		"[::1]":                 {"1", "[::1]:9500", "[::1]:9600"},
+		"a=[fd00::1]:8000:8001": {"a", "[fd00::1]:8000", "[fd00::1]:8001"},
+	} {
+		if got, err := ParseMember(arg); got != want || err != nil {
+			t.Errorf("%s is %+v, %v; want %+v", arg, got, err, want)
+		}
+	}
+}
+
+func TestParseMember_NamesTheMistake(t *testing.T) {
+	for arg, want := range map[string]string{
+		"":                 "neither a host name",
+		"https://db1:9500": "without a scheme",
+		"root@db1":         "a user",
+		"db1,db2":          "commas",
+		"10.0.0.256":       "neither a host name",
+		"db 1":             "neither a host name",
+		"0.0.0.0":          "cannot connect",
+		"db1:":             `the port is ""`,
+		"db1:70000":        "1 to 65535",
+		"db1:65500":        "would be 65600",
+		"db1:80:80":        "would be 80",
+		"db1:1:2:3":        "more than two ports",
+		"../a=db1":         "the name of the member",
+		"=db1":             "the name of the member",
+	} {
+		if _, err := ParseMember(arg); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want an error with %q", arg, err, want)
+		}
+	}
+}
+
+func FuzzParseMember(f *testing.F) {
+	for _, arg := range []string{"db1.example", "a=[fd00::1]:8000:8001", "10.0.0.1:80", "::ffff:1.2.3.4"} {
+		f.Add(arg)
+	}
+	f.Fuzz(func(t *testing.T, arg string) {
+		m, err := ParseMember(arg)
+		if err != nil {
+			return
+		}
+		if err := m.check(); err != nil {
+			t.Errorf("a host would refuse %+v: %v", m, err)
+		}
+		if strings.ContainsAny(m.Name+m.HTTPAddr+m.GRPCAddr, " \n\"'$`/\\") {
+			t.Errorf("%+v is not safe in a file or a shell", m)
+		}
+	})
+}

@@ -1,0 +1,57 @@
+package verbs_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func TestJoin_DryRunFailsIfTheJoinWould(t *testing.T) {
+	t.Parallel()
+	good := api.Check{Code: api.CheckSeed, OK: true, Detail: "would admit"}
+	silent := api.Check{Code: api.CheckSeed, Detail: "no response"}
+	unknown := api.Check{Code: api.CheckUnknown, Detail: "has no dry run"}
+	running := (&changing{steps: []api.LocalStatus{{Name: "us-east", ClusterID: "c"}}}).start(t)
+
+	for name, c := range map[string]struct {
+		member *changing
+		seed   string
+		exit   int
+		want   string
+	}{
+		"a good seed":                    {&changing{seedChecks: []api.Check{good}}, running, 0, "would admit"},
+		"a silent seed":                  {&changing{seedChecks: []api.Check{silent}}, running, ctl.ExitRefused, "no response"},
+		"one of two":                     {&changing{seedChecks: []api.Check{silent, good}}, running, 0, "WARN"},
+		"an earlier leader":              {&changing{seedChecks: []api.Check{unknown}}, running, 0, "WARN"},
+		"an earlier member":              {&changing{noDryRun: true}, running, 0, "unknown  WARN"},
+		"an earlier member, a dead seed": {&changing{noDryRun: true}, dead(t), ctl.ExitRefused, "would be refused"},
+	} {
+		c.member.steps = joining()
+		exit, out, errs := run(t, []string{c.member.start(t)}, "join", "--dry-run", "--seed", c.seed)
+		if exit != c.exit || !strings.Contains(out, c.want) || len(c.member.seeds) > 0 {
+			t.Errorf("%s: exit %d with the seeds %q, want %d and %q:\n%s%s", name, exit, c.member.seeds, c.exit, c.want, out, errs)
+		}
+	}
+}
+
+func TestJoin_FindsAMemberAtThePortOfTheSeed(t *testing.T) {
+	t.Parallel()
+	io, out, errs := iostreams.Test()
+	f := newFactory(t, io, nil)
+	f.Transport = hosts{
+		"127.0.0.1:9500": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(api.HeaderMember, "eu-west")
+			_, _ = w.Write([]byte(`{"name":"eu-west","phase":"` + api.PhaseWaiting + `"}`))
+		},
+	}
+
+	exit := ctl.Run(t.Context(), f, verbs.All, []string{"join", "--seed", "http://db1.example:9500", "--dry-run"})
+	if exit != 0 || !strings.Contains(out.String(), "eu-west would ask") {
+		t.Errorf("exit %d:\n%s%s", exit, out, errs)
+	}
+}
