@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor"
@@ -14,9 +15,14 @@ import (
 // joinWithin is how long a page waits for a new member: most of it is the transfer of a snapshot.
 const joinWithin = time.Hour
 
+// withoutBundles says how a member is added to a cluster that "tidalctl init" has not made.
+const withoutBundles = "In a cluster without bundles, put `TIDAL_SEED`, `TIDAL_ADVERTISE_GRPC` and `TIDAL_ADVERTISE_HTTP` into `/etc/tidal/tidald.env`, " +
+	"for a non-voter also `TIDAL_NON_VOTER=true`, and start the service instead."
+
 // Books returns the runbooks beside the drills.
 func Books() []Runbook {
-	return []Runbook{RollingRestart(), replaceLost(), growAndShrink(), addRegion(), moveAll(), recoverMajority(), restoreBackup(), turnOnTLS()}
+	changes := []Runbook{RollingRestart(), replaceLost(), growAndShrink(), addRegion(), moveAll(), recoverMajority(), restoreBackup(), turnOnTLS()}
+	return append(changes, rotations()...)
 }
 
 // RollingRestart restarts the non-voters and then the followers, transfers leadership to a voter and restarts the former leader.
@@ -25,7 +31,7 @@ func RollingRestart() Runbook {
 		Name: "rolling-restart",
 		Goal: "Restart every member, one after the other, while clients write.",
 		When: "After a change of the configuration, and for upgrades. In Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
-		Runs: "tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'",
+		Runs: "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'",
 		Plan: rollingRestart,
 	}
 }
@@ -67,14 +73,16 @@ func replaceLost() Runbook {
 	return Runbook{
 		Name: "replace-a-lost-member",
 		Goal: "Start a member again whose machine or disk is lost.",
-		When: "If only its process has ended, start that again with its data. If the new member does not become a voter, `tidalctl why NAME` says what it waits for. A non-voter stays a non-voter.",
+		When: "If only its process has ended, start that again with its data. If the new member does not become a voter, `tidalctl why NAME` says what it waits for. A non-voter stays a non-voter.\n\n" +
+			"For a machine at another address, first run `tidalctl bundle add NAME=HOST --move`. A member that has moved, or that `tidal.yaml` does not list, " +
+			"also needs `tidalctl join --seed URL` on its host. " + withoutBundles,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, func(m api.Region) bool { return !m.Reachable })
 			if !found {
 				return nil, fmt.Errorf("all members respond")
 			}
 			step := addLike(m, s, a, m.Name)
-			step.Name, step.Until = "on the new machine, start "+m.Name+" with an empty directory", []string{"healthy"}
+			step.Name, step.Until = "start "+m.Name+" on the new machine", []string{"healthy"}
 			return []Step{step}, nil
 		},
 	}
@@ -84,7 +92,7 @@ func growAndShrink() Runbook {
 	return Runbook{
 		Name: "grow-and-shrink",
 		Goal: "Grow from three members to five, of which two can fail, and back.",
-		When: "Keep the number of voters odd: with one more, no further voter can fail. For more reads, [add non-voters](add-a-region-for-reads.md) instead. With sharded collections, a cluster can lose at most one member less than a shard has copies. By default there are 3 copies from five members on, so seven members can lose three only with `shards.copies: 4`.",
+		When: "Keep the number of voters odd: with one more, no further voter can fail. For more reads, [add non-voters](add-a-region-for-reads.md) instead. With sharded collections, a cluster can lose at most one member less than a shard has copies. By default there are 3 copies from five members on, so seven members can lose three only with `shards.copies: 4`.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, add(s, a, name))
@@ -103,7 +111,7 @@ func addRegion() Runbook {
 		Goal: "Serve reads in another region without slowing writes down.",
 		When: "The new members are [non-voters](../docs/operate/non-voters.md): they have the data and forward writes, but no write waits for them, and they do not change how many voters can fail. " +
 			"With two of them, the region keeps its reads during a restart. Every member must run a version that has non-voters.\n\n" +
-			"Afterwards, give their addresses to the clients in that region, followed by that of a voter. To undo it, use `tidalctl members remove`.",
+			"Afterwards, give their addresses to the clients in that region, followed by that of a voter. To undo it, use `tidalctl members remove`. " + withoutBundles,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, addNonVoter(s, a, name))
@@ -117,7 +125,7 @@ func moveAll() Runbook {
 	return Runbook{
 		Name: "move-to-other-machines",
 		Goal: "Move a cluster to other machines while clients write.",
-		When: "The new members have new names. Give their addresses to clients, and to `TIDALCTL_ENDPOINTS`, before the last old member is removed. Start the successor of a non-voter with `TIDAL_NON_VOTER=true`.",
+		When: "The new members have new names. Give their addresses to clients before the last old member is removed; `tidalctl bundle` updates your own context. The successor of a non-voter joins with `--non-voter`.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			old := leaderLast(s)
 			if len(a.New) < len(old) {
@@ -144,7 +152,8 @@ func recoverMajority() Runbook {
 			"In a pod, which has no writable directory, keep the plan on your own machine: `kubectl -n tidal exec tidal-0 -- tidalctl recover plan --out - > plan.json`, " +
 			"and then `kubectl -n tidal exec -i tidal-0 -- tidalctl recover apply - --confirm=NAME < plan.json`.\n\n" +
 			"Every change feed expires, because the cluster begins a new history: its consumer has to read the data again.\n\n" +
-			"The new members below have new names. A replacement under the name of a member that was given up also needs `--rejoin` (`TIDAL_REJOIN=true`).",
+			"The new members below have new names. A replacement under the name of a member that was given up also needs `--rejoin` (`TIDAL_REJOIN=true`). " +
+			"Afterwards, run `tidalctl bundle remove NAME` for each member that was given up. " + withoutBundles,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, responding)
 			if !found {
@@ -182,43 +191,61 @@ func restoreBackup() Runbook {
 			"`" + store + "@latest` loses the least, and `" + store + "@2026-12-25T14:02:59Z` has no write after that moment. " +
 			"[Restore](../docs/operate/restore.md) has the details, also for buckets and Kubernetes.\n\n" +
 			"A member that has data ignores `TIDAL_RESTORE`. Move the data aside and do not delete it until the new cluster has been checked: it may have the only copy of the later writes. " +
-			"The disk needs room for both. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.",
+			"The disk needs room for both. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.\n\n" +
+			"The members that `tidal.yaml` lists begin the new cluster, and all others join it afterwards. If one of them has left, correct the list in `prod/tidal.yaml`, " +
+			"run `tidalctl bundle write`, and install the bundles. Remove the setting `cluster_id` if you have it. " +
+			"In a cluster without bundles, `systemctl start tidald` takes the place of `tidalctl start --new-cluster`.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			steps := []Step{
 				{Name: "see which backups and moments can be restored", Command: "tidalctl backup list " + store, Within: time.Minute},
 				{Name: "read every file of the backups", Command: "tidalctl backup verify " + store, Within: joinWithin},
-				{Name: "stop the follower, if there is one, and any job that saves or prunes", Command: "systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer", Within: time.Minute},
 				{
-					Name:    "on every machine, non-voters included, before any member starts again, remove the setting cluster_id, stop the member and move its data aside",
-					Command: "systemctl stop tidald && mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)", Within: time.Minute,
+					Name:    "stop the follower, if there is one, and any job that saves or prunes, here on " + s.Regions[0].Name,
+					Command: onHosts(s.Regions[:1], "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
+				},
+				{
+					Name:    "stop every member, non-voters included, and move its data aside, before any member starts again",
+					Command: onHosts(s.Regions, "'sudo systemctl stop tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
 				},
 			}
 			var nonVoters []Step
+			var voters []api.Region
 			for _, m := range s.Regions {
 				if m.Role == api.RoleNonVoter { // They join the restored cluster.
 					nonVoters = append(nonVoters, addNonVoter(s, a, m.Name))
 					continue
 				}
+				voters = append(voters, m)
 				steps = append(steps, Step{
-					Name: "on its machine, start " + m.Name + " with an empty directory", Command: a.Start(m.Name, "--restore "+store), Within: time.Minute,
+					Name: "start " + m.Name + " from the backup", Command: a.Start(m.Name, "--restore "+store), Within: time.Minute,
 				})
 			}
 			steps[len(steps)-1].Until, steps[len(steps)-1].Within = []string{"healthy"}, joinWithin // they wait for each other
 			return append(append(steps, nonVoters...), Step{
 				Name: "save the first backup of the new cluster, where the old one saved its own", Command: "tidalctl backup save " + store + " --override=other_cluster", Within: joinWithin,
 			}, Step{
-				Name: "on every machine, remove the setting, so that a member with a new disk does not begin with the backup", Command: "sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env", Within: time.Minute,
+				Name:    "remove the setting, so that a member with a new disk does not begin with the backup",
+				Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
 			}, Step{
-				Name: "start the follower again, and those timers and jobs that you use", Command: "systemctl start tidal-backup-follow", Within: time.Minute,
+				Name: "start the follower again, and those timers and jobs that you use", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow"), Within: time.Minute,
 			}), nil
 		},
 	}
 }
 
+// onHosts returns a line for each member that runs a command on its host.
+func onHosts(members []api.Region, command string) string {
+	var lines []string
+	for _, m := range members {
+		lines = append(lines, "ssh "+hostOf(m)+" "+command)
+	}
+	return strings.Join(lines, "\n")
+}
+
 // add starts a new member and waits until it is a voter.
 func add(s api.Status, a Args, name string) Step {
 	return Step{
-		Name:    "on its machine, start " + name + " with an empty directory",
+		Name:    "add " + name + ", with an empty disk",
 		Command: a.Start(name, "--seed "+seed(s)), Until: []string{"member=" + name + ":voter", "healthy"}, Within: joinWithin,
 	}
 }
@@ -226,7 +253,7 @@ func add(s api.Status, a Args, name string) Step {
 // addNonVoter starts a new non-voter and waits until it serves.
 func addNonVoter(s api.Status, a Args, name string) Step {
 	return Step{
-		Name:    "on its machine, start " + name + " as a non-voter with an empty directory",
+		Name:    "add " + name + " as a non-voter, with an empty disk",
 		Command: a.Start(name, "--seed "+seed(s)+" --non-voter"), Until: []string{"member=" + name + ":" + nonVoter, "member=" + name + ":ready"}, Within: joinWithin,
 	}
 }
@@ -245,7 +272,7 @@ func remove(a Args, name string) []Step {
 		Name: "remove " + name, Command: "tidalctl members remove " + name + " --confirm=" + name,
 		Until: []string{"member=" + name + ":removed", "healthy"}, Within: time.Minute,
 	}, {
-		Name: "on its machine, stop " + name, Command: a.Stop(name), Within: time.Minute,
+		Name: "stop " + name, Command: a.Stop(name), Within: time.Minute,
 	}}
 }
 

@@ -150,7 +150,7 @@ func hasRole(name, role string) func(api.Status) (bool, string) {
 		if role == "leader" {
 			return r.IsLeader && s.Consistent, seen
 		}
-		if r.Identity != nil && r.Identity.Awaited != "" {
+		if r.Identity != nil && r.Identity.AwaitsCluster() {
 			return false, name + " has an empty disk"
 		}
 		return r.Role == role && s.Consistent, seen

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,37 +33,45 @@ func plain(d time.Duration) string {
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
-// byUnit returns what starts a member with the unit of deploy/systemd, which reads from a file what differs from member to
-// member.
-func byUnit(name, flags string) string {
-	var lines []string
+// byBundle returns what starts a member of a cluster that "tidalctl init prod" has made, in the place of tidald with flags.
+func byBundle(name, flags string) string {
+	ssh := "ssh " + name + ".example sudo "
 	if store, ok := strings.CutPrefix(flags, "--restore "); ok {
-		lines = []string{"chgrp -R tidal " + store, "echo TIDAL_RESTORE=" + store + " >> /etc/tidal/tidald.env"}
-	} else {
-		flags = strings.Replace(flags, " --non-voter", " TIDAL_NON_VOTER=true", 1)
-		lines = []string{
-			"printf '%s\\n' TIDAL_SEED=" + strings.TrimPrefix(flags, "--seed ") + " TIDAL_ADVERTISE_GRPC=" + name + ".example:9600 \\",
-			"  TIDAL_ADVERTISE_HTTP=" + name + ".example:9500 >> /etc/tidal/tidald.env",
-		}
+		return ssh + "chgrp -R tidal " + store + "\n" +
+			"echo TIDAL_RESTORE=" + store + " | " + ssh + "tee -a /etc/tidal/tidald.env\n" +
+			ssh + "tidalctl start --new-cluster"
 	}
-	return strings.Join(append(lines, "systemctl enable --now tidald"), "\n")
+
+	start := ssh + "tidalctl start - < prod/" + name + ".bundle"
+	if slices.Contains(firstMembers(), name) {
+		return start
+	}
+	join := ssh + "tidalctl join " + strings.Replace(flags, "http://", "https://", 1) + " --yes"
+	return "tidalctl bundle add " + name + ".example\n" + start + "\n" + join
 }
+
+func firstMembers() []string { return []string{"us-east", "us-west", "ap-south"} }
+
+// example says what a reader has to replace in the commands of a page.
+const example = "\nThe commands are for the members us-east (the leader), us-west and ap-south. Type them where you ran `tidalctl init prod`.\n"
 
 // onPages are the commands that pages show where an operator's own belong.
 func onPages() Args {
 	return Args{
-		Restart:      func(m api.Region) string { return "ssh " + m.Name + ".example systemctl restart tidald" },
+		Restart:      func(m api.Region) string { return "ssh " + m.Name + ".example sudo systemctl restart tidald" },
 		RestartWaits: true,
-		Start:        byUnit,
-		Stop:         func(string) string { return "systemctl disable --now tidald" },
-		New:          []string{"eu-west", "eu-north", "sa-east"},
+		Start:        byBundle,
+		Stop: func(name string) string {
+			return "ssh " + name + ".example sudo systemctl disable --now tidald\ntidalctl bundle remove " + name
+		},
+		New: []string{"eu-west", "eu-north", "sa-east"},
 	}
 }
 
 // onPage is the cluster of a page: us-east leads, and what the runbook is about has happened.
 func onPage(book string) api.Status {
 	s := sample()
-	for i, name := range []string{"us-east", "us-west", "ap-south"} {
+	for i, name := range firstMembers() {
 		s.Regions[i].Name, s.Regions[i].HTTPAddr = name, name+".example:9500"
 	}
 	s.Leader = &s.Regions[0].Name
@@ -82,9 +91,12 @@ func page(t *testing.T, b Runbook) string {
 	if err != nil {
 		t.Fatalf("plan %s: %v", b.Name, err)
 	}
-	text := fmt.Sprintf("%s# %s\n\n%s %s\n", generated, capital(strings.NewReplacer("-", " ", "tls", "TLS").Replace(b.Name)), b.Goal, b.When)
+	text := fmt.Sprintf("%s# %s\n\n%s %s\n", generated, capital(strings.NewReplacer("-", " ", "tls", "TLS", "api", "API").Replace(b.Name)), b.Goal, b.When)
+	if b.Name != "turn-on-tls" {
+		text += example
+	}
 	if b.Runs != "" {
-		text += fmt.Sprintf("\nOne command does all of it, and ends at the first failure:\n\n```\n%s\n```\n\nBy hand:\n", b.Runs)
+		text += fmt.Sprintf("\nThis does all of it, and ends at the first failure:\n\n```\n%s\n```\n\nBy hand:\n", b.Runs)
 	}
 	for i, s := range steps {
 		text += fmt.Sprintf("\n%d. %s:\n\n   ```\n   %s\n   ```\n", i+1, capital(s.Name), strings.ReplaceAll(strings.Join(byHand(s), "\n"), "\n", "\n   "))

@@ -190,6 +190,10 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	for _, command := range []string{"init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"} {
 		line[command] = "" // They change files on this machine, and send no change to the cluster of a context.
 	}
+	for _, kind := range []string{"certificates", "authority", "peer-key"} {
+		line["rotate "+kind] = "--yes"
+	}
+	line["rotate api-key"] = "gateway --yes"
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line["import "+kind] = "testdata/import.csv --yes"
 	}

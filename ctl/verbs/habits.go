@@ -20,6 +20,7 @@ var foreignWords = map[string]string{
 	"join":               "add scale",
 	"promote":            "failover switchover step-down stepdown transfer move-leader elect drain",
 	"rolling":            "rollout",
+	"rotate":             "renew rekey cert certs certificates",
 	"ops":                "operation operations job jobs task tasks",
 	"collections":        "table tables index indexes indices db database databases namespace namespaces ns",
 	"collections set":    "edit patch alter configure",

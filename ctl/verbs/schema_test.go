@@ -166,6 +166,9 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	for _, line := range []string{"list", "show films", "create films", "set films --half-life 30d", "delete films --confirm=films"} {
 		lines["tidalctl collections "+strings.Fields(line)[0]] = []string{"collections " + line + " --timeout 1s"}
 	}
+	for _, line := range []string{"certificates", "authority", "peer-key", "api-key operator"} {
+		lines["tidalctl rotate "+strings.Fields(line)[0]] = []string{"rotate " + line + " --dry-run"} // TestRotate_… checks the documents of a directory.
+	}
 	lines["tidalctl drill show"] = []string{"drill show leader-loss", "drill show restore"}
 	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty"} {
 		lines["tidalctl faults "+action] = []string{"faults " + action + " us-east"}

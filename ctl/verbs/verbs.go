@@ -40,7 +40,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 		group(ctl.GroupMembers,
 			install.NewInitCmd(f), install.NewStartCmd(f), install.NewBundleCmd(f),
 			cluster.NewMembersCmd(f), cluster.NewJoinCmd(f), cluster.NewLeaderCmd(f), cluster.NewPromoteCmd(f),
-			drill.NewRollingCmd(f), cluster.NewUpgradeCmd(f), cluster.NewOpsCmd(f),
+			drill.NewRollingCmd(f), drill.NewRotateCmd(f), cluster.NewUpgradeCmd(f), cluster.NewOpsCmd(f),
 		),
 		group(ctl.GroupData,
 			data.NewItemsCmd(f), data.NewUsersCmd(f), data.NewRecommendCmd(f), data.NewSearchCmd(f), move.NewImportCmd(f),

@@ -38,6 +38,8 @@ type fakeCluster struct {
 	t     *testing.T
 	path  string  // of the operator's directory
 	hosts []*host // the roster
+	// removed have left the roster, and still respond at an endpoint.
+	removed []*host
 
 	publishers  int
 	unreachable bool
@@ -102,11 +104,19 @@ func (h *host) unpack(t *testing.T, archive []byte) {
 
 func (h *host) setup() api.Setup { return auth.Describe(h.tls, h.peerKeys, h.apiKeys) }
 
-func (c *fakeCluster) Setups(context.Context) (all []client.MemberSetup, err error) {
+func (c *fakeCluster) Status(context.Context) (s api.Status, _ client.Source, _ error) {
 	if c.unreachable {
-		return nil, &client.UnreachableError{}
+		return s, client.Source{}, &client.UnreachableError{}
 	}
 	for _, h := range c.hosts {
+		s.Regions = append(s.Regions, api.Region{Name: h.name})
+	}
+	s.ClusterID = "7f3a9c12"
+	return s, client.Source{}, nil
+}
+
+func (c *fakeCluster) Setups(context.Context) (all []client.MemberSetup, err error) {
+	for _, h := range slices.Concat(c.hosts, c.removed) {
 		s := client.MemberSetup{Member: h.name, Err: errors.New("connection refused")}
 		if !h.down {
 			s.Setup = h.setup()

@@ -13,6 +13,7 @@ import (
 
 // Cluster is what a rotation reads from the members. A *client.Client implements it.
 type Cluster interface {
+	Status(ctx context.Context) (api.Status, client.Source, error)
 	Setups(ctx context.Context) ([]client.MemberSetup, error)
 	FleetStatus(ctx context.Context, q client.FleetQuery) (api.FleetStatus, client.Source, error)
 }
@@ -29,7 +30,7 @@ type Lag struct {
 	unknown bool
 }
 
-// Lags are sorted by member.
+// Lags are the members that a step waits for.
 type Lags []Lag
 
 // Members returns the names of the members.
@@ -60,13 +61,39 @@ func (lags Lags) String() string {
 
 type comparison func(r *Rotation, member string, s api.Setup) (string, error)
 
+// rosterSetups is Setups without the processes that respond at an endpoint but are no members. One that was removed must get no
+// new secrets.
+func rosterSetups(ctx context.Context, c Cluster) ([]client.MemberSetup, error) {
+	status, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if status.ClusterID == "" {
+		return nil, errors.New("the member that responds belongs to no cluster yet")
+	}
+	all, err := c.Setups(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var setups []client.MemberSetup
+	for _, m := range status.Regions {
+		s := client.MemberSetup{Member: m.Name, Err: errors.New("it has only just joined")}
+		if i := slices.IndexFunc(all, func(s client.MemberSetup) bool { return s.Member == m.Name }); i >= 0 {
+			s = all[i]
+		}
+		setups = append(setups, s)
+	}
+	return setups, nil
+}
+
 // lagging compares every member of the roster with the directory, which may also list members that have left or not yet joined.
 func (r *Rotation) lagging(ctx context.Context, c Cluster, differs comparison) (Lags, error) {
 	if err := r.reopen(); err != nil {
 		return nil, err
 	}
 
-	setups, err := c.Setups(ctx)
+	setups, err := rosterSetups(ctx, c)
 	if err != nil {
 		// The list of the directory is the last resort, because a host that has left should get no new secrets.
 		_, unreachable := errors.AsType[*client.UnreachableError](err)

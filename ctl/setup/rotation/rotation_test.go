@@ -163,6 +163,18 @@ func TestRun_WithAMemberThatIsDown(t *testing.T) {
 	})
 }
 
+func TestRun_GivesARemovedMemberNothing(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.removed = c.hosts[2:]
+	c.hosts = c.hosts[:2]
+
+	q := Request{Kind: PeerKey}
+	before := c.inUse(q)
+	c.rotate(q, c.install)
+	c.expectReplaced(q, before)
+}
+
 func TestRun_RefusesTheDirectoryOfAnotherCluster(t *testing.T) {
 	testenv.Slow(t)
 	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {

@@ -1,0 +1,160 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+const rotateHelp = `
+
+Each step changes the directory of "tidalctl init" and writes new bundles. The next step
+begins when every member reports that it uses them. No member is restarted.
+
+--exec runs on this machine, in a shell, for each member that needs its bundle. In it,
+{name} is the member, {host} its host, and {bundle} the quoted path of its bundle. Without
+--exec, the command ends when it has written bundles: install them, and run it again.
+After an error or an interruption, the same command continues.
+
+Exit 0: the rotation is finished, or waits for you; -o json has the "state". 1: --exec
+failed. 6: it cannot begin, and nothing changed. 124: a member has not taken a step in
+time (30s, or --timeout).`
+
+// NewRotateCmd makes "tidalctl rotate".
+func NewRotateCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("rotation", "The steps of a rotation, and what it waits for: rotate.", rotationAnswer{})
+	return kit.Noun(&cobra.Command{
+		Use:     "rotate",
+		Short:   "Replace certificates and keys while clients work",
+		Long:    "Replace a credential of a cluster that \"tidalctl init\" has made, without a failing request." + rotateHelp,
+		Example: "  tidalctl rotate certificates --exec '" + runbooks.InstallOverSSH + "'",
+	},
+		newRotateKindCmd(f, rotation.Certificates, &cobra.Command{
+			Short: "Give every member a new certificate",
+			Long: `Give every member a new certificate and private key, from the same authority. Clients need
+no change. This also works after the certificates have expired.`,
+		}),
+		newRotateKindCmd(f, rotation.Authority, &cobra.Command{
+			Short: "Replace the authority, and all certificates",
+			Long: `Replace the authority, and all certificates. The new authority is generated, unless
+--ca-file names your own. The command stops once the members trust both: give ca.pem to
+every client, and run it again with --clients-ready.`,
+		}),
+		newRotateKindCmd(f, rotation.PeerKey, &cobra.Command{
+			Short: "Replace the key that members send each other",
+			Long: `Replace the key that members send each other. If the cluster is an event hub, the command
+stops before the old key ends: replace the keys that "tidalctl fleet key" has made, and run
+it again with --clients-ready.`,
+		}),
+		newRotateKindCmd(f, rotation.APIKey, &cobra.Command{
+			Short: "Replace the secret of an API key",
+			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
+the members accept both secrets: give keys/NAME.key to the clients, and run it again with
+--clients-ready, which revokes the old secret.`,
+		}),
+	)
+}
+
+type rotateOptions struct {
+	f *kit.Factory
+
+	rotation.Request
+	Dir          string
+	Exec         string // the command that installs a bundle; empty: the operator does
+	ClientsReady bool
+	DryRun       bool
+	Yes          bool
+}
+
+// newRotateKindCmd completes cmd, which has the texts of one kind.
+func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *cobra.Command {
+	o := &rotateOptions{f: f, Request: rotation.Request{Kind: kind}}
+	example := "  " + runbooks.RotateCommand(rotation.Request{Kind: kind, Key: "gateway"})
+	cmd.Use = string(kind)
+	cmd.Long += rotateHelp
+	cmd.Example = example + " --exec '" + runbooks.InstallOverSSH + "'\n" + example + " --dry-run"
+	cmd.Annotations = ctl.ImpactChange.Annotation()
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := o.complete(args); err != nil {
+			return err
+		}
+		return runRotate(cmd.Context(), o)
+	}
+
+	flags := cmd.Flags()
+	flags.StringVar(&o.Exec, "exec", "", "`command` that installs a bundle on its host; {name}, {host} and {bundle} are replaced")
+	flags.StringVar(&o.Dir, "dir", "", kit.UsageSetupDir)
+	flags.BoolVar(&o.DryRun, "dry-run", false, "show the steps and the state of an unfinished rotation, and change nothing")
+	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	kit.FlagFiles(cmd, "dir")
+
+	if kind != rotation.Certificates {
+		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "do not stop for the clients: they have the new file, or there are none")
+	}
+	if kind == rotation.Certificates || kind == rotation.Authority {
+		flags.StringVar(&o.Certs, "certs", "", "a `directory` with NAME.pem and NAME.key of each member, if certificates are issued elsewhere")
+		kit.FlagFiles(cmd, "certs")
+	}
+	if kind == rotation.Authority {
+		flags.StringVar(&o.CAFile, "ca-file", "", "the `file` with the certificate of your own authority; needs --ca-key-file or --certs")
+		flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "the `file` with its private key, which is not copied")
+		kit.FlagFiles(cmd, "ca-file", "ca-key-file")
+	}
+	if kind == rotation.APIKey {
+		cmd.Use += " NAME"
+		cmd.Args = cobra.ExactArgs(1)
+		cmd.ValidArgsFunction = kit.Names(o.keyNames).First
+	}
+	return cmd
+}
+
+// complete checks the command line, and puts it into the request. The paths become absolute, because a later run uses them too.
+func (o *rotateOptions) complete(args []string) error {
+	if o.Kind == rotation.APIKey {
+		o.Key = args[0]
+		if !auth.IsKeyName(o.Key) {
+			return kit.BadArgument(fmt.Sprintf("%q is no name of a key; expected up to 63 letters, digits, dashes, dots and underscores", o.Key), "tidalctl keys list")
+		}
+	}
+
+	if o.Kind == rotation.Authority {
+		generated := o.CAFile == "" && o.CAKeyFile == "" && o.Certs == ""
+		own := o.CAFile != "" && (o.CAKeyFile == "") != (o.Certs == "")
+		if !generated && !own {
+			return kit.BadArgument("an authority of your own needs --ca-file, and either --ca-key-file or --certs")
+		}
+	}
+
+	for _, path := range []*string{&o.CAFile, &o.CAKeyFile, &o.Certs} {
+		if *path == "" {
+			continue
+		}
+		absolute, err := filepath.Abs(*path)
+		if err != nil {
+			return err
+		}
+		*path = absolute
+	}
+	return nil
+}
+
+// keyNames offers the keys of the directory.
+func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
+	dir, err := o.f.SetupDir(o.Dir)
+	if err != nil {
+		return nil
+	}
+
+	text, _ := keyfile.Read(dir.File(bundle.APIKeys), keyfile.MaxBytes) // A completion reports no errors.
+	return kit.Fixed(rotation.KeyNames(text)...)(ctx)
+}

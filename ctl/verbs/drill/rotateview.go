@@ -1,0 +1,123 @@
+package drill
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// The states of a dry run. Those of other runs are the values of rotation.Outcome.
+const (
+	statePlanned    = "planned"
+	stateUnfinished = "unfinished"
+)
+
+// rotationAnswer is what rotate prints. It has no secret.
+type rotationAnswer struct {
+	Kind    string         `json:"kind"`
+	Key     string         `json:"key,omitempty"`
+	State   string         `json:"state"`
+	Steps   []rotationStep `json:"steps"`
+	Lagging []rotation.Lag `json:"lagging"` // the members that need their bundles
+	// ClientFile is the absolute path of the file that clients need.
+	ClientFile string `json:"client_file,omitempty"`
+	// ExpiresAt is when the first of the new certificates expires.
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+
+	DryRun bool        `json:"dry_run"`
+	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+}
+
+type rotationStep struct {
+	Title string `json:"title"`
+	Done  bool   `json:"done"`
+}
+
+func newRotationAnswer(r *rotation.Rotation, state string) rotationAnswer {
+	q := r.Request()
+	a := rotationAnswer{Kind: string(q.Kind), Key: q.Key, State: state, Lagging: []rotation.Lag{}}
+
+	finished := state == string(rotation.Finished)
+	done := r.Step()
+	if finished || state == string(rotation.AwaitingClients) {
+		done++
+	}
+	for i, step := range q.Steps() {
+		a.Steps = append(a.Steps, rotationStep{Title: step.Title, Done: i < done})
+	}
+
+	if q.Kind == rotation.Authority {
+		a.ClientFile = r.Dir().File(bundle.Authorities)
+	}
+	if q.Kind == rotation.APIKey {
+		a.ClientFile = r.Dir().File(rotation.KeyFile(q.Key))
+	}
+	if finished && (q.Kind == rotation.Certificates || q.Kind == rotation.Authority) {
+		a.ExpiresAt = r.FirstExpiry()
+	}
+	return a
+}
+
+func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.Document {
+	return output.Document{Kind: "rotation", Value: a, Names: []string{a.State}, View: func(bool) output.View {
+		switch rotation.Outcome(a.State) {
+		case rotation.Finished:
+			return finishedView(a)
+		case rotation.AwaitingBundles:
+			return output.View{
+				Headline: fmt.Sprintf("the bundles of step %d of %d are written: %s", r.Step()+1, len(a.Steps), a.Steps[r.Step()].Title),
+				Sections: []output.Section{
+					{Title: "install each on its host, for example with:", Lines: installCommands(a.Lagging)},
+					{Title: "then check the members, and continue:", Lines: []string{o.f.Commands(o.again(o.ClientsReady))}},
+				},
+			}
+		case rotation.AwaitingClients:
+			v := output.View{
+				Headline: "the rotation waits for you: " + o.Steps()[r.Step()+1].Clients,
+				Sections: []output.Section{{Title: "then continue:", Lines: []string{o.f.Commands(o.again(true))}}},
+			}
+			if a.ClientFile != "" {
+				v.Notes = []string{"the file is " + a.ClientFile}
+			}
+			return v
+		default:
+			return previewView(a)
+		}
+	}}
+}
+
+func finishedView(a rotationAnswer) output.View {
+	v := output.View{Headline: "the rotation is finished"}
+	if a.ExpiresAt != nil {
+		v.Notes = append(v.Notes, "the certificates are valid until "+a.ExpiresAt.Format(time.DateOnly))
+	}
+	if a.Kind == string(rotation.Authority) {
+		v.Notes = append(v.Notes, "clients trust the old authority until you give them "+a.ClientFile+" again")
+	}
+	if a.Kind == string(rotation.APIKey) {
+		v.Notes = append(v.Notes, "the new key is in "+a.ClientFile)
+	}
+	return v
+}
+
+func previewView(a rotationAnswer) output.View {
+	t := kit.Table("step", "done", "title")
+	for i, step := range a.Steps {
+		done := "no"
+		if step.Done {
+			done = "yes"
+		}
+		kit.AddRow(&t, fmt.Sprint(i+1), done, step.Title)
+	}
+
+	v := output.View{Headline: "dry run: " + a.Checks[0].Detail + "; nothing changed", Sections: []output.Section{t}}
+	if len(a.Lagging) > 0 {
+		v.Notes = []string{"it waits for " + rotation.Lags(a.Lagging).String()}
+	}
+	return v
+}

@@ -1,0 +1,114 @@
+package verbs_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
+)
+
+// memberOfBundle serves the member a, which reports the credentials that are in dir at the moment.
+func memberOfBundle(t *testing.T, dir string) string {
+	describe := func() api.Setup {
+		r := auth.NewReloader(nil, prometheus.NewRegistry())
+		certificate := filepath.Join(dir, bundle.Certificate)
+		tls, tlsErr := r.TLS(auth.TLSFiles{Cert: certificate, Key: certificate, CA: filepath.Join(dir, bundle.Authorities)})
+		peerKeys, peerErr := r.PeerKeys(filepath.Join(dir, bundle.PeerKeys))
+		apiKeys, apiErr := r.Keys(filepath.Join(dir, bundle.APIKeys), "")
+		if tlsErr != nil || peerErr != nil || apiErr != nil {
+			t.Error(tlsErr, peerErr, apiErr)
+			return api.Setup{}
+		}
+		return auth.Describe(tls, peerKeys, apiKeys)
+	}
+
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var answer any = struct{}{}
+		switch r.URL.Path {
+		case "/cluster/status":
+			answer = scenes.Status([]string{"a"}, 0)
+		case "/cluster/config":
+			answer = describe()
+		}
+
+		w.Header().Set(api.HeaderMember, "a")
+		if err := json.NewEncoder(w).Encode(answer); err != nil {
+			t.Error(err)
+		}
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func TestRotate_SaysWhatComesNext(t *testing.T) {
+	t.Parallel()
+	m, err := bundle.ParseMember("a.example")
+	if err != nil {
+		t.Fatal(err)
+	}
+	draft, err := setup.Plan(setup.Options{Path: filepath.Join(t.TempDir(), "prod"), Name: "prod", Members: []bundle.Member{m}}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := draft.Create()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	host := t.TempDir()
+	install := "tidalctl bundle install {bundle} --dir " + host
+	if exit, _, errs := run(t, nil, "bundle", "install", dir.BundlePath("a"), "--dir", host); exit != 0 {
+		t.Fatal(errs)
+	}
+	endpoints := []string{memberOfBundle(t, host)}
+	all := schemas(t)
+
+	for _, step := range []struct {
+		line, exec string
+		exit       int
+		want       string
+	}{
+		{"authority --ca-file ca.pem", "", 64, "either --ca-key-file or --certs"},
+		{"api-key ../x", "", 64, "is no name of a key"},
+		{"api-key oprator --yes", "", 6, `has no key "oprator"; it has operator`},
+		{"certificates", "", 64, "pass --yes"},
+		{"certificates --dry-run -o json", "", 0, `"state": "planned"`},
+		{"certificates --yes", "", 0, "ssh a.example sudo tidalctl bundle install - < " + dir.BundlePath("a")},
+		{"certificates --dry-run", "", 0, "it waits for a: its certificate is not that of its bundle"},
+		{"certificates --timeout 1ns", "", 124, "ssh a.example sudo tidalctl bundle install"},
+		{"certificates", "exit 7", 1, "the same command continues"},
+		{"certificates -o json", install, 0, `"expires_at"`},
+		{"authority --yes", install, 0, "rotate authority --dir " + dir.Path + " --clients-ready --exec"},
+		{"authority -o json", install, 0, `"state": "awaiting_clients"`},
+		{"certificates --yes", install, 6, "the rotation of the authority is unfinished"},
+		{"authority --clients-ready", install, 0, "the rotation is finished"},
+		{"peer-key --yes -o json", "", 0, `"state": "awaiting_bundles"`},
+		{"peer-key -o name", install, 0, "finished"},
+		{"api-key operator --yes --clients-ready", install, 0, "the new key is in " + dir.File("keys/operator.key")},
+	} {
+		args := append(strings.Fields("rotate "+step.line), "--dir", dir.Path, "--exec", step.exec)
+		exit, out, errs := run(t, endpoints, args...)
+		if exit != step.exit || !strings.Contains(out+errs, step.want) {
+			t.Fatalf("rotate %s: exit %d, want %d and %q\n%s%s", step.line, exit, step.exit, step.want, out, errs)
+		}
+		if strings.HasSuffix(step.line, "json") {
+			checkDocuments(t, all, step.line, out)
+		}
+
+		secret, err := dir.Read(bundle.OperatorKey)
+		if err != nil || strings.Contains(out+errs, strings.TrimSpace(string(secret))) {
+			t.Fatalf("rotate %s prints the key, or has lost it: %v", step.line, err)
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package runbooks
+
+import (
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// InstallOverSSH is the usual --exec of a rotation.
+const InstallOverSSH = "ssh {host} sudo tidalctl bundle install - < {bundle}"
+
+// FillInBundle returns the command that a template makes for a member. Its name and host are from the operator's directory, which
+// accepts only plain text.
+func FillInBundle(template string, lag rotation.Lag) string {
+	return strings.NewReplacer("{name}", lag.Member, "{host}", lag.Host, "{bundle}", words.Quote(lag.Bundle)).Replace(template)
+}
+
+// RotateCommand returns the command that begins or continues a rotation, without flags.
+func RotateCommand(q rotation.Request) string {
+	if q.Kind == rotation.APIKey {
+		return "tidalctl rotate " + string(q.Kind) + " " + q.Key
+	}
+	return "tidalctl rotate " + string(q.Kind)
+}
+
+// rotations returns the runbooks that replace a credential. They are for the directory that "tidalctl init prod" writes.
+func rotations() []Runbook {
+	const guide = " [Rotate certificates and keys](../docs/operate/rotate.md) has the details."
+	return []Runbook{
+		rotationBook(rotation.Request{Kind: rotation.Certificates}, Runbook{
+			Name: "rotate-the-certificates",
+			Goal: "Give every member a new certificate, while clients write.",
+			When: "Do it when `tidalctl doctor` says that one expires. Clients need no change." + guide,
+		}),
+		rotationBook(rotation.Request{Kind: rotation.Authority}, Runbook{
+			Name: "rotate-the-authority",
+			Goal: "Replace the authority and all certificates, while clients write.",
+			When: "Do it before the authority expires, or if its key or that of a member may be known." + guide,
+		}),
+		rotationBook(rotation.Request{Kind: rotation.PeerKey}, Runbook{
+			Name: "rotate-the-peer-key",
+			Goal: "Replace the key that members send each other, while clients write.",
+			When: "Do it if a bundle or a disk has left your hands." + guide,
+		}),
+		rotationBook(rotation.Request{Kind: rotation.APIKey, Key: "gateway"}, Runbook{
+			Name: "rotate-an-api-key",
+			Goal: "Replace the secret of an API key, here `gateway`, while its clients write.",
+			When: "The key `operator` needs one more round of bundles, because the hosts have it too; the command says when." + guide,
+		}),
+	}
+}
+
+// rotationBook completes b with the commands of a rotation.
+func rotationBook(q rotation.Request, b Runbook) Runbook {
+	command := RotateCommand(q)
+	exec := " --exec '" + InstallOverSSH + "'"
+	b.Runs = command + exec
+
+	// The peer key waits for clients only in an event hub.
+	waits := slices.IndexFunc(q.Steps(), func(s rotation.Step) bool { return s.Clients != "" })
+	if waits >= 0 && q.Kind != rotation.PeerKey {
+		b.Runs += "\n# " + q.Steps()[waits].Clients + "\n" + command + " --clients-ready" + exec
+	}
+
+	b.Plan = func(s api.Status, _ Args) ([]Step, error) { return rotateByHand(q, s), nil }
+	return b
+}
+
+func rotateByHand(q rotation.Request, s api.Status) (steps []Step) {
+	var installs []string
+	for _, m := range s.Regions {
+		host, _, _ := net.SplitHostPort(m.HTTPAddr)
+		installs = append(installs, FillInBundle(InstallOverSSH, rotation.Lag{Member: m.Name, Host: host, Bundle: "prod/" + m.Name + ".bundle"}))
+	}
+
+	command := RotateCommand(q)
+	add := func(name string, lines ...string) {
+		steps = append(steps, Step{Name: name, Command: strings.Join(lines, "\n"), Within: time.Minute})
+	}
+	for i, step := range q.Steps() {
+		name := "check the members, and " + step.Title
+		line := command
+		switch {
+		case i == 0:
+			name = step.Title
+			line += " --yes"
+		case step.Clients != "" && q.Kind == rotation.PeerKey:
+			name += "; an event hub stops here until you " + step.Clients + ", and add `--clients-ready`"
+		case step.Clients != "":
+			if !q.Steps()[i-1].Local {
+				add("check the members", command)
+			}
+			name = step.Clients + ". Then " + step.Title
+			line += " --clients-ready"
+		}
+
+		if step.Local {
+			add(name, line)
+		} else {
+			add(name, append([]string{line}, installs...)...)
+		}
+	}
+
+	add("check the members, which finishes the rotation", command)
+	return steps
+}
