@@ -211,9 +211,12 @@ stage_membership() {
 }
 
 stage_drills() { # dist/drills keeps a JUnit file of each drill
+  debian iproute2
   release_programs
   timeout --kill-after=10s 5m "$TIDALCTL" drill run "$(by_form leader-loss all)" --local --junit dist/drills
   cluster_tests -run "$(by_form 'Soak_Runbook|Soak_RestoreABackup|Soak_DrillOfABackup' "$drill_tests")"
+  # The deep form of the stage "scenarios" follows all pages.
+  deep || soak -run 'Soak_Pages/(rolling-restart|rotate-the-certificates)' ./testenv/pages
 }
 
 stage_containers() {
@@ -251,7 +254,7 @@ stage_compatibility() {
 # except those that other stages select.
 stage_scenarios() {
   local packages package failed=0
-  debian postgresql chromium
+  debian postgresql chromium iproute2
   release_programs
   if ! deep; then
     packages=$(packages_with 'testenv\.Long\(' '*_test.go' | grep -vx ./testenv/operator)
