@@ -422,7 +422,9 @@ func (d *Daemon) makeSurface() error {
 		h.TLS, h.ClientCert = d.tls.ForClients(), d.tls.StillValid
 		if d.tls.Mutual() {
 			h.PeerCert = d.tls.IsPeer
-			h.MemberCert = func(s *tls.ConnectionState) bool { return auth.NamesOneOf(s, d.hosts()) || auth.NamesOneOf(s, d.newHosts()) }
+			h.MemberCert = func(s *tls.ConnectionState) bool {
+				return auth.NamesOneOf(s, d.hosts()) || auth.NamesOneOf(s, d.newHosts())
+			}
 		}
 	}
 	d.http = httpd.New(h)

@@ -79,6 +79,11 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	if o == nil {
 		return
 	}
+
+	// The members cannot resolve the new host, although it reaches them.
+	const onFirstHosts = "for m in db1 db2 db3; do ssh $m.example "
+	o.run(onFirstHosts + "sed -i s/db4.example/hidden/ /etc/hosts; done")
+
 	o.follow(startPage, "Write the bundles")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
@@ -88,9 +93,6 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed https://db1.example:9501", ctl.ExitRefused, "no process is listening")
 	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed http://db1.example:9500", ctl.ExitUsage, "https://db1.example:9500")
 
-	// The members cannot resolve the new host, although it reaches them.
-	const onFirstHosts = "for m in db1 db2 db3; do ssh $m.example "
-	o.run(onFirstHosts + "sed -i s/db4.example/hidden/ /etc/hosts; done")
 	o.refused(join+" --dry-run", ctl.ExitRefused, "cannot connect to db4")
 	o.refused(join+" --yes --stall-timeout 2s", ctl.ExitRefused, "cannot connect to db4")
 	o.run(onFirstHosts + "sed -i s/hidden/db4.example/ /etc/hosts; done")

@@ -129,7 +129,7 @@ func (o *startOptions) adviseNext(l *launch) {
 	case l.Bundle.Joins:
 		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --seed " + l.Bundle.Seed)
 	case l.permit || exists(filepath.Join(l.dataDir, api.NewClusterFile)):
-		o.f.Note("the cluster begins once all its members have started")
+		o.f.Note("the member waits for the others; a new cluster begins once all its members have started")
 	default:
 		o.f.Note("the disk is empty, so the member joins the others; if none of them has data, a new cluster needs this on each host: tidalctl start --new-cluster")
 	}
