@@ -32,6 +32,7 @@ func (m machine) want(exit int, text, line string) {
 	f := newFactory(m.t, io, nil)
 	env := map[string]string{"HOME": m.home, "TIDAL_CONFIG": m.path("etc/tidal.yaml")}
 	f.Env = func(name string) string { return env[name] }
+	f.Transport = hosts{"a:9500": waitingMember("a")}
 
 	got := ctl.Run(m.t.Context(), f, verbs.All, strings.Fields(strings.ReplaceAll(line, "~", m.home)))
 	if all := out.String() + errs.String(); got != exit || !strings.Contains(all, text) {
@@ -216,11 +217,12 @@ func TestBundleInstall_GivesTheHostAContext(t *testing.T) {
 	host.want(ctl.ExitConfig, "it is not a bundle", "bundle install "+own+"/ca.pem")
 	host.want(0, "installed", "bundle install "+own+"/a.bundle")
 	host.want(ctl.ExitRefused, "belongs to a, and this is the bundle of b", "bundle install "+own+"/b.bundle")
-	host.want(ctl.ExitUnreachable, "https://a:9500", "status")
-	host.want(ctl.ExitUnreachable, "https://a:9500", "-c prod status")
+	host.want(0, "a would ask", "join --dry-run --seed https://b:9500")
+	host.want(0, "a would ask", "-c prod join --dry-run --seed https://b:9500")
+	host.want(0, "cluster c0ffee", "status")
 
 	// The default context of the user comes first, except for a command that is about this machine.
 	host.want(0, "", "context add other https://elsewhere:1 --use")
 	host.want(ctl.ExitUnreachable, "https://elsewhere:1", "status")
-	host.want(ctl.ExitUnreachable, "https://a:9500", "join --seed https://b:9500 --stall-timeout 300ms")
+	host.want(0, "a would ask", "join --dry-run --seed https://b:9500")
 }

@@ -39,16 +39,23 @@ func TestJoin_DryRunFailsIfTheJoinWould(t *testing.T) {
 	}
 }
 
+// waitingMember responds as a member that waits for a seed, and has the id of a cluster only in /cluster/status.
+func waitingMember(name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderMember, name)
+		if r.URL.Path == "/cluster/status" {
+			reply(w, http.StatusOK, api.Status{Observer: name, ClusterID: "c0ffee"})
+			return
+		}
+		reply(w, http.StatusOK, api.LocalStatus{Name: name, Phase: api.PhaseWaiting})
+	}
+}
+
 func TestJoin_FindsAMemberAtThePortOfTheSeed(t *testing.T) {
 	t.Parallel()
 	io, out, errs := iostreams.Test()
 	f := newFactory(t, io, nil)
-	f.Transport = hosts{
-		"127.0.0.1:9500": func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set(api.HeaderMember, "eu-west")
-			_, _ = w.Write([]byte(`{"name":"eu-west","phase":"` + api.PhaseWaiting + `"}`))
-		},
-	}
+	f.Transport = hosts{"127.0.0.1:9500": waitingMember("eu-west")}
 
 	exit := ctl.Run(t.Context(), f, verbs.All, []string{"join", "--seed", "http://db1.example:9500", "--dry-run"})
 	if exit != 0 || !strings.Contains(out.String(), "eu-west would ask") {

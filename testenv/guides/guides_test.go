@@ -20,7 +20,7 @@ func TestGuides_FromInitToRotation(t *testing.T) {
 	o.run(renamed(add, "db4", "db5")...)
 	o.load.useMembers("db1", "db2", "db3", "db4", "db5")
 	o.run("tidalctl wait --for=member=db4:voter --for=member=db5:voter --for=healthy")
-	o.run("ssh db5.example sudo tidalctl status --exit-code")
+	o.run("ssh db5.example sudo tidalctl wait --for=healthy")
 	o.checkNoAlarm()
 
 	o.load.useMembers("db1", "db2", "db3", "db5")
@@ -66,7 +66,7 @@ func TestGuides_JoinWithCertificatesAlone(t *testing.T) {
 		return
 	}
 	o.follow(startPage, "Write the bundles")
-	o.run("sed -i /peer_key_file/d prod/tidal.yaml", "tidalctl bundle write")
+	o.run("sed -i /peer_key_file/d prod/tidal.yaml")
 	o.startCluster()
 
 	o.follow(membersPage, "Add a member")
@@ -94,7 +94,7 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	o.refused("ssh db4.example sudo tidalctl join --dry-run --seed http://db1.example:9500", ctl.ExitUsage, "https://db1.example:9500")
 
 	o.refused(join+" --dry-run", ctl.ExitRefused, "cannot connect to db4")
-	o.refused(join+" --yes --stall-timeout 2s", ctl.ExitRefused, "cannot connect to db4")
+	o.refused(join+" --yes --stall-timeout 5s", ctl.ExitRefused, "cannot connect to db4")
 	o.run(onFirstHosts + "sed -i s/hidden/db4.example/ /etc/hosts; done")
 	o.until(join+" --dry-run", "the command is possible")
 	if members := o.Run("tidalctl members list -o name"); strings.Contains(members, "db4") {

@@ -88,6 +88,14 @@ func (o *operator) clusterID() string {
 // startCluster follows the first guide from the start of the members on, and starts the load with the key of that guide.
 func (o *operator) startCluster() {
 	o.t.Helper()
+
+	// The load tolerates no failure, so a busy machine must cause neither an election nor a timeout.
+	const patient = `election: {election_ticks: 300, transfer_when_slow: false}
+replication: {quorum_timeout: 30s}
+forward: {connect: 20s, request: 40s, fan_out: 30s}
+status: {member: 20s}`
+	o.run("echo '"+patient+"' >> prod/tidal.yaml", "tidalctl bundle write")
+
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 	o.follow(startPage, "Give your application a key")

@@ -158,7 +158,7 @@ func (m Manifest) mayFollow(installed Manifest, dir string) error {
 // Apply writes the files. The members of group may read those that tidald needs; with NoGroup, only the owner may. A member that
 // runs takes the credentials within seconds. After an error, Plan and Apply can be repeated.
 func (in *Installation) Apply(group int) error {
-	if err := os.MkdirAll(in.Dir, 0o755); err != nil {
+	if err := makeDir(in.Dir); err != nil {
 		return err
 	}
 	manifest, err := in.Bundle.encode()
@@ -178,6 +178,17 @@ func (in *Installation) Apply(group int) error {
 		}
 	}
 	return nil
+}
+
+// makeDir creates a directory that the service can enter, whatever the umask is. It leaves one that exists as it is.
+func makeDir(path string) error {
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(path, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(path, 0o755)
 }
 
 func modeOf(name string, group int) fs.FileMode {

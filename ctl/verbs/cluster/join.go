@@ -168,7 +168,7 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 		return nil, noSeed()
 	}
 
-	checks, err := o.trySeeds(ctx, c, s.Name)
+	checks, err := o.dryRun(ctx, c, s.Name)
 	return kit.WithEffect(checks, kit.AllPass(checks), "%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s)), err
 }
 

@@ -15,8 +15,12 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// seedWithin is how long the member may take for the dry run with one seed.
-const seedWithin = 12 * time.Second
+const (
+	// seedWithin is how long the member may take for the dry run with one seed.
+	seedWithin = 12 * time.Second
+	// dryRunAttempts keeps one slow connection from failing the dry run. The join would try again too.
+	dryRunAttempts = 3
+)
 
 func (o *joinOptions) request() api.SeedRequest {
 	return api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards}
@@ -33,6 +37,17 @@ func (o *joinOptions) checkSchemes(member *client.Client) error {
 		}
 	}
 	return nil
+}
+
+// dryRun returns the checks of the first attempt that passes, or else those of the last one.
+func (o *joinOptions) dryRun(ctx context.Context, member *client.Client, name string) (checks []api.Check, err error) {
+	for range dryRunAttempts {
+		checks, err = o.trySeeds(ctx, member, name)
+		if err != nil || kit.AllPass(checks) {
+			break
+		}
+	}
+	return checks, err
 }
 
 // trySeeds has the member go through its join without changing anything, and returns a check for each seed. One seed is enough for

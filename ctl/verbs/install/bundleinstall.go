@@ -61,12 +61,8 @@ the command refuses, as it does for an older bundle or that of another member (e
 				return ctl.Failed(notInstalled, refusal(err))
 			}
 
-			_, notYetInstalled := bundle.Installed(in.Dir)
 			if err := o.apply(in); err != nil {
 				return err
-			}
-			if notYetInstalled == nil && slices.Contains(in.Changed, bundle.Settings) {
-				f.Note("the settings have changed, and take effect when the member restarts")
 			}
 			return f.Finish(hostDocument(in, "installed"))
 		},
@@ -139,6 +135,9 @@ func (o *hostOptions) apply(in *bundle.Installation) error {
 		return kit.Halfway("the bundle was not installed completely", err, "some files may be new; the command can be repeated")
 	}
 
+	if bundle.StartedWith(in.Dir) != "" && slices.Contains(in.Changed, bundle.Settings) {
+		o.f.Note("the settings have changed; a member that is running takes them when it restarts")
+	}
 	for _, name := range in.Kept {
 		o.f.Note(filepath.Join(in.Dir, name) + " was edited on this host, and stays as it is")
 	}

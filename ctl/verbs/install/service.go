@@ -91,7 +91,9 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	for {
 		s, err := o.localStatus(ctx, l)
 		if err == nil {
-			defer o.adviseNext(l)
+			if s.Phase != api.PhaseServing {
+				defer o.adviseNext(l)
+			}
 			return o.f.Finish(hostDocument(l.Installation, s.Phase))
 		}
 		if client.Sleep(ctx, pollEvery) != nil {

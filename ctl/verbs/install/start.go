@@ -223,7 +223,8 @@ func (l *launch) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if uid, gid, ok := serviceIDs(); ok && l.permit && l.systemd {
+	emptyDisk := !l.hadData && exists(l.dataDir)
+	if uid, gid, ok := serviceIDs(); ok && l.systemd && emptyDisk {
 		if err := os.Chown(l.dataDir, uid, gid); err != nil {
 			return err
 		}
