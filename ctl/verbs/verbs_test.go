@@ -476,7 +476,7 @@ func TestDocuments_HaveCommandsThatCanBeTyped(t *testing.T) {
 // canBeTyped parses a command line, without what a shell does with the rest of it.
 func canBeTyped(t *testing.T, where, line string) {
 	t.Helper()
-	for _, end := range []string{" > ", " < ", " | ", " && ", " # ", "  #", " │"} { // The last is the border of a dialog.
+	for _, end := range []string{" > ", " >> ", " < ", " | ", " && ", " # ", "  #", " │"} { // The last is the border of a dialog.
 		line, _, _ = strings.Cut(line, end)
 	}
 	words := strings.FieldsFunc(line, spaceOutsideQuotes())
