@@ -82,6 +82,7 @@ func TestRotate_SaysWhatComesNext(t *testing.T) {
 		{"authority --ca-file ca.pem", "", 64, "either --ca-key-file or --certs"},
 		{"api-key ../x", "", 64, "is no name of a key"},
 		{"api-key oprator --yes", "", 6, `has no key "oprator"; it has operator`},
+		{"certificates --valid-days 9999", "", 64, "expected 1 to 3650"},
 		{"certificates", "", 64, "pass --yes"},
 		{"certificates --dry-run -o json", "", 0, `"state": "planned"`},
 		{"certificates --yes", "", 0, "ssh a.example sudo tidalctl bundle install - < " + dir.BundlePath("a")},

@@ -36,6 +36,10 @@ func prepareCertificates(r *Rotation, now time.Time) error {
 }
 
 func issueCertificates(r *Rotation, now time.Time) error {
+	if r.state.ValidDays > 0 {
+		r.dir.LifetimeHours = 24 * int64(r.state.ValidDays) // It is stored with the bundles.
+	}
+
 	for _, m := range r.dir.Members {
 		if err := r.dir.Import(m, r.state.Certs, now); err != nil {
 			return err

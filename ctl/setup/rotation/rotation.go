@@ -41,6 +41,8 @@ type Request struct {
 	CAFile    string `json:"ca_file,omitempty"`
 	CAKeyFile string `json:"ca_key_file,omitempty"`
 	Certs     string `json:"certs,omitempty"`
+	// ValidDays is the lifetime of the new certificates, and of later ones; 0: as before.
+	ValidDays int `json:"valid_days,omitempty"`
 }
 
 // stateFile returns the name of the file that exists while the rotation is unfinished.
@@ -148,9 +150,9 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 		return nil, fmt.Errorf("%s: %w", dir.File(q.stateFile()), err)
 	}
 
-	namesFiles := q != Request{Kind: q.Kind, Key: q.Key}
-	if namesFiles && q != r.state.Request {
-		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was begun with other files; finish it first, without naming any"}
+	hasOptions := q != Request{Kind: q.Kind, Key: q.Key}
+	if hasOptions && q != r.state.Request {
+		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was begun with other files or another lifetime; finish it first, without these flags"}
 	}
 	return r, nil
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
+// maxValidDays is the lifetime of a generated authority.
+const maxValidDays = 3650
+
 const rotateHelp = `
 
 Each step changes the directory of "tidalctl init" and writes new bundles. The next step
@@ -103,6 +106,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	}
 	if kind == rotation.Certificates || kind == rotation.Authority {
 		flags.StringVar(&o.Certs, "certs", "", "a `directory` with NAME.pem and NAME.key of each member, if certificates are issued elsewhere")
+		flags.IntVar(&o.ValidDays, "valid-days", 0, "the `number` of days for which these and later certificates are valid; default: as before")
 		kit.FlagFiles(cmd, "certs")
 	}
 	if kind == rotation.Authority {
@@ -133,6 +137,13 @@ func (o *rotateOptions) complete(args []string) error {
 		if !generated && !own {
 			return kit.BadArgument("an authority of your own needs --ca-file, and either --ca-key-file or --certs")
 		}
+	}
+
+	if o.ValidDays < 0 || o.ValidDays > maxValidDays {
+		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
+	}
+	if o.ValidDays > 0 && o.Certs != "" {
+		return kit.BadArgument("--valid-days has no effect on the certificates of --certs")
 	}
 
 	for _, path := range []*string{&o.CAFile, &o.CAKeyFile, &o.Certs} {
