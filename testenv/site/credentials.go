@@ -7,91 +7,122 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup"
 )
 
 const (
 	keyFile = clusterName + "/api.keys"
 
-	certificateLifetime = 90 * oneDay
+	certificateDays = 90
 	// Doctor must name a certificate that expires within leastNotice, and none that lasts beyond mostNotice.
 	leastNotice = 7 * oneDay
 	mostNotice  = 31 * oneDay
 )
 
-type apiKey struct {
-	name, secret string
-	line         string // in the key file
-}
+type apiKey struct{ name, secret string }
 
 // credentials has the keys and certificates of the site, and the clients that use them.
 type credentials struct {
 	certificateExpiry time.Time
 
-	keyFile                         string
 	operatorKey, eventsKey, pageKey apiKey
 	backendKey, formerBackendKey    apiKey
 
-	transport *http.Transport
+	transport trustingTransport
 	operator  *client.Client
 	backend   atomic.Pointer[client.Client]
 }
 
 // createCredentials adds the keys of the applications to the one that init has made.
 func (s *site) createCredentials() {
-	keys, err := os.ReadFile(s.path(keyFile))
-	s.must(err)
-	s.keyFile = string(keys)
-	s.operatorKey = parseKey(s.keyFile)
+	s.operatorKey = parseKey(s.readFile(keyFile))
 
 	s.eventsKey = s.newKey("events", "write")
 	s.pageKey = s.newKey("shop", "search,signal")
 	s.backendKey = s.newKey("backend", "read,write")
 
-	pem, err := os.ReadFile(s.path(clusterName + "/ca.pem"))
-	s.must(err)
+	s.trustAuthorities()
+	s.t.Cleanup(s.transport.CloseIdleConnections)
+}
+
+// trustingTransport is the transport of all applications, whose authorities can be replaced while they send requests.
+type trustingTransport struct {
+	current atomic.Pointer[http.Transport]
+}
+
+func (t *trustingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	return t.current.Load().RoundTrip(req)
+}
+
+func (t *trustingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }
+
+// trustAuthorities gives the current ca.pem to the applications.
+func (s *site) trustAuthorities() {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(pem)
-	s.transport = &http.Transport{
+	roots.AppendCertsFromPEM([]byte(s.readFile(clusterName + "/ca.pem")))
+	former := s.transport.current.Swap(&http.Transport{
 		TLSClientConfig:     &tls.Config{RootCAs: roots, Time: s.clock.now},
 		MaxIdleConnsPerHost: s.plan.Clients,
+	})
+	if former != nil {
+		former.CloseIdleConnections()
 	}
-	s.t.Cleanup(s.transport.CloseIdleConnections)
+}
+
+func (s *site) readFile(name string) string {
+	text, err := os.ReadFile(s.path(name))
+	s.must(err)
+	return string(text)
 }
 
 func (s *site) newKey(name, roles string) apiKey {
 	line := s.ctl("keys", "new", name, "--roles", roles) + "\n"
-	s.keyFile += line
-	s.writeFile(keyFile, s.keyFile)
+	s.writeFile(keyFile, s.readFile(keyFile)+line)
 	s.distribute()
 	return parseKey(line)
 }
 
 func parseKey(line string) apiKey {
 	fields := strings.Fields(line)
-	return apiKey{name: fields[0], secret: fields[2], line: line}
+	return apiKey{name: fields[0], secret: fields[2]}
+}
+
+// rotate follows docs/operate/rotate.md, and expects the command to end in a state.
+func (s *site) rotate(want string, args ...string) {
+	s.t.Helper()
+	install := "tidalctl bundle install {bundle} --dir " + (&member{name: "{name}"}).hostDir()
+	got := s.ctl(slices.Concat([]string{"rotate"}, args, []string{"--exec", install, "--yes", "-o", "name"})...)
+	if got != want {
+		s.fatalf("the rotation is in the state %s, want %s", got, want)
+	}
 }
 
 // addKey begins a rotation of the backend's key, which switchKey and revokeKey continue on later days.
-func (s *site) addKey() {
-	s.formerBackendKey = s.backendKey
-	s.backendKey = s.newKey(fmt.Sprint("backend-", s.day), "read,write")
-}
+func (s *site) addKey() { s.rotate("awaiting_clients", "api-key", s.backendKey.name) }
 
 func (s *site) switchKey() {
-	s.awaitKey(s.backendKey, http.StatusOK)
+	s.formerBackendKey = s.backendKey
+	s.backendKey.secret = strings.TrimSpace(s.readFile(clusterName + "/keys/" + s.backendKey.name + ".key"))
 	s.backend.Store(s.connect(s.backendKey, s.urls()...))
 }
 
-func (s *site) revokeKey() {
-	s.keyFile = strings.Replace(s.keyFile, s.formerBackendKey.line, "", 1)
-	s.writeFile(keyFile, s.keyFile)
-	s.distribute()
+func (s *site) revokeKey() { s.rotate("finished", "api-key", s.backendKey.name, "--clients-ready") }
+
+func (s *site) rotatePeerKey() { s.rotate("finished", "peer-key") }
+
+// rotateAuthority leaves the follower of the log running, so the next check of a restore shows that it has gone on.
+func (s *site) rotateAuthority() {
+	s.rotate("awaiting_clients", "authority", "--valid-days", fmt.Sprint(certificateDays))
+	s.trustAuthorities()
+
+	s.certificateExpiry = s.clock.now().Add(certificateDays * oneDay)
+	s.rotate("finished", "authority", "--clients-ready")
+	s.trustAuthorities()
 }
 
 func (s *site) checkKeyRevoked() { s.awaitKey(s.formerBackendKey, http.StatusUnauthorized) }
@@ -107,19 +138,6 @@ func (s *site) awaitKey(key apiKey, want int) {
 			return nil
 		})
 	}
-}
-
-func (s *site) issueCertificate(lifetime time.Duration) {
-	s.certificateExpiry = s.clock.now().Add(lifetime)
-
-	d, err := setup.Open(s.path(clusterName))
-	s.must(err)
-	d.LifetimeHours = int64(lifetime / time.Hour)
-	for _, m := range d.Members {
-		s.must(d.Issue(m, s.clock.now()))
-	}
-	s.must(d.Save())
-	s.distribute()
 }
 
 // renewCertificateIfAdvised plays an operator who has no calendar, and relies on doctor.
@@ -143,7 +161,7 @@ func (s *site) renewCertificateIfAdvised() {
 	})
 
 	if advised {
-		s.issueCertificate(certificateLifetime)
-		s.pass(5 * time.Second) // Members read their files so often.
+		s.certificateExpiry = s.clock.now().Add(certificateDays * oneDay)
+		s.rotate("finished", "certificates", "--valid-days", fmt.Sprint(certificateDays))
 	}
 }

@@ -82,8 +82,12 @@ func features() []feature {
 		name:   "members",
 		chores: []task{weekly(3, (*site).restartMembers), monthly(8, (*site).replaceDisk)},
 	}, {
-		name:   "credentials",
-		chores: []task{monthly(2, (*site).addKey), monthly(4, (*site).switchKey), monthly(5, (*site).revokeKey)},
+		name: "credentials",
+		chores: []task{
+			monthly(2, (*site).addKey), monthly(4, (*site).switchKey), monthly(5, (*site).revokeKey),
+			{first: 3, every: 90, do: (*site).rotatePeerKey},
+			{first: 8, every: 180, do: (*site).rotateAuthority},
+		},
 		checks: []task{monthly(6, (*site).checkKeyRevoked), daily((*site).renewCertificateIfAdvised)},
 	}, {
 		name: "agreement",

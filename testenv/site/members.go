@@ -78,7 +78,7 @@ func (s *site) urls() (urls []string) {
 }
 
 func (s *site) connect(key apiKey, urls ...string) *client.Client {
-	c, err := client.New(client.Options{Endpoints: urls, Token: key.secret, Transport: s.transport})
+	c, err := client.New(client.Options{Endpoints: urls, Token: key.secret, Transport: &s.transport})
 	s.must(err)
 	return c
 }
