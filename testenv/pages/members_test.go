@@ -48,6 +48,7 @@ func recoverALostMajority(o *operator) {
 	o.Run("tidalctl verify") // The survivor has the item.
 	o.Replace("us-west.example")
 	o.Replace("ap-south.example")
+	o.until("tidalctl recover plan --out -") // It is refused until the leader has stepped down.
 
 	// The step is for a plan that names shards, which TestSoak_RecoverAMajorityWithShards in testenv/cluster has.
 	o.page = regexp.MustCompile("(?s)\n\\d+\\. If the plan names shards.*?```.*?```").ReplaceAllString(o.page, "")

@@ -155,8 +155,13 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) error {
 	if r.state.Kind == Certificates || r.state.Expired {
 		lags = slices.DeleteFunc(lags, func(lag Lag) bool { return lag.unknown })
 	}
-	if len(lags) > 0 {
-		return &RefusedError{CodeMembersDiffer, "every member must respond, and have the credentials of the directory; " + lags.String()}
+	if len(lags) == 0 {
+		return nil
 	}
-	return nil
+
+	detail := "every member must respond, and have the credentials of " + r.dir.Path + "; " + lags.String()
+	if slices.ContainsFunc(lags, func(lag Lag) bool { return !lag.unknown }) {
+		detail += "; if that directory is right, run tidalctl bundle write, and install the bundles"
+	}
+	return &RefusedError{CodeMembersDiffer, detail}
 }

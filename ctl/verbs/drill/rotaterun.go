@@ -72,7 +72,7 @@ func notBegun(what string, err error) error {
 	if refused, ok := errors.AsType[*rotation.RefusedError](err); ok {
 		e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
 		if refused.Code == rotation.CodeMembersDiffer {
-			e.Try = []string{"tidalctl doctor", "tidalctl bundle write"}
+			e.Try = []string{"tidalctl doctor"}
 		}
 		err = e
 	}
