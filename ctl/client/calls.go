@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -98,18 +97,6 @@ func (c *Client) ClearKept(ctx context.Context, req api.ClearRequest) (api.Clear
 // ResetShard lets a shard that has lost all its copies begin again, without its items. Errors as of Promote.
 func (c *Client) ResetShard(ctx context.Context, req api.ShardResetRequest) (api.ShardReset, Source, error) {
 	return change[api.ShardReset](ctx, c, "/cluster/shards/reset", req, req.OperationID)
-}
-
-// Reconcile has a member exchange outboxes with another one. It is sent as Promote is, with the same
-// errors. If the only endpoint leads to the named member, which cannot exchange with itself, another member is asked.
-func (c *Client) Reconcile(ctx context.Context, req api.ReconcileRequest) (api.Reconciled, Source, error) {
-	done, source, err := change[api.Reconciled](ctx, c, "/cluster/reconcile", req, req.OperationID)
-	if p, ok := errors.AsType[*ProblemError](err); ok && len(c.endpoints) == 1 && p.Member == req.Region && p.Problem.Code == api.CodeBadRequest {
-		if other := c.besides(ctx, req.Region); other != nil {
-			return change[api.Reconciled](ctx, other, "/cluster/reconcile", req, req.OperationID)
-		}
-	}
-	return done, source, err
 }
 
 // Feeds lists the change feeds as one member sees them.

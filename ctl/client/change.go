@@ -54,6 +54,16 @@ func change[T any](ctx context.Context, c *Client, path string, body any, operat
 
 // changeBy is change with another method.
 func changeBy[T any](ctx context.Context, c *Client, method, path string, body any, operation string) (T, Source, error) {
+	return changeUntil[T](ctx, c, method, path, body, operation, (*ProblemError).isFinal)
+}
+
+// isFinal reports whether a change that was refused with e must not be sent to another member.
+func (e *ProblemError) isFinal() bool {
+	return !e.otherMayAnswer() || e.Problem.Effect != api.EffectNone
+}
+
+// changeUntil is changeBy, and tries no further endpoint after a refusal for which final reports true.
+func changeUntil[T any](ctx context.Context, c *Client, method, path string, body any, operation string, final func(*ProblemError) bool) (T, Source, error) {
 	var none T
 	raw, err := json.Marshal(body)
 	if err != nil {
@@ -86,7 +96,7 @@ func changeBy[T any](ctx context.Context, c *Client, method, path string, body a
 		case isProblem && refused != nil && p.Problem.Code == api.CodeBadRequest:
 			// The member before this one took the request, so it is well formed: it does not suit this member, which may be
 			// the one that it is about.
-		case isProblem && (!p.otherMayAnswer() || p.Problem.Effect != api.EffectNone):
+		case isProblem && final(p):
 			return none, Source{}, p
 		case isProblem:
 			refused = p

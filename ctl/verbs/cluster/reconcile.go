@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,13 +24,15 @@ const reconcileTimeout = api.ReconcileTimeoutMS*time.Millisecond + 5*time.Second
 func NewReconcileCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("reconcile", "An exchange of writes that wait for a leader: reconcile.", reconciledAnswer{})
 	o := f.ChangeFlags(reconcileTimeout)
+	var with string
 	cmd := &cobra.Command{
 		Use:   "reconcile NAME",
 		Short: "Exchange writes that wait for a leader between two members",
-		Long: `Exchange the writes that wait for a leader (ack=local) between two members: the first
-endpoint that responds, and the named one. Afterwards both members have all of these
-writes, so none is lost if one of the members is. Each write still counts only once. The
-command works without a leader, and repeating it changes nothing.
+		Long: `Exchange the writes that wait for a leader (ack=local) between two members: the named
+one, and the one in --with or else the first other member that responds. Afterwards both
+have all of these writes, so none is lost if one of the members is. Each write still counts
+only once. If the two cannot reach each other, the command fails and tries no other pair.
+It works without a leader, and repeating it changes nothing.
 
 Members deliver such writes automatically as soon as they reach a leader. The command is
 for the time before that.
@@ -37,16 +41,19 @@ Exit 0: done, or with --dry-run, nothing differs. 12: with --dry-run, something 
 1: the two members have writes that contradict each other, which were not exchanged.`,
 		Example: `  tidalctl reconcile us-west
   tidalctl reconcile us-west --dry-run
-  tidalctl --endpoint http://127.0.0.1:9502 reconcile us-east -o json`,
+  tidalctl reconcile us-east --with ap-south -o json`,
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
+			if with == name {
+				return kit.BadArgument(fmt.Sprintf("--with is %s too; an exchange needs two members", name))
+			}
 			return kit.Perform(cmd, o, "no writes were exchanged with "+name, func(c *client.Client, operation string) kit.Change[api.Reconciled] {
 				return kit.Change[api.Reconciled]{
 					Doubt:    "it is unknown whether writes were exchanged with " + name,
-					Do:       kit.Sending(c.Reconcile, api.ReconcileRequest{Region: name, DryRun: o.DryRun, OperationID: operation}),
+					Do:       kit.Sending(reconcileWith(c, with), api.ReconcileRequest{Region: name, DryRun: o.DryRun, OperationID: operation}),
 					Document: reconciledDocument,
 					Exit: func(done api.Reconciled) error {
 						switch {
@@ -62,7 +69,43 @@ Exit 0: done, or with --dry-run, nothing differs. 12: with --dry-run, something 
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what differs, and change nothing")
+	cmd.Flags().StringVar(&with, "with", "", "the other `member`; default: the first one that responds")
+	_ = cmd.RegisterFlagCompletionFunc("with", f.CompleteMembers()) // The flag exists.
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 40, Title: "Reconcile {}", Args: "{}"})
+}
+
+// reconcileWith returns the function that sends a request to the member called with, or to any if that is empty.
+func reconcileWith(c *client.Client, with string) func(context.Context, api.ReconcileRequest) (api.Reconciled, client.Source, error) {
+	if with == "" {
+		return c.Reconcile
+	}
+	return func(ctx context.Context, req api.ReconcileRequest) (api.Reconciled, client.Source, error) {
+		places, err := c.Places(ctx)
+		if err != nil {
+			return api.Reconciled{}, client.Source{}, err
+		}
+		names := kit.NamesOf(places, func(p client.Place) string { return p.Member })
+		i := slices.Index(names, with)
+		if i < 0 {
+			err = &ctl.NotFoundError{Kind: "member", Name: with, Nearest: api.Nearest(with, names), Try: []string{"tidalctl members list"}}
+			return api.Reconciled{}, client.Source{}, err
+		}
+		return c.ReconcileAt(ctx, places[i], req)
+	}
+}
+
+// leftOut returns a note for each member outside of an exchange that holds writes which wait for a leader. s may be nil.
+func leftOut(s *api.Status, one, other string) (notes []string) {
+	if s == nil {
+		return nil
+	}
+	for _, r := range s.Regions {
+		if r.Name != one && r.Name != other && r.Outbox != nil && r.Outbox.Pending > 0 {
+			notes = append(notes, fmt.Sprintf("%s took no part, and has %s waiting: tidalctl reconcile %s",
+				r.Name, words.Plural(r.Outbox.Pending, "write"), words.Quote(r.Name)))
+		}
+	}
+	return notes
 }
 
 // reconciledAnswer is the output of a reconcile: the response, and the member that sent it.
@@ -92,6 +135,7 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 		if len(r.Forked) > 0 {
 			v.Notes = append(v.Notes, "not exchanged, because the writes of both members contradict each other: origins "+strings.Join(r.Forked, ", "))
 		}
+		v.Notes = append(v.Notes, leftOut(s, a.Observer, r.Region)...)
 		return v
 	}}
 }
