@@ -122,6 +122,9 @@ func guessCommands(cmd *cobra.Command, args []string) []guess {
 		}
 	}
 	if len(found) == 0 {
+		found = belowNamesakes(cmd, word)
+	}
+	if len(found) == 0 {
 		found = similar(cmd, word)
 	}
 	if word == "help" {
@@ -179,6 +182,17 @@ func anywhere(cmd *cobra.Command, word string) []*cobra.Command {
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() || sub.Name() == "help" {
 			found = append(found, anywhere(sub, word)...)
+		}
+	}
+	return found
+}
+
+// belowNamesakes returns the commands that a word stands for below the nouns which other tools call by the name of cmd. For
+// example, the "config" of kubectl is "context".
+func belowNamesakes(cmd *cobra.Command, word string) (found []*cobra.Command) {
+	for _, noun := range cmd.Root().Commands() {
+		if cmd.Parent() == cmd.Root() && slices.Contains(noun.SuggestFor, cmd.Name()) {
+			found = append(found, children(noun, word)...)
 		}
 	}
 	return found

@@ -13,6 +13,8 @@ import (
 type Input struct {
 	api.Status
 	Backups Backups
+	// Setups is nil if the caller has not asked for them, which makes the members read files and open connections.
+	Setups *Setups
 }
 
 // Finding is the result of a check.
@@ -45,11 +47,13 @@ func (f Finding) rank() int {
 	return slices.Index([]bool{f.Bad() && f.Severity == Page, f.Fails(), f.Bad(), f.OK == nil, true}, true)
 }
 
-// Examine checks for all symptoms.
+// Examine checks for all symptoms, except those that need Setups if there are none.
 func Examine(in Input) []Finding {
 	var all []Finding
 	for _, s := range symptoms {
-		all = append(all, s.Check(in))
+		if s.from != setupOfMembers || in.Setups != nil {
+			all = append(all, s.Check(in))
+		}
 	}
 	return all
 }
@@ -70,6 +74,10 @@ func (s Symptom) Check(in Input) Finding {
 		}
 	}
 
+	if s.from == setupOfMembers && (in.Setups == nil || len(in.Setups.Reports) == 0) {
+		return s.judge(in, measured{detail: in.Setups.missing(silent)})
+	}
+
 	if s.measure == nil {
 		s.measure = reasons(s.Reason)
 	}
@@ -77,13 +85,16 @@ func (s Symptom) Check(in Input) Finding {
 	f := s.judge(in, m)
 
 	missing := "not reported by " + strings.Join(silent, ", ")
+	if s.from == setupOfMembers {
+		missing = in.Setups.missing(silent)
+	}
 	switch {
 	case len(silent) == 0, m.certain, f.OK == nil:
 	case *f.OK:
 		f.OK = nil
 		f.Members = []string{}
 		f.Detail = missing
-	case s.from == upkeepOfMembers: // No other check names the members that respond without their upkeep.
+	case s.from == upkeepOfMembers, s.from == setupOfMembers: // No other check names the members that respond without that report.
 		f.Detail += "; " + missing
 	}
 	return f
@@ -93,6 +104,7 @@ func (s Symptom) Check(in Input) Finding {
 func (s Symptom) silentMembers(in Input) (names []string) {
 	for _, r := range in.Regions {
 		silent := s.from == eachMember && !r.Reachable || s.from == upkeepOfMembers && r.Upkeep == nil
+		silent = silent || s.from == setupOfMembers && !in.Setups.has(r.Name)
 		if silent && r.Role != api.RoleRemoved {
 			names = append(names, r.Name)
 		}

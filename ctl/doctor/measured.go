@@ -40,6 +40,15 @@ func (t *tally) add(member, detail string) {
 	}
 }
 
+// blame names members without counting a case.
+func (t *tally) blame(members []string) {
+	for _, member := range members {
+		if !slices.Contains(t.members, member) {
+			t.members = append(t.members, member)
+		}
+	}
+}
+
 func (t *tally) measured() measured {
 	return measured{value: &t.count, members: t.members, detail: strings.Join(t.details, "; ")}
 }

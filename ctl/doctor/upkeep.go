@@ -23,32 +23,6 @@ func refusedFiles(s Input) measured {
 	return found.measured()
 }
 
-// certificates measures the time until the first certificate expires. Every member whose certificate is within the
-// limit is named, because certificates that were issued together differ by seconds.
-func certificates(s Input) measured {
-	left := func(r api.Region) *int64 {
-		if end := r.Upkeep.CertificateExpiresAt; end != nil {
-			return new(max(end.Sub(s.At), 0).Milliseconds())
-		}
-		return nil
-	}
-	m := least(s, left)
-	if m.value == nil {
-		return measured{passes: true, detail: "no member uses TLS"}
-	}
-	verb := "expires"
-	if *m.value == 0 {
-		verb = "expired"
-	}
-	m.detail = verb + " " + m.row.Upkeep.CertificateExpiresAt.UTC().Format(time.RFC3339)
-	for _, r := range s.Regions {
-		if v := left(r); v != nil && *v < certificateNotice && !slices.Contains(m.members, r.Name) {
-			m.members = append(m.members, r.Name)
-		}
-	}
-	return m
-}
-
 // diskTrends measures the time until the first disk reaches its reserve, if each continues to fill as it has.
 func diskTrends(s Input) measured {
 	const horizon = 10 * 365 * 24 // hours; a later time means nothing, and could overflow a time.Duration

@@ -180,7 +180,7 @@ func TestHabits_GetTheRightHint(t *testing.T) {
 		"ps -a":                         "try    tidalctl status  #",
 		"get all":                       "try    tidalctl status\n",
 		"stop us-east":                  "service manager",
-		"keys ls":                       "try    tidalctl keys new ",
+		"keys revoke":                   "try    tidalctl keys list  # an example\n",
 		"members help":                  "try    tidalctl members list  # an example\n         tidalctl members --help",
 		"recommend u7":                  "try    tidalctl recommend --user ",
 		"import data.csv":               "try    tidalctl import items ",

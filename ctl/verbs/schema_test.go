@@ -156,6 +156,8 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	if err := os.WriteFile(keyFile, []byte("shop search "+strings.Repeat("9f86d081", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	lines["tidalctl keys list"] = []string{"keys list --timeout 1s"}
+	lines["tidalctl config show"] = []string{"config show --timeout 1s"}
 	lines["tidalctl keys new"] = []string{"keys new shop --roles search,signal", "keys new shop"}
 	lines["tidalctl keys scope"] = []string{"keys scope --from " + keyFile + " --collection films"}
 	lines["tidalctl copy"] = []string{"copy --to nowhere", "copy --to nowhere --dry-run"}

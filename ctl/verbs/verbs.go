@@ -36,6 +36,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 		group(ctl.GroupHealth,
 			cluster.NewStatusCmd(f), fullScreen(f, console.NewTopCmd(f)), cluster.NewDoctorCmd(f), cluster.NewWhyCmd(f), cluster.NewEventsCmd(f),
 			cluster.NewHistoryCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f), console.NewReportCmd(f), cluster.NewWaitCmd(f),
+			about.NewConfigCmd(f),
 		),
 		group(ctl.GroupMembers,
 			install.NewInitCmd(f), install.NewStartCmd(f), install.NewBundleCmd(f),

@@ -297,9 +297,9 @@ groups:
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why.
           command: tidalctl explain reload_failed
 
-      - alert: TidalCertificateExpires
+      - alert: TidalCertificateExpires   # members of earlier releases have only the second metric
         expr: |
-          0 < tidal_auth_certificate_expiry_timestamp_seconds < time() + 1209600
+          0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + 1209600
         labels: {severity: ticket}
         annotations:
           summary: >-

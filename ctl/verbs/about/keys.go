@@ -25,11 +25,11 @@ import (
 func NewKeysCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "keys",
-		Short: "Make API keys, and scoped tokens for web pages",
-		Long: `Make an API key for the members' key file, or sign a scoped token with one. Neither needs a
-cluster.`,
-		Example: "  tidalctl keys new shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
-	}, newKeysNewCmd(f), newKeysScopeCmd(f))
+		Short: "List the members' keys, make API keys, and sign tokens for web pages",
+		Long: `List the keys that the members use, make an API key for their key file, or sign a scoped
+token with one. Only the list needs a cluster.`,
+		Example: "  tidalctl keys list\n  tidalctl keys new shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
+	}, newKeysListCmd(f), newKeysNewCmd(f), newKeysScopeCmd(f))
 }
 
 // newKey is a line of the key file.

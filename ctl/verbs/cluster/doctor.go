@@ -33,6 +33,9 @@ morning. Each alert for Prometheus has a check of the same name: no_leader is Ti
 WARNING: a setting works but is unsafe; it does not change the exit code. "?": the result is
 unknown, for example because a member did not report. "tidalctl explain CHECK" has more.
 
+Each member also reads its files as a restart would, and connects to the others again. The
+keys and the settings of the members are compared. "status" does not make these checks.
+
 If the context names a backup store, recovery_point shows the latest moment that can be
 restored, and fails if the log that "backup follow" copies is more than a minute behind.
 
@@ -48,14 +51,20 @@ is critical or unknown.`,
 			if err != nil {
 				return err
 			}
+			c, err := f.Connect()
+			if err != nil {
+				return err
+			}
+			setups := f.ReadSetups(ctx, c, s)
 			limit := f.Timeout(client.ReadTimeout)
 			backups := store.Within(limit, s.ClusterID)
 			if backups.Pending {
 				backups = doctor.Backups{Store: f.Backups(), Err: fmt.Errorf("%s has not responded for %s", f.Backups(), limit)}
 			}
+			in := doctor.Input{Status: s, Backups: backups, Setups: setups}
 			a := doctorAnswer{
-				Checks: doctor.Examine(doctor.Input{Status: s, Backups: backups}), RecoveryPoint: backups.RecoveryPoint().UTC(),
-				Observed: kit.SeenBy(source, &s), Judgement: f.Judge(s, backups).Judgement,
+				Checks: doctor.Examine(in), RecoveryPoint: backups.RecoveryPoint().UTC(),
+				Observed: kit.SeenBy(source, &s), Judgement: f.JudgeInput(in).Judgement,
 			}
 			for i := range a.Checks {
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too

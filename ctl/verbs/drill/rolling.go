@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,6 +96,8 @@ type rollingOptions struct {
 	Version string // that it must run afterwards; empty: any
 	DryRun  bool
 	Yes     bool
+	// Override has the checks that may fail.
+	Override []string
 }
 
 // NewRollingCmd makes "tidalctl rolling".
@@ -121,14 +124,25 @@ name of the member, and {host} the host of its HTTP address. The next member fol
 this one responds from a new start, runs the expected version, and the cluster is healthy.
 The first failure ends the restart, and the other members are not touched.
 
+Before it begins, it makes three checks of doctor: each member would start with the files
+that it has now (restart_fails), new connections work between all members (connections_fail),
+and their files agree on the settings that must be equal (settings_differ). If the command
+itself corrects that, name the check with --override.
+
 Exit 0: all members were restarted. 1: one was not, or did not come back in time (2m, or
---timeout); the message names it. 6: the cluster is not healthy, and nothing changed.`,
+--timeout); the message names it. 6: the cluster is not healthy or a check fails, and nothing
+changed.`,
 		Example: `  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'
   tidalctl rolling restart --exec './upgrade.sh {name}' --expect-version 1.4.3 --dry-run`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if strings.TrimSpace(o.Exec) == "" {
 				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'")
+			}
+			for _, check := range o.Override {
+				if !slices.Contains(doctor.RestartGates(), check) {
+					return kit.BadArgument(fmt.Sprintf("--override: %q is not one of %s", check, strings.Join(doctor.RestartGates(), ", ")))
+				}
 			}
 			return runRolling(cmd.Context(), o)
 		},
@@ -137,6 +151,8 @@ Exit 0: all members were restarted. 1: one was not, or did not come back in time
 	cmd.Flags().StringVar(&o.Version, "expect-version", "", "`version` that each member must run after its restart")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the steps and change nothing")
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails (repeatable): "+strings.Join(doctor.RestartGates(), ", "))
+	kit.FlagWords(cmd, "override", doctor.RestartGates()...)
 	return cmd
 }
 
@@ -159,14 +175,25 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	if err != nil {
 		return ctl.Failed(notDone, notHealthy(err.Error()))
 	}
-	if o.DryRun {
-		healthy := healthCheck(s)
-		if !healthy.OK {
-			return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
-		}
-		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), healthy, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member"))))
+	healthy := healthCheck(s)
+	if o.DryRun && !healthy.OK {
+		return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
 	}
-	summary := append([]string{kit.HealthLine(s)}, warnings(healthCheck(s))...)
+	survives, err := restartChecks(doctor.Input{Status: s, Setups: o.f.ReadSetups(ctx, c, s)}, o.Override)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	checks := append([]api.Check{healthy}, survives...)
+	if o.DryRun {
+		checks = append(checks, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member")))
+		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), checks...))
+	}
+	if o.Yes { // Then there is no summary.
+		for _, line := range warnings(survives...) {
+			o.f.Note(line)
+		}
+	}
+	summary := append([]string{kit.HealthLine(s)}, warnings(checks...)...)
 	for _, step := range steps {
 		summary = append(summary, step.Name+": "+step.Command)
 	}
@@ -241,6 +268,33 @@ func healthCheck(s api.Status) api.Check {
 		check.Warning, check.Detail = true, check.Detail+"; the check "+v.Failed[0].Check+" fails"
 	}
 	return check
+}
+
+// restartChecks returns the checks of doctor that concern a restart, or the refusal for those that fail and are not
+// overridden. An unknown result is only a warning, because a rolling restart upgrades the members that cannot report.
+func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
+	var checks []api.Check
+	var refusal *ctl.RefusedError
+	var warnedUnknown bool
+	for _, f := range doctor.BeforeRollingRestart(in) {
+		gate := slices.Contains(doctor.RestartGates(), f.Check)
+		check := api.Check{Code: f.Check, OK: true, Detail: f.Sentence(), Overridable: gate}
+		check.Warning = f.Bad() || f.OK == nil && !warnedUnknown
+		warnedUnknown = warnedUnknown || f.OK == nil
+		checks = append(checks, check)
+
+		switch {
+		case !gate || !f.Fails() || slices.Contains(override, f.Check):
+		case refusal == nil:
+			refusal = &ctl.RefusedError{Code: f.Check, Detail: f.Sentence(), Try: []string{"tidalctl doctor", f.Command}}
+		default:
+			refusal.Detail += " " + f.Sentence()
+		}
+	}
+	if refusal != nil {
+		return nil, refusal
+	}
+	return checks, nil
 }
 
 // warnings returns a line for each check that predicts harm.

@@ -20,11 +20,16 @@ type Judged struct {
 
 // Judge returns a status with its verdict. The commands in it reach the cluster of this command line.
 func (f *Factory) Judge(s api.Status, backups doctor.Backups) Judged {
-	v := verdict.Of(doctor.Input{Status: s, Backups: backups})
+	return f.JudgeInput(doctor.Input{Status: s, Backups: backups})
+}
+
+// JudgeInput is Judge for a caller that knows more than the status and the backups.
+func (f *Factory) JudgeInput(in doctor.Input) Judged {
+	v := verdict.Of(in)
 	for i := range v.Failed {
 		v.Failed[i].Command = f.Commands(v.Failed[i].Command)
 	}
-	j := Judged{s, Judgement{Verdict: v}}
+	j := Judged{in.Status, Judgement{Verdict: v}}
 	if next := v.Next; next.Kind != "" {
 		next.Command, next.IfGone = f.Commands(next.Command), f.Commands(next.IfGone)
 		j.Next = &next

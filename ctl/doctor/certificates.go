@@ -1,0 +1,75 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor/drift"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// expiring is a certificate that a member needs. The subject is empty if only its time is known.
+type expiring struct {
+	member string // empty: it is the caller's own
+	api.Certificate
+}
+
+// certificates measures the time until the first certificate expires on which connections depend. Every member that has one
+// within the limit is named, because certificates that were issued together differ by seconds.
+func certificates(s Input) measured {
+	all, unknown := neededCertificates(s)
+	if len(all) == 0 {
+		return measured{passes: true, detail: "no member uses TLS"}
+	}
+	slices.SortStableFunc(all, func(a, b expiring) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
+	left := func(c expiring) int64 { return max(c.ExpiresAt.Sub(s.At), 0).Milliseconds() }
+	first := all[0]
+	if len(unknown) > 0 && left(first) >= certificateNotice {
+		return measured{detail: "the authorities are " + s.Setups.missing(unknown)}
+	}
+
+	var found tally
+	for _, c := range all {
+		if c.ExpiresAt.Equal(first.ExpiresAt) || left(c) < certificateNotice {
+			found.add(c.member, "")
+		}
+	}
+
+	detail := "expires "
+	if left(first) == 0 {
+		detail = "expired "
+	}
+	detail += first.ExpiresAt.UTC().Format(time.RFC3339)
+	if first.Subject != "" {
+		detail = first.Subject + " " + detail
+	}
+	if first.member == "" {
+		detail += ", in the client certificate of this command"
+	}
+	return measured{value: new(left(first)), members: found.members, detail: detail}
+}
+
+// neededCertificates also returns the members with TLS that were asked for their chains and have not reported them. The
+// time in the status of an earlier release is only that of the member's own certificate.
+func neededCertificates(s Input) (all []expiring, unknown []string) {
+	for _, r := range s.Regions {
+		switch end := r.Upkeep.CertificateExpiresAt; {
+		case end == nil:
+		case s.Setups.has(r.Name):
+			for _, c := range drift.Needed(drift.Member{Name: r.Name, Setup: s.Setups.Reports[r.Name].Setup}, s.Setups.members()) {
+				all = append(all, expiring{r.Name, c})
+			}
+		default:
+			all = append(all, expiring{r.Name, api.Certificate{ExpiresAt: *end}})
+			if s.Setups != nil {
+				unknown = append(unknown, r.Name)
+			}
+		}
+	}
+	if s.Setups != nil && len(all) > 0 {
+		for _, c := range s.Setups.Own {
+			all = append(all, expiring{Certificate: c})
+		}
+	}
+	return all, unknown
+}

@@ -1,0 +1,177 @@
+package about
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/drift"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// NewConfigCmd makes "tidalctl config".
+func NewConfigCmd(f *kit.Factory) *cobra.Command {
+	return kit.Noun(&cobra.Command{
+		Use:     "config",
+		Short:   "Show the settings that the members run with",
+		Long:    `Show the settings that the members run with. The settings of tidalctl itself are in "tidalctl context".`,
+		Example: "  tidalctl config show\n  tidalctl config show --differences",
+	}, newConfigShowCmd(f))
+}
+
+// configAnswer is what config show prints.
+type configAnswer struct {
+	Settings []drift.Setting `json:"settings"`
+	// Pending are the values in the members' files that take effect with a restart.
+	Pending []drift.Change `json:"pending"`
+	// Problems has what would keep a member from starting, by its name.
+	Problems map[string][]string `json:"problems"`
+	reporters
+}
+
+func newConfigShowCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("config", "The settings of the members: config show.", configAnswer{})
+	var differences bool
+	cmd := &cobra.Command{
+		Use:   "show [SETTING]",
+		Short: "Show every setting, and where the members differ",
+		Long: `Show every setting as the members run with it, defaults included, and where they differ.
+A value that was changed in a member's file and takes effect with its restart is marked.
+SETTING is a key such as shards.copies, or a block such as shards. No secret is shown.
+
+"tidalctl doctor" fails if the voters differ in a setting that must be equal.`,
+		Example:           "  tidalctl config show\n  tidalctl config show shards\n  tidalctl config show --differences -o json",
+		Annotations:       ctl.ImpactRead.Annotation(),
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.Show(cmd, "the settings were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				a, err := readConfig(ctx, c)
+				if err == nil && len(args) > 0 {
+					err = a.keepBlock(args[0])
+				}
+				if differences {
+					a.keep(a.isNotable)
+				}
+				return configDocument(a), err
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&differences, "differences", false, "show only the settings that differ among the members, or that a restart changes")
+	return cmd
+}
+
+func readConfig(ctx context.Context, c *client.Client) (configAnswer, error) {
+	places, err := c.Places(ctx)
+	if err != nil {
+		return configAnswer{}, err
+	}
+	setups := c.CheckRestartAt(ctx, places)
+	members, r, err := reported(setups)
+
+	a := configAnswer{Settings: drift.Settings(members), Pending: []drift.Change{}, Problems: map[string][]string{}, reporters: r}
+	for _, s := range setups {
+		a.Pending = append(a.Pending, drift.Pending(s.Member, s.SetupReport)...)
+		if s.Restart != nil && len(s.Restart.Problems) > 0 {
+			a.Problems[s.Member] = s.Restart.Problems
+		}
+	}
+	return a, err
+}
+
+func (a *configAnswer) keys() []string {
+	return kit.NamesOf(a.Settings, func(s drift.Setting) string { return s.Key })
+}
+
+// keep removes the settings that are not wanted.
+func (a *configAnswer) keep(wanted func(drift.Setting) bool) {
+	a.Settings = slices.DeleteFunc(a.Settings, func(s drift.Setting) bool { return !wanted(s) })
+	a.Pending = slices.DeleteFunc(a.Pending, func(c drift.Change) bool { return !slices.Contains(a.keys(), c.Key) })
+}
+
+// keepBlock keeps one setting, or those of a block.
+func (a *configAnswer) keepBlock(name string) error {
+	known := a.keys()
+	a.keep(func(s drift.Setting) bool {
+		return s.Key == name || strings.HasPrefix(s.Key, strings.TrimSuffix(name, ".")+".")
+	})
+	if len(a.Settings) > 0 {
+		return nil
+	}
+
+	for _, key := range known {
+		if block, _, _ := strings.Cut(key, "."); !slices.Contains(known, block) {
+			known = append(known, block)
+		}
+	}
+	return &ctl.NotFoundError{Kind: "setting", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl config show"}}
+}
+
+// isNotable leaves out the addresses of the members, which always differ.
+func (a *configAnswer) isNotable(s drift.Setting) bool {
+	isAddress := slices.Contains([]string{"grpc_addr", "http_addr", "metrics.bind"}, s.Key)
+	return s.Differs() && !isAddress || slices.ContainsFunc(a.Pending, func(c drift.Change) bool { return c.Key == s.Key })
+}
+
+func configDocument(a configAnswer) output.Document {
+	return output.Document{Kind: "config", Value: a, Names: a.keys(), View: func(bool) output.View {
+		t := kit.Table("setting", "value", "members", "note")
+		t.Verbatim = true
+		var conflicts []string
+		for _, s := range a.Settings {
+			if s.Differs() && s.Rule != drift.MayDiffer {
+				conflicts = append(conflicts, s.Key)
+			}
+			for _, v := range s.Values {
+				kit.AddRow(&t, s.Key, drift.Shown(v.Value), a.cell(v.Members), a.note(s, v))
+			}
+		}
+
+		v := output.View{Headline: "no differences that matter among " + words.Plural(len(a.Members), "member")}
+		if len(conflicts) > 0 {
+			v.Headline = "the members differ in " + strings.Join(conflicts, ", ")
+		}
+		for _, member := range a.Members {
+			for _, problem := range a.Problems[member] {
+				v.Notes = append(v.Notes, member+" would not start: "+problem)
+			}
+		}
+		if len(t.Rows) > 0 {
+			v.Sections = []output.Section{t}
+		}
+		return v
+	}}
+}
+
+// note returns the remarks about one value of a setting.
+func (a *configAnswer) note(s drift.Setting, v drift.Value) string {
+	var notes []string
+	switch {
+	case !s.Differs():
+	case s.Rule == drift.MustAgree:
+		notes = append(notes, "MUST BE EQUAL")
+	case s.Rule == drift.ShouldAgree:
+		notes = append(notes, "should be equal")
+	}
+
+	var restarted []drift.Member
+	for _, c := range a.Pending {
+		if c.Key == s.Key && c.From == v.Value {
+			restarted = append(restarted, drift.Member{Name: c.Member, Setup: api.Setup{Settings: map[string]string{c.Key: c.To}}})
+		}
+	}
+	for _, next := range drift.Settings(restarted) {
+		for _, to := range next.Values {
+			notes = append(notes, fmt.Sprintf("%s after a restart of %s", drift.Shown(to.Value), a.cell(to.Members)))
+		}
+	}
+	return strings.Join(notes, "; ")
+}

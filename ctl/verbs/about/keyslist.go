@@ -1,0 +1,98 @@
+package about
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/drift"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// keysAnswer is what keys list prints.
+type keysAnswer struct {
+	Credentials []drift.Credential `json:"credentials"`
+	// Uncompared says why API keys that are listed once may still have different secrets.
+	Uncompared string `json:"uncompared,omitempty"`
+	reporters
+}
+
+func newKeysListCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("keys", "The keys and certificates of the members: keys list.", keysAnswer{})
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List the keys and certificates that the members use, and where they differ",
+		Long: `List the API keys, the peer keys, the authorities and the certificates that the members use
+now, and the members that lack one. An API key has two rows if its roles or its secret differ.
+
+No secret is shown. The fingerprint of an API key is made with the peer key, so that it does
+not help to guess the key, and it changes with the peer key. That of a certificate is its
+SHA-256; -o wide shows it whole.`,
+		Example:     "  tidalctl keys list\n  tidalctl keys list -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return f.Show(cmd, "the keys were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+				setups, err := c.Setups(ctx)
+				if err != nil {
+					return output.Document{}, err
+				}
+				members, r, err := reported(setups)
+				return keysDocument(keysAnswer{drift.Credentials(members), drift.Uncompared(members), r}), err
+			})
+		},
+	}
+}
+
+func keysDocument(a keysAnswer) output.Document {
+	var names []string
+	for _, c := range a.Credentials {
+		if c.Kind == drift.APIKey {
+			names = append(names, c.Name)
+		}
+	}
+	return output.Document{Kind: "keys", Value: a, Names: slices.Compact(names), View: func(wide bool) output.View {
+		v := output.View{Headline: "no differences among " + words.Plural(len(a.Members), "member")}
+		t := kit.Table("kind", "name", "roles", "expires", "fingerprint", "members", "note")
+		t.Verbatim = true
+		for _, c := range a.Credentials {
+			var notes []string
+			if len(c.Lacking) > 0 {
+				v.Headline = "the members accept different keys or authorities"
+				notes = append(notes, "NOT ON "+strings.Join(c.Lacking, ","))
+			}
+			if len(c.SentBy) > 0 {
+				notes = append(notes, "sent by "+a.cell(c.SentBy))
+			}
+
+			expires := "-"
+			if !c.ExpiresAt.IsZero() {
+				expires = c.ExpiresAt.Format(time.DateOnly)
+			}
+			fingerprint := c.Fingerprint
+			if !wide {
+				fingerprint = drift.Short(fingerprint)
+			}
+			roles := cmp.Or(strings.Join(c.Roles, ","), "-")
+			kit.AddRow(&t, c.Kind, cmp.Or(c.Name, "-"), roles, expires, words.Or(fingerprint), a.cell(c.Members), strings.Join(notes, "; "))
+		}
+
+		if len(names) == 0 {
+			v.Notes = append(v.Notes, "there are no API keys, so every client may do everything")
+		}
+		if a.Uncompared != "" {
+			v.Notes = append(v.Notes, a.Uncompared)
+		}
+		if len(t.Rows) > 0 {
+			v.Sections = []output.Section{t}
+		}
+		return v
+	}}
+}
