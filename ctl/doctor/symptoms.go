@@ -787,6 +787,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl explain cluster_id",
 		Steps: []string{
 			"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows",
+			"or set membership.bootstrap to manual, as tidalctl init does",
 			"restart the declared voters, one at a time",
 		},
 	},

@@ -168,6 +168,6 @@ func symptomExplanations() []Explanation {
 			[]string{"write the line as NAME ROLES KEY, or begin it with #, in the file that auth.key_file names, on every member", "tidalctl doctor"}},
 		{"cluster_id", []string{AboutWarning}, "The setting cluster_id is missing",
 			"If the declared voters lose their disks while no other member can call them, they create a second, empty cluster.",
-			[]string{"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows", "restart the declared voters, one at a time"}},
+			[]string{"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows", "or set membership.bootstrap to manual, as tidalctl init does", "restart the declared voters, one at a time"}},
 	}
 }

@@ -248,6 +248,8 @@ tests:
       - {series: 'tidal_member_disk_reserve_bytes{job="tidal", instance="b"}', values: '1e9x100'}
       - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="a"}', values: '0x100'}
       - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="b"}', values: '864000x100'}
+      - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="c"}', values: '31536000x100'}
+      - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="c"}', values: '172800x100'}
     alert_rule_test:
       - eval_time: 7h
         alertname: TidalDiskFillsInADay
@@ -259,6 +261,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: tidal, instance: b}
             exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+          - exp_labels: {severity: ticket, job: tidal, instance: c}
+            exp_annotations: {summary: "The certificate of c expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
 
   - name: change feeds are in trouble; each alerts once, and a paused one may be behind
     interval: 1m

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -119,5 +120,18 @@ func TestNeeded_LeavesOutAuthoritiesThatWereReplaced(t *testing.T) {
 	slices.Sort(ends)
 	if got, want := slices.Compact(ends), []int64{7, 8, 50, 60, 70}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRules_AreInTheManual(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/operate/before-a-restart.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for rule, title := range map[Rule]string{MustAgree: "must be equal", ShouldAgree: "should be equal"} {
+		row := "| " + title + " | `" + strings.Join(rules[rule], "`, `") + "` |"
+		if !strings.Contains(string(page), row) {
+			t.Errorf("the page lacks the row\n%s", row)
+		}
 	}
 }
