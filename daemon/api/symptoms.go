@@ -65,7 +65,7 @@ func symptomExplanations() []Explanation {
 			"A copy that differs from a majority is replaced automatically. Of two copies, an operator has to choose one.",
 			[]string{"tidalctl shards", "replace the wrong one: tidalctl reseed NAME --shard NUMBER"}},
 		{"clock_skew", []string{AboutHealth}, "The clock of a member is wrong",
-			"A clock differs from those of the other members by more than clock.max_drift. Neither the order of writes nor the time of the log depends on one clock. A leader with a wrong clock transfers its leadership. The check passes with at most 500ms, or as `clock.max_drift` says.",
+			"A clock differs from those of the other members by more than clock.max_drift. Neither the order of writes nor the time of the log depends on one clock. A leader with a wrong clock transfers its leadership. The check passes with at most 500ms, or as clock.max_drift says.",
 			[]string{"check the time synchronization of that member"}},
 		{"leaders_disagree", []string{AboutHealth}, "Members name different leaders",
 			"There was an election a moment ago, or the network is divided. Only the side with a majority accepts writes.",

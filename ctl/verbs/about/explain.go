@@ -22,7 +22,7 @@ type explanationsAnswer struct {
 func NewExplainCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("explanation", "The explanation of a code: explain CODE.", api.Explanation{})
 	f.Prints("explanations", "The list of codes: explain.", explanationsAnswer{})
-	all := api.Explanations()
+	all := explanations()
 	var codes, names []string
 	for _, x := range all {
 		codes, names = append(codes, cobra.CompletionWithDesc(x.Code, x.Title)), append(names, x.Code)
@@ -31,8 +31,9 @@ func NewExplainCmd(f *kit.Factory) *cobra.Command {
 		Use:   "explain [CODE]",
 		Short: "Explain a code, or list all codes",
 		Long: `Explain a code and list the steps that help, or list all codes: those of HTTP errors, of
-the checks of doctor, of quarantines, of refused connections between members, and of a
-tidald that does not start. It works without a cluster.`,
+the checks of doctor, of the advice in a status, of quarantines, of refused connections
+between members, of a tidald that does not start, and of the common errors of commands. It
+works without a cluster.`,
 		Example:           "  tidalctl explain amnesia\n  tidalctl explain",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),

@@ -184,7 +184,7 @@ func explanations() ([]byte, error) {
 	for _, s := range doctor.Symptoms() {
 		means := s.Means
 		if b := bound(s); b != "" {
-			means += " The check passes with " + b + "."
+			means += " The check passes with " + strings.ReplaceAll(b, "`", "") + "." // A terminal shows no markup.
 		}
 
 		steps := s.Steps

@@ -1,0 +1,34 @@
+package about
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
+	codes := []string{
+		transfer.ConflictPositions, transfer.ConflictOtherRestore, transfer.ConflictOwnData, transfer.ConflictDeleted, transfer.ConflictData,
+		"clock_skew",
+	}
+	for _, r := range verdict.Remedies() {
+		codes = append(codes, r.Code)
+	}
+
+	all := explanations()
+	for _, code := range codes {
+		i := slices.IndexFunc(all, func(x api.Explanation) bool { return x.Code == code })
+		if i < 0 {
+			t.Errorf("%s is not explained", code)
+			continue
+		}
+		text := all[i].Title + all[i].Means + strings.Join(all[i].Try, "")
+		if strings.Contains(text, "{") || code == "clock_skew" && strings.Contains(text, "`") {
+			t.Errorf("%s has a placeholder or markup: %s", code, text)
+		}
+	}
+}
