@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -81,6 +82,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	must("init prod a=127.0.0.1 --dir DIR/prod")
 	must("feeds create search")
 	must("backup save DIR/store")
 	must("export DIR/all.ndjson")
@@ -147,6 +149,19 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"upgrade finalize":   {"": 0, "--override responding": 0},
 		"verify":             {"": 0, "--trust LEADER --confirm=LEADER": 0, "--trust none": 5},
 	}
+	maps.Copy(lines, map[string]map[string]int{
+		"init":           {"new a b c --dir DIR/new": 0, "new a --dir DIR/prod": 6, "new a a --dir DIR/new": 64},
+		"start":          {"--dir DIR/host": 64, "DIR/plan.json --dir DIR/host": 78},
+		"bundle add":     {"b --dir DIR/prod": 0, "a --dir DIR/prod": 6, "b": 64},
+		"bundle install": {"DIR/prod/a.bundle --dir DIR/host": 0, "DIR/plan.json --dir DIR/host": 78},
+		"bundle remove":  {"a --dir DIR/prod": 0, "none --dir DIR/prod": 5},
+		"bundle write":   {"--dir DIR/prod": 0},
+		// The cluster is not one of init.
+		"rotate api-key":      {"operator": 64},
+		"rotate authority":    {"": 64},
+		"rotate certificates": {"": 64},
+		"rotate peer-key":     {"": 64},
+	})
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		lines["import "+kind] = map[string]int{"DIR/rows.csv": 0, "DIR/rows.csv --collection new": 0, "DIR/none.csv": 5, "DIR/rows.csv --half-life 0s": 64}
 	}
