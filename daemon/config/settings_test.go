@@ -73,3 +73,14 @@ metrics: {bind: "127.0.0.1:5"}
 		t.Errorf("the settings contain the API key: %v", got)
 	}
 }
+
+// A member reports the problems of its file to every client with the role read.
+func TestParse_ShowsNoSecretInTheURLOfAHub(t *testing.T) {
+	for _, url := range []string{"http://hub:s3cret@hub:9501", "http://hub:9501?key=s3cret"} {
+		text := `{members: [{name: a, grpc_addr: "127.0.0.1:1", http_addr: "127.0.0.1:2"}], events: {cluster: c, publish: "` + url + `"}}`
+		_, err := Parse("t.yaml", []byte(text), Flags{}, func(string) string { return "" })
+		if err == nil || !strings.Contains(err.Error(), "events.publish") || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%s: %v", url, err)
+		}
+	}
+}
