@@ -24,7 +24,8 @@ func (c *Client) Reconcile(ctx context.Context, req api.ReconcileRequest) (api.R
 	}
 	other := c.besides(ctx, req.Region)
 	if other == nil {
-		p.Problem.Detail = "no member besides " + req.Region + " responds, and an exchange needs two"
+		p.Problem = api.NewProblem(api.CodeMemberUnreached, "no member besides "+req.Region+" responds, and an exchange needs two")
+		p.Problem.Effect = api.EffectNone
 		return done, source, err
 	}
 	return change[api.Reconciled](ctx, other, pathReconcile, req, req.OperationID)

@@ -31,6 +31,9 @@ func (f Finding) Sentence() string {
 	default:
 		text += ": " + detail
 	}
+	if strings.HasSuffix(text, "?") {
+		return text
+	}
 	return text + "."
 }
 

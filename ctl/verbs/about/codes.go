@@ -14,6 +14,8 @@ const (
 	aboutCommand = "command" // an error of a command
 )
 
+const foundByCommand = "tidalctl reports this itself. The lines why and state of the error have the details."
+
 // explanations returns the codes of the members, then those of advice and of commands. Of two with one code, the first counts.
 func explanations() []api.Explanation {
 	all := api.Explanations()
@@ -26,7 +28,7 @@ func explanations() []api.Explanation {
 		add(explainAdvice(r))
 	}
 	for _, c := range commandCodes {
-		add(api.Explanation{Code: c.code, About: []string{aboutCommand}, Title: c.title, Means: c.title + ".", Try: []string{c.try}})
+		add(api.Explanation{Code: c.code, About: []string{aboutCommand}, Title: c.title, Means: foundByCommand, Try: []string{c.try}})
 	}
 	return all
 }
@@ -43,7 +45,7 @@ func explainAdvice(r verdict.Remedy) api.Explanation {
 	return x
 }
 
-// commandCodes are the errors that tidalctl finds itself. The message of each error has the details.
+// commandCodes are the errors that tidalctl finds itself.
 var commandCodes = []struct{ code, title, try string }{
 	{"bad_argument", "An argument or the value of a flag is wrong", "tidalctl help COMMAND"},
 	{"bad_config", "A variable, the file of contexts, or a file that they name cannot be used", "tidalctl help environment"},

@@ -65,7 +65,7 @@ SETTING is a key such as shards.copies, or a block such as shards. No secret is 
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&differences, "differences", false, "show only the settings that differ among the members, or that a restart changes")
+	cmd.Flags().BoolVar(&differences, "differences", false, "show only the settings that a restart changes, or that differ and are no address or path")
 	return cmd
 }
 
@@ -115,10 +115,10 @@ func (a *configAnswer) keepBlock(name string) error {
 	return &ctl.NotFoundError{Kind: "setting", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl config show"}}
 }
 
-// isNotable leaves out the addresses of the members, which always differ.
+// isNotable leaves out the addresses and the paths of the members, which differ as a rule.
 func (a *configAnswer) isNotable(s drift.Setting) bool {
-	isAddress := slices.Contains([]string{"grpc_addr", "http_addr", "metrics.bind"}, s.Key)
-	return s.Differs() && !isAddress || slices.ContainsFunc(a.Pending, func(c drift.Change) bool { return c.Key == s.Key })
+	isPlace := slices.Contains([]string{"grpc_addr", "http_addr", "metrics.bind"}, s.Key) || strings.HasSuffix(s.Key, "_file")
+	return s.Differs() && !isPlace || slices.ContainsFunc(a.Pending, func(c drift.Change) bool { return c.Key == s.Key })
 }
 
 func configDocument(a configAnswer) output.Document {
@@ -138,6 +138,9 @@ func configDocument(a configAnswer) output.Document {
 		v := output.View{Headline: "no differences that matter among " + words.Plural(len(a.Members), "member")}
 		if len(conflicts) > 0 {
 			v.Headline = "the members differ in " + strings.Join(conflicts, ", ")
+		}
+		if len(a.Pending) > 0 {
+			v.Headline += "; a restart changes settings"
 		}
 		for _, member := range a.Members {
 			for _, problem := range a.Problems[member] {
