@@ -12,9 +12,28 @@ import (
 // What follows are the requests that one member answers: reads go to the endpoint that responds first, changes are sent
 // once.
 
-// Members reads the roster as one member has applied it.
+// Members reads the roster as one member has applied it. A member that has yet to join has an empty one, which is returned only
+// if no other endpoint has more.
 func (c *Client) Members(ctx context.Context) (api.Members, Source, error) {
-	return get[api.Members](ctx, c, "/cluster/members", nil)
+	const path = "/cluster/members"
+	first, source, err := get[api.Members](ctx, c, path, nil)
+	if err != nil || len(first.Members) > 0 || len(c.endpoints) == 1 {
+		return first, source, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	defer cancel()
+	other, otherSource, err := race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Members, Source, error) {
+		roster, source, err := getAt[api.Members](ctx, c, endpoint, path, nil)
+		if err == nil && len(roster.Members) == 0 {
+			err = foreignErrorf("the member belongs to no cluster")
+		}
+		return roster, source, err
+	})
+	if err != nil {
+		return first, source, nil
+	}
+	return other, otherSource, nil
 }
 
 // Promote moves leadership to a member. It is sent to one endpoint after the other as long as certainly

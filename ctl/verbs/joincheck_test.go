@@ -62,3 +62,16 @@ func TestJoin_FindsAMemberAtThePortOfTheSeed(t *testing.T) {
 		t.Errorf("exit %d:\n%s%s", exit, out, errs)
 	}
 }
+
+// A context has the endpoint of a new member from the moment that its bundle is written.
+func TestMembersList_LooksPastAMemberThatHasYetToJoin(t *testing.T) {
+	t.Parallel()
+	io, out, errs := iostreams.Test()
+	f := newFactory(t, io, []string{"http://new:1", "http://old:1"})
+	f.Transport = hosts{"new:1": waitingMember("eu-west"), "old:1": serveFiles(t, "ok")}
+
+	exit := ctl.Run(t.Context(), f, verbs.All, []string{"members", "list", "-o", "name"})
+	if exit != 0 || !strings.Contains(out.String(), "us-east") {
+		t.Errorf("exit %d:\n%s%s", exit, out, errs)
+	}
+}
