@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/bootstrap"
@@ -59,6 +60,7 @@ func New(o Options) (*Daemon, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	d := &Daemon{opts: o, log: o.Logger, beat: beat.New(), registry: prometheus.NewRegistry(), failed: make(chan error, 1)}
+	d.readingFiles = make(chan struct{}, 1)
 	d.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	d.registry.MustRegister(logqueue.DroppedMetric(o.LogDropped))
 	for _, step := range []func() error{
@@ -222,8 +224,9 @@ func (d *Daemon) makeMember() error {
 		Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
+		ManualBootstrap: c.Membership.Bootstrap == "manual",
 		Join: member.JoinOptions{
-			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewRemote(d.proxy),
+			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		StaysWhenSlow: c.Election.StaysWhenSlow, ProbeWrite: d.proxy.ProbeWrite,
@@ -377,6 +380,7 @@ func (d *Daemon) makeSurface() error {
 		Replica: func() (ops.Replica, error) { return d.member.Replica() }, Remote: d.proxy,
 		Copies: d.member.Copies(), Disk: d.lost, Memory: d.dir, Journal: d.journal,
 		Faults: d.faults, MaxFault: c.Drills.MaxDuration, JoinWait: c.Membership.JoinWait,
+		TrySeeds: d.member.TrySeeds, Reach: d.member.Reach,
 		Now: d.opts.Now, Logger: d.log,
 	})
 	d.onStop("operations", func(context.Context) error {
@@ -400,6 +404,13 @@ func (d *Daemon) makeSurface() error {
 	}
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs
 	h.Serves = func() bool { return d.member.Progress().Serves }
+	h.Setup = func(ctx context.Context, check bool) (r api.SetupReport, err error) {
+		if check {
+			r.Restart, err = d.checkRestart(ctx, cluster)
+		}
+		r.Setup = d.setup()
+		return r, err
+	}
 	d.audit = journal.NewAudit(d.journal)
 	h.Audit, h.Activate, h.Finalize = d.audit, d.member.Changes().Activate, d.member.Changes().Finalize
 	if d.apiKeys != nil {
@@ -411,7 +422,9 @@ func (d *Daemon) makeSurface() error {
 		h.TLS, h.ClientCert = d.tls.ForClients(), d.tls.StillValid
 		if d.tls.Mutual() {
 			h.PeerCert = d.tls.IsPeer
-			h.MemberCert = func(s *tls.ConnectionState) bool { return auth.NamesOneOf(s, d.hosts()) }
+			h.MemberCert = func(s *tls.ConnectionState) bool {
+				return auth.NamesOneOf(s, d.hosts()) || auth.NamesOneOf(s, d.newHosts())
+			}
 		}
 	}
 	d.http = httpd.New(h)
@@ -426,9 +439,6 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 		t := events.Target{URL: h.URL}
 		if h.KeyFile != "" {
 			t.Key = func() (string, error) { return auth.ReadAPIKey(h.KeyFile) }
-			if _, err := t.Key(); err != nil {
-				return err
-			}
 		}
 		publish = append(publish, t)
 	}
@@ -475,13 +485,11 @@ func (d *Daemon) makeHub(cluster *status.Cluster) error {
 	if c.MySQL.Verify {
 		verify = &mysql.Verify{CAFile: c.MySQL.CAFile, ServerName: c.MySQL.ServerName}
 	}
-	_, err := password()
-	if err == nil {
-		d.source, err = mysql.New(mysql.Options{
-			Addr: c.MySQL.Addr, Database: c.MySQL.Database, User: c.MySQL.User, Password: password, Verify: verify, TimeZone: c.MySQL.TimeZone,
-			Kubernetes: c.MySQL.Kubernetes, Poll: c.MySQL.Poll, Scan: c.MySQL.Scan, Hub: o,
-		})
-	}
+	var err error
+	d.source, err = mysql.New(mysql.Options{
+		Addr: c.MySQL.Addr, Database: c.MySQL.Database, User: c.MySQL.User, Password: password, Verify: verify, TimeZone: c.MySQL.TimeZone,
+		Kubernetes: c.MySQL.Kubernetes, Poll: c.MySQL.Poll, Scan: c.MySQL.Scan, Hub: o,
+	})
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -13,9 +12,28 @@ import (
 // What follows are the requests that one member answers: reads go to the endpoint that responds first, changes are sent
 // once.
 
-// Members reads the roster as one member has applied it.
+// Members reads the roster as one member has applied it. A member that has yet to join has an empty one, which is returned only
+// if no other endpoint has more.
 func (c *Client) Members(ctx context.Context) (api.Members, Source, error) {
-	return get[api.Members](ctx, c, "/cluster/members", nil)
+	const path = "/cluster/members"
+	first, source, err := get[api.Members](ctx, c, path, nil)
+	if err != nil || len(first.Members) > 0 || len(c.endpoints) == 1 {
+		return first, source, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	defer cancel()
+	other, otherSource, err := race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Members, Source, error) {
+		roster, source, err := getAt[api.Members](ctx, c, endpoint, path, nil)
+		if err == nil && len(roster.Members) == 0 {
+			err = foreignErrorf("the member belongs to no cluster")
+		}
+		return roster, source, err
+	})
+	if err != nil {
+		return first, source, nil
+	}
+	return other, otherSource, nil
 }
 
 // Promote moves leadership to a member. It is sent to one endpoint after the other as long as certainly
@@ -98,18 +116,6 @@ func (c *Client) ClearKept(ctx context.Context, req api.ClearRequest) (api.Clear
 // ResetShard lets a shard that has lost all its copies begin again, without its items. Errors as of Promote.
 func (c *Client) ResetShard(ctx context.Context, req api.ShardResetRequest) (api.ShardReset, Source, error) {
 	return change[api.ShardReset](ctx, c, "/cluster/shards/reset", req, req.OperationID)
-}
-
-// Reconcile has a member exchange outboxes with another one. It is sent as Promote is, with the same
-// errors. If the only endpoint leads to the named member, which cannot exchange with itself, another member is asked.
-func (c *Client) Reconcile(ctx context.Context, req api.ReconcileRequest) (api.Reconciled, Source, error) {
-	done, source, err := change[api.Reconciled](ctx, c, "/cluster/reconcile", req, req.OperationID)
-	if p, ok := errors.AsType[*ProblemError](err); ok && len(c.endpoints) == 1 && p.Member == req.Region && p.Problem.Code == api.CodeBadRequest {
-		if other := c.besides(ctx, req.Region); other != nil {
-			return change[api.Reconciled](ctx, other, "/cluster/reconcile", req, req.OperationID)
-		}
-	}
-	return done, source, err
 }
 
 // Feeds lists the change feeds as one member sees them.

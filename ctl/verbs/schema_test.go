@@ -66,6 +66,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	all := schemas(t)
 	cluster := threeWithEvents(t, time.Now())
 	stored := storedBackup(t)
+	initialized := initializedDir(t)
 	lines := map[string][]string{
 		"tidalctl status":           {"status"},
 		"tidalctl doctor":           {"doctor"},
@@ -115,6 +116,12 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl events":           {"events", "events nowhere"},
 		"tidalctl shards list":      {"shards list"},
 		"tidalctl drill list":       {"drill list"},
+		"tidalctl init":             {"init prod a b c --dry-run --dir " + t.TempDir(), "init prod"},
+		"tidalctl start":            {"start --dir " + t.TempDir()},
+		"tidalctl bundle add":       {"bundle add d --dir " + initialized, "bundle add d --dry-run"},
+		"tidalctl bundle write":     {"bundle write --dir " + initialized},
+		"tidalctl bundle remove":    {"bundle remove c --dir " + initialized},
+		"tidalctl bundle install":   {"bundle install " + filepath.Join(initialized, "a.bundle") + " --overwrite --dir " + t.TempDir()},
 		"tidalctl context list":     {"context list"},
 		"tidalctl context add":      {"context add prod http://p:1", "context add prod http://p:1 --dry-run", "context add prod"},
 		"tidalctl context remove":   {"context remove prod", "context remove prod --dry-run"},
@@ -149,6 +156,8 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	if err := os.WriteFile(keyFile, []byte("shop search "+strings.Repeat("9f86d081", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	lines["tidalctl keys list"] = []string{"keys list --timeout 1s"}
+	lines["tidalctl config show"] = []string{"config show --timeout 1s"}
 	lines["tidalctl keys new"] = []string{"keys new shop --roles search,signal", "keys new shop"}
 	lines["tidalctl keys scope"] = []string{"keys scope --from " + keyFile + " --collection films"}
 	lines["tidalctl copy"] = []string{"copy --to nowhere", "copy --to nowhere --dry-run"}
@@ -158,6 +167,9 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	}
 	for _, line := range []string{"list", "show films", "create films", "set films --half-life 30d", "delete films --confirm=films"} {
 		lines["tidalctl collections "+strings.Fields(line)[0]] = []string{"collections " + line + " --timeout 1s"}
+	}
+	for _, line := range []string{"certificates", "authority", "peer-key", "api-key operator"} {
+		lines["tidalctl rotate "+strings.Fields(line)[0]] = []string{"rotate " + line + " --dry-run"} // TestRotate_… checks the documents of a directory.
 	}
 	lines["tidalctl drill show"] = []string{"drill show leader-loss", "drill show restore"}
 	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty"} {

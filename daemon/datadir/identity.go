@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -27,6 +28,15 @@ func (d *Dir) Awaited() (id ident.ClusterID) {
 func (d *Dir) SetAwaited(id ident.ClusterID) error {
 	return d.replace(awaitedName, awaitedFormat().Encode(id[:]))
 }
+
+// PermitsNewCluster reports whether an operator has put api.NewClusterFile into the directory.
+func (d *Dir) PermitsNewCluster() bool {
+	_, err := d.opts.FS.Stat(d.path.of(api.NewClusterFile))
+	return err == nil
+}
+
+// DropPermission removes api.NewClusterFile.
+func (d *Dir) DropPermission() error { return d.opts.FS.Remove(d.path.of(api.NewClusterFile)) }
 
 // Since returns when the directory first got data, in Unix milliseconds, or 0 if that is not known. The directory of
 // the groups is modified only then.

@@ -7,88 +7,122 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/daemon/auth/authtest"
 )
 
 const (
-	certificateLifetime = 90 * oneDay
+	keyFile = clusterName + "/api.keys"
+
+	certificateDays = 90
 	// Doctor must name a certificate that expires within leastNotice, and none that lasts beyond mostNotice.
 	leastNotice = 7 * oneDay
 	mostNotice  = 31 * oneDay
 )
 
-type apiKey struct {
-	name, secret string
-	line         string // in the key file
-}
+type apiKey struct{ name, secret string }
 
 // credentials has the keys and certificates of the site, and the clients that use them.
 type credentials struct {
-	authority         *authtest.CA
 	certificateExpiry time.Time
 
-	keyFile                         string
 	operatorKey, eventsKey, pageKey apiKey
 	backendKey, formerBackendKey    apiKey
 
-	transport *http.Transport
+	transport trustingTransport
 	operator  *client.Client
 	backend   atomic.Pointer[client.Client]
 }
 
-// createCredentials follows docs/operate/security.md.
+// createCredentials adds the keys of the applications to the one that init has made.
 func (s *site) createCredentials() {
-	s.operatorKey = s.newKey("on-call", "read,write,operate")
+	s.operatorKey = parseKey(s.readFile(keyFile))
+
 	s.eventsKey = s.newKey("events", "write")
 	s.pageKey = s.newKey("shop", "search,signal")
 	s.backendKey = s.newKey("backend", "read,write")
-	s.writeFile("on-call.key", s.operatorKey.secret)
 
-	// The first certificate is due for renewal within the run.
-	s.authority = authtest.NewLastingCA(s.t, s.dir, "ca", 3650*oneDay)
-	if s.plan.Ages {
-		s.issueCertificate(20 * oneDay)
-	} else {
-		s.issueCertificate(leastNotice)
-	}
+	s.trustAuthorities()
+	s.t.Cleanup(s.transport.CloseIdleConnections)
+}
 
-	pem, err := os.ReadFile(s.authority.File)
-	s.must(err)
+// trustingTransport is the transport of all applications, whose authorities can be replaced while they send requests.
+type trustingTransport struct {
+	current atomic.Pointer[http.Transport]
+}
+
+func (t *trustingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	return t.current.Load().RoundTrip(req)
+}
+
+func (t *trustingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }
+
+// trustAuthorities gives the current ca.pem to the applications.
+func (s *site) trustAuthorities() {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(pem)
-	s.transport = &http.Transport{
+	roots.AppendCertsFromPEM([]byte(s.readFile(clusterName + "/ca.pem")))
+	former := s.transport.current.Swap(&http.Transport{
 		TLSClientConfig:     &tls.Config{RootCAs: roots, Time: s.clock.now},
 		MaxIdleConnsPerHost: s.plan.Clients,
+	})
+	if former != nil {
+		former.CloseIdleConnections()
 	}
-	s.t.Cleanup(s.transport.CloseIdleConnections)
+}
+
+func (s *site) readFile(name string) string {
+	text, err := os.ReadFile(s.path(name))
+	s.must(err)
+	return string(text)
 }
 
 func (s *site) newKey(name, roles string) apiKey {
 	line := s.ctl("keys", "new", name, "--roles", roles) + "\n"
-	s.keyFile += line
-	s.writeFile("api.keys", s.keyFile)
-	return apiKey{name: name, secret: strings.Fields(line)[2], line: line}
+	s.writeFile(keyFile, s.readFile(keyFile)+line)
+	s.distribute()
+	return parseKey(line)
+}
+
+func parseKey(line string) apiKey {
+	fields := strings.Fields(line)
+	return apiKey{name: fields[0], secret: fields[2]}
+}
+
+// rotate follows docs/operate/rotate.md, and expects the command to end in a state.
+func (s *site) rotate(want string, args ...string) {
+	s.t.Helper()
+	install := "tidalctl bundle install {bundle} --dir " + (&member{name: "{name}"}).hostDir()
+	got := s.ctl(slices.Concat([]string{"rotate"}, args, []string{"--exec", install, "--yes", "-o", "name"})...)
+	if got != want {
+		s.fatalf("the rotation is in the state %s, want %s", got, want)
+	}
 }
 
 // addKey begins a rotation of the backend's key, which switchKey and revokeKey continue on later days.
-func (s *site) addKey() {
-	s.formerBackendKey = s.backendKey
-	s.backendKey = s.newKey(fmt.Sprint("backend-", s.day), "read,write")
-}
+func (s *site) addKey() { s.rotate("awaiting_clients", "api-key", s.backendKey.name) }
 
 func (s *site) switchKey() {
-	s.awaitKey(s.backendKey, http.StatusOK)
+	s.formerBackendKey = s.backendKey
+	s.backendKey.secret = strings.TrimSpace(s.readFile(clusterName + "/keys/" + s.backendKey.name + ".key"))
 	s.backend.Store(s.connect(s.backendKey, s.urls()...))
 }
 
-func (s *site) revokeKey() {
-	s.keyFile = strings.Replace(s.keyFile, s.formerBackendKey.line, "", 1)
-	s.writeFile("api.keys", s.keyFile)
+func (s *site) revokeKey() { s.rotate("finished", "api-key", s.backendKey.name, "--clients-ready") }
+
+func (s *site) rotatePeerKey() { s.rotate("finished", "peer-key") }
+
+// rotateAuthority leaves the follower of the log running, so the next check of a restore shows that it has gone on.
+func (s *site) rotateAuthority() {
+	s.rotate("awaiting_clients", "authority", "--valid-days", fmt.Sprint(certificateDays))
+	s.trustAuthorities()
+
+	s.certificateExpiry = s.clock.now().Add(certificateDays * oneDay)
+	s.rotate("finished", "authority", "--clients-ready")
+	s.trustAuthorities()
 }
 
 func (s *site) checkKeyRevoked() { s.awaitKey(s.formerBackendKey, http.StatusUnauthorized) }
@@ -104,11 +138,6 @@ func (s *site) awaitKey(key apiKey, want int) {
 			return nil
 		})
 	}
-}
-
-func (s *site) issueCertificate(lifetime time.Duration) {
-	s.certificateExpiry = s.clock.now().Add(lifetime)
-	s.authority.Issue(s.path("member.pem"), s.path("member.key"), time.Until(s.certificateExpiry), "127.0.0.1")
 }
 
 // renewCertificateIfAdvised plays an operator who has no calendar, and relies on doctor.
@@ -132,7 +161,7 @@ func (s *site) renewCertificateIfAdvised() {
 	})
 
 	if advised {
-		s.issueCertificate(certificateLifetime)
-		s.pass(5 * time.Second) // Members read their files so often.
+		s.certificateExpiry = s.clock.now().Add(certificateDays * oneDay)
+		s.rotate("finished", "certificates", "--valid-days", fmt.Sprint(certificateDays))
 	}
 }
