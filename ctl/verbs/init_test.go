@@ -153,6 +153,21 @@ func TestInit_TakesAnAuthorityWithItsKey(t *testing.T) {
 	}
 }
 
+func TestInit_WarnsOfAnAuthorityThatEndsEarly(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	tenYearsAgo := time.Now().AddDate(0, 0, 2-3650)
+	ending, err := setup.NewAuthority("old", tenYearsAgo)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := (&setup.Dir{Path: m.home}).WriteAuthority(ending, "own.pem", "own.key"); err != nil {
+		t.Fatal(err)
+	}
+
+	m.want(0, "the authority expires on", "init prod a --dir ~/prod --ca-file ~/own.pem --ca-key-file ~/own.key")
+}
+
 func TestInit_TakesCertificatesThatWereIssuedElsewhere(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
@@ -215,6 +230,7 @@ func TestBundleInstall_GivesTheHostAContext(t *testing.T) {
 	host := newMachine(t)
 	own := initializedDir(t)
 	host.want(ctl.ExitConfig, "it is not a bundle", "bundle install "+own+"/ca.pem")
+	host.want(0, "had no member", "bundle install "+own+"/a.bundle")
 	host.want(0, "installed", "bundle install "+own+"/a.bundle")
 	host.want(ctl.ExitRefused, "belongs to a, and this is the bundle of b", "bundle install "+own+"/b.bundle")
 	host.want(0, "a would ask", "join --dry-run --seed https://b:9500")

@@ -226,7 +226,7 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 		return ctl.Failed(fmt.Sprintf("%s already belongs to cluster %s, and it is unknown whether %s belongs to the same cluster", here.Name, here.ClusterID, seed), err)
 	case there.Name == here.Name && there.Incarnation == here.Incarnation:
 		return kit.BadArgument(fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
-			"tidalctl --endpoint http://NEW:9501 join --seed "+seed)
+			"tidalctl join --seed URL  # of another member", "tidalctl --endpoint http://NEW:9501 join --seed "+seed+"  # if another member is to join")
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
 		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
 	case o.NonVoter && joins:

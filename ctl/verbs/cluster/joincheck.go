@@ -70,6 +70,11 @@ func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name 
 	for i := range checks {
 		checks[i].Warning = possible && !checks[i].OK
 		checks[i].OK = possible
+
+		// The seed takes a member whose peer key it does not know for a client without a key.
+		if checks[i].Code == string(api.CodeUnauthorized) {
+			checks[i].Detail = "the cluster refuses the peer key of " + name + "; after a rotation, install its current bundle with tidalctl bundle install"
+		}
 	}
 	return checks, nil
 }

@@ -61,8 +61,12 @@ the command refuses, as it does for an older bundle or that of another member (e
 				return ctl.Failed(notInstalled, refusal(err))
 			}
 
+			first := !exists(filepath.Join(in.Dir, bundle.EnvFile))
 			if err := o.apply(in); err != nil {
 				return err
+			}
+			if first {
+				f.Note("warning: " + in.Dir + " had no member, so none that runs takes these files; tidalctl start starts one from them")
 			}
 			return f.Finish(hostDocument(in, "installed"))
 		},
@@ -139,7 +143,7 @@ func (o *hostOptions) apply(in *bundle.Installation) error {
 		o.f.Note("the settings have changed; a member that is running takes them when it restarts")
 	}
 	for _, name := range in.Kept {
-		o.f.Note(filepath.Join(in.Dir, name) + " was edited on this host, and stays as it is")
+		o.f.Note(filepath.Join(in.Dir, name) + " was edited on this host, and stays as it is; --overwrite replaces it")
 	}
 	return nil
 }

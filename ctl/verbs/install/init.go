@@ -196,6 +196,11 @@ func (o *initOptions) advise(d *setup.Dir) {
 		o.f.Note("with fewer than three members, the cluster stops when one of them fails")
 	}
 
+	first, err := d.Certificate(d.Members[0].Name)
+	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < o.Lifetime-day {
+		o.f.Note("warning: the authority expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and the certificates with it; before then: tidalctl rotate authority")
+	}
+
 	example := words.Quote(filepath.Base(d.BundlePath(d.Members[0].Name)))
 	o.f.Note("next, copy each bundle to its host, and run there, for example: sudo tidalctl start " + example)
 }
