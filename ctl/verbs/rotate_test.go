@@ -94,9 +94,10 @@ func TestRotate_SaysWhatComesNext(t *testing.T) {
 		{"authority -o json", install, 0, `"state": "awaiting_clients"`},
 		{"certificates --yes", install, 6, "the rotation of the authority is unfinished"},
 		{"authority --clients-ready", install, 0, "the rotation is finished"},
+		{"authority --clients-ready --yes", install, 6, "none is unfinished"},
 		{"peer-key --yes -o json", "", 0, `"state": "awaiting_bundles"`},
 		{"peer-key -o name", install, 0, "finished"},
-		{"api-key operator --yes --clients-ready", install, 0, "the new key is in " + dir.File("keys/operator.key")},
+		{"api-key operator --yes --now", install, 0, "the new key is in " + dir.File("keys/operator.key")},
 	} {
 		args := append(strings.Fields("rotate "+step.line), "--dir", dir.Path, "--exec", step.exec)
 		exit, out, errs := run(t, endpoints, args...)

@@ -32,7 +32,7 @@ func rotateAnAPIKey(o *operator) {
 	o.clientsAreReady = func() { o.Run("cp prod/keys/gateway.key app/next && mv app/next app/gateway.key") }
 	o.rotate("api.keys", func(old client.Credentials) bool { return strings.Contains(o.refusalOf(old), "401") })
 
-	o.Run("tidalctl rotate api-key operator --yes --clients-ready --exec 'ssh {host} sudo tidalctl bundle install - < {bundle}'")
+	o.Run("tidalctl rotate api-key operator --yes --now --exec 'ssh {host} sudo tidalctl bundle install - < {bundle}'")
 	o.Run("ssh ap-south.example sudo tidalctl status")
 	o.expectForwarding()
 }

@@ -74,3 +74,9 @@ func (r *Rotation) FirstExpiry() *time.Time {
 	}
 	return first
 }
+
+// EndsWithAuthority reports whether the authority that signs expires no later than a certificate with this expiry.
+func (r *Rotation) EndsWithAuthority(expiry time.Time) bool {
+	a, err := r.dir.Authority()
+	return err == nil && !a.Chain[0].NotAfter.After(expiry)
+}

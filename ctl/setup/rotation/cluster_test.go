@@ -222,6 +222,9 @@ func (c *fakeCluster) rotate(q Request, install func(context.Context, Lag) error
 		case err != nil:
 			c.t.Fatal(err)
 		case outcome == Finished:
+			if c.dir().CreateUntil.After(time.Now()) {
+				c.t.Error("the bundles can still create a cluster")
+			}
 			c.checkRequests()
 			return
 		case outcome == AwaitingClients:

@@ -138,7 +138,7 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 	r := &Rotation{dir: dir, state: state{Version: stateVersion, Request: q}}
 	text, err := dir.Read(q.stateFile())
 	if errors.Is(err, fs.ErrNotExist) {
-		return r, q.procedure().prepare(r, now)
+		return r, r.plan(now)
 	}
 	if err != nil {
 		return nil, err
@@ -155,6 +155,16 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was begun with other files or another lifetime; finish it first, without these flags"}
 	}
 	return r, nil
+}
+
+// plan prepares a new rotation. A mistake in the settings would otherwise stop it in its first step.
+func (r *Rotation) plan(now time.Time) error {
+	for _, m := range r.dir.Members {
+		if err := r.dir.CheckShared(m); err != nil {
+			return err
+		}
+	}
+	return r.state.procedure().prepare(r, now)
 }
 
 // parseState reads the state file of q.
@@ -209,6 +219,11 @@ func (r *Rotation) write(now time.Time) error {
 	}
 	if err := r.state.Steps()[r.state.Step].write(r, now); err != nil {
 		return err
+	}
+
+	// The cluster exists, so no later bundle may let empty disks create it again.
+	if r.dir.CreateUntil.After(now) {
+		r.dir.CreateUntil = time.Unix(0, 0).UTC()
 	}
 	if err := r.dir.WriteBundles(); err != nil {
 		return err

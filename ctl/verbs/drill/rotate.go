@@ -75,6 +75,7 @@ type rotateOptions struct {
 	Dir          string
 	Exec         string // the command that installs a bundle; empty: the operator does
 	ClientsReady bool
+	Now          bool
 	DryRun       bool
 	Yes          bool
 }
@@ -102,7 +103,8 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	kit.FlagFiles(cmd, "dir")
 
 	if kind != rotation.Certificates {
-		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "do not stop for the clients: they have the new file, or there are none")
+		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "continue a rotation that waits for the clients")
+		flags.BoolVar(&o.Now, "now", false, "do not stop for the clients, which fail until they have the new file")
 	}
 	if kind == rotation.Certificates || kind == rotation.Authority {
 		flags.StringVar(&o.Certs, "certs", "", "a `directory` with NAME.pem and NAME.key of each member, if certificates are issued elsewhere")

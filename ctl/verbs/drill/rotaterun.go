@@ -55,6 +55,16 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 	if err != nil {
 		return notBegun(notDone, err)
 	}
+
+	// Repeating the last command of a rotation must not revoke what the clients have just been given.
+	if o.ClientsReady && !o.Now && !r.Begun() {
+		return ctl.Failed(notDone, &ctl.RefusedError{
+			Code:   "no_rotation",
+			Detail: "--clients-ready continues a rotation, and none is unfinished; begin one without that flag, or with --now if it is not to stop for the clients",
+		})
+	}
+	o.ClientsReady = o.ClientsReady || o.Now
+
 	if o.DryRun {
 		return o.preview(ctx, c, r)
 	}

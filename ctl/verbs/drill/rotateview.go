@@ -67,7 +67,7 @@ func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.
 	return output.Document{Kind: "rotation", Value: a, Names: []string{a.State}, View: func(bool) output.View {
 		switch rotation.Outcome(a.State) {
 		case rotation.Finished:
-			return finishedView(a)
+			return finishedView(r, a)
 		case rotation.AwaitingBundles:
 			return output.View{
 				Headline: fmt.Sprintf("the bundles of step %d of %d are written: %s", r.Step()+1, len(a.Steps), a.Steps[r.Step()].Title),
@@ -91,10 +91,13 @@ func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.
 	}}
 }
 
-func finishedView(a rotationAnswer) output.View {
+func finishedView(r *rotation.Rotation, a rotationAnswer) output.View {
 	v := output.View{Headline: "the rotation is finished"}
 	if a.ExpiresAt != nil {
 		v.Notes = append(v.Notes, "the certificates are valid until "+a.ExpiresAt.Format(time.DateOnly))
+	}
+	if a.ExpiresAt != nil && r.EndsWithAuthority(*a.ExpiresAt) {
+		v.Notes = append(v.Notes, "the authority expires then, so later dates need: tidalctl rotate authority")
 	}
 	if a.Kind == string(rotation.Authority) {
 		v.Notes = append(v.Notes, "clients trust the old authority until you give them "+a.ClientFile+" again")
