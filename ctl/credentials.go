@@ -137,6 +137,7 @@ func (f *Factory) loadTLS(files *credentialFiles) error {
 			return &ConfigError{f.where(envCertFile), err}
 		}
 		// The certificate is shown even if the member does not list its authority, so that the member's error names the cause.
+		config.Certificates = []tls.Certificate{pair}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 

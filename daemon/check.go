@@ -18,7 +18,8 @@ import (
 // as the member itself, uses the ports or the data directory.
 func Check(c *config.Config) error { return check(c, vfs.Default, nil) }
 
-// check is Check for a data directory in fs. It does not try the listeners that are open already.
+// check is Check for a data directory in fs. open has the listeners of the member if it runs, and then a port
+// that another process uses is a problem.
 func check(c *config.Config, fs vfs.FS, open []listener) error {
 	problems := checkFiles(c)
 	namesCluster, err := datadir.Check(datadir.Options{Path: c.DataDir, Name: c.Name, Cluster: c.ClusterID, FS: fs})
@@ -32,15 +33,22 @@ func check(c *config.Config, fs vfs.FS, open []listener) error {
 		if slices.Contains(open, l) {
 			continue
 		}
+		mayBeOwn := open == nil || slices.ContainsFunc(open, l.sharesPort)
 		ln, err := reach.Listen(l.what, l.addr, l.where)
 		if err == nil {
 			err = ln.Close()
 		}
-		if e, ok := errors.AsType[*reach.ListenError](err); err != nil && !(ok && e.Taken()) {
+		if e, ok := errors.AsType[*reach.ListenError](err); err != nil && !(ok && e.Taken() && mayBeOwn) {
 			problems = append(problems, config.Problem{Detail: err.Error()})
 		}
 	}
 	return invalid(problems)
+}
+
+func (l listener) sharesPort(other listener) bool {
+	_, port, _ := net.SplitHostPort(l.addr) // The configuration has checked both addresses.
+	_, otherPort, _ := net.SplitHostPort(other.addr)
+	return port == otherPort
 }
 
 // Warnings returns what is unsafe in c, but does not keep the member from starting: API keys without a name, or that are

@@ -78,8 +78,7 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 
 func serve(cmd *cobra.Command, flags config.Flags) error {
 	ctx := cmd.Context()
-	load := func() (*config.Config, error) { return config.Load(flags, os.Getenv) }
-	c, err := load()
+	c, err := config.Load(flags, os.Getenv)
 	if err != nil {
 		queueStderr(cmd, config.Log{}) // After a restart, the pipe may still be full.
 		return &exitError{exitConfig, err}
@@ -90,6 +89,7 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	if addr := os.Getenv(config.EnvDefaultHTTP); addr != "" && c.File == "" && c.Auth.APIKey == "" {
 		log.Warn("without a key, HTTP listens on loopback only, which a published port does not reach; set TIDAL_API_KEY to listen at " + addr)
 	}
+	load := reloader(flags, c.File, os.Getenv)
 	d, err := daemon.New(daemon.Options{Config: c, Reload: load, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after, LogDropped: stderr.Dropped})
 	if err != nil {
 		return withCode(err)

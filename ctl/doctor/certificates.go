@@ -24,6 +24,13 @@ func certificates(s Input) measured {
 	slices.SortStableFunc(all, func(a, b expiring) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	left := func(c expiring) int64 { return max(c.ExpiresAt.Sub(s.At), 0).Milliseconds() }
 	first := all[0]
+	if first.member != "" { // A certificate often ends with its authority, and then renewing it does not help. Issuers come later.
+		for _, c := range all {
+			if c.member == first.member && c.ExpiresAt.Equal(first.ExpiresAt) {
+				first = c
+			}
+		}
+	}
 	if len(unknown) > 0 && left(first) >= certificateNotice {
 		return measured{detail: "the authorities are " + s.Setups.missing(unknown)}
 	}

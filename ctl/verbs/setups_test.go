@@ -178,19 +178,36 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 	m.write("b/tidal.yaml", m.topology+"events: {cluster: x, publish: [{url: 'http://127.0.0.1:1', key_file: gone.key}]}\n")
 	m.wantFindings(map[string]string{"restart_fails": "gone.key"})
 
+	taken := strings.TrimPrefix(strings.Split(m.env["TIDALCTL_ENDPOINTS"], ",")[0], "https://")
+	m.write("b/tidal.yaml", m.topology+fmt.Sprintf("metrics: {bind: %q}\n", taken))
+	m.wantFindings(map[string]string{"restart_fails": taken})
+
 	m.write("b/other.key", strings.Repeat("o", 32))
 	m.write("b/tidal.yaml", strings.Replace(m.topology, "peer.key", "other.key", 1))
 	m.wantFindings(map[string]string{"restart_fails": "does not accept the peer key", "restart_pending": "auth.peer_key_file"})
 
 	m.write("b/tidal.yaml", m.topology+"shards: {copies: 1}\n")
 	m.wantFindings(map[string]string{"settings_differ": "after a restart, shards.copies is 0 on a, c and 1 on b", "restart_pending": "from 0 to 1"})
-	m.want(0, "config show --differences", "shards.copies 0 all 1 after a restart of b")
+	m.want(0, "config show --differences", "a restart changes settings", "shards.copies 0 all 1 after a restart of b; MUST BE EQUAL")
 	m.want(ctl.ExitRefused, rollingDryRun, "settings_differ")
 
 	m.write("b/tidal.yaml", m.topology)
 	m.firewall.Store(true)
 	m.wantFindings(map[string]string{"connections_fail": "from a to b: "})
 	m.want(ctl.ExitRefused, rollingDryRun, "connections_fail")
+}
+
+func TestDoctor_SeesItsOwnCertificateExpire(t *testing.T) {
+	m := startMachines(t, 2*year, func(m *machines) {
+		other := authtest.NewLastingCA(t, m.dir, "clients", year)
+		other.Issue(m.path("client.pem"), m.path("client.key"), 48*time.Hour, "127.0.0.1")
+		for _, name := range []string{"a", "b", "c"} {
+			m.write(name+"/tidal.yaml", strings.Replace(m.topology, "ca_file:", "client_ca_file: "+other.File+", ca_file:", 1))
+		}
+		m.env["TIDALCTL_CERT_FILE"] = m.path("client.pem")
+		m.env["TIDALCTL_KEY_FILE"] = m.path("client.key")
+	})
+	m.want(ctl.ExitDegraded, "doctor", "in the client certificate of this command")
 }
 
 func TestDoctor_SeesMembersThatDiffer(t *testing.T) {

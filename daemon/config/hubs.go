@@ -91,9 +91,10 @@ func (d *document) events(ps *problems) Events {
 	}
 	for _, h := range e.Publish.value {
 		u, err := url.Parse(h.url)
-		if strings.ContainsAny(h.url, "@?") { // The URL is not shown, because clients can read this problem.
+		invalid := err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != ""
+		if invalid && strings.ContainsAny(h.url, "@?") { // The URL is not shown, because clients can read this problem.
 			ps.add(e.Publish.line, "events.publish", "a URL has credentials or a query; put the key of a hub into its key_file")
-		} else if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		} else if invalid {
 			ps.add(e.Publish.line, "events.publish", "%q is not the URL of a hub, like http://hub:9501", h.url)
 		}
 		out.Publish = append(out.Publish, Hub{URL: h.url, KeyFile: beside(ps.file, h.keyFile)})

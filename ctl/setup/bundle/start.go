@@ -2,11 +2,9 @@ package bundle
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -16,7 +14,7 @@ import (
 
 const (
 	// OwnEnvFile has the variables that the operator sets on a host. No bundle changes it.
-	OwnEnvFile = "tidald.env"
+	OwnEnvFile = keyfile.VariablesFile
 	// startedFile records that the member was started on this host, and has the path of its data directory.
 	startedFile = "started"
 )
@@ -68,24 +66,5 @@ func (m Manifest) Environment(dir string) (map[string]string, error) {
 	}
 
 	env := map[string]string{"TIDAL_CONFIG": filepath.Join(dir, Settings)}
-	return env, errors.Join(parseEnv([]byte(strings.Join(m.Env(), "\n")), env), parseEnv(own, env))
-}
-
-var assignment = regexp.MustCompile(`^([A-Za-z_]\w*)\s*=\s*(?:"([^"\\]*)"|'([^']*)'|([^"'\\][^\\]*))?$`)
-
-// parseEnv adds the lines NAME=VALUE of an environment file to env. It refuses the escapes and continued lines that systemd also
-// has, instead of reading them differently. Its errors contain no value, which may be a secret.
-func parseEnv(text []byte, env map[string]string) error {
-	for number, line := range keyfile.Lines(text) {
-		if strings.HasPrefix(line, ";") {
-			continue
-		}
-
-		parts := assignment.FindStringSubmatch(line)
-		if parts == nil {
-			return fmt.Errorf("line %d is not NAME=VALUE; quotes may enclose the value, and a backslash needs single quotes", number)
-		}
-		env[parts[1]] = parts[2] + parts[3] + parts[4]
-	}
-	return nil
+	return env, errors.Join(keyfile.AddVariables([]byte(strings.Join(m.Env(), "\n")), env), keyfile.AddVariables(own, env))
 }

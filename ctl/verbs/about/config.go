@@ -139,7 +139,11 @@ func configDocument(a configAnswer) output.Document {
 		if len(conflicts) > 0 {
 			v.Headline = "the members differ in " + strings.Join(conflicts, ", ")
 		}
-		if len(a.Pending) > 0 {
+		switch {
+		case len(a.Pending) == 0:
+		case len(conflicts) == 0:
+			v.Headline = "the members agree now, but a restart changes settings"
+		default:
 			v.Headline += "; a restart changes settings"
 		}
 		for _, member := range a.Members {
@@ -174,6 +178,9 @@ func (a *configAnswer) note(s drift.Setting, v drift.Value) string {
 	for _, next := range drift.Settings(restarted) {
 		for _, to := range next.Values {
 			notes = append(notes, fmt.Sprintf("%s after a restart of %s", drift.Shown(to.Value), a.cell(to.Members)))
+			if !s.Differs() && s.Rule == drift.MustAgree && len(to.Members) < len(a.Members) {
+				notes = append(notes, "MUST BE EQUAL")
+			}
 		}
 	}
 	return strings.Join(notes, "; ")

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+	"github.com/tidaldb/tidal/daemon/config"
+)
+
+// reloader returns the function that loads the configuration as the next start would. That start gets the variables which
+// tidald.env has by then, unless this process shows that its environment does not come from that file.
+func reloader(flags config.Flags, topology string, getenv func(string) string) func() (*config.Config, error) {
+	path := filepath.Join(filepath.Dir(topology), keyfile.VariablesFile)
+	first, err := readVariables(path)
+	inEffect := topology != "" && err == nil
+	for name, value := range first {
+		inEffect = inEffect && getenv(name) == value
+	}
+	if !inEffect {
+		return func() (*config.Config, error) { return config.Load(flags, getenv) }
+	}
+
+	return func() (*config.Config, error) {
+		next, err := readVariables(path)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return config.Load(flags, func(name string) string {
+			if value, set := next[name]; set {
+				return value
+			}
+			return getenv(name)
+		})
+	}
+}
+
+// readVariables returns no variables for a file that does not exist.
+func readVariables(path string) (map[string]string, error) {
+	text, err := keyfile.Read(path, keyfile.MaxBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+
+	variables := map[string]string{}
+	return variables, keyfile.AddVariables(text, variables)
+}
