@@ -100,6 +100,12 @@ func clocks(s Input) measured {
 		m.fails = s.Health.Has(api.ReasonClockSkew)
 		m.passes = !m.fails && s.ClockLimitMS > 0
 	}
+
+	// Only the leader measures clocks.
+	i := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Partitioned && r.ClockSkewMS == nil })
+	if m.passes && i >= 0 {
+		return measured{limit: m.limit, detail: "the leader cannot measure the clock of " + s.Regions[i].Name}
+	}
 	return m
 }
 

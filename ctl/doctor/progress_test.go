@@ -75,6 +75,13 @@ func TestExamine_PassesNothingOfAMemberThatDoesNotFollow(t *testing.T) {
 		t.Errorf("with a voter that is cut off: %s", f.Sentence())
 	}
 
+	s.ClockLimitMS = 500
+	s.Regions[1].ClockSkewMS = nil
+	s.Regions[2].ClockSkewMS = new(int64(3))
+	if f := doctor.Named("clock_skew").Check(s); f.OK != nil {
+		t.Errorf("with a clock that is not measured: %s", f.Sentence())
+	}
+
 	s = sound()
 	s.Regions[1].Ready = new(false)
 	s.Regions[1].Quarantine = &api.Quarantine{Cause: "state_error"}

@@ -633,7 +633,7 @@ var symptoms = []Symptom{
 		holds:   "the certificates last",
 		passes:  "The certificates last for {value}",
 		fails:   "The certificate of {members} has {value} left",
-		Action:  "Renew the certificate of {members}, or its authority if that ends too",
+		Action:  "Renew the certificate of {members}, or its authority",
 		Lead:    "The steps:",
 		Command: "tidalctl explain certificate_expires",
 		Steps: []string{

@@ -63,10 +63,17 @@ func slowMember(s *situation) *found {
 
 		r := s.row(names[0])
 		f := &found{members: names[:1], value: doctor.Impediment(*r.Progress)}
-		if parts, known := suspects[r.Progress.Stage]; known {
+		next := slices.IndexFunc(s.Regions, doctor.CanTakeOver)
+		parts, known := suspects[r.Progress.Stage]
+		switch {
+		case next < 0 && !r.IsLeader && !local(s, r): // No other follower shows which end of the link is at fault.
+			f.members = []string{r.Name, *s.Leader}
+			f.value += ". Check it and " + *s.Leader
+		case known:
 			f.value += ". Check its " + parts
 		}
-		if next := slices.IndexFunc(s.Regions, doctor.CanTakeOver); r.IsLeader && next >= 0 {
+
+		if r.IsLeader && next >= 0 {
 			f.kind = Run
 			f.lead = "First:"
 			f.command = "tidalctl promote " + words.Quote(s.Regions[next].Name)

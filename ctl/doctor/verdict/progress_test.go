@@ -52,6 +52,13 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 			},
 			"outside slow_member [a] tidalctl why a",
 		},
+		"the only follower may have the leader's thin link": {
+			func(s *api.Status) {
+				scenes.Impede(s, "b", slow, api.StageReplicate, 700)
+				scenes.Lose(s, "c", "refused", 0)
+			},
+			"outside slow_member [b a] tidalctl why b",
+		},
 		"a stuck leader leaves a follower without contact": {
 			func(s *api.Status) {
 				scenes.Impede(s, "a", stuck, api.StageReplicate, 9000)
