@@ -16,6 +16,8 @@ type consumer struct {
 	ledger   *ledger
 	position string // of the last batch in ledger; the goroutine owns it while it runs
 	stop     func() // nil: the consumer is away
+	// newDisk is set if a disk was replaced during the present absence. That member lacks the log from the checkpoint on.
+	newDisk bool
 }
 
 func (c *consumer) away() bool { return c.stop == nil }
@@ -36,6 +38,8 @@ func (s *site) createChangeFeed() {
 }
 
 func (s *site) startConsumer() {
+	s.consumer.newDisk = false
+
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() {

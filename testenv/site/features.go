@@ -80,7 +80,7 @@ func features() []feature {
 		chores: []task{daily((*site).importReviews), monthly(9, (*site).restoreReviews)},
 	}, {
 		name:   "members",
-		chores: []task{weekly(3, (*site).restartMembers), monthly(8, (*site).replaceDisk)},
+		chores: []task{weekly(3, (*site).restartMembers), monthly(7, (*site).replaceDisk)},
 	}, {
 		name: "credentials",
 		chores: []task{

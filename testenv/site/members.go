@@ -111,4 +111,5 @@ func (s *site) replaceDisk() {
 		s.startMember(m)
 		s.ctl("wait", "--for=member="+m.name+":ready", "--for=member="+m.name+":voter", "--for=healthy")
 	})
+	s.consumer.newDisk = s.consumer.away()
 }

@@ -14,6 +14,7 @@ import (
 const (
 	certificateExpires = "certificate_expires"
 	feedBehind         = "feed_behind"
+	feedExpiring       = "feed_expiring"
 )
 
 // report is the result of `tidalctl doctor`.
@@ -37,6 +38,7 @@ func (s *site) askDoctor(ctx context.Context) (r report, _ error) {
 func (s *site) checkVerdict() {
 	excused := map[string]bool{
 		feedBehind:         s.consumer.away(),
+		feedExpiring:       s.consumer.newDisk,
 		certificateExpires: s.certificateExpiry.Sub(s.clock.now()) <= mostNotice,
 		// The members share their disk with everything else on this machine.
 		"disk_low":            true,
