@@ -131,7 +131,7 @@ func TestCredentials_ReadAPipeOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.Close()
+	defer func() { _ = r.Close() }()
 	_, _ = io.WriteString(w, "secret\n")
 	_ = w.Close()
 

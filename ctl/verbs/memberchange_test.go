@@ -101,7 +101,7 @@ func (c *changing) start(t *testing.T) string {
 			return
 		}
 		if req.DryRun {
-			reply(w, http.StatusOK, api.Seeded{Name: "eu-west", Checks: c.seedChecks})
+			reply(w, http.StatusOK, api.Seeded{Name: "eu-west", Checks: &c.seedChecks})
 			return
 		}
 		c.seeds, c.invited = append(c.seeds, req.Seeds...), req

@@ -71,8 +71,9 @@ type Seeded struct {
 	Phase     string `json:"phase"`
 	ID        string `json:"id"` // empty: none yet
 	ClusterID string `json:"cluster_id"`
-	// Checks has the result for each seed in a dry run. The join is possible if any of them has passed.
-	Checks []Check `json:"checks,omitempty"`
+	// Checks has the result for each seed in a dry run. The join is possible if any of them has passed. The pointer
+	// keeps Seeded comparable.
+	Checks *[]Check `json:"checks,omitempty"`
 }
 
 // The codes of Seeded.Checks, beside those of the leader's refusals, and CheckReachable if the leader cannot connect to the member.

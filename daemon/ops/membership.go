@@ -87,7 +87,9 @@ func (o Membership) Invite(req api.SeedRequest) (api.Seeded, error) {
 // TrySeeds is the dry run of Invite.
 func (o Membership) TrySeeds(ctx context.Context, req api.SeedRequest) api.Seeded {
 	out := o.seeded(false)
-	out.Checks = o.opts.TrySeeds(ctx, req)
+	if checks := o.opts.TrySeeds(ctx, req); len(checks) > 0 {
+		out.Checks = &checks
+	}
 	return out
 }
 

@@ -59,11 +59,16 @@ func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name 
 	req := o.request()
 	req.DryRun = true
 	seeded, _, err := member.Invite(ctx, req)
-	checks := seeded.Checks
-	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Field == "dry_run" {
+	refused, isProblem := errors.AsType[*client.ProblemError](err)
+
+	var checks []api.Check
+	switch {
+	case isProblem && refused.Problem.Field == "dry_run":
 		checks = o.askSeeds(ctx, name)
-	} else if err != nil {
+	case err != nil:
 		return nil, err
+	case seeded.Checks != nil:
+		checks = *seeded.Checks
 	}
 
 	possible := slices.ContainsFunc(checks, func(c api.Check) bool { return c.OK || c.Code == api.CheckUnknown })

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -117,7 +116,7 @@ func (o *hostOptions) checkUser(dir string) error {
 }
 
 func (o *hostOptions) read(path string) (*bundle.Bundle, error) {
-	var source io.Reader = o.f.IO.In
+	source := o.f.IO.In
 	if path != "-" {
 		file, err := os.Open(path)
 		if err != nil {
