@@ -21,7 +21,8 @@ import (
 
 // withoutCluster are the commands that send no request to a cluster.
 var withoutCluster = []string{"keys new", "keys scope", "completion", "docs man", "explain", "schema", "context list", "context show", "context use", "context add", "context remove", "drill list", "drill show",
-	"faults kill", "faults start", "faults restart", "faults pause", "faults resume", "faults empty"}
+	"faults kill", "faults start", "faults restart", "faults pause", "faults resume", "faults empty",
+	"init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"}
 
 // Every command works through one address, whatever is at the addresses that the members advertise. A new command needs a line
 // in operate, or in withoutCluster.
@@ -64,6 +65,11 @@ func (s *session) operate() {
 	s.run("status", "3 of 3 voters up")
 	s.run("version")
 	s.doctor()
+	s.run("config show shards", "shards.copies", "3 members")
+	s.run("keys list", "3 members")
+	for _, credential := range []string{"certificates", "authority", "peer-key", "api-key gateway"} {
+		s.exits(ctl.ExitUsage, "rotate "+credential, "tidalctl init") // It reads what keys list reads, and needs a cluster of init.
+	}
 	s.run("top --once", "3 of 3 voters up")
 	s.run("report --out report.ndjson", "wrote")
 	s.run("members list")
