@@ -76,10 +76,10 @@ func TestExamine_PassesNothingOfAMemberThatDoesNotFollow(t *testing.T) {
 	}
 
 	s.ClockLimitMS = 500
-	s.Regions[1].ClockSkewMS = nil
+	s.Regions[1].ClockSkewMS = new(int64(3))
 	s.Regions[2].ClockSkewMS = new(int64(3))
 	if f := doctor.Named("clock_skew").Check(s); f.OK != nil {
-		t.Errorf("with a clock that is not measured: %s", f.Sentence())
+		t.Errorf("with a clock that is no longer measured: %s", f.Sentence())
 	}
 
 	s = sound()

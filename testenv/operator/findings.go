@@ -34,6 +34,20 @@ func (c *cluster) checkFindings() {
 	}
 }
 
+// onlyDoctorCanKnow reports whether doctor fails only checks that status does not make, and the incident gives each of them a cause.
+func (c *cluster) onlyDoctorCanKnow() bool {
+	anyMachine := func(has func(*machine) bool) bool { return slices.ContainsFunc(c.machines, has) }
+	oldKey := anyMachine(func(m *machine) bool { return m.oldKey })
+	caused := map[string]bool{
+		"connections_fail": !c.connected() || oldKey || anyMachine((*machine).hasBadLink),
+		"keys_differ":      oldKey,
+		"restart_fails":    anyMachine(func(m *machine) bool { return m.deleted }),
+	}
+
+	failed := slices.DeleteFunc(c.findings(), func(f doctor.Finding) bool { return !f.Fails() })
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(f doctor.Finding) bool { return !caused[f.Check] })
+}
+
 // findings returns the checks of doctor; none if no member responds.
 func (c *cluster) findings() []doctor.Finding {
 	_, output := c.tidalctl("doctor", "-o", "json")

@@ -166,7 +166,7 @@ func (c *cluster) compareVerdicts() (s kit.Judged, disagreement string) {
 	if before.Verdict.Level != after.Verdict.Level || before.Observer == "" {
 		return after, ""
 	}
-	if after.Verdict.Level == api.HealthOK && doctor != ctl.ExitOK {
+	if after.Verdict.Level == api.HealthOK && doctor != ctl.ExitOK && !c.onlyDoctorCanKnow() {
 		return after, fmt.Sprintf("the verdict is ok, and doctor exits with %d:\n%s", doctor, findings)
 	}
 	// The exit code of doctor follows from the level, so it cannot show that the level ignores a check.
