@@ -193,8 +193,25 @@ func addSide(s *api.Status, other api.Status) {
 	if len(side.Members) == 0 {
 		return
 	}
+
+	for _, reason := range other.Health.Reasons {
+		if slices.Contains(side.Members, reason.Member) && holdsOnEverySide(reason) {
+			s.Health.Reasons = append(s.Health.Reasons, reason)
+		}
+	}
 	if len(s.Views) == 0 {
 		s.Views = []api.View{near}
 	}
 	s.Views = append(s.Views, side)
+}
+
+// holdsOnEverySide reports whether a reason follows from the report of its member alone. The others compare it with a leader or
+// with its peers, which a minority cannot do.
+func holdsOnEverySide(reason api.Reason) bool {
+	switch reason.Code {
+	case api.ReasonNotReady, api.ReasonQuarantined, api.ReasonDiskFull, api.ReasonDiskHangs,
+		api.ReasonOutbox, api.ReasonUnresolved, api.ReasonFault, api.ReasonOtherCluster:
+		return true
+	}
+	return false
 }

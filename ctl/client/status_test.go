@@ -89,3 +89,20 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 		})
 	}
 }
+
+func TestDecide_KeepsTheOwnReasonsOfAMemberThatIsCutOff(t *testing.T) {
+	for code, kept := range map[string]bool{
+		api.ReasonNotReady: true, api.ReasonQuarantined: true, api.ReasonDiskFull: true, api.ReasonDiskHangs: true,
+		api.ReasonOutbox: true, api.ReasonUnresolved: true, api.ReasonFault: true, api.ReasonOtherCluster: true,
+		api.ReasonSlow: false, api.ReasonBehind: false, api.ReasonLinkDown: false,
+	} {
+		reason := api.Reason{Code: code, Member: "a"}
+		cutOff := seenBy("a", "", 2, "a")
+		cutOff.Health.Reasons = append(cutOff.Health.Reasons, reason)
+
+		s := decide([]opinion{{Status: cutOff}, {Status: seenBy("b", "b", 3, "b", "c")}})
+		if got := slices.Contains(s.Health.Reasons, reason); got != kept {
+			t.Errorf("the status of the majority has the reason %s of a: %t, want %t", code, got, kept)
+		}
+	}
+}

@@ -37,6 +37,7 @@ type source int
 
 const (
 	eachMember      source = iota // every member has to respond
+	linkedMembers                 // every member has to respond, and to reach the leader, beside which it is measured
 	upkeepOfMembers               // every member has to report its api.Upkeep; the measurement gets only those that do
 	setupOfMembers                // every member has to be in Input.Setups
 	wholeCluster                  // any member's view is enough

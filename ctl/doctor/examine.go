@@ -103,8 +103,17 @@ func (s Symptom) Check(in Input) Finding {
 // silentMembers returns the members whose reports the check needs and lacks.
 func (s Symptom) silentMembers(in Input) (names []string) {
 	for _, r := range in.Regions {
-		silent := s.from == eachMember && !r.Reachable || s.from == upkeepOfMembers && r.Upkeep == nil
-		silent = silent || s.from == setupOfMembers && !in.Setups.has(r.Name)
+		var silent bool
+		switch s.from {
+		case eachMember:
+			silent = !r.Reachable
+		case linkedMembers:
+			silent = !r.Reachable || r.Partitioned
+		case upkeepOfMembers:
+			silent = r.Upkeep == nil
+		case setupOfMembers:
+			silent = !in.Setups.has(r.Name)
+		}
 		if silent && r.Role != api.RoleRemoved {
 			names = append(names, r.Name)
 		}

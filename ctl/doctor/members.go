@@ -100,12 +100,6 @@ func clocks(s Input) measured {
 		m.fails = s.Health.Has(api.ReasonClockSkew)
 		m.passes = !m.fails && s.ClockLimitMS > 0
 	}
-
-	// Only the leader measures clocks, and it keeps the last value of a member that is cut off.
-	i := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.Partitioned })
-	if m.passes && i >= 0 {
-		return measured{limit: m.limit, detail: "the leader cannot measure the clock of " + s.Regions[i].Name}
-	}
 	return m
 }
 

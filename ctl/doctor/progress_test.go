@@ -71,8 +71,10 @@ func TestExamine_PassesNothingOfAMemberThatDoesNotFollow(t *testing.T) {
 	t.Parallel()
 	s := sound()
 	s.Regions[1].Partitioned = true
-	if f := doctor.Named("behind").Check(s); f.OK != nil {
-		t.Errorf("with a voter that is cut off: %s", f.Sentence())
+	for _, check := range []string{"behind", "slow_member", "stuck_member"} {
+		if f := doctor.Named(check).Check(s); f.OK != nil {
+			t.Errorf("with a voter that is cut off: %s", f.Sentence())
+		}
 	}
 
 	s.ClockLimitMS = 500

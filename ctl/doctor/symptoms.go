@@ -187,7 +187,7 @@ var symptoms = []Symptom{
 	},
 	{
 		Name: "stuck_member", Severity: Ticket,
-		Reason: api.ReasonStuck, measure: stuckMembers,
+		Reason: api.ReasonStuck, measure: stuckMembers, from: linkedMembers,
 		Title:   "A member is stuck",
 		Means:   "The member runs, but work has waited at one stage of a write for so long that writes time out. It does not count for the members that can fail, and a stuck leader transfers its leadership.",
 		holds:   "no member is stuck",
@@ -203,7 +203,7 @@ var symptoms = []Symptom{
 	},
 	{
 		Name: "slow_member", Severity: Ticket,
-		Reason: api.ReasonSlow, measure: slowMembers,
+		Reason: api.ReasonSlow, measure: slowMembers, from: linkedMembers,
 		Title:   "A member is slow",
 		Means:   "One stage of a write repeatedly takes much longer on this member than on the other voters. A slow leader transfers its leadership, unless election.transfer_when_slow is false.",
 		holds:   "no member is slow",
@@ -283,7 +283,7 @@ var symptoms = []Symptom{
 	},
 	{
 		Name: "clock_skew", Severity: Ticket, Unit: MS, Limit: 500, Setting: "clock.max_drift",
-		Reason: api.ReasonClockSkew, measure: clocks,
+		Reason: api.ReasonClockSkew, measure: clocks, from: linkedMembers,
 		Title:   "The clock of a member is wrong",
 		Means:   "A clock differs from those of the other members by more than clock.max_drift. Neither the order of writes nor the time of the log depends on one clock. A leader with a wrong clock transfers its leadership.",
 		holds:   "the clocks agree",
