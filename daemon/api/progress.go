@@ -49,6 +49,9 @@ type Measurements struct {
 	RoundTripMS float64 `json:"round_trip_ms"`
 	// Unheard are the ids of the voters whose reports do not arrive.
 	Unheard []string `json:"unheard,omitempty"`
+	// NextID is above the id of every member in the roster that this one has applied. It has no connection to a later member.
+	// 0: not reported.
+	NextID uint64 `json:"next_id,omitempty"`
 	// BytesPerSecond is the most payload that the member has applied in one of the last twelve seconds.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
 	// Acks are, on the leader, the times until the other voters have stored an entry, by id.

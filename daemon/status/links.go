@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
 // linkLost is how long nothing may arrive from a peer, which sends something every second, until the link
@@ -45,10 +46,16 @@ func unlinked(a, b *Report) bool {
 	open := func(r *Report) bool { return r.group() != nil && !r.closed() }
 	lacks := func(from, to *Report) bool {
 		down := func(l api.Link) bool { return l.Peer == to.Member.Name && !l.Up }
-		// A link has only a name, which a voter shares with the learner that replaces it.
-		return to.Member.Role == api.RoleVoter && slices.ContainsFunc(from.Local.Links, down)
+		// A link has only a name, which a member shares with its replacement.
+		return to.Member.Role == api.RoleVoter && !from.rosterLacks(to) && slices.ContainsFunc(from.Local.Links, down)
 	}
 	return open(a) && open(b) && (lacks(a, b) || lacks(b, a))
+}
+
+// rosterLacks reports whether r, which must have responded, has yet to apply the admission of other.
+func (r *Report) rosterLacks(other *Report) bool {
+	id, err := ident.ParseMemberID(other.Member.ID)
+	return err == nil && r.Local.Measurements != nil && progress.RosterLacks(*r.Local.Measurements, id)
 }
 
 // unlinkedFrom returns the names of the voters to which r has no connection, unless a drill is the cause. A pair of voters is

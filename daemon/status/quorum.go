@@ -62,7 +62,9 @@ func (v *view) side(pivot *Report, apart func(a, b *Report) bool) membership.Quo
 	spare := min(q.Spare, sound-1, inTime-q.Needed)
 	// After a failure, any of these voters may have the longest log, and must then win the election with the voters that it reaches.
 	for _, candidate := range up {
-		reached := slices.DeleteFunc(slices.Clone(up), func(r *Report) bool { return !v.takesPart(r, candidate) })
+		reached := slices.DeleteFunc(slices.Clone(up), func(r *Report) bool {
+			return !v.takesPart(r, candidate) || r.rosterLacks(candidate) || candidate.rosterLacks(r)
+		})
 		spare = min(spare, len(reached)-q.Needed)
 	}
 	q.Spare = max(spare, 0)

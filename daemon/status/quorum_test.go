@@ -53,3 +53,17 @@ func TestAggregate_UpMeansAbleToTakeAWrite(t *testing.T) {
 		}
 	}
 }
+
+// A voter whose state has failed goes on storing entries, but applies no roster. Its link has the name of the replaced member.
+func TestAggregate_VoterWithAnOldRosterReachesNoNewMember(t *testing.T) {
+	for _, links := range [][]api.Link{nil, {{Peer: "c"}}} {
+		rows := []Report{says("1", "a", "1", 7, 9, 0), says("2", "b", "1", 7, 9, time.Second), says("4", "c", "1", 7, 9, time.Second)}
+		rows[1].Local.Measurements = &api.Measurements{NextID: 4}
+		rows[1].Local.Links = links
+
+		s := aggregate("a", rows, testNow)
+		if s.Quorum.Spare != 0 || s.Health.Has(api.ReasonLinkDown) {
+			t.Errorf("with the links %v: %+v, %+v; want none to spare, and no blame on the network", links, s.Quorum, s.Health)
+		}
+	}
+}

@@ -102,9 +102,17 @@ func (j *Judgement) Unwell(id ident.MemberID) bool {
 	return !j.members[id].Silent && (p.Condition != api.ConditionWell || p.Restarts > 0)
 }
 
-// Apart reports whether the reports of one of two members do not reach the other one.
+// Apart reports whether the messages of one of two members do not reach the other one.
 func (j *Judgement) Apart(a, b ident.MemberID) bool {
-	return slices.Contains(j.Measured(a).Unheard, b.String()) || slices.Contains(j.Measured(b).Unheard, a.String())
+	misses := func(m api.Measurements, other ident.MemberID) bool {
+		return slices.Contains(m.Unheard, other.String()) || RosterLacks(m, other)
+	}
+	return misses(j.Measured(a), b) || misses(j.Measured(b), a)
+}
+
+// RosterLacks reports whether the member that has measured m has yet to apply the admission of another one.
+func RosterLacks(m api.Measurements, other ident.MemberID) bool {
+	return m.NextID != 0 && uint64(other) >= m.NextID
 }
 
 // Measured returns the last measurements of a member, which are zero if it reports none.
@@ -196,6 +204,7 @@ func (m *Monitor) Measure() api.Measurements {
 	own, _ := m.opts.Replica()
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
 	self, roster := m.opts.Self(), m.opts.Roster()
+	own.NextID = roster.NextID
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -91,6 +91,17 @@ func TestMonitor_ReportsThatStop(t *testing.T) {
 	})
 }
 
+func TestMonitor_MemberIsApartFromThoseThatItsRosterLacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		w.hear(t, 2, api.Measurements{NextID: 3})
+		w.hear(t, 3, api.Measurements{NextID: 4})
+		if j := w.Judge(); !j.Apart(2, 3) || !j.Apart(3, 2) || j.Apart(1, 2) {
+			t.Errorf("member 2 is apart from 3: %t, and from 1: %t; want only the first", j.Apart(2, 3), j.Apart(1, 2))
+		}
+	})
+}
+
 func TestMonitor_IdleMemberFindsOutWhetherItCouldForward(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
