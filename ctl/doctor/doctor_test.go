@@ -81,6 +81,9 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 			"stuck_member unknown\nslow_member unknown\nclock_skew unknown\nnon_voter_reads ticket 1 tidalctl status\n"},
 		{"a non-voter is not ready", nonVoter(func(r *api.Region) { r.Ready = new(false) }, "member_not_ready"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"a non-voter is behind", nonVoter(func(r *api.Region) { r.LagEvents = new(uint64(1025)) }, "member_behind"), "non_voter_reads ticket 1 tidalctl status\n"},
+		{"a non-voter is seconds behind", nonVoter(func(r *api.Region) {
+			r.Progress = &api.MemberProgress{Condition: api.ConditionWell}
+		}, "member_behind"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"the full disk of a non-voter is no page", nonVoter(func(r *api.Region) { r.Disk.Full = true }, "disk_full"), "non_voter_reads ticket 1 tidalctl status\n"},
 		{"the failed requests of a non-voter are no page", nonVoter(func(r *api.Region) {
 			r.Upkeep.Minutes = []api.RequestCount{{Requests: 9, Failed: 9}, {Requests: 9, Failed: 9}, {Requests: 9, Failed: 9}}

@@ -43,6 +43,9 @@ func nonVoterReads(s Input) measured {
 	return m
 }
 
+// ServesCurrentReads reports whether a non-voter passes the check non_voter_reads.
+func ServesCurrentReads(s *api.Status, r api.Region) bool { return impairment(s, r) == "" }
+
 // impairment says why reads from a member fail or are old. It is empty if they are not.
 func impairment(s *api.Status, r api.Region) string {
 	switch {
@@ -58,6 +61,8 @@ func impairment(s *api.Status, r api.Region) string {
 		return Impediment(*r.Progress)
 	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > api.BehindEntries:
 		return words.Count(*r.LagEvents) + " entries behind"
+	case LacksOldEntries(s, r):
+		return secondsBehind
 	case r.Upkeep != nil && *failingMinutes(Input{Status: api.Status{Regions: []api.Region{r}}}).value > failingMinutesLimit:
 		return "requests fail"
 	}

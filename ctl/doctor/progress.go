@@ -182,6 +182,14 @@ func fallsBehind(s *api.Status, r api.Region) bool {
 	return Impeded(s, r) && !r.IsLeader && r.Progress.Stage != api.StageForward
 }
 
+const secondsBehind = "more than 5s behind"
+
+// LacksOldEntries reports whether a member is behind by the age of the entries that it lacks, however few they are.
+func LacksOldEntries(s *api.Status, r api.Region) bool {
+	named := func(x api.Reason) bool { return x.Code == api.ReasonBehind && x.Member == r.Name }
+	return r.Progress != nil && !r.Progress.InTime && slices.ContainsFunc(s.Health.Reasons, named)
+}
+
 // unready counts the members that fail a readiness probe: that for all requests, or that for writes because they are stuck.
 func unready(s Input) measured {
 	if s.Health.Level == api.HealthUnknown {

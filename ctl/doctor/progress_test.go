@@ -85,6 +85,13 @@ func TestExamine_PassesNothingOfAMemberThatDoesNotFollow(t *testing.T) {
 	}
 
 	s = sound()
+	s.Regions[1].Progress = &api.MemberProgress{Condition: api.ConditionWell}
+	s.Health.Reasons = []api.Reason{{Code: api.ReasonBehind, Member: s.Regions[1].Name}}
+	if f := doctor.Named("behind").Check(s); !f.Bad() {
+		t.Errorf("with a voter that lacks a few entries from its absence: %s", f.Sentence())
+	}
+
+	s = sound()
 	s.Regions[1].Ready = new(false)
 	s.Regions[1].Quarantine = &api.Quarantine{Cause: "state_error"}
 	if f := doctor.Named("not_ready").Check(s); !f.Bad() {

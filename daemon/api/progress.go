@@ -56,6 +56,9 @@ type Measurements struct {
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
 	// Acks are, on the leader, the times until the other voters have stored an entry, by id.
 	Acks map[string]Timing `json:"acks,omitempty"`
+	// Behind are, on the leader, the ids of the members that lack an entry which was committed five seconds ago. Unlike Acks, it
+	// covers non-voters, and the time in which a voter did not respond.
+	Behind []string `json:"behind,omitempty"`
 	// Restarts count the recent crashes of other members that are in a crash loop, by id.
 	Restarts map[string]int `json:"restarts,omitempty"`
 	// Boot is the boot epoch of the process. Stopping is set once that has been asked to end.

@@ -20,6 +20,8 @@ type meters struct {
 	appliedBytes uint64 // at the last tick
 	// recentBytes are those of each recent second, by its number. They reach further back than the times that they explain.
 	recentBytes [12]uint64
+	// commits has the commit index at the beginning of each recent second in which this member led, by its number.
+	commits [behindSeconds + 1]uint64
 
 	tick, sync, apply progress.Meter
 	acks              map[ident.MemberID]*ackMeter // of the other voters, on the leader
@@ -32,6 +34,9 @@ type ackMeter struct {
 
 // absentAfter is how long a voter may not respond before it is away rather than slow. Its time starts anew when it returns.
 const absentAfter = progress.StuckMS * time.Millisecond
+
+// behindSeconds is how long a member may lack a committed entry.
+const behindSeconds = progress.StuckMS / 1000
 
 // reading is what the meters showed at one tick. It is never changed.
 type reading struct {
@@ -51,6 +56,7 @@ func (m *meters) follow(s *Status, durable, frames uint64) {
 
 	if s.State != raft.StateLeader {
 		clear(m.acks)
+		clear(m.commits[:])
 	}
 	for _, p := range s.Progress {
 		if p.Learner {
@@ -82,6 +88,7 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 	second, seconds := int(now/time.Second), len(m.recentBytes)
 	for begun := max(int(m.ticked/time.Second), second-seconds) + 1; begun <= second; begun++ {
 		m.recentBytes[begun%seconds] = 0
+		m.commits[begun%len(m.commits)] = s.Commit
 	}
 	m.recentBytes[second%seconds] += appliedBytes - m.appliedBytes
 	m.ticked, m.appliedBytes = now, appliedBytes
@@ -100,10 +107,17 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 	for id, ack := range m.acks {
 		r.Acks[id.String()] = ack.Timing(now)
 	}
+
+	oldCommit := m.commits[(second+1)%len(m.commits)]
+	for _, p := range s.Progress {
+		if p.Match < oldCommit && !p.Full {
+			r.Behind = append(r.Behind, p.ID.String())
+		}
+	}
 	return r
 }
 
-// Measured returns the times of the stages that the replica measures: Tick, Sync, Apply, BytesPerSecond and Acks, which is
+// Measured returns the times of the stages that the replica measures: Tick, Sync, Apply, BytesPerSecond, Acks and Behind, which are
 // read-only. It takes no lock. If the loop is blocked, the wait of Tick grows. Under a Driver, all times are 0.
 func (r *Replica) Measured() api.Measurements {
 	last := r.reading.Load()

@@ -1,9 +1,14 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/tidaldb/tidal/daemon/consensus"
 )
 
 func TestMeters_RememberABurstLongerThanItsTimes(t *testing.T) {
@@ -23,6 +28,40 @@ func TestMeters_RememberABurstLongerThanItsTimes(t *testing.T) {
 			time.Sleep(step.after)
 			if got := m.read(&Status{}, time.Second, step.applied).BytesPerSecond; got != step.want {
 				t.Errorf("%+v: %g bytes a second", step, got)
+			}
+		}
+	})
+}
+
+func TestMeters_NameTheMembersThatLackOldEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMeters()
+		s := &Status{}
+		for _, step := range []struct {
+			seconds       int
+			state         raft.StateType
+			commit, match uint64
+			want          []string
+		}{
+			{10, raft.StateFollower, 5, 0, nil},
+			{1, raft.StateLeader, 5, 0, nil},
+			{10, raft.StateLeader, 5, 5, nil},
+			{5, raft.StateLeader, 6, 5, nil},
+			{1, raft.StateLeader, 6, 5, []string{"2", "3"}},
+			{1, raft.StateLeader, 900, 6, nil},
+		} {
+			s.State = step.state
+			s.Commit = step.commit
+			s.Progress = []consensus.Progress{{ID: 2, Match: step.match}, {ID: 3, Match: step.match, Learner: true}}
+
+			var got []string
+			for range step.seconds {
+				time.Sleep(time.Second)
+				m.follow(s, 0, 0)
+				got = m.read(s, time.Second, 0).Behind
+			}
+			if !slices.Equal(got, step.want) {
+				t.Errorf("%+v: %q are behind", step, got)
 			}
 		}
 	})

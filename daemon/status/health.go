@@ -138,10 +138,13 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		if r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted {
 			return "it waits for a snapshot", true
 		}
-		if r.AppliedIndex == nil || r.LagEvents == nil || *r.LagEvents <= behindEvents {
-			return behind[r.Name], behind[r.Name] != ""
+		if r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > behindEvents {
+			return strconv.FormatUint(*r.LagEvents, 10) + " entries behind", true
 		}
-		return strconv.FormatUint(*r.LagEvents, 10) + " entries behind", true
+		if v.lacksOldEntries(r) {
+			return "it lacks entries that are more than 5 s old", true
+		}
+		return behind[r.Name], behind[r.Name] != ""
 	})
 	return h
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/replica/progress"
@@ -70,6 +71,15 @@ func (v *view) leaderOutOfReach() bool {
 		}
 	}
 	return len(v.progress) > 0
+}
+
+// lacksOldEntries reports whether a member is seconds behind the leader, although none of its stages is slow.
+func (v *view) lacksOldEntries(r *api.Region) bool {
+	leader := v.leading()
+	if leader == nil || leader.Local == nil || leader.Local.Measurements == nil || r.Progress == nil {
+		return false
+	}
+	return r.Progress.Condition == api.ConditionWell && slices.Contains(leader.Local.Measurements.Behind, r.ID)
 }
 
 // storesNothing reports whether entries no longer reach the log of a member with this progress.

@@ -27,6 +27,7 @@ func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
 		"its reads hang":       {func(_, c *Report) { c.Local.Measurements.Apply = stuck }, 3, 0, api.ReasonStuck, api.StageApply},
 		"it cannot forward":    {func(_, c *Report) { c.Local.Measurements.Forward = stuck }, 3, 1, api.ReasonStuck, api.StageForward},
 		"its link is thin":     {thinLink, 2, 0, api.ReasonStuck, api.StageReplicate},
+		"it has just returned": {func(a, _ *Report) { a.Local.Measurements.Behind = []string{"3"} }, 3, 0, api.ReasonBehind, ""},
 		"it catches up after a start": {func(a, c *Report) {
 			thinLink(a, c)
 			c.Local.Ready = false

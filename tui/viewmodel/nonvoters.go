@@ -3,6 +3,7 @@ package viewmodel
 import (
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -37,7 +38,7 @@ func NonVoters(st *api.Status) (serving, all int) {
 	for i := range st.Regions {
 		if r := &st.Regions[i]; r.Role == api.RoleNonVoter {
 			all++
-			if r.Reachable && r.Ready != nil && *r.Ready && !r.Partitioned {
+			if doctor.ServesCurrentReads(st, *r) {
 				serving++
 			}
 		}

@@ -89,6 +89,17 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 			},
 			"wait catching_up [c] tidalctl wait --for=healthy --timeout 5m",
 		},
+		"a non-voter loses ground": {
+			func(s *api.Status) {
+				scenes.Because(s, api.HealthDegraded, api.ReasonBehind, "c", "")
+				s.Vitals = &api.Vitals{Writes: 100}
+				c := scenes.Row(s, "c")
+				c.Role = api.RoleNonVoter
+				c.Progress.InTime = false
+				c.Vitals = &api.Vitals{Writes: 20}
+			},
+			"outside slow_member [c] tidalctl why c",
+		},
 		"a member that is cut off cannot forward": {
 			func(s *api.Status) {
 				scenes.Impede(s, "c", stuck, api.StageForward, 9000)

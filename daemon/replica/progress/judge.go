@@ -96,6 +96,8 @@ type cluster struct {
 	majority int
 	acks     map[string]api.Timing // of the leader
 	restarts map[string]int        // the most that any member has seen
+	// behind are the members that lack old entries. A link that breaks again and again has no long times, and shows only here.
+	behind []string
 	// leaderDelays is set if the leader is the cause of what the followers measure over the network.
 	leaderDelays bool
 }
@@ -124,6 +126,7 @@ func newCluster(members []Member) *cluster {
 
 	if leader != nil && leader.measures() {
 		c.acks = leader.Measured.Acks
+		c.behind = leader.Measured.Behind
 		c.leaderDelays = c.judge(*leader).Stage == api.StageReplicate || len(c.leaderStages(*leader)) > 0
 	}
 	return c
@@ -167,7 +170,8 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 	blame(&p, stages)
 
 	late := func(s stage) bool { return s.name != api.StageForward && (s.stuck() || s.timing.UsualMS >= inTimeMS) }
-	p.InTime = p.Restarts == 0 && !slices.ContainsFunc(stages, late)
+	steady := p.Restarts == 0 && !slices.Contains(c.behind, m.ID)
+	p.InTime = steady && !slices.ContainsFunc(stages, late)
 	return p
 }
 
