@@ -19,6 +19,7 @@ type RequestKind struct {
 	Key        string `json:"key,omitempty"`        // the name of the API key; absent: the request had no valid one
 	Status     int    `json:"status,omitempty"`     // absent: the request succeeded
 	Code       Code   `json:"code,omitempty"`       // likewise
+	Tool       bool   `json:"tool,omitempty"`       // the header User-Agent names tidalctl
 }
 
 // Request is one request of a client. It has no path, parameters or error detail, which may contain the data of users.

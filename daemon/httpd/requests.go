@@ -68,6 +68,7 @@ func (s *Server) count(rt *route, w *recorder, start time.Time, took time.Durati
 	r := &w.request
 	q := r.seen
 	q.Collection, q.At, q.Client = r.collection(rt), start.Add(took), hostOf(r.RemoteAddr)
+	q.Tool = strings.HasPrefix(r.UserAgent(), "tidalctl/")
 	if r.stream {
 		took = 0
 	}

@@ -149,3 +149,21 @@ func BenchmarkCount(b *testing.B) {
 		count()
 	}
 }
+
+func TestRequests_OfTidalctlHaveTheirOwnRows(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	for _, agent := range []string{"tidalctl/1.0", "curl/8", "shop"} {
+		n.get("/feed", "User-Agent", agent)
+	}
+
+	counts := map[bool]uint64{}
+	for _, row := range decode[api.Requests](t, n.get("/cluster/requests")).Rows {
+		if row.Route == "GET /feed" {
+			counts[row.Tool] += row.Count
+		}
+	}
+	if counts[true] != 1 || counts[false] != 2 {
+		t.Errorf("counted %d requests of tidalctl and %d others, want 1 and 2", counts[true], counts[false])
+	}
+}
