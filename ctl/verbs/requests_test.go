@@ -22,6 +22,7 @@ func serveKept(w http.ResponseWriter, r *http.Request) bool {
 		answer = api.Requests{Seconds: 10, Latest: []api.Request{single}, Rows: []api.RequestRow{
 			{RequestKind: api.RequestKind{Route: "POST /signals", Collection: "\x1b[2J", Key: "collector"}, Count: 9000, Histogram: []uint32{52, 9000}},
 			{RequestKind: api.RequestKind{Route: "GET /cluster/status"}, Count: 10},
+			{RequestKind: api.RequestKind{Route: "GET /collections", Key: "ops", Tool: true}, Count: 10},
 			{RequestKind: feed, Count: 900, Histogram: []uint32{40, 900}, Slowest: api.Request{RequestKind: feed, ID: "slow-1", At: eventStart, TookMS: 70}},
 			{RequestKind: failed, Count: 100, Histogram: []uint32{59, 100}, Slowest: single},
 		}}
@@ -57,6 +58,10 @@ func TestRequestsAndLogs(t *testing.T) {
 		exit             int
 	}{
 		{"requests", "MOST OFTEN GET /feed films storefront 200 32ms 10.0% no_leader POST /signals", "/cluster/status", 0},
+		{"requests", "GET /feed", "GET /collections", 0},
+		{"requests --all", "GET /collections", "\x1b", 0},
+		{"requests --key ops", "GET /collections", "storefront", 0},
+		{"requests -o json", "GET /collections", "/cluster/status", 0},
 		{"requests --all --key -", "GET /cluster/status", "storefront", 0},
 		{"requests", "old: its requests are missing: it runs an earlier release", "\x1b", 0},
 		{"requests", "down: its requests are missing", "\x1b", 0},

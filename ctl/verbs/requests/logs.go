@@ -36,13 +36,14 @@ func NewLogsCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logs [MEMBER...]",
 		Short: "Show the last lines of the members' logs",
-		Long: `Show the last lines of the logs of all members, or of those that are named, ordered by time
-according to the clock of each member. A member keeps 1 MiB of lines, about 4,000, since it
-was started. Reading them needs the role operate. The log of a member that is down is only
-on its machine.
+		Long: `Show the last lines of the logs of all members, or of those that are named,
+ordered by time according to the clock of each member. A member keeps 1 MiB of
+lines, about 4,000, since it was started. Reading them needs the role operate.
+The log of a member that is down is only on its machine.
 
---follow continues with new lines, and says when a member has restarted or lines are missing.
-Members that join later are not followed. With -o json, each line is a document.`,
+--follow continues with new lines, and says when a member has restarted or
+lines are missing. Members that join later are not followed. With -o json, each
+line is a document.`,
 		Example: `  tidalctl logs
   tidalctl logs us-east --follow
   tidalctl logs --level warn --since 15m -o json`,

@@ -26,6 +26,8 @@ import (
 const kept = api.VitalsSeconds * time.Second
 
 type requestsOptions struct {
+	f *kit.Factory
+
 	id                string
 	failed, slow, all bool
 	since             time.Duration
@@ -37,20 +39,27 @@ type requestsOptions struct {
 // NewRequestsCmd makes "tidalctl requests".
 func NewRequestsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("requests", "Requests by route, collection and key, or single ones: requests.", answer{})
-	var o requestsOptions
+	o := requestsOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "requests [ID]",
 		Short: "Show which requests fail or are slow, by route, collection and key",
-		Long: `Show the requests that clients sent in the last five minutes, on all members, by route,
-collection and the name of the API key. Rows with errors come first. FAILED counts every
-error, whether the fault is the client's or the cluster's. PER S is the average of the period.
+		Long: `Show the requests that clients sent in the last five minutes, on all members,
+by route, collection and the name of the API key. Rows with errors come first.
+FAILED counts every error, whether the fault is the client's or the cluster's.
+PER S is the average of the period.
 
---failed and --slow list single requests, with their ids and the addresses of their clients.
-An ID, as in the header X-Request-Id of a response, shows that request and its log lines.
-Each member keeps its last 512 failed or slow requests, and the slowest of each row.
+--failed and --slow list single requests, with their ids and the addresses of
+their clients. An ID, as in the header X-Request-Id of a response, shows that
+request and its log lines. Each member keeps its last 512 failed or slow
+requests, and the slowest of each row.
 
-A member counts the requests that were sent to it, and loses the counts when it restarts.
-Members that do not respond are named.`,
+The table leaves out the requests of tidalctl itself, except imports and rows
+that fail. With --failed, --key or --collection, and in the formats for
+programs, only the successful reads below /cluster are left out. --all and
+--route leave out nothing.
+
+A member counts the requests that were sent to it, and loses the counts when it
+restarts. Members that do not respond are named.`,
 		Example: `  tidalctl requests
   tidalctl requests --since 30s -o wide
   tidalctl requests --failed --key storefront
@@ -72,7 +81,7 @@ Members that do not respond are named.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&o.failed, "failed", false, "list single requests that failed, the newest first")
 	flags.BoolVar(&o.slow, "slow", false, "list single requests, the slowest first")
-	flags.BoolVar(&o.all, "all", false, "include the successful reads below /cluster, which tidalctl itself causes")
+	flags.BoolVar(&o.all, "all", false, "include the requests of tidalctl itself")
 	flags.DurationVar(&o.since, "since", kept, "only this last `period`, at most 5m; it is extended by up to 10s")
 	flags.IntVar(&o.limit, "limit", 20, "list at most `N` single requests")
 	flags.StringVar(&o.member, "member", "", "only requests that were sent to this `member`")
@@ -91,6 +100,8 @@ type answer struct {
 	Requests []traffic.Request `json:"requests"` // with --failed, --slow or an id
 	Lines    []traffic.Line    `json:"lines"`    // of the logs, with an id
 	Missing  []missing         `json:"missing"`
+
+	withoutOwn bool // the requests of tidalctl are left out
 }
 
 // missing is a member whose requests or log were not read.
@@ -107,6 +118,14 @@ func (a answer) Incomplete() []string {
 func (o *requestsOptions) matches(s traffic.Source) bool {
 	is := func(want, have string) bool { return want == "" || want == cmp.Or(have, "-") } // as the table shows it
 	return strings.Contains(s.Route, o.only.Route) && is(o.only.Collection, s.Collection) && is(o.only.Key, s.Key)
+}
+
+// hidesOwn reports whether the requests of tidalctl are left out. That is only done in an overview for people: a script, or a
+// user who asks for certain requests, may be looking for them.
+func (o *requestsOptions) hidesOwn() bool {
+	format := o.f.Printer().Format.Name
+	selects := o.id != "" || o.failed || o.only != traffic.Source{}
+	return !o.all && !selects && (format == output.Table || format == output.Wide)
 }
 
 func (o *requestsOptions) read(c *client.Client, ctx context.Context) (output.Document, error) {
@@ -129,6 +148,10 @@ func (o *requestsOptions) read(c *client.Client, ctx context.Context) (output.Do
 	if len(members) == 0 {
 		return output.Document{}, err
 	}
+	if o.hidesOwn() {
+		members = traffic.WithoutOwn(members)
+		a.withoutOwn = true
+	}
 	shown := map[traffic.Source]bool{}
 	a.Rows = slices.DeleteFunc(traffic.Merge(members), func(r traffic.Row) bool {
 		shown[r.Source] = o.matches(r.Source) && (o.all || o.only.Route != "" || !r.Routine())
@@ -147,7 +170,7 @@ func (o *requestsOptions) read(c *client.Client, ctx context.Context) (output.Do
 		a.Requests = a.Requests[:min(len(a.Requests), o.limit)]
 		return a.document(a.singlesView), nil
 	}
-	d := a.document(a.rowsView)
+	d := a.document(func(wide bool) output.View { return a.rowsView(wide, o.f.Printer()) })
 	d.Names = kit.NamesOf(a.Rows, func(r traffic.Row) string { return r.String() })
 	return d, nil
 }
@@ -178,10 +201,14 @@ func (a answer) document(view func(wide bool) output.View) output.Document {
 }
 
 func (a answer) period() string {
-	return "the last " + words.WholeSeconds(min(time.Duration(a.Seconds*float64(time.Second)), kept))
+	text := "the last " + words.WholeSeconds(min(time.Duration(a.Seconds*float64(time.Second)), kept))
+	if a.withoutOwn {
+		text += "; --all includes those of tidalctl"
+	}
+	return text
 }
 
-func (a answer) rowsView(wide bool) output.View {
+func (a answer) rowsView(wide bool, p *output.Printer) output.View {
 	if len(a.Rows) == 0 {
 		return output.View{Notes: []string{"no requests in " + a.period()}}
 	}
@@ -198,6 +225,9 @@ func (a answer) rowsView(wide bool) output.View {
 			cells = append(cells, words.Count(r.Count), strings.Join(r.Members, ","), strings.Join(counts, ", "))
 		}
 		kit.AddRow(&t, cells...)
+	}
+	if !wide && p.Width != nil && p.Width() > 0 {
+		shortenNames(t, p)
 	}
 	return output.View{Sections: []output.Section{t}}
 }
