@@ -161,7 +161,8 @@ func (t *consoleTool) parse(line string) (invocation, error) {
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		in.end -= cmd.Flags().NArg() - dash + 1
 	}
-	if !cmd.Flags().Changed("context") && !cmd.Flags().Changed("endpoint") {
+	localDrill := cmd.CommandPath() == "tidalctl drill run" && isSet(cmd, "local") // It starts a cluster of its own.
+	if !localDrill && !cmd.Flags().Changed("context") && !cmd.Flags().Changed("endpoint") {
 		in.args = in.with(t.cluster...) // At the end, so that a dialog begins with what the command does.
 		in.end += len(t.cluster)
 	}

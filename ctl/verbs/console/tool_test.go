@@ -70,6 +70,7 @@ func TestConsoleTool_ParseKnowsWhatChangesAndWhere(t *testing.T) {
 		"heal --all --dry-run --dry-run=false": "changes tidalctl heal --all --dry-run --dry-run=false -c prod",
 		"members remove a --override --help":   "changes tidalctl members remove a --override --help -c prod",
 		"drill run -- sh -c x --dry-run":       "changes tidalctl drill run -c prod -- sh -c x --dry-run",
+		"drill run --local --dry-run":          "reads tidalctl drill run --local --dry-run",
 		"-c test promote a":                    "changes tidalctl -c test promote a",
 		"members remove a --override":          "flag needs an argument: --override",
 		"statsu":                               `tidalctl has no command "statsu"; did you mean: status`,
