@@ -22,6 +22,10 @@ func TestRecording_KeepsItsAttachmentsForTheConsole(t *testing.T) {
 	d := newDesk(t, func(o *Options, _ *fakeTool) { o.Replay, o.Attachments = rec.Samples, rec.Attachments })
 	d.press("a", "enter")
 	d.shows(t, "logs", "title", "!\x1b]0")
+	d.press("esc")
+	d.shows(t, "!title")
+	d.press("l")
+	d.shows(t, "title")
 }
 
 func TestSelectedLast(t *testing.T) {

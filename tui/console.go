@@ -116,6 +116,8 @@ func (c console) onKey(msg tea.KeyMsg) (console, tea.Cmd) {
 		return c.offerDrills()
 	case key == "c":
 		return c.offerContexts()
+	case key == "L", key == "l" && !c.tabs.takesL():
+		return c.showLogs(key == "L")
 	case key == ":":
 		return c.ask("")
 	case key == "x":

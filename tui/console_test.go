@@ -58,7 +58,7 @@ func (t *fakeTool) Parse(line string) (Command, error) {
 		plan.Names = []string{t.protected}
 	}
 	switch verb {
-	case "status":
+	case "status", "logs":
 		return Command{Line: line, Job: fakeJob{t, line}}, nil
 	case "recover":
 		if strings.HasPrefix(name, "plan") {

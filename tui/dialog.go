@@ -47,7 +47,9 @@ func (c console) open(a Action) (console, tea.Cmd) {
 	}
 	command, err := c.tool().Parse(a.Line)
 	if err == nil && command.Job != nil && !c.tabs.replay.on() {
-		if !a.guided {
+		if a.logs {
+			a.Title = command.Title
+		} else if !a.guided {
 			a.Title = command.Line
 		}
 		return c.start(a, command.Job, true)

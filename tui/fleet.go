@@ -37,6 +37,7 @@ type FleetOptions struct {
 	Open func(ctx context.Context, cluster string) error
 
 	// These are as in Options.
+	Cluster       string
 	Theme         theme.Options
 	AskBackground bool
 	Commands      func(string) string
@@ -245,7 +246,9 @@ func (m *fleetModel) View() string {
 	if s.Paused && s.Failed == nil && !s.ReadAt.IsZero() {
 		now = s.ReadAt
 	}
-	return view.Fleet(fleet.Build(s, now, m.layout().Rows), m.width, m.height, m.theme)
+	screen := fleet.Build(s, now, m.layout().Rows)
+	screen.Shared.Cluster = m.opts.Cluster
+	return view.Fleet(screen, m.width, m.height, m.theme)
 }
 
 func (m *fleetModel) wasInterrupted() bool { return m.interrupted }

@@ -320,3 +320,14 @@ func BenchmarkFleet(b *testing.B) {
 		run("background-filter", func(int) { fleet.Query{List: lists[0], Filter: "region=eu"}.Rows() })
 	}
 }
+
+func TestFleet_NamesItsContextInTheTopLine(t *testing.T) {
+	for _, size := range [][2]int{{40, 12}, {80, 24}, {160, 48}} {
+		r := newFleetRig(size[0], size[1], nil)
+		r.opts.Cluster = "hub-production"
+		r.publish(fleetOf(20)...)
+		if top, _, _ := strings.Cut(r.View(), "\n"); !strings.Contains(top, "hub-production") {
+			t.Errorf("at %v, the top line is %q", size, top)
+		}
+	}
+}

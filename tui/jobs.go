@@ -57,7 +57,7 @@ func (c console) start(a Action, run Job, reads bool) (console, tea.Cmd) {
 		c = c.guideRuns(a.Line)
 	}
 	if reads {
-		c.overlay = output{job: j.id}
+		c.overlay = output{job: j.id, follows: a.logs, Output: viewmodel.Output{Logs: a.logs}}
 	}
 	return c, cmd
 }
@@ -149,67 +149,4 @@ func (c console) jobLines() (lines []string) {
 
 func (j job) shown() viewmodel.Job {
 	return viewmodel.Job{Title: j.title, Took: j.took, State: j.progress.State, Said: j.progress.Said}
-}
-
-// output shows what a job has printed.
-type output struct {
-	job       int
-	top, left int
-	follows   bool // it shows the end of the output, while that grows
-	scrolled  bool // by the user
-}
-
-// first returns the first line that is shown, and the greatest that it can be.
-func (o output) first(c console) (first, most int) {
-	j := c.job(o.job)
-	most = max(0, len(j.progress.Lines)-c.canvas().OutputRows())
-	if o.follows || j.running && !o.scrolled && j.took > time.Second { // A command that keeps running is a stream.
-		return most, most
-	}
-	return min(o.top, most), most
-}
-
-func (o output) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
-	j := c.job(o.job)
-	first, most := o.first(c)
-	key := msg.String()
-	if key == " " { // as in a pager
-		key = "pgdown"
-	}
-	switch key {
-	case "esc", "q", "enter", "o", ":":
-		c.overlay = nil
-		if j.reads {
-			j.stop()
-		}
-		if key == ":" {
-			return c.ask("")
-		}
-		return c, nil
-	case "ctrl+x":
-		j.stop()
-	case "right", "l":
-		o.left = min(o.left+20, maxTyped)
-	case "left", "h":
-		o.left = max(0, o.left-20)
-	default:
-		if by := movement(key, c.canvas().OutputRows()); by != 0 {
-			o.top = max(0, min(first+by, most))
-			o.follows, o.scrolled = o.top == most && j.running, true
-		}
-	}
-	c.overlay = o
-	return c, nil
-}
-
-func (o output) draw(c console, screen string) string {
-	j := c.job(o.job)
-	shown := viewmodel.Output{Job: j.shown(), Lines: j.progress.Lines, Left: o.left}
-	shown.Top, _ = o.first(c)
-	shown.Keys = []viewmodel.Key{{Key: "arrows", Word: "scroll"}}
-	if j.running && !j.reads {
-		shown.Keys = append(shown.Keys, viewmodel.Key{Key: "ctrl+x", Word: "interrupt"})
-	}
-	shown.Keys = append(shown.Keys, viewmodel.Key{Key: "esc", Word: "close"})
-	return c.canvas().Output(screen, shown)
 }

@@ -6,10 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	tea "github.com/charmbracelet/bubbletea"
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
@@ -103,10 +105,9 @@ func keepFrame(t *testing.T, name string, m model) {
 
 func TestLooks_AConstantIsANumber(t *testing.T) {
 	calm, trouble := withEveryTab(false), withEveryTab(true)
-	shows(t, pressed(calm, "2"), "│ ready copies           24", "!─ ready copies", "!─ members that can fail")
-	shows(t, pressed(trouble, "2"), "─ ready copies", "─ members that can fail")
-	shows(t, pressed(calm, "4"), "!─ voters up", "another member leads after the leader is cut off")
-	shows(t, pressed(trouble, "4"), "─ voters up")
+	shows(t, pressed(calm, "2"), "24 of 24 copies ready", "!─ ready copies")
+	shows(t, pressed(trouble, "2"), "─ ready copies")
+	shows(t, pressed(calm, "4"), "another member leads after the leader is cut off")
 }
 
 func TestLooks_AProtectedContextIsMarkedOnEveryTab(t *testing.T) {
@@ -119,7 +120,7 @@ func TestLooks_AProtectedContextIsMarkedOnEveryTab(t *testing.T) {
 			eachTab(m, func(title string, m model) {
 				bar, _, _ := strings.Cut(m.View(), "\n")
 				on, _, _ := strings.Cut(m.theme.BadgeProtected.Render("x"), "x")
-				if !strings.Contains(bar, " PROTECTED ") || !strings.Contains(bar, on) || size[0] >= 80 && !strings.Contains(bar, "prod") {
+				if !strings.Contains(bar, " PROTECTED ") || !strings.Contains(bar, on) || !strings.Contains(bar, "prod") {
 					t.Errorf("the bar of %s at %v is %q", title, size, bar)
 				}
 				if title == "cluster" && look.Colors == theme.True && size[0] >= 80 {
@@ -151,4 +152,86 @@ func TestLooks_LongNamesStayDistinct(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLooks_TheContextNeverLeavesTheTopLine(t *testing.T) {
+	for _, name := range []string{"prod", "orders-production-eu-west-1"} {
+		for _, keys := range []string{"1", "5", "?", "a", ":", "l", "a enter"} {
+			d := newDesk(t, func(o *Options, tool *fakeTool) {
+				o.Cluster = name
+				tool.checks = make([]api.Check, 50)
+			})
+			d.press(strings.Fields(keys)...)
+			for _, size := range [][2]int{{30, 5}, {40, 12}, {60, 8}, {80, 24}, {160, 48}} {
+				d.send(tea.WindowSizeMsg{Width: size[0], Height: size[1]})
+				if top, _, _ := strings.Cut(d.View(), "\n"); !strings.Contains(top, name) {
+					t.Errorf("after %q at %v, the top line is %q", keys, size, top)
+				}
+			}
+		}
+	}
+}
+
+func TestLooks_OnlyTheFirstTabHasWritesAndEvents(t *testing.T) {
+	eachTab(withEveryTab(true), func(title string, m model) {
+		for _, pane := range []string{"writes per second", "─ events", "worst lag"} {
+			if strings.Contains(m.View(), pane) != (title == "cluster") {
+				t.Errorf("%q in the tab %s:\n%s", pane, title, m.View())
+			}
+		}
+	})
+}
+
+// Samples are further apart while no member responds, which must not distort the time axis.
+func TestLooks_ChartsShareTheirTimeAxis(t *testing.T) {
+	start := scenes.Start().Truncate(time.Minute)
+	in := viewmodel.TabInput{Now: start.Add(time.Minute)}
+	for _, second := range []time.Duration{0, 1, 2, 3, 30, 60} {
+		in.Samples = append(in.Samples, viewmodel.Sample{At: start.Add(second * time.Second), Status: &api.Status{Term: uint64(second)}})
+	}
+	chart := in.HistorySection("term", 1, func(st *api.Status) float64 { return float64(st.Term) })
+	if got := fmt.Sprint(chart.Plot.Columns(6)); got != "[30 30 30 60 60 60]" {
+		t.Errorf("the columns are %s", got)
+	}
+
+	spans := regexp.MustCompile(`last \d\w+`).FindAllString(pressed(withEveryTab(true), "2").View(), -1)
+	if len(spans) < 2 || len(slices.Compact(spans)) != 1 {
+		t.Errorf("the charts of the shards cover %q", spans)
+	}
+}
+
+func TestLooks_RequestsKeepRateAndLatency(t *testing.T) {
+	long := api.RequestKind{
+		Route: "POST /feeds/{name}/checkpoint", Collection: "catalogue-of-the-shop", Key: "storefront-production", Status: 503, Code: api.CodeShardUnavailable,
+	}
+	seen := api.Requests{Seconds: 1, Rows: []api.RequestRow{
+		{RequestKind: long, Count: 12345, Histogram: []uint32{59, 12345}},
+		{RequestKind: api.RequestKind{Route: "GET /own", Tool: true}, Count: 1},
+	}}
+	m := watching(false, 80, 24, theme.Options{})
+	q := viewmodel.Query{Tab: "requests"}
+	m = m.withReport(viewmodel.Report{Query: q, At: m.now, Data: requests.NewReport(q, []traffic.Member{{Requests: seen}}, nil)}, m.now)
+	shows(t, pressed(m, "7"), "PER S   P99  FAILED", "12,345  32ms    100%", "!/own")
+}
+
+func TestLooks_ARefusalIsNoProblemOfTheNetwork(t *testing.T) {
+	for code, want := range map[api.Code]string{
+		api.CodeUnauthorized: "key is missing or was refused", api.CodeNotAllowed: "may not read the status",
+		"tls": "TLS handshake failed", "foreign": "not from this cluster", api.CodeInternal: "explain internal",
+	} {
+		// The second console has worked before, as when a key is revoked.
+		for _, m := range []model{sized(t, options(nil)), watching(false, 80, 24, theme.Options{})} {
+			m.now = m.now.Add(time.Minute)
+			m.state = m.state.Add(viewmodel.Sample{At: m.now, Failures: []viewmodel.Failure{{Code: "timeout"}, {Code: string(code)}}})
+			shows(t, m.draw(), want, "!network", "!No member responds")
+		}
+	}
+
+	m := watching(true, 160, 48, theme.Options{})
+	for _, r := range m.state.Good().Status.Regions {
+		if r.Error != nil {
+			r.Error.Code = api.RowUnauthenticated
+		}
+	}
+	shows(t, pressed(m, "enter"), "eu-west fails authentication.", "its peer key", "!network")
 }

@@ -288,7 +288,7 @@ func (m model) render(labels []viewmodel.TabLabel, t theme.Theme) (frame string,
 	} else {
 		frame = view.Frame(m.screen, m.width, m.bodyHeight(), t)
 	}
-	if view.HasTabBar(m.width, m.height) {
+	if view.HasTabBar(m.height) {
 		frame = view.TabBar(m.screen, labels, m.current, m.width, t) + "\n" + frame
 	}
 	return frame, extent

@@ -80,6 +80,9 @@ func (m model) navigate(c *viewmodel.TabChoices, key string) bool {
 	return true
 }
 
+// takesL reports whether the key l moves to the right in the visible tab, so that only L opens the logs.
+func (m model) takesL() bool { return m.page.Selected().Focus > 0 }
+
 // tabBindings returns the table of keys as the footer and the help of the visible tab show it.
 func (m model) tabBindings() []binding {
 	var table []binding
@@ -87,6 +90,11 @@ func (m model) tabBindings() []binding {
 		switch key := b.keys[0]; {
 		case key == "m", key == "s", slices.ContainsFunc(m.page.Keys, func(k viewmodel.Key) bool { return k.Key == key }):
 			continue
+		case key == "l":
+			b.does = "follow all logs"
+			if m.takesL() {
+				b.shown = "L"
+			}
 		case key == "enter" && m.page.Open:
 			b.shown, b.word, b.does = "esc", "back", ""
 			if m.extent.Scroll > 0 {

@@ -45,7 +45,7 @@ func (m model) changeTab(i int, change func(*tab)) model {
 // input returns what tab i is computed from: as of the moment on the screen or, if live, as of now.
 func (m model) input(i int, live bool) viewmodel.TabInput {
 	t := &m.tabs[i]
-	in := viewmodel.TabInput{TabChoices: t.choices, Visible: i == m.current, Now: m.now, Status: m.state.Good().Status, Events: m.screen.Events}
+	in := viewmodel.TabInput{TabChoices: t.choices, Visible: i == m.current, Now: m.now, Status: m.state.Good().Status}
 	in.Cluster, in.Samples = &m.screen, m.kept
 	if m.replay.on() {
 		in.Samples = m.replay.samples[:m.replay.next]
@@ -105,7 +105,7 @@ func (m model) checks() (in viewmodel.TabInput, known bool) {
 
 // bodyHeight is the height below the bar of tabs.
 func (m model) bodyHeight() int {
-	if view.HasTabBar(m.width, m.height) {
+	if view.HasTabBar(m.height) {
 		return m.height - 1
 	}
 	return m.height

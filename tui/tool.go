@@ -35,6 +35,7 @@ type Action struct {
 	NotFor string
 
 	guided bool // it is a step of the guide
+	logs   bool // its output is the logs of members
 }
 
 // Context is a cluster with a name.

@@ -67,7 +67,7 @@ func Fleet(s fleet.Screen, width, height int, t theme.Theme) string {
 
 func (f *fleetFrame) inPanels(l FleetLayout) []string {
 	w := f.width
-	top := f.box(pane{title: "fleet", remark: f.clock(), lines: []string{f.summary(), f.barOrNotice(w - 4)}}, w, 4)
+	top := f.box(pane{title: "fleet", remark: f.origin(), lines: []string{f.summary(), f.barOrNotice(w - 4)}}, w, 4)
 	switch {
 	case len(f.Help) > 0:
 		return append(top, f.box(f.keyHelp(), w, f.height-5)...)
@@ -106,9 +106,10 @@ func (f *fleetFrame) sidePanels(width, height int) []string {
 
 func (f *fleetFrame) underRules(l FleetLayout) []string {
 	w := f.width
-	lines := []string{spread(" "+f.summary(), f.clock()+" ", w), " " + f.barOrNotice(w-2)}
-	if f.Mode != "" { // it must be seen, also if the counts leave no room
-		lines[0] = fill(" "+f.summary(), w-ansi.StringWidth(f.clock())-2) + " " + f.clock()
+	origin := f.origin() + " "
+	lines := []string{spread(" "+f.summary(), origin, w), " " + f.barOrNotice(w-2)}
+	if f.Mode != "" || f.Cluster != "" { // They must be seen, also if the counts leave no room.
+		lines[0] = fill(" "+f.summary(), w-ansi.StringWidth(origin)-1) + " " + origin
 	}
 	switch {
 	case len(f.Help) > 0:
@@ -122,6 +123,14 @@ func (f *fleetFrame) underRules(l FleetLayout) []string {
 		return append(append(lines, f.under(detail, l.Lower-rest)...), f.under(f.history(w-2).indented(), rest)...)
 	}
 	return append(lines, f.under(detail, l.Lower)...)
+}
+
+// origin names the context of the hub, if it has one, and the time.
+func (f *fleetFrame) origin() string {
+	if f.Cluster == "" {
+		return f.clock()
+	}
+	return f.context(f.width/2) + " " + f.clock()
 }
 
 func (f *fleetFrame) summary() string {

@@ -88,12 +88,13 @@ func (c Canvas) Prompt(screen string, p viewmodel.Prompt) string {
 func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
 	f, w := c.frame(), c.inner()
 	if !c.Fits(d) {
-		lines := f.wrap("The terminal is too small for this dialog. Enlarge it, or press esc.", c.Width)
+		bar, _, _ := strings.Cut(screen, "\n")
+		lines := append([]string{bar}, f.wrap("The terminal is too small for this dialog. Enlarge it, or press esc.", c.Width)...)
 		return strings.Join(lines[:min(len(lines), c.Height)], "\n")
 	}
 	head, foot := f.styled(f.Command, "", d.Line, w), f.dialogFoot(d, w)
 	var body []string
-	room := c.Height - 2 - len(head) - len(foot)
+	room := c.Height - 3 - len(head) - len(foot)
 	if d.Waiting >= 0 {
 		body = append(body, "", f.OK.Render(f.spinner(d.Waiting))+" "+f.Dim.Render("asking the cluster for its checks"))
 	}
@@ -114,7 +115,7 @@ func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
 func (c Canvas) Fits(d viewmodel.Dialog) bool {
 	const border, checks = 2, 3
 	f, w := c.frame(), c.inner()
-	return c.Width >= tinyWidth && border+len(f.styled(f.Command, "", d.Line, w))+checks+len(f.dialogFoot(d, w)) <= c.Height
+	return c.Width >= tinyWidth && border+len(f.styled(f.Command, "", d.Line, w))+checks+len(f.dialogFoot(d, w)) < c.Height
 }
 
 // dialogFoot returns the lines below the checks: the refusal or the question, and the keys.
@@ -171,29 +172,6 @@ func (f *frame) dialogChecks(checks []api.Check, width int) []string {
 	return append(failed, passed...)
 }
 
-// OutputRows returns how many lines of a command's output are visible at a time.
-func (c Canvas) OutputRows() int { return max(1, c.Height-6) }
-
-// Output draws what a command has printed above the screen.
-func (c Canvas) Output(screen string, o viewmodel.Output) string {
-	f, w := c.frame(), c.inner()
-	var lines []string
-	for _, line := range o.Lines[min(o.Top, len(o.Lines)):min(o.Top+c.OutputRows(), len(o.Lines))] {
-		line, width := f.clean(line)
-		w = max(w, min(width, c.Width-6))
-		lines = append(lines, ansi.TruncateLeft(line, o.Left, ""))
-	}
-	for i, line := range lines {
-		lines[i] = ansi.Truncate(line, w, f.More)
-	}
-	remark := ""
-	if len(o.Lines) > c.OutputRows() {
-		remark = f.Dim.Render(fmt.Sprintf("%d-%d of %d", o.Top+1, o.Top+len(lines), len(o.Lines)))
-	}
-	lines = append(lines, "", spread(f.stepMark(o.State, o.Took)+" "+f.Dim.Render(seconds(o.Took)), f.keyLine(o.Keys), w))
-	return c.above(screen, pane{f.cut(o.Title, w-20), remark, lines}, w, false)
-}
-
 // Job returns the line of a command that runs or has ended.
 func (c Canvas) Job(j viewmodel.Job) string {
 	f := c.frame()
@@ -204,12 +182,13 @@ func (c Canvas) Job(j viewmodel.Job) string {
 }
 
 // above lays a pane with width columns of text over the screen, which loses its colours: the keys now belong to the pane.
+// The top line stays as it is, because it names the cluster that a command would change.
 func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
 	f := c.frame()
 	f.Rule = f.OK
 	box := f.box(p, width+4, len(p.lines)+2)
-	box = box[max(0, len(box)-c.Height):]
-	left, top := max(0, (c.Width-width-4)/2), (c.Height-len(box))*2/5
+	box = box[max(0, len(box)-c.Height+1):]
+	left, top := max(0, (c.Width-width-4)/2), max(1, (c.Height-len(box))*2/5)
 	if bottom {
 		top = c.Height - len(box)
 	}
@@ -227,6 +206,7 @@ func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
 		rest := ansi.TruncateLeft(line, left+width+5, "")
 		lines[i] = fill(f.Dim.Render(fill(fill(line, max(0, left-1)), left))+box[i-top]+" "+f.Dim.Render(rest), c.Width)
 	}
+	lines[0], _, _ = strings.Cut(screen, "\n")
 	return strings.Join(lines, "\n")
 }
 

@@ -51,7 +51,7 @@ func overlays(c view.Canvas, name string) map[string]string {
 		"dialog that waits": c.Dialog(behind, viewmodel.Dialog{Title: dialog.Title, Line: dialog.Line, Keys: keys[2:]}),
 		"menu":              c.Menu(behind, viewmodel.Menu{Title: "member " + name, Choices: choices, Cursor: 1, Filter: name}),
 		"prompt":            c.Prompt(behind, viewmodel.Prompt{Before: "why " + name, After: " -o wide", Choices: choices, Cursor: -1}),
-		"output":            c.Output(behind, viewmodel.Output{Job: job, Lines: []string{"NAME     ROLE", name + "  voter"}}),
+		"output":            c.Output(behind, viewmodel.Output{Job: job, Rows: append([]string{"NAME     ROLE"}, c.OutputLine(name+"  voter", viewmodel.Output{})...)}),
 		"job":               c.Job(job), "drill": drill(running), "drill that passed": drill(passed), "drill that failed": drill(failed),
 	}
 }

@@ -55,12 +55,18 @@ func (f *frame) eventLines(events []viewmodel.Event, width, height int) []string
 }
 
 func (f *frame) endpoints(width int) pane {
-	t := viewmodel.Table{Columns: []viewmodel.Column{{}, {Flex: true, Want: width/2 - gutter}}}
+	p := pane{title: "endpoints", remark: f.Dim.Render("tidalctl keeps trying")}
+	var all []string
 	for _, e := range f.Endpoints {
-		t.AddRow([]viewmodel.Cell{{Text: e.URL}, {Text: e.Text, Tone: viewmodel.ToneOf(e.Severity)}})
+		all = append(all, e.URL)
 	}
-	current := Canvas{Theme: f.Theme}.frame() // The errors are new, however old the other values are.
-	return pane{"endpoints", f.Dim.Render("tidalctl keeps trying"), current.table(t, noCursor, width, len(t.Rows))}
+	urls := func() *nameSet { return f.nameSetOf(all) }
+
+	for _, e := range f.Endpoints {
+		head := f.name(e.URL, width/2, urls) + blank(gutter)
+		p.lines = hang(p.lines, head, paint(f.severity(e.Severity), f.wrap(e.Text, width-textWidth(head))))
+	}
+	return p
 }
 
 // names is how much room the names of the members take, at most most: it depends on nothing that changes often.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/tui/viewmodel"
-	"github.com/tidaldb/tidal/tui/words"
 )
 
 // A chart of a constant says no more than a number does, so the layout writes the number. This file has that rule.
@@ -36,57 +35,23 @@ func (l level) text(label func(float64) string) string {
 	return label(l.high)
 }
 
-// exactly prints a count or a rate with all the digits before the point.
-func exactly(v float64) string {
-	if v < 10 {
-		return perSecond(v)
-	}
-	return words.Count(uint64(v + 0.5))
-}
-
 // plotSamples is in how many columns a chart is examined: one for each second of its five minutes.
 const plotSamples = 300
 
-// withoutFiller returns the sections without the charts of constants and of nothing. One section, in the place of the first
-// such chart, has a line for each of the constants.
+// withoutFiller returns the sections without the charts of constants and of nothing. The list of the tab has the present values.
 func withoutFiller(sections []viewmodel.Section) []viewmodel.Section {
-	steady := viewmodel.Section{Title: "steady", Extra: true}
-	steady.Columns = []viewmodel.Column{{}, {Right: true}, {Drop: 1}}
-	var out []viewmodel.Section
-	place := 0
-	for _, s := range sections {
+	return slices.DeleteFunc(slices.Clone(sections), func(s viewmodel.Section) bool {
 		if s.Plot == nil {
-			out = append(out, s)
-			continue
+			return false
 		}
-		values, label, noise := s.Plot.Values, exactly, 0.0
-		if s.Plot.Columns != nil {
-			values = s.Plot.Columns(plotSamples)
-		}
+
+		noise := 0.0
 		if s.Plot.Milliseconds { // Durations always jitter.
-			label, noise = milliseconds, s.Plot.Least/10
+			noise = s.Plot.Least / 10
 		}
-		l := levelOf(values)
-		if l.known() && !l.steady(noise) {
-			out = append(out, s)
-			continue
-		}
-		if len(s.Lines)+len(s.Rows) > 0 {
-			s.Plot = nil
-			out = append(out, s)
-		}
-		if l.known() {
-			if len(steady.Rows) == 0 {
-				place = len(out)
-			}
-			steady.AddRow([]viewmodel.Cell{{Text: s.Title}, {Text: l.text(label), Tone: viewmodel.ToneStrong}, viewmodel.Dim(s.Remark)})
-			steady.Extra = steady.Extra && s.Extra
-		}
-	}
-	if len(steady.Rows) == 0 {
-		return out
-	}
-	return slices.Insert(out, place, steady)
+		l := levelOf(s.Plot.Columns(plotSamples))
+		return !l.known() || l.steady(noise)
+	})
 }
 
 // insteadOf returns the text that takes the place of a gauge's chart with these values; empty: the chart is drawn.

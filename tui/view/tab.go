@@ -47,7 +47,7 @@ func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme
 		return "", Extent{}
 	}
 	s.Old = tab.Old // The values on this screen are those of the tab.
-	tab.Urgent, tab.Sections, tab.Below = withoutFiller(tab.Urgent), withoutFiller(tab.Sections), withoutFiller(tab.Below)
+	tab.Sections = withoutFiller(tab.Sections)
 	f := tabFrame{frame: newFrame(&s, t, width, height), tab: &tab}
 	var names []string
 	for _, r := range tab.Rows {
@@ -102,7 +102,10 @@ func (f *tabFrame) panels(height int) []string {
 	t, w := f.tab, f.width
 	_, sides := f.chrome()
 	left, wanted, below := w*58/100, f.naturalWidth(t.Table)+sides, slices.Concat(t.Urgent, t.Below)
-	if need := f.listHeight(); wanted > left && need <= height*2/5 && len(below) > 0 {
+	if need := f.listHeight(); wanted > left && need <= height*3/5 {
+		if len(below) == 0 {
+			return f.listed(t.Sections, w, height)
+		}
 		return append(f.listed(nil, w, need), beside(f.stack(below, w/2, height-need), f.stack(t.Sections, w-w/2, height-need))...)
 	}
 	if wanted > left {
@@ -243,7 +246,7 @@ func (f *tabFrame) textsFirst(sections []viewmodel.Section, width, height int) [
 	}
 	sections, over := slices.Clone(sections), total(needs[:end])-height
 	for i := end - 1; i >= 0 && over > 0; i-- {
-		if s := sections[i]; s.Plot != nil && len(s.Lines)+len(s.Rows) == 0 {
+		if sections[i].Plot != nil {
 			sections, over = slices.Delete(sections, i, i+1), over-needs[i]
 		}
 	}
@@ -334,18 +337,10 @@ func (f *tabFrame) section(s viewmodel.Section, width int) pane {
 }
 
 func (f *tabFrame) plot(p *viewmodel.Plot, width, height int) []string {
-	if len(p.Values) == 0 && p.Columns == nil || width <= axis {
+	if width <= axis {
 		return nil
 	}
-	columns := make([]float64, width-axis)
-	if p.Columns != nil {
-		columns = p.Columns(len(columns))
-	} else {
-		for i := range columns {
-			from := i * len(p.Values) / len(columns)
-			columns[i] = slices.Max(p.Values[from:max(from+1, (i+1)*len(p.Values)/len(columns))])
-		}
-	}
+	columns := p.Columns(width - axis)
 	label, colors := perSecond, f.Rates
 	if p.Milliseconds {
 		label, colors = milliseconds, f.Lags

@@ -10,8 +10,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// HasTabBar reports whether a screen of that size can spare a line for the bar of tabs.
-func HasTabBar(width, height int) bool { return width >= tinyWidth && height > tinyHeight }
+// HasTabBar reports whether a screen of that height can spare a line for the bar of tabs.
+func HasTabBar(height int) bool { return height > 1 }
 
 // labelling is how much room the tabs take in the bar.
 type labelling struct {
@@ -22,32 +22,30 @@ type labelling struct {
 // allLetters is more than any title has.
 const allLetters = 99
 
-// TabBar draws the first line of the console: the tabs and, as far as there is room, the cluster, the member that
-// was asked and the time. The titles of the tabs give way only to the badge of a protected context.
+// TabBar draws the first line of the console: the tabs, the name of the cluster and, as far as there is room, the member that
+// was asked and the time. The tabs give way to the name, which is only shortened if it is wider than the line.
 func TabBar(s viewmodel.Screen, tabs []viewmodel.TabLabel, current, width int, t theme.Theme) string {
 	f := newFrame(&s, t, width, 1)
-	name := f.name(s.Cluster, min(32, max(leastName, width/3-14)), nil)
-	cluster, clock, dot := f.Title.Render(name), f.Dim.Render(s.Clock), f.Dim.Render(f.Dot)
-	if s.Protected {
-		cluster = f.BadgeProtected.Render(" " + name + " PROTECTED ")
-	}
-	left := ""
-	for _, l := range []labelling{{allLetters, false}, {allLetters, true}, {4, true}, {3, true}, {0, true}} {
-		left = f.tabLabels(tabs, current, l)
-		for _, right := range []string{cluster + dot + f.source() + dot + clock, cluster + dot + clock, cluster} {
+	cluster := f.context(width - 2)
+	clock := f.Dim.Render(f.Dot + s.Clock)
+	for _, l := range []labelling{{allLetters, false}, {allLetters, true}, {5, true}, {4, true}, {3, true}, {0, true}} {
+		left := f.tabLabels(tabs, current, l)
+		for _, right := range []string{cluster + f.Dim.Render(f.Dot) + f.source() + clock, cluster + clock, cluster} {
 			if textWidth(left)+textWidth(right)+1 < width {
 				return spread(left, right+" ", width)
 			}
 		}
-		if l.tight && !s.Protected && textWidth(left) <= width {
-			break
-		}
 	}
-	if s.Protected {
-		badge := f.BadgeProtected.Render(" PROTECTED ")
-		return fill(fill(left, width-textWidth(badge))+badge, width)
+	return fill(" "+cluster, width)
+}
+
+// context draws the name of the cluster in about width columns, as a badge if its context is protected.
+func (f *frame) context(width int) string {
+	const badge = " PROTECTED "
+	if f.Protected {
+		return f.BadgeProtected.Render(" " + f.name(f.Cluster, max(leastName, width-len(badge)-1), nil) + badge)
 	}
-	return fill(left, width)
+	return f.Title.Render(f.name(f.Cluster, max(1, width), nil))
 }
 
 // tabLabels draws the tabs. The current one always has its whole title.

@@ -116,7 +116,7 @@ func (f *frame) contentWidth(t viewmodel.Table, column int) int {
 			most = max(most, w)
 		}
 	}
-	return min(most, cmp.Or(t.Columns[column].Most, most))
+	return most
 }
 
 // marked returns the text of a cell after its shape.

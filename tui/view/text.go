@@ -103,22 +103,11 @@ func blank(n int) string { return strings.Repeat(" ", max(0, n)) }
 
 // wrap breaks a text between words into lines of at most width columns; a word that is wider is cut.
 func (f *frame) wrap(text string, width int) []string {
-	lines := []string{""}
-	used := 0
-	for _, word := range strings.Fields(text) {
-		word = f.cut(word, width)
-		w := ansi.StringWidth(word)
-		if used > 0 && used+1+w > width {
-			lines, used = append(lines, ""), 0
-		}
-		if used > 0 {
-			lines[len(lines)-1] += " "
-			used++
-		}
-		lines[len(lines)-1] += word
-		used += w
+	parts := strings.Fields(text)
+	for i, word := range parts {
+		parts[i] = f.cut(word, width)
 	}
-	return lines
+	return strings.Split(words.Wrap(strings.Join(parts, " "), width), "\n")
 }
 
 // hang appends the lines of a paragraph after a finished head. Its further lines are indented as far as the head is wide.

@@ -5,6 +5,8 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // judged returns the verdict on the good sample. The faults of drills count down between two samples.
@@ -21,10 +23,41 @@ func (b *builder) judged() verdict.Verdict {
 	return verdict.Of(doctor.Input{Status: st, Backups: b.Backups})
 }
 
+// obstacle is why the console gets no status, and what helps.
+type obstacle struct {
+	headline string
+	Advice
+}
+
+// obstacle explains the failures of the newest sample. Any response, even a refusal, shows that the network works.
+func (b *builder) obstacle() obstacle {
+	command := "tidalctl context show " + words.Quote(b.Setting.Cluster)
+	if b.Setting.Cluster == "" {
+		command = "tidalctl help contexts"
+	}
+
+	for _, f := range b.tried.Failures {
+		switch api.Code(f.Code) {
+		case "refused", "timeout", "unresolved", "lost", "relay", "error": // Nothing has responded; see client.Attempt.
+		case api.CodeUnauthorized:
+			return obstacle{"The API key is missing or was refused.", Advice{"Put a valid key into the file of token_file or TIDALCTL_TOKEN_FILE.", command}}
+		case api.CodeNotAllowed:
+			return obstacle{"The API key may not read the status.", Advice{"Use a key that has the role read.", command}}
+		case "tls":
+			return obstacle{"The TLS handshake failed.", Advice{"Check the authority, the client certificate and the scheme of the endpoints.", command}}
+		case "foreign":
+			return obstacle{"The response is not from this cluster.", Advice{"Check the endpoints, and any proxy in front of them.", command}}
+		default:
+			return obstacle{"A member responds with an error.", Advice{"Look up its code:", "tidalctl explain " + words.Quote(f.Code)}}
+		}
+	}
+	return obstacle{"No member responds.", Advice{"Your network may be the reason. Ask a member that is not in the list:", "tidalctl --endpoint http://HOST:9501 status"}}
+}
+
 // advice says what to do next, with a command that can be pasted; it is zero while nothing has to be done.
 func (b *builder) advice() Advice {
 	if b.failing > 0 && (b.out.Old || !b.Known()) {
-		return Advice{"Your network may be the reason. Ask a member that is not in the list:", "tidalctl --endpoint http://HOST:9501 status"}
+		return b.obstacle().Advice
 	}
 	if !b.Known() || b.successor() != "" {
 		return Advice{}

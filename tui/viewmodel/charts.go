@@ -31,9 +31,6 @@ type Chart struct {
 // where nothing is known.
 func (c Chart) Columns(n int) []float64 { return columns(c.readings, n, cmp.Or(c.span, window), c.sum) }
 
-// Step returns the time that each of n columns covers.
-func (c Chart) Step(n int) time.Duration { return cmp.Or(c.span, window) / time.Duration(max(1, n)) }
-
 // Last returns the chart of the newest span of time.
 func (c Chart) Last(span time.Duration) Chart {
 	c.span = span

@@ -3,6 +3,7 @@ package viewmodel
 import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -59,10 +60,17 @@ var conditionWords = map[condition]struct {
 	},
 }
 
+// refusesPeers reports whether a member is unreachable because of its credentials, and not because of the network.
+func refusesPeers(r api.Region) bool {
+	return r.Error != nil && (r.Error.Code == api.RowUnauthenticated || r.Error.Code == string(reach.TLS))
+}
+
 // meaning explains a condition to a reader who sees it for the first time.
 func meaning(c condition, r *api.Region) string {
 	w := conditionWords[c]
 	switch {
+	case refusesPeers(*r):
+		return "It runs, but its peer key or its certificate does not match those of the other members."
 	case w.nonVoter != "" && r.Role == api.RoleNonVoter:
 		return w.nonVoter
 	case w.symptom != "":

@@ -19,9 +19,9 @@ func (b *builder) headline() []string {
 	case !b.Known() && b.failing == 0:
 		return []string{"Connecting."}
 	case !b.Known():
-		return []string{"No member responds."}
+		return []string{b.obstacle().headline}
 	case b.out.Old:
-		return []string{"No member responds.", "This was seen at " + b.good.At.UTC().Format("15:04:05Z") + "."}
+		return []string{b.obstacle().headline, "This was seen at " + b.good.At.UTC().Format("15:04:05Z") + "."}
 	}
 	st := b.good.Status
 	q := st.Quorum
@@ -107,11 +107,13 @@ func (b *builder) trouble() string {
 	if c <= leading {
 		return shardsTrouble(b.good.Status)
 	}
-	if (c == slowStage || c == stuckStage) && len(names) == 1 {
-		rows := b.good.Status.Regions
-		i := slices.IndexFunc(rows, func(r api.Region) bool { return r.Name == names[0] && r.Reachable })
-		if i >= 0 {
-			return names[0] + " is " + atStage(&rows[i]) + "."
+	for _, r := range b.good.Status.Regions {
+		switch {
+		case len(names) > 1 || r.Name != names[0]:
+		case refusesPeers(r):
+			return r.Name + " fails authentication."
+		case r.Reachable && (c == slowStage || c == stuckStage):
+			return r.Name + " is " + atStage(&r) + "."
 		}
 	}
 	return inCondition(c, names, "members")

@@ -52,8 +52,14 @@ type Dialog struct {
 // Output is what a command has printed.
 type Output struct {
 	Job
-	Lines     []string
-	Top, Left int // the first line and column that are shown
+	Rows  []string // that are visible, as view.Canvas.OutputLine has finished them
+	Place string   // which part of the output they are; empty: all of it
+
+	Logs      bool // the lines are the logs of members
+	Wrap      bool
+	Left      int    // the first column that is shown, unless the lines are wrapped
+	Filter    string // as Matcher takes it
+	Filtering bool   // the filter is being typed
 }
 
 // Job is a command that runs or has ended.

@@ -51,7 +51,6 @@ type Column struct {
 	Title string
 	Width int  // the least width; give one to cells that change often, and to bars and sparklines
 	Want  int  // the width that it gets while there is room
-	Most  int  // the width above which cells are shortened; 0: any
 	Right bool // for numbers
 	Names bool // cells are names even if they have blanks; a long name keeps what tells it from the others
 	Flex  bool // takes the remaining width, and is cut first
@@ -116,7 +115,7 @@ func ToneOf(s Severity) Tone {
 	return ToneOK
 }
 
-// Section is a titled part of a page: lines, then a table, then a chart. Each is optional.
+// Section is a titled part of a page: lines and then a table, each of which is optional, or a chart in the detail of a row.
 type Section struct {
 	Title, Remark string
 	Lines         []Line
@@ -156,11 +155,9 @@ type Line struct {
 // Unknown is the value of a Plot or of a sparkline that is not known.
 const Unknown = unknown
 
-// Plot is a chart that takes the height which the other sections leave. If its values are constant, a line of text stands
-// in its place.
+// Plot is a chart that takes the height which the other sections leave. If its values are constant, its section is left out.
 type Plot struct {
-	Values       []float64             // oldest first, stretched to the width; negative: not known
-	Columns      func(n int) []float64 // instead of Values: exactly n of them
+	Columns      func(n int) []float64 // returns exactly n values, from left to right; negative: not known
 	Least        float64               // the axis reaches at least this value
 	Milliseconds bool                  // the values are durations, not counts
 }

@@ -56,7 +56,6 @@ type TabInput struct {
 
 	Now     time.Time
 	Status  *api.Status // the newest; never nil
-	Events  []Event     // newest first
 	Samples []Sample    // that the screen can go back to, oldest first
 	Cluster *Screen     // the first tab; never nil
 

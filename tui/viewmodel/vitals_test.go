@@ -34,8 +34,8 @@ func TestCharts_AreFullInTheFirstFrame(t *testing.T) {
 		for name, c := range map[string]viewmodel.Chart{
 			"writes": s.Writes, "reads": s.Reads, "errors": s.Errors, "lag": s.Backlog, "p50": s.WriteLatency.P50, "p99": s.ReadLatency.P99, "cpu": s.Members[1].CPUChart(),
 		} {
-			if columns := c.Columns(50); slices.Min(columns) < 0 || c.Now == "?" || c.Step(50) != 6*time.Second {
-				t.Errorf("clocks %v apart, %s: now %s, columns of %v: %v", skew, name, c.Now, c.Step(50), columns)
+			if columns := c.Columns(50); slices.Min(columns) < 0 || c.Now == "?" {
+				t.Errorf("clocks %v apart, %s: now %s, columns %v", skew, name, c.Now, columns)
 			}
 		}
 		if lags := s.Members[1].Lags(10); slices.Min(lags[:9]) != 2 {

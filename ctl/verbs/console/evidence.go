@@ -149,7 +149,7 @@ func (g *gatherer) requests(counted []client.MemberRequests, lines []traffic.Lin
 		if m.Err == nil {
 			members = append(members, traffic.Member{Name: m.Member, Requests: m.Requests})
 		} else {
-			silent = append(silent, m.Member)
+			silent = append(silent, withReason(m))
 		}
 		g.add("the requests of "+m.Member, m.Err, nil)
 	}

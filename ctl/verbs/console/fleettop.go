@@ -28,12 +28,13 @@ func NewFleetTopCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Show the clusters of a fleet on the full screen",
-		Long: `Show the clusters of a fleet on the full screen, the worst first. The keys are those of
-"tidalctl top", and "?" explains them. If a context has the name of the selected cluster,
-enter opens "tidalctl top" for it; leaving that screen returns to the fleet.
+		Long: `Show the clusters of a fleet on the full screen, the worst first. The keys are
+those of "tidalctl top", and "?" explains them. If a context has the name of
+the selected cluster, enter opens "tidalctl top" for it; leaving that screen
+returns to the fleet.
 
-If the hub does not respond, the screen shows the last known values, with their age.
-It also says if the data of the hub is stale, and since when.`,
+If the hub does not respond, the screen shows the last known values, with their
+age. It also says if the data of the hub is stale, and since when.`,
 		Example:     "  tidalctl fleet top\n  tidalctl fleet top --match region=eu",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -58,7 +59,7 @@ It also says if the data of the hub is stale, and since when.`,
 			}
 			return fullScreen(cmd.Context(), func(ctx context.Context) error {
 				return tui.RunFleet(ctx, tui.FleetOptions{
-					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: contexts,
+					In: f.IO.In, Out: f.IO.Out, Source: newFleetSource(c, match, matches), Interval: o.Interval, Contexts: contexts, Cluster: f.Context(),
 					Theme: o.theme(), AskBackground: o.Theme == "auto" && f.Printer().Color, Commands: f.Commands, Now: time.Now,
 					Open: func(ctx context.Context, name string) error { return openCluster(ctx, f, cmd.Flags(), name) },
 				})

@@ -23,17 +23,18 @@ func NewReportCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report",
 		Short: "Write the last minutes of the cluster to a file, for a ticket",
-		Long: `Write the last minutes of the cluster to one file, for a ticket. "tidalctl top --replay FILE"
-opens it.
+		Long: `Write the last minutes of the cluster to one file, for a ticket. "tidalctl top
+--replay FILE" opens it.
 
-The file has the status, the charts of the last five minutes, the findings of "doctor",
-events, operations, requests, the end of each member's log, versions, and the settings of
-collections and change feeds. It has no keys, items, ids of users, query texts or
-addresses of clients. It does have the names and addresses of members, the names of
-collections, change feeds and keys, and request ids.
+The file has the status, the charts of the last five minutes, the findings of
+"doctor", events, operations, requests, the end of each member's log, versions,
+and the settings of collections and change feeds. It has no keys, items, ids of
+users, query texts or addresses of clients. It does have the names and
+addresses of members, the names of collections, change feeds and keys, and
+request ids.
 
-One member that responds is enough. The command and the file name what is missing. The
-logs need a key with the role operate.`,
+One member that responds is enough. The command and the file name what is
+missing. The logs need a key with the role operate.`,
 		Example: `  tidalctl report
   tidalctl report --out ticket-4711.ndjson
   tidalctl report --out -`,

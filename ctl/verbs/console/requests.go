@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/viewmodel/requests"
 )
@@ -37,7 +39,8 @@ func (p *requestsPoller) fetch(ctx context.Context, c *client.Client, q viewmode
 	var silent []string
 	for i, m := range c.RequestsAt(ctx, places, requests.Seconds(q)) {
 		if m.Err != nil {
-			silent, err = append(silent, m.Member), fmt.Errorf("%s: %w", m.Member, m.Err)
+			silent = append(silent, withReason(m))
+			err = fmt.Errorf("%s: %w", m.Member, m.Err)
 			continue
 		}
 		members, responded = append(members, traffic.Member{Name: m.Member, Requests: m.Requests}), append(responded, places[i])
@@ -65,4 +68,20 @@ func (p *requestsPoller) fetch(ctx context.Context, c *client.Client, q viewmode
 		}
 	}
 	return report, nil
+}
+
+// withReason names a member whose requests were not read, and says briefly why.
+func withReason(m client.MemberRequests) string {
+	reason := "no address"
+	if tried := failures(m.Err); len(tried) > 0 {
+		reason = tried[0].Code
+	}
+
+	switch {
+	case errors.Is(m.Err, client.ErrNotKept):
+		reason = "an earlier release"
+	case reason == string(reach.Refused): // The code alone could be taken for a refused key.
+		reason = "not listening"
+	}
+	return m.Member + " (" + reason + ")"
 }

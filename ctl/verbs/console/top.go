@@ -51,22 +51,23 @@ func NewTopCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Watch and operate the cluster on the full screen",
-		Long: `Watch and operate the cluster on the full screen: whether it can survive one more
-failure, which member has the worst problem, and what to do next. The keys 1 to 7 choose
-a tab: Cluster, Shards, Feeds, Operations, Checks, Data, Requests. "?" explains all keys.
+		Long: `Watch and operate the cluster on the full screen: whether it can survive one
+more failure, which member has the worst problem, and what to do next. The keys
+1 to 7 choose a tab: Cluster, Shards, Feeds, Operations, Checks, Data,
+Requests. "l" follows the logs, and "?" explains all keys.
 
-"a" offers the actions for the selection, "x" the suggested one, "d" the drills, and ":"
-takes any command. No single key changes the cluster: a dialog shows the command and the
-checks of its dry run, and asks for the confirmation that the command needs. With
---read-only, such a command can only be copied.
+"a" offers the actions for the selection, "x" the suggested one, "d" the
+drills, and ":" takes any command. No single key changes the cluster: a dialog
+shows the command and the checks of its dry run, and asks for the confirmation
+that the command needs. With --read-only, such a command can only be copied.
 
-The screen also starts without a response, and stays when members fail: then it shows
-the last known values in grey, with their age, and tries all endpoints again. "[" goes
-back in time.
+The screen also starts without a response, and stays when members fail: then it
+shows the last known values in grey, with their age, and tries all endpoints
+again. "[" goes back in time.
 
---once prints one view and exits, which also works without a terminal. --record writes
-every update to FILE, as one line of JSON, and --replay shows such a file, or one of
-"tidalctl report".`,
+--once prints one view and exits, which also works without a terminal. --record
+writes every update to FILE, as one line of JSON, and --replay shows such a
+file, or one of "tidalctl report".`,
 		Example: `  tidalctl top
   tidalctl -c prod top --read-only
   tidalctl top --once

@@ -87,15 +87,9 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	if open > 0 {
 		p.Remark += fmt.Sprintf(", %d not known", open)
 	}
-	backups := backupsSection(in)
-	p.Below = []viewmodel.Section{backups, in.SpareSection()}
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
-		sections := []viewmodel.Section{findingSection(f)}
-		if in.Open && (strings.HasPrefix(f.Check, "backup_") || f.Check == "recovery_point") {
-			return append(sections, backups)
-		}
-		return append(sections, measuredSection(in.Status), findingHistory(in, f), in.EventsSection())
+		return []viewmodel.Section{findingSection(f), measuredSection(in.Status), findingHistory(in, f), backupsSection(in)}
 	}
 	return p
 }
@@ -140,9 +134,6 @@ func findingHistory(in viewmodel.TabInput, f doctor.Finding) viewmodel.Section {
 		}
 		return viewmodel.Unknown
 	})
-	if !slices.ContainsFunc(s.Plot.Values, func(v float64) bool { return v >= 0 }) {
-		return in.WritesSection()
-	}
 	s.Plot.Milliseconds = f.Unit == doctor.MS
 	return s
 }

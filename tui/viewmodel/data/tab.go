@@ -186,10 +186,12 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 		}
 		sections := []viewmodel.Section{schemaSection(*report.Schema)}
 		if items := report.List.Items; len(items) > 1 {
-			plot := &viewmodel.Plot{}
-			for _, x := range items {
-				plot.Values = append(plot.Values, x.Score)
-			}
+			plot := &viewmodel.Plot{Columns: func(n int) (scores []float64) {
+				for i := range n {
+					scores = append(scores, items[i*len(items)/n].Score)
+				}
+				return scores
+			}}
 			sections = append(sections, viewmodel.Section{Title: "score by rank", Remark: "top " + strconv.Itoa(len(items)), Plot: plot})
 		}
 		return sections

@@ -264,46 +264,34 @@ func feedLagValue(f api.Feed) float64 {
 	return float64(*f.LagMS)
 }
 
-// feedChart plots the lag of a feed or, for the default feed and an expired one, how fast the log grows. It has one value for
-// each second, because a hidden tab is polled less often.
+// feedChart plots the lag of a feed or, for the default feed and an expired one, how fast the log grows.
 func feedChart(f api.Feed, reports []viewmodel.Report) viewmodel.Section {
-	s := viewmodel.Section{Title: "lag", Plot: &viewmodel.Plot{Least: 10_000, Milliseconds: true}}
-	growth := f.Lag == nil
-	if growth {
-		s = viewmodel.Section{Title: "log entries per second", Plot: &viewmodel.Plot{Least: 10}}
-	}
-	var began, before time.Time
+	var lag, growth viewmodel.Series
+	var before time.Time
 	var end float64 // of the log, at the time before
 	for _, r := range reports {
 		report, _ := viewmodel.DataOf[Report](r)
 		i := slices.IndexFunc(report.Feeds, func(x api.Feed) bool { return x.Name == f.Name })
-		if i < 0 || !before.IsZero() && r.At.Sub(before) < period/2 {
+		elapsed := r.At.Sub(before)
+		if i < 0 || elapsed < period/2 {
 			continue
 		}
-		value, index := feedLagValue(report.Feeds[i]), positionIndex(report.Feeds[i].Newest)
-		switch {
-		case before.IsZero():
-			began = r.At
-			if growth {
-				value = -1
-			}
-		case growth:
-			value = max(0, index-end) / r.At.Sub(before).Seconds()
-		}
-		// Seconds without a poll repeat the value, unless polls have failed for longer.
-		for second := int(r.At.Sub(began).Round(time.Second) / time.Second); len(s.Plot.Values) <= second; {
-			if missing := time.Duration(second-len(s.Plot.Values)) * time.Second; missing > 2*hiddenPeriod {
-				s.Plot.Values = append(s.Plot.Values, -1)
-			} else {
-				s.Plot.Values = append(s.Plot.Values, value)
+
+		index := positionIndex(report.Feeds[i].Newest)
+		if !before.IsZero() {
+			growth.Add(r.At, max(0, index-end)/elapsed.Seconds())
+			if elapsed > 2*hiddenPeriod { // Polls have failed, which leaves a gap.
+				lag.Add(r.At.Add(-2*hiddenPeriod), viewmodel.Unknown)
 			}
 		}
+		lag.Add(r.At, feedLagValue(report.Feeds[i]))
 		before, end = r.At, index
 	}
-	if span := before.Sub(began).Round(time.Second); span > 0 {
-		s.Remark = "last " + span.String()
+
+	if f.Lag == nil {
+		return growth.Section("log entries per second", viewmodel.Plot{Least: 10})
 	}
-	return s
+	return lag.Section("lag", viewmodel.Plot{Least: 10_000, Milliseconds: true})
 }
 
 // positionIndex returns the log index in a position; 0 if it is not valid.

@@ -123,11 +123,9 @@ func (t Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		p.Remark += ", " + words.Plural(len(report.Operations), "operation")
 	}
 	if len(report.Silent) > 0 {
-		p.Missing = "No response from " + strings.Join(report.Silent, ", ") + "; operations that ran there are missing."
+		p.Missing = "The operations on " + strings.Join(report.Silent, ", ") + " were not read."
 	}
-	p.Detail = func(r viewmodel.Row) []viewmodel.Section { return append(details[r.Key()](), in.EventsSection()) }
-	voters := in.HistorySection("voters up", float64(in.Status.Quorum.Voters), func(st *api.Status) float64 { return float64(st.Quorum.Up) })
-	p.Below = []viewmodel.Section{voters, in.LagSection(), in.WritesSection()}
+	p.Detail = func(r viewmodel.Row) []viewmodel.Section { return details[r.Key()]() }
 	return p
 }
 

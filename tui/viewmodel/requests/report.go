@@ -37,7 +37,7 @@ type Report struct {
 	Seconds float64       `json:"seconds"`
 	Rows    []traffic.Row `json:"rows"`
 	Omitted int           `json:"omitted,omitempty"` // rows beyond the bound
-	Silent  []string      `json:"silent,omitempty"`  // the members whose requests are missing
+	Silent  []string      `json:"silent,omitempty"`  // the members whose requests are missing, each with the reason
 
 	// The rest describes the row that is called Selected.
 	Selected string            `json:"selected,omitempty"`
@@ -60,7 +60,8 @@ func NewReport(q viewmodel.Query, members []traffic.Member, lines []traffic.Line
 	for _, m := range members {
 		r.Seconds = max(r.Seconds, m.Seconds)
 	}
-	rows := slices.DeleteFunc(traffic.Merge(members), func(row traffic.Row) bool { return row.Routine() })
+	members = traffic.WithoutOwn(members)
+	rows := traffic.Merge(members)
 	if len(rows) == 0 {
 		return r
 	}

@@ -52,35 +52,36 @@ func (Tab) Key(in viewmodel.TabInput, key string) (viewmodel.TabChoices, bool) {
 func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	report, _ := viewmodel.DataOf[Report](in.Report())
 	p := viewmodel.Page{
-		Title: "requests", Purpose: "The requests of clients appear here by route, collection and key. There were none in this period.",
+		Title: "requests", Purpose: "No application has sent a request in this period. To see those of tidalctl:",
+		Create: "tidalctl requests --all",
 		Table: viewmodel.Table{Columns: []viewmodel.Column{
-			{Title: "ROUTE", Names: true}, {Title: "COLLECTION", Names: true}, {Title: "KEY", Names: true},
-			{Title: "PER S", Width: 5, Right: true, Drop: 2}, {Title: "P99", Width: 5, Right: true, Drop: 1}, {Title: "FAILED", Right: true}, {Title: "MOST OFTEN", Flex: true, Want: 12},
+			{Title: "ROUTE", Width: 16, Names: true}, {Title: "COLLECTION", Names: true}, {Title: "KEY", Names: true},
+			{Title: "PER S", Width: 6, Tight: 1, Right: true}, {Title: "P99", Width: 5, Tight: 1, Right: true}, {Title: "FAILED", Width: 6, Right: true}, {Title: "MOST OFTEN", Flex: true, Want: 12},
 		}},
 		Keys: []viewmodel.Key{{Key: "w", Word: "last minute"}},
 		Legend: []string{
 			"KEY     the name of the API key; -: the requests had no valid one",
 			"FAILED  red: the cluster's fault; yellow: the client's; plain: it has ended",
+			"Of tidalctl, only imports and failures are listed; :requests --all has all.",
 		},
 	}
 	if in.Mode == lastMinute {
 		p.Keys[0].Word = "last 5 minutes"
 	}
 	if report.Seconds > 0 {
-		p.Remark = "last " + words.WholeSeconds(time.Duration(min(report.Seconds, float64(Seconds(in.Report().Query))))*time.Second)
+		p.Remark = "without tidalctl's own, last " + words.WholeSeconds(time.Duration(min(report.Seconds, float64(Seconds(in.Report().Query))))*time.Second)
 	}
 	if report.Omitted > 0 {
 		p.Missing = "Only tidalctl requests shows " + words.Plural(report.Omitted, "further row") + "."
 	}
 	if len(report.Silent) > 0 {
-		p.Missing = "Without the requests of " + strings.Join(report.Silent, ", ") + ": no response, or an earlier release."
+		p.Missing = "Without the requests of " + strings.Join(report.Silent, ", ") + "."
+	}
+	if !slices.ContainsFunc(report.Rows, func(r traffic.Row) bool { return r.Failed > 0 }) {
+		p.Columns = p.Columns[:len(p.Columns)-1] // The names get the room of the error codes.
 	}
 	for i := range report.Rows {
 		p.Rows = append(p.Rows, listRow(&report.Rows[i], in.Status.At))
-	}
-	if len(report.Lines) > 0 && report.Selected == in.Selected.Name { // The list is wider than the detail beside it.
-		p.Below = []viewmodel.Section{logLines(report)}
-		p.Below[0].Extra = true
 	}
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
 		row := &report.Rows[slices.IndexFunc(report.Rows, func(row traffic.Row) bool { return nameOf(row.Source) == r.Name })]

@@ -341,6 +341,6 @@ func silence(look int) viewmodel.Sample {
 	return viewmodel.Sample{At: at(look), Failures: []viewmodel.Failure{
 		{Endpoint: "http://10.0.0.1:9501", Code: "refused", Detail: "nothing listens there"},
 		{Endpoint: "http://10.0.0.2:9501", Code: "timeout", Detail: "no answer in 2s"},
-		{Endpoint: "http://10.0.0.3:9501", Code: "tls", Detail: "certificate has expired"},
+		{Endpoint: "http://10.0.0.3:9501", Code: "lost", Detail: "connection lost"},
 	}}
 }

@@ -108,7 +108,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	if moves := movesSection(st); len(moves.Rows) > 0 {
 		p.Urgent = []viewmodel.Section{moves}
 	}
-	p.Below = []viewmodel.Section{holdersSection(st, holders), in.HistorySection("ready copies", float64(allCopies(st)), readyCopies), in.SpareSection(), in.EventsSection()}
+	p.Below = []viewmodel.Section{holdersSection(st, holders), {Title: "all copies", Extra: true, Table: copiesTable(st, st.Shards, "")}}
 	return p
 }
 
@@ -254,32 +254,46 @@ func shardAdvice(s api.Shard) viewmodel.Advice {
 	return viewmodel.Advice{}
 }
 
-func shardDetail(in viewmodel.TabInput, r viewmodel.Row) []viewmodel.Section {
-	s, _ := shardNamed(in.Status, r.Name)
-	ready := api.ReadyCopies([]api.Shard{s})[0]
-	about := viewmodel.Section{
-		Title: "shard " + r.Name, Remark: fmt.Sprintf("slots %d-%d, %d of %d copies ready", s.Slots[0], s.Slots[1], ready, len(s.Copies)),
-		Table: viewmodel.Table{Columns: []viewmodel.Column{
-			{Title: "COPY", Flex: true, Want: 8}, {Title: "STATE", Want: 9}, {Title: "APPLIED", Right: true}, {Title: "ON DISK", Right: true, Drop: 1},
-			{Title: "LAG", Width: 5, Right: true}, {Title: "SIZE", Width: 7, Right: true, Drop: 2},
-		}},
-	}
+// copiesTable lists the copies of shards with their indexes. Those of the chosen member stand out.
+func copiesTable(st *api.Status, shards []api.Shard, chosen string) viewmodel.Table {
+	t := viewmodel.Table{Columns: []viewmodel.Column{
+		{Title: "SHARD", Right: true, Drop: 3}, {Title: "COPY", Flex: true, Want: 8}, {Title: "STATE", Want: 9}, {Title: "APPLIED", Right: true},
+		{Title: "ON DISK", Right: true, Drop: 1}, {Title: "LAG", Width: 5, Right: true}, {Title: "SIZE", Width: 7, Right: true, Drop: 2},
+	}}
 	index := func(n uint64) viewmodel.Cell {
 		if n == 0 {
 			return viewmodel.Dim(words.Unknown)
 		}
 		return viewmodel.Cell{Text: words.Count(n)}
 	}
+
+	for _, s := range shards {
+		for _, c := range copiesInOrder(st, s) {
+			member, size := viewmodel.Cell{Text: c.Member}, viewmodel.Dim(words.Unknown)
+			if c.Member == chosen {
+				member.Tone = viewmodel.ToneStrong
+			}
+			if c.State == api.CopyReady {
+				size = viewmodel.Cell{Text: words.Bytes(c.DiskBytes)}
+			}
+			t.AddRow([]viewmodel.Cell{
+				{Text: strconv.Itoa(s.Shard)}, member, copyCell(c), index(c.AppliedIndex), index(c.DurableIndex), {Text: words.CountOf(c.LagEvents)}, size,
+			})
+		}
+	}
+	return t
+}
+
+func shardDetail(in viewmodel.TabInput, r viewmodel.Row) []viewmodel.Section {
+	s, _ := shardNamed(in.Status, r.Name)
+	ready := api.ReadyCopies([]api.Shard{s})[0]
+	about := viewmodel.Section{Title: "shard " + r.Name, Remark: fmt.Sprintf("slots %d-%d, %d of %d copies ready", s.Slots[0], s.Slots[1], ready, len(s.Copies))}
+	if len(r.Args) > 1 { // It has a copy.
+		about.Table = copiesTable(in.Status, []api.Shard{s}, r.Args[1])
+	}
+
 	next := viewmodel.Section{Title: "next"}
-	for _, c := range copiesInOrder(in.Status, s) {
-		member, size := viewmodel.Cell{Text: c.Member}, viewmodel.Dim(words.Unknown)
-		if len(r.Args) > 1 && r.Args[1] == c.Member {
-			member.Tone = viewmodel.ToneStrong
-		}
-		if c.State == api.CopyReady {
-			size = viewmodel.Cell{Text: words.Bytes(c.DiskBytes)}
-		}
-		about.AddRow([]viewmodel.Cell{member, copyCell(c), index(c.AppliedIndex), index(c.DurableIndex), {Text: words.CountOf(c.LagEvents)}, size})
+	for _, c := range s.Copies {
 		if c.Error != "" {
 			next.Say(viewmodel.ToneCrit, c.Member+": "+c.Error)
 		}
@@ -297,7 +311,7 @@ func shardDetail(in viewmodel.TabInput, r viewmodel.Row) []viewmodel.Section {
 		}
 		return shardLag(st.Shards[i])
 	})
-	return append(sections, lag, in.WritesSection())
+	return append(sections, lag, in.HistorySection("ready copies", float64(allCopies(in.Status)), readyCopies))
 }
 
 // movesSection lists the copies that are on their way.
