@@ -222,3 +222,7 @@ func BenchmarkTabs(b *testing.B) {
 		})
 	}
 }
+
+func TestTabs_ASmallScreenReachesTheOldestBackup(t *testing.T) {
+	shows(t, pressed(watching(true, 80, 14, theme.Options{}), "5", "enter", "G"), "2a6f01c8")
+}

@@ -159,11 +159,7 @@ func (f *tabFrame) listed(below []viewmodel.Section, width, height int) []string
 	need := f.listHeight()
 	list := height
 	if len(below) > 0 && (height >= 15 || height-need >= 4) {
-		wanted := essential(below)
-		if f.boxed && len(wanted) == 0 {
-			wanted = below[:1]
-		}
-		_, needs := f.measure(wanted, width)
+		_, needs := f.measure(essential(below), width)
 		list = min(need, height-min(total(needs), height/3))
 		if height-list < border+2 {
 			list = height

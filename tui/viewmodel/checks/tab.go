@@ -89,7 +89,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	}
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
-		return []viewmodel.Section{findingSection(f), measuredSection(in.Status), findingHistory(in, f), backupsSection(in)}
+		return []viewmodel.Section{findingSection(f), findingHistory(in, f), backupsSection(in), measuredSection(in.Status)}
 	}
 	return p
 }
