@@ -28,7 +28,7 @@ var layers = map[string]int{
 	"ctl/setup": 4, "ctl/load": 3, "ctl/backuplog": 4,
 	"tui/words": 0, "tui/silence": 0, "tui/theme": 1, "tui/viewmodel": 2, "tui/viewmodel/scenes": 3, "tui/view": 3, "tui": 4,
 	"ctl": 5, "runbooks": 6, "ctl/verbs": 8, "ctl/reference": 9, "completions": 9, "completions/gen": 10,
-	"runbooks/history": 0, "runbooks/past": 7, "runbooks/random": 7, "runbooks/report": 7,
+	"runbooks/harm": 5, "runbooks/history": 0, "runbooks/past": 7, "runbooks/random": 7, "runbooks/report": 7,
 	"cmd/tidalctl": 10, "cmd/internal/buildinfo": 1, "ctl/manual": 0,
 	"ctl/importer": 4, "ctl/transfer": 4, "ctl/importer/table/formula": 0, "ctl/filelock": 0,
 }
