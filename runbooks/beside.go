@@ -39,8 +39,10 @@ const (
 )
 
 const (
-	// besideWithin leaves a load the time to start the application that the probes ask.
-	besideWithin = 30 * time.Second
+	// DefaultStartWithin leaves a load the time to start the application that the probes ask.
+	DefaultStartWithin = 30 * time.Second
+	// MinStartWithin is the least time that leaves room for loadGrace.
+	MinStartWithin = time.Second
 	// loadGrace is how long a load must run before the first fault. A mistyped command has ended by then.
 	loadGrace = 500 * time.Millisecond
 )
@@ -73,6 +75,9 @@ type probing struct {
 	longest  time.Duration
 	why      string // the last attempt failed
 	attempts int
+	current  time.Time // when the attempt began that is running; zero: none is
+	first    time.Time // when the first attempt began that passed or, until one has, the very first
+	outages  []Outage  // those that have ended
 }
 
 // planBeside fills in the placeholders of the load and the probes. It returns nil if the drill has neither.
@@ -142,7 +147,7 @@ func (b *beside) start(ctx context.Context) error {
 		}
 		if err := client.Sleep(ctx, pollInterval/10); err != nil && waits >= 0 {
 			_, why := b.probes[waits].found()
-			return fmt.Errorf("%s does not pass before the first fault: %s: %w", b.probes[waits].name, why, err)
+			return fmt.Errorf("%s does not pass before the first fault (start_within gives it more time): %s: %w", b.probes[waits].name, why, err)
 		} else if err != nil {
 			return err
 		}
@@ -184,7 +189,7 @@ func reason(err error) string {
 // repeat makes one attempt at a time until ctx ends.
 func (p *probing) repeat(ctx context.Context, execute func(ctx context.Context, line, dir string) error) {
 	for {
-		began := time.Now()
+		began := p.begin()
 		attempt, cancel := context.WithTimeout(ctx, p.Timeout)
 		err := execute(attempt, p.Command, p.Dir)
 		if err != nil && attempt.Err() != nil {
@@ -204,14 +209,28 @@ func (p *probing) repeat(ctx context.Context, execute func(ctx context.Context, 
 	}
 }
 
+// begin records that an attempt begins now, and returns that time.
+func (p *probing) begin() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.current = time.Now()
+	return p.current
+}
+
 // record counts an attempt. Failures before the first pass are those of an application that is still starting.
 func (p *probing) record(began time.Time, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.attempts++
+	p.current = time.Time{}
+	if firstPass := err == nil && p.passed.IsZero(); firstPass || p.first.IsZero() {
+		p.first = began
+	}
+
 	if err == nil {
 		if !p.failing.IsZero() {
 			p.longest = max(p.longest, began.Sub(p.failing))
+			p.outages = withOutage(p.outages, Outage{From: p.failing.UTC(), To: began.UTC(), Why: p.why})
 		}
 		p.passed, p.failing = began, time.Time{}
 		return
@@ -236,6 +255,10 @@ func (p *probing) passedSince(t time.Time) bool {
 func (p *probing) found() (c Criterion, why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.failing.IsZero() { // The failure lasts at least until the beginning of the next attempt that can pass.
+		p.longest = max(p.longest, cmp.Or(p.current, time.Now()).Sub(p.failing))
+	}
+
 	c = Criterion{Name: p.name, Kind: KindProbe, Verdict: Pass, Measured: milliseconds(p.longest), Limit: milliseconds(p.MayFailFor), Unit: "ms"}
 	if p.longest > p.MayFailFor {
 		c.Verdict = Fail
@@ -268,6 +291,7 @@ func (r *Run) endBeside(ctx context.Context) {
 		if r.judgeable() {
 			p.finish(ctx)
 		}
+		r.report.Probes = append(r.report.Probes, p.series())
 		c, why := p.found()
 		if c.Verdict == Fail {
 			r.endCriterion(ctx, c, ": "+why)
@@ -290,20 +314,4 @@ func (r *Run) endBeside(ctx context.Context) {
 		result.Verdict, result.Detail = Fail, b.loadEnd()
 	}
 	r.end(result)
-}
-
-// hold lets d pass. It ends early if the load does, because the rest of the time would show nothing.
-func (r *Run) hold(ctx context.Context, d time.Duration) error {
-	var loadEnded <-chan struct{}
-	if r.beside != nil {
-		loadEnded = r.beside.loadEnded
-	}
-	select {
-	case <-time.After(d):
-		return nil
-	case <-loadEnded:
-		return errors.New("the load has ended")
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

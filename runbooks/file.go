@@ -22,11 +22,13 @@ type File struct {
 	// Load is a command that runs during the whole drill; empty: there is none.
 	Load   string
 	Probes []Probe
+	// StartWithin is that of Runbook.
+	StartWithin time.Duration
 	// Limits has the DefaultPause if its Pause is 0.
 	Limits Limits
 	// Linearizable asks for the check of Runbook.Linearizable.
 	Linearizable bool
-	// Steps use Name, Command, Retry, Until, Writes, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
+	// Steps use Name, Command, Undo, Retry, Until, Writes, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
 	Steps []Step
 
 	// Dir is the working directory of its commands; empty: that of the process. It is not part of the text.
@@ -56,6 +58,7 @@ func (f File) Runbook() Runbook {
 	b := Runbook{
 		Name: f.Name, Goal: cmp.Or(f.Goal, "Run the steps of the file while clients write"), Drill: true, Fault: anyFault,
 		Limits: f.Limits, Probes: slices.Clone(f.Probes), Linearizable: f.Linearizable, Local: f.Local, Dir: f.Dir, Plan: f.plan,
+		StartWithin: f.StartWithin,
 	}
 	b.Limits.Pause = cmp.Or(b.Limits.Pause, DefaultPause)
 	for i := range b.Probes {
@@ -151,6 +154,7 @@ func (f File) Marshal() []byte {
 	b.begin("", "")
 	b.flag("linearizable", f.Linearizable)
 	b.text("load", f.Load)
+	b.duration("start_within", f.StartWithin)
 	if len(f.Probes) > 0 {
 		b.begin("probes:\n", "")
 	}
@@ -175,6 +179,7 @@ func (f File) Marshal() []byte {
 		b.begin("", "  - ")
 		b.text("name", s.Name)
 		b.text("run", s.Command)
+		b.text("undo", s.Undo)
 		b.flag("retry", s.Retry)
 		if len(s.Until) > 0 {
 			quoted := make([]string, len(s.Until))

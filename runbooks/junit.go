@@ -3,7 +3,10 @@ package runbooks
 import (
 	"encoding/xml"
 	"fmt"
+	"strings"
 	"time"
+
+	"github.com/charmbracelet/x/ansi"
 )
 
 type suite struct {
@@ -30,6 +33,16 @@ type kase struct {
 
 type note struct {
 	Message string `xml:"message,attr,omitempty"`
+	Text    string `xml:",chardata"`
+}
+
+// noteOf repeats the message as the text, because many readers of JUnit show only that.
+func noteOf(message, command string) *note {
+	n := &note{Message: message, Text: message}
+	if command != "" {
+		n.Text += "\ncommand: " + strings.TrimSpace(ansi.Strip(command))
+	}
+	return n
 }
 
 // JUnit is the report as JUnit XML, with a test case for each step, limit and probe: an expectation that was not met is a failure, what
@@ -39,6 +52,7 @@ func (r Report) JUnit() ([]byte, error) {
 	s := suite{Name: r.Name, Tests: len(r.Steps), Seconds: seconds(r.TookMS), At: r.StartedAt.Format(time.RFC3339)}
 	seen := map[string]int{}
 	for _, x := range r.Steps {
+		x.Detail = ansi.Strip(x.Detail)
 		c := kase{Class: r.Name, Name: x.Name, Seconds: seconds(x.TookMS), Out: x.Detail}
 		seen[x.Name]++
 		if seen[x.Name] > 1 {
@@ -49,12 +63,14 @@ func (r Report) JUnit() ([]byte, error) {
 		case Skipped:
 			c.Skipped, s.Skipped = &note{}, s.Skipped+1
 		case Fail:
-			c.Failure, s.Failures = &note{x.Detail}, s.Failures+1
 			if x.LimitMS > 0 {
-				c.Failure.Message += " (limit " + seconds(x.LimitMS) + "s)"
+				x.Detail += " (limit " + seconds(x.LimitMS) + "s)"
 			}
+			c.Failure = noteOf(x.Detail, x.Command)
+			s.Failures++
 		default:
-			c.Error, s.Errors = &note{string(x.Verdict) + ": " + x.Detail}, s.Errors+1
+			c.Error = noteOf(string(x.Verdict)+": "+x.Detail, x.Command)
+			s.Errors++
 		}
 		s.Cases = append(s.Cases, c)
 	}

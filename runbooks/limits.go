@@ -145,7 +145,7 @@ func (r *Run) endLimits(ctx context.Context) {
 }
 
 // judgeable reports whether the steps have tested what the limits and the probes are about.
-func (r *Run) judgeable() bool { return r.report.Verdict != Aborted && r.began }
+func (r *Run) judgeable() bool { return !r.aborted && r.began }
 
 // pausedTooLong reports whether the clients have been waiting for an acknowledgement for longer than the limit.
 func (r *Run) pausedTooLong() bool {
@@ -155,6 +155,11 @@ func (r *Run) pausedTooLong() bool {
 
 // endCriterion adds a criterion to the report, and its Result. why is added to the detail.
 func (r *Run) endCriterion(ctx context.Context, c Criterion, why string) {
+	// A slow recovery can dilute a share, but a drill that has left out steps must not pass.
+	if r.breach != nil && c.Kind == KindLimit && c.Name == r.breach.name && c.Verdict == Pass {
+		c = r.breach.criterion
+	}
+
 	now := time.Now().UTC()
 	result := Result{Name: c.Name, Kind: c.Kind, Detail: c.String() + why, StartedAt: now, EndedAt: now}
 	l, own := r.clients.(*ledger)

@@ -49,6 +49,7 @@ type Meter struct {
 	mu      sync.Mutex
 	length  time.Duration // of an interval
 	tallies []tally       // one for each interval
+	total   tally         // of all intervals
 	last    time.Time     // of an acknowledgement
 	longest time.Duration // between two
 }
@@ -66,6 +67,7 @@ func (m *Meter) Acknowledge(took time.Duration) {
 	now := time.Now()
 	m.longest, m.last = max(m.longest, now.Sub(m.last)), now
 	m.at(now).took.Observe(took)
+	m.total.took.Observe(took)
 }
 
 // Fail records an attempt that fails now.
@@ -73,6 +75,7 @@ func (m *Meter) Fail() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.at(time.Now()).failed++
+	m.total.failed++
 }
 
 // Pause implements Metered.
@@ -88,10 +91,9 @@ func (m *Meter) Measure() Measurement {
 	defer m.mu.Unlock()
 	now := time.Now()
 	m.at(now)
-	var total tally
+	total := &m.total
 	series := make([]Interval, len(m.tallies))
 	for i, t := range m.tallies {
-		total.add(t)
 		at := m.began.Add(time.Duration(i) * m.length)
 		series[i] = Interval{
 			At: at.UTC(), LengthMS: max(1, min(m.length, now.Sub(at)).Milliseconds()), Acknowledged: t.took.Count(), Failed: t.failed,
@@ -99,6 +101,20 @@ func (m *Meter) Measure() Measurement {
 		}
 	}
 	return Measurement{Acknowledged: total.took.Count(), Failed: total.failed, LongestPause: max(m.longest, now.Sub(m.last)), P99: total.took.Percentile(99), Series: series}
+}
+
+// after returns the measurement, without a series, as it would be after so many more writes that succeed at once.
+func (m *Meter) after(writes uint64) Measurement {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	count := m.total.took.Count()
+	best := Measurement{Acknowledged: count + writes, Failed: m.total.failed, LongestPause: max(m.longest, time.Since(m.last))}
+
+	// The slowest hundredth of all writes would be among those so far.
+	if slowest := best.Acknowledged / 100; slowest < count {
+		best.P99 = m.total.took.AtRank(count - slowest)
+	}
+	return best
 }
 
 // at returns the tally of the interval of now.

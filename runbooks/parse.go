@@ -175,6 +175,7 @@ func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!
 var synonyms = map[string]string{
 	"command": "run", "cmd": "run", "exec": "run", "script": "run", "timeout": "within", "sleep": "hold", "wait": "hold", "duration": "hold",
 	"interval": "every", "description": "goal", "nodes": "members", "voters": "members", "errors": "failed", "latency": "p99", "expect": "until",
+	"rollback": "undo", "cleanup": "undo", "revert": "undo", "finally": "undo", "startup": "start_within", "start_period": "start_within",
 }
 
 // pairs calls set for each key of a mapping. what names the mapping in errors.
@@ -323,7 +324,7 @@ func parseDuration(text string, least time.Duration) (time.Duration, error) {
 }
 
 func (p *parser) file(n *yaml.Node) (f File) {
-	p.pairs(n, "a drill", []string{"name", "goal", "local", "linearizable", "load", "probes", "limits", "steps"}, func(key string, v *yaml.Node) {
+	p.pairs(n, "a drill", []string{"name", "goal", "local", "linearizable", "load", "start_within", "probes", "limits", "steps"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			f.Name = p.text(v, key)
@@ -338,6 +339,8 @@ func (p *parser) file(n *yaml.Node) (f File) {
 			f.Linearizable = p.flag(v, key)
 		case "load":
 			f.Load = p.besideCommand(v, key)
+		case "start_within":
+			f.StartWithin = p.duration(v, key, MinStartWithin)
 		case "probes":
 			for _, e := range p.list(v, key, maxProbes) {
 				f.Probes = append(f.Probes, p.probe(e))
@@ -408,12 +411,14 @@ func (p *parser) probe(n *yaml.Node) (probe Probe) {
 }
 
 func (p *parser) step(n *yaml.Node) (s Step) {
-	p.pairs(n, "a step", []string{"name", "run", "until", "writes", "within", "hold", "retry"}, func(key string, v *yaml.Node) {
+	p.pairs(n, "a step", []string{"name", "run", "undo", "until", "writes", "within", "hold", "retry"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			s.Name = p.text(v, key)
 		case "run":
 			s.Command = p.command(v, key)
+		case "undo":
+			s.Undo = p.command(v, key)
 		case "retry":
 			s.Retry = p.flag(v, key)
 		case "until":
@@ -429,6 +434,8 @@ func (p *parser) step(n *yaml.Node) (s Step) {
 		}
 	})
 	switch {
+	case s.Undo != "" && s.Command == "":
+		p.fail(n, "undo reverses run, and the step has no run")
 	case s.acts():
 	case s.Hold == 0:
 		p.fail(n, "the step does nothing; it needs run, until, writes or hold")

@@ -101,7 +101,7 @@ func (f File) CheckMembers(voters, nonVoters int) error {
 	}
 	v := values{began: s, now: s}
 	for _, step := range f.Steps {
-		_, err := replace(step.Command+" "+strings.Join(step.Until, " "), func(name string) (string, error) {
+		_, err := replace(step.Command+" "+step.Undo+" "+strings.Join(step.Until, " "), func(name string) (string, error) {
 			if name == "duration" || name == "minority" {
 				return "", nil
 			}
@@ -123,7 +123,7 @@ func unknownPlaceholder(name string) error {
 
 // uses reports whether the step has a placeholder of this member.
 func (s Step) uses(member string) bool {
-	return strings.Contains(s.Command+strings.Join(s.Until, " "), "{"+member)
+	return strings.Contains(s.Command+s.Undo+strings.Join(s.Until, " "), "{"+member)
 }
 
 // values are what the placeholders of a step stand for.
@@ -132,9 +132,13 @@ type values struct {
 	duration   time.Duration // 0: the text is not that of a step
 }
 
-// step fills in the command and the conditions. The name keeps its placeholders, so that two runs have the same steps.
+// step fills in the commands and the conditions. The name keeps its placeholders, so that two runs have the same steps.
 func (v values) step(s Step) (_ Step, err error) {
 	s.Command, err = replace(s.Command, v.of)
+	if err != nil {
+		return s, err
+	}
+	s.Undo, err = replace(s.Undo, v.of)
 	if err != nil {
 		return s, err
 	}

@@ -1,6 +1,7 @@
 package runbooks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,6 +86,14 @@ type Result struct {
 	// StartedAt and EndedAt are absent if the step was not reached.
 	StartedAt time.Time `json:"started_at,omitzero"`
 	EndedAt   time.Time `json:"ended_at,omitzero"`
+	// Warning is set if the step lets the drill pass, but Detail needs the operator's attention.
+	Warning bool `json:"warning,omitempty"`
+}
+
+// finish records that the step ends now.
+func (r *Result) finish() {
+	r.EndedAt = time.Now().UTC()
+	r.TookMS = r.EndedAt.Sub(r.StartedAt).Milliseconds()
 }
 
 // Report is what came of a run.
@@ -96,19 +105,32 @@ type Report struct {
 	Steps     []Result  `json:"steps"`
 	// Writes are those of the clients; null: there were none.
 	Writes *Count `json:"writes"`
-	// FaultsUntil is when the last fault that may remain ends automatically; null: none remains.
+	// FaultsUntil is when the last fault that may remain ends automatically; null: none remains, except those
+	// whose undo command has failed.
 	FaultsUntil *time.Time `json:"faults_until"`
 	// Criteria are the probes and the limits with their measured values. Each is also one of Steps, before the audit.
 	Criteria []Criterion `json:"criteria,omitempty"`
 	// Series is what the clients experienced over time, in at most MaxIntervals intervals; absent: they were not measured.
 	Series []Interval `json:"series,omitempty"`
+	// Probes are the results of the probes over time.
+	Probes []ProbeSeries `json:"probes,omitempty"`
+	// StoppedBy names the limit, probe or other result for which the drill stopped its steps at StoppedAt; absent: it did not.
+	StoppedBy string    `json:"stopped_by,omitempty"`
+	StoppedAt time.Time `json:"stopped_at,omitzero"`
+	// Changes say how the cluster differs from what the drill found; absent: it does not.
+	Changes []string `json:"changes,omitempty"`
+	// Evidence is the directory in which the caller has kept the logs of the run; absent: there is none.
+	Evidence string `json:"evidence,omitempty"`
 }
 
-// Decisive is the index in Steps of the step that decided the verdict: the first that has the worst one.
+// Decisive is the index in Steps of the step that decided the verdict: of those with the worst one, the step that
+// stopped the drill, or else the first.
 func (r Report) Decisive() int {
 	worst := 0
 	for i, s := range r.Steps {
-		if s.Verdict.Compare(r.Steps[worst].Verdict) > 0 {
+		order := s.Verdict.Compare(r.Steps[worst].Verdict)
+		stopped := s.Verdict == Fail && r.StoppedBy != "" && s.Name == r.StoppedBy
+		if order > 0 || order == 0 && stopped {
 			worst = i
 		}
 	}
@@ -153,6 +175,11 @@ type Run struct {
 	Beside func(ctx context.Context, line, dir string) error
 	// Repair starts and resumes the members that the steps have killed or paused; nil: the cluster is not the drill's own.
 	Repair func(context.Context) error
+	// Relieve ends partitions and local faults as soon as a drill stops. It runs at the same time as Command, and the drill
+	// verifies its effect later. nil: these faults end only after the undo commands.
+	Relieve func(context.Context)
+	// Journal may be nil.
+	Journal Journal
 
 	See func(s Step, seen string) // receives what a step sees while it waits
 	End func(Result)              // receives what came of each step
@@ -167,6 +194,13 @@ type Run struct {
 	began   bool      // the first step of the plan has begun
 	until   time.Time // when the faults end of which the last command said that they may remain
 	report  Report
+
+	baseline    Baseline
+	undos       []Undo  // of the steps that have begun
+	notUndone   []Undo  // those that have failed
+	breach      *breach // nil: the drill has not stopped itself
+	aborted     bool    // the steps were interrupted
+	unrecovered bool    // the cluster has not recovered from the steps in time
 }
 
 // The limits of what a run does around the steps.
@@ -180,8 +214,8 @@ const (
 	perItem = 250 * time.Millisecond
 )
 
-// Do carries the runbook out, if the cluster is healthy. Whatever happens, and also when ctx ends, it ends the faults
-// that the steps caused.
+// Do carries the runbook out, if the cluster is healthy. Whatever happens, and also when ctx ends, it runs the undo commands
+// of the steps that have begun and ends their faults. A drill stops its steps as soon as it has exceeded a limit or a probe.
 func (r *Run) Do(ctx context.Context) Report {
 	start := time.Now()
 	r.report = Report{Name: r.Book.Name, Verdict: Pass, StartedAt: start.UTC(), Steps: []Result{}}
@@ -206,26 +240,28 @@ func (r *Run) run(ctx context.Context) {
 	defer r.beside.stop()
 	var first []Step
 	if r.beside != nil {
-		first = append(first, Step{Name: StepBeside, Within: besideWithin, Do: r.beside.start})
+		first = append(first, Step{Name: StepBeside, Within: cmp.Or(r.Book.StartWithin, r.Limit, DefaultStartWithin), Do: r.beside.start})
 	}
 	if r.Book.Drill && r.Calm > 0 {
 		first = append(first, r.calm("clients write"))
 	}
-	steps = append(first, steps...)
-	r.announce(steps)
-	for i, s := range steps {
-		s = r.limited(s)
-		if r.report.Verdict != Pass || r.violated() {
+	r.announce(slices.Concat(first, steps))
+	for _, s := range first {
+		if r.report.Verdict != Pass {
 			r.end(s.skipped())
 			continue
 		}
-		r.began = i >= len(first)
 		result := r.try(ctx, s)
-		if !r.began && result.Verdict == Fail {
+		if result.Verdict == Fail {
 			result.Verdict = Inconclusive // nothing was done yet
 		}
 		r.end(result)
 	}
+
+	if r.Journal != nil {
+		r.Journal.Begin(r.baseline)
+	}
+	r.doSteps(ctx, steps)
 	if r.Book.Drill {
 		r.settle(ctx)
 	}
@@ -236,6 +272,7 @@ const (
 	StepHealthy      = "the cluster is healthy"
 	StepHeal         = "no fault remains"
 	StepHealthyAgain = "the cluster is healthy again"
+	StepAsFound      = "the cluster is as it was found"
 	StepAudit        = "no acknowledged write is lost"
 
 	stepCalmAgain = "clients write again"
@@ -249,6 +286,11 @@ func (r *Run) announce(steps []Step) {
 	var names []string
 	for _, s := range steps {
 		names = append(names, s.Name)
+	}
+	for _, s := range slices.Backward(steps) {
+		if s.Undo != "" {
+			names = append(names, undoName(s.Name))
+		}
 	}
 	if r.Book.Drill {
 		if r.Book.Fault > 0 {
@@ -265,7 +307,7 @@ func (r *Run) announce(steps []Step) {
 		if names = append(names, r.beside.names()...); r.Book.Linearizable {
 			names = append(names, StepLinearizable)
 		}
-		names = append(names, StepAudit)
+		names = append(names, StepAsFound, StepAudit)
 	}
 	r.Planned(names)
 }
@@ -292,6 +334,7 @@ func (r *Run) plan(ctx context.Context) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.baseline = baselineOf(s)
 	steps, err := r.Book.Plan(s, r.Args)
 	if err != nil || !r.Book.Drill {
 		return steps, err
@@ -304,71 +347,23 @@ func (r *Run) plan(ctx context.Context) ([]Step, error) {
 	return withHold(steps, r.Args.Hold), err
 }
 
-// settle ends a drill: no fault remains, the cluster is healthy again, and no acknowledged write is lost. The end of
-// interruptible only shortens the wait for limits and probes.
-func (r *Run) settle(interruptible context.Context) {
-	ctx := context.WithoutCancel(interruptible)
-	if r.Book.Fault > 0 {
-		r.end(r.heal(ctx))
-	}
-	if v := r.report.Verdict; v == Pass || v == Fail {
-		r.end(r.try(ctx, healthyWithin(StepHealthyAgain, steadyWithin)))
-	}
-	if r.report.Verdict == Pass && r.Calm > 0 {
-		r.end(r.try(ctx, r.calm(stepCalmAgain)))
-	}
-	r.endLimits(interruptible)
-	r.endBeside(interruptible)
-	r.endHistory(ctx)
-	start := time.Now()
-	within := auditWithin + time.Duration(r.Book.Items)*perItem
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	count, err := r.clients.Audit(ctx)
-	result := Result{Name: StepAudit, Verdict: count.verdict(), Detail: count.String(), TookMS: time.Since(start).Milliseconds(), LimitMS: within.Milliseconds()}
-	if err != nil {
-		result.Verdict, result.Detail = Inconclusive, err.Error()
-	}
-	result.StartedAt, result.EndedAt = start.UTC(), time.Now().UTC()
-	r.report.Writes = &count
-	r.end(result)
-}
-
-// heal ends all faults.
-func (r *Run) heal(ctx context.Context) Result {
-	step := Step{Name: StepHeal, Command: "tidalctl heal --all", Within: cleanWithin}
-	if r.Repair != nil { // No fault outlasts a cluster that ends with the drill.
-		step.Within, step.Do = steadyWithin, func(ctx context.Context) error {
-			if err := r.Repair(ctx); err != nil {
-				return &CommandError{Exit: ctl.ExitDrillFailed, Why: err.Error()}
-			}
-			for { // A member that has just started may not respond yet.
-				err := r.Command(ctx, step.Command)
-				if err == nil || client.Sleep(ctx, pollInterval) != nil {
-					return err
-				}
-			}
-		}
-		return r.try(ctx, step)
-	}
-	r.until = time.Now().Add(r.Book.Fault + r.Args.Hold)
-	healed := r.try(ctx, step)
-	if healed.Verdict != Pass {
-		healed.Verdict, r.report.FaultsUntil = FaultsRemain, new(r.until.UTC())
-	}
-	return healed
-}
-
 func healthyWithin(name string, limit time.Duration) Step {
 	return Step{Name: name, Until: []string{"healthy"}, Within: limit}
 }
 
-// try runs one step to its end.
+// try runs one step, without its hold.
 func (r *Run) try(ctx context.Context, s Step) Result {
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, s.Within)
 	defer cancel()
 	s, err := r.late(limited, s)
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	if err == nil {
+		r.owe(s)
+	}
+
 	result := Result{Name: s.Name, Command: s.Command, Verdict: Pass, LimitMS: (s.Within + s.Hold).Milliseconds(), StartedAt: start.UTC()}
 	if r.Book.Drill {
 		result.Kind = s.kind()
@@ -389,11 +384,6 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	}
 	if result.Verdict == Pass {
 		result.Verdict, result.Detail = r.wait(limited, s)
-	}
-	if result.Verdict == Pass && s.Hold > 0 {
-		if err := r.hold(ctx, s.Hold); err != nil {
-			result.Verdict, result.Detail = Inconclusive, err.Error()
-		}
 	}
 	if result.Verdict != Pass && ctx.Err() != nil {
 		result.Verdict = Aborted
@@ -417,6 +407,7 @@ func (r *Run) late(ctx context.Context, s Step) (Step, error) {
 		return s, err
 	}
 	s.Command, s.Until = filled.Command, filled.Until
+	s.Undo = filled.Undo
 	return s, nil
 }
 
@@ -477,8 +468,9 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 		if acknowledged >= s.Writes {
 			return Pass, seen
 		}
-		// After a pause above the limit the verdict is certain, and the outage should end.
-		if r.pausedTooLong() || client.Sleep(ctx, pollInterval/10) != nil {
+		// After a pause above the limit the verdict is certain. The watchdog does not end the step of a drill without faults.
+		hopeless := r.Book.Fault == 0 && r.pausedTooLong()
+		if hopeless || client.Sleep(ctx, pollInterval/10) != nil {
 			seen = strings.TrimPrefix(fmt.Sprintf("%s; clients got %d of %d writes acknowledged", seen, acknowledged, s.Writes), "; ")
 			if l, ok := r.clients.(*ledger); ok && len(l.unreached) > 0 { // these may have taken writes
 				return Inconclusive, seen + "; tidalctl cannot reach " + strings.Join(l.unreached, ", ")

@@ -225,9 +225,9 @@ func TestReport_JUnit(t *testing.T) {
 	for _, want := range []string{
 		`<testsuite name="leader-loss" tests="4" failures="1" errors="1" skipped="1" time="6.300" timestamp="2027-01-02T03:04:05Z">`,
 		`<testcase classname="leader-loss" name="one" time="1.200">`,
-		`<failure message="leader &lt;a&gt; (limit 5.000s)"></failure>`,
+		`<failure message="leader &lt;a&gt; (limit 5.000s)">leader &lt;a&gt; (limit 5.000s)</failure>`,
 		`<skipped></skipped>`,
-		`<error message="inconclusive: no response"></error>`,
+		`<error message="inconclusive: no response">inconclusive: no response</error>`,
 	} {
 		if !strings.Contains(string(got), want) {
 			t.Errorf("there is no %s in\n%s", want, got)

@@ -18,7 +18,9 @@ type Step struct {
 	Within  time.Duration
 	// Hold is how long the drill goes on unchanged after all that. It does not count towards Within.
 	Hold time.Duration
-	// Retry repeats a Command that fails, as long as Within allows.
+	// Undo is a command that reverses the step. If the step has begun, it runs after the last step, however the run ends.
+	Undo string
+	// Retry repeats a Command or an Undo that fails, as long as Within allows.
 	Retry bool
 	// Kind says what the step does to the cluster; empty: that is derived from Command.
 	Kind Kind
@@ -83,6 +85,8 @@ type Runbook struct {
 	Limits Limits
 	Load   Load
 	Probes []Probe
+	// StartWithin is how long the first step waits for each probe to pass once; 0 means DefaultStartWithin.
+	StartWithin time.Duration
 	// Linearizable: more clients overwrite and read items, and their history must be linearizable.
 	Linearizable bool
 	// Local is the cluster that --local starts for the drill.

@@ -73,7 +73,11 @@ func (h *Histogram) Max() time.Duration { return h.longest.Round(time.Microsecon
 // Percentile returns the nearest-rank percentile for p from 1 to 100, rounded to a microsecond, or 0 if there is no latency.
 // It is off by at most the width of a bucket: 1.1 %, or 19 % after AddPairs.
 func (h *Histogram) Percentile(p uint64) time.Duration {
-	rank := (h.count*p + 99) / 100
+	return h.AtRank((h.count*p + 99) / 100)
+}
+
+// AtRank estimates the latency with a rank from 1, the shortest, to Count. It returns 0 for a higher rank.
+func (h *Histogram) AtRank(rank uint64) time.Duration {
 	for _, b := range h.buckets {
 		if rank <= b.count {
 			// The estimate assumes that the latencies of a bucket are evenly spread on the logarithmic scale.

@@ -1,0 +1,184 @@
+package runbooks
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+)
+
+// breach is the reason for which a drill stops itself. It is the cause of the context of its steps.
+type breach struct {
+	name   string // of the result that judges it in the end
+	detail string
+	at     time.Time
+	// criterion is the limit or the probe as it was judged then; its Name is empty for other reasons.
+	criterion Criterion
+}
+
+func (b *breach) Error() string { return "stopped by " + b.name + ": " + b.detail }
+
+// watchdog stops the steps of a drill at the first breach.
+type watchdog struct {
+	run   *Run
+	steps context.Context // ends with a breach, an interruption, or the last step
+	stop  context.CancelCauseFunc
+
+	mu       sync.Mutex
+	stepEnds time.Time     // the current step ends by then
+	later    time.Duration // the steps after it take at most so long
+}
+
+// doSteps runs the planned steps until one does not pass or a breach occurs, and then their undo commands.
+func (r *Run) doSteps(ctx context.Context, steps []Step) {
+	w := &watchdog{run: r, stepEnds: time.Now()}
+	w.steps, w.stop = context.WithCancelCause(ctx)
+	for _, s := range steps {
+		w.later += r.limited(s).Within + s.Hold
+	}
+	r.began = r.report.Verdict == Pass
+
+	// Relieve runs beside the last command and the undo commands, so that none of them can prolong a partition.
+	var background sync.WaitGroup
+	relieve := sync.OnceFunc(func() { r.relieve(ctx) })
+	background.Go(func() {
+		for client.Sleep(w.steps, pollInterval) == nil {
+			w.check()
+		}
+		if w.breach() != nil || ctx.Err() != nil {
+			relieve()
+		}
+	})
+
+	for _, s := range steps {
+		s = r.limited(s)
+		w.check()
+		if r.report.Verdict != Pass || w.breach() != nil {
+			r.end(s.skipped())
+			continue
+		}
+		r.end(w.try(ctx, s))
+	}
+	w.stop(nil)
+
+	r.aborted = r.report.Verdict == Aborted
+	r.breach = w.breach()
+	if r.breach != nil {
+		r.report.StoppedBy = r.breach.name
+		r.report.StoppedAt = r.breach.at.UTC()
+	}
+	if len(r.undos) > 0 {
+		background.Go(relieve)
+	}
+	r.undoAll(ctx)
+	background.Wait()
+}
+
+func (r *Run) relieve(ctx context.Context) {
+	if r.Relieve == nil || r.Book.Fault == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanWithin)
+	defer cancel()
+	r.Relieve(ctx)
+}
+
+// try runs a step with its hold. ctx ends only with an interruption.
+func (w *watchdog) try(ctx context.Context, s Step) Result {
+	// A drill without faults restarts or reseeds members. Stopping such a step halfway would leave a member down.
+	acting := w.steps
+	if w.run.Book.Fault == 0 {
+		acting = ctx
+	}
+
+	w.begin(s.Within)
+	result := w.run.try(acting, s)
+	if result.Verdict == Pass && s.Hold > 0 {
+		w.begin(s.Hold)
+		if err := client.Sleep(w.steps, s.Hold); err != nil {
+			result.Verdict = Aborted
+			result.Detail = err.Error()
+		}
+		result.finish()
+	}
+
+	if b := w.breach(); b != nil && result.Verdict == Aborted {
+		result.Verdict = Inconclusive // The result of the limit or the probe decides.
+		result.Detail = b.Error()
+	}
+	return result
+}
+
+// begin records that a part of a step begins which takes at most d.
+func (w *watchdog) begin(d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stepEnds = time.Now().Add(d)
+	w.later -= d
+}
+
+// check stops the steps if there is a breach.
+func (w *watchdog) check() {
+	if !w.run.began || w.steps.Err() != nil {
+		return
+	}
+	w.mu.Lock()
+	left := max(0, time.Until(w.stepEnds)) + w.later
+	w.mu.Unlock()
+
+	if b := w.run.findBreach(left); b != nil {
+		b.at = time.Now()
+		w.stop(b)
+	}
+}
+
+// breach returns the breach that has stopped the steps, or nil.
+func (w *watchdog) breach() *breach {
+	b, _ := context.Cause(w.steps).(*breach)
+	return b
+}
+
+// findBreach returns the reason why the drill can no longer pass, or nil. Its steps go on for at most left.
+func (r *Run) findBreach(left time.Duration) *breach {
+	criteria := r.Book.Limits.judge(r.bestCase(left))
+	if r.beside != nil {
+		for _, p := range r.beside.probes {
+			c, _ := p.found()
+			criteria = append(criteria, c)
+		}
+	}
+	for _, c := range criteria {
+		if c.Verdict == Fail {
+			return &breach{name: c.Name, detail: c.String(), criterion: c}
+		}
+	}
+
+	switch {
+	case r.beside != nil && r.beside.loadHasEnded():
+		return &breach{name: StepLoad, detail: "the load has ended"}
+	case r.violated():
+		return &breach{name: StepLinearizable, detail: "the history has a violation"}
+	}
+	return nil
+}
+
+// recoveryAllowance is how long the clients are assumed to write after the last step, while the cluster recovers.
+const recoveryAllowance = 5 * time.Second
+
+// bestCase returns the final measurement if all further writes succeed at once. The limits p99 and failed are shares of the whole
+// run, so an election in its first second must not stop a drill that would have passed.
+func (r *Run) bestCase(left time.Duration) Measurement {
+	perSecond := float64(clients * time.Second / rest)
+	if l, ok := r.clients.(*ledger); ok && len(l.writers) > clients {
+		perSecond *= 2 // The clients of the shards together write as often as the others.
+	}
+
+	switch m := r.clients.(type) {
+	case interface{ after(uint64) Measurement }:
+		return m.after(uint64(perSecond * (left + r.Calm + recoveryAllowance).Seconds()))
+	case Metered:
+		return Measurement{LongestPause: m.Pause()}
+	}
+	return Measurement{}
+}
