@@ -29,12 +29,7 @@ func Drills() (all []Runbook) {
 		if strings.HasPrefix(f.Steps[0].Command, "tidalctl partition ") {
 			b.Fault = faultFor
 		}
-		b.Plan = func(s api.Status, a Args) ([]Step, error) {
-			if _, _, err := roster(s); err != nil {
-				return nil, err
-			}
-			return f.plan(s, a)
-		}
+		b.Plan = f.planWithSpare
 		if f.Name == RollingRestart().Name { // It has a step for each member, with the operator's command.
 			b.Plan = rollingRestart
 		}
@@ -72,6 +67,38 @@ func Files() []File {
 			Step{Name: "transfer leadership", Command: "tidalctl promote {follower} --yes", Until: []string{"leader={follower}"}, Within: 30 * time.Second},
 			restart("restart the former leader", "{leader}")),
 	}
+}
+
+// SlowLeaderFile returns SlowLeader as a file.
+func SlowLeaderFile() File {
+	return File{
+		Name: "slow-leader", Goal: "Show that a leader with a slow disk hands over within 15s", Limits: Limits{Pause: DefaultPause},
+		Steps: []Step{
+			{
+				Name: "slow the leader's disk; another member leads", Command: "tidalctl faults slow-disk {leader} --for {duration}",
+				Until: []string{"leader!={leader}"}, Within: 15 * time.Second,
+			},
+			// Writes that still waited for the slow disk would take several times as long.
+			{Name: "writes are fast again", Writes: 5 * enough, Within: 5 * time.Second},
+		},
+	}
+}
+
+// SlowLeader is the drill of a leader that is alive and works badly. It needs a local cluster, so `drill run all` leaves it out.
+func SlowLeader() Runbook {
+	f := SlowLeaderFile()
+	b := f.Runbook()
+	b.Runs = "tidalctl drill run slow-leader --local"
+	b.Plan = f.planWithSpare
+	return b
+}
+
+// planWithSpare is plan for a cluster that can lose a member. It refuses any other.
+func (f File) planWithSpare(s api.Status, a Args) ([]Step, error) {
+	if _, _, err := roster(s); err != nil {
+		return nil, err
+	}
+	return f.plan(s, a)
 }
 
 // Restore is the drill of a backup. It needs a cluster that began with the backup, so `drill run all` leaves it out.

@@ -7,25 +7,26 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	table "github.com/tidaldb/tidal/runbooks/faults"
 )
 
-// Kind is a kind of fault.
-type Kind string
+// Kind is a kind of fault. Those that drills can cause too come from their table.
+type Kind = table.Kind
 
 // The kinds.
 const (
-	Killed       Kind = "killed"
+	Killed       Kind = table.Killed
 	Gone         Kind = "gone" // the machine, for good
-	Paused       Kind = "paused"
-	Isolated     Kind = "isolated"
-	Deaf         Kind = "deaf"      // the others cannot dial it
-	Mute         Kind = "mute"      // it cannot dial the others
-	LinkCut      Kind = "link-cut"  // between it and one other member
-	Marooned     Kind = "marooned"  // it is isolated together with the operator
-	DiskLost     Kind = "disk-lost" // and the member starts again at once
-	DiskFull     Kind = "disk-full" // by another program
+	Paused       Kind = table.Paused
+	Isolated     Kind = table.Isolated
+	Deaf         Kind = table.Deaf     // the others cannot dial it
+	Mute         Kind = table.Mute     // it cannot dial the others
+	LinkCut      Kind = table.LinkCut  // between it and one other member
+	Marooned     Kind = "marooned"     // it is isolated together with the operator
+	DiskLost     Kind = table.DiskLost // and the member starts again at once
+	DiskFull     Kind = "disk-full"    // by another program
 	DiskHalfFull Kind = "disk-half-full"
-	DiskHangs    Kind = "disk-hangs"
+	DiskHangs    Kind = table.DiskHangs
 	Forgotten    Kind = "forgotten" // all voters lose their disks while no member can call them
 	Removed      Kind = "removed"   // while it runs
 	LongAbsence  Kind = "long-absence"
@@ -40,13 +41,13 @@ const (
 
 // The kinds that are sicknesses.
 const (
-	SlowSyncs      Kind = "slow-syncs"
+	SlowSyncs      Kind = table.SlowSyncs
 	ReadsHang      Kind = "reads-hang"
-	LogBlocked     Kind = "log-blocked" // nothing reads its standard error
-	Starved        Kind = "starved"     // it is paused a third of the time
-	ThinLink       Kind = "thin-link"   // to all other members
+	LogBlocked     Kind = "log-blocked"  // nothing reads its standard error
+	Starved        Kind = table.Starved  // it is paused a third of the time
+	ThinLink       Kind = table.ThinLink // to all other members
 	LossyLink      Kind = "lossy-link"
-	CrashLoop      Kind = "crash-loop"
+	CrashLoop      Kind = table.CrashLoop
 	MissedRotation Kind = "missed-rotation" // the others show a new peer key, which it refuses on new requests
 )
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/tidaldb/tidal/daemon/config"
+	table "github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/testenv/ports"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
@@ -45,7 +46,7 @@ type realMachine struct {
 	closeGate func()
 	stderr    *logPipe
 	tracer    *exec.Cmd // delays its calls to the disk; nil: none does
-	starver   starver
+	starver   table.Starver
 }
 
 // NewProcesses returns a site without machines, which ends with the test. It skips the test if it may not mount file systems.
@@ -133,7 +134,7 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 // Kill implements Site.
 func (p *Processes) Kill(name string) {
 	if m := p.machines[name]; m.process != nil {
-		m.starver.stop()
+		m.starver.Stop()
 		_ = m.process.Kill() // It may have ended.
 		p.SetDisk(name, DiskFault{})
 		<-m.ended
@@ -160,18 +161,18 @@ func (p *Processes) Ended(name string) error {
 // Pause implements Site.
 func (p *Processes) Pause(name string) {
 	m := p.machines[name]
-	m.starver.stop() // It would let the process continue.
+	m.starver.Stop() // It would let the process continue.
 	p.check(m.process.Signal(syscall.SIGSTOP))
 }
 
 // SetStarved implements Site.
 func (p *Processes) SetStarved(name string, starved bool) {
 	m := p.machines[name]
-	m.starver.stop()
+	m.starver.Stop()
 	if !starved || m.process == nil {
 		return
 	}
-	m.starver.start(func(paused bool) {
+	m.starver.Start(func(paused bool) {
 		signal := syscall.SIGCONT
 		if paused {
 			signal = syscall.SIGSTOP

@@ -4,24 +4,18 @@ import (
 	"slices"
 	"time"
 
+	table "github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // The severity of the sicknesses.
 const (
-	slowSyncTime = 800 * time.Millisecond
+	slowSyncTime = table.SlowSyncTime
+	lossyShare   = 0.2
 
-	// A starved process is paused for starvedPause, and then runs twice as long. No pause lasts for an election timeout.
-	starvedPause = 600 * time.Millisecond
-
-	// thinBytesPerSecond is a fifth of what the clients write through two members while a link is thin.
-	thinBytesPerSecond = 16 << 10
-	lossyShare         = 0.2
-
-	// A crash loop begins with firstCrashes, each after crashInterval. The member is down for downTime after each.
+	// A crash loop begins with firstCrashes, each after crashInterval.
 	firstCrashes  = 5
-	crashInterval = 8 * time.Second
-	downTime      = 2 * time.Second
+	crashInterval = table.CrashInterval
 )
 
 // sicken returns the fault that gives a member a sickness: the member runs and has its connections, but does not work well.
@@ -81,7 +75,7 @@ func (c *cluster) applySickness(m *machine, sick bool) {
 		disk = map[Kind]DiskFault{SlowSyncs: {SyncTime: slowSyncTime}, ReadsHang: {ReadsHang: true}}[m.sickness]
 		// Repeated losses would cut the link for seconds at random moments, and no goal holds for every such sequence.
 		lossy := simnet.Link{Loss: lossyShare, LosesOnce: true}
-		link = map[Kind]simnet.Link{ThinLink: {BytesPerSecond: thinBytesPerSecond}, LossyLink: lossy}[m.sickness]
+		link = map[Kind]simnet.Link{ThinLink: {BytesPerSecond: table.ThinBytesPerSecond}, LossyLink: lossy}[m.sickness]
 	}
 
 	switch m.sickness {
@@ -164,7 +158,7 @@ func (c *cluster) provoke(m *machine) {
 func (c *cluster) crash() {
 	for _, m := range c.machines {
 		if m.sickness == CrashLoop && m.running && !m.paused {
-			c.restart(m, func() { pass(downTime) })
+			c.restart(m, func() { pass(table.CrashDownTime) })
 		}
 	}
 }
@@ -189,7 +183,7 @@ func (c *cluster) adjustTraffic() {
 	anySick := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.sickness != "" && !m.gone })
 
 	switch {
-	case has(ThinLink):
+	case has(ThinLink): // Through two members, the clients write five times what the link carries.
 		c.traffic.start(heavyTraffic)
 	case anySick:
 		c.traffic.start(lightTraffic)

@@ -1,35 +1,10 @@
 package operator
 
-import (
-	"context"
-	"sync"
+import table "github.com/tidaldb/tidal/runbooks/faults"
 
-	"github.com/tidaldb/tidal/daemon/beat"
-)
+// starver is the starver of drills, for the simulated site.
+type starver struct{ table.Starver }
 
-// starver pauses a process for a third of the time, as a limit of its processor time does.
-type starver struct {
-	cancel  context.CancelFunc // nil: it does not run
-	running sync.WaitGroup
-}
+func (s *starver) start(setPaused func(bool)) { s.Start(setPaused) }
 
-func (s *starver) start(setPaused func(bool)) {
-	ctx, cancel := context.WithCancel(context.Background())
-	s.cancel = cancel
-	s.running.Go(func() {
-		for beat.Sleep(ctx, 2*starvedPause) {
-			setPaused(true)
-			beat.Sleep(ctx, starvedPause)
-			setPaused(false)
-		}
-	})
-}
-
-// stop returns when the process runs again.
-func (s *starver) stop() {
-	if s.cancel != nil {
-		s.cancel()
-		s.running.Wait()
-		s.cancel = nil
-	}
-}
+func (s *starver) stop() { s.Stop() }

@@ -1,0 +1,129 @@
+// Package faults is the table of the faults that a drill can cause on a member, with their severities and the mechanisms that need
+// no privileges. The obedient operator of the tests suffers the same faults, so users rehearse what the advice was tested with.
+//
+// Callers: local clusters, the commands below `tidalctl faults`, `drill run random`, and testenv/operator.
+package faults
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Kind is the name of a fault.
+type Kind string
+
+// The kinds.
+const (
+	Isolated  Kind = "isolated"
+	Deaf      Kind = "deaf"
+	Mute      Kind = "mute"
+	LinkCut   Kind = "link-cut"
+	Delayed   Kind = "delayed"
+	Killed    Kind = "killed"
+	Paused    Kind = "paused"
+	Restarted Kind = "restarted"
+	DiskLost  Kind = "disk-lost"
+	SlowSyncs Kind = "slow-syncs"
+	DiskHangs Kind = "disk-hangs"
+	ThinLink  Kind = "thin-link"
+	Starved   Kind = "starved"
+	CrashLoop Kind = "crash-loop"
+)
+
+// The severities of the sicknesses.
+const (
+	// SlowSyncTime is below the second after which a leader hands over at once.
+	SlowSyncTime = 800 * time.Millisecond
+	// ThinBytesPerSecond limits each direction of each connection.
+	ThinBytesPerSecond = 16 << 10
+
+	// A starved process runs for StarvedRun, and is then paused for StarvedPause, which is less than the default election timeout.
+	StarvedPause = 600 * time.Millisecond
+	StarvedRun   = 2 * StarvedPause
+
+	// A member in a crash loop runs for CrashInterval, and is then down for CrashDownTime.
+	CrashInterval = 8 * time.Second
+	CrashDownTime = 2 * time.Second
+)
+
+// Class says how a fault is caused and how it ends.
+type Class int
+
+// The classes.
+const (
+	// Network faults are caused by `tidalctl partition`. They end at a set time, or with `tidalctl heal`.
+	Network Class = iota + 1
+	// Process faults are single actions on a member of a local cluster.
+	Process
+	// A Sickness leaves a member of a local cluster alive, but working badly. It ends as a Network fault does.
+	Sickness
+)
+
+// Fault is a row of the table.
+type Fault struct {
+	Kind  Kind
+	Class Class
+	// Command is the command below `tidalctl faults` that causes it; empty for the class Network.
+	Command string
+	// Cure is the command below `tidalctl faults` that ends it; empty if it needs none.
+	Cure string
+	// Counts says that the member keeps acknowledging entries, however late, so it still counts for a majority and for its shards.
+	Counts bool
+	// Does completes a sentence whose subject is the member.
+	Does string
+	// Severity is a clause that says how bad a Sickness is.
+	Severity string
+}
+
+// All returns the table. Seeds draw from it by position, so a new row goes to the end.
+func All() []Fault {
+	return []Fault{
+		{Kind: Isolated, Class: Network, Does: "is cut off"},
+		{Kind: Deaf, Class: Network, Does: "receives nothing"},
+		{Kind: Mute, Class: Network, Does: "can send nothing"},
+		{Kind: LinkCut, Class: Network, Counts: true, Does: "is cut off from one member"},
+		{Kind: Delayed, Class: Network, Counts: true, Does: "is delayed"},
+
+		{Kind: Killed, Class: Process, Command: "kill", Cure: "start", Does: "is killed"},
+		{Kind: Paused, Class: Process, Command: "pause", Cure: "resume", Does: "is paused"},
+		{Kind: Restarted, Class: Process, Command: "restart", Does: "restarts"},
+		{Kind: DiskLost, Class: Process, Command: "empty", Does: "loses its disk"},
+
+		{
+			Kind: SlowSyncs, Class: Sickness, Command: "slow-disk", Counts: true, Does: "has a slow disk",
+			Severity: fmt.Sprintf("each sync of a file takes %s longer", SlowSyncTime),
+		},
+		{
+			Kind: DiskHangs, Class: Sickness, Command: "hang-disk", Does: "has a hanging disk",
+			Severity: "no sync of a file returns",
+		},
+		{
+			Kind: ThinLink, Class: Sickness, Command: "thin-link", Counts: true, Does: "has a thin link",
+			Severity: fmt.Sprintf("each connection with another member carries %d KiB/s each way", ThinBytesPerSecond>>10),
+		},
+		{
+			Kind: Starved, Class: Sickness, Command: "starve", Counts: true, Does: "is starved of processor time",
+			Severity: fmt.Sprintf("the process is paused for %s of every %s", StarvedPause, StarvedPause+StarvedRun),
+		},
+		{
+			Kind: CrashLoop, Class: Sickness, Command: "crash-loop", Does: "is in a crash loop",
+			Severity: fmt.Sprintf("the process is killed, is down for %s, runs for %s, and so on", CrashDownTime, CrashInterval),
+		},
+	}
+}
+
+// Of returns the rows of some classes, in the order of the table.
+func Of(classes ...Class) []Fault {
+	return slices.DeleteFunc(All(), func(f Fault) bool { return !slices.Contains(classes, f.Class) })
+}
+
+// ByCommand returns the fault that a command below `tidalctl faults` causes. It reports false for all other words, such as start.
+func ByCommand(command string) (Fault, bool) {
+	for _, f := range Of(Process, Sickness) {
+		if f.Command == command {
+			return f, true
+		}
+	}
+	return Fault{}, false
+}
