@@ -37,7 +37,7 @@ func TestReplaceDisks_WaitsForReadinessAlone(t *testing.T) {
 		want  Verdict
 		calls []string
 	}{
-		{"", Pass, []string{"status", "status", "compacted 74", "b", "c", "a", "status"}},
+		{"", Pass, []string{"status", "status", "compacted 74", "b", "c", "a", "status", "status"}},
 		{"c", Fail, []string{"status", "status", "compacted 74", "b", "c", "status"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -40,6 +40,24 @@ type Local struct {
 	Members   int    // voters, 1 to MaxLocalMembers; 0 means 3
 	NonVoters int    // 0 to MaxLocalNonVoters
 	Backup    string // STORE or STORE@TARGET with the data to begin with; empty: none
+	Security  Security
+}
+
+// Security says whether a local cluster has TLS and keys. If it is empty, the cluster has them if a step makes a member sick.
+type Security string
+
+// The explicit values of Security.
+const (
+	SecurityOn  Security = "on"
+	SecurityOff Security = "off"
+)
+
+// SecurityOf returns SecurityOn or SecurityOff.
+func SecurityOf(secure bool) Security {
+	if secure {
+		return SecurityOn
+	}
+	return SecurityOff
 }
 
 // The bounds and defaults of a File.
@@ -150,6 +168,9 @@ func (f File) Marshal() []byte {
 		b.number("members", uint64(f.Local.Members))
 		b.number("non_voters", uint64(f.Local.NonVoters))
 		b.text("backup", f.Local.Backup)
+		if f.Local.Security != "" {
+			b.pair("secure", strconv.FormatBool(f.Local.Security == SecurityOn))
+		}
 	}
 	b.begin("", "")
 	b.flag("linearizable", f.Linearizable)

@@ -171,7 +171,7 @@ func TestRun_StopsItsLoadWhenItIsInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(5*time.Second, cancel)
-		got, _ := runShop(ctx, t, parsed(t, "load: traffic\nprobes: [hang]\nsteps: [{run: down, hold: 1h}]"))
+		got, _ := runShop(ctx, t, parsed(t, "load: traffic\nprobes: [{run: hang, may_fail_for: 1m}]\nsteps: [{run: down, hold: 1h}]"))
 		if got.Verdict != Aborted || got.TookMS != 5000 {
 			t.Errorf("the verdict is %s after %d ms: %+v", got.Verdict, got.TookMS, got.Steps)
 		}

@@ -373,12 +373,14 @@ func isDrillName(name string) bool {
 }
 
 func (p *parser) local(n *yaml.Node) (l Local) {
-	p.pairs(n, "local", []string{"members", "non_voters", "backup"}, func(key string, v *yaml.Node) {
+	p.pairs(n, "local", []string{"members", "non_voters", "backup", "secure"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "members":
 			l.Members = p.number(v, key, 1, MaxLocalMembers)
 		case "non_voters":
 			l.NonVoters = p.number(v, key, 0, MaxLocalNonVoters)
+		case "secure":
+			l.Security = SecurityOf(p.flag(v, key))
 		case "backup":
 			l.Backup = p.text(v, key)
 		}

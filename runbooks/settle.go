@@ -13,6 +13,9 @@ import (
 // closingWithin is how long a drill waits for the cluster to recover if its verdict does not depend on that.
 const closingWithin = 10 * time.Second
 
+// localRecoveryWithin allows for a crash loop, after which a member counts only when it has run for a minute.
+const localRecoveryWithin = 2 * time.Minute
+
 // settle ends a drill: no fault remains, the cluster is healthy again, and no acknowledged write is lost. The end of
 // interruptible only shortens the wait for limits and probes.
 func (r *Run) settle(interruptible context.Context) {
@@ -44,6 +47,9 @@ func (r *Run) settle(interruptible context.Context) {
 func (r *Run) recoverCluster(ctx context.Context) {
 	decisive := r.report.Verdict == Pass || r.report.Verdict == Fail || r.breach != nil
 	again := healthyWithin(StepHealthyAgain, steadyWithin)
+	if r.Repair != nil {
+		again.Within = localRecoveryWithin
+	}
 	if r.Book.Fault > 0 {
 		healed := r.confirmHealed(ctx, r.heal(ctx), decisive)
 		r.unrecovered = healed.Verdict != Pass

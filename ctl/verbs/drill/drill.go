@@ -171,7 +171,7 @@ func (o *drillOptions) choose(args []string, dash int) (err error) {
 func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 	drills, restore, scale, disks := runbooks.Drills(), runbooks.Restore(), runbooks.Scale(), runbooks.ReplaceDisks()
 	moment, collection := runbooks.RestoreToMoment(), runbooks.RestoreCollection()
-	names := []string{"all", restore.Name, moment.Name, collection.Name, scale.Name, disks.Name, randomDrill().Name}
+	names := []string{"all", restore.Name, moment.Name, collection.Name, scale.Name, disks.Name, runbooks.SlowLeader().Name, randomDrill().Name}
 	for _, d := range drills {
 		names = append(names, d.Name)
 	}
@@ -187,6 +187,7 @@ func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook
 		runbooks.Runbook
 		why string
 	}{
+		{runbooks.SlowLeader(), "needs a cluster with TLS and keys"},
 		{moment, "starts a second cluster"},
 		{collection, "deletes collections"},
 		{disks, "replaces the members"},
@@ -244,6 +245,8 @@ func (o *drillOptions) check() error {
 		return kit.BadArgument(d.Name+" deletes items and starts a second cluster, so it needs --local", d.Runs, "tidalctl drill run restore --backup /backups/orders@latest")
 	case d.Runs == runbooks.RestoreCollection().Runs:
 		return kit.BadArgument(d.Name+" deletes collections, so it needs --local", d.Runs)
+	case d.Runs == runbooks.SlowLeader().Runs:
+		return kit.BadArgument(d.Name+" slows the disk of a member, so it needs --local", d.Runs)
 	case d.DeletesData:
 		return kit.BadArgument(d.Name+" deletes the data of members, so it needs --local", d.Runs)
 	case o.Restart == "" && slices.ContainsFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Runs == "tidalctl drill run rolling-restart" }):

@@ -22,6 +22,8 @@ type overrides struct {
 	Probes             []string
 	Probe              runbooks.Probe // what all Probes have in common
 	Members, NonVoters int
+	Secure             bool
+	StartWithin        time.Duration
 }
 
 // limitNames are the limits that have a flag --max-NAME.
@@ -30,16 +32,18 @@ func limitNames() []string { return []string{"pause", "p99", "failed"} }
 func (v *overrides) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	v.given = flags
-	flags.DurationVar(&v.Hold, "hold", 0, "keep the faults for this `duration` after the last step")
-	flags.String("max-pause", "", "fail if no write is acknowledged for this `duration`, or none (default 10s)")
-	flags.String("max-p99", "", "fail if the 99th percentile of the writes takes longer than this `duration`")
-	flags.String("max-failed", "", "fail if more than this `share` of the attempts to write fails, like 1%")
+	flags.DurationVar(&v.Hold, "hold", 0, "keep the faults for this `time` in the end")
+	flags.String("max-pause", "", "longest `time` without writes (default 10s)")
+	flags.String("max-p99", "", "longest `time` for 99% of the writes")
+	flags.String("max-failed", "", "`share` of the writes that may fail, like 1%")
 	flags.StringVar(&v.Load, "load", "", "`command` that runs during the whole drill")
-	flags.StringArrayVar(&v.Probes, "probe", nil, "`command` that is repeated during the drill, and must exit with 0 (repeatable)")
-	flags.DurationVar(&v.Probe.Every, "probe-every", time.Second, "`duration` between two runs of each --probe")
-	flags.DurationVar(&v.Probe.MayFailFor, "probe-may-fail-for", 0, "`duration` for which each --probe may fail")
+	flags.StringArrayVar(&v.Probes, "probe", nil, "`command` that must keep passing (repeatable)")
+	flags.DurationVar(&v.Probe.Every, "probe-every", time.Second, "`time` between runs of a --probe")
+	flags.DurationVar(&v.Probe.MayFailFor, "probe-may-fail-for", 0, "`time` for which a --probe may fail")
+	flags.DurationVar(&v.StartWithin, "start-within", runbooks.DefaultStartWithin, "`time` until probes must pass")
 	flags.IntVar(&v.Members, "members", localNodes, "`number` of voters, for --local")
 	flags.IntVar(&v.NonVoters, "non-voters", 0, "`number` of non-voters, for --local")
+	flags.BoolVar(&v.Secure, "secure", false, "use TLS and keys, for --local")
 }
 
 // firstGiven returns the first of these flags that the command line has; empty: none.
@@ -55,7 +59,7 @@ func (o *drillOptions) checkOverrides() error {
 	d := o.Drills[0]
 	restores := d.Runs == runbooks.Restore().Runs
 	fixed := restores || slices.Contains([]string{runbooks.Scale().Runs, runbooks.RestoreToMoment().Runs, runbooks.RestoreCollection().Runs}, d.Runs)
-	shape := o.firstGiven("members", "non-voters")
+	shape := o.firstGiven("members", "non-voters", "secure")
 	if shape == "" && !restores {
 		shape = o.firstGiven("backup")
 	}
@@ -64,6 +68,8 @@ func (o *drillOptions) checkOverrides() error {
 	switch {
 	case o.Hold < 0:
 		why = fmt.Sprintf("--hold %s: expected a positive duration", o.Hold)
+	case o.StartWithin < runbooks.MinStartWithin:
+		why = fmt.Sprintf("--start-within %s: expected at least %s", o.StartWithin, runbooks.MinStartWithin)
 	case o.Probe.Every < 10*time.Millisecond:
 		why = fmt.Sprintf("--probe-every %s: expected at least 10ms", o.Probe.Every)
 	case o.Probe.MayFailFor < 0:
@@ -119,6 +125,12 @@ func (o *drillOptions) override(d *runbooks.Runbook) error {
 		p := o.Probe
 		p.Command = line
 		d.Probes = append(d.Probes, p)
+	}
+	if o.given.Changed("start-within") {
+		d.StartWithin = o.StartWithin
+	}
+	if o.given.Changed("secure") {
+		d.Local.Security = runbooks.SecurityOf(o.Secure)
 	}
 	if o.given.Changed("members") {
 		d.Local.Members = o.Members

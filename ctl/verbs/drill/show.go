@@ -21,7 +21,7 @@ type drillFileAnswer struct {
 
 func newDrillShowCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("drill-file", "A built-in drill as a file: drill show.", drillFileAnswer{})
-	files := runbooks.Files()
+	files := append(runbooks.Files(), runbooks.SlowLeaderFile())
 	names := kit.NamesOf(files, func(file runbooks.File) string { return file.Name })
 	return &cobra.Command{
 		Use:   "show NAME",
@@ -31,19 +31,21 @@ A file needs only steps. These are all its keys:
 
   name: checkout-survives-a-lost-leader
   goal: Show that the shop sells while the leader is dead
-  local: {members: 5, non_voters: 1, backup: ./store}   # what --local starts
-  linearizable: true                                    # check a history of reads and writes
-  load: ./shop-traffic.sh                               # runs until the drill stops it
+  local: {members: 5, non_voters: 1, backup: ./store, secure: true}
+  linearizable: true                       # check the history of the clients
+  load: ./shop-traffic.sh                  # runs until the drill stops it
+  start_within: 2m                         # until the probes pass; default 30s
   probes:
     - {name: shop, run: ./ping.sh, every: 200ms, timeout: 2s, may_fail_for: 2s}
-  limits: {pause: 2s, p99: 200ms, failed: 1%}           # of the drill's own clients
+  limits: {pause: 2s, p99: 200ms, failed: 1%}   # of the drill's own clients
   steps:
     - name: the leader dies
-      run: tidalctl faults kill {leader}                # in sh, in the directory of the file
-      retry: true                                       # run it again while it fails
-      until: ["leader!={leader}"]                       # as in "tidalctl wait --for"
-      writes: 20                                        # so many more are acknowledged
-      within: 5s                                        # for all that; default 1m
+      run: tidalctl faults kill {leader}   # in sh, in the directory of the file
+      undo: tidalctl faults start {leader} # always runs in the end
+      retry: true                          # run them again while they fail
+      until: ["leader!={leader}"]          # as in "tidalctl wait --for"
+      writes: 20                           # so many more are acknowledged
+      within: 5s                           # for all that; default 1m
     - hold: 30s
 
 {leader}, {follower}, {follower2}, {non-voter} and so on name the members as they were when
@@ -83,5 +85,5 @@ the drill began, and {leader-now} the leader when the step begins. {leader.host}
 
 // drillsAlone returns the built-in drills that are not part of all.
 func drillsAlone() []runbooks.Runbook {
-	return []runbooks.Runbook{runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore(), runbooks.RestoreToMoment(), runbooks.RestoreCollection(), randomDrill()}
+	return []runbooks.Runbook{runbooks.SlowLeader(), runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore(), runbooks.RestoreToMoment(), runbooks.RestoreCollection(), randomDrill()}
 }
