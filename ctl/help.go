@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/tidaldb/tidal/ctl/manual"
 	"github.com/tidaldb/tidal/ctl/output"
@@ -15,7 +16,7 @@ import (
 // help prints the help of cmd to Out: it was asked for, so it is data. cobra would need SetOut for
 // that, which moves its own notices into the data of every command.
 func (f *Factory) help(cmd *cobra.Command, _ []string) {
-	io.WriteString(f.IO.Out, helpText(cmd))
+	io.WriteString(f.IO.Out, fitHelp(helpText(cmd)))
 }
 
 func helpText(cmd *cobra.Command) string {
@@ -23,14 +24,28 @@ func helpText(cmd *cobra.Command) string {
 	if isTopic(cmd) {
 		return long + "\n"
 	}
-	text := strings.TrimRight(long, "\n") + "\n\n" + strings.TrimRight(cmd.UsageString(), "\n") + "\n"
+	text := strings.TrimRight(long, "\n") + "\n\n" + usageText(cmd) + "\n"
 	if !cmd.HasParent() {
-		return text + "\nTopics: tidalctl help " + strings.Join(topicNames(), "|") + "\n"
+		return text + "\nTopics of \"tidalctl help\":\n  " + strings.Join(topicNames(), "|") + "\n"
 	}
 	if note := impactNote(cmd); note != "" {
 		text += "\n" + note + "\n"
 	}
 	return text
+}
+
+// usageText returns the usage that cobra makes, with only the names of the flags that every command has.
+func usageText(cmd *cobra.Command) string {
+	var names []string
+	cmd.InheritedFlags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			names = append(names, "--"+flag.Name)
+		}
+	})
+
+	explained := "Global Flags:\n" + strings.TrimRight(cmd.InheritedFlags().FlagUsages(), "\n")
+	named := `Global Flags (see "tidalctl --help"): ` + strings.Join(names, ", ")
+	return strings.TrimRight(strings.Replace(cmd.UsageString(), explained, named, 1), "\n")
 }
 
 // topic is a page of help that belongs to no command.
@@ -136,7 +151,7 @@ failure. The class of the code is also part of each error message.
 			if spec.Exit != c.Code {
 				continue
 			}
-			if len(line)+len(spec.Code) > 80 {
+			if len(line)+len(spec.Code) >= helpWidth {
 				b.WriteString(line + "\n")
 				line = "       "
 			}
@@ -159,11 +174,12 @@ func contextsText() string {
       endpoints: [http://stage-1:9501, http://stage-2:9501]
     - name: prod
       endpoints: [https://db-1:9501, https://db-2:9501, https://db-3:9501]
-      token_file: prod.key          # relative paths begin at this file's directory
+      token_file: prod.key          # relative to this file's directory
       tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key}
       backup: /backups/prod         # the default of "backup"; doctor checks it
-      backup_recipients_file: prod.recipients   # encrypts backups; or backup_recipients: [age1...]
-      protected: true               # a change needs "-c prod" on the command line
+      # This encrypts backups, as backup_recipients: [age1...] does:
+      backup_recipients_file: prod.recipients
+      protected: true               # a change needs the flag "-c prod"
 
 The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
 current_context, the context of the member that "tidalctl start" has started on this machine.

@@ -20,12 +20,15 @@ func newCompletionCmd(f *kit.Factory) *cobra.Command {
 		Short: "Print the completion script for a shell",
 		Long: `Print the completion script for a shell.
 
-To enable completion in every new shell, run the line for yours once:
+To enable completion in every new shell, run the lines for yours once:
 
   bash        echo 'eval "$(tidalctl completion bash)"' >> ~/.bashrc
-  zsh         echo 'autoload -U compinit && compinit -i; source <(tidalctl completion zsh)' >> ~/.zshrc
-  fish        mkdir -p ~/.config/fish/completions && tidalctl completion fish > ~/.config/fish/completions/tidalctl.fish
-  powershell  mkdir -Force (Split-Path $PROFILE); tidalctl completion powershell >> $PROFILE
+  zsh         echo 'autoload -U compinit && compinit -i' >> ~/.zshrc
+              echo 'source <(tidalctl completion zsh)' >> ~/.zshrc
+  fish        mkdir -p ~/.config/fish/completions
+              tidalctl completion fish >~/.config/fish/completions/tidalctl.fish
+  powershell  mkdir -Force (Split-Path $PROFILE)
+              tidalctl completion powershell >> $PROFILE
 
 Tab then also offers the names of members, shards, change feeds, collections, operations, faults,
 drills, contexts and backups. It asks the cluster for at most 300 ms, and leaves out names
