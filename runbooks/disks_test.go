@@ -38,7 +38,7 @@ func TestReplaceDisks_WaitsForReadinessAlone(t *testing.T) {
 		calls []string
 	}{
 		{"", Pass, []string{"status", "status", "compacted 74", "b", "c", "a", "status", "status"}},
-		{"c", Fail, []string{"status", "status", "compacted 74", "b", "c", "status"}},
+		{"c", Fail, []string{"status", "status", "compacted 74", "b", "c", "status", "status"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f, disks := newFake(), &fakeDisks{stuck: tc.stuck}

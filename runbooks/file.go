@@ -43,6 +43,15 @@ type Local struct {
 	Security  Security
 }
 
+// Names returns the names that the members get, the voters first.
+func (l Local) Names() []string {
+	names := []string{"us-east", "us-west", "ap-south", "eu-west", "eu-north", "sa-east", "af-south"}[:cmp.Or(l.Members, 3)]
+	for i := range l.NonVoters {
+		names = append(names, fmt.Sprint("reader-", i+1))
+	}
+	return names
+}
+
 // Security says whether a local cluster has TLS and keys. If it is empty, the cluster has them if a step makes a member sick.
 type Security string
 

@@ -1,4 +1,5 @@
-// Package past keeps the verdicts of the last drills in a directory, for each cluster.
+// Package past keeps the verdicts of the last drills in a directory, for each cluster. Beside them, it keeps the journals of undo
+// commands, and the pages of the last failures.
 //
 // Each run has a file of its own, so drills that end at the same time need no lock.
 //
@@ -22,7 +23,11 @@ import (
 const (
 	mostOfCluster = 50
 	mostInAll     = 1000
+	mostFailures  = 10
 )
+
+// stampLayout begins the names of files, so that they sort by time.
+const stampLayout = "20060102T150405.000000000Z"
 
 // Drill is the verdict of one run.
 type Drill struct {
@@ -50,7 +55,7 @@ func Add(dir, cluster string, r runbooks.Report) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	name := r.StartedAt.UTC().Format("20060102T150405.000000000Z") + suffix(cluster)
+	name := r.StartedAt.UTC().Format(stampLayout) + suffix(cluster)
 	if err := os.WriteFile(filepath.Join(dir, name), raw, 0o600); err != nil {
 		return err
 	}
@@ -69,6 +74,15 @@ func List(dir, cluster string) []Drill {
 		}
 	}
 	return all
+}
+
+// NewFailureDir creates a directory in dir for the page and the logs of a run, and removes all but the newest ten of them.
+func NewFailureDir(dir string, startedAt time.Time) (string, error) {
+	const suffix = ".failed"
+	removeOldest(dir, suffix, mostFailures-1)
+
+	path := filepath.Join(dir, startedAt.UTC().Format(stampLayout)+suffix)
+	return path, os.MkdirAll(path, 0o700)
 }
 
 const extension = ".verdict.json"
@@ -93,6 +107,6 @@ func newestFirst(dir, suffix string) (paths []string) {
 func removeOldest(dir, suffix string, keep int) {
 	paths := newestFirst(dir, suffix)
 	for _, path := range paths[min(keep, len(paths)):] {
-		_ = os.Remove(path) // Another drill may have removed it.
+		_ = os.RemoveAll(path) // Another drill may have removed it.
 	}
 }

@@ -13,7 +13,8 @@ import (
 
 // The geometry of the chart, in the units of its view box. The panel of the writes is above that of the latency.
 const (
-	chartWidth, chartHeight   = 960, 420
+	chartWidth                = 960
+	axisHeight                = 30.0
 	left, right               = 52.0, 944.0
 	markY                     = 14.0
 	writesTop, writesBottom   = 56.0, 214.0
@@ -35,7 +36,7 @@ func (t timeline) edges(x runbooks.Interval) (from, to float64) {
 	return t.x(x.At), t.x(x.At.Add(time.Duration(x.LengthMS) * time.Millisecond))
 }
 
-// chart draws the writes and their latency over time, with the faults.
+// chart draws the writes, their latency and the probes over time, with the faults.
 func (p *page) chart(r runbooks.Report) {
 	series := coarser(r.Series)
 	if n := len(series); n > 1 && series[n-1].LengthMS < series[0].LengthMS {
@@ -46,20 +47,34 @@ func (p *page) chart(r runbooks.Report) {
 	}
 	last := series[len(series)-1]
 	t := timeline{r.StartedAt, max(time.Millisecond, last.At.Sub(r.StartedAt)+time.Duration(last.LengthMS)*time.Millisecond)}
-	p.add(`<section><h2>What the clients saw</h2><div class="chart"><svg viewBox="0 0 %d %d" role="img" aria-label="Writes per second and their latency over time">`, chartWidth, chartHeight)
+	for _, probe := range r.Probes {
+		t.length = max(t.length, probe.To.Sub(t.start))
+	}
+	panels := panelsOf(r)
+	bottom := panels[len(panels)-1].bottom
+
+	p.add(`<section><h2>What the clients saw</h2><div class="chart"><svg viewBox="0 0 %d %.0f" role="img" aria-label="Writes per second and their latency over time">`, chartWidth, bottom+axisHeight)
 	for _, b := range disturbed(r.Steps) {
 		from, width := t.x(b[0]), t.x(b[1])-t.x(b[0])
 		p.add(`<rect class="lane" x="%.1f" y="%.0f" width="%.1f" height="20" rx="10"/>`, from-10, markY-10, width+10)
-		for _, panel := range [][2]float64{{writesTop, writesBottom}, {latencyTop, latencyBottom}} {
-			p.add(`<rect class="band" x="%.1f" y="%.0f" width="%.1f" height="%.0f"/>`, from, panel[0], width, panel[1]-panel[0])
+		for _, panel := range panels {
+			p.add(`<rect class="band" x="%.1f" y="%.0f" width="%.1f" height="%.0f"/>`, from, panel.top, width, panel.bottom-panel.top)
 		}
 	}
-	p.timeAxis(t)
+	p.timeAxis(t, bottom)
 	p.writes(t, series)
 	p.latency(t, series)
-	p.marks(t, r.Steps)
+	for i, probe := range r.Probes {
+		p.probe(t, probePanel(i), probe)
+	}
+	p.marks(t, r.Steps, panels)
+	p.stop(t, r, bottom)
 	p.add(`</svg></div><p class="legend"><span class="acked">acknowledged</span><span class="failed">failed</span>` +
-		`<span class="p99">p99</span><span class="p50">median</span><span class="fault">fault, until its repair</span></p></section>`)
+		`<span class="p99">p99</span><span class="p50">median</span><span class="fault">fault, until its repair</span>`)
+	if len(r.Probes) > 0 {
+		p.add(`<span class="passes">probe passes</span>`)
+	}
+	p.add(`</p></section>`)
 }
 
 // coarser merges neighbouring intervals of a long series, which would be drawn as noise. A merged interval has the worst latencies of
@@ -104,7 +119,7 @@ func disturbed(steps []runbooks.Result) (periods [][2]time.Time) {
 }
 
 // marks draws a line for each fault, with its number and its name where there is room, and one where the history was not linearizable.
-func (p *page) marks(t timeline, steps []runbooks.Result) {
+func (p *page) marks(t timeline, steps []runbooks.Result, panels []panel) {
 	const room, letterWidth = 26, 7
 	number, free := 0, 0.0
 	for i, s := range steps {
@@ -112,7 +127,10 @@ func (p *page) marks(t timeline, steps []runbooks.Result) {
 		switch {
 		case isFault(s):
 			number++
-			p.add(`<g class="mark"><title>Fault %d: %s</title><path d="M%.1f %.0fV%.0fM%.1[3]f %.0[6]fV%.0[7]f"/>`, number, s.Name, x, writesTop, writesBottom, latencyTop, latencyBottom)
+			p.add(`<g class="mark"><title>Fault %d: %s</title>`, number, s.Name)
+			for _, panel := range panels {
+				p.add(`<path d="M%.1f %.0fV%.0f"/>`, x, panel.top, panel.bottom)
+			}
 			if x >= free {
 				p.add(`<circle cx="%.1f" cy="%.0f" r="10"/><text x="%.1[1]f" y="%.0[3]f">%[4]d</text>`, x, markY, markY+4, number)
 				free = x + room
@@ -132,7 +150,7 @@ func (p *page) marks(t timeline, steps []runbooks.Result) {
 	}
 }
 
-func (p *page) timeAxis(t timeline) {
+func (p *page) timeAxis(t timeline, bottom float64) {
 	step := time.Duration(roundUp(t.length.Seconds()/10) * float64(time.Second))
 	if step > 10*time.Second { // Minutes and hours are not decimal.
 		for step = 15 * time.Second; 10*step < t.length; {
@@ -144,7 +162,7 @@ func (p *page) timeAxis(t timeline) {
 		if at > 0 {
 			label = span(float64(at) / float64(time.Millisecond))
 		}
-		p.add(`<text class="time" x="%.1f" y="%.0f">%s</text>`, t.x(t.start.Add(at)), latencyBottom+20, label)
+		p.add(`<text class="time" x="%.1f" y="%.0f">%s</text>`, t.x(t.start.Add(at)), bottom+20, label)
 	}
 }
 
@@ -231,7 +249,8 @@ func outline(t timeline, series []runbooks.Interval, y func(runbooks.Interval) (
 		drawing = has
 	}
 	if drawing {
-		path = fmt.Appendf(path, "H%.1f", right)
+		_, end := t.edges(series[len(series)-1])
+		path = fmt.Appendf(path, "H%.1f", end)
 	}
 	return string(path)
 }

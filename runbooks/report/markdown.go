@@ -36,7 +36,7 @@ func Markdown(r runbooks.Report, goal string) []byte {
 	for i, s := range r.Steps {
 		switch left := len(r.Steps) - mostRows; { // The limits and the audit come last.
 		case left <= 0 || i < mostRows/2 || i >= mostRows/2+left:
-			b = fmt.Appendf(b, "| %s | %s | %s | %s |\n", lookOf(s.Verdict).emoji, markdownText(s.Name), took(s), markdownText(s.Detail))
+			b = fmt.Appendf(b, "| %s | %s | %s | %s |\n", lookOfStep(s).emoji, markdownText(s.Name), took(s), markdownText(s.Detail))
 		case i == mostRows/2:
 			b = fmt.Appendf(b, "| | … and %d more | | |\n", left)
 		}

@@ -27,7 +27,10 @@ func (p *page) add(format string, args ...any) {
 var htmlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "'", "&#39;")
 
 // HTML returns a page about a run. It has no scripts and loads nothing, and it follows the reader's choice of light or dark.
-func HTML(r runbooks.Report, goal string) []byte {
+func HTML(r runbooks.Report, goal string) []byte { return HTMLWith(r, goal, nil) }
+
+// HTMLWith is HTML with links to the evidence of the run.
+func HTMLWith(r runbooks.Report, goal string, evidence []File) []byte {
 	v := lookOf(r.Verdict)
 	var p page
 	p.add(`<!doctype html>
@@ -42,10 +45,14 @@ func HTML(r runbooks.Report, goal string) []byte {
 	if s, ok := decisive(r); ok {
 		p.add(`<p class="why %s"><span>Decided by</span><b>%s</b>%s</p>`, v.class, s.Name, s.Detail)
 	}
+	if len(r.Changes) > 0 {
+		p.add(`<p class="why doubt"><b>The cluster is not as the drill found it</b>%s</p>`, strings.Join(r.Changes, "; "))
+	}
 	p.figures(figures(r))
 	p.chart(r)
 	p.criteria(r.Criteria)
 	p.steps(r)
+	p.evidence(evidence)
 	p.add(`</main></html>`)
 	return p.out
 }
@@ -100,7 +107,7 @@ func (p *page) steps(r runbooks.Report) {
 		if s.Kind == runbooks.KindLimit || s.Kind == runbooks.KindProbe {
 			continue
 		}
-		v, at := lookOf(s.Verdict), ""
+		v, at := lookOfStep(s), ""
 		if !s.StartedAt.IsZero() {
 			at = fmt.Sprintf("%.1fs", s.StartedAt.Sub(r.StartedAt).Seconds())
 		}

@@ -42,6 +42,13 @@ func lookOf(v runbooks.Verdict) look {
 	return look{"inconclusive", "?", "⚠️", "doubt"}
 }
 
+func lookOfStep(s runbooks.Result) look {
+	if s.Warning {
+		return look{"warning", "!", "⚠️", "doubt"}
+	}
+	return lookOf(s.Verdict)
+}
+
 // span writes milliseconds with about three digits.
 func span(ms float64) string {
 	switch {

@@ -1,0 +1,147 @@
+package past
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/filelock"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+const journalExtension = ".journal.ndjson"
+
+// Header describes the run that a journal belongs to.
+type Header struct {
+	Name      string    `json:"name"`
+	StartedAt time.Time `json:"started_at"`
+	Dir       string    `json:"dir"` // the working directory of its commands
+	// Endpoints are those of the operator's cluster; empty: the drill had started a local one.
+	Endpoints []string          `json:"endpoints"`
+	Baseline  runbooks.Baseline `json:"baseline"`
+}
+
+// entry is a line of a journal. One of its fields is set.
+type entry struct {
+	Header *Header        `json:"header,omitempty"`
+	Add    *runbooks.Undo `json:"add,omitempty"`
+	Done   int            `json:"done,omitempty"` // the number of an undo command
+}
+
+// Journal is an append-only file with the undo commands of a run. It implements runbooks.Journal. The process that has it open holds a
+// lock, so a journal without a lock is that of a drill that was killed, or whose undo command has failed.
+type Journal struct {
+	Header
+	// Undos have not succeeded yet. They are in the order of their steps.
+	Undos []runbooks.Undo
+
+	file *os.File
+	err  error // of the first write that has failed
+}
+
+// NewJournal creates a journal in dir, which it also creates. Only the user can read it, because commands may contain secrets.
+func NewJournal(dir string, h Header) (*Journal, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	file, err := os.CreateTemp(dir, h.StartedAt.UTC().Format(stampLayout)+"-*"+journalExtension)
+	if err != nil {
+		return nil, err
+	}
+
+	j := &Journal{Header: h, file: file}
+	if _, err := filelock.Try(file); err != nil { // No other process locks an empty journal.
+		return nil, errors.Join(err, j.Remove())
+	}
+	return j, nil
+}
+
+// Abandoned opens the journals in dir that match and that no process holds, the newest first. The caller closes or removes each.
+func Abandoned(dir string, match func(Header) bool) (all []*Journal) {
+	for _, path := range newestFirst(dir, journalExtension) {
+		file, err := os.OpenFile(path, os.O_RDWR, 0)
+		if err != nil { // Its drill has just ended.
+			continue
+		}
+
+		if j := (&Journal{file: file}); j.load(match) {
+			all = append(all, j)
+		} else {
+			_ = file.Close() // Nothing was written.
+		}
+	}
+	return all
+}
+
+// load locks and reads the file if its header matches.
+func (j *Journal) load(match func(Header) bool) bool {
+	var first entry
+	lines := json.NewDecoder(j.file)
+	if lines.Decode(&first) != nil || first.Header == nil || !match(*first.Header) {
+		return false
+	}
+	if locked, _ := filelock.Try(j.file); !locked {
+		return false
+	}
+	j.Header = *first.Header
+
+	end := lines.InputOffset()
+	for {
+		var e entry
+		if lines.Decode(&e) != nil {
+			break
+		}
+		j.apply(e)
+		end = lines.InputOffset()
+	}
+
+	// The next entry overwrites a torn one, whose step had not begun.
+	_, j.err = j.file.Seek(end, io.SeekStart)
+	return true
+}
+
+func (j *Journal) apply(e entry) {
+	if e.Add != nil {
+		j.Undos = append(j.Undos, *e.Add)
+	}
+	j.Undos = slices.DeleteFunc(j.Undos, func(u runbooks.Undo) bool { return u.Number == e.Done })
+}
+
+func (j *Journal) append(e entry) {
+	j.apply(e)
+	if j.err == nil {
+		j.err = errors.Join(json.NewEncoder(j.file).Encode(e), j.file.Sync())
+	}
+}
+
+// Begin implements runbooks.Journal.
+func (j *Journal) Begin(b runbooks.Baseline) {
+	j.Baseline = b
+	j.append(entry{Header: &j.Header})
+}
+
+// Add implements runbooks.Journal.
+func (j *Journal) Add(u runbooks.Undo) { j.append(entry{Add: &u}) }
+
+// Done implements runbooks.Journal.
+func (j *Journal) Done(u runbooks.Undo) { j.append(entry{Done: u.Number}) }
+
+// Close leaves the journal to the next drill. It returns an error if an entry was not stored.
+func (j *Journal) Close() error { return errors.Join(j.err, j.file.Close()) }
+
+// Remove closes and deletes the journal.
+func (j *Journal) Remove() error {
+	// Windows cannot delete an open file. Emptying it first keeps other drills from taking it between the two calls.
+	return errors.Join(j.file.Truncate(0), j.file.Close(), os.Remove(j.file.Name()))
+}
+
+// Finish removes the journal, or closes it if undo commands are left.
+func (j *Journal) Finish() error {
+	if len(j.Undos) > 0 {
+		return j.Close()
+	}
+	return j.Remove()
+}
