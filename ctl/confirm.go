@@ -89,7 +89,7 @@ func (f *Factory) canAsk() bool {
 // ask shows the summary, asks, and returns nil if the answer is a yes, else a *DeclinedError.
 func (f *Factory) ask(ctx context.Context, question string, summary Summary, isYes func(string) bool) error {
 	lines := summary(ctx)
-	if name := f.Context(); name != "" {
+	if name := f.Context(); name != "" && !f.detached {
 		lines = append([]string{"context " + name}, lines...)
 	}
 	for _, line := range lines {

@@ -172,6 +172,9 @@ func (f *Factory) where(name string) string {
 
 // protected returns the context if it is protected, or an error if the command line does not name it then.
 func (f *Factory) protected() (*clusterContext, error) {
+	if f.detached {
+		return nil, nil
+	}
 	c, err := f.context()
 	switch {
 	case err != nil || c == nil || !c.Protected:

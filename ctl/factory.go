@@ -74,6 +74,9 @@ type Factory struct {
 	// prefersHost is set by PreferHost.
 	prefersHost bool
 
+	// detached is set by Detach.
+	detached bool
+
 	// chosen is what context returns.
 	chosen struct {
 		once    sync.Once
@@ -224,11 +227,15 @@ func (f *Factory) Printer() *output.Printer {
 // Commands gives the commands in a text the context of this command line, however that was chosen, and its --endpoint: when
 // they are pasted, also into another terminal, they reach the same cluster. Every command that is suggested passes through here.
 func (f *Factory) Commands(text string) string {
-	if !strings.Contains(text, "tidalctl ") {
+	if f.detached || !strings.Contains(text, "tidalctl ") {
 		return text
 	}
 	return f.connect(text, cmp.Or(f.Context(), f.flags.context), f.flags.endpoints)
 }
+
+// Detach declares that the command works on a cluster that it starts itself. From then on, its messages and questions do not name the
+// context, and the protection of the context does not apply.
+func (f *Factory) Detach() { f.detached = true }
 
 // CommandsAt is Commands for the cluster at other endpoints, such as that of a recording.
 func (f *Factory) CommandsAt(endpoints []string) func(string) string {
@@ -267,7 +274,7 @@ var (
 	// anyCommand matches the beginning of a command in what messages say, or of a sentence about tidalctl.
 	anyCommand = regexp.MustCompile(`\btidalctl [a-z]+\b`)
 	// namesCluster matches lines that name a context already, or ask none.
-	namesCluster = regexp.MustCompile(` (-c|--context|--help)\b`)
+	namesCluster = regexp.MustCompile(` (-c|--context|--help|top --replay|drill \S.* --local)\b`)
 )
 
 // Note writes a line of progress, or a remark.

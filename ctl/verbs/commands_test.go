@@ -151,6 +151,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"context add":      "",
 		"context remove":   "",
 		"drill run":        "leader-loss --yes",
+		"drill undo":       "--yes",
 		"feeds create":     "f",
 		"feeds forward":    "f http://w/ --secret-file " + key,
 		"feeds pause":      "f",

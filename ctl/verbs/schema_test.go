@@ -115,6 +115,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl quarantine clear": {"quarantine clear us-west --confirm=us-west", "quarantine clear us-west --dry-run"},
 		"tidalctl events":           {"events", "events nowhere"},
 		"tidalctl shards list":      {"shards list"},
+		"tidalctl drill undo":       {"drill undo --yes"},
 		"tidalctl drill list":       {"drill list"},
 		"tidalctl init":             {"init prod a b c --dry-run --dir " + t.TempDir(), "init prod"},
 		"tidalctl start":            {"start --dir " + t.TempDir()},

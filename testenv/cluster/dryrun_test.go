@@ -119,6 +119,7 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"context use":        {"here": 0, "none": 5},
 		"copy":               {"--to here": 6, "--to none": 5, "": 64},
 		"import export":      {"DIR/all.ndjson --merge": 0, "DIR/plan.json": 6},
+		"drill undo":         {"--forget": 0},
 		"drill run":          {"leader-loss reseed --junit DIR/junit": 0, "all --exec touch": 0, "all": 64, "none": 5},
 		"feeds create":       {"new --kind item": 0, "search --after snapshot": 0, "new --kind none": 64, "new --part 5/4": 64, "new --mode none": 64, "default": 64},
 		"feeds forward":      {"search file://DIR/changes": 0, "none file://DIR/changes": 5},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -94,7 +95,11 @@ func (w *drillWatch) mark(withFault, without string) {
 }
 
 func (w *drillWatch) end(r runbooks.Result) {
-	w.ended = append(w.ended, viewmodel.Step{Name: r.Name, State: stepState(r.Verdict), Took: time.Duration(r.TookMS) * time.Millisecond, Detail: r.Detail})
+	state := stepState(r.Verdict)
+	if r.Warning {
+		state = viewmodel.StepDoubtful
+	}
+	w.ended = append(w.ended, viewmodel.Step{Name: r.Name, State: state, Took: time.Duration(r.TookMS) * time.Millisecond, Detail: r.Detail})
 	w.coming, w.since, w.seen = w.coming[slices.Index(w.coming, r.Name)+1:], time.Now(), ""
 	if len(w.marks) == 1 && r.Verdict == runbooks.Pass && (r.Name == runbooks.StepHeal || r.Name == runbooks.StepHealthyAgain) {
 		w.mark("healed", "done")
@@ -127,6 +132,9 @@ func (w *drillWatch) shown() *viewmodel.Drill {
 	d := &viewmodel.Drill{Name: w.book.Name, Steps: slices.Clone(w.ended), Acknowledged: slices.Clip(w.tallies), Marks: slices.Clip(w.marks), State: viewmodel.StepRuns}
 	if w.report != nil {
 		d.State, d.Result = stepState(w.report.Verdict), drillResult(*w.report)
+		if changes := w.report.Changes; len(changes) > 0 {
+			d.Result = append(d.Result, "The cluster is not as it was found: "+strings.Join(changes, "; "))
+		}
 		return d
 	}
 	for i, name := range w.coming {

@@ -3,21 +3,51 @@
 package drill
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 )
 
-// terminateOnCancel sends SIGTERM to cmd when its context ends. With group, cmd runs in a process group of its own,
-// and the whole group gets the signal.
-func terminateOnCancel(cmd *exec.Cmd, group bool) {
+// terminateOnCancel sends SIGTERM to cmd and its descendants when its context ends. With group, they run in a process group of their
+// own. killRest may be called after cmd has ended, and kills those that got the signal.
+func terminateOnCancel(cmd *exec.Cmd, group bool) (killRest func()) {
+	var targets []int
+	send := func(signal syscall.Signal) {
+		for _, pid := range targets {
+			_ = syscall.Kill(pid, signal) // It fails if the process has ended.
+		}
+	}
+
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: group}
 	cmd.Cancel = func() error {
-		if group {
-			return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM)
+		targets = []int{-cmd.Process.Pid}
+		if !group {
+			targets = processTree(cmd.Process.Pid)
 		}
-		return cmd.Process.Signal(syscall.SIGTERM)
+		send(syscall.SIGTERM)
+		return nil
 	}
+	return func() { send(syscall.SIGKILL) }
+}
+
+// processTree returns a process and its descendants, parents first. On a machine without ps, it returns only the process.
+func processTree(root int) []int {
+	table, _ := exec.Command("ps", "-A", "-o", "pid=", "-o", "ppid=").Output()
+	children := map[int][]int{}
+	for line := range strings.Lines(string(table)) {
+		var pid, parent int
+		if _, err := fmt.Sscan(line, &pid, &parent); err == nil {
+			children[parent] = append(children[parent], pid)
+		}
+	}
+
+	tree := []int{root}
+	for i := 0; i < len(tree); i++ {
+		tree = append(tree, children[tree[i]]...)
+	}
+	return tree
 }
 
 // killGroup kills what is left of the process group of a command that has ended.

@@ -7,13 +7,14 @@ import (
 
 // terminateOnCancel kills cmd and its descendants when its context ends. Windows has no SIGTERM, and no signal for a
 // process group that works without a console.
-func terminateOnCancel(cmd *exec.Cmd, _ bool) {
+func terminateOnCancel(cmd *exec.Cmd, _ bool) (killRest func()) {
 	cmd.Cancel = func() error {
 		if exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(cmd.Process.Pid)).Run() == nil {
 			return nil
 		}
 		return cmd.Process.Kill()
 	}
+	return func() {}
 }
 
 // killGroup does nothing: Windows has no process groups that outlast their first process.

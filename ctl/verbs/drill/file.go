@@ -123,6 +123,9 @@ func commandsOf(file runbooks.File) (lines []string) {
 		if s.Command != "" {
 			lines = append(lines, "  run: "+s.Command)
 		}
+		if s.Undo != "" {
+			lines = append(lines, "  undo: "+s.Undo)
+		}
 	}
 	return lines
 }

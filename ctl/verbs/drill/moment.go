@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -46,7 +45,7 @@ func (o *drillOptions) runWithArchive(ctx context.Context, s *stage) (runbooks.R
 		run.Write = m.Start
 	}
 	o.begin(o.Drills[0])
-	return kit.DoDrill(ctx, run), nil
+	return o.perform(ctx, s, run), nil
 }
 
 // Save implements runbooks.Archive.

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks/harm"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -73,7 +74,7 @@ may remain.`,
 					Do:        kit.Sending(c.Partition, k.request(id, o.DryRun)),
 					Unknown:   kit.FaultsRemain(id, k.For+f.Timeout(faultTimeout)),
 					Document: func(p api.Partitioned, source client.Source, s *api.Status) output.Document {
-						p.Checks = kit.WithEffect(p.Checks, p.DryRun && p.OK, "%s: the faults would last for %s", k.target(), k.For)
+						p.Checks = kit.WithEffect(k.withWarnings(p.Checks, s), p.DryRun && p.OK, "%s: the faults would last for %s", k.target(), k.For)
 						return partitionedDocument(p, source, s)
 					},
 					Exit: func(done api.Partitioned) error {
@@ -160,17 +161,44 @@ func (k *cut) summary(ctx context.Context, c *client.Client, s *api.Status, id s
 	way := map[string]string{"": "messages between them and the others are", api.DirectionOut: "messages from them to the others are", api.DirectionIn: "messages from the others to them are"}[k.OneWay]
 	lines := []string{fmt.Sprintf("%s: for %s, %s %s. To undo: tidalctl heal %s", k.target(), k.For, way, does, id)}
 	if s == nil {
-		return lines
+		return append(lines, "warning: "+unknownHarm)
 	}
 	if s.Leader != nil && slices.Contains(k.Isolate, *s.Leader) && k.Delay == 0 {
 		lines = append(lines, *s.Leader+" is the leader: another member will be elected if a majority remains")
 	}
 	if p, _, err := c.Partition(ctx, k.request("", true)); err == nil { // or else the real one says why not
-		for _, check := range p.Checks {
-			lines = append(lines, check.Detail)
-		}
+		lines = append(lines, checkLines(k.withWarnings(p.Checks, s))...)
 	}
 	return lines
+}
+
+// fault returns the effect of the partition on a cluster with these members.
+func (k *cut) fault(members []string) harm.Fault {
+	sides := k.request("", true).Split
+	if sides == nil {
+		others := slices.DeleteFunc(slices.Clone(members), func(name string) bool { return slices.Contains(k.Isolate, name) })
+		sides = [][]string{k.Isolate, others}
+	}
+	return harm.Fault{Sides: sides, Slow: k.Delay > 0}
+}
+
+// withWarnings marks the checks of the members that let the partition cost the majority or a shard. The members do not count delays,
+// so those are judged from the status, which may be nil.
+func (k *cut) withWarnings(checks []api.Check, s *api.Status) []api.Check {
+	checks = slices.Clone(checks)
+	for i, c := range checks {
+		switch {
+		case !c.OK || c.Measured == nil || c.Threshold == nil:
+		case *c.Measured < *c.Threshold:
+			checks[i].Warning = true
+		case c.Code == api.CheckQuorum && k.Delay > 0 && s != nil:
+			if majority := harm.Checks(*s, k.fault(memberNames(*s)))[0]; majority.Warning {
+				checks[i].Warning = true
+				checks[i].Detail = majority.Detail
+			}
+		}
+	}
+	return checks
 }
 
 // partitionedAnswer is what a partition prints.

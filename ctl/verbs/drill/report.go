@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/past"
 	"github.com/tidaldb/tidal/runbooks/report"
 )
 
@@ -26,9 +27,9 @@ func (o *drillOptions) makeReportDirs() error {
 
 // keep stores the verdict of one of the drills, and writes the files that the flags ask for. One that fails does not keep the others
 // from being written.
-func (o *drillOptions) keep(r runbooks.Report) error {
+func (o *drillOptions) keep(r *runbooks.Report) error {
 	if !o.Local {
-		o.f.RememberDrill(r)
+		o.f.RememberDrill(*r)
 	}
 	d := o.Drills[max(0, slices.IndexFunc(o.Drills, func(d runbooks.Runbook) bool { return d.Name == r.Name }))]
 	junit, err := r.JUnit()
@@ -39,10 +40,36 @@ func (o *drillOptions) keep(r runbooks.Report) error {
 	}
 	write(o.JUnit, ".xml", junit)
 	write(o.Report, ".xml", junit)
-	write(o.Report, ".md", report.Markdown(r, d.Goal))
-	write(o.Report, ".html", report.HTML(r, d.Goal))
-	if err := errors.Join(err, o.keepDrawn(d, r)); err != nil {
+	write(o.Report, ".md", report.Markdown(*r, d.Goal))
+	if err := errors.Join(err, o.keepPage(d, r), o.keepDrawn(d, *r)); err != nil {
 		return kit.Halfway("a report of "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
 	}
 	return nil
+}
+
+// keepPage writes the page of a drill with its evidence. A failure is seldom expected, so without --report they go to the state
+// directory.
+func (o *drillOptions) keepPage(d runbooks.Runbook, r *runbooks.Report) error {
+	if o.Report != "" {
+		return o.writePage(o.Report, d, r)
+	}
+	state, ok := o.f.DrillsDir()
+	if !ok || len(o.evidence) == 0 {
+		return nil
+	}
+
+	dir, err := past.NewFailureDir(state, r.StartedAt)
+	if err == nil {
+		err = o.writePage(dir, d, r)
+	}
+	if err != nil {
+		o.f.Note("warning: the logs were not kept; pass --report: " + err.Error())
+	}
+	return nil
+}
+
+func (o *drillOptions) writePage(dir string, d runbooks.Runbook, r *runbooks.Report) error {
+	files, err := o.writeEvidence(dir, r)
+	page := report.HTMLWith(*r, d.Goal, files)
+	return errors.Join(err, os.WriteFile(filepath.Join(dir, r.Name+".html"), page, 0o644))
 }

@@ -59,6 +59,7 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 		return runbooks.Report{}, err
 	}
 	b, target := l.Backup, pinned(l)
+	o.f.Detach()
 	o.begin(book)
 
 	within := o.f.Timeout(local.RestoreWithin)
@@ -91,9 +92,11 @@ func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runb
 		if err != nil {
 			return report, err
 		}
-		rest := newRun(o.f, []string{member.Endpoint}, c, book, runbooks.Args{Index: max(b.Index, target.Index), Hold: o.Hold}).Do(ctx)
-		report.Verdict, report.Steps, report.Writes = rest.Verdict, append(report.Steps, rest.Steps...), rest.Writes
-		report.Criteria, report.Series = rest.Criteria, rest.Series
+		s := &stage{shell: shell{f: o.f, endpoints: []string{member.Endpoint}}, client: c}
+		rest := o.perform(ctx, s, newRun(o.f, s.endpoints, c, book, runbooks.Args{Index: max(b.Index, target.Index), Hold: o.Hold}))
+		rest.StartedAt = report.StartedAt
+		rest.Steps = append(report.Steps, rest.Steps...)
+		report = rest
 	}
 	report.TookMS = time.Since(report.StartedAt).Milliseconds()
 	return report, nil

@@ -64,7 +64,11 @@ func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.
 
 // tellResult writes the line of a step that has ended.
 func tellResult(f *kit.Factory, r runbooks.Result) {
-	line := fmt.Sprintf("%-4s  %s", mark(r.Verdict), r.Name)
+	sign := mark(r.Verdict)
+	if r.Warning {
+		sign = "WARN"
+	}
+	line := fmt.Sprintf("%-4s  %s", sign, r.Name)
 	switch {
 	case r.Verdict == runbooks.Skipped:
 	case r.LimitMS == 0: // a limit, a probe or the load

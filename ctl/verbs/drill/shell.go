@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,7 +30,14 @@ type shell struct {
 	// leftovers owns the processes that the steps of a file leave running. nil: they outlive the drill, as a member must that a
 	// step has started on the operator's cluster.
 	leftovers *leftovers
+	// grace is how long the command of a step has between SIGTERM and SIGKILL; 0 means stepGrace.
+	grace time.Duration
+	// loadOutput receives the output of the load. It may be nil.
+	loadOutput *tail
 }
+
+// stepGrace leaves a script the time to clean up in a trap.
+const stepGrace = 5 * time.Second
 
 // leftovers has a function for each step, which kills what is left of its processes.
 type leftovers []func()
@@ -57,13 +65,13 @@ func (s shell) run(ctx context.Context, line string) error {
 	if plain && (s.dir == "" || slices.Contains([]string{"faults", "partition", "heal", "reseed", "promote", "members", "wait", "verify"}, args[0])) {
 		return s.own(ctx, args)
 	}
-	said := &tail{}
-	cmd := s.command(ctx, line, s.dir, io.MultiWriter(s.f.IO.Notes, said))
+	said := &tail{echo: s.f.IO.Notes}
+	cmd := s.command(ctx, line, s.dir, said)
 	// A terminal sends Ctrl-C to all that it runs, and lets only these ask for a password. Elsewhere, the command has
 	// its own process group, so that processes that it started end with it.
 	owned := s.leftovers != nil && s.dir != ""
-	terminateOnCancel(cmd, owned || !s.f.IO.InTTY)
-	cmd.WaitDelay = 5 * time.Second
+	killRest := terminateOnCancel(cmd, owned || !s.f.IO.InTTY)
+	cmd.WaitDelay = cmp.Or(s.grace, stepGrace)
 	if owned {
 		release, err := guard(cmd)
 		if err != nil {
@@ -72,6 +80,7 @@ func (s shell) run(ctx context.Context, line string) error {
 		*s.leftovers = append(*s.leftovers, release)
 	}
 	err := commandError(cmd.Run(), said)
+	killRest() // A process that has survived the end of its step could cause a fault after the undo commands.
 	if failed, ok := errors.AsType[*runbooks.CommandError](err); ok && s.dir != "" && isForeign(line, failed.Exit) {
 		failed.Exit = ctl.ExitDrillFailed
 	}
@@ -94,6 +103,9 @@ func (s shell) beside(ctx context.Context, line, dir string) error {
 	terminateOnCancel(cmd, true) // Ctrl-C must reach only the drill, which would take the end of its load for a failure.
 	cmd.WaitDelay = besideGrace
 	if _, brief := ctx.Deadline(); !brief {
+		if s.loadOutput != nil {
+			said.echo = s.loadOutput
+		}
 		release, err := guard(cmd)
 		if err != nil {
 			return err
@@ -135,6 +147,12 @@ func commandError(err error, said *tail) error {
 
 // own runs a command of tidalctl in this process.
 func (s shell) own(ctx context.Context, args []string) error {
+	_, err := s.output(ctx, args)
+	return err
+}
+
+// output is own, and returns what the command has printed.
+func (s shell) output(ctx context.Context, args []string) (string, error) {
 	streams, out, errs := iostreams.Test()
 	ctx = kit.WithAsked(ctx, new(string)) // The confirmation of a step is not that of the drill.
 	f := s.f.On(s.endpoints, streams)
@@ -148,7 +166,7 @@ func (s shell) own(ctx context.Context, args []string) error {
 	}
 	exit := ctl.Run(ctx, f, s.f.Tree, append(args, "-o", "json"))
 	if exit == ctl.ExitOK {
-		return nil
+		return out.String(), nil
 	}
 	failed := &runbooks.CommandError{Exit: exit}
 	var fault struct {
@@ -160,7 +178,7 @@ func (s shell) own(ctx context.Context, args []string) error {
 	}
 	if json.Unmarshal(errs.Bytes(), &fault) == nil {
 		failed.Why, failed.Until = strings.ReplaceAll(fault.Message+": "+fault.Why, "\n", "; "), fault.Details.Until
-		return failed
+		return "", failed
 	}
 	var partial struct { // the command printed its data, which says why
 		Errors []api.MemberError
@@ -175,17 +193,5 @@ func (s shell) own(ctx context.Context, args []string) error {
 		}
 		failed.Why = strings.Join(why, "; ")
 	}
-	return failed
+	return "", failed
 }
-
-// tail keeps the end of what is written to it.
-type tail struct{ b []byte }
-
-func (t *tail) Write(p []byte) (int, error) {
-	const most = 300
-	t.b = append(t.b, p...)
-	t.b = t.b[max(0, len(t.b)-most):]
-	return len(p), nil
-}
-
-func (t *tail) String() string { return strings.TrimSpace(string(t.b)) }

@@ -26,13 +26,18 @@ func (f *Factory) RememberDrill(r runbooks.Report) {
 	}
 }
 
+// DrillsDir returns the directory for package past. It reports false if the user has no home directory.
+func (f *Factory) DrillsDir() (dir string, ok bool) {
+	dir = filepath.Join(f.StateDir(), "drills")
+	return dir, filepath.IsAbs(dir)
+}
+
 // drillVerdicts returns where verdicts are stored, and what identifies the cluster there: its context, or else its endpoints.
 func (f *Factory) drillVerdicts() (dir, cluster string, ok bool) {
-	state := f.StateDir()
-	if !filepath.IsAbs(state) { // There is no home directory.
+	dir, ok = f.DrillsDir()
+	if !ok {
 		return "", "", false
 	}
-	dir = filepath.Join(state, "drills")
 	if name := f.Context(); name != "" {
 		return dir, "context " + name, true
 	}

@@ -1,0 +1,175 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/harm"
+)
+
+const unknownHarm = "it is unknown whether the majority or a shard would be lost"
+
+func warning(code, detail string) api.Check {
+	return api.Check{Code: code, OK: true, Warning: true, Detail: detail}
+}
+
+func memberNames(s api.Status) []string {
+	return kit.NamesOf(s.Regions, func(m api.Region) string { return m.Name })
+}
+
+// plan returns the steps that a drill would have on a cluster.
+func (o *drillOptions) plan(d runbooks.Runbook, s api.Status) ([]runbooks.Step, error) {
+	return d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold})
+}
+
+// forecast returns the checks that say whether the steps of a drill would cost the majority or a shard.
+func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runbooks.Step) []api.Check {
+	f := harm.NewForecast(s)
+	read := map[string][]harm.Effect{} // A drawn drill repeats a few commands many times.
+	var withoutUndo []string
+	for _, step := range steps {
+		if step.Late != nil {
+			if late, err := step.Late(f.Status()); err == nil {
+				step = late
+			}
+		}
+
+		effects, known := read[step.Command]
+		if member := restartedBy(d, step); member != "" {
+			effects = []harm.Effect{{Fault: harm.Fault{Members: []string{member}}, Brief: true}}
+		} else if !known {
+			effects = effectsOf(o.f, step.Command, memberNames(s))
+			read[step.Command] = effects
+		}
+
+		for _, e := range effects {
+			f.Apply(step.Name, e)
+		}
+		if slices.Contains(step.Until, "healthy") {
+			f.Recover()
+		}
+		f.Apply(step.Name, harm.Effect{Takes: step.Hold})
+
+		if step.Undo == "" && slices.ContainsFunc(effects, func(e harm.Effect) bool { return e.Unknown }) {
+			withoutUndo = append(withoutUndo, fmt.Sprintf("%q", step.Name))
+		}
+	}
+
+	checks := f.Checks()
+	if len(withoutUndo) > 0 && !o.Local {
+		checks = append(checks, warning("undo", "there is no undo for "+strings.Join(withoutUndo, ", ")))
+	}
+	if len(o.Drills) > 1 {
+		for i := range checks {
+			checks[i].Detail = d.Name + ": " + checks[i].Detail
+		}
+	}
+	return checks
+}
+
+// restartedBy returns the member that a step of a built-in drill restarts with the command of --exec; empty: none.
+func restartedBy(d runbooks.Runbook, step runbooks.Step) string {
+	for _, condition := range step.Until {
+		if member, _, found := strings.Cut(condition, ":boot="); found && d.Runs != "" {
+			return strings.TrimPrefix(member, "member=")
+		}
+	}
+	return ""
+}
+
+// harmOf is forecast for a drill that is not planned yet.
+func (o *drillOptions) harmOf(d runbooks.Runbook, s api.Status) []api.Check {
+	steps, err := o.plan(d, s)
+	if err != nil {
+		return []api.Check{warning(api.CheckQuorum, unknownHarm+" in "+d.Name+": "+err.Error())}
+	}
+	return o.forecast(d, s, steps)
+}
+
+// recovered returns the status that a cluster will have when it is healthy, because a drill begins only then.
+func recovered(s api.Status) api.Status {
+	if healthCheck(s).OK {
+		return s
+	}
+
+	s.Regions = slices.Clone(s.Regions)
+	for i, m := range s.Regions {
+		s.Regions[i] = api.Region{Name: m.Name, Role: m.Role, IsLeader: m.IsLeader, HTTPAddr: m.HTTPAddr, Reachable: true, BootEpoch: new(uint64(1))}
+	}
+
+	s.Shards = slices.Clone(s.Shards)
+	for i, shard := range s.Shards {
+		s.Shards[i].Copies = nil
+		for _, c := range shard.Copies {
+			s.Shards[i].Copies = append(s.Shards[i].Copies, api.ShardCopy{Member: c.Member, State: api.CopyReady})
+		}
+	}
+
+	s.Quorum.Up = s.Quorum.Voters
+	s.Quorum.Spare = api.CanLose(s.Quorum.Up-s.Quorum.Needed, api.ReadyCopies(s.Shards))
+	return s
+}
+
+// localHarmOf is harmOf for the cluster that a drill would start.
+func (o *drillOptions) localHarmOf(d runbooks.Runbook) []api.Check {
+	s := localStatus(d.Local)
+	var checks []api.Check
+	switch d.Runs { // The steps of some drills can only be planned on a running cluster.
+	case runbooks.Restore().Runs:
+		return nil
+	case runbooks.Scale().Runs, runbooks.RestoreToMoment().Runs, runbooks.RestoreCollection().Runs:
+		checks = harm.Checks(s)
+	case runbooks.ReplaceDisks().Runs:
+		checks = harm.Checks(s, harm.Fault{Members: memberNames(s)[:1]})
+	default:
+		checks = o.harmOf(d, s)
+	}
+
+	if hasShards := d.Sharded || d.Items > 0 || d.Linearizable || d.Local.Backup != ""; hasShards {
+		checks = append(checks, unplacedShardsCheck(s.Quorum.Voters, checks[0]))
+	}
+	return checks
+}
+
+// unplacedShardsCheck judges shards whose copies may come to lie on any voters, from the check of the majority.
+func unplacedShardsCheck(voters int, majority api.Check) api.Check {
+	copies := min(2, voters) // the default of shards.copies
+	if voters >= 5 {
+		copies = 3
+	}
+	if majority.Measured != nil && voters-int(*majority.Measured) < copies {
+		return kit.Passed(api.CheckShards, "every shard would keep a copy")
+	}
+	return warning(api.CheckShards, "a shard may be lost, because all members with its copies may fail at once")
+}
+
+// localStatus returns the status of a local cluster that has just started.
+func localStatus(l runbooks.Local) api.Status {
+	voters := cmp.Or(l.Members, localNodes)
+	needed := voters/2 + 1
+	s := api.Status{Consistent: true, Quorum: api.Quorum{Voters: voters, Up: voters, Needed: needed, Spare: voters - needed}}
+	for i, name := range l.Names() {
+		m := api.Region{Name: name, Role: api.RoleVoter, IsLeader: i == 0, Reachable: true, BootEpoch: new(uint64(1))}
+		if i >= voters {
+			m.Role = api.RoleNonVoter
+		}
+		s.Regions = append(s.Regions, m)
+	}
+	s.Leader = &s.Regions[0].Name
+	return s
+}
+
+// checkLines returns a line for each check, for a confirmation.
+func checkLines(checks []api.Check) (lines []string) {
+	for _, c := range checks {
+		if !c.Warning {
+			lines = append(lines, c.Detail)
+		}
+	}
+	return append(lines, warnings(checks...)...)
+}

@@ -1,0 +1,96 @@
+package drill
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+// undoGrace replaces stepGrace in a drill with undo commands, which cannot begin before the stopped command has ended.
+const undoGrace = time.Second
+
+// perform runs a drill with a journal, and keeps its evidence while the cluster of s still exists.
+func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run) runbooks.Report {
+	undoes := slices.ContainsFunc(o.files[run.Book.Name].Steps, func(step runbooks.Step) bool { return step.Undo != "" })
+	sh := s.shell
+	sh.dir = run.Book.Dir
+	sh.loadOutput = &tail{most: mostLogBytes}
+	if undoes {
+		sh.grace = undoGrace
+	}
+	run.Command, run.Beside = sh.run, sh.beside
+	run.Relieve = s.relieve
+
+	journal, err := o.newJournal(s, run.Book)
+	switch {
+	case err == nil:
+		run.Journal = journal
+		defer o.finishJournal(journal.Journal)
+	case undoes:
+		o.f.Note("warning: the undo commands are lost if tidalctl is killed: " + err.Error())
+	}
+
+	report := kit.DoDrill(ctx, run)
+	o.evidence = nil
+	if needsEvidence(report) {
+		o.evidence = s.gatherEvidence(ctx, run.Book, sh.loadOutput)
+	}
+	return report
+}
+
+// relieve implements runbooks.Run.Relieve. It ignores errors, because the drill repeats both actions and judges them then.
+func (s *stage) relieve(ctx context.Context) {
+	var repairing sync.WaitGroup
+	if s.cluster != nil {
+		repairing.Go(func() { _ = s.cluster.Repair(ctx) })
+	}
+	_ = s.own(ctx, []string{"heal", "--all"})
+	repairing.Wait()
+}
+
+// endsSeries reports whether the drills after this one must not run. On the operator's cluster, they would add to its harm.
+func (o *drillOptions) endsSeries(r runbooks.Report) bool {
+	harmed := r.StoppedBy != "" || r.Verdict != runbooks.Pass && len(r.Changes) > 0
+	return r.Verdict == runbooks.Aborted || r.Verdict == runbooks.FaultsRemain || harmed && !o.Local
+}
+
+// tellRest names the drills that a series has left out.
+func (o *drillOptions) tellRest(rest []runbooks.Runbook) {
+	if len(rest) > 0 {
+		o.f.Note("not run: " + strings.Join(kit.NamesOf(rest, func(d runbooks.Runbook) string { return d.Name }), ", "))
+	}
+}
+
+// outliveTerminal keeps the process alive for the undo commands if its output goes away. A hangup, as after a lost ssh connection,
+// interrupts the returned context. A broken pipe, as when Ctrl-C has ended "| tee", only loses the output.
+func outliveTerminal(ctx context.Context) (_ context.Context, release func()) {
+	hangups := make(chan os.Signal, 1)
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		signal.Notify(hangups, syscall.SIGHUP)
+	}
+	brokenPipes := make(chan os.Signal, 1)
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() { // ends with release
+		select {
+		case s := <-hangups:
+			cancel(&ctl.InterruptedError{Signal: s})
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() {
+		signal.Stop(hangups)
+		signal.Stop(brokenPipes)
+		cancel(nil)
+	}
+}

@@ -1,0 +1,219 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/past"
+)
+
+// ownsCluster reports whether the drills run on a cluster that they start.
+func (o *drillOptions) ownsCluster() bool {
+	return o.Local || len(o.Drills) > 0 && o.Drills[0].Runs == runbooks.Restore().Runs
+}
+
+// journal leaves out the undo commands that only concern a local cluster, because that ends with its drill.
+type journal struct{ *past.Journal }
+
+func (j journal) Add(u runbooks.Undo) {
+	if _, plain := tidalctlArgs(u.Command); !plain || len(j.Endpoints) > 0 {
+		j.Journal.Add(u)
+	}
+}
+
+func (o *drillOptions) newJournal(s *stage, book runbooks.Runbook) (journal, error) {
+	dir, ok := o.f.DrillsDir()
+	if !ok {
+		return journal{}, errors.New("there is no home directory; set XDG_STATE_HOME")
+	}
+
+	h := past.Header{Name: book.Name, StartedAt: time.Now().UTC(), Dir: book.Dir}
+	if !o.ownsCluster() {
+		h.Endpoints = s.endpoints
+	}
+	j, err := past.NewJournal(dir, h)
+	return journal{j}, err
+}
+
+func (o *drillOptions) finishJournal(j *past.Journal) {
+	if err := j.Finish(); err != nil {
+		o.f.Note("warning: the journal of the undo commands was not updated: " + err.Error())
+	}
+}
+
+// remains is what earlier drills have left on a cluster. No other process can take it until close.
+type remains struct {
+	journals []*past.Journal // the newest first
+	status   *api.Status     // nil: the cluster was a local one, or does not respond
+}
+
+// findRemains returns what drills have left on the cluster of s or, with --local, on this machine. s may be nil then.
+func (o *drillOptions) findRemains(ctx context.Context, s *stage) *remains {
+	r := &remains{}
+	dir, ok := o.f.DrillsDir()
+	if !ok {
+		return r
+	}
+
+	asked := false
+	r.journals = past.Abandoned(dir, func(h past.Header) bool {
+		if wasLocal := len(h.Endpoints) == 0; wasLocal || o.Local {
+			return wasLocal == o.Local
+		}
+		if !asked {
+			asked = true
+			if status, _, err := s.client.Status(ctx); err == nil {
+				r.status = &status
+			}
+		}
+		return sameCluster(h, r.status, s.endpoints)
+	})
+	return r
+}
+
+// sameCluster prefers the id, because one cluster has many addresses, and a forwarded port can lead to many clusters. The addresses
+// decide if no member responds, which may be the very thing to undo.
+func sameCluster(h past.Header, status *api.Status, endpoints []string) bool {
+	if status != nil && status.ClusterID != "" {
+		return status.ClusterID == h.Baseline.ClusterID
+	}
+	return slices.ContainsFunc(endpoints, func(e string) bool { return slices.Contains(h.Endpoints, e) })
+}
+
+func (r *remains) close() {
+	for _, j := range r.journals {
+		_ = j.Close() // Nothing was written.
+	}
+	r.journals = nil
+}
+
+// partitioned reports whether a partition may be left.
+func (r *remains) partitioned() bool {
+	hasFaults := func(m api.Region) bool { return len(m.Faults) > 0 }
+	return len(r.journals) > 0 && r.status != nil && slices.ContainsFunc(r.status.Regions, hasFaults)
+}
+
+func healPartitions() runbooks.Undo {
+	return runbooks.Undo{Step: "the partitions", Command: "tidalctl heal --all", Within: runbooks.DefaultWithin}
+}
+
+// undos returns the commands that undo the remains, in the order in which they run.
+func (r *remains) undos() (all []runbooks.Undo) {
+	if r.partitioned() {
+		all = append(all, healPartitions())
+	}
+	for _, j := range r.journals {
+		for _, u := range slices.Backward(j.Undos) {
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// checks names what is left, as warnings.
+func (r *remains) checks() (checks []api.Check) {
+	const code = "left_behind"
+	for _, j := range r.journals {
+		var changes []string
+		if r.status != nil {
+			changes = j.Baseline.Changes(*r.status)
+		}
+		if len(changes) > 0 || len(j.Undos) > 0 {
+			drill := fmt.Sprintf("the drill %s of %s did not clean up", j.Name, j.StartedAt.Format(time.RFC3339))
+			checks = append(checks, warning(code, strings.Join(append([]string{drill}, changes...), "; ")))
+		}
+	}
+	for _, u := range r.undos() {
+		checks = append(checks, warning(code, fmt.Sprintf("to undo %q, this would run: %s", u.Step, strings.TrimSpace(u.Command))))
+	}
+	return checks
+}
+
+// offer names the remains, and asks the question if there is something to undo.
+func (o *drillOptions) offer(ctx context.Context, r *remains, question string) error {
+	lines := warnings(r.checks()...)
+	asked := false
+	var err error
+	if len(r.undos()) > 0 {
+		err = o.f.Confirm(ctx, o.Yes, question, func(context.Context) []string {
+			asked = true
+			return lines
+		})
+	}
+
+	if !asked {
+		o.tell(lines)
+	}
+	return err
+}
+
+func (o *drillOptions) tell(lines []string) {
+	for _, line := range lines {
+		o.f.Note(line)
+	}
+}
+
+// clearRemains offers to undo what earlier drills have left, before the next one runs on s.
+func (o *drillOptions) clearRemains(ctx context.Context, s *stage) error {
+	r := o.findRemains(ctx, s)
+	defer r.close()
+
+	err := o.offer(ctx, r, "Undo this first?")
+	switch {
+	case err == nil:
+		return o.undoRemains(ctx, s, r)
+	case o.Local && ctx.Err() == nil: // A local drill needs no confirmation, and has a new cluster.
+		o.f.Note("To undo it later: " + o.undoCommand())
+		return nil
+	}
+	o.f.Note("If it is undone already: " + o.undoCommand() + " --forget")
+	return ctl.Failed("no drill was run", err)
+}
+
+// undoRemains runs the undo commands. Those that fail stay in their journals.
+func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) error {
+	var failed []runbooks.Undo
+	if r.partitioned() {
+		failed = s.newRun(runbooks.Runbook{}).Undo(ctx, []runbooks.Undo{healPartitions()})
+	}
+	for _, j := range r.journals {
+		if _, err := os.Stat(filepath.Clean(j.Dir)); err != nil && len(j.Undos) > 0 {
+			o.f.Note("warning: the undo commands need the directory of their drill: " + err.Error())
+		}
+		run := s.newRun(runbooks.Runbook{Dir: j.Dir})
+		run.Journal = j
+		failed = append(failed, run.Undo(ctx, slices.Clone(j.Undos))...)
+		o.finishJournal(j)
+	}
+	r.journals = nil
+
+	if len(failed) > 0 {
+		return o.notUndone("faults of an earlier drill may remain", "this command has failed: "+failed[0].Command)
+	}
+	return nil
+}
+
+// notUndone is the error after an undo command has failed.
+func (o *drillOptions) notUndone(what, why string) error {
+	return &ctl.ActionError{
+		What: what, Err: &ctl.RefusedError{Code: "faults_remain", Detail: why, Retryable: true},
+		Exit: ctl.ExitFaultsRemain, Effect: api.EffectUnknown, State: "a step was not undone, and its fault does not end automatically",
+		Try: []string{o.undoCommand(), o.undoCommand() + " --forget  # if you have undone it yourself"},
+	}
+}
+
+func (o *drillOptions) undoCommand() string {
+	if o.Local {
+		return "tidalctl drill undo --local"
+	}
+	return "tidalctl drill undo"
+}

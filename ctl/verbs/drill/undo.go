@@ -1,0 +1,130 @@
+package drill
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// undoAnswer is what drill undo prints.
+type undoAnswer struct {
+	Steps     []string `json:"steps"`
+	Forgotten bool     `json:"forgotten"` // their undo commands were not run
+}
+
+type undoOptions struct {
+	drillOptions
+	Forget bool
+}
+
+func newDrillUndoCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("drill-undo", "The steps of earlier drills that were undone: drill undo.", undoAnswer{})
+	o := &undoOptions{drillOptions: drillOptions{f: f}}
+	cmd := &cobra.Command{
+		Use:   "undo",
+		Short: "Undo what a killed drill has left",
+		Long: `Undo what a drill has left because it was killed, or because an undo command
+failed. This ends the partitions, and runs the remaining undo commands in
+reverse order. "tidalctl drill run" offers the same before it begins.
+
+It finds the drills that this user has run from this machine.
+
+Exit 0: no undo command is left. 23: one has failed, and is kept.`,
+		Example:     "  tidalctl drill undo --dry-run\n  tidalctl drill undo",
+		Annotations: ctl.ImpactChange.Annotation(),
+		RunE:        func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
+	}
+	cmd.Flags().BoolVar(&o.Local, "local", false, "undo what drills with --local have left outside their clusters")
+	cmd.Flags().BoolVar(&o.Forget, "forget", false, "drop the undo commands without running them")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, kit.UsageYes)
+
+	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+		_, r, err := o.find(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer r.close()
+		return append(r.checks(), kit.Effect("%s would be %s", words.Plural(len(r.undos()), "step"), o.outcome())), nil
+	})
+}
+
+func (o *undoOptions) outcome() string {
+	if o.Forget {
+		return "forgotten"
+	}
+	return "undone"
+}
+
+// find returns the remains, and the operator's cluster unless they are those of local drills.
+func (o *undoOptions) find(ctx context.Context) (*stage, *remains, error) {
+	if o.Local {
+		o.f.Detach()
+		return nil, o.findRemains(ctx, nil), nil
+	}
+	s, err := o.connect()
+	if err != nil {
+		return nil, nil, err
+	}
+	return s, o.findRemains(ctx, s), nil
+}
+
+func (o *undoOptions) run(ctx context.Context) error {
+	notDone := "nothing was " + o.outcome()
+	ctx, release := outliveTerminal(ctx)
+	defer release()
+
+	s, r, err := o.find(ctx)
+	if err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	defer r.close()
+	if err := o.f.MayChange(); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+	if err := o.offer(ctx, r, "Should this be "+o.outcome()+"?"); err != nil {
+		return ctl.Failed(notDone, err)
+	}
+
+	a := undoAnswer{Steps: []string{}, Forgotten: o.Forget}
+	for _, u := range r.undos() {
+		a.Steps = append(a.Steps, u.Step)
+	}
+	if err := o.apply(ctx, s, r); err != nil {
+		return err
+	}
+
+	headline := "there is nothing to undo"
+	if len(a.Steps) > 0 {
+		headline = words.Plural(len(a.Steps), "step") + " " + o.outcome()
+	}
+	return o.f.Finish(output.Document{Kind: "drill-undo", Value: a, Names: a.Steps, View: func(bool) output.View {
+		return output.View{Headline: headline}
+	}})
+}
+
+func (o *undoOptions) apply(ctx context.Context, s *stage, r *remains) (err error) {
+	if o.Forget || len(r.undos()) == 0 {
+		for _, j := range r.journals {
+			err = errors.Join(err, j.Remove())
+		}
+		r.journals = nil
+		return err
+	}
+
+	if o.Local { // A script that calls tidalctl must not reach the cluster of the current context.
+		s, err = o.startLocal(ctx, runbooks.Runbook{})
+		if err != nil {
+			return ctl.Failed("nothing was undone", err)
+		}
+		defer s.stop()
+	}
+	return o.undoRemains(ctx, s, r)
+}
