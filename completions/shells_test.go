@@ -260,7 +260,7 @@ func TestInstall_InANewHome(t *testing.T) {
 				return string(out)
 			}
 			_, rest, _ := strings.Cut(run("tidalctl completion --help"), "\n  "+shell+" ")
-			line, _, _ := strings.Cut(rest, "\n")
+			line, _, _ := strings.Cut(strings.ReplaceAll(rest, "\n    ", ";"), "\n") // Further lines are indented more.
 			run(line)
 			if shell == "fish" {
 				if got := run("complete -C 'tidalctl reseed us-east --from '"); !strings.Contains(got, "us-west") {

@@ -43,6 +43,8 @@ const (
 	DefaultStartWithin = 30 * time.Second
 	// MinStartWithin is the least time that leaves room for loadGrace.
 	MinStartWithin = time.Second
+	// probeRecovery is how long a probe that has exceeded its limit is still followed, so that the report shows whether it recovers.
+	probeRecovery = 3 * time.Second
 	// loadGrace is how long a load must run before the first fault. A mistyped command has ended by then.
 	loadGrace = 500 * time.Millisecond
 )
@@ -269,13 +271,14 @@ func (p *probing) found() (c Criterion, why string) {
 	return c, p.why
 }
 
-// finish waits until an attempt that begins from now on has passed, or the probe has exceeded its limit. Otherwise a failure that
+// finish waits until an attempt that began after since has passed, or the probe has exceeded its limit. Otherwise a failure that
 // begins just before the end, and never ends, would pass.
-func (p *probing) finish(ctx context.Context) {
-	since := time.Now()
+func (p *probing) finish(ctx context.Context, since time.Time) {
 	p.now <- struct{}{}
 	for !p.passedSince(since) {
-		if c, _ := p.found(); c.Verdict == Fail || client.Sleep(ctx, pollInterval/10) != nil {
+		c, _ := p.found()
+		hopeless := c.Verdict == Fail && time.Since(since) >= probeRecovery
+		if hopeless || client.Sleep(ctx, pollInterval/10) != nil {
 			return
 		}
 	}
@@ -287,16 +290,20 @@ func (r *Run) endBeside(ctx context.Context) {
 	if b == nil {
 		return
 	}
+	since := time.Now()
 	for _, p := range b.probes {
 		if r.judgeable() {
-			p.finish(ctx)
+			p.finish(ctx, since)
 		}
 		r.report.Probes = append(r.report.Probes, p.series())
 		c, why := p.found()
-		if c.Verdict == Fail {
-			r.endCriterion(ctx, c, ": "+why)
-		} else {
+		switch {
+		case c.Verdict != Fail:
 			r.endCriterion(ctx, c, "")
+		case p.passedSince(since):
+			r.endCriterion(ctx, c, ": "+why)
+		default:
+			r.endCriterion(ctx, c, ", and it has not recovered: "+why)
 		}
 	}
 	early := b.loadHasEnded()

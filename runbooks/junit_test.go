@@ -19,3 +19,14 @@ func TestJUnit_HasADistinctCaseForEachStepAndLimit(t *testing.T) {
 		t.Errorf("%s", raw)
 	}
 }
+
+func TestJUnit_AFailureHasItsTextWithoutColours(t *testing.T) {
+	raw, err := Report{Steps: []Result{{Name: "buy", Command: "./buy.sh", Verdict: Fail, Detail: "\x1b[1;31msold\x1b[0m <out>"}}}.JUnit()
+	var s suite
+	if err != nil || xml.Unmarshal(raw, &s) != nil {
+		t.Fatalf("%v:\n%s", err, raw)
+	}
+	if want := (note{Message: "sold <out>", Text: "sold <out>\ncommand: ./buy.sh"}); *s.Cases[0].Failure != want {
+		t.Errorf("%s", raw)
+	}
+}

@@ -27,7 +27,7 @@ type Journal interface {
 	Done(Undo)
 }
 
-func undoName(step string) string { return "undo: " + step }
+func undoName(step string) string { return `undo "` + step + `"` }
 
 // owe records the undo command of a step that is about to begin. A command that fails may still have had its effect.
 func (r *Run) owe(s Step) {

@@ -64,6 +64,7 @@ func TestCommands_ReachTheSameCluster(t *testing.T) {
 		{"", "--endpoint http://b:1", "tidalctl --endpoint http://HOST:9501 status", "tidalctl --endpoint http://HOST:9501 status"},
 		{"", "-c prod", "tidalctl --endpoint http://HOST:9501 status", "tidalctl -c prod --endpoint http://HOST:9501 status"},
 		{"", "-c prod", "tidalctl promote b -c prod --yes", "tidalctl promote b -c prod --yes"},
+		{"", "-c prod", "tidalctl drill run --local a.yaml", "tidalctl drill run --local a.yaml"},
 		{"", "-c prod", "tidalctl members --help", "tidalctl members --help"},
 		{"", "-c prod", "tidalctl explain amnesia", "tidalctl explain amnesia"},
 		{"", "-c prod", "tidalctl keeps trying", "tidalctl keeps trying"},

@@ -55,8 +55,8 @@ func NewForecast(s api.Status) *Forecast {
 	return f
 }
 
-// Apply adds an effect of the step with this name.
-func (f *Forecast) Apply(step string, e Effect) {
+// Apply adds an effect of the step with this name, and reports whether that effect may do harm.
+func (f *Forecast) Apply(step string, e Effect) (harmful bool) {
 	f.unknown = f.unknown || e.Unknown
 	f.now += e.Takes
 	if e.Leader != "" {
@@ -68,6 +68,10 @@ func (f *Forecast) Apply(step string, e Effect) {
 		return expired || cured || a.Brief
 	})
 
+	if len(e.Fault.Members) == 0 && len(e.Fault.Sides) == 0 {
+		return e.Unknown
+	}
+
 	f.active = append(f.active, activeFault{e, f.now})
 	var faults []Fault
 	for _, a := range f.active {
@@ -76,6 +80,7 @@ func (f *Forecast) Apply(step string, e Effect) {
 	f.elect(Side(f.status, faults...))
 
 	for i, c := range Checks(f.status, faults...) {
+		harmful = harmful || c.Warning
 		if !worse(c, f.worst[i]) {
 			continue
 		}
@@ -87,10 +92,7 @@ func (f *Forecast) Apply(step string, e Effect) {
 		}
 		f.worst[i] = c
 	}
-
-	if len(e.Fault.Members) == 0 && len(e.Fault.Sides) == 0 { // The list stays short in a long drill.
-		f.active = f.active[:len(f.active)-1]
-	}
+	return harmful
 }
 
 func lost(c api.Check) bool { return *c.Measured < *c.Threshold }

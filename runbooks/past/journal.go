@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-const journalExtension = ".journal.ndjson"
+const journalExtension = ".journal"
 
 // Header describes the run that a journal belongs to.
 type Header struct {
@@ -24,7 +24,7 @@ type Header struct {
 	Baseline  runbooks.Baseline `json:"baseline"`
 }
 
-// entry is a line of a journal. One of its fields is set.
+// entry is a JSON value in a journal. One of its fields is set.
 type entry struct {
 	Header *Header        `json:"header,omitempty"`
 	Add    *runbooks.Undo `json:"add,omitempty"`
@@ -86,6 +86,9 @@ func (j *Journal) load(match func(Header) bool) bool {
 	if locked, _ := filelock.Try(j.file); !locked {
 		return false
 	}
+	if info, err := j.file.Stat(); err != nil || info.Size() == 0 { // Its drill has ended since the header was read.
+		return false
+	}
 	j.Header = *first.Header
 
 	end := lines.InputOffset()
@@ -98,8 +101,9 @@ func (j *Journal) load(match func(Header) bool) bool {
 		end = lines.InputOffset()
 	}
 
-	// The next entry overwrites a torn one, whose step had not begun.
-	_, j.err = j.file.Seek(end, io.SeekStart)
+	// A torn entry, whose step had not begun, would hide those that are appended.
+	_, err := j.file.Seek(end, io.SeekStart)
+	j.err = errors.Join(err, j.file.Truncate(end))
 	return true
 }
 

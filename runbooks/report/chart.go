@@ -127,10 +127,11 @@ func (p *page) marks(t timeline, steps []runbooks.Result, panels []panel) {
 		switch {
 		case isFault(s):
 			number++
-			p.add(`<g class="mark"><title>Fault %d: %s</title>`, number, s.Name)
+			var line []byte
 			for _, panel := range panels {
-				p.add(`<path d="M%.1f %.0fV%.0f"/>`, x, panel.top, panel.bottom)
+				line = fmt.Appendf(line, "M%.1f %.0fV%.0f", x, panel.top, panel.bottom)
 			}
+			p.add(`<g class="mark"><title>Fault %d: %s</title><path d="%s"/>`, number, s.Name, string(line))
 			if x >= free {
 				p.add(`<circle cx="%.1f" cy="%.0f" r="10"/><text x="%.1[1]f" y="%.0[3]f">%[4]d</text>`, x, markY, markY+4, number)
 				free = x + room

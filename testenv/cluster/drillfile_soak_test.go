@@ -17,7 +17,7 @@ func drillCommand(t *testing.T, dir string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), Ctl(t), args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary(t))+":"+filepath.Dir(Ctl(t))+":"+os.Getenv("PATH"), "TMPDIR="+dir)
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary(t))+":"+filepath.Dir(Ctl(t))+":"+os.Getenv("PATH"), "TMPDIR="+dir, "XDG_STATE_HOME="+dir)
 	return cmd
 }
 

@@ -28,7 +28,7 @@ func NewFleetCmd(f *kit.Factory, top *cobra.Command) *cobra.Command {
 publishes events to a Tidal cluster, its event hub, which keeps the latest event of each.
 
 Publish an event with:
-  curl HUB:9501/api/v1/events -d '{"cluster":"pg-17","kind":"failover","health":"degraded","text":"standby missing"}'`,
+  curl HUB:9501/api/v1/events -d '{"cluster":"pg-17","kind":"failover","health":"degraded","text":"late"}'`,
 		Example: "  tidalctl fleet status\n  tidalctl fleet status --by region\n  tidalctl fleet events pg-17",
 	}, newFleetStatusCmd(f), top, newFleetEventsCmd(f), newFleetForgetCmd(f), newFleetKeyCmd(f))
 }

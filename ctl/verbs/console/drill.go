@@ -133,7 +133,7 @@ func (w *drillWatch) shown() *viewmodel.Drill {
 	if w.report != nil {
 		d.State, d.Result = stepState(w.report.Verdict), drillResult(*w.report)
 		if changes := w.report.Changes; len(changes) > 0 {
-			d.Result = append(d.Result, "The cluster is not as it was found: "+strings.Join(changes, "; "))
+			d.Result = slices.Insert(d.Result, 1, "The cluster is not as it was found: "+strings.Join(changes, "; "))
 		}
 		return d
 	}

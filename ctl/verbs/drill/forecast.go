@@ -27,12 +27,14 @@ func (o *drillOptions) plan(d runbooks.Runbook, s api.Status) ([]runbooks.Step, 
 	return d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold})
 }
 
-// forecast returns the checks that say whether the steps of a drill would cost the majority or a shard.
-func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runbooks.Step) []api.Check {
+// forecast returns the checks that say whether the steps of a drill would cost the majority or a shard. harmful says for each
+// step whether it may.
+func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runbooks.Step) (checks []api.Check, harmful []bool) {
+	harmful = make([]bool, len(steps))
 	f := harm.NewForecast(s)
 	read := map[string][]harm.Effect{} // A drawn drill repeats a few commands many times.
 	var withoutUndo []string
-	for _, step := range steps {
+	for i, step := range steps {
 		if step.Late != nil {
 			if late, err := step.Late(f.Status()); err == nil {
 				step = late
@@ -48,7 +50,9 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 		}
 
 		for _, e := range effects {
-			f.Apply(step.Name, e)
+			if f.Apply(step.Name, e) {
+				harmful[i] = true
+			}
 		}
 		if slices.Contains(step.Until, "healthy") {
 			f.Recover()
@@ -60,7 +64,7 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 		}
 	}
 
-	checks := f.Checks()
+	checks = f.Checks()
 	if len(withoutUndo) > 0 && !o.Local {
 		checks = append(checks, warning("undo", "there is no undo for "+strings.Join(withoutUndo, ", ")))
 	}
@@ -69,7 +73,7 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 			checks[i].Detail = d.Name + ": " + checks[i].Detail
 		}
 	}
-	return checks
+	return checks, harmful
 }
 
 // restartedBy returns the member that a step of a built-in drill restarts with the command of --exec; empty: none.
@@ -88,7 +92,8 @@ func (o *drillOptions) harmOf(d runbooks.Runbook, s api.Status) []api.Check {
 	if err != nil {
 		return []api.Check{warning(api.CheckQuorum, unknownHarm+" in "+d.Name+": "+err.Error())}
 	}
-	return o.forecast(d, s, steps)
+	checks, _ := o.forecast(d, s, steps)
+	return checks
 }
 
 // recovered returns the status that a cluster will have when it is healthy, because a drill begins only then.

@@ -69,9 +69,7 @@ func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
 			checks = append(checks, left.checks()...)
 		}
 		for _, d := range o.Drills {
-			for _, line := range commandsOf(o.files[d.Name]) {
-				checks = append(checks, kit.Passed(d.Name, "%s", strings.TrimSpace(line)))
-			}
+			checks = append(checks, o.localCommandChecks(d)...)
 			checks = append(checks, o.localHarmOf(d)...)
 			if d.Local.Backup != "" && !restores && err == nil {
 				_, _, err = o.findBackup(ctx, d.Local.Backup)
@@ -80,6 +78,28 @@ func (o *drillOptions) preview(ctx context.Context) ([]api.Check, error) {
 		return append(checks, does), err
 	}
 	return o.previewOnCluster(ctx, names)
+}
+
+// localCommandChecks lists the commands of a file that would run on a local cluster.
+func (o *drillOptions) localCommandChecks(d runbooks.Runbook) (checks []api.Check) {
+	file, ok := o.files[d.Name]
+	if !ok {
+		return nil
+	}
+	s := localStatus(d.Local)
+	steps, _ := o.plan(d, s) // localHarmOf reports the error.
+	_, harmful := o.forecast(d, s, steps)
+
+	list := func(part runbooks.File, warn bool) {
+		for i, line := range commandsOf(part) {
+			checks = append(checks, api.Check{Code: d.Name, OK: true, Warning: warn && i == 0, Detail: strings.TrimSpace(line)})
+		}
+	}
+	list(runbooks.File{Load: file.Load, Probes: file.Probes}, false)
+	for i := range file.Steps {
+		list(runbooks.File{Steps: file.Steps[i : i+1]}, i < len(harmful) && harmful[i])
+	}
+	return checks
 }
 
 func (o *drillOptions) previewOnCluster(ctx context.Context, names string) ([]api.Check, error) {
@@ -113,16 +133,18 @@ func (o *drillOptions) previewOnCluster(ctx context.Context, names string) ([]ap
 			checks = append(checks, api.Check{Code: d.Name, Detail: err.Error()})
 			continue
 		}
-		checks = append(checks, stepChecks(ctx, on, d.Name, steps)...)
-		checks = append(checks, o.forecast(d, s, steps)...)
+		outlook, harmful := o.forecast(d, s, steps)
+		checks = append(checks, stepChecks(ctx, on, d.Name, steps, harmful)...)
+		checks = append(checks, outlook...)
 	}
 	return kit.WithEffect(checks, kit.AllPass(checks), "%s would run while clients write to the collection __drill", names), nil
 }
 
 // stepChecks lists the steps of a drill. Only the members can tell whether they would accept the first one.
-func stepChecks(ctx context.Context, on *stage, drill string, steps []runbooks.Step) (checks []api.Check) {
+func stepChecks(ctx context.Context, on *stage, drill string, steps []runbooks.Step, harmful []bool) (checks []api.Check) {
 	for i, step := range steps {
 		check := kit.Passed(drill, "%s", step.Name)
+		check.Warning = harmful[i]
 		if step.Undo != "" {
 			check.Detail += "; undo: " + strings.TrimSpace(step.Undo)
 		}

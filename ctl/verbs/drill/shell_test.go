@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -107,5 +108,33 @@ func TestRun_ABackgroundProcessLastsAsLongAsTheLocalCluster(t *testing.T) {
 	s.leftovers.kill()
 	if _, err := io.ReadAll(out); err != nil {
 		t.Error(err)
+	}
+}
+
+// A process that survives its step could cause a fault after the undo commands. In a terminal, it has no process group of its own.
+func TestRun_AStoppedStepLeavesNoProcess(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("ps"); err != nil {
+		t.Skip("the test needs ps")
+	}
+	for _, terminal := range []bool{false, true} {
+		s := shellIn(t.TempDir())
+		s.f.IO.InTTY = terminal
+		if err := syscall.Mkfifo(filepath.Join(s.dir, "pipe"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- s.run(ctx, "(trap '' TERM; exec sleep 1000 >pipe 2>&1) & wait") }()
+		pipe, err := os.Open(filepath.Join(s.dir, "pipe"))
+		stop()
+		if err != nil || <-ended == nil {
+			t.Fatalf("the step was not stopped: %v", err)
+		}
+
+		_, err = io.ReadAll(pipe)
+		if err := errors.Join(err, pipe.Close()); err != nil {
+			t.Error(err)
+		}
 	}
 }
