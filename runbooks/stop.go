@@ -103,12 +103,19 @@ func (w *watchdog) try(ctx context.Context, s Step) Result {
 		result.finish()
 	}
 
+	if result.Verdict == Fail && interruptedSoon(ctx) {
+		result.Verdict = Aborted
+	}
 	if b := w.breach(); b != nil && result.Verdict == Aborted {
 		result.Verdict = Inconclusive // The result of the limit or the probe decides.
 		result.Detail = b.Error()
 	}
 	return result
 }
+
+// interruptedSoon reports whether ctx ends within a moment. A terminal sends Ctrl-C to the running command too, which may fail before
+// this process has handled the signal.
+func interruptedSoon(ctx context.Context) bool { return client.Sleep(ctx, pollInterval) != nil }
 
 // begin records that a part of a step begins which takes at most d.
 func (w *watchdog) begin(d time.Duration) {

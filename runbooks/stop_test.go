@@ -1,6 +1,7 @@
 package runbooks
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -46,4 +47,18 @@ func TestRun_WaitsForTheApplicationAsLongAsTheFileSays(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRun_CtrlCThatReachesTheCommandFirstIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		f := newFake()
+		f.does = map[string]func(context.Context) error{"ssh": func(context.Context) error {
+			time.AfterFunc(time.Millisecond, cancel)
+			return &CommandError{Exit: 255}
+		}}
+		if got := f.run(ctx, parsed(t, "steps: [{run: ssh}]")); got.Verdict != Aborted {
+			t.Errorf("the verdict is %s: %+v", got.Verdict, got.Steps)
+		}
+	})
 }

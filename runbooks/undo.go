@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/tidaldb/tidal/ctl/client"
 )
 
 // Undo is the command that reverses a step that has begun.
@@ -56,9 +54,7 @@ func (r *Run) undoAll(interruptible context.Context) {
 		step := Step{Name: undoName(u.Step), Command: u.Command, Within: u.Within, Retry: u.Retry, Kind: KindRepair}
 		undisturbed := interruptible.Err() == nil
 		result := r.try(ctx, step)
-
-		// A terminal sends Ctrl-C to the command too, which may end a moment before the context does.
-		if result.Verdict != Pass && undisturbed && client.Sleep(interruptible, pollInterval) != nil {
+		if result.Verdict != Pass && undisturbed && interruptedSoon(interruptible) {
 			result = r.try(ctx, step)
 		}
 

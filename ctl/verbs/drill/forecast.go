@@ -107,6 +107,12 @@ func recovered(s api.Status) api.Status {
 		s.Regions[i] = api.Region{Name: m.Name, Role: m.Role, IsLeader: m.IsLeader, HTTPAddr: m.HTTPAddr, Reachable: true, BootEpoch: new(uint64(1))}
 	}
 
+	isLeader := func(m api.Region) bool { return m.IsLeader }
+	firstVoter := slices.IndexFunc(s.Regions, func(m api.Region) bool { return m.Role == api.RoleVoter })
+	if firstVoter >= 0 && !slices.ContainsFunc(s.Regions, isLeader) {
+		s.Regions[firstVoter].IsLeader = true
+	}
+
 	s.Shards = slices.Clone(s.Shards)
 	for i, shard := range s.Shards {
 		s.Shards[i].Copies = nil

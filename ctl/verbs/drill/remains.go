@@ -181,6 +181,7 @@ func (o *drillOptions) clearRemains(ctx context.Context, s *stage) error {
 
 // undoRemains runs the undo commands. Those that fail stay in their journals.
 func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) error {
+	undoes := len(r.undos()) > 0
 	var failed []runbooks.Undo
 	if r.partitioned() {
 		failed = s.newRun(runbooks.Runbook{}).Undo(ctx, []runbooks.Undo{healPartitions()})
@@ -198,6 +199,10 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) er
 
 	if len(failed) > 0 {
 		return o.notUndone("faults of an earlier drill may remain", "this command has failed: "+failed[0].Command)
+	}
+	if undoes && r.status != nil {
+		// The next question should show the cluster after its recovery. A drill judges the health itself.
+		_ = s.own(ctx, []string{"wait", "healthy", "--timeout", "10s"})
 	}
 	return nil
 }
