@@ -28,6 +28,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/dev/throttle"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/events/mysql"
 	"github.com/tidaldb/tidal/daemon/feed"
@@ -81,7 +82,8 @@ type Daemon struct {
 	journal  *journal.Journal
 	audit    *journal.Audit
 	member   *member.Member
-	faults   *peer.Faults // nil: there are no drills
+	faults   *peer.Faults       // nil: there are no drills
+	throttle *throttle.Throttle // nil: no local drill has started the member
 	network  *peer.Network
 	proxy    *proxy.Client
 	requests *proxy.Server // of other members
@@ -169,6 +171,7 @@ func (d *Daemon) HTTPAddr() net.Addr { return d.httpListener.Addr() }
 // Stop runs the teardowns, last in first out, and joins their errors. When it returns, nothing the
 // Daemon started is left. It is idempotent.
 func (d *Daemon) Stop(ctx context.Context) error {
+	d.throttle.Release()
 	d.mu.Lock()
 	cleanups := d.cleanups
 	d.cleanups = nil

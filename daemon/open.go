@@ -26,6 +26,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	"github.com/tidaldb/tidal/daemon/dev/throttle"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/events/mysql"
 	"github.com/tidaldb/tidal/daemon/feed"
@@ -65,6 +66,7 @@ func New(o Options) (*Daemon, error) {
 	d.registry.MustRegister(logqueue.DroppedMetric(o.LogDropped))
 	for _, step := range []func() error{
 		d.readSecrets,
+		d.makeThrottle,
 		d.listen,
 		d.openDirectory,
 		d.makeFaults,
@@ -275,6 +277,22 @@ func declared(c *config.Config) []membership.Declared {
 		all = append(all, membership.Declared{Name: m.Name, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, NonVoter: m.NonVoter})
 	}
 	return all
+}
+
+// makeThrottle lets a local drill slow the disk and the links, if the member is to take part in drills.
+func (d *Daemon) makeThrottle() (err error) {
+	drills := d.opts.Config.Drills
+	if !drills.Enabled || drills.ThrottleFile == "" {
+		return nil
+	}
+
+	d.throttle, err = throttle.Open(drills.ThrottleFile)
+	if err != nil {
+		return err
+	}
+	d.opts.FS = d.throttle.FS(d.opts.FS)
+	d.opts.Dial = d.throttle.Dial(d.opts.Dial)
+	return nil
 }
 
 // makeFaults gives the member a fault table, if it is to take part in drills.

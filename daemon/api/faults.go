@@ -105,7 +105,8 @@ type Healed struct {
 	FaultsUntil *time.Time `json:"faults_until"`
 }
 
-// Fault is what a member does, for a drill, to what goes between it and a peer.
+// Fault is what a member does, for a drill, to what goes between it and a peer. In a local drill, tidalctl also lists a
+// sick member as a Fault: it has no Peer, and its Effect is the command that has caused it, such as slow-disk.
 type Fault struct {
 	ID        string `json:"id"` // of the partition that it belongs to
 	Member    string `json:"member"`

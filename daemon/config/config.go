@@ -23,6 +23,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -220,6 +221,8 @@ type Outbox struct {
 type Drills struct {
 	Enabled     bool
 	MaxDuration time.Duration
+	// ThrottleFile is the value of api.EnvThrottleFile.
+	ThrottleFile string
 }
 
 // Auth says where keys are.
@@ -356,6 +359,7 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 			APIKey:      getenv("TIDAL_API_KEY"),
 		},
 	}
+	c.Drills.ThrottleFile = getenv(api.EnvThrottleFile)
 	c.HoldUpgrade = option{EnvHoldUpgrade, getenv(EnvHoldUpgrade)}.isTrue(ps)
 	c.ClusterID, c.Log = doc.clusterID(getenv, ps), logOptions(flags, getenv, ps)
 	c.TLS, c.Events = doc.tls(ps), doc.events(ps)
