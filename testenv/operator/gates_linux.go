@@ -15,8 +15,8 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// gates carry the connections between real members, stall those that are cut, and slow those on a bad link. The members cannot
-// tell them from a network.
+// gates carry the connections between real members, stall those that are cut, and delay those on a long or lossy link. The members
+// cannot tell them from a network.
 type gates struct {
 	mu      sync.Mutex
 	changed *sync.Cond
@@ -92,7 +92,7 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 		for {
 			n, err := source.Read(buffer)
 			if link := g.link(sender, receiver); link != (simnet.Link{}) {
-				pass(link.SendTime(n) + link.TravelTime(random))
+				pass(link.TravelTime(random))
 			}
 			if !g.pass(from, to) || err != nil {
 				return

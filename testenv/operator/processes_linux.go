@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
 	table "github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/testenv/ports"
-	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // Programs are the paths of two builds of tidald.
@@ -45,8 +45,11 @@ type realMachine struct {
 	ended     chan struct{}
 	closeGate func()
 	stderr    *logPipe
-	tracer    *exec.Cmd // delays its calls to the disk; nil: none does
+	tracer    *exec.Cmd // delays its reads; nil: none does
 	starver   table.Starver
+
+	throttle     api.Throttle
+	throttleFile string
 }
 
 // NewProcesses returns a site without machines, which ends with the test. It skips the test if it may not mount file systems.
@@ -68,6 +71,8 @@ func (p *Processes) check(err error) {
 func (p *Processes) Add(name string) Addresses {
 	m := &realMachine{disk: p.t.TempDir(), behind: ports.Addr(p.t)}
 	m.Addresses = Addresses{HTTP: ports.Addr(p.t), GRPC: ports.Addr(p.t), Metrics: ports.Addr(p.t)}
+	m.throttle.BytesPerSecond = map[string]int{}
+	m.throttleFile = filepath.Join(p.t.TempDir(), "throttle")
 	m.dir, p.machines[name] = filepath.Join(m.disk, "data"), m
 	if err := unix.Mount("tidal", m.disk, "tmpfs", 0, fmt.Sprint("size=", diskBytes)); err != nil {
 		p.t.Skipf("skipped: mount: %v", err)
@@ -92,6 +97,8 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 		cmd = exec.Command(p.programs.Skewed)
 		cmd.Env = append(os.Environ(), "CLOCK_SKEW="+skew.String())
 	}
+	p.enableDrills(flags.Config)
+	cmd.Env = append(cmd.Environ(), api.EnvThrottleFile+"="+m.throttleFile)
 	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind, "--metrics", flags.Metrics)
 	if flags.NonVoter {
 		cmd.Args = append(cmd.Args, "--non-voter", "--advertise-http", flags.AdvertiseHTTP, "--advertise-grpc", flags.AdvertiseGRPC)
@@ -190,9 +197,6 @@ func (p *Processes) SetLogBlocked(name string, blocked bool) {
 		m.stderr.setBlocked(blocked)
 	}
 }
-
-// SetLink implements Site.
-func (p *Processes) SetLink(from, to string, link simnet.Link) { p.gates.setLink(from, to, link) }
 
 // SetCut implements Site.
 func (p *Processes) SetCut(from, to string, cut bool) { p.gates.setCut(from, to, cut) }

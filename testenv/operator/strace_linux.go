@@ -15,31 +15,23 @@ import (
 // hangTime is longer than any incident.
 const hangTime = 30 * time.Minute
 
-// SetDisk implements Site. A tmpfs is never slow, so strace delays the system calls of the member. The test is skipped without it.
-func (p *Processes) SetDisk(name string, fault DiskFault) {
-	m := p.machines[name]
+// setReadsHang has strace delay the reads of a member, or ends that. The test is skipped without strace.
+func (p *Processes) setReadsHang(m *realMachine, hang bool) {
 	if m.tracer != nil {
 		_ = m.tracer.Process.Kill() // It ends with the member too.
 		_ = m.tracer.Wait()
 		m.tracer = nil
 	}
-	if fault == (DiskFault{}) || m.process == nil {
+	if !hang {
 		return
 	}
 
 	if _, err := exec.LookPath("strace"); err != nil {
-		p.t.Skip("skipped: a slow disk needs strace")
-	}
-	calls, delay := "fsync,fdatasync", fault.SyncTime
-	if fault.SyncsHang || fault.ReadsHang {
-		delay = hangTime
-	}
-	if fault.ReadsHang {
-		calls = "pread64"
+		p.t.Skip("skipped: hanging reads need strace")
 	}
 
 	m.tracer = exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(m.process.Pid),
-		"-e", "trace="+calls, "-e", fmt.Sprintf("inject=%s:delay_enter=%d", calls, delay.Microseconds()))
+		"-e", "trace=pread64", "-e", fmt.Sprintf("inject=pread64:delay_enter=%d", hangTime.Microseconds()))
 	m.tracer.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	p.check(m.tracer.Start())
 	if !within(10*time.Second, 20*time.Millisecond, func() bool { return isTraced(m.process.Pid) }) {

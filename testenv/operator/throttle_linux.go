@@ -1,0 +1,44 @@
+package operator
+
+import (
+	"os"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	table "github.com/tidaldb/tidal/runbooks/faults"
+	"github.com/tidaldb/tidal/testenv/simnet"
+)
+
+// enableDrills extends a new configuration, so that its member obeys the throttle with which drills slow disks and links.
+func (p *Processes) enableDrills(config string) {
+	text, err := os.ReadFile(config)
+	p.check(err)
+	p.check(os.WriteFile(config, append(text, "drills: {enabled: true}\n"...), 0o600))
+}
+
+// SetDisk implements Site.
+func (p *Processes) SetDisk(name string, fault DiskFault) {
+	m := p.machines[name]
+	if m.process == nil {
+		fault = DiskFault{}
+	}
+
+	m.throttle.SyncMS = fault.SyncTime.Milliseconds()
+	m.throttle.SyncsHang = fault.SyncsHang
+	p.applyThrottle(m)
+	p.setReadsHang(m, fault.ReadsHang)
+}
+
+// SetLink implements Site. The bandwidth applies to both directions of the connections that from dials.
+func (p *Processes) SetLink(from, to string, link simnet.Link) {
+	m := p.machines[from]
+	m.throttle.BytesPerSecond[p.machines[to].GRPC] = link.BytesPerSecond
+	p.applyThrottle(m)
+	p.gates.setLink(from, to, link)
+}
+
+func (p *Processes) applyThrottle(m *realMachine) {
+	m.throttle.Until = time.Now().Add(hangTime)
+	p.check(table.WriteThrottle(m.throttleFile, m.throttle))
+	pass(api.ThrottleRefresh)
+}
