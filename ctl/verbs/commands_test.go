@@ -197,7 +197,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line["import "+kind] = "testdata/import.csv --yes"
 	}
-	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty"} {
+	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty", "slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
 		line["faults "+action] = "" // They reach only the members of a local drill, and never the cluster of a context.
 	}
 	var changed []string

@@ -172,7 +172,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		lines["tidalctl rotate "+strings.Fields(line)[0]] = []string{"rotate " + line + " --dry-run"} // TestRotate_… checks the documents of a directory.
 	}
 	lines["tidalctl drill show"] = []string{"drill show leader-loss", "drill show restore"}
-	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty"} {
+	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty", "slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
 		lines["tidalctl faults "+action] = []string{"faults " + action + " us-east"}
 	}
 	moving := (&promoting{op: &api.Operation{State: api.OperationDone}}).start(t)

@@ -1,7 +1,7 @@
 // Package random draws drills: sequences of incidents on a local cluster, as files that ask for the check of linearizability.
 //
 // An incident is one to three faults, a hold, and the cure that the verdict advises for these faults: start, resume, heal, and wait.
-// The faults are those of testenv/operator that need no privileges. No incident loses more than one disk, and the cluster is healthy
+// The faults are those of package faults, as in testenv/operator. No incident loses more than one disk, and the cluster is healthy
 // before the next one, so a correct cluster never needs `recover`, which may lose acknowledged writes.
 //
 // Callers: `drill run random`.
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
 const (
@@ -36,22 +37,8 @@ const (
 	// overhead is about how long an incident takes beside its holds, and diskOverhead how much longer if it loses a disk.
 	overhead     = time.Second
 	diskOverhead = 13 * time.Second
-)
-
-// kind is a kind of fault. Those of the network come first, because all members must respond to `tidalctl partition`.
-type kind int
-
-const (
-	isolated kind = iota
-	deaf
-	mute
-	linkCut
-	slow
-	killed
-	paused
-	restarted
-	diskLost
-	kinds
+	// One in sickOneIn incidents has a sick member.
+	sickOneIn = 4
 )
 
 // Cluster returns the cluster of a seed.
@@ -63,15 +50,24 @@ func Cluster(seed uint64) runbooks.Local {
 // Draw returns the drill of a seed on a cluster of MinMembers to runbooks.MaxLocalMembers voters. It has as many incidents as take
 // about length, and at least one. A shorter drill is the beginning of a longer one.
 func Draw(seed uint64, local runbooks.Local, length time.Duration) runbooks.File {
-	d := drawing{source: rand.NewPCG(seed, 1)}
-	// These are the names that a local cluster gives its members.
-	d.voters = []string{"us-east", "us-west", "ap-south", "eu-west", "eu-north", "sa-east", "af-south"}[:local.Members]
+	// Sicknesses have their own generator, so that the other incidents of a seed do not depend on them.
+	outages := rand.NewPCG(seed, 1)
+	sicknesses := rand.NewPCG(seed, 2)
+
+	var d drawing
+	d.voters = runbooks.LocalVoters(local.Members)
 	d.members = slices.Clone(d.voters)
 	for i := range local.NonVoters {
 		d.members = append(d.members, fmt.Sprint("reader-", i+1))
 	}
 	for d.number == 0 || d.took < length {
-		d.incident()
+		d.source = sicknesses
+		if d.below(sickOneIn) == 0 {
+			d.incident(d.sickness)
+		} else {
+			d.source = outages
+			d.incident(d.outage)
+		}
 	}
 	return runbooks.File{
 		Name: fmt.Sprintf("%s-%d", Name, seed), Goal: Goal, Local: local, Linearizable: true,
@@ -130,85 +126,120 @@ func (d *drawing) hold(least, most time.Duration) {
 	d.took += hold
 }
 
-// incident adds the steps of one incident.
-func (d *drawing) incident() {
+// incident adds the steps of one incident. suffer adds its faults and their cure.
+func (d *drawing) incident(suffer func(leader string)) {
 	d.number, d.part, d.took = d.number+1, 0, d.took+overhead
 	// The transfer is a fault of its own, and it makes the faults hit the same roles in every run.
 	leader := d.oneOf(d.voters)
 	d.run(leader+" takes the lead", "promote %s --yes", leader)
 
-	drawn := []kind{kind(d.below(int(kinds)))}
-	for range d.below(3) {
-		next := drawn[len(drawn)-1] // Faults with a common cause repeat.
-		if d.below(3) > 0 || next == diskLost {
-			next = kind(d.below(int(kinds)))
-		}
-		if next != diskLost || !slices.Contains(drawn, diskLost) {
-			drawn = append(drawn, next)
-		}
-	}
-	slices.Sort(drawn)
-
-	var down, stopped []string
-	unharmed := slices.Clone(d.members)
-	for i, k := range drawn {
-		if i > 0 && k != drawn[i-1] {
-			d.hold(0, 1500*time.Millisecond)
-		}
-		m := d.oneOf(unharmed)
-		if d.below(3) == 0 && slices.Contains(unharmed, leader) { // Most bugs need a change of the leader.
-			m = leader
-		}
-		unharmed = slices.DeleteFunc(unharmed, func(name string) bool { return name == m })
-		d.fault(k, m)
-		switch k {
-		case killed:
-			down = append(down, m)
-		case paused:
-			stopped = append(stopped, m)
-		}
-	}
-	d.hold(500*time.Millisecond, 7*time.Second) // Some outlast an election, and then the wait of a request for a majority.
-
-	for _, m := range stopped {
-		d.run("resume "+m, "faults resume %s", m)
-	}
-	for _, m := range down {
-		d.run("start "+m, "faults start %s", m)
-	}
-	if drawn[0] < killed {
-		d.run("heal the network", "heal --all")
-	}
+	suffer(leader)
 	d.add(runbooks.Step{Name: "the cluster recovers", Until: []string{"healthy"}, Writes: 20, Within: recoverWithin})
 }
 
+// outage adds one to three faults of the network and of processes.
+func (d *drawing) outage(leader string) {
+	table := faults.Of(faults.Network, faults.Process)
+	losesDisk := func(row int) bool { return table[row].Kind == faults.DiskLost }
+	rows := []int{d.below(len(table))}
+	for range d.below(3) {
+		next := rows[len(rows)-1] // Faults with a common cause repeat.
+		if d.below(3) > 0 || losesDisk(next) {
+			next = d.below(len(table))
+		}
+		if !losesDisk(next) || !slices.ContainsFunc(rows, losesDisk) {
+			rows = append(rows, next)
+		}
+	}
+	slices.Sort(rows) // Those of the network come first, because all members must respond to `tidalctl partition`.
+
+	needs := map[string][]string{} // the members by their cure
+	unharmed := slices.Clone(d.members)
+	for i, row := range rows {
+		if i > 0 && row != rows[i-1] {
+			d.hold(0, 1500*time.Millisecond)
+		}
+		m := d.victim(unharmed, leader)
+		unharmed = slices.DeleteFunc(unharmed, func(name string) bool { return name == m })
+		f := table[row]
+		d.fault(f, m)
+		needs[f.Cure] = append(needs[f.Cure], m)
+	}
+	d.hold(500*time.Millisecond, 7*time.Second) // Some outlast an election, and then the wait of a request for a majority.
+
+	for _, cure := range []string{"resume", "start"} {
+		for _, m := range needs[cure] {
+			d.run(cure+" "+m, "faults %s %s", cure, m)
+		}
+	}
+	if table[rows[0]].Class == faults.Network {
+		d.run("heal the network", "heal --all")
+	}
+}
+
+// sickness adds a sick member. Sometimes another member is killed too, so that writes may depend on the sick one.
+func (d *drawing) sickness(leader string) {
+	table := faults.Of(faults.Sickness)
+	sick := d.victim(d.members, leader)
+	d.fault(table[d.below(len(table))], sick)
+	d.hold(3*time.Second, 15*time.Second) // Some outlast the handover of a slow leader, and a second crash.
+
+	if d.below(3) == 0 {
+		other := d.other(sick)
+		d.run(other+" is killed", "faults kill %s", other)
+		d.hold(500*time.Millisecond, 5*time.Second)
+		d.run("start "+other, "faults start %s", other)
+	}
+	d.run("heal "+sick, "heal --all")
+}
+
+// victim draws one of the candidates. It prefers the leader, because most bugs need a change of the leader.
+func (d *drawing) victim(candidates []string, leader string) string {
+	m := d.oneOf(candidates)
+	if d.below(3) == 0 && slices.Contains(candidates, leader) {
+		return leader
+	}
+	return m
+}
+
+// other draws a member that is not m.
+func (d *drawing) other(m string) string {
+	return d.members[(slices.Index(d.members, m)+1+d.below(len(d.members)-1))%len(d.members)]
+}
+
 // fault adds the step that causes a fault on the member m.
-func (d *drawing) fault(k kind, m string) {
+func (d *drawing) fault(f faults.Fault, m string) {
+	name := m + " " + f.Does
+	switch f.Class {
+	case faults.Network:
+		d.partition(f.Kind, name, m)
+	case faults.Process:
+		d.run(name, "faults %s %s", f.Command, m)
+	case faults.Sickness:
+		d.run(name, "faults %s %s --for 5m", f.Command, m)
+	}
+	if f.Kind == faults.DiskLost {
+		d.took += diskOverhead
+	}
+}
+
+// partition is fault for the class faults.Network.
+func (d *drawing) partition(kind faults.Kind, name, m string) {
 	cut := func(name, how string) {
 		d.run(name, "partition --isolate %s --for 5m --confirm=%[1]s%s", m, how)
 	}
-	switch k {
-	case isolated:
-		cut(m+" is cut off", "")
-	case deaf:
-		cut(m+" receives nothing", " --one-way=in")
-	case mute:
-		cut(m+" can send nothing", " --one-way=out")
-	case slow:
+	switch kind {
+	case faults.Isolated:
+		cut(name, "")
+	case faults.Deaf:
+		cut(name, " --one-way=in")
+	case faults.Mute:
+		cut(name, " --one-way=out")
+	case faults.Delayed:
 		delay := []string{"50ms", "200ms", "800ms"}[d.below(3)]
-		cut(m+" is delayed by "+delay, " --delay "+delay)
-	case linkCut:
-		other := d.members[(slices.Index(d.members, m)+1+d.below(len(d.members)-1))%len(d.members)]
-		sides := []string{m, other}
+		cut(name+" by "+delay, " --delay "+delay)
+	case faults.LinkCut:
+		sides := []string{m, d.other(m)}
 		d.run("the link between "+strings.Join(sides, " and ")+" is cut", "partition --split %s --for 5m --confirm=%[1]s", strings.Join(sides, "/"))
-	case killed:
-		d.run(m+" is killed", "faults kill %s", m)
-	case paused:
-		d.run(m+" is paused", "faults pause %s", m)
-	case restarted:
-		d.run(m+" restarts", "faults restart %s", m)
-	case diskLost:
-		d.run(m+" loses its disk", "faults empty %s", m)
-		d.took += diskOverhead
 	}
 }

@@ -56,6 +56,8 @@ func TestDraw_CuresEveryFault(t *testing.T) {
 				if words[1] == "partition" {
 					cures = append(cures, "tidalctl heal --all")
 				}
+			case slices.Contains(words, "--for"):
+				cures = append(cures, "tidalctl heal --all")
 			case words[2] == "kill":
 				cures = append(cures, "tidalctl faults start "+words[3])
 			case words[2] == "pause":
@@ -65,7 +67,8 @@ func TestDraw_CuresEveryFault(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []string{"members: 3", "members: 5", "promote", "kill", "pause reader-1", "restart", "empty", "--split", "=in", "=out", "--delay"} {
+	for _, want := range []string{"members: 3", "members: 5", "promote", "kill", "pause reader-1", "restart", "empty", "--split", "=in", "=out", "--delay",
+		"slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
 		if !bytes.Contains(all, []byte(want)) {
 			t.Errorf("no seed draws %s", want)
 		}

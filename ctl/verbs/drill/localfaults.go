@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +15,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks/faults"
+	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
 // localFault describes the command for an action on the members of a local drill.
@@ -23,70 +27,167 @@ type localFault struct {
 }
 
 func localFaults() []localFault {
-	return []localFault{
+	return append([]localFault{
 		{local.Kill, "killed", "Kill members of a local drill", `They get SIGKILL, and stay down until "faults start" or the end of the steps.`},
 		{local.Revive, "started", "Start killed members of a local drill again", "They keep their data and their ports. The command returns when they listen."},
 		{local.Restart, "restarted", "Restart members of a local drill", "Each gets SIGTERM, and is started again when it has ended."},
 		{local.Pause, "paused", "Freeze members of a local drill", `They get SIGSTOP, and respond to nothing until "faults resume" or the end of the steps.`},
 		{local.Resume, "resumed", "Let paused members of a local drill continue", "They get SIGCONT."},
 		{local.Empty, "emptied", "Replace the disks of members of a local drill", "Each is killed, loses all its data, and is started again unless it had been killed before."},
-	}
+	}, sicknessCommands()...)
 }
 
 // localFaultAnswer is what the commands of localFaults print.
 type localFaultAnswer struct {
 	Action  string   `json:"action"`
 	Members []string `json:"members"` // without those that were in that state already
+	// Faults has a sickness for each member; absent for other actions.
+	Faults []api.Fault `json:"faults,omitempty"`
+}
+
+// harmWithin is how long the check of harm may delay a fault. The steps of a drill have time limits.
+const harmWithin = 500 * time.Millisecond
+
+// localFaultOptions is a command of localFaults with its flags.
+type localFaultOptions struct {
+	localFault
+	f *kit.Factory
+
+	All bool
+	For time.Duration // of a sickness
 }
 
 func newLocalFaultCmd(f *kit.Factory, x localFault) *cobra.Command {
-	f.Prints("local-fault", "What was done to members of a local drill: faults kill, start, restart, pause, resume, empty.", localFaultAnswer{})
-	var all bool
-	send := func(ctx context.Context, args []string, dryRun bool) ([]string, error) {
-		ctx, cancel := f.Within(ctx, 0)
-		defer cancel()
-		members, err := local.Send(ctx, f.Env(local.EnvControl), local.Request{Action: x.action, Members: namesIn(args), All: all, DryRun: dryRun})
-		if errors.Is(err, local.ErrNoDrill) {
-			return nil, &ctl.RefusedError{
-				Code: "no_local_drill", Detail: "this works only in a step or a script of a drill that is running with --local, on the members that it has started",
-				Try: []string{"tidalctl drill run --local -- tidalctl faults " + string(x.action) + " us-east", "tidalctl partition --help"},
-			}
-		}
-		return members, err
-	}
+	f.Prints("local-fault", "What was done to members of a local drill: the commands below faults, except list.", localFaultAnswer{})
+	o := &localFaultOptions{localFault: x, f: f}
 	cmd := &cobra.Command{
 		Use:   string(x.action) + " (MEMBER... | --all)",
 		Short: x.short,
 		Long: x.short + ".\n" + x.long + `
 
-The command works only in the steps and scripts of "tidalctl drill run --local", on the
-members that the drill has started. It asks nothing, and does not protect the majority.
+The command works only in the steps and scripts of "tidalctl drill run --local",
+on the members that the drill has started. It asks nothing. If the majority or
+a shard would be lost, it warns and goes on.
 
-Exit 0: done. 5: the drill has no such member. 6: no local drill runs the command.`,
-		Example:     "  tidalctl faults " + string(x.action) + " us-east",
-		Annotations: ctl.ImpactFault.Annotation(),
-		Args: func(_ *cobra.Command, args []string) error {
-			if all == (len(namesIn(args)) > 0) {
-				return kit.BadArgument("the names of members or --all are required", "tidalctl faults "+string(x.action)+" us-east")
-			}
-			return nil
-		},
+Exit 0: done. 5: the drill has no such member. 6: refused, for example because
+no local drill runs the command.`,
+		Example:           "  " + o.example(),
+		Annotations:       ctl.ImpactFault.Annotation(),
+		Args:              func(_ *cobra.Command, args []string) error { return o.check(args) },
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			members, err := send(cmd.Context(), args, false)
-			if err != nil {
-				return ctl.Failed("the members were not "+x.done, err)
-			}
-			return f.Finish(output.Document{Kind: "local-fault", Value: localFaultAnswer{string(x.action), members}, Names: members, View: func(bool) output.View {
-				return output.View{Headline: x.done + " " + listOrNone(members)}
-			}})
-		},
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "every member of the drill")
-	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
-		members, err := send(ctx, args, true)
-		return []api.Check{kit.Effect("%s would be %s", listOrNone(members), x.done)}, err
-	})
+	cmd.Flags().BoolVar(&o.All, "all", false, "every member of the drill")
+	if o.sickens() {
+		cmd.Use += " --for DURATION"
+		cmd.Flags().DurationVar(&o.For, "for", 0, "`duration` of the fault (required)")
+	}
+	return f.WithPreview(cmd, o.preview)
+}
+
+func (x localFault) sickens() bool {
+	_, sick := x.action.Sickness()
+	return sick
+}
+
+func (x localFault) example() string {
+	line := "tidalctl faults " + string(x.action) + " us-east"
+	if x.sickens() {
+		line += " --for 30s"
+	}
+	return line
+}
+
+func (o *localFaultOptions) check(args []string) error {
+	if o.All == (len(namesIn(args)) > 0) {
+		return kit.BadArgument("the names of members or --all are required", o.example())
+	}
+	if o.sickens() {
+		return checkSickFor(o.For, o.example())
+	}
+	return nil
+}
+
+func (o *localFaultOptions) send(ctx context.Context, args []string, dryRun bool) (local.Result, error) {
+	ctx, cancel := o.f.Within(ctx, 0)
+	defer cancel()
+
+	req := local.Request{Action: o.action, Members: namesIn(args), All: o.All, For: o.For, DryRun: dryRun}
+	done, err := local.Send(ctx, o.f.Env(local.EnvControl), req)
+	if errors.Is(err, local.ErrNoDrill) {
+		return done, &ctl.RefusedError{
+			Code: "no_local_drill", Detail: "this works only in a step or a script of a drill that is running with --local, on the members that it has started",
+			Try: []string{"tidalctl drill run --local -- " + o.example(), "tidalctl partition --help"},
+		}
+	}
+	return done, err
+}
+
+func (o *localFaultOptions) run(ctx context.Context, args []string) error {
+	brief, cancel := context.WithTimeout(ctx, harmWithin)
+	defer cancel()
+	checks, _ := o.preview(brief, args) // The request itself reports why it is refused.
+	for _, line := range warnings(checks...) {
+		o.f.Note(line)
+	}
+
+	done, err := o.send(ctx, args, false)
+	if err != nil {
+		return ctl.Failed("the members were not "+o.done, err)
+	}
+
+	view := output.View{Headline: o.done + " " + listOrNone(done.Members)}
+	if len(done.Faults) > 0 {
+		view.Headline = fmt.Sprintf("fault %s is active; to end it: tidalctl heal %[1]s", done.Faults[0].ID)
+		view.Sections = []output.Section{faultsTable(done.Faults)}
+	}
+	answer := localFaultAnswer{string(o.action), done.Members, done.Faults}
+	return o.f.Finish(output.Document{Kind: "local-fault", Value: answer, Names: done.Members, View: func(bool) output.View { return view }})
+}
+
+func (o *localFaultOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+	planned, err := o.send(ctx, args, true)
+	if err != nil {
+		return nil, err
+	}
+
+	effect := kit.Effect("%s would be %s", listOrNone(planned.Members), o.done)
+	fault, harms := faults.ByCommand(string(o.action))
+	if !harms {
+		return []api.Check{effect}, nil
+	}
+	if o.sickens() {
+		effect.Detail += fmt.Sprintf(" for %s: %s", o.For, fault.Severity)
+	}
+
+	checks, err := o.checkHarm(ctx, harm.Fault{Members: planned.Members, Slow: fault.Counts})
+	if err != nil {
+		checks = []api.Check{{Code: api.CheckQuorum, OK: true, Warning: true, Detail: "the majority or a shard may be lost: the status did not arrive"}}
+	}
+	return append(checks, effect), nil
+}
+
+// checkHarm predicts what a fault costs together with the present sicknesses, which the status may not show yet.
+func (o *localFaultOptions) checkHarm(ctx context.Context, next harm.Fault) ([]api.Check, error) {
+	sicknesses, err := listSicknesses(ctx, o.f)
+	if err != nil {
+		return nil, err
+	}
+	all := []harm.Fault{next}
+	for _, s := range sicknesses {
+		fault, _ := faults.ByCommand(s.Effect)
+		all = append(all, harm.Fault{Members: []string{s.Member}, Slow: fault.Counts})
+	}
+
+	c, err := o.f.Client(0)
+	if err != nil {
+		return nil, err
+	}
+	status, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return harm.Checks(status, all...), nil
 }
 
 func listOrNone(members []string) string { return cmp.Or(strings.Join(members, ", "), "no member") }

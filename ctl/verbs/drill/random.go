@@ -66,6 +66,10 @@ func (o *drillOptions) chooseRandom(args []string) ([]runbooks.Runbook, error) {
 	if o.given.Changed("non-voters") {
 		cluster.NonVoters = o.NonVoters
 	}
+	cluster.Security = runbooks.SecurityOn
+	if o.firstGiven("load", "probe") != "" { // These commands may use plain HTTP.
+		cluster.Security = runbooks.SecurityOff
+	}
 	o.drawn = new(random.Draw(o.Seed, cluster, o.For))
 	return []runbooks.Runbook{o.drawn.Runbook()}, nil
 }

@@ -37,10 +37,10 @@ func (o *drillOptions) connect() (*stage, error) {
 func (o *drillOptions) startLocal(ctx context.Context, d runbooks.Runbook) (*stage, error) {
 	// A command of the operator may end a member without "faults kill", and then relies on its return, as under tidald dev.
 	spec := local.Spec{Env: o.f.Env, Members: d.Local.Members, NonVoters: d.Local.NonVoters, Supervise: o.script || o.Restart != ""}
-	if d.DeletesData { // The log is short, so that the items of the drill are soon only in the copies of their shards.
-		spec.Set = []string{"replication.log_keep=64KiB", "replication.log_segment=64KiB"}
-	}
-	spec.Set = append(spec.Set, "drills.max_duration=24h")
+	spec.ShortLog = d.DeletesData // The items of the drill are then soon only in the copies of their shards.
+	shape := o.shapeOf(d)
+	spec.Secure = shape.secure
+	spec.DefaultTimeouts = shape.defaultTimeouts
 	if d.Local.Backup != "" {
 		store, l, err := o.findBackup(ctx, d.Local.Backup)
 		if err != nil {
@@ -52,14 +52,17 @@ func (o *drillOptions) startLocal(ctx context.Context, d runbooks.Runbook) (*sta
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{shell: shell{f: o.f, endpoints: cluster.Endpoints(), leftovers: new(leftovers)}, cluster: cluster}
+	if spec.Secure {
+		o.f.Note("The cluster has TLS and keys: $TIDALCTL_CA_FILE, $TIDALCTL_TOKEN_FILE")
+	}
+	s := &stage{shell: shell{f: localFactory(o.f, cluster), endpoints: cluster.Endpoints(), leftovers: new(leftovers)}, cluster: cluster}
 	s.args = runbooks.Args{Restart: fillIn(cmp.Or(o.Restart, "tidalctl faults restart {name}")), Hold: o.Hold, Disks: s}
 	s.control, err = cluster.Serve()
 	if err == nil && d.Runs == runbooks.Scale().Runs {
 		err = s.startSpares(ctx, "eu-west", "eu-north")
 	}
 	if err == nil {
-		s.client, err = o.f.On(s.endpoints, o.f.IO).Client(0)
+		s.client, err = s.f.Client(0)
 	}
 	if err != nil {
 		s.stop()

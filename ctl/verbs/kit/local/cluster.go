@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
 // StartWithin bounds the start of a local cluster without data, and that of one member.
@@ -26,38 +29,47 @@ type Spec struct {
 	NonVoters int
 	// Backup has the data to begin with; nil: none. Its Env and Key are not used.
 	Backup *Backup
-	// Set has settings of the members, as "block.key=value".
-	Set []string
+	// Secure gives the members TLS and an API key; see Cluster.Credentials.
+	Secure bool
+	// DefaultTimeouts keeps the election timeout of production. Otherwise it is as short as under tidald dev.
+	DefaultTimeouts bool
+	// ShortLog makes the members compact their logs after a few writes.
+	ShortLog bool
 	// Supervise starts a member again whose process has ended without an Action, as tidald dev does.
 	Supervise bool
 }
 
-// Cluster is a cluster on this machine whose members can be killed, paused and emptied. Its methods are safe for concurrent use.
-// `tidald dev` makes its configuration and starts the voters once. Every later process is a child of this one.
+// Cluster is a cluster on this machine whose members can be killed, paused, emptied and made sick. They are children of this
+// process. Its exported methods are safe for concurrent use.
 //
-// It deletes only through root, a directory that it has created itself, so neither a path that tidald reports nor a symbolic link
-// can lead it to other data.
+// It deletes only through root, a directory that it has created itself, so no symbolic link can lead it to other data.
 type Cluster struct {
 	scratch *scratch
 	root    *os.Root
-	stopDev func()
-	config  string // the path of the configuration
+	secure  bool
+	probes  http.Transport // for /readyz
 
 	life    context.Context // ends with Stop
 	end     context.CancelFunc
 	helpers sync.WaitGroup // the goroutines that end with life
 
-	mu      sync.Mutex // held during a whole fault
-	members []*clusterMember
+	mu         sync.Mutex // held during a whole fault
+	members    []*clusterMember
+	sicknesses []sickness
+	tendErr    error // the last failure of tend, which Repair reports
 }
 
 // clusterMember is a member with its current process.
 type clusterMember struct {
 	api.DevMember
-	dir     string   // DevMember.Dir, relative to the root
-	flags   []string // of tidald serve, beside those that all members have
-	process *process // nil: it was killed
-	paused  bool
+	httpAddr string   // DevMember.HTTP without its scheme
+	flags    []string // of tidald serve, beside those that all members have
+	process  *process // nil: it was killed
+	paused   bool
+
+	starver faults.Starver
+	crashed bool      // its crash loop has killed it, and will start it
+	loopDue time.Time // of the next kill or start in its crash loop
 }
 
 // StartCluster starts a cluster in a new directory in $TMPDIR, and returns when all members are ready. Nothing is left after an
@@ -70,45 +82,44 @@ func StartCluster(ctx context.Context, spec Spec) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a directory in $TMPDIR: %w", err)
 	}
-	c := &Cluster{scratch: s, stopDev: func() {}}
+	c := &Cluster{scratch: s, secure: spec.Secure}
 	c.life, c.end = context.WithCancel(context.WithoutCancel(ctx))
 	if err := c.begin(ctx, spec); err != nil {
 		c.Stop()
 		return nil, err
 	}
+	c.helpers.Go(c.tend)
 	if spec.Supervise {
 		c.helpers.Go(c.supervise)
 	}
 	return c, nil
 }
 
-func (c *Cluster) begin(ctx context.Context, spec Spec) error {
-	// An emptied member would otherwise wait for longer than a drill lasts.
-	flags := []string{"--restart", "off", "--set", "membership.replace_grace=3s"}
-	for _, s := range spec.Set {
-		flags = append(flags, "--set", s)
+func (c *Cluster) begin(ctx context.Context, spec Spec) (err error) {
+	c.root, err = os.OpenRoot(c.scratch.dir)
+	if err != nil {
+		return err
 	}
+
+	var restore []string
 	within := StartWithin
 	if b := spec.Backup; b != nil {
 		dir, err := b.plainDir(ctx, filepath.Join(c.scratch.dir, "store"))
 		if err != nil {
 			return err
 		}
-		flags, within = append(flags, "--restore", dir.Path+"@"+b.Target.String()), cmp.Or(b.Within, RestoreWithin)
+		restore = []string{"--restore", dir.Path + "@" + b.Target.String()}
+		within = cmp.Or(b.Within, RestoreWithin)
 	}
-	env := []string{"PATH=" + spec.Env("PATH"), "TMPDIR=" + c.scratch.dir} // no key of another cluster
-	voters, stop, err := start(ctx, env, c.scratch.inherited(), cmp.Or(spec.Members, 3), within, flags...)
-	if err != nil {
-		return err
-	}
-	c.stopDev = stop
-	if err := c.adopt(c.scratch.dir, voters); err != nil {
-		return err
-	}
+
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
+	if err := c.startVoters(ctx, spec, restore); err != nil {
+		return err
+	}
+
 	joins := []string{"--non-voter"}
-	for _, m := range voters {
+	for _, m := range c.members {
 		joins = append(joins, "--seed", m.HTTP)
 	}
 	for i := range spec.NonVoters {
@@ -123,25 +134,51 @@ func (c *Cluster) begin(ctx context.Context, spec Spec) error {
 	return nil
 }
 
-// adopt takes over the members that tidald dev has started. It refuses them if a data directory is not inside dir.
-func (c *Cluster) adopt(dir string, members []api.DevMember) (err error) {
-	c.root, err = os.OpenRoot(dir)
+// startVoters creates the cluster, with flags for this start alone, and waits until it is ready.
+func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) error {
+	names := runbooks.LocalVoters(cmp.Or(spec.Members, 3))
+	base, err := FreePorts(2 * len(names))
 	if err != nil {
 		return err
 	}
-	for _, m := range members {
-		rel, err := filepath.Rel(dir, m.Dir)
-		if err != nil || rel == "." || !filepath.IsLocal(rel) {
-			return fmt.Errorf("the data directory of %s, %s, is not inside %s, the directory of this drill", m.Name, m.Dir, dir)
+	for i, name := range names {
+		c.addMember(name, base+2*i)
+	}
+	if err := c.configure(spec); err != nil {
+		return fmt.Errorf("configure the members: %w", err)
+	}
+
+	for _, m := range c.members {
+		if err := c.start(ctx, m, flags...); err != nil {
+			return err
 		}
-		p, err := adoptProcess(m.PID)
+	}
+
+	// One member that has ended can keep all others from becoming ready.
+	ended := func(m *clusterMember) bool { return !m.runs() }
+	for _, m := range c.members {
+		err := Poll(ctx, func() bool { return slices.ContainsFunc(c.members, ended) || isReady(ctx, &c.probes, m.HTTP) })
+		if i := slices.IndexFunc(c.members, ended); i >= 0 {
+			return c.members[i].ended()
+		}
 		if err != nil {
-			return fmt.Errorf("find the process of %s: %w", m.Name, err)
+			return fmt.Errorf("%s is not ready: %w", m.Name, err)
 		}
-		c.config = filepath.Join(filepath.Dir(m.Dir), "tidal.yaml")
-		c.members = append(c.members, &clusterMember{DevMember: m, dir: rel, process: p})
 	}
 	return nil
+}
+
+// addMember adds a member with the two ports after base, and does not start it.
+func (c *Cluster) addMember(name string, base int) *clusterMember {
+	scheme := "http://"
+	if c.secure {
+		scheme = "https://"
+	}
+
+	m := &clusterMember{httpAddr: "127.0.0.1:" + strconv.Itoa(base+1)}
+	m.DevMember = api.DevMember{Name: name, HTTP: scheme + m.httpAddr, GRPC: "127.0.0.1:" + strconv.Itoa(base+2), Dir: c.file(name)}
+	c.members = append(c.members, m)
+	return m
 }
 
 // Add starts one more process of tidald on free ports, with flags that say how it joins. It returns its URL once it listens.
@@ -152,14 +189,8 @@ func (c *Cluster) Add(ctx context.Context, name string, flags ...string) (url st
 	if err != nil {
 		return "", err
 	}
-	http, grpc := "127.0.0.1:"+strconv.Itoa(base+1), "127.0.0.1:"+strconv.Itoa(base+2)
-	first := c.members[0]
-	m := &clusterMember{
-		DevMember: api.DevMember{Name: name, HTTP: "http://" + http, GRPC: grpc, Dir: filepath.Join(filepath.Dir(first.Dir), name)},
-		dir:       filepath.Join(filepath.Dir(first.dir), name),
-		flags:     append([]string{"--advertise-http", http, "--advertise-grpc", grpc}, flags...),
-	}
-	c.members = append(c.members, m)
+	m := c.addMember(name, base)
+	m.flags = append([]string{"--advertise-http", m.httpAddr, "--advertise-grpc", m.GRPC}, flags...)
 	return m.HTTP, c.start(ctx, m)
 }
 
@@ -200,7 +231,7 @@ func (c *Cluster) AwaitReady(ctx context.Context, name string) error {
 	if p == nil {
 		return errors.New(name + " was killed")
 	}
-	if err := Poll(ctx, func() bool { return p.hasEnded() || isReady(ctx, m.HTTP) }); err != nil {
+	if err := Poll(ctx, func() bool { return p.hasEnded() || isReady(ctx, &c.probes, m.HTTP) }); err != nil {
 		return fmt.Errorf("%s is not ready: %w", name, err)
 	}
 	if p.hasEnded() {
@@ -228,9 +259,8 @@ func (c *Cluster) Stop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.members {
-		_ = m.end(context.Background(), os.Kill) // tidald dev stops its own members if this fails.
+		_ = m.end(context.Background(), os.Kill) // Nothing is stronger than this signal.
 	}
-	c.stopDev()
 	if c.root != nil {
 		_ = c.root.Close()
 	}

@@ -9,9 +9,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // EnvControl is the variable in which the commands of a local drill find the socket of its Cluster.
@@ -29,11 +31,24 @@ type Request struct {
 	Action  Action   `json:"action"`
 	Members []string `json:"members"`
 	All     bool     `json:"all"`     // instead of Members
-	DryRun  bool     `json:"dry_run"` // only check the names
+	DryRun  bool     `json:"dry_run"` // change nothing
+
+	// For is how long a sickness lasts, at most MaxFault.
+	For time.Duration `json:"for"`
+	// ID chooses the sicknesses for Heal; empty: all. Heal does nothing unless one of Endpoints is that of a member.
+	ID        string   `json:"id"`
+	Endpoints []string `json:"endpoints"`
+}
+
+// Result is what a Request has changed, or would change.
+type Result struct {
+	Members []string    `json:"members"`
+	Faults  []api.Fault `json:"faults"` // the sicknesses that have begun or ended
 }
 
 type response struct {
-	Members  []string           `json:"members"`
+	Result
+	Refused  *ctl.RefusedError  `json:"refused"`
 	NotFound *ctl.NotFoundError `json:"not_found"`
 	Error    string             `json:"error"`
 }
@@ -75,6 +90,31 @@ func (c *Cluster) respond(conn net.Conn) {
 	if json.NewDecoder(io.LimitReader(conn, maxRequestBytes)).Decode(&req) != nil {
 		return
 	}
+
+	done, err := c.carryOut(req)
+	if len(done.Faults) > 0 && !req.DryRun {
+		time.Sleep(api.ThrottleRefresh) // The next command may rely on the effect.
+	}
+
+	res := response{Result: done}
+	if err != nil {
+		res.NotFound, _ = errors.AsType[*ctl.NotFoundError](err)
+		res.Refused, _ = errors.AsType[*ctl.RefusedError](err)
+		res.Error = err.Error()
+	}
+	_ = json.NewEncoder(conn).Encode(res) // A client that has left needs no response.
+}
+
+func (c *Cluster) carryOut(req Request) (Result, error) {
+	if req.Action == Heal {
+		// A step may address another cluster.
+		if !slices.ContainsFunc(c.Endpoints(), func(url string) bool { return slices.Contains(req.Endpoints, url) }) {
+			return Result{}, nil
+		}
+		healed, err := c.heal(req.ID, req.DryRun)
+		return Result{Faults: healed}, err
+	}
+
 	if req.All {
 		for _, m := range c.Members() {
 			req.Members = append(req.Members, m.Name)
@@ -82,35 +122,37 @@ func (c *Cluster) respond(conn net.Conn) {
 	}
 	c.mu.Lock()
 	members, err := c.named(req.Members)
-	res := response{Members: []string{}}
+	res := Result{Members: []string{}}
 	for _, m := range members {
 		if m.changesWith(req.Action) {
 			res.Members = append(res.Members, m.Name)
 		}
 	}
 	c.mu.Unlock()
-	if err == nil && !req.DryRun {
+	if err != nil {
+		return res, err
+	}
+
+	if fault, sick := req.Action.Sickness(); sick {
+		res.Faults, err = c.sicken(fault, req.Members, req.For, req.DryRun)
+	} else if !req.DryRun {
 		err = c.Do(c.life, req.Action, req.Members...)
 	}
-	if err != nil {
-		res.NotFound, _ = errors.AsType[*ctl.NotFoundError](err)
-		res.Error = err.Error()
-	}
-	_ = json.NewEncoder(conn).Encode(res) // A client that has left needs no response.
+	return res, err
 }
 
 // ErrNoDrill says that no local drill listens on the socket.
 var ErrNoDrill = errors.New("no local drill is running")
 
-// Send has the Cluster behind a socket carry out a request, and returns the members that it has changed. Errors: ErrNoDrill, those of
+// Send has the Cluster behind a socket carry out a request. Errors: ErrNoDrill, *ctl.RefusedError, those of
 // Cluster.Do, and the cause of ctx.
-func Send(ctx context.Context, socket string, req Request) ([]string, error) {
+func Send(ctx context.Context, socket string, req Request) (Result, error) {
 	if socket == "" {
-		return nil, ErrNoDrill
+		return Result{}, ErrNoDrill
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoDrill, err)
+		return Result{}, fmt.Errorf("%w: %w", ErrNoDrill, err)
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
@@ -121,13 +163,15 @@ func Send(ctx context.Context, socket string, req Request) ([]string, error) {
 	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, context.Cause(ctx)
+		return Result{}, context.Cause(ctx)
 	case err != nil:
-		return nil, fmt.Errorf("the drill did not respond: %w", err)
+		return Result{}, fmt.Errorf("the drill did not respond: %w", err)
 	case res.NotFound != nil:
-		return nil, res.NotFound
+		return Result{}, res.NotFound
+	case res.Refused != nil:
+		return Result{}, res.Refused
 	case res.Error != "":
-		return nil, errors.New(res.Error)
+		return Result{}, errors.New(res.Error)
 	}
-	return res.Members, nil
+	return res.Result, nil
 }

@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
 // Action is something that is done to the process of a member. Its value is the command below "tidalctl faults".
@@ -26,7 +30,16 @@ const (
 	Resume  Action = "resume"  // with SIGCONT
 	// Empty kills it and deletes its data. It is started again, unless it had been killed before.
 	Empty Action = "empty"
+
+	// Heal ends sicknesses. Like the commands of the sicknesses, it is only for a Request.
+	Heal Action = "heal"
 )
+
+// Sickness returns the sickness that an action begins, if any.
+func (a Action) Sickness() (faults.Fault, bool) {
+	fault, _ := faults.ByCommand(string(a))
+	return fault, fault.Class == faults.Sickness
+}
 
 // Do does something to members, in order, and returns when it has taken effect. Nothing protects the majority. Errors:
 // *ctl.NotFoundError, before any member is touched; others say why the action failed.
@@ -51,7 +64,9 @@ func (c *Cluster) named(names []string) (members []*clusterMember, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		members = append(members, m)
+		if !slices.Contains(members, m) {
+			members = append(members, m)
+		}
 	}
 	return members, nil
 }
@@ -59,6 +74,7 @@ func (c *Cluster) named(names []string) (members []*clusterMember, _ error) {
 func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 	switch a {
 	case Kill:
+		m.crashed = false
 		return m.end(ctx, os.Kill)
 	case Revive:
 		return c.start(ctx, m)
@@ -71,6 +87,7 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 		if !m.runs() {
 			return errors.New("it does not run")
 		}
+		m.starver.Stop() // It would resume the process.
 		m.paused = true
 		return m.process.Signal(pauseSignal)
 	case Resume:
@@ -80,7 +97,7 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 		if err := m.end(ctx, os.Kill); err != nil {
 			return err
 		}
-		if err := c.root.RemoveAll(m.dir); err != nil || killed {
+		if err := c.root.RemoveAll(m.Name); err != nil || killed {
 			return err
 		}
 		return c.start(ctx, m)
@@ -88,12 +105,13 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 	return errors.New("there is no such action")
 }
 
-// Repair resumes the members that were paused and starts those that were killed. A member that has ended by itself stays down,
-// so that a drill notices it.
+// Repair ends all sicknesses, resumes the members that were paused and starts those that were killed. A member that has ended by
+// itself stays down, so that a drill notices it.
 func (c *Cluster) Repair(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var errs []error
+	errs := []error{c.tendErr, c.cure(func(sickness) bool { return true })}
+	c.tendErr = nil
 	for _, m := range c.members {
 		errs = append(errs, m.resume())
 		if m.process == nil {
@@ -122,7 +140,7 @@ func (c *Cluster) supervise() {
 func (m *clusterMember) changesWith(a Action) bool {
 	switch a {
 	case Kill:
-		return m.runs()
+		return m.runs() || m.crashed
 	case Revive:
 		return !m.runs()
 	case Pause:
@@ -146,6 +164,7 @@ func (m *clusterMember) resume() error {
 
 // end sends a signal to the process, and waits until that has ended.
 func (m *clusterMember) end(ctx context.Context, signal os.Signal) error {
+	m.starver.Stop()
 	if m.process == nil {
 		return nil
 	}
@@ -174,12 +193,16 @@ func (m *clusterMember) killAfter(ctx context.Context, signal os.Signal) error {
 
 // start starts a member unless it runs, and waits until it listens. It runs on after the end of ctx: a drill that is stopped still
 // audits its members.
-func (c *Cluster) start(ctx context.Context, m *clusterMember) error {
+func (c *Cluster) start(ctx context.Context, m *clusterMember, flags ...string) error {
 	if m.runs() {
 		return nil
 	}
-	args := append([]string{"serve", "--config", c.config, "--name", m.Name, "--data-dir", m.Dir}, m.flags...)
-	p, err := startProcess(args, m.log(), c.scratch.inherited())
+	m.crashed = false
+	m.starver.Stop() // It belongs to the former process.
+
+	args := []string{"serve", "--config", c.file(bundle.Settings), "--name", m.Name, "--data-dir", m.Dir}
+	env := []string{"TMPDIR=" + c.scratch.dir, api.EnvThrottleFile + "=" + m.throttleFile()} // no key of another cluster
+	p, err := startProcess(slices.Concat(args, m.flags, flags), env, m.log(), c.scratch.inherited())
 	if err != nil {
 		return err
 	}
@@ -187,7 +210,7 @@ func (c *Cluster) start(ctx context.Context, m *clusterMember) error {
 	ctx, cancel := context.WithTimeout(ctx, StartWithin)
 	defer cancel()
 	err = Poll(ctx, func() bool {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(m.HTTP, "http://"))
+		conn, err := net.Dial("tcp", m.httpAddr)
 		if err == nil {
 			_ = conn.Close()
 		}
@@ -199,7 +222,7 @@ func (c *Cluster) start(ctx context.Context, m *clusterMember) error {
 	return err
 }
 
-// log is the file in which tidald dev keeps the output of the member.
+// log is the file with the output of the member.
 func (m *clusterMember) log() string { return m.Dir + ".log" }
 
 // ended describes a member whose process has ended by itself.

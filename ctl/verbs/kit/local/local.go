@@ -1,5 +1,5 @@
 // Package local starts members of tidald on this machine, for the duration of a command. A Cluster can also kill, pause and
-// empty them.
+// empty them, and make them sick.
 //
 // Callers: the drills, and the restore of a collection.
 package local

@@ -2,12 +2,10 @@ package local
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -16,20 +14,11 @@ import (
 // process is a process of tidald.
 type process struct {
 	*os.Process
-	ended chan struct{} // closed when it has ended; nil: it is a child of tidald dev
-}
-
-// adoptProcess finds a child of tidald dev. It does so at once, because the id may belong to another process after this one has ended.
-func adoptProcess(pid int) (*process, error) {
-	if pid <= 0 { // A signal would go to a process group.
-		return nil, fmt.Errorf("tidald dev reports the process id %d", pid)
-	}
-	p, err := os.FindProcess(pid)
-	return &process{Process: p}, err
+	ended chan struct{} // closed when it has ended
 }
 
 // startProcess starts tidald, which appends its output to the file log and inherits files.
-func startProcess(args []string, log string, files []*os.File) (*process, error) {
+func startProcess(args, env []string, log string, files []*os.File) (*process, error) {
 	exe, err := FindTidald()
 	if err != nil {
 		return nil, err
@@ -40,7 +29,7 @@ func startProcess(args []string, log string, files []*os.File) (*process, error)
 	}
 	defer func() { _ = out.Close() }() // The child has its own descriptor.
 	cmd := exec.Command(exe, args...)
-	cmd.SysProcAttr, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = Attr(), []string{}, out, out, files
+	cmd.SysProcAttr, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = Attr(), env, out, out, files
 	started, ended := make(chan error), make(chan struct{})
 	go func() { // ends with the process
 		defer close(ended)
@@ -57,15 +46,20 @@ func startProcess(args []string, log string, files []*os.File) (*process, error)
 }
 
 func (p *process) hasEnded() bool {
-	if p.ended == nil {
-		return p.Signal(syscall.Signal(0)) != nil
-	}
 	select {
 	case <-p.ended:
 		return true
 	default:
 		return false
 	}
+}
+
+func (p *process) setPaused(paused bool) {
+	signal := resumeSignal
+	if paused {
+		signal = pauseSignal
+	}
+	_ = p.Signal(signal) // It may have ended.
 }
 
 // Poll returns when done reports true, or the cause of ctx.
@@ -79,13 +73,13 @@ func Poll(ctx context.Context, done func() bool) error {
 }
 
 // isReady asks a member as the readiness probe of a scheduler does.
-func isReady(ctx context.Context, endpoint string) bool {
+func isReady(ctx context.Context, transport http.RoundTripper, endpoint string) bool {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/readyz", nil)
 	if err != nil {
 		return false
 	}
 	req.Close = true
-	res, err := http.DefaultClient.Do(req)
+	res, err := transport.RoundTrip(req)
 	if err != nil {
 		return false
 	}

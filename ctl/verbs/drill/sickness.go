@@ -1,0 +1,102 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks/faults"
+)
+
+// sicknessCommands describes a command for each sickness of the table.
+func sicknessCommands() (all []localFault) {
+	const ends = `The fault ends after --for, with "tidalctl heal", or with the steps. It outlasts
+a restart. "tidalctl faults list" shows it; the status shows only its symptoms.`
+	for _, s := range faults.Of(faults.Sickness) {
+		all = append(all, localFault{
+			action: local.Action(s.Command), done: "made sick",
+			short: "Rehearse a member that " + s.Does,
+			long:  "Meanwhile, " + s.Severity + ".\n\n" + ends,
+		})
+	}
+	return all
+}
+
+// checkSickFor refuses a value of --for.
+func checkSickFor(lasts time.Duration, example string) error {
+	const least = api.MinFaultMS * time.Millisecond
+	switch {
+	case lasts == 0:
+		return kit.BadArgument("--for is required: every fault has an end", example)
+	case lasts < least || lasts > local.MaxFault:
+		return kit.BadArgument(fmt.Sprintf("--for %s: expected %s to %.0fh", lasts, least, local.MaxFault.Hours()), example)
+	}
+	return nil
+}
+
+// namesSickness reports whether a command line makes a member sick, as far as its words show.
+func namesSickness(line string) bool {
+	words := strings.Fields(strings.NewReplacer(`'`, "", `"`, "").Replace(line))
+	for i := 1; i < len(words); i++ {
+		if _, sick := local.Action(words[i]).Sickness(); sick && words[i-1] == "faults" {
+			return true
+		}
+	}
+	return false
+}
+
+// healSicknesses ends the sicknesses with an id, or all, if the command runs in a local drill and addresses its cluster. The drill
+// keeps them, because a member can neither starve nor start itself.
+func healSicknesses(ctx context.Context, f *kit.Factory, id string, dryRun bool) ([]api.Fault, error) {
+	endpoints, _, err := f.Target()
+	if err != nil {
+		return nil, err
+	}
+
+	done, err := local.Send(ctx, f.Env(local.EnvControl), local.Request{Action: local.Heal, ID: id, Endpoints: endpoints, DryRun: dryRun})
+	if errors.Is(err, local.ErrNoDrill) {
+		return nil, nil
+	}
+	return done.Faults, err
+}
+
+// listSicknesses returns the sicknesses that "heal --all" would end.
+func listSicknesses(ctx context.Context, f *kit.Factory) ([]api.Fault, error) {
+	return healSicknesses(ctx, f, "", true)
+}
+
+// healWithSicknesses returns c.Heal, extended to sicknesses. These end first, because a sick member may not respond.
+func healWithSicknesses(f *kit.Factory, c *client.Client) func(context.Context, api.HealRequest) (api.Healed, client.Source, error) {
+	return func(ctx context.Context, req api.HealRequest) (api.Healed, client.Source, error) {
+		cured, err := healSicknesses(ctx, f, req.ID, req.DryRun)
+		if err != nil {
+			return api.Healed{}, client.Source{}, err
+		}
+
+		healed, source, err := c.Heal(ctx, req)
+		healed.Healed = append(healed.Healed, cured...)
+		return healed, source, err
+	}
+}
+
+// listWithSicknesses returns client.Client.Faults, extended to sicknesses.
+func listWithSicknesses(f *kit.Factory) func(*client.Client, context.Context) (api.Faults, client.Source, error) {
+	return func(c *client.Client, ctx context.Context) (api.Faults, client.Source, error) {
+		list, source, err := c.Faults(ctx)
+		if err != nil {
+			return list, source, err
+		}
+
+		sicknesses, err := listSicknesses(ctx, f)
+		list.Faults = append(list.Faults, sicknesses...)
+		slices.SortStableFunc(list.Faults, func(a, b api.Fault) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
+		return list, source, err
+	}
+}
