@@ -21,11 +21,6 @@ const cutWithin = 5 * time.Second
 // enough writes of clients show that the cluster takes them.
 const enough = 20
 
-// LocalVoters returns the names of the voters of a local cluster that has n of them, 1 to MaxLocalMembers.
-func LocalVoters(n int) []string {
-	return []string{"us-east", "us-west", "ap-south", "eu-west", "eu-north", "sa-east", "af-south"}[:n]
-}
-
 // Drills returns the built-in drills, in the order in which `drill run all` runs them.
 func Drills() (all []Runbook) {
 	for _, f := range Files() {

@@ -55,11 +55,8 @@ func Draw(seed uint64, local runbooks.Local, length time.Duration) runbooks.File
 	sicknesses := rand.NewPCG(seed, 2)
 
 	var d drawing
-	d.voters = runbooks.LocalVoters(local.Members)
-	d.members = slices.Clone(d.voters)
-	for i := range local.NonVoters {
-		d.members = append(d.members, fmt.Sprint("reader-", i+1))
-	}
+	d.members = local.Names()
+	d.voters = d.members[:local.Members]
 	for d.number == 0 || d.took < length {
 		d.source = sicknesses
 		if d.below(sickOneIn) == 0 {

@@ -255,7 +255,7 @@ func runDrills(ctx context.Context, o *drillOptions) error {
 	}
 	var a drillAnswer
 	for i, d := range o.Drills {
-		if o.Local && i > 0 && d.Local != o.Drills[i-1].Local {
+		if o.Local && i > 0 && o.shapeOf(d) != o.shapeOf(o.Drills[i-1]) {
 			s.stop()
 			s, err = o.startLocal(ctx, d)
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -29,6 +30,7 @@ func NewHealCmd(f *kit.Factory) *cobra.Command {
 		Use:   "heal (ID | --all)",
 		Short: "End faults before their set time",
 		Long: `End faults before their set time: those of one partition, by its id, or all of them.
+In a local drill, that includes sicknesses such as "faults slow-disk".
 
 The command contacts every member directly, so it works without a leader and during a
 partition. It never asks for a confirmation.
@@ -48,7 +50,7 @@ the message says when they end automatically.`,
 			return kit.Perform(cmd, o, notDone, func(c *client.Client, operation string) kit.Change[api.Healed] {
 				return kit.Change[api.Healed]{
 					Doubt:   notDone,
-					Do:      kit.Sending(c.Heal, api.HealRequest{ID: id, DryRun: o.DryRun, OperationID: operation}),
+					Do:      kit.Sending(healWithSicknesses(f, c), api.HealRequest{ID: id, DryRun: o.DryRun, OperationID: operation}),
 					Unknown: kit.FaultsRemain(operation, longestFault),
 					Document: func(done api.Healed, source client.Source, s *api.Status) output.Document {
 						return healedDocument(id, done, source, s)
@@ -131,11 +133,12 @@ func newFaultsListCmd(f *kit.Factory) *cobra.Command {
 		Use:   "list",
 		Short: "List the active faults",
 		Long: `List the active faults: which member applies them, against which members, and how much
-longer. Members that did not respond are named, because they can have active faults too.`,
+longer. Members that did not respond are named, because they can have active faults too.
+In a local drill, the list includes sicknesses such as "faults slow-disk".`,
 		Example:     "  tidalctl faults list\n  tidalctl faults list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Read(cmd, f, "the faults were not read", (*client.Client).Faults, faultsDocument)
+			return kit.Read(cmd, f, "the faults were not read", listWithSicknesses(f), faultsDocument)
 		},
 	}
 }
@@ -204,6 +207,10 @@ func faultsTable(faults []api.Fault) output.Section {
 
 // faultDoes says what a fault does: "drops both ways us-west", "drops to us-west".
 func faultDoes(f api.Fault) string {
+	if sickness, ok := faults.ByCommand(f.Effect); ok {
+		return sickness.Does
+	}
+
 	does := "drops"
 	if f.Effect == api.FaultDelay {
 		does = "delays by " + (time.Duration(f.DelayMS) * time.Millisecond).String()

@@ -30,8 +30,8 @@ func randomDrill() runbooks.Runbook {
 }
 
 func (r *randomOptions) addRandomFlags(flags *pflag.FlagSet) {
-	flags.Uint64Var(&r.Seed, "seed", 0, "`number` that determines the faults, for random (default: a new one)")
-	flags.DurationVar(&r.For, "for", time.Minute, "draw faults for about this `duration`, for random")
+	flags.Uint64Var(&r.Seed, "seed", 0, "`number` from which random draws its faults")
+	flags.DurationVar(&r.For, "for", time.Minute, "`duration` of random")
 }
 
 // chooseRandom draws the drill if the arguments name random. Otherwise it returns nil.
@@ -66,10 +66,7 @@ func (o *drillOptions) chooseRandom(args []string) ([]runbooks.Runbook, error) {
 	if o.given.Changed("non-voters") {
 		cluster.NonVoters = o.NonVoters
 	}
-	cluster.Security = runbooks.SecurityOn
-	if o.firstGiven("load", "probe") != "" { // These commands may use plain HTTP.
-		cluster.Security = runbooks.SecurityOff
-	}
+	cluster.Security = runbooks.SecurityOf(o.firstGiven("load", "probe") == "") // These commands may use plain HTTP.
 	o.drawn = new(random.Draw(o.Seed, cluster, o.For))
 	return []runbooks.Runbook{o.drawn.Runbook()}, nil
 }
@@ -81,6 +78,7 @@ func (o *drillOptions) keepDrawn(d runbooks.Runbook, r runbooks.Report) error {
 	}
 	file := random.Reached(*o.drawn, r)
 	file.Local, file.Limits, file.Load, file.Probes = d.Local, d.Limits, d.Load.Command, d.Probes
+	file.StartWithin = d.StartWithin
 	path := filepath.Join(cmp.Or(o.Report, o.JUnit), file.Name+".yaml")
 	if err := os.WriteFile(path, file.Marshal(), 0o644); err != nil {
 		return err

@@ -136,7 +136,7 @@ func (c *Cluster) begin(ctx context.Context, spec Spec) (err error) {
 
 // startVoters creates the cluster, with flags for this start alone, and waits until it is ready.
 func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) error {
-	names := runbooks.LocalVoters(cmp.Or(spec.Members, 3))
+	names := runbooks.Local{Members: spec.Members}.Names()
 	base, err := FreePorts(2 * len(names))
 	if err != nil {
 		return err
