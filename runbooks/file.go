@@ -22,11 +22,13 @@ type File struct {
 	// Load is a command that runs during the whole drill; empty: there is none.
 	Load   string
 	Probes []Probe
+	// StartWithin is that of Runbook.
+	StartWithin time.Duration
 	// Limits has the DefaultPause if its Pause is 0.
 	Limits Limits
 	// Linearizable asks for the check of Runbook.Linearizable.
 	Linearizable bool
-	// Steps use Name, Command, Retry, Until, Writes, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
+	// Steps use Name, Command, Undo, Retry, Until, Writes, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
 	Steps []Step
 
 	// Dir is the working directory of its commands; empty: that of the process. It is not part of the text.
@@ -38,6 +40,33 @@ type Local struct {
 	Members   int    // voters, 1 to MaxLocalMembers; 0 means 3
 	NonVoters int    // 0 to MaxLocalNonVoters
 	Backup    string // STORE or STORE@TARGET with the data to begin with; empty: none
+	Security  Security
+}
+
+// Names returns the names that the members get, the voters first.
+func (l Local) Names() []string {
+	names := []string{"us-east", "us-west", "ap-south", "eu-west", "eu-north", "sa-east", "af-south"}[:cmp.Or(l.Members, 3)]
+	for i := range l.NonVoters {
+		names = append(names, fmt.Sprint("reader-", i+1))
+	}
+	return names
+}
+
+// Security says whether a local cluster has TLS and keys. If it is empty, the cluster has them if a step makes a member sick.
+type Security string
+
+// The explicit values of Security.
+const (
+	SecurityOn  Security = "on"
+	SecurityOff Security = "off"
+)
+
+// SecurityOf returns SecurityOn or SecurityOff.
+func SecurityOf(secure bool) Security {
+	if secure {
+		return SecurityOn
+	}
+	return SecurityOff
 }
 
 // The bounds and defaults of a File.
@@ -56,6 +85,7 @@ func (f File) Runbook() Runbook {
 	b := Runbook{
 		Name: f.Name, Goal: cmp.Or(f.Goal, "Run the steps of the file while clients write"), Drill: true, Fault: anyFault,
 		Limits: f.Limits, Probes: slices.Clone(f.Probes), Linearizable: f.Linearizable, Local: f.Local, Dir: f.Dir, Plan: f.plan,
+		StartWithin: f.StartWithin,
 	}
 	b.Limits.Pause = cmp.Or(b.Limits.Pause, DefaultPause)
 	for i := range b.Probes {
@@ -147,10 +177,14 @@ func (f File) Marshal() []byte {
 		b.number("members", uint64(f.Local.Members))
 		b.number("non_voters", uint64(f.Local.NonVoters))
 		b.text("backup", f.Local.Backup)
+		if f.Local.Security != "" {
+			b.pair("secure", strconv.FormatBool(f.Local.Security == SecurityOn))
+		}
 	}
 	b.begin("", "")
 	b.flag("linearizable", f.Linearizable)
 	b.text("load", f.Load)
+	b.duration("start_within", f.StartWithin)
 	if len(f.Probes) > 0 {
 		b.begin("probes:\n", "")
 	}
@@ -175,6 +209,7 @@ func (f File) Marshal() []byte {
 		b.begin("", "  - ")
 		b.text("name", s.Name)
 		b.text("run", s.Command)
+		b.text("undo", s.Undo)
 		b.flag("retry", s.Retry)
 		if len(s.Until) > 0 {
 			quoted := make([]string, len(s.Until))

@@ -64,6 +64,7 @@ func TestCommands_ReachTheSameCluster(t *testing.T) {
 		{"", "--endpoint http://b:1", "tidalctl --endpoint http://HOST:9501 status", "tidalctl --endpoint http://HOST:9501 status"},
 		{"", "-c prod", "tidalctl --endpoint http://HOST:9501 status", "tidalctl -c prod --endpoint http://HOST:9501 status"},
 		{"", "-c prod", "tidalctl promote b -c prod --yes", "tidalctl promote b -c prod --yes"},
+		{"", "-c prod", "tidalctl drill run --local a.yaml", "tidalctl drill run --local a.yaml"},
 		{"", "-c prod", "tidalctl members --help", "tidalctl members --help"},
 		{"", "-c prod", "tidalctl explain amnesia", "tidalctl explain amnesia"},
 		{"", "-c prod", "tidalctl keeps trying", "tidalctl keeps trying"},
@@ -151,6 +152,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 		"context add":      "",
 		"context remove":   "",
 		"drill run":        "leader-loss --yes",
+		"drill undo":       "--yes",
 		"feeds create":     "f",
 		"feeds forward":    "f http://w/ --secret-file " + key,
 		"feeds pause":      "f",
@@ -197,7 +199,7 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line["import "+kind] = "testdata/import.csv --yes"
 	}
-	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty"} {
+	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty", "slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
 		line["faults "+action] = "" // They reach only the members of a local drill, and never the cluster of a context.
 	}
 	var changed []string

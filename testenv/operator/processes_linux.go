@@ -15,9 +15,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
+	table "github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/testenv/ports"
-	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // Programs are the paths of two builds of tidald.
@@ -44,8 +45,11 @@ type realMachine struct {
 	ended     chan struct{}
 	closeGate func()
 	stderr    *logPipe
-	tracer    *exec.Cmd // delays its calls to the disk; nil: none does
-	starver   starver
+	tracer    *exec.Cmd // delays its reads; nil: none does
+	starver   table.Starver
+
+	throttle     api.Throttle
+	throttleFile string
 }
 
 // NewProcesses returns a site without machines, which ends with the test. It skips the test if it may not mount file systems.
@@ -67,6 +71,8 @@ func (p *Processes) check(err error) {
 func (p *Processes) Add(name string) Addresses {
 	m := &realMachine{disk: p.t.TempDir(), behind: ports.Addr(p.t)}
 	m.Addresses = Addresses{HTTP: ports.Addr(p.t), GRPC: ports.Addr(p.t), Metrics: ports.Addr(p.t)}
+	m.throttle.BytesPerSecond = map[string]int{}
+	m.throttleFile = filepath.Join(p.t.TempDir(), "throttle")
 	m.dir, p.machines[name] = filepath.Join(m.disk, "data"), m
 	if err := unix.Mount("tidal", m.disk, "tmpfs", 0, fmt.Sprint("size=", diskBytes)); err != nil {
 		p.t.Skipf("skipped: mount: %v", err)
@@ -91,6 +97,8 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 		cmd = exec.Command(p.programs.Skewed)
 		cmd.Env = append(os.Environ(), "CLOCK_SKEW="+skew.String())
 	}
+	p.enableDrills(flags.Config)
+	cmd.Env = append(cmd.Environ(), api.EnvThrottleFile+"="+m.throttleFile)
 	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind, "--metrics", flags.Metrics)
 	if flags.NonVoter {
 		cmd.Args = append(cmd.Args, "--non-voter", "--advertise-http", flags.AdvertiseHTTP, "--advertise-grpc", flags.AdvertiseGRPC)
@@ -133,7 +141,7 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 // Kill implements Site.
 func (p *Processes) Kill(name string) {
 	if m := p.machines[name]; m.process != nil {
-		m.starver.stop()
+		m.starver.Stop()
 		_ = m.process.Kill() // It may have ended.
 		p.SetDisk(name, DiskFault{})
 		<-m.ended
@@ -160,18 +168,18 @@ func (p *Processes) Ended(name string) error {
 // Pause implements Site.
 func (p *Processes) Pause(name string) {
 	m := p.machines[name]
-	m.starver.stop() // It would let the process continue.
+	m.starver.Stop() // It would let the process continue.
 	p.check(m.process.Signal(syscall.SIGSTOP))
 }
 
 // SetStarved implements Site.
 func (p *Processes) SetStarved(name string, starved bool) {
 	m := p.machines[name]
-	m.starver.stop()
+	m.starver.Stop()
 	if !starved || m.process == nil {
 		return
 	}
-	m.starver.start(func(paused bool) {
+	m.starver.Start(func(paused bool) {
 		signal := syscall.SIGCONT
 		if paused {
 			signal = syscall.SIGSTOP
@@ -189,9 +197,6 @@ func (p *Processes) SetLogBlocked(name string, blocked bool) {
 		m.stderr.setBlocked(blocked)
 	}
 }
-
-// SetLink implements Site.
-func (p *Processes) SetLink(from, to string, link simnet.Link) { p.gates.setLink(from, to, link) }
 
 // SetCut implements Site.
 func (p *Processes) SetCut(from, to string, cut bool) { p.gates.setCut(from, to, cut) }
