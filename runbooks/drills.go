@@ -71,12 +71,14 @@ func Files() []File {
 
 // SlowLeaderFile returns SlowLeader as a file.
 func SlowLeaderFile() File {
+	const handoverWithin = 15 * time.Second
 	return File{
-		Name: "slow-leader", Goal: "Show that a leader with a slow disk hands over within 15s", Limits: Limits{Pause: DefaultPause},
+		Name: "slow-leader", Goal: "Show that a leader with a slow disk hands over within 15s",
+		Limits: Limits{Pause: handoverWithin}, // Until then, each write may take longer than the clients wait for it.
 		Steps: []Step{
 			{
 				Name: "slow the leader's disk; another member leads", Command: "tidalctl faults slow-disk {leader} --for {duration}",
-				Until: []string{"leader!={leader}"}, Within: 15 * time.Second,
+				Until: []string{"leader!={leader}"}, Within: handoverWithin,
 			},
 			// Writes that still waited for the slow disk would take several times as long.
 			{Name: "writes are fast again", Writes: 5 * enough, Within: 5 * time.Second},
