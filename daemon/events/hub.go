@@ -10,12 +10,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
 )
 
 const (
@@ -100,6 +102,7 @@ type Hub struct {
 	metrics *metrics
 	watch   watch
 	age     age
+	counts  [entity.HealthCritical + 1]atomic.Int64 // of the clusters, by health
 
 	mu struct {
 		sync.Mutex

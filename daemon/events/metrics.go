@@ -5,7 +5,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/metric"
 )
 
@@ -38,7 +37,7 @@ func (h *Hub) Served(bytes int, took time.Duration) {
 	h.metrics.encode.Observe(took.Seconds())
 }
 
-// fleet counts the clusters when it is asked.
+// fleet exports what the leader counts each second. A scrape must not read the state, because it matters most when the disk hangs.
 type fleet struct {
 	hub  *Hub
 	desc *prometheus.Desc
@@ -50,18 +49,26 @@ func (f *fleet) Collect(to chan<- prometheus.Metric) {
 	if f.hub.opts.Term() == 0 {
 		return
 	}
-	f.hub.mu.Lock()
-	defer f.hub.mu.Unlock()
-	if _, err := f.hub.refresh(); err != nil {
+	for _, x := range healths {
+		to <- prometheus.MustNewConstMetric(f.desc, prometheus.GaugeValue, float64(f.hub.counts[x.health].Load()), x.name)
+	}
+}
+
+// countFleet counts the clusters by their health. If the state cannot be read, the last counts remain.
+func (h *Hub) countFleet() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if _, err := h.refresh(); err != nil {
 		return
 	}
-	var counts [entity.HealthCritical + 1]int
-	for _, r := range f.hub.mu.window.rows {
+
+	var counts [len(h.counts)]int64
+	for _, r := range h.mu.window.rows {
 		if !r.removed {
 			counts[r.health]++
 		}
 	}
-	for _, x := range healths {
-		to <- prometheus.MustNewConstMetric(f.desc, prometheus.GaugeValue, float64(counts[x.health]), x.name)
+	for health, count := range counts {
+		h.counts[health].Store(count)
 	}
 }

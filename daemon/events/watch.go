@@ -98,7 +98,12 @@ func (h *Hub) Tick(ctx context.Context, now time.Time) error {
 	h.mu.Lock()
 	h.expire(now)
 	h.mu.Unlock()
-	if !h.watch.lead(h.opts.Term(), now) {
+
+	term := h.opts.Term()
+	if term != 0 {
+		h.countFleet()
+	}
+	if !h.watch.lead(term, now) {
 		return nil
 	}
 	if !h.opts.Source {
