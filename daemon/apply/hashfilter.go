@@ -10,12 +10,13 @@ import (
 )
 
 const (
-	// A filter grows by filterGrowth once its blocks have more than blockKeys keys each, at which it lets about 3 % of the absent keys
-	// pass. At maxFilterBlocks, which is 16 MiB for 17 million keys, it stops growing and gradually lets more pass.
-	blockKeys       = 64
+	// A filter grows by filterGrowth once its blocks have more than blockKeys keys each, at which it lets about 0.1 % of the absent keys
+	// pass. Each of those costs as much as five keyed signals. At maxFilterBlocks, which is 32 MiB for 17 million keys, it stops growing
+	// and gradually lets more pass.
+	blockKeys       = 32
 	filterGrowth    = 8
-	minFilterBlocks = 1 << 6
-	maxFilterBlocks = 1 << 18
+	minFilterBlocks = 1 << 7
+	maxFilterBlocks = 1 << 19
 
 	// An incomplete filter reads fillKeys more keys at every fillEvery-th lookup, which costs about as much as those lookups.
 	fillKeys  = 2048

@@ -40,7 +40,7 @@ func TestHashFilter_NeverHidesAKey(t *testing.T) {
 			passed++
 		}
 	}
-	if f.unread != nil || passed > keys/25 {
+	if f.unread != nil || passed > keys/1000 {
 		t.Errorf("the filter is filled up to %x, and lets %d of %d absent keys pass", f.unread, passed, keys)
 	}
 }
@@ -49,7 +49,7 @@ func TestHashFilter_StopsGrowing(t *testing.T) {
 	t.Parallel()
 	f := newHashFilter(entity.DeletedUserBounds())
 	f.grow(1 << 40)
-	if size := len(f.blocks) * 64; size != 16<<20 {
-		t.Errorf("the filter has %d bytes, want 16 MiB", size)
+	if size := len(f.blocks) * 64; size != 32<<20 {
+		t.Errorf("the filter has %d bytes, want 32 MiB", size)
 	}
 }
