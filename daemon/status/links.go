@@ -24,12 +24,15 @@ func linked(p peer.PeerStatus, now time.Time) bool {
 }
 
 // links returns the connections to the other voters, in the order of their ids. Those to learners and
-// non-voters are left out: a cluster may have hundreds, and the status has a row for each.
+// non-voters are left out: a cluster may have hundreds, and the status has a row for each. The exception is a non-voter that
+// refuses the credentials of this member, because its own report does not show that.
 func links(peers []peer.PeerStatus, roster membership.Roster, now time.Time) []api.Link {
 	var out []api.Link
 	for _, p := range peers {
 		m, ok := roster.Member(p.ID)
-		if !ok || m.Role != membership.RoleVoter {
+		refuses := p.Failure == peer.FailureUnauthenticated || p.Failure == peer.FailureTLS
+		listed := m.Role == membership.RoleVoter || m.Role == membership.RoleNonVoter && refuses
+		if !ok || !listed {
 			continue
 		}
 		l := api.Link{Peer: m.Name, Up: linked(p, now), Failure: string(p.Failure)}

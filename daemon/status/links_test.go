@@ -19,6 +19,7 @@ func TestLinks(t *testing.T) {
 	roster := membership.Roster{Members: []membership.Member{
 		{ID: 2, Name: "b", Role: membership.RoleVoter}, {ID: 3, Name: "c", Role: membership.RoleVoter},
 		{ID: 4, Name: "d", Role: membership.RoleVoter}, {ID: 5, Name: "learner", Role: membership.RoleLearner},
+		{ID: 6, Name: "reader", Role: membership.RoleNonVoter}, {ID: 7, Name: "old-key", Role: membership.RoleNonVoter},
 	}}
 	to := func(id ident.MemberID, connected bool, silent, rtt time.Duration) peer.PeerStatus {
 		return peer.PeerStatus{Peer: peer.Peer{ID: id}, Connected: connected, LastContact: testNow.Add(-silent), RTT: rtt}
@@ -26,8 +27,10 @@ func TestLinks(t *testing.T) {
 	peers := []peer.PeerStatus{
 		to(2, true, time.Second, 41*time.Millisecond), to(3, false, time.Second, 0), to(4, true, linkLost, time.Millisecond),
 		to(5, true, 0, time.Millisecond), to(9, true, 0, time.Millisecond), // which the roster does not have
+		to(6, false, time.Minute, 0), {Peer: peer.Peer{ID: 7}, Failure: peer.FailureUnauthenticated},
 	}
 	want := []api.Link{{Peer: "b", Up: true, RTTMS: new(int64(41))}, {Peer: "c"}, {Peer: "d", RTTMS: new(int64(1))}}
+	want = append(want, api.Link{Peer: "old-key", Failure: api.RowUnauthenticated})
 	if got := links(peers, roster, testNow); !reflect.DeepEqual(got, want) {
 		t.Errorf("links %+v, want %+v", got, want)
 	}
