@@ -44,7 +44,7 @@ steps:
     until: [healthy]
 
   - run: tidalctl faults thin-link {leader} --for 1h
-  - run: tidalctl status | grep -E '{leader} is (slow|stuck)'
+  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E '{leader} is (slow|stuck)'
     retry: true
 `, 0, []string{" 0 lost"})
 }
