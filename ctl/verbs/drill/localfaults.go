@@ -66,8 +66,8 @@ func newLocalFaultCmd(f *kit.Factory, x localFault) *cobra.Command {
 		Long: x.short + ".\n" + x.long + `
 
 The command works only in the steps and scripts of "tidalctl drill run --local",
-on the members that the drill has started. It asks nothing. If the majority or
-a shard would be lost, it warns and goes on.
+on the members that the drill has started. It asks nothing. --dry-run says
+whether the majority or a shard would be lost; a script gets that as a warning.
 
 Exit 0: done. 5: the drill has no such member. 6: refused, for example because
 no local drill runs the command.`,
@@ -123,14 +123,22 @@ func (o *localFaultOptions) send(ctx context.Context, args []string, dryRun bool
 	return done, err
 }
 
-func (o *localFaultOptions) run(ctx context.Context, args []string) error {
-	brief, cancel := context.WithTimeout(ctx, harmWithin)
+// warn announces harm to a reader. A step that is one command runs with JSON and shows no notes, so its fault is not delayed.
+func (o *localFaultOptions) warn(ctx context.Context, args []string) {
+	if o.f.Printer().Format.Name == output.JSON {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, harmWithin)
 	defer cancel()
-	checks, _ := o.preview(brief, args) // The request itself reports why it is refused.
+	checks, _ := o.preview(ctx, args) // The request itself reports why it is refused.
 	for _, line := range warnings(checks...) {
 		o.f.Note(line)
 	}
+}
 
+func (o *localFaultOptions) run(ctx context.Context, args []string) error {
+	o.warn(ctx, args)
 	done, err := o.send(ctx, args, false)
 	if err != nil {
 		return ctl.Failed("the members were not "+o.done, err)
@@ -162,7 +170,7 @@ func (o *localFaultOptions) preview(ctx context.Context, args []string) ([]api.C
 
 	checks, err := o.checkHarm(ctx, harm.Fault{Members: planned.Members, Slow: fault.Counts})
 	if err != nil {
-		checks = []api.Check{{Code: api.CheckQuorum, OK: true, Warning: true, Detail: "the majority or a shard may be lost: the status did not arrive"}}
+		checks = []api.Check{warning(api.CheckQuorum, unknownHarm)}
 	}
 	return append(checks, effect), nil
 }
