@@ -5,6 +5,7 @@
 package throttle
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,16 +13,18 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // Throttle follows one file. It is safe for concurrent use.
 type Throttle struct {
-	path string
+	path    string
+	life    context.Context // ends with Release
+	release context.CancelFunc
 
-	mu       sync.Mutex
-	limits   api.Throttle
-	readAt   time.Time
-	released bool
+	mu     sync.Mutex
+	limits api.Throttle
+	readAt time.Time
 }
 
 // Open returns the Throttle of a file, which it creates if it is missing.
@@ -30,17 +33,17 @@ func Open(path string) (*Throttle, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", api.EnvThrottleFile, err)
 	}
-	return &Throttle{path: path}, f.Close()
+
+	t := &Throttle{path: path}
+	t.life, t.release = context.WithCancel(context.Background())
+	return t, f.Close()
 }
 
 // Release ends all limits for good, so that the member can stop. t may be nil.
 func (t *Throttle) Release() {
-	if t == nil {
-		return
+	if t != nil {
+		t.release()
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.released = true
 }
 
 // current returns the limits that are in force.
@@ -53,7 +56,7 @@ func (t *Throttle) current() api.Throttle {
 		t.limits = read(t.path)
 		t.readAt = now
 	}
-	if t.released || !now.Before(t.limits.Until) {
+	if t.life.Err() != nil || !now.Before(t.limits.Until) {
 		return api.Throttle{}
 	}
 	return t.limits
@@ -76,6 +79,6 @@ func (t *Throttle) wait(delay func(api.Throttle) time.Duration) {
 		if left <= 0 {
 			return
 		}
-		time.Sleep(min(left, api.ThrottleRefresh))
+		beat.Sleep(t.life, min(left, api.ThrottleRefresh))
 	}
 }

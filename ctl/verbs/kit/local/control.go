@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 )
 
 // EnvControl is the variable in which the commands of a local drill find the socket of its Cluster.
@@ -93,7 +94,7 @@ func (c *Cluster) respond(conn net.Conn) {
 
 	done, err := c.carryOut(req)
 	if len(done.Faults) > 0 && !req.DryRun {
-		time.Sleep(api.ThrottleRefresh) // The next command may rely on the effect.
+		beat.Sleep(c.life, api.ThrottleRefresh) // The next command may rely on the effect.
 	}
 
 	res := response{Result: done}
