@@ -214,7 +214,7 @@ stage_drills() { # dist/drills keeps a JUnit file of each drill
   debian iproute2
   release_programs
   timeout --kill-after=10s 5m "$TIDALCTL" drill run "$(by_form leader-loss all)" --local --junit dist/drills
-  cluster_tests -run "$(by_form 'Soak_Runbook|Soak_RestoreABackup|Soak_DrillOfABackup' "$drill_tests")"
+  cluster_tests -run "$(by_form 'Soak_Runbook|Soak_RestoreABackup|Soak_DrillOfABackup|Soak_DrillIsUndone|Soak_DrillKeepsEvidence' "$drill_tests")"
   # The deep form of the stage "scenarios" follows all pages.
   deep || soak -run 'Soak_Pages/(rolling-restart|rotate-the-certificates)' ./testenv/pages
 }

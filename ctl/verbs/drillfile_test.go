@@ -5,6 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
+	"github.com/tidaldb/tidal/ctl/verbs"
 )
 
 // None of these lines gets as far as a cluster.
@@ -54,6 +58,18 @@ func TestDrill_ChecksItsFileAndFlagsFirst(t *testing.T) {
 		exit, out, errs := run(t, endpoints, strings.Fields(strings.ReplaceAll(tc.line, "FILE", path))...)
 		if exit != tc.exit || !strings.Contains(out+errs, tc.want) {
 			t.Errorf("%s with %q: exit %d, want %d and %q\n%s%s", tc.line, tc.file, exit, tc.exit, tc.want, out, errs)
+		}
+	}
+}
+
+func TestDrill_ALocalOneNeverNamesTheContext(t *testing.T) {
+	t.Parallel()
+	contexts := "current_context: prod\ncontexts: [{name: prod, endpoints: ['" + dead(t) + "']}]"
+	for flag, want := range map[string]bool{"--yes": true, "--local": false} {
+		io, _, errs := iostreams.Test()
+		ctl.Run(t.Context(), withContexts(t, io, contexts), verbs.All, []string{"drill", "run", "none.yaml", flag})
+		if strings.Contains(errs.String(), "-c prod") != want {
+			t.Errorf("with %s:\n%s", flag, errs)
 		}
 	}
 }

@@ -169,6 +169,9 @@ func drillResult(r runbooks.Report) []string {
 		return []string{verdict + ": no writes were compared.", r.Steps[r.Decisive()].Detail}
 	}
 	count := fmt.Sprintf("%s: %s of %s writes lost.", verdict, words.Count(r.Writes.Lost), words.Count(r.Writes.Acknowledged))
+	if step := r.Steps[r.Decisive()]; step.Kind == runbooks.KindLimit || step.Kind == runbooks.KindProbe {
+		return []string{count, step.Name + ": " + step.Detail} // The list shows the step that was stopped instead.
+	}
 	if r.Verdict != runbooks.Pass {
 		return []string{count, r.Steps[r.Decisive()].Detail}
 	}

@@ -48,6 +48,8 @@ func TestForecast_WarnsOfTheWorstMoment(t *testing.T) {
 		{3, kill + "- run: tidalctl heal --all\n" + cutOne, lost},
 		{3, kill + "- run: tidalctl faults start --all\n" + cutOne, ""},
 		{3, "- run: tidalctl faults restart --all", ""},
+		{3, kill + "- run: tidalctl faults hang-disk {follower} --for 1m", lost},
+		{3, kill + "- run: tidalctl faults slow-disk {follower} --for 1m", "would need a slow member"},
 		{3, "- run: tidalctl faults list && tidalctl -o json faults kill '{leader}'; tidalctl faults empty {follower}", lost},
 		{3, "- run: ssh {leader} poweroff", "the majority may be lost"},
 		{3, "- run: tidalctl faults kill $VICTIMS", "there is no undo"},
