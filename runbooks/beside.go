@@ -90,7 +90,7 @@ func (r *Run) planBeside(s api.Status) (_ *beside, err error) {
 	if r.Beside == nil {
 		return nil, errors.New("the drill has a load or probes, and the run cannot start them")
 	}
-	v := values{began: s, now: s}
+	v := values{began: s, now: s, tls: r.Args.TLS}
 	b := &beside{load: r.Book.Load, execute: r.Beside, loadEnded: make(chan struct{})}
 	b.load.Command, err = replace(b.load.Command, v.of)
 	if err != nil {

@@ -110,14 +110,14 @@ func (f File) plan(s api.Status, a Args) ([]Step, error) {
 			left += step.Within
 		}
 		left += step.Hold
-		v := values{began: s, now: s, duration: left}
+		v := values{began: s, now: s, duration: left, tls: a.TLS}
 		filled, err := v.step(step)
 		if err != nil {
 			return nil, fmt.Errorf("the step %q: %w", step.Name, err)
 		}
 		if step.uses(leaderNow) {
 			filled.Late = func(now api.Status) (Step, error) {
-				return values{began: s, now: now, duration: v.duration}.step(step)
+				return values{began: s, now: now, duration: v.duration, tls: a.TLS}.step(step)
 			}
 		}
 		steps[i] = filled

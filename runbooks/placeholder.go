@@ -130,6 +130,7 @@ func (s Step) uses(member string) bool {
 type values struct {
 	began, now api.Status
 	duration   time.Duration // 0: the text is not that of a step
+	tls        bool
 }
 
 // step fills in the commands and the conditions. The name keeps its placeholders, so that two runs have the same steps.
@@ -197,6 +198,9 @@ func (v values) lookUp(name string) (string, error) {
 	case "url":
 		if strings.Contains(m.HTTPAddr, "://") {
 			return m.HTTPAddr, err
+		}
+		if v.tls {
+			return "https://" + m.HTTPAddr, err
 		}
 		return "http://" + m.HTTPAddr, err
 	}

@@ -59,3 +59,12 @@ func TestHold_ExtendsTheFault(t *testing.T) {
 		t.Errorf("%+v, %v", steps, err)
 	}
 }
+
+func TestPlan_AURLHasTheSchemeOfTheCluster(t *testing.T) {
+	for tls, want := range map[bool]string{false: "curl http://a.example:9500", true: "curl https://a.example:9500"} {
+		steps, err := parsed(t, "steps:\n- run: curl {leader.url}").Plan(sample(), Args{TLS: tls})
+		if err != nil || steps[0].Command != want {
+			t.Errorf("the steps are %+v, want %q: %v", steps, want, err)
+		}
+	}
+}

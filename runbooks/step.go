@@ -110,6 +110,9 @@ type Args struct {
 	// Hold is how long a drill goes on after its last step, before its faults are ended; 0: as its steps say.
 	Hold time.Duration
 
+	// TLS says that the members serve HTTPS, for the placeholders of their URLs.
+	TLS bool
+
 	Index uint64 // of the backup that the cluster began with, for the drill restore
 	Disks Disks  // of the cluster, for the drill replace-disks
 	// Mistake is the client of the drill restore-to-a-moment.

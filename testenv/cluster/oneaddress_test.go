@@ -173,6 +173,7 @@ func (s *session) operate() {
 	s.healthy()
 	s.run("promote a --yes --timeout 1m") // so the drill cuts off the member behind the forwarded port
 	s.run("drill run leader-loss --yes --timeout 1m")
+	s.run("drill undo --yes")
 	s.run("rolling restart --yes --exec kill·$(cat·{name}.pid)")
 
 	s.stop["b"]()

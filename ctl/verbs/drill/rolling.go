@@ -40,6 +40,7 @@ const tellAfter = 2 * time.Second
 func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Runbook, args runbooks.Args) *runbooks.Run {
 	var p *kit.Progress // of the step that runs; nil: it has seen nothing
 	sh := shell{f: f, endpoints: endpoints}
+	args.TLS = usesTLS(endpoints)
 	return &runbooks.Run{
 		Book: book, Args: args, Limit: f.Timeout(0), Command: sh.run, Beside: sh.beside,
 		Status: kit.StatusOf(c),
@@ -60,6 +61,10 @@ func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.
 			tellResult(f, r)
 		},
 	}
+}
+
+func usesTLS(endpoints []string) bool {
+	return len(endpoints) > 0 && strings.HasPrefix(endpoints[0], "https://")
 }
 
 // tellResult writes the line of a step that has ended.
