@@ -169,6 +169,9 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty"} {
 		lines["faults "+action] = map[string]int{"FOLLOWER": 6} // The cluster is not that of a local drill.
 	}
+	for _, sickness := range []string{"slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
+		lines["faults "+sickness] = map[string]int{"FOLLOWER --for 10s": 6}
+	}
 
 	// The leader appends entries of its own, such as periodic checks, so the index of the log is no part of the state.
 	state := func() string {
