@@ -84,10 +84,13 @@ func writesHaveStopped(members []Member, majority int) bool {
 	return moving < majority
 }
 
-// standsStill reports whether the disk or the state of m has had work for twice as long as makes it stuck, while m has applied
-// nothing. No load explains that.
+// standsStill reports whether writes have waited for m twice as long as makes it stuck, while m has applied nothing. No load
+// explains that. Writes do not wait for the state of a follower, which acknowledges an entry before it applies it.
 func (m Member) standsStill() bool {
-	return m.reports() && m.Measured.BytesPerSecond == 0 && max(m.Measured.Sync.WaitingMS, m.Measured.Apply.WaitingMS) >= 2*StuckMS
+	if !m.reports() || m.Measured.BytesPerSecond > 0 {
+		return false
+	}
+	return m.Measured.Sync.WaitingMS >= 2*StuckMS || m.Leader && m.Measured.Apply.WaitingMS >= 2*StuckMS
 }
 
 // cluster has what the judgement of each member needs of the others.

@@ -218,3 +218,12 @@ func ExampleJudge() {
 	fmt.Println(leader.Condition, leader.Stage, leader.Of(leader.Stage).UsualMS)
 	// Output: slow sync 800
 }
+
+func TestJudge_LeaderServesWhileItsFollowersOnlyStore(t *testing.T) {
+	s := healthy(3)
+	s[1].Measured.Apply = waits(3 * StuckMS)
+	s[2].Measured.Apply = waits(3 * StuckMS)
+	if got, want := summary(Judge(s)), "well stuck/apply-late-out stuck/apply-late-out"; got != want {
+		t.Errorf("the members are %q, want %q", got, want)
+	}
+}
