@@ -57,7 +57,10 @@ func Side(s api.Status, faults ...Fault) []string {
 // shownBy returns the faults that a cluster has already.
 func shownBy(s api.Status) (faults []Fault) {
 	for _, m := range s.Regions {
-		if !m.Reachable || m.Quarantine != nil || m.ReseedRequired {
+		lacksData := m.Quarantine != nil || m.ReseedRequired
+		takesNoPart := m.Partitioned || m.Role == api.RoleVoter && m.Up != nil && !*m.Up
+		inDrill := len(m.Faults) > 0 // The faults say whom it still reaches.
+		if !m.Reachable || lacksData || takesNoPart && !inDrill {
 			faults = append(faults, Fault{Members: []string{m.Name}})
 		}
 		if m.Progress != nil && !m.Progress.InTime {

@@ -15,6 +15,8 @@ func TestChecks_AddAFaultToThoseOfTheStatus(t *testing.T) {
 		{"healthy", func(*api.Region) {}, false, false},
 		{"down", func(b *api.Region) { b.Reachable = false }, true, true},
 		{"quarantined", func(b *api.Region) { b.Quarantine = &api.Quarantine{} }, true, true},
+		{"full or hanging", func(b *api.Region) { b.Up = new(false) }, true, true},
+		{"cut off by the network", func(b *api.Region) { b.Partitioned = true }, true, true},
 		{"cut off from a", func(b *api.Region) { b.Faults = []api.Fault{{Peer: "a"}} }, false, false},
 		{"cut off from c", func(b *api.Region) { b.Faults = []api.Fault{{Peer: "c"}} }, true, false},
 		{"delayed", func(b *api.Region) { b.Faults = []api.Fault{{Peer: "c", Effect: api.FaultDelay}} }, true, false},
