@@ -38,7 +38,11 @@ func helpText(cmd *cobra.Command) string {
 func usageText(cmd *cobra.Command) string {
 	var names []string
 	cmd.InheritedFlags().VisitAll(func(flag *pflag.Flag) {
-		if !flag.Hidden {
+		switch {
+		case flag.Hidden:
+		case flag.Shorthand != "":
+			names = append(names, "-"+flag.Shorthand+"/--"+flag.Name)
+		default:
 			names = append(names, "--"+flag.Name)
 		}
 	})

@@ -129,6 +129,10 @@ func (s surface) addDocuments(t *testing.T, tidalctl string) {
 var (
 	flagLine    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)(?: \S+)?(?:  |$)`)
 	commandLine = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) `)
+
+	// globalFlags matches the paragraph that only names the inherited flags, and namedFlag each of them.
+	globalFlags = regexp.MustCompile(`(?m)^Global Flags \(.*?\):((?:.+\n)+)`)
+	namedFlag   = regexp.MustCompile(`(?:(-\w)/)?(--[\w-]+)`)
 )
 
 // addCommand adds a command with the flags and the subcommands that its help text lists.
@@ -136,7 +140,11 @@ func (s surface) addCommand(t *testing.T, program string, words []string, text s
 	t.Helper()
 	name := strings.Join(append([]string{filepath.Base(program)}, words...), " ")
 	s.add("command %s", name)
-	for _, m := range flagLine.FindAllStringSubmatch(text, -1) {
+	flags := flagLine.FindAllStringSubmatch(text, -1)
+	if paragraph := globalFlags.FindStringSubmatch(text); paragraph != nil {
+		flags = append(flags, namedFlag.FindAllStringSubmatch(paragraph[1], -1)...)
+	}
+	for _, m := range flags {
 		s.add("flag %s %s", name, m[2])
 		s.add("flag %s %s %s", name, m[2], m[1])
 	}
