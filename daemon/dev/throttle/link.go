@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -11,6 +12,9 @@ import (
 
 // packetBytes is how much a thin link carries at once, so that a large message trickles and does not stall.
 const packetBytes = 1448
+
+// queuedPackets is the send buffer of a thin link. As with a socket, a write returns once its data is in there.
+const queuedPackets = 1024
 
 // DialFunc opens a connection, as net.Dialer.DialContext does.
 type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -25,7 +29,7 @@ func (t *Throttle) Dial(dial DialFunc) DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		return &link{conn, t, addr}, nil
+		return &link{Conn: conn, throttle: t, addr: addr, closed: make(chan struct{})}, nil
 	}
 }
 
@@ -33,6 +37,12 @@ type link struct {
 	net.Conn
 	throttle *Throttle
 	addr     string
+
+	writing sync.Mutex
+	queue   chan []byte // nil until the link is first thin; from then on, all writes pass it to keep their order
+
+	closing sync.Once
+	closed  chan struct{}
 }
 
 func (l *link) Read(p []byte) (int, error) {
@@ -45,19 +55,47 @@ func (l *link) Read(p []byte) (int, error) {
 }
 
 func (l *link) Write(p []byte) (written int, _ error) {
-	if !l.isThin() {
-		return l.Conn.Write(p)
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	if l.queue == nil {
+		if !l.isThin() {
+			return l.Conn.Write(p)
+		}
+		l.queue = make(chan []byte, queuedPackets)
+		go l.send() // ends with Close
 	}
 
-	for packet := range slices.Chunk(p, packetBytes) {
-		l.carry(len(packet))
-		n, err := l.Conn.Write(packet)
-		written += n
-		if err != nil {
-			return written, err
+	for packet := range slices.Chunk(slices.Clone(p), packetBytes) {
+		select {
+		case l.queue <- packet:
+			written += len(packet)
+		case <-l.closed:
+			return written, net.ErrClosed
 		}
 	}
 	return written, nil
+}
+
+// send passes the queued packets on at the rate of the link.
+func (l *link) send() {
+	for {
+		select {
+		case packet := <-l.queue:
+			l.carry(len(packet))
+			if _, err := l.Conn.Write(packet); err != nil {
+				_ = l.Close() // The reader of the connection reports that.
+				return
+			}
+		case <-l.closed:
+			return
+		}
+	}
+}
+
+// Close drops the queued packets, as a reset does.
+func (l *link) Close() error {
+	l.closing.Do(func() { close(l.closed) })
+	return l.Conn.Close()
 }
 
 func (l *link) isThin() bool { return l.throttle.current().BytesPerSecond[l.addr] > 0 }

@@ -76,6 +76,30 @@ func TestFS_DelaysSyncsUntilTheFaultEnds(t *testing.T) {
 	}
 }
 
+func TestDial_BuffersWritesAndKeepsTheirOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		throttle := forAMinute(t, api.Throttle{BytesPerSecond: map[string]int{"thin": 1}})
+		pipe, far := net.Pipe()
+		dial := throttle.Dial(func(context.Context, string, string) (net.Conn, error) { return pipe, nil })
+		near, err := dial(t.Context(), "tcp", "thin")
+		check(t, err)
+		defer func() { check(t, near.Close()) }()
+
+		began := time.Now()
+		_, err = io.WriteString(near, "sick, ")
+		check(t, err)
+		throttle.Release()
+		_, err = io.WriteString(near, "well")
+		check(t, err)
+
+		const want = "sick, well"
+		if got, err := io.ReadAll(io.LimitReader(far, int64(len(want)))); string(got) != want {
+			t.Errorf("received %q, %v; want %q", got, err, want)
+		}
+		checkTook(t, began, 0)
+	})
+}
+
 func TestDial_LimitsBothDirectionsToOneAddress(t *testing.T) {
 	message := bytes.Repeat([]byte("0123456789"), 500)
 	for addr, want := range map[string]time.Duration{"thin": 5 * time.Second, "other": 0} {
@@ -85,6 +109,7 @@ func TestDial_LimitsBothDirectionsToOneAddress(t *testing.T) {
 			dial := throttle.Dial(func(context.Context, string, string) (net.Conn, error) { return pipe, nil })
 			near, err := dial(t.Context(), "tcp", addr)
 			check(t, err)
+			defer func() { check(t, near.Close()) }()
 
 			for sender, receiver := range map[net.Conn]net.Conn{near: far, far: near} {
 				began := time.Now()
