@@ -15,7 +15,8 @@ func TestSoak_DrillSlowLeader(t *testing.T) {
 	}
 }
 
-// Each sickness has an effect that the members notice, and each way to end one works.
+// Each sickness has an effect that the members notice, and each way to end one works. Slowness is looked for on members that had no
+// fault before, because the symptoms of one take seconds to pass.
 func TestSoak_DrillOfSickMembers(t *testing.T) {
 	runDrillFile(t, t.TempDir(), `
 limits: {pause: none}
@@ -36,15 +37,15 @@ steps:
   - run: tidalctl faults crash-loop {leader} --for 100ms
     until: ["member={leader}:boot=4", healthy]
 
-  - run: tidalctl faults starve {leader} --for 1h
-  - run: tidalctl status | grep -E '{leader} is (slow|stuck)'
+  - run: tidalctl faults starve {follower2} --for 1h
+  - run: tidalctl status | grep -E '{follower2} is (slow|stuck)'
     retry: true
   - run: tidalctl heal --all
     retry: true
     until: [healthy]
 
-  - run: tidalctl faults thin-link {leader} --for 1h
-  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E '{leader} is (slow|stuck)'
+  - run: tidalctl faults thin-link {follower} --for 1h
+  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E '{follower} is (slow|stuck)'
     retry: true
 `, 0, []string{" 0 lost"})
 }
