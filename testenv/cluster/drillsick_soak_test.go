@@ -38,14 +38,16 @@ steps:
     until: ["member={leader}:boot=4", healthy]
 
   - run: tidalctl faults starve {follower2} --for 1h
-  - run: tidalctl status | grep -E '{follower2} is (slow|stuck)'
+  - run: tidalctl status | grep -E 'member_(slow|stuck) +{follower2}'
     retry: true
   - run: tidalctl heal --all
     retry: true
     until: [healthy]
 
+  # A leader with a thin link would slow the one client to what the link carries.
+  - {run: "tidalctl promote {leader} --yes", retry: true}
   - run: tidalctl faults thin-link {follower} --for 1h
-  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E '{follower} is (slow|stuck)'
+  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E 'member_(slow|stuck) +{follower}'
     retry: true
 `, 0, []string{" 0 lost"})
 }
