@@ -15,7 +15,8 @@ func TestSoak_DrillSlowLeader(t *testing.T) {
 	}
 }
 
-// Each sickness has an effect that the members notice, and each way to end one works.
+// Each sickness has an effect that the members notice, and each way to end one works. Slowness is looked for on members that had no
+// fault before, because the symptoms of one take seconds to pass.
 func TestSoak_DrillOfSickMembers(t *testing.T) {
 	runDrillFile(t, t.TempDir(), `
 limits: {pause: none}
@@ -36,15 +37,17 @@ steps:
   - run: tidalctl faults crash-loop {leader} --for 100ms
     until: ["member={leader}:boot=4", healthy]
 
-  - run: tidalctl faults starve {leader} --for 1h
-  - run: tidalctl status | grep -E '{leader} is (slow|stuck)'
+  - run: tidalctl faults starve {follower2} --for 1h
+  - run: tidalctl status | grep -E 'member_(slow|stuck) +{follower2}'
     retry: true
   - run: tidalctl heal --all
     retry: true
     until: [healthy]
 
-  - run: tidalctl faults thin-link {leader} --for 1h
-  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E '{leader} is (slow|stuck)'
+  # A leader with a thin link would slow the one client to what the link carries.
+  - {run: "tidalctl promote {leader} --yes", retry: true}
+  - run: tidalctl faults thin-link {follower} --for 1h
+  - run: tidalctl bench --op items --clients 1 --size 2000 --for 1s >/dev/null; tidalctl status | grep -E 'member_(slow|stuck) +{follower}'
     retry: true
 `, 0, []string{" 0 lost"})
 }
