@@ -24,7 +24,7 @@
 // The operator works on a Site. Simulated runs whole daemons in the fake time of testing/synctest, on testenv/simnet and
 // testenv/simfs. Unlike testenv/sim it includes HTTP, gRPC and tidalctl, so status requests suffer the faults like all
 // others. In exchange, the seed determines the incident and not the order of goroutines. Processes runs tidald itself, needs
-// root for its small disks, and strace for slow ones. Only it can block a log output, stop the timers of a starved member, and
+// root for its small disks, and strace for hanging reads. Only it can block a log output, stop the timers of a starved member, and
 // make reads hang in a cluster with shards.
 //
 // Only one machine of an incident gets a thin or lossy link. If a majority has one, all links of any leader are bad, and no

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
+	table "github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/testenv/simfs"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
@@ -37,7 +38,7 @@ type simulatedMachine struct {
 	release func() // lets the calls to the disk continue; nil: the disk has no fault
 	failed  <-chan error
 	ended   error
-	starver starver
+	starver table.Starver
 }
 
 // NewSimulated returns a site without machines, which ends with the test.
@@ -92,7 +93,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	m.stop = func() {
 		m.failed = nil
 		m.ended = nil
-		m.starver.stop()
+		m.starver.Stop()
 		m.process.Kill()
 		m.disk = m.disk.afterKill()
 		s.SetDisk(flags.Name, DiskFault{})
@@ -131,9 +132,9 @@ func (s *Simulated) Pause(name string) { s.machines[name].process.Pause() }
 // SetStarved implements Site. As with Pause, only the traffic of the daemon stops.
 func (s *Simulated) SetStarved(name string, starved bool) {
 	m := s.machines[name]
-	m.starver.stop()
+	m.starver.Stop()
 	if starved && m.stop != nil {
-		m.starver.start(m.process.SetSuspended)
+		m.starver.Start(m.process.SetSuspended)
 	}
 }
 
