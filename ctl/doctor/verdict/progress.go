@@ -37,9 +37,12 @@ func recovers(s *situation, r api.Region) bool {
 		return true
 	}
 
-	late := because(api.ReasonBehind, api.ReasonNotReady)(s, r)
 	gains := r.Vitals != nil && s.Vitals != nil && r.Vitals.Writes > s.Vitals.Writes
-	return late && (gains || uptime(r) < restartTime)
+	if because(api.ReasonNotReady)(s, r) {
+		return gains || uptime(r) < restartTime
+	}
+	// A member that is ready has caught up since its start, which therefore explains no lag.
+	return because(api.ReasonBehind)(s, r) && (gains || uptime(r) < connectTime)
 }
 
 // losesGround reports whether a member is seconds behind, and applies writes more slowly than they arrive. Waiting would not end

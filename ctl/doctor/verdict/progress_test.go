@@ -80,6 +80,14 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 			},
 			"outside slow_member [c] tidalctl why c",
 		},
+		"a thin link soon after a start": {
+			func(s *api.Status) {
+				scenes.Impede(s, "c", stuck, api.StageReplicate, 9000)
+				scenes.Because(s, api.HealthDegraded, api.ReasonBehind, "c", "")
+				scenes.Row(s, "c").UptimeMS = new(int64(20_000))
+			},
+			"outside slow_member [c] tidalctl why c",
+		},
 		"a member that was away gains on the others": {
 			func(s *api.Status) {
 				scenes.Impede(s, "c", stuck, api.StageReplicate, 9000)
@@ -103,6 +111,13 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 		"a member that is cut off cannot forward": {
 			func(s *api.Status) {
 				scenes.Impede(s, "c", stuck, api.StageForward, 9000)
+				scenes.Because(s, api.HealthDegraded, api.ReasonPartitioned, "c", "")
+			},
+			"outside cut_off [c] tidalctl members show c",
+		},
+		"a thin link breaks, and the leader reports it": {
+			func(s *api.Status) {
+				scenes.Because(s, api.HealthDegraded, api.ReasonLinkDown, "a", "no connection to c")
 				scenes.Because(s, api.HealthDegraded, api.ReasonPartitioned, "c", "")
 			},
 			"outside cut_off [c] tidalctl members show c",

@@ -177,7 +177,11 @@ func disconnected(s *situation, r api.Region) bool {
 	// Without a leader, no member has contact with one, which says nothing about its network.
 	onOtherSide := len(s.Views) > 1 && !slices.Contains(s.Views[0].Members, r.Name)
 	cutOff := because(api.ReasonPartitioned)(s, r) && (s.Leader != nil || onOtherSide)
-	return r.Reachable && r.Quarantine == nil && (cutOff || because(api.ReasonLinkDown)(s, r))
+
+	// A link has two ends. While the leader has its majority, the member that it has lost is named instead.
+	explained := r.IsLeader && s.Quorum.Up >= s.Quorum.Needed && s.Health.Has(api.ReasonPartitioned)
+	lacksLink := because(api.ReasonLinkDown)(s, r) && !explained
+	return r.Reachable && r.Quarantine == nil && (cutOff || lacksLink)
 }
 
 // starting reports whether any member has started so recently that its connections may not be open yet.
