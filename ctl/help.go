@@ -11,12 +11,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/manual"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // help prints the help of cmd to Out: it was asked for, so it is data. cobra would need SetOut for
 // that, which moves its own notices into the data of every command.
 func (f *Factory) help(cmd *cobra.Command, _ []string) {
-	io.WriteString(f.IO.Out, fitHelp(helpText(cmd)))
+	io.WriteString(f.IO.Out, words.FitHelp(helpText(cmd)))
 }
 
 func helpText(cmd *cobra.Command) string {
@@ -155,7 +156,7 @@ failure. The class of the code is also part of each error message.
 			if spec.Exit != c.Code {
 				continue
 			}
-			if len(line)+len(spec.Code) >= helpWidth {
+			if len(line)+len(spec.Code) >= words.HelpWidth {
 				b.WriteString(line + "\n")
 				line = "       "
 			}

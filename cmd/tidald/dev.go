@@ -21,11 +21,11 @@ func newDev() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a cluster of real processes on this machine, with sample data",
-		Example: `  tidald dev                                # three members, 3,200 films
-  tidald dev --load                         # with clients that read and write, for tidalctl top
-  tidald dev --metrics-base 9700            # Prometheus can scrape the ports 9701 to 9703
-  tidald dev --nodes 5 --dir ./data         # kept, and taken up again
-  tidald dev --empty -o json --for 10m      # for scripts`,
+		Example: `  tidald dev                            # three members, 3,200 films
+  tidald dev --load                     # with clients, for tidalctl top
+  tidald dev --metrics-base 9700        # metrics on the ports 9701 to 9703
+  tidald dev --nodes 5 --dir ./data     # kept, and taken up again
+  tidald dev --empty -o json --for 10m  # for scripts`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Err = queueStderr(cmd, config.Log{})

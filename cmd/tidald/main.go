@@ -4,16 +4,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // version is set by the linker.
@@ -71,8 +74,15 @@ func newRoot() *cobra.Command {
 	root.Version = buildinfo.Read(version).Version
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(printHelp)
 	root.AddCommand(newServe(), newDev(), newReady(), newConfig(), newWAL(), newInspect(), newAdopt(), newRestoreShard(), newVersion(), newDocs())
 	return root
+}
+
+// printHelp prints what cobra would, within the width of a terminal.
+func printHelp(cmd *cobra.Command, _ []string) {
+	text := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short)) + "\n\n" + cmd.UsageString()
+	_, _ = fmt.Fprint(cmd.OutOrStdout(), words.FitHelp(text))
 }
 
 // group is a command that only holds others: an unknown one is a usage error, not a page of help.

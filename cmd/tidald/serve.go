@@ -44,9 +44,10 @@ Every flag has a twin in the environment; a flag goes before it, and it goes bef
 
 Exit code 78: something has to be set right first, the configuration, an address, a key or the data
 directory. 1: it failed, or another process has the port or the directory.`,
-		Example: `  tidald serve                                                   # alone, on 127.0.0.1:9501
+		Example: `  tidald serve    # alone, on 127.0.0.1:9501
   tidald serve --config tidal.yaml --name us-east --data-dir /var/lib/tidal
-  tidald serve --config tidal.yaml --name eu-west --data-dir /var/lib/tidal --seed http://10.0.0.1:9501 \
+  tidald serve --config tidal.yaml --name eu-west --data-dir /var/lib/tidal \
+    --seed http://10.0.0.1:9501 \
     --advertise-grpc 10.0.0.4:9601 --advertise-http 10.0.0.4:9501`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd, flags) },

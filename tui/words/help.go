@@ -1,30 +1,28 @@
-package ctl
+package words
 
 import (
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/tidaldb/tidal/tui/words"
 )
 
-// helpWidth is the number of columns that every help fits.
-const helpWidth = 80
+// HelpWidth is the number of columns that every help fits.
+const HelpWidth = 80
 
 var (
 	// helpLead matches what precedes the text of a line: its indentation, and a bullet or all columns but the last.
 	helpLead = regexp.MustCompile(`^( +\S.*  +| *- | *)`)
 	// helpCommand matches an indented command.
-	helpCommand = regexp.MustCompile(`^ +(tidalctl|tidald|curl) `)
+	helpCommand = regexp.MustCompile(`^ +(tidalctl|tidald|curl|sudo) `)
 	// shellWord matches a word of a command with its quotes, or a flag with its value.
 	shellWord = regexp.MustCompile(`(-[\w-]+ )?('[^']*'|"[^"]*"|[^\s-])('[^']*'|"[^"]*"|\S)*|\S+`)
 )
 
-func tooWide(line string) bool { return utf8.RuneCountInString(line) > helpWidth }
+func tooWide(line string) bool { return utf8.RuneCountInString(line) > HelpWidth }
 
-// fitHelp wraps the paragraphs, rows of tables and commands that are wider than helpWidth, and leaves the others as they are.
-func fitHelp(text string) string {
+// FitHelp wraps the paragraphs, rows of tables and commands that are wider than HelpWidth, and leaves the others as they are.
+func FitHelp(text string) string {
 	var out []string
 	for lines := strings.Split(text, "\n"); len(lines) > 0; {
 		lead := helpLead.FindString(lines[0])
@@ -44,7 +42,7 @@ func fitHelp(text string) string {
 			out = append(out, foldCommand(lead, block[0])...)
 		default:
 			body := strings.Fields(strings.TrimPrefix(strings.Join(block, " "), lead))
-			wrapped := words.Wrap(strings.Join(body, " "), helpWidth-len(hang))
+			wrapped := Wrap(strings.Join(body, " "), HelpWidth-len(hang))
 			out = append(out, lead+strings.ReplaceAll(wrapped, "\n", "\n"+hang))
 		}
 	}
