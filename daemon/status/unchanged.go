@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,31 +15,36 @@ import (
 type changes struct {
 	mu        sync.Mutex
 	situation string
+	positions []position
 	at        time.Time
+}
+
+// position is the applied index of a replica or of a copy, with the index that it has to reach.
+type position struct{ applied, goal uint64 }
+
+// catchesUp reports whether a position has moved that was far behind. The usual writes are no change, and neither is a goal that
+// moves away.
+func catchesUp(before, now []position) bool {
+	return !slices.EqualFunc(before, now, func(a, b position) bool { return a.applied == b.applied || a.applied+behindEvents >= a.goal })
 }
 
 // unchanged returns for how long nothing has changed that an operator could be waiting for. It must be called every second.
 func (s *Self) unchanged(m member.Status) time.Duration {
-	situation := s.situation(m)
+	situation, positions := s.situation(m)
 
 	s.changes.mu.Lock()
 	defer s.changes.mu.Unlock()
-	if situation != s.changes.situation {
-		s.changes.situation, s.changes.at = situation, time.Now()
+	if situation != s.changes.situation || catchesUp(s.changes.positions, positions) {
+		s.changes.at = time.Now()
 	}
+	s.changes.situation = situation
+	s.changes.positions = positions
 	return time.Since(s.changes.at)
 }
 
-// situation is a fingerprint of the member. A position is part of it only while it is behind, so that catching up counts as a
-// change, and the usual writes do not.
-func (s *Self) situation(m member.Status) string {
+// situation returns a fingerprint of the member, and its positions.
+func (s *Self) situation(m member.Status) (string, []position) {
 	var b strings.Builder
-	behind := func(position, goal uint64) {
-		if position+behindEvents < goal {
-			fmt.Fprintln(&b, position)
-		}
-	}
-
 	fmt.Fprintln(&b, m.Phase, m.Ready, m.Roster.Version, m.Disk.Full)
 	if s.opts.Peers != nil {
 		for _, p := range s.opts.Peers() {
@@ -46,12 +52,12 @@ func (s *Self) situation(m member.Status) string {
 		}
 	}
 	if m.Data == nil {
-		return b.String()
+		return b.String(), nil
 	}
 
 	r := m.Data.Replica
 	fmt.Fprintln(&b, r.Leader, m.Data.Closed, m.Data.Quarantine != nil)
-	behind(r.Applied, r.LeaderLast)
+	positions := []position{{r.Applied, r.LeaderLast}}
 	if install := m.Data.Install; install != nil {
 		fmt.Fprintln(&b, install.Bytes)
 	}
@@ -60,8 +66,8 @@ func (s *Self) situation(m member.Status) string {
 		fmt.Fprintln(&b, placement.Version)
 		for _, c := range own {
 			fmt.Fprintln(&b, c.Ready, c.Received)
-			behind(c.Applied, r.Applied)
+			positions = append(positions, position{c.Applied, r.Applied})
 		}
 	}
-	return b.String()
+	return b.String(), positions
 }
