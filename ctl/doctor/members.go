@@ -129,7 +129,7 @@ func lag(s Input) measured {
 		switch {
 		case fallsBehind(&s.Status, r):
 			late.add(r.Name, Impediment(*r.Progress))
-		case LacksOldEntries(&s.Status, r):
+		case lacksOldEntries(&s.Status, r):
 			late.add(r.Name, secondsBehind)
 		case r.Reachable && (r.Partitioned || r.Up != nil && !*r.Up):
 			detached = append(detached, r.Name)

@@ -61,7 +61,7 @@ func impairment(s *api.Status, r api.Region) string {
 		return Impediment(*r.Progress)
 	case r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > api.BehindEntries:
 		return words.Count(*r.LagEvents) + " entries behind"
-	case LacksOldEntries(s, r):
+	case lacksOldEntries(s, r):
 		return secondsBehind
 	case r.Upkeep != nil && *failingMinutes(Input{Status: api.Status{Regions: []api.Region{r}}}).value > failingMinutesLimit:
 		return "requests fail"

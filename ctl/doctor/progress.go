@@ -184,8 +184,8 @@ func fallsBehind(s *api.Status, r api.Region) bool {
 
 const secondsBehind = "more than 5s behind"
 
-// LacksOldEntries reports whether a member is behind by the age of the entries that it lacks, however few they are.
-func LacksOldEntries(s *api.Status, r api.Region) bool {
+// lacksOldEntries reports whether a member is behind by the age of the entries that it lacks, however few they are.
+func lacksOldEntries(s *api.Status, r api.Region) bool {
 	named := func(x api.Reason) bool { return x.Code == api.ReasonBehind && x.Member == r.Name }
 	return r.Progress != nil && !r.Progress.InTime && slices.ContainsFunc(s.Health.Reasons, named)
 }

@@ -54,10 +54,10 @@ type Measurements struct {
 	NextID uint64 `json:"next_id,omitempty"`
 	// BytesPerSecond is the most payload that the member has applied in one of the last twelve seconds.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
-	// Acks are, on the leader, the times until the other voters have stored an entry, by id.
+	// Acks are, on the leader, the times until the other voters, and the non-voters in Behind, have stored an entry, by id.
 	Acks map[string]Timing `json:"acks,omitempty"`
 	// Behind are, on the leader, the ids of the members that lack an entry which was committed five seconds ago. Unlike Acks, it
-	// covers non-voters, and the time in which a voter did not respond.
+	// covers the time in which a member did not respond.
 	Behind []string `json:"behind,omitempty"`
 	// Restarts count the recent crashes of other members that are in a crash loop, by id.
 	Restarts map[string]int `json:"restarts,omitempty"`

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
@@ -24,7 +25,7 @@ type meters struct {
 	commits [behindSeconds + 1]uint64
 
 	tick, sync, apply progress.Meter
-	acks              map[ident.MemberID]*ackMeter // of the other voters, on the leader
+	acks              map[ident.MemberID]*ackMeter // of the other members, on the leader
 }
 
 type ackMeter struct {
@@ -59,24 +60,26 @@ func (m *meters) follow(s *Status, durable, frames uint64) {
 		clear(m.commits[:])
 	}
 	for _, p := range s.Progress {
-		if p.Learner {
-			continue
+		if !p.Learner {
+			m.followAcks(now, p, s.Last)
 		}
+	}
+}
 
-		ack := m.acks[p.ID]
-		if ack == nil {
-			ack = &ackMeter{responded: now}
-			m.acks[p.ID] = ack
-		}
-		if p.Active {
-			ack.responded = now
-		}
+func (m *meters) followAcks(now time.Duration, p consensus.Progress, last uint64) {
+	ack := m.acks[p.ID]
+	if ack == nil {
+		ack = &ackMeter{responded: now}
+		m.acks[p.ID] = ack
+	}
+	if p.Active {
+		ack.responded = now
+	}
 
-		if p.Full || now-ack.responded > absentAfter {
-			ack.Meter = progress.Meter{}
-		} else {
-			ack.Follow(now, p.Match, s.Last)
-		}
+	if p.Full || now-ack.responded > absentAfter {
+		ack.Meter = progress.Meter{}
+	} else {
+		ack.Follow(now, p.Match, last)
 	}
 }
 
@@ -97,22 +100,24 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 	r.BytesPerSecond = float64(slices.Max(m.recentBytes[:]))
 	r.Tick, r.Sync, r.Apply = m.tick.Timing(now), m.sync.Timing(now), m.apply.Timing(now)
 
-	maps.DeleteFunc(m.acks, func(id ident.MemberID, _ *ackMeter) bool {
-		p := s.ProgressOf(id)
-		return p.ID == 0 || p.Learner
-	})
-	if len(m.acks) > 0 {
-		r.Acks = make(map[string]api.Timing, len(m.acks))
+	maps.DeleteFunc(m.acks, func(id ident.MemberID, _ *ackMeter) bool { return s.ProgressOf(id).ID == 0 })
+	if len(s.Progress) > 0 {
+		r.Acks = map[string]api.Timing{}
 	}
-	for id, ack := range m.acks {
-		r.Acks[id.String()] = ack.Timing(now)
-	}
-
 	oldCommit := m.commits[(second+1)%len(m.commits)]
 	for _, p := range s.Progress {
-		if p.Match < oldCommit && !p.Full {
+		behind := p.Match < oldCommit && !p.Full
+		if behind {
 			r.Behind = append(r.Behind, p.ID.String())
 		}
+
+		// A cluster may have hundreds of non-voters, so each is timed only here, and only while it is behind.
+		if p.Learner && !behind {
+			delete(m.acks, p.ID)
+			continue
+		}
+		m.followAcks(now, p, s.Last)
+		r.Acks[p.ID.String()] = m.acks[p.ID].Timing(now)
 	}
 	return r
 }

@@ -66,3 +66,23 @@ func TestMeters_NameTheMembersThatLackOldEntries(t *testing.T) {
 		}
 	})
 }
+
+func TestMeters_TimeOnlyTheNonVotersThatAreBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMeters()
+		nonVoters := []consensus.Progress{{ID: 2, Match: 9, Learner: true, Active: true}, {ID: 3, Match: 8, Learner: true, Active: true}}
+		s := &Status{}
+		s.Commit = 9
+		s.Last = 9
+		s.Progress = nonVoters
+
+		var r *reading
+		for range 11 {
+			time.Sleep(time.Second)
+			r = m.read(s, time.Second, 0)
+		}
+		if len(r.Acks) != 1 || r.Acks["3"].WaitingMS != 5000 {
+			t.Errorf("the times are %+v, want a wait of 5s for member 3 alone", r.Acks)
+		}
+	})
+}

@@ -55,7 +55,16 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	var asking sync.WaitGroup
 	asking.Go(func() { own = c.whyReady(ctx, name, m.ID, addr, ownPart) })
 	asking.Go(func() { led = c.whyLed(ctx, name, m, ok, l, ownPart) })
+	var judged *api.MemberProgress
+	if !ownPart {
+		judged = c.progressOf(ctx, out.ID)
+	}
 	asking.Wait()
+
+	// On a thin link, a member lacks the reports by which it would judge itself, so the judgement of the status replaces its own.
+	if i := slices.IndexFunc(own.Questions, func(q api.Question) bool { return q.Question == api.WhyProgress }); i >= 0 && judged != nil {
+		own.Questions = slices.Replace(own.Questions, i, i+1, whyProgress(api.LocalStatus{Progress: judged})...)
+	}
 	out.Reachable, out.Error = own.Reachable, own.Error
 	if led.Leader != nil { // another one knows it, on the other side of a split
 		out.Leader, out.Term = led.Leader, led.Term
@@ -64,6 +73,16 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	out.Questions = slices.Concat(out.Questions, own.Questions, led.Questions)
 	out.Unknown = slices.Concat(own.Unknown, led.Unknown)
 	return out, nil
+}
+
+// progressOf returns the progress of a member in the status of the cluster, or nil.
+func (c *Cluster) progressOf(ctx context.Context, id string) *api.MemberProgress {
+	for _, r := range c.Status(ctx).Regions {
+		if r.ID == id {
+			return r.Progress
+		}
+	}
+	return nil
 }
 
 func removedQuestion(t membership.Tombstone) api.Question {

@@ -108,6 +108,19 @@ func checkGoals(c *cluster, kind Kind, sick *machine, noise time.Duration) {
 
 	c.checkMembers()
 	c.checkMetrics()
+	checkWhy(c, sick)
+}
+
+// checkWhy fails if why keeps calling a member well below the reason for which the status calls it stuck.
+func checkWhy(c *cluster, m *machine) {
+	var output string
+	consistent := func() bool {
+		_, output = c.tidalctl("why", m.name)
+		return !strings.Contains(output, "member_stuck") || !strings.Contains(output, "it is well")
+	}
+	if !within(2*time.Second, time.Second, consistent) {
+		c.fail("why contradicts itself:\n%s", output)
+	}
 }
 
 // usualLatency starts the traffic, and returns its median latency.

@@ -45,13 +45,6 @@ func recovers(s *situation, r api.Region) bool {
 	return because(api.ReasonBehind)(s, r) && (gains || uptime(r) < connectTime)
 }
 
-// losesGround reports whether a member is seconds behind, and applies writes more slowly than they arrive. Waiting would not end
-// that. No stage shows it on a non-voter, whose acknowledgements the leader does not time.
-func losesGround(s *situation, r api.Region) bool {
-	applies := r.Vitals != nil && r.Vitals.Writes > 0
-	return applies && doctor.LacksOldEntries(&s.Status, r) && !recovers(s, r)
-}
-
 // tooSlowToReport reports whether the status of a member has timed out although its messages reach the observer. Such a member
 // is not restarting, and its last contact never ages.
 func tooSlowToReport(s *situation, r api.Region) bool {
@@ -91,9 +84,6 @@ func slowMember(s *situation) *found {
 		return f
 	}
 
-	if names := s.members(losesGround); len(names) > 0 {
-		return &found{members: names[:1], value: "falling behind. Check its network, disk and CPU"}
-	}
 	if names := s.members(tooSlowToReport); len(names) > 0 {
 		return &found{members: names[:1], value: "too slow to report. Check its network, disk and CPU"}
 	}

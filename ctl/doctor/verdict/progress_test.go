@@ -103,7 +103,7 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 				s.Vitals = &api.Vitals{Writes: 100}
 				c := scenes.Row(s, "c")
 				c.Role = api.RoleNonVoter
-				c.Progress.InTime = false
+				scenes.Impede(s, "c", stuck, api.StageReplicate, 9000)
 				c.Vitals = &api.Vitals{Writes: 20}
 			},
 			"outside slow_member [c] tidalctl why c",
