@@ -9,19 +9,20 @@ import (
 	"testing"
 )
 
-// The second step sends the signal to its own drill.
+// The second step sends the signal to its own drill, and must not go on afterwards. Its undo command repeats an interruption.
 func TestSoak_DrillIsUndoneAfterASignal(t *testing.T) {
 	const file = `
 limits: {pause: none}
 steps:
   - {run: "true", undo: printf 1 >>undone}
-  - {run: kill -SIGNAL $PPID, undo: printf 2 >>undone, hold: 1h}
+  - run: kill -SIGNAL $PPID; until test -e undone; do sleep 0.01; done; printf late >>undone
+    undo: test SIGNAL = KILL || kill -TERM $PPID; printf 2 >>undone
   - {run: "true", undo: printf 3 >>undone}
 `
 	c := Start(t, Binary(t), Options{})
 	for _, signal := range []string{"INT", "TERM", "KILL"} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "mine.yaml"), []byte(strings.Replace(file, "SIGNAL", signal, 1)), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "mine.yaml"), []byte(strings.ReplaceAll(file, "SIGNAL", signal)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		drill := func(member int, line string, exit int, want, undone string) {

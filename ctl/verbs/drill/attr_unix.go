@@ -57,16 +57,24 @@ func killGroup(cmd *exec.Cmd) {
 	}
 }
 
-// guardScript leaves a process in its group that kills the group when descriptor 3 ends, and then becomes the command.
-const guardScript = `( (trap '' TERM; read -r line <&3; kill -KILL 0) >/dev/null 2>&1 & ); exec "$@" 3<&-`
+// guardScript leaves a process that kills the command, with its process group if it has one, when descriptor 3 ends without a line.
+// It then becomes the command.
+const guardScript = `( (trap '' TERM; read -r line <&3 || kill -KILL -$$ || kill -KILL $$) >/dev/null 2>&1 & ); exec "$@" 3<&-`
 
-// guard makes the process group of cmd end even if tidalctl is killed, because the kernel then closes a pipe. The caller calls
-// release when cmd has ended.
-func guard(cmd *exec.Cmd) (release func(), err error) {
+// guard makes cmd and its process group end even if tidalctl is killed, because the kernel then closes a pipe. When cmd has ended,
+// the caller calls either release, which kills the rest of its process group, or spare.
+func guard(cmd *exec.Cmd) (release, spare func(), err error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	cmd.Args, cmd.ExtraFiles = append([]string{"sh", "-c", guardScript, "tidalctl-guard"}, cmd.Args...), []*os.File{r}
-	return func() { _, _ = r.Close(), w.Close() }, nil
+	cmd.Args = append([]string{"sh", "-c", guardScript, "tidalctl-guard"}, cmd.Args...)
+	cmd.ExtraFiles = []*os.File{r}
+
+	release = func() { _, _ = r.Close(), w.Close() }
+	spare = func() {
+		_, _ = w.WriteString("\n") // The pipe is empty, and r is still open.
+		release()
+	}
+	return release, spare, nil
 }

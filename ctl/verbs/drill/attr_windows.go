@@ -21,4 +21,4 @@ func terminateOnCancel(cmd *exec.Cmd, _ bool) (killRest func()) {
 func killGroup(*exec.Cmd) {}
 
 // guard does nothing, for the same reason.
-func guard(*exec.Cmd) (release func(), err error) { return func() {}, nil }
+func guard(*exec.Cmd) (release, spare func(), err error) { return func() {}, func() {}, nil }

@@ -18,12 +18,22 @@ import (
 // commandSeparator matches what stands between two commands of a script.
 var commandSeparator = regexp.MustCompile(`&&|&\s|[;|\n]`)
 
+// afterArguments matches a redirection or a comment.
+var afterArguments = regexp.MustCompile(`\s\d?[<>]+\s*\S+|\s#.*`)
+
+// alternative matches a command that would end a fault or take time, and that runs only if another one fails.
+var alternative = regexp.MustCompile(`\|\|\s*(tidalctl|sleep)\s`)
+
 // effectsOf reads what the commands of a script do to a cluster with these members. It is no shell: it assumes that every command
-// runs, and the effect of a command with a substitution is unknown.
+// runs, and the effect of a substitution or an alternative is unknown.
 func effectsOf(f *kit.Factory, script string, members []string) (effects []harm.Effect) {
 	plain := strings.NewReplacer("\\\n", " ", `"`, "", "'", "").Replace(script)
+	if alternative.MatchString(plain) {
+		effects = append(effects, harm.Effect{Unknown: true})
+	}
+
 	for _, line := range commandSeparator.Split(plain, -1) {
-		args := strings.Fields(line)
+		args := strings.Fields(afterArguments.ReplaceAllString(line, ""))
 		switch {
 		case len(args) == 0 || strings.HasPrefix(args[0], "#"):
 		case strings.ContainsAny(line, "$`"):

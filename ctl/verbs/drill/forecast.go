@@ -35,6 +35,7 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 	f := harm.NewForecast(s)
 	read := map[string][]harm.Effect{} // A drawn drill repeats a few commands many times.
 	var withoutUndo []string
+	var typos []api.Check
 	for i, step := range steps {
 		if step.Late != nil {
 			if late, err := step.Late(f.Status()); err == nil {
@@ -54,6 +55,10 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 			if f.Apply(step.Name, e) {
 				harmful[i] = true
 			}
+			for _, name := range strangers(s, e.Fault) {
+				harmful[i] = true
+				typos = append(typos, warning("member", fmt.Sprintf("the step %q names %q, which is no member", step.Name, name)))
+			}
 		}
 		if slices.Contains(step.Until, "healthy") {
 			f.Recover()
@@ -65,7 +70,7 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 		}
 	}
 
-	checks = f.Checks()
+	checks = append(f.Checks(), typos...)
 	if len(withoutUndo) > 0 && !o.Local {
 		checks = append(checks, warning("undo", "there is no undo for "+strings.Join(withoutUndo, ", ")))
 	}
@@ -75,6 +80,13 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 		}
 	}
 	return checks, harmful
+}
+
+// strangers returns the names in a fault that are not those of members.
+func strangers(s api.Status, fault harm.Fault) []string {
+	members := memberNames(s)
+	names := append(slices.Concat(fault.Sides...), fault.Members...)
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(members, name) })
 }
 
 // restartedBy returns the member that a step of a built-in drill restarts with the command of --exec; empty: none.

@@ -53,6 +53,9 @@ func TestForecast_WarnsOfTheWorstMoment(t *testing.T) {
 		{3, "- run: tidalctl faults list && tidalctl -o json faults kill '{leader}'; tidalctl faults empty {follower}", lost},
 		{3, "- run: ssh {leader} poweroff", "the majority may be lost"},
 		{3, "- run: tidalctl faults kill $VICTIMS", "there is no undo"},
+		{3, "- run: tidalctl faults kill {leader} || tidalctl faults start {leader}\n" + cutOne, "the majority may be lost"},
+		{3, "- run: tidalctl faults kill {leader} > out 2>&1 || true", ""},
+		{3, "- run: tidalctl faults kill us-esat", `"us-esat", which is no member`},
 		{5, kill + cutOne, ""},
 		{5, cutOne + cutOther, "1 of 1 shards would be lost"},
 	} {

@@ -181,7 +181,7 @@ func (o *localFaultOptions) checkHarm(ctx context.Context, next harm.Fault) ([]a
 	if err != nil {
 		return nil, err
 	}
-	all := []harm.Fault{next}
+	var all []harm.Fault
 	for _, s := range sicknesses {
 		fault, _ := faults.ByCommand(s.Effect)
 		all = append(all, harm.Fault{Members: []string{s.Member}, Slow: fault.Counts})
@@ -195,7 +195,17 @@ func (o *localFaultOptions) checkHarm(ctx context.Context, next harm.Fault) ([]a
 	if err != nil {
 		return nil, err
 	}
-	return harm.Checks(status, all...), nil
+	if o.action != local.Restart {
+		return harm.Checks(status, append(all, next)...), nil
+	}
+
+	var checks []api.Check
+	for _, name := range next.Members { // They restart one after the other.
+		if len(warnings(checks...)) == 0 {
+			checks = harm.Checks(status, append(all, harm.Fault{Members: []string{name}})...)
+		}
+	}
+	return checks, nil
 }
 
 func listOrNone(members []string) string { return cmp.Or(strings.Join(members, ", "), "no member") }

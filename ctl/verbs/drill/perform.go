@@ -26,6 +26,7 @@ func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run)
 	sh.loadOutput = &tail{most: mostLogBytes}
 	if undoes {
 		sh.grace = undoGrace
+		defer o.outlastInterruptions()()
 	}
 	run.Command, run.Beside = sh.run, sh.beside
 	run.Relieve = s.relieve
@@ -35,6 +36,12 @@ func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run)
 	case err == nil:
 		run.Journal = journal
 		defer o.finishJournal(journal.Journal)
+		// A step that outlived a killed drill could cause its fault after the next drill has undone it.
+		run.Command = func(ctx context.Context, line string) error {
+			step := sh
+			step.guarded = undoes && !slices.ContainsFunc(journal.Undos, func(u runbooks.Undo) bool { return u.Command == line })
+			return step.run(ctx, line)
+		}
 	case undoes:
 		o.f.Note("warning: the undo commands are lost if tidalctl is killed: " + err.Error())
 	}
@@ -67,6 +74,25 @@ func (o *drillOptions) endsSeries(r runbooks.Report) bool {
 func (o *drillOptions) tellRest(rest []runbooks.Runbook) {
 	if len(rest) > 0 {
 		o.f.Note("not run: " + strings.Join(kit.NamesOf(rest, func(d runbooks.Runbook) string { return d.Name }), ", "))
+	}
+}
+
+// outlastInterruptions keeps a second Ctrl-C or SIGTERM from ending the process before its undo commands. CI runners send both.
+func (o *drillOptions) outlastInterruptions() (release func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+
+	var noting sync.WaitGroup
+	noting.Go(func() {
+		<-signals // The first one stops the steps.
+		for range signals {
+			o.f.Note(`The drill is cleaning up. To end it at once, press Ctrl-\, and then run: ` + o.undoCommand())
+		}
+	})
+	return func() {
+		signal.Stop(signals)
+		close(signals)
+		noting.Wait()
 	}
 }
 

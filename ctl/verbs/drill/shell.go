@@ -32,6 +32,8 @@ type shell struct {
 	leftovers *leftovers
 	// grace is how long the command of a step has between SIGTERM and SIGKILL; 0 means stepGrace.
 	grace time.Duration
+	// guarded ends a running command if tidalctl is killed.
+	guarded bool
 	// loadOutput receives the output of the load. It may be nil.
 	loadOutput *tail
 }
@@ -72,12 +74,16 @@ func (s shell) run(ctx context.Context, line string) error {
 	owned := s.leftovers != nil && s.dir != ""
 	killRest := terminateOnCancel(cmd, owned || !s.f.IO.InTTY)
 	cmd.WaitDelay = cmp.Or(s.grace, stepGrace)
-	if owned {
-		release, err := guard(cmd)
+	if owned || s.guarded {
+		release, spare, err := guard(cmd)
 		if err != nil {
 			return err
 		}
-		*s.leftovers = append(*s.leftovers, release)
+		if owned {
+			*s.leftovers = append(*s.leftovers, release)
+		} else {
+			defer spare()
+		}
 	}
 	err := commandError(cmd.Run(), said)
 	killRest() // A process that has survived the end of its step could cause a fault after the undo commands.
@@ -106,7 +112,7 @@ func (s shell) beside(ctx context.Context, line, dir string) error {
 		if s.loadOutput != nil {
 			said.echo = s.loadOutput
 		}
-		release, err := guard(cmd)
+		release, _, err := guard(cmd)
 		if err != nil {
 			return err
 		}
