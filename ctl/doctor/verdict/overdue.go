@@ -41,8 +41,8 @@ func (s *situation) stalled(wait Advice) *found {
 
 // unchanged returns for how long a member has shown no progress. It is 0 for a member of an earlier version.
 func (s *situation) unchanged(r api.Region) time.Duration {
-	// Applying the log changes nothing that UnchangedMS watches. A member that has stopped applying it is stuck.
-	applies := r.Progress != nil && r.Progress.Condition != api.ConditionStuck
+	// Applying the log changes nothing that UnchangedMS watches. A member that has stopped applying it is stuck or quarantined.
+	applies := r.Progress != nil && r.Progress.Condition != api.ConditionStuck && r.Quarantine == nil
 	if applies && r.Reseed == nil && because(api.ReasonBehind)(s, r) {
 		return 0
 	}

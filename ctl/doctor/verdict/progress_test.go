@@ -251,6 +251,11 @@ func TestNext_AWaitEnds(t *testing.T) {
 		"an election":                 {loseLeader, 20 * time.Second, "election []"},
 		"an election without an end":  {loseLeader, 40 * time.Second, "overdue [b]"},
 		"a restart ends by the clock": {func(s *api.Status) { scenes.Lose(s, "c", "refused", 0) }, time.Hour, "restarting [c]"},
+		"behind, and quarantined": {func(s *api.Status) {
+			reason(api.ReasonBehind, "c")(s)
+			reason(api.ReasonQuarantined, "c")(s)
+			scenes.Row(s, "c").Quarantine = &api.Quarantine{Cause: "state_error", Votes: true}
+		}, time.Hour, "overdue [c]"},
 		"a copy does not arrive": {func(s *api.Status) {
 			reason(api.ReasonFewCopies, "")(s)
 			s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "a", State: api.CopyReady}, {Member: "c", State: api.CopyMissing}}}}
