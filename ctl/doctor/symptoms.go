@@ -324,7 +324,7 @@ var symptoms = []Symptom{
 		Name: "behind", Severity: Ticket, Limit: api.BehindEntries,
 		Reason: api.ReasonBehind, measure: lag, exceptNonVoters: true,
 		Title:   "A member is far behind the leader",
-		Means:   "Counts the entries that a voter lacks, and also fails if one of them is older than five seconds. Reads from the member are old. Usually it catches up automatically.",
+		Means:   "Reads from the member are old. Usually it catches up automatically.",
 		holds:   "voters keep up",
 		passes:  "Voters keep up, within {value} log {entry|entries}",
 		fails:   "{members} {is|are} {value} log entries behind",
