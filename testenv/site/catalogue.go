@@ -1,9 +1,15 @@
 package site
 
 import (
+	"context"
 	"fmt"
+	"net/http"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -25,8 +31,12 @@ var (
 	furniture = []string{"chair", "table", "lamp", "wardrobe", "mirror", "bench", "sofa"}
 )
 
+// about makes the catalogue of every run too large to be indexed as it is written, like a real one.
+const about = "We deliver it within three working days and assemble it in your home. It has a guarantee of twenty years."
+
 type product struct {
 	Title string `json:"title"`
+	About string `json:"about"`
 	Brand string `json:"brand"`
 	Price int    `json:"price"`
 }
@@ -35,6 +45,7 @@ type product struct {
 func productOn(day, n int) product {
 	return product{
 		Title: materials[n%len(materials)] + " " + furniture[n%len(furniture)],
+		About: about,
 		Brand: fmt.Sprint("b", n%11),
 		Price: 1 + (37*n+(day+n)/20)%100,
 	}
@@ -70,7 +81,13 @@ func (s *site) createCollections() {
 	s.ctl("collections", "create", products,
 		"--signal", "view=1", "--signal", click+"=1", "--signal", "buy=10", "--signal", "shown=seen")
 	s.importCatalogue()
+	s.createSmallCollections()
+	for _, m := range s.members {
+		searchWhenIndexed[product](s, m, products, api.SearchRequest{Q: furniture[0]})
+	}
+}
 
+func (s *site) createSmallCollections() {
 	s.createSmallCollection(archive, api.Schema{Sharded: true})
 	s.createSmallCollection(reviews, api.Schema{})
 	for n := range plainCollections {
@@ -97,10 +114,10 @@ func (s *site) createSmallCollection(name string, schema api.Schema) {
 // importCatalogue follows "Update a catalogue" in docs/build/import.md.
 func (s *site) importCatalogue() {
 	var file strings.Builder
-	file.WriteString("id,title,brand,price\n")
+	file.WriteString("id,title,about,brand,price\n")
 	for n := s.firstItem(); n < s.firstItem()+s.plan.Items; n++ {
 		p := productOn(s.day, n)
-		fmt.Fprintf(&file, "%s,%s,%s,%d\n", itemID(n), p.Title, p.Brand, p.Price)
+		fmt.Fprintf(&file, "%s,%s,%s,%s,%d\n", itemID(n), p.Title, p.About, p.Brand, p.Price)
 		s.ledger.put(products, itemID(n), p)
 	}
 	s.writeFile("products.csv", file.String())
@@ -113,4 +130,52 @@ func (s *site) importCatalogue() {
 		}
 	}
 	s.ctl(args...)
+}
+
+// importWhileSearching requires that shoppers do not notice the import: from before its first write until after its last one, a page
+// finds all products that stay, whether their prices change or not.
+func (s *site) importWhileSearching() {
+	var searching errgroup.Group
+	var imported atomic.Bool
+	searching.Go(func() error {
+		for !imported.Load() {
+			if err := s.findLastingProducts(); err != nil {
+				return err
+			}
+		}
+		return s.findLastingProducts()
+	})
+
+	defer func() {
+		imported.Store(true)
+		s.must(searching.Wait())
+	}()
+	s.importCatalogue()
+}
+
+// findLastingProducts searches with a scoped token for one kind of furniture. Every twentieth of these products is repriced today.
+func (s *site) findLastingProducts() error {
+	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
+	defer cancel()
+
+	token, err := s.pageToken(api.Scope{Collections: []string{products}, Filter: pageFilter})
+	if err != nil {
+		return err
+	}
+	word := furniture[s.day%len(furniture)]
+	var found page
+	search := request{method: http.MethodGet, path: "/search?limit=1000&fields=&collection=" + products + "&q=" + word, token: token, result: &found}
+	if err := s.send(ctx, search); err != nil {
+		return err
+	}
+
+	firstNew := s.firstItem() + s.plan.Items - s.replacedItems()
+	for n := s.firstItem(); n < firstNew; n++ {
+		today := productOn(s.day, n)
+		if strings.HasSuffix(today.Title, word) && !slices.Contains(found.Results, pageItem{itemID(n)}) {
+			return fmt.Errorf("during the import, a scoped search for %q lacks %s, whose price goes from %d to %d",
+				word, itemID(n), productOn(s.day-1, n).Price, today.Price)
+		}
+	}
+	return nil
 }

@@ -39,12 +39,16 @@ func (s *site) createChangeFeed() {
 
 func (s *site) startConsumer() {
 	s.consumer.newDisk = false
+	s.follow(s.consumer.handle)
+}
 
+// follow passes the batches of the change feed to handle, until the consumer is stopped.
+func (s *site) follow(handle func(client.Batch) error) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() {
 		query := client.FeedQuery{Feed: changeFeed, After: s.consumer.position, Checkpoint: true}
-		if err := s.operator.Follow(ctx, query, s.consumer.handle); ctx.Err() == nil {
+		if err := s.operator.Follow(ctx, query, handle); ctx.Err() == nil {
 			s.t.Errorf("the consumer has ended: %v", err)
 		}
 	})

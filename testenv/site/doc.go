@@ -9,5 +9,9 @@
 //	go test -tags soak -v -timeout 0 ./testenv/site -run Old -days 400
 //	go test -tags soak -v -timeout 0 ./testenv/site -run Busy -signals 17000000
 //
+// The large site keeps the data and lasts minutes. It is a benchmark, see [RunLarge], and its catalogue is that of package shop:
+//
+//	go test -tags soak -v -timeout 0 ./testenv/site -run '^$' -bench Large -items 3000000 -members 3 -memory 2048 -data DIRECTORY
+//
 // The flag -source names the source tree of another version, and -artifacts keeps the logs of all processes.
 package site

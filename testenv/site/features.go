@@ -43,7 +43,7 @@ func features() []feature {
 	}, {
 		name:   "catalogue",
 		setUp:  (*site).createCollections,
-		chores: []task{daily((*site).importCatalogue)},
+		chores: []task{daily((*site).importWhileSearching)},
 	}, {
 		name: "signals",
 		visits: []visit{

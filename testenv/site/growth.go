@@ -24,7 +24,7 @@ type resource struct {
 }
 
 var resources = []resource{
-	{name: "MiB of memory", measure: metric("process_resident_memory_bytes", mebibyte), noise: 96, limit: memoryLimit / mebibyte},
+	{name: "MiB of memory", measure: metric("process_resident_memory_bytes", mebibyte), noise: 96, limit: chartMemory},
 	{name: "goroutines", measure: metric("go_goroutines", 1), noise: 20},
 	{name: "open files", measure: metric("process_open_fds", 1), noise: 20, retained: true},
 	{name: "series", measure: func(_ *site, _ *member, metrics series) float64 { return float64(len(metrics)) }},
@@ -59,7 +59,7 @@ func metric(name string, unit float64) func(*site, *member, series) float64 {
 func (s *site) scrape(m *member) series {
 	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+m.metrics+"/metrics", nil)
 	s.must(err)
-	_, text, err := s.roundTrip(req)
+	_, text, err := roundTrip(&s.transport, req)
 	s.must(err)
 
 	metrics := series{}

@@ -17,6 +17,7 @@ const clusterName = "prod"
 
 type member struct {
 	name    string // also of its data directory
+	host    string // as init takes it
 	url     string
 	metrics string // host and port
 	kill    func()
@@ -28,7 +29,7 @@ func (m *member) hostDir() string { return m.name + "-etc" }
 func (m *member) bundle() string { return filepath.Join(clusterName, m.name+".bundle") }
 
 // initCluster follows docs/operate/start-a-cluster.md, as startCluster does.
-func (s *site) initCluster() {
+func (s *site) initCluster(names ...string) {
 	// The first certificates are due for renewal within the run.
 	lifetime := leastNotice
 	if s.plan.Ages {
@@ -37,19 +38,38 @@ func (s *site) initCluster() {
 	s.certificateExpiry = s.clock.now().Add(lifetime)
 
 	args := []string{"init", clusterName, "--backup", s.path(store), "--valid-days", fmt.Sprint(int(lifetime / oneDay))}
-	for _, name := range []string{"us-east", "us-west", "ap-south"} {
-		addr := ports.Addr(s.t)
-		_, peerPort, err := net.SplitHostPort(ports.Addr(s.t))
-		s.must(err)
-		args = append(args, name+"="+addr+":"+peerPort)
-		s.members = append(s.members, &member{name: name, url: "https://" + addr, metrics: ports.Addr(s.t)})
+	for _, name := range names {
+		m := s.newMember(name)
+		args = append(args, m.host)
+		s.members = append(s.members, m)
 	}
 	s.ctl(args...)
 }
 
+func (s *site) newMember(name string) *member {
+	addr := ports.Addr(s.t)
+	_, peerPort, err := net.SplitHostPort(ports.Addr(s.t))
+	s.must(err)
+	return &member{name: name, host: name + "=" + addr + ":" + peerPort, url: "https://" + addr, metrics: ports.Addr(s.t)}
+}
+
+// addMember follows "Add a member" in docs/operate/members.md.
+func (s *site) addMember(m *member) {
+	s.ctl("bundle", "add", m.host)
+	s.ctl("bundle", "install", m.bundle(), "--dir", m.hostDir())
+	s.startMember(m)
+
+	// This command runs on the new host, which has the member's files and no context.
+	join := s.command(s.t.Context(), "tidalctl", "join", "--seed", s.members[0].url, "--yes", "--timeout", s.patience().String())
+	join.Env = append(join.Env, "HOME="+s.path(m.hostDir()), "TIDAL_CONFIG="+s.path(filepath.Join(m.hostDir(), "tidal.yaml")))
+	if out, err := join.CombinedOutput(); err != nil {
+		s.fatalf("%s does not join: %v\n%s", m.name, err, out)
+	}
+	s.members = append(s.members, m)
+}
+
 func (s *site) startCluster() {
 	for _, m := range s.members {
-		s.writeFile(filepath.Join(m.hostDir(), "tidald.env"), "TIDAL_METRICS="+m.metrics+"\n")
 		s.startMember(m)
 	}
 
@@ -59,6 +79,7 @@ func (s *site) startCluster() {
 }
 
 func (s *site) startMember(m *member) {
+	s.writeFile(filepath.Join(m.hostDir(), "tidald.env"), "TIDAL_METRICS="+m.metrics+"\n")
 	m.kill = s.startService(m.name, "tidalctl", "start", m.bundle(), "--dir", m.hostDir(), "--data-dir", s.path(m.name))
 }
 

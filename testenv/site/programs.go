@@ -16,8 +16,8 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// memoryLimit is that of a member in the chart, which sets GOMEMLIMIT to nine tenths of it.
-const memoryLimit = 2 << 30
+// chartMemory is the limit of a member in the chart, in MiB. The chart sets GOMEMLIMIT to nine tenths of the limit.
+const chartMemory = 2048
 
 func (s *site) buildPrograms() {
 	s.must(testenv.DependOnSources(s.plan.Source))
@@ -34,16 +34,18 @@ func (s *site) buildPrograms() {
 	}
 }
 
+func (s *site) program(name string) string { return filepath.Join(s.programs, name) }
+
 // command prepares a program, without the contexts and variables of the person who runs the test.
 func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, filepath.Join(s.programs, program), args...)
+	cmd := exec.CommandContext(ctx, s.program(program), args...)
 	cmd.Dir = s.dir
 	cmd.SysProcAttr = local.Attr()
 	cmd.Env = []string{
 		"PATH=" + s.programs + ":" + os.Getenv("PATH"),
 		"HOME=" + s.dir,
 		"TMPDIR=" + os.TempDir(),
-		fmt.Sprint("GOMEMLIMIT=", memoryLimit/10*9),
+		fmt.Sprintf("GOMEMLIMIT=%dMiB", s.plan.Memory*9/10),
 	}
 	return cmd
 }

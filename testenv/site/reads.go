@@ -79,7 +79,7 @@ func (s *site) checkSearch() {
 		want := s.ledger.scan(name, func(p product) bool { return strings.HasSuffix(p.Title, word) && p.Price <= maxPrice })
 		for _, m := range s.members {
 			var found []string
-			for _, result := range s.searchWhenIndexed(m, name, query).Results {
+			for _, result := range searchWhenIndexed[product](s, m, name, query).Results {
 				if !want[result.ID] || slices.Contains(found, result.ID) {
 					s.fatalf("a search for %q in %s on %s has %s wrongly or twice", word, name, m.name, result.ID)
 				}
@@ -92,8 +92,8 @@ func (s *site) checkSearch() {
 	}
 }
 
-func (s *site) searchWhenIndexed(m *member, name string, query api.SearchRequest) (page client.SearchPage[product]) {
-	collection := client.NewCollection[product](s.connect(s.operatorKey, m.url), name).Linearizable()
+func searchWhenIndexed[T any](s *site, m *member, name string, query api.SearchRequest) (page client.SearchPage[T]) {
+	collection := client.NewCollection[T](s.connect(s.operatorKey, m.url), name).Linearizable()
 	s.until("a complete search in "+name, func(ctx context.Context) (err error) {
 		page, err = collection.Search(ctx, query)
 		if err == nil && page.Degraded {

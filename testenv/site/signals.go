@@ -66,10 +66,16 @@ func (s *site) postEvents(signals ...api.Signal) request {
 	return request{method: http.MethodPost, path: "/signals", token: s.eventsKey.secret, body: signals}
 }
 
+// pageFilter is the filter of the tokens of pages. Every product satisfies it.
+const pageFilter = "price:1.."
+
+func (s *site) pageToken(scope api.Scope) (string, error) {
+	return client.ScopedToken(s.pageKey.name, s.pageKey.secret, scope, s.clock.now().Add(time.Hour))
+}
+
 // sendFromPage sends a request with the scoped token of a user, as in docs/build/tokens.md.
 func (v *visitor) sendFromPage(r request) error {
-	scope := api.Scope{Collections: []string{products}, User: v.user(), Filter: "price:1.."}
-	token, err := client.ScopedToken(v.pageKey.name, v.pageKey.secret, scope, v.clock.now().Add(time.Hour))
+	token, err := v.pageToken(api.Scope{Collections: []string{products}, User: v.user(), Filter: pageFilter})
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"os"
@@ -41,6 +42,11 @@ type Plan struct {
 	Signals int // each day
 	Batch   int // signals in a request of a backend
 	Clients int // that send requests at the same time
+
+	// Memory is the limit of each member's container in MiB; 0: that of the chart.
+	Memory int
+	// Patience bounds each wait; 0: it follows from the amount of data.
+	Patience time.Duration
 }
 
 // site is the state of a run. Its methods without an error result end the test on a failure, so visitors must not call them.
@@ -69,15 +75,12 @@ type site struct {
 
 // Run starts a site, plays the workload on it, and fails the test at the first check that does not hold.
 func Run(t testing.TB, plan Plan) {
-	testenv.NeedsLinux(t, "the metrics of processes")
 	if plan.Days < MinDays {
 		t.Fatalf("the plan has %d days, and needs at least %d", plan.Days, MinDays)
 	}
 
-	s := &site{t: t, plan: plan, dir: t.TempDir(), logs: t.ArtifactDir(), ledger: newLedger(), step: "start"}
-	t.Cleanup(s.showLogs)
-	s.buildPrograms()
-	s.initCluster()
+	s := newSite(t, plan)
+	s.initCluster("us-east", "us-west", "ap-south")
 	s.createCredentials()
 	s.startCluster()
 	s.eachFeature(func(f feature) {
@@ -94,6 +97,17 @@ func Run(t testing.TB, plan Plan) {
 	s.step = "end"
 	s.checkRetries()
 	s.checkGrowth()
+}
+
+// newSite builds the programs of a site that has no members yet.
+func newSite(t testing.TB, plan Plan) *site {
+	testenv.NeedsLinux(t, "the metrics of processes")
+	plan.Memory = cmp.Or(plan.Memory, chartMemory)
+
+	s := &site{t: t, plan: plan, dir: t.TempDir(), logs: t.ArtifactDir(), ledger: newLedger(), step: "start"}
+	t.Cleanup(s.showLogs)
+	s.buildPrograms()
+	return s
 }
 
 func (s *site) playDay() {
@@ -159,7 +173,7 @@ func (s *site) fatalf(format string, args ...any) {
 func (s *site) patience() time.Duration {
 	const rowsInBudget = 1_000_000
 	rows := s.plan.Items + s.day*s.plan.Signals
-	return cluster.Budget() * time.Duration(1+rows/rowsInBudget)
+	return cmp.Or(s.plan.Patience, cluster.Budget()*time.Duration(1+rows/rowsInBudget))
 }
 
 // until polls a condition until it returns nil.

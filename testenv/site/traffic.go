@@ -120,6 +120,7 @@ type request struct {
 	method, path string
 	token        string
 	body         any    // sent as JSON; nil: none
+	result       any    // receives the JSON of a successful response; nil: it is discarded
 	repeated     func() // is called before each repetition; nil: the request is idempotent
 }
 
@@ -162,7 +163,7 @@ func (s *site) sendTo(ctx context.Context, m *member, r request) (status int, er
 	}
 	req.Header.Set("Authorization", "Bearer "+r.token)
 
-	status, text, err := s.roundTrip(req)
+	status, text, err := roundTrip(&s.transport, req)
 	if err != nil || status == http.StatusNoContent {
 		return status, err
 	}
@@ -172,11 +173,14 @@ func (s *site) sendTo(ctx context.Context, m *member, r request) (status int, er
 	if err != nil || status >= http.StatusMultipleChoices || len(result.Refused) > 0 {
 		return status, fmt.Errorf("%s %s on %s: status %d: %.500s", r.method, r.path, m.name, status, text)
 	}
+	if r.result != nil {
+		return status, json.Unmarshal(text, r.result)
+	}
 	return status, nil
 }
 
-func (s *site) roundTrip(req *http.Request) (status int, body []byte, err error) {
-	resp, err := s.transport.RoundTrip(req)
+func roundTrip(transport http.RoundTripper, req *http.Request) (status int, body []byte, err error) {
+	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return 0, nil, err
 	}

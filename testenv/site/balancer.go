@@ -1,0 +1,151 @@
+package site
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+)
+
+const probeEvery = 100 * time.Millisecond
+
+// errNoMember means that a request was not served because no member was ready.
+var errNoMember = errors.New("no member is ready")
+
+// balancer stands for the Service of the chart: it sends requests to the members whose readiness probe succeeds. It also records
+// how long each process took to become ready, and its peak of memory.
+type balancer struct {
+	site    *site
+	phase   func() string  // returns the current phase of the run
+	probing sync.WaitGroup // ends with the context of the test
+
+	mu    sync.Mutex
+	lives []*life // in the order of their starts
+	turn  int
+}
+
+// A life is one process of a member. The balancer's mutex guards the fields that change.
+type life struct {
+	member *member
+	pid    int
+	phase  string // of the run, when the process started
+
+	ready      bool
+	untilReady time.Duration // 0: the process has never been ready
+	peakMiB    int
+}
+
+// add starts to probe a member, whose process may start later.
+func (b *balancer) add(m *member) {
+	ctx := b.site.t.Context()
+	b.probing.Go(func() {
+		current := &life{}
+		for client.Sleep(ctx, probeEvery) == nil {
+			pid, started, err := b.site.process(m)
+			if err != nil {
+				continue // The file is being written.
+			}
+			ready := b.probe(ctx, m)
+			peak := peakMiB(pid)
+
+			b.mu.Lock()
+			if pid != current.pid {
+				current.ready = false
+				current = &life{member: m, pid: pid, phase: b.phase()}
+				b.lives = append(b.lives, current)
+			}
+			current.ready = ready
+			current.peakMiB = max(current.peakMiB, peak)
+			if ready && current.untilReady == 0 {
+				current.untilReady = time.Since(started)
+			}
+			b.mu.Unlock()
+		}
+	})
+}
+
+func (b *balancer) probe(ctx context.Context, m *member) (ready bool) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.metrics+"/readyz/writes", nil)
+	if err != nil {
+		return false
+	}
+	status, _, err := roundTrip(&b.site.transport, req)
+	return err == nil && status == http.StatusOK
+}
+
+// readyMembers returns the members that get traffic. Each call begins with another one.
+func (b *balancer) readyMembers() (ready []*member) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	for _, l := range b.lives {
+		if l.ready {
+			ready = append(ready, l.member)
+		}
+	}
+	if len(ready) == 0 {
+		return nil
+	}
+
+	b.turn++
+	first := b.turn % len(ready)
+	return slices.Concat(ready[first:], ready[:first])
+}
+
+// readySince reports whether a later process of a member than the one with the id pid gets traffic.
+func (b *balancer) readySince(m *member, pid int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.lives, func(l *life) bool { return l.member == m && l.pid != pid && l.ready })
+}
+
+// send sends a request to a ready member. It tries the next one only if the member is stopping, which the last probe could not show yet.
+// Every error of a member that is still ready reaches the caller, and so does every timeout.
+func (b *balancer) send(ctx context.Context, r request) error {
+	for _, m := range b.readyMembers() {
+		status, err := b.site.sendTo(ctx, m, r)
+		unavailable := status == 0 || status == http.StatusServiceUnavailable
+		if !unavailable || ctx.Err() != nil || b.probe(ctx, m) {
+			return err
+		}
+	}
+	return errNoMember
+}
+
+// process returns the id of a member's latest process, and the time of its start.
+func (s *site) process(m *member) (pid int, started time.Time, err error) {
+	path := s.path(m.name + ".pid")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return 0, started, err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0, started, err
+	}
+	pid, err = strconv.Atoi(string(text))
+	return pid, info.ModTime(), err
+}
+
+// peakMiB returns the most memory that a process has had resident; 0: it has ended.
+func peakMiB(pid int) int {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0
+	}
+
+	var kibibytes int
+	_, value, _ := strings.Cut(string(status), "VmHWM:")
+	if _, err := fmt.Sscan(value, &kibibytes); err != nil {
+		return 0
+	}
+	return kibibytes / 1024
+}

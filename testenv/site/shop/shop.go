@@ -1,0 +1,140 @@
+// Package shop generates the catalogue, the signals and the reads of a large shop.
+//
+// An item is a function of its number alone, so a benchmark can ask about a data directory that was loaded long ago, and can predict
+// a result without holding the catalogue in memory. Loading takes long and such directories are kept: do not change the formulas.
+package shop
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Collection has the items of the shop.
+const Collection = "default"
+
+const (
+	vocabularyWords = 200_000
+	brands          = 5_000
+	categories      = 200
+
+	firstAdded = 1_700_000_000_000 // Unix milliseconds
+	addedEvery = 7_919             // milliseconds
+
+	// scatter is a prime that spreads the popular items over the order of arrival.
+	scatter = 1_000_003
+
+	viewsPerUser = 3
+	historyAge   = 7 * 24 * time.Hour
+)
+
+// Shop has the items and the users with the numbers below Items.
+type Shop struct {
+	Items int
+	// Leaving is the number of items, from number 0 on, that reads and signals do not name, because they may have been deleted.
+	Leaving int
+}
+
+// Item is a product of the shop.
+type Item struct {
+	ID              string
+	Title, About    string
+	Brand, Category string
+	Price           float64
+	Stocked         bool
+	Added           int64 // is unique, and grows with the number
+}
+
+// ItemAt returns the item with the number n.
+func ItemAt(n int) Item {
+	r := source(n)
+	return Item{
+		ID:       ID(n),
+		Title:    text(r, 4),
+		About:    text(r, 8),
+		Brand:    fmt.Sprint("b", zipf(r, brands)),
+		Category: fmt.Sprint("c", zipf(r, categories)),
+		Price:    math.Exp(3.5 + r.NormFloat64()),
+		Stocked:  r.IntN(10) > 0,
+		Added:    added(n),
+	}
+}
+
+// ID returns the id of the item with the number n.
+func ID(n int) string { return fmt.Sprintf("%016x", source(^n).Uint64()) }
+
+// Fields returns the members of the item's JSON object, without the braces.
+func (i Item) Fields() string {
+	return fmt.Sprintf(`"id":%q,"title":%q,"about":%q,"brand":%q,"category":%q,"price":%.2f,"stocked":%t,"added":%d`,
+		i.ID, i.Title, i.About, i.Brand, i.Category, i.Price, i.Stocked, i.Added)
+}
+
+// Any draws the number of an item that stays.
+func (s Shop) Any(r *rand.Rand) int { return s.Leaving + r.IntN(s.Items-s.Leaving) }
+
+// Popular draws the id of an item that stays, by Zipf's law.
+func (s Shop) Popular(r *rand.Rand) string {
+	for {
+		n := int(int64(zipf(r, s.Items)) * scatter % int64(s.Items))
+		if n >= s.Leaving {
+			return ID(n)
+		}
+	}
+}
+
+// User draws the id of a user.
+func (s Shop) User(r *rand.Rand) string { return user(r.IntN(s.Items)) }
+
+// Views returns the number of signals with which the shop begins.
+func (s Shop) Views() int { return viewsPerUser * s.Items }
+
+// View returns the members of the JSON object of the nth of those signals, which falls into the week before now.
+func (s Shop) View(n int, now time.Time) string {
+	r := source(s.Items + n)
+	age := time.Duration(r.Float64() * float64(historyAge))
+	return fmt.Sprintf(`"item":%q,"signal":"view","user":%q,"ts":%d`, s.Popular(r), user(n%s.Items), now.Add(-age).UnixMilli())
+}
+
+func user(n int) string { return fmt.Sprint("u", n) }
+
+func added(n int) int64 { return firstAdded + int64(n)*addedEvery }
+
+func source(n int) *rand.Rand {
+	const goldenRatio = 0x9e3779b97f4a7c15
+	return rand.New(rand.NewPCG(uint64(n), uint64(n)*goldenRatio))
+}
+
+// zipf draws a number below n; k has a probability that is about proportional to 1/(k+10).
+func zipf(r *rand.Rand, n int) int {
+	k := 10 * (math.Pow(float64(n)/10+1, r.Float64()) - 1)
+	return min(n-1, int(k))
+}
+
+// vocabulary returns the words, the most frequent first. The frequent ones have three syllables, and the others three or four.
+var vocabulary = sync.OnceValue(func() []string {
+	const consonants, vowels = "bcdfghklmnprstvwz", "aeiou"
+	const shortWords = 2000
+
+	r := source(-1)
+	words := make([]string, vocabularyWords)
+	for k := range words {
+		var word []byte
+		for range 3 + min(k/shortWords, r.IntN(2)) {
+			word = append(word, consonants[r.IntN(len(consonants))])
+			word = append(word, vowels[r.IntN(len(vowels))])
+		}
+		words[k] = string(word)
+	}
+	return words
+})
+
+func text(r *rand.Rand, length int) string {
+	words := make([]string, length)
+	for i := range words {
+		words[i] = vocabulary()[zipf(r, vocabularyWords)]
+	}
+	return strings.Join(words, " ")
+}
