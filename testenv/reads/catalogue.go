@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"strings"
+
+	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
 const (
@@ -34,6 +36,19 @@ type catalogue struct {
 	scores []int // by item
 	views  []view
 	users  int
+
+	// kept is a data directory that has the items of shop. If it is set, the fields above are empty.
+	kept string
+	shop shop.Shop
+}
+
+// signal draws a view of a user, for an item that is as popular as in the load.
+func (c *catalogue) signal(r *rand.Rand) object {
+	if c.kept != "" {
+		return object{"item": c.shop.Popular(r), "signal": "view", "user": c.shop.User(r)}
+	}
+	item := c.items[c.views[r.IntN(len(c.views))].item]
+	return object{"item": item.ID, "signal": "view", "user": fmt.Sprint("u", r.IntN(c.users))}
 }
 
 // zipf returns a number below n; k has a probability that is about proportional to 1/(k+10).

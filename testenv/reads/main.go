@@ -5,6 +5,10 @@
 //	go run ./testenv/reads -peers DIRECTORY
 //	go run ./testenv/reads -items 1000000 -smaller 100000
 //	go run ./testenv/reads -smaller 100000 -before EARLIER_TIDALD
+//	go run ./testenv/reads -items 3000000 -data DIRECTORY -smaller 300000 -smaller-data DIRECTORY -memory 2048
+//
+// The last form loads nothing. It measures every kind of read of the large site, on copies of the data directories that
+// testenv/site has kept.
 //
 // It needs Linux, where a process can read the processor clock of another. Rows whose peer is not installed have Tidal's
 // time alone.
@@ -34,6 +38,9 @@ type options struct {
 	turn                                  time.Duration
 	rows                                  []row
 	tidald, before, peers, pprofs         string
+
+	kept, smallerKept string // data directories
+	memory            int    // MiB
 }
 
 func main() {
@@ -48,11 +55,18 @@ func main() {
 	flag.StringVar(&o.before, "before", "", "an earlier tidald, with which the personal feed is compared; with -smaller, every row")
 	flag.StringVar(&o.peers, "peers", "", "directory with meilisearch, initdb and postgres (default: PATH)")
 	flag.StringVar(&o.pprofs, "profiles", "", "directory for a processor profile of Tidal for each row")
-	names := flag.String("rows", "text,vectors", "rows, separated by commas: "+rowNames())
+	flag.StringVar(&o.kept, "data", "", "a data directory of the large site with -items items, which is measured instead of a generated catalogue")
+	flag.StringVar(&o.smallerKept, "smaller-data", "", "with -data, the same for -smaller")
+	flag.IntVar(&o.memory, "memory", 0, "the MiB of a container, for which each Tidal gets the GOMEMLIMIT of the chart (default: no limit)")
+	names := flag.String("rows", "", "rows, separated by commas (default: all): "+rowNames()+"; with -data, the reads of testenv/site/shop")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	var err error
-	o.rows, err = selectRows(*names)
+	if o.kept != "" {
+		o.rows, err = shopRows(*names)
+	} else {
+		o.rows, err = selectRows(cmp.Or(*names, "text,vectors"))
+	}
 	if err == nil {
 		err = run(o)
 	}
@@ -69,12 +83,29 @@ func (o options) check() error {
 		return fmt.Errorf("-items is %d, and must be at least 1000", o.items)
 	case o.smaller != 0 && (o.smaller < 1000 || o.smaller > o.items):
 		return fmt.Errorf("-smaller is %d, and must be from 1000 to %d", o.smaller, o.items)
+	case (o.smallerKept != "") != (o.kept != "" && o.smaller != 0):
+		return errors.New("-smaller-data goes with -data and -smaller, and they need it")
 	case o.rate < 0 || o.rate > 10_000:
 		return fmt.Errorf("-rate is %d, and must be from 0 to 10000", o.rate)
 	case o.signals < 1 || o.rounds < 1 || o.turn <= 0:
 		return fmt.Errorf("-signals, -rounds and -for are %d, %d and %v, and must be positive", o.signals, o.rounds, o.turn)
 	}
 	return nil
+}
+
+func (o options) catalogue(items int, kept string) *catalogue {
+	if kept != "" {
+		return keptShop(kept, items)
+	}
+	return generate(items, o.signals*items)
+}
+
+func (o options) newTidal() *tidal {
+	t := &tidal{}
+	if o.memory > 0 {
+		t.env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", o.memory*9/10)}
+	}
+	return t
 }
 
 func run(o options) error {
@@ -94,9 +125,9 @@ func run(o options) error {
 			return fmt.Errorf("build tidald: %w: %s", err, out)
 		}
 	}
-	b := &bench{options: o, data: generate(o.items, o.signals*o.items)}
+	b := &bench{options: o, data: o.catalogue(o.items, o.kept)}
 	if o.smaller > 0 {
-		b.small = &bench{options: o, data: generate(o.smaller, o.signals*o.smaller), tidal: &tidal{}}
+		b.small = &bench{options: o, data: o.catalogue(o.smaller, o.smallerKept), tidal: o.newTidal()}
 		b.small.items = o.smaller
 	}
 	defer b.stop()
@@ -146,7 +177,7 @@ func (b *bench) load(ctx context.Context) error {
 			return nil
 		})
 	}
-	b.tidal = &tidal{}
+	b.tidal = b.newTidal()
 	start("Tidal", b.tidald, b.tidal.load)
 	if b.small != nil {
 		start(peerSmaller, cmp.Or(b.before, b.tidald), func(ctx context.Context, program string, _ *catalogue) error {
@@ -154,7 +185,7 @@ func (b *bench) load(ctx context.Context) error {
 		})
 	}
 	if needs(peerFormer) && b.before != "" {
-		b.former = &tidal{}
+		b.former = b.newTidal()
 		start(peerFormer, b.before, b.former.load)
 	}
 	if needs(peerMeilisearch) {

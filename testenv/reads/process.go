@@ -18,6 +18,7 @@ import (
 type process struct {
 	dir    string
 	user   *syscall.Credential // nil: that of this program
+	env    []string            // further variables
 	cmd    *exec.Cmd
 	exited chan struct{}
 }
@@ -35,6 +36,7 @@ func (p *process) command(program string, args ...string) (*exec.Cmd, error) {
 	program, err := filepath.Abs(program)
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Env = p.dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + p.dir}
+	cmd.Env = append(cmd.Env, p.env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: p.user}
 	return cmd, err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/vector/vectortest"
+	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
 // ingestBytes is the size of a request of a load.
@@ -33,12 +34,21 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	}
 	t.endpoint, t.metrics, t.data = endpoint(addrs[0]), endpoint(addrs[2]), c
 	config := filepath.Join(t.dir, "tidal.yaml")
-	if err := os.WriteFile(config, fmt.Appendf(nil, "members:\n  - {name: a, http_addr: %q, grpc_addr: %q}\n", addrs[0], addrs[1]), 0o600); err != nil {
+	if err := os.WriteFile(config, fmt.Appendf(nil, "members:\n  - {name: %s, http_addr: %q, grpc_addr: %q}\n", shop.Member, addrs[0], addrs[1]), 0o600); err != nil {
 		return err
 	}
+	dataDir := filepath.Join(t.dir, "data")
+	if c.kept != "" {
+		if err := shop.Copy(ctx, program, c.kept, dataDir); err != nil {
+			return err
+		}
+	}
 	ready := func() error { return t.send(ctx, request{path: "/readyz"}) }
-	if err := t.start(ctx, ready, program, "serve", "--config", config, "--name", "a", "--data-dir", filepath.Join(t.dir, "data"), "--metrics", addrs[2]); err != nil {
+	if err := t.start(ctx, ready, program, "serve", "--config", config, "--name", shop.Member, "--data-dir", dataDir, "--metrics", addrs[2]); err != nil {
 		return err
+	}
+	if c.kept != "" {
+		return t.awaitKept(ctx)
 	}
 	// Like the peer, Tidal searches two attributes. An earlier release is ready a moment before it accepts that setting.
 	if err := until(ctx, time.Minute, func() error {
@@ -115,19 +125,18 @@ func (t *tidal) indexed(ctx context.Context) error {
 	})
 }
 
-// writeSignals writes up to rate signals of users per second until done is closed, and returns their number. Their items
-// are as popular as those of the load.
+// writeSignals writes up to rate signals of users per second until done is closed, and returns their number.
 func (t *tidal) writeSignals(ctx context.Context, c *catalogue, rate int, done <-chan struct{}) (n int, err error) {
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
+	random := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	for ; ; n++ {
 		select {
 		case <-done:
 			return n, nil
 		case <-tick.C:
 		}
-		signal := object{"item": c.items[c.views[rand.IntN(len(c.views))].item].ID, "signal": "view", "user": fmt.Sprint("u", rand.IntN(c.users))}
-		if err := t.send(ctx, request{path: "/signals", body: encode(signal)}); err != nil {
+		if err := t.send(ctx, request{path: "/signals", body: encode(c.signal(random))}); err != nil {
 			return n, err
 		}
 	}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/testenv/site/shop"
+)
+
+// keptShop returns the catalogue of a data directory that the large run of testenv/site has kept.
+func keptShop(dir string, items int) *catalogue {
+	return &catalogue{kept: dir, shop: shop.Shop{Items: items}}
+}
+
+// shopRows returns the kinds of reads of a kept shop that have these names; without names, all of them.
+func shopRows(list string) ([]row, error) {
+	var all []row
+	var names []string
+	for _, read := range shop.Reads {
+		names = append(names, read.Name)
+		all = append(all, row{read.Name, peerSmaller, func(r *rand.Rand, c *catalogue) (ours, theirs request) {
+			ours = request{path: read.Path(c.shop, r)}
+			return ours, ours
+		}})
+	}
+	if list == "" {
+		return all, nil
+	}
+
+	var selected []row
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.Index(names, name)
+		if i < 0 {
+			return nil, fmt.Errorf("-rows has %q, which is none of %s", name, strings.Join(names, ", "))
+		}
+		selected = append(selected, all[i])
+	}
+	return selected, nil
+}
+
+// awaitKept checks the size of a kept shop, and waits for the member's work in the background, such as converting the data of a release.
+func (t *tidal) awaitKept(ctx context.Context) error {
+	items := t.data.shop.Items
+	has := func(n int) error { return t.send(ctx, request{path: shop.Path("/items/" + shop.ID(n))}) }
+	if err := has(items - 1); err != nil {
+		return fmt.Errorf("%s lacks the last of %d items: %w", t.data.kept, items, err)
+	}
+	if has(items) == nil {
+		return fmt.Errorf("%s has more than %d items", t.data.kept, items)
+	}
+
+	if err := t.indexed(ctx); err != nil {
+		return err
+	}
+	return settle(ctx, t, 2*time.Second)
+}
