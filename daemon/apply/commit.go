@@ -57,6 +57,9 @@ func (t *txn) commit() error {
 	}
 	t.putVoidSpan()
 	t.pos.Digest = t.digest.end()
+	if err := t.m.columns.Commit(t.m.store, t.batch, t.pos); err != nil {
+		return err
+	}
 	return t.batch.Commit(t.pos)
 }
 

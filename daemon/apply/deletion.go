@@ -152,6 +152,7 @@ func (t *txn) dropDerived(id entity.CollectionID) error {
 		t.delete(key, was)
 	}
 	delete(t.m.indexes, id)
+	t.m.columns.Forget(id)
 	delete(t.m.interactions.generations, id)
 	return nil
 }

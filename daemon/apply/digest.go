@@ -2,12 +2,14 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/nice"
 	"github.com/tidaldb/tidal/daemon/postings"
@@ -92,6 +94,9 @@ func Scrub(view *state.View, pace func(bytes int) error) error {
 	if err := s.index.Check(); err != nil {
 		return &MismatchError{At: at, What: "search index", Detail: err.Error()}
 	}
+	if err := s.columns.Check(); err != nil {
+		return &MismatchError{At: at, What: "columns", Detail: err.Error()}
+	}
 	return scrubCodes(view, pace)
 }
 
@@ -103,7 +108,8 @@ type scanned struct {
 
 	numbers, numbered state.Sum // likewise, of the keys of numbers
 
-	index postings.Sums
+	index   postings.Sums
+	columns *column.Sums
 }
 
 // scan sums the pairs in [lower, upper); index: also what the tables of the search index contain.
@@ -113,6 +119,9 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 	var row entity.Row
 	var derived, number []byte
 	swept, err := loadSweeps(view)
+	if err == nil && index {
+		s.columns, err = column.NewSums(view)
+	}
 	if err != nil {
 		return s, err
 	}
@@ -133,6 +142,9 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 		if index {
 			if err := s.index.Add(key, value); err != nil {
 				return &MismatchError{At: view.Position().Applied, What: "search index", Detail: fmt.Sprintf("key %x: %v", key, err)}
+			}
+			if err := s.columns.Add(key, value); err != nil {
+				return cmp.Or[error](view.Err(), &MismatchError{At: view.Position().Applied, What: "columns", Detail: fmt.Sprintf("key %x: %v", key, err)})
 			}
 		}
 		c, id, isRow := entity.IsRow(key)

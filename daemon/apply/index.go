@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/bits"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/closing"
@@ -151,46 +152,6 @@ func (m *Machine) stepOf(items uint64) allowance {
 	return allowance{items, min(items, entryItems) * itemBytes}
 }
 
-// reindex updates the index after an item was written or, with nil attributes, deleted. The item becomes pending if the
-// entry has indexed enough others, or in a bulk write. created says that the item is new.
-func (t *txn) reindex(c *entity.Collection, number uint32, attrs []byte, created bool) error {
-	now := !t.bulk && t.allowance.take(len(attrs))
-	if err := t.pend(numbered{c.ID, number}, !now, created); err != nil || !now {
-		return err
-	}
-	return t.setTerms(c, number, attrs, created)
-}
-
-// pending says whether an item is pending, in the store and after the batch.
-type pending struct{ was, is bool }
-
-// pend changes whether an item is pending. created says that the item is new, so it is not.
-func (t *txn) pend(item numbered, is, created bool) error {
-	x := t.m.indexes[item.collection]
-	p, ok := t.pending.get(item)
-	if !ok && !created && x.Pending > 0 {
-		t.key = entity.AppendPendingKey(t.key[:0], item.collection, item.number)
-		_, found, err := t.m.store.Get(t.key)
-		if err != nil {
-			return fmt.Errorf("read whether item number %d is pending: %w", item.number, err)
-		}
-		p = pending{found, found}
-	}
-	switch {
-	case p.is == is:
-		return nil
-	case is:
-		x := t.index(item.collection)
-		x.Pending++
-		x.lowest = min(x.lowest, item.number)
-	default:
-		t.index(item.collection).Pending--
-	}
-	p.is = is
-	t.pending.set(item, p)
-	return nil
-}
-
 // beginIndexes begins a walk through each collection that has items: they have no numbers yet. It counts them, which takes
 // about 0.2 s for a million items, once in the life of a cluster. REQUIRES: the batch has no other changes.
 func (t *txn) beginIndexes() error {
@@ -239,7 +200,7 @@ func (t *txn) indexPending(most allowance) (err error) {
 	for _, c := range t.m.collections {
 		collections[c.ID] = c
 	}
-	for _, id := range slices.Sorted(maps.Keys(t.m.indexes)) {
+	for _, id := range t.indexingOrder() {
 		x, c := t.m.indexes[id], collections[id]
 		if c == nil {
 			continue // it is deleted, and its sweep removes the index
@@ -258,6 +219,28 @@ func (t *txn) indexPending(most allowance) (err error) {
 	return nil
 }
 
+// indexingOrder returns the collections that have unindexed items, in the order in which a step serves them. Each is first equally
+// often, so a small collection does not wait for the load of a large one.
+func (t *txn) indexingOrder() []entity.CollectionID {
+	var behind []entity.CollectionID
+	var items uint64
+	for _, id := range slices.Sorted(maps.Keys(t.m.indexes)) {
+		if x := t.m.indexes[id]; x.Unindexed() > 0 {
+			behind = append(behind, id)
+			items += x.Unindexed()
+		}
+	}
+	if !t.m.features.Has(ident.CapChanges) && !t.m.isCopy {
+		return behind
+	}
+
+	// All members must draw the same collection. The position of a copy stays the same from step to step, but the items do not.
+	draw := (t.pos.Applied.Index<<32 + items) * 0x9e3779b97f4a7c15
+	draw = (draw ^ draw>>32) * 0x9e3779b97f4a7c15
+	first, _ := bits.Mul64(draw, uint64(len(behind)))
+	return slices.Concat(behind[first:], behind[:first])
+}
+
 // pendingItems indexes items that are pending, by ascending number.
 func (s *step) pendingItems(c *entity.Collection) (err error) {
 	x := s.index(c.ID)
@@ -267,39 +250,35 @@ func (s *step) pendingItems(c *entity.Collection) (err error) {
 	for ok := it.First(); ok && !s.left.ended(); ok = it.Next() {
 		item := numbered{c.ID, entity.NumberIn(it.Key())}
 		s.key = entity.AppendNumberKey(s.key[:0], c.ID, item.number)
-		var attrs []byte
+		var stored entity.Item
 		id, exists, err := s.numbers.Get(s.key)
 		if err == nil && exists {
-			attrs, err = s.attrs(c.ID, string(id))
+			stored, err = s.item(c.ID, string(id))
 		}
 		if err != nil {
 			return err
 		}
-		s.pending.set(item, pending{was: true, is: true})
-		if err := s.pend(item, false, false); err != nil {
+		s.setPending(item, storedPending(it.Value()), nil)
+		if err := s.replaceTerms(c, item.number, stored.Attrs); err != nil {
 			return err
 		}
-		if err := s.replaceTerms(c, item.number, attrs); err != nil {
-			return err
-		}
-		s.left.took(len(attrs))
+		s.left.took(len(stored.Attrs))
 		x.lowest = item.number + 1
 	}
 	return nil
 }
 
-// attrs returns the attributes of an item that exists. They are valid until the next call.
-func (s *step) attrs(c entity.CollectionID, id string) ([]byte, error) {
+// item returns an item that exists. Its attributes are valid until the next call.
+func (s *step) item(c entity.CollectionID, id string) (entity.Item, error) {
 	s.key = entity.AppendItemKey(s.key[:0], c, id)
 	record, ok, err := s.items.Get(s.key)
 	if err == nil && !ok {
 		err = errors.New("its row says that it exists")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read item %q: %w", id, err)
+		return entity.Item{}, fmt.Errorf("read item %q: %w", id, err)
 	}
-	item, err := entity.DecodeItem(record)
-	return item.Attrs, err
+	return entity.DecodeItem(record)
 }
 
 // walk visits the next items of a collection, by ascending id.
@@ -324,11 +303,12 @@ func (s *step) walk(c *entity.Collection) (err error) {
 		}
 		size := 0
 		if row.Exists {
-			attrs, err := s.attrs(c.ID, id)
+			item, err := s.item(c.ID, id)
 			if err != nil {
 				return err
 			}
-			if size, err = len(attrs), s.visit(c, id, row.Number, attrs); err != nil {
+			size = len(item.Attrs)
+			if err := s.visit(c, id, row.Number, item); err != nil {
 				return err
 			}
 			if x.Left > 1 { // items are created and deleted meanwhile; 0 ends the walk
@@ -342,7 +322,7 @@ func (s *step) walk(c *entity.Collection) (err error) {
 }
 
 // visit indexes an item, and gives it a number if it has none.
-func (s *step) visit(c *entity.Collection, id string, number uint32, attrs []byte) error {
+func (s *step) visit(c *entity.Collection, id string, number uint32, item entity.Item) error {
 	if number == 0 {
 		r, err := s.row(c.ID, id)
 		if err != nil {
@@ -352,8 +332,10 @@ func (s *step) visit(c *entity.Collection, id string, number uint32, attrs []byt
 		if number = r.row.Number; number == 0 {
 			return nil // none is left
 		}
+		item.Attrs = bytes.Clone(item.Attrs)
+		s.m.columns.Change(c.ID, number, id, nil, &item)
 	}
-	return s.replaceTerms(c, number, attrs)
+	return s.replaceTerms(c, number, item.Attrs)
 }
 
 // replaceTerms is setTerms with a faster way to read the former terms.
@@ -372,17 +354,7 @@ func (s *step) replaceTerms(c *entity.Collection, number uint32, attrs []byte) e
 
 // commitIndexes writes the indexes that changed, and which items are pending.
 func (t *txn) commitIndexes() error {
-	for _, p := range t.pending.pairs {
-		if p.value.is == p.value.was {
-			continue
-		}
-		t.key = entity.AppendPendingKey(t.key[:0], p.key.collection, p.key.number)
-		if p.value.is {
-			t.put(t.key, nil, state.Sum{})
-		} else {
-			t.delete(t.key, t.pair(t.key, nil))
-		}
-	}
+	t.commitPending()
 	for _, c := range t.indexes {
 		t.value = t.m.indexes[c].Append(t.value[:0])
 		if err := t.putOver(entity.IndexKey(c), t.value); err != nil {

@@ -3,12 +3,14 @@ package apply
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -66,10 +68,15 @@ type Conf struct {
 	Detail  string
 }
 
-// Machine applies the entries of one group. It is owned by one goroutine.
+// Machine applies the entries of one group. It is owned by one goroutine, except for Convert.
 type Machine struct {
-	store *state.Store
-	rows  *rowCache
+	store  *state.Store
+	rows   *rowCache
+	isCopy bool // of a shard: its index is not compared with that of others
+
+	// committing is held while a batch is made. Convert needs it for columns, pos and failed.
+	committing sync.Mutex
+	columns    *column.Writer
 
 	// Copies of parts of the committed state.
 	pos         state.Position
@@ -178,6 +185,9 @@ func New(store *state.Store) (*Machine, error) {
 	if err := m.loadVoids(view); err != nil {
 		return nil, fmt.Errorf("load the span of void records: %w", err)
 	}
+	if err := m.loadColumns(view); err != nil {
+		return nil, fmt.Errorf("load the columns: %w", err)
+	}
 	if err := m.moveRanks(view); err != nil {
 		return nil, fmt.Errorf("move the ranks of an older binary: %w", err)
 	}
@@ -223,6 +233,8 @@ func (m *Machine) loadReceipts(view *state.View) error {
 // before it are committed, that entry and the later ones have no effect. After any other error nothing more
 // is committed. After either error the Machine is unusable: every later call returns the error.
 func (m *Machine) Apply(runs []*Run) error {
+	m.committing.Lock()
+	defer m.committing.Unlock()
 	if m.failed != nil {
 		return m.failed
 	}

@@ -113,12 +113,16 @@ func NewCopy(store *state.Store) (*Copy, error) {
 		return nil, err
 	}
 	m.rows = newRowCache(copyRowBytes)
+	m.isCopy = true
 	c := &Copy{m}
 	if !m.features.Has(ident.CapSearch) { // it is empty, or from a binary that did not index copies
 		err = c.commit(m.pos.Applied, func(t *txn) error { return t.feature(ident.CapSearch) })
 	}
 	return c, err
 }
+
+// ConvertInBackground is Machine.ConvertInBackground.
+func (c *Copy) ConvertInBackground() { c.m.ConvertInBackground() }
 
 // Applied returns the index of the last entry that the copy reflects.
 func (c *Copy) Applied() uint64 { return c.m.pos.Applied.Index }
@@ -212,6 +216,8 @@ func (c *Copy) Sweeping() bool { return c.m.sweeps > 0 }
 // commit commits what change does in one batch, after which the copy is at the entry at.
 func (c *Copy) commit(at ident.EntryID, change func(*txn) error) (err error) {
 	m := c.m
+	m.committing.Lock()
+	defer m.committing.Unlock()
 	if m.failed != nil {
 		return m.failed
 	}

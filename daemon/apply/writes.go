@@ -316,25 +316,31 @@ func (w *writer) replace(c *entity.Collection, i command.Item) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	created, first := !r.row.Exists, w.id.Index
-	if created {
+	var before *entity.Item
+	item := &entity.Item{Version: w.id.Index, Created: w.id.Index, Attrs: i.Attrs}
+	if r.row.Exists {
+		before, err = w.itemOf(r)
+		if err != nil {
+			return done{}, err
+		}
+		item.Created = before.Created
+	} else {
 		w.number(c, r)
 		r.row.Start = c.StartMass(w.observedAt(command.Signal{}))
-	} else if first, err = w.created(r); err != nil {
-		return done{}, err
 	}
+
 	r.row.Exists = true
-	r.item = &entity.Item{Version: w.id.Index, Created: first, Attrs: i.Attrs}
+	r.item = item
 	if r.row.Number != 0 { // otherwise a walk will visit it
-		err = w.reindex(c, r.row.Number, i.Attrs, created)
+		err = w.reindex(c, r, before, item)
 	}
-	return done{created: created}, err
+	return done{created: before == nil}, err
 }
 
-// created returns the index of the entry that created the item of r, which must exist.
-func (t *txn) created(r *cachedRow) (uint64, error) {
+// itemOf returns the item of r, which must exist.
+func (t *txn) itemOf(r *cachedRow) (*entity.Item, error) {
 	if r.item != nil {
-		return r.item.Created, nil
+		return r.item, nil
 	}
 	t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
 	record, ok, err := t.m.store.Get(t.key)
@@ -342,13 +348,13 @@ func (t *txn) created(r *cachedRow) (uint64, error) {
 		err = fmt.Errorf("its row says that it exists")
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read item %q: %w", r.key.id, err)
+		return nil, fmt.Errorf("read item %q: %w", r.key.id, err)
 	}
 	item, err := entity.DecodeItem(record)
 	if err != nil {
-		return 0, fmt.Errorf("read item %q: %w", r.key.id, err)
+		return nil, fmt.Errorf("read item %q: %w", r.key.id, err)
 	}
-	return item.Created, nil
+	return &item, nil
 }
 
 // embedding replaces the embedding of an item, which need not exist. If the collection declares no dimension,
@@ -410,7 +416,11 @@ func (w *writer) clear(c *entity.Collection, d command.Delete) (done, error) {
 		}
 	}
 	if r.row.Number != 0 {
-		if err := w.reindex(c, r.row.Number, nil, false); err != nil {
+		before, err := w.itemOf(r)
+		if err == nil {
+			err = w.reindex(c, r, before, nil)
+		}
+		if err != nil {
 			return done{}, err
 		}
 	}

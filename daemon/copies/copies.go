@@ -430,6 +430,7 @@ func (m *Manager) open(n int) *held {
 		h.copy.Copy, err = apply.NewCopy(store)
 	}
 	if err == nil {
+		h.copy.ConvertInBackground()
 		h.stager, err = m.opts.newStager(n, store)
 	}
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A list of items is a scan of their keys in rounds. These limits bound the work of one request, however few items match.
+// A list of items is a scan of their keys in rounds, which skips to the matches of a filter if those are few. These limits bound the work
+// of one request.
 const (
 	roundItems = 8192     // that one round examines in one store
 	roundBytes = 16 << 20 // likewise
@@ -47,7 +48,15 @@ func (s Selection) matcher() func(key, value []byte) (api.ListedItem, bool, erro
 
 // read is change.ReadPage for the selected items of c. If the page has More, its last pair is the last one that was examined, and
 // need not be selected.
-func (s Selection) read(view *state.View, c entity.CollectionID, keys change.Range, limit, room int) (page change.Page, err error) {
+func (s Selection) read(view *state.View, c entity.Collection, keys change.Range, limit, room int) (page change.Page, err error) {
+	if len(s.IDs) == 0 && len(s.Filter) > 0 {
+		ids, few, err := query.IDsOf(view, c, s.Filter, limit)
+		if err != nil || few && len(ids) == 0 {
+			return page, err
+		}
+		s.IDs = ids
+	}
+
 	it := view.Iter(keys.Lower, keys.Upper)
 	defer closing.Into(&err, it)
 	matches, examined, examinedBytes := s.matcher(), 0, 0
@@ -56,7 +65,7 @@ func (s Selection) read(view *state.View, c entity.CollectionID, keys change.Ran
 		next = func() bool {
 			_, _, id, _ := entity.ParseDataKey(it.Key())
 			i, _ := slices.BinarySearch(s.IDs, id+"\x00")
-			return i < len(s.IDs) && it.SeekGE(entity.AppendItemKey(nil, c, s.IDs[i]))
+			return i < len(s.IDs) && it.SeekGE(entity.AppendItemKey(nil, c.ID, s.IDs[i]))
 		}
 	}
 	for ok := it.First(); ok && !page.More; ok = next() {

@@ -190,7 +190,7 @@ func (p *partSet) history(r query.HistoryRequest) (all query.History, err error)
 // of the store.
 func (p *partSet) pages(selection Selection, keys change.Range, limit int) ([]change.Page, error) {
 	if p.shards == nil {
-		page, err := selection.read(p.view, p.c.ID, keys, limit, listBytes)
+		page, err := selection.read(p.view, p.c, keys, limit, listBytes)
 		return []change.Page{page}, err
 	}
 	return p.shards.pages(ShardQuery{Select: new(selection), Range: new(keys)}, limit)

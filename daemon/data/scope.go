@@ -18,7 +18,7 @@ type Scope struct {
 
 // ofIndex returns the part of s that queries need.
 func (s *Scope) ofIndex() query.Scope {
-	return query.Scope{Filter: s.Items, SomeAttributes: s.Attributes != nil, NoSKU: !s.Shows(query.SKUAttribute)}
+	return query.Scope{Filter: s.Items, SomeAttributes: s.Attributes != nil, NoSKU: !s.Shows(entity.SKUAttribute)}
 }
 
 // checkTexts refuses to use the words of items if the collection searches an attribute that s hides. The index does not know which

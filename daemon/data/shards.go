@@ -414,7 +414,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.History != nil:
 		out.History, err = pointerTo(query.HistoryOf(view, c, *q.History))
 	case q.Range != nil && q.Select != nil:
-		out.Page, err = pointerTo(q.Select.read(view, c.ID, *q.Range, top.Limit, room/4))
+		out.Page, err = pointerTo(q.Select.read(view, c, *q.Range, top.Limit, room/4))
 	case q.Range != nil:
 		out.Page, err = pointerTo(change.ReadPage(view, *q.Range, top.Limit, room/4)) // JSON is larger
 	case q.Overlap != nil:

@@ -177,6 +177,9 @@ func Elements(value []byte) func(yield func([]byte) bool) {
 	}
 }
 
+// SKUAttribute is the attribute whose values identify items in a search, as their ids do.
+const SKUAttribute = "sku"
+
 // MaxValueBytes bounds the values by which items can be filtered.
 const MaxValueBytes = 128
 

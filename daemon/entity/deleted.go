@@ -90,7 +90,8 @@ func PrimaryRanges(c CollectionID) []KeyRange {
 // DerivedRanges returns the ranges of a collection's keys that are not part of the digest.
 func DerivedRanges(c CollectionID) []KeyRange {
 	lower, upper := NoteBounds(SourceBounds(c))
-	return append(rangesOf(c, tableRank, tableNumber, tableTerms, tablePosting, tableOlder, tableRun, tableCodes), KeyRange{lower, upper})
+	ranges := rangesOf(c, tableRank, tableNumber, tableTerms, tablePosting, tableOlder, tableRun, tableCodes, tableColumnBlocks, tableColumnBounds)
+	return append(ranges, KeyRange{lower, upper})
 }
 
 // SingleKeys returns the keys of a collection's data that are in neither kind of range. They are part of the digest.

@@ -36,7 +36,7 @@
 //	terms       12 | collection u32 | number u32            -> terms of the item
 //	posting     13 | collection u32 | term                  -> number of its items, and the newest of them
 //	older       14 | collection u32 | term | 0 | last u32   -> older items
-//	pending     15 | collection u32 | number u32            -> (empty)
+//	pending     15 | collection u32 | number u32            -> what has changed, see column.Changes
 //	interactions 18 | collection u32 | generation u32 | salted hash of a user, 16 -> numbers of items, see Interact
 //	salt        19                                          -> Salt
 //	generations 19 | collection u32                         -> Generations
@@ -49,6 +49,9 @@
 //	tombstone   2c | collection u32                         -> a deleted collection, see Collection.Tombstone
 //	sweep       2d | collection u32                         -> its next key to be removed
 //	deleted user 2e | hash of a user, 16                    -> DeletedUser
+//	column      30 | collection u32 | block u32 | column, 16 -> values of items, see package filter/column; derived
+//	bounds      31 | collection u32 | column, 16 | group u32 -> lowest and highest value of each block; derived
+//	status      32                                          -> which columns are complete; derived
 //
 // An id is the last part of its key or is preceded by its length, so it may contain any bytes, and ids sort by
 // their bytes.

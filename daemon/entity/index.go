@@ -75,6 +75,9 @@ func AppendNumberKey(b []byte, c CollectionID, number uint32) []byte {
 	return binary.BigEndian.AppendUint32(b, number)
 }
 
+// NumberBounds returns the half-open range of the keys of a collection's numbers.
+func NumberBounds(c CollectionID) (lower, upper []byte) { return boundsIn(tableNumber, c) }
+
 // IsNumber reports whether key is one of AppendNumberKey, whose pair is derived from a row.
 func IsNumber(key []byte) bool { return len(key) > 0 && key[0] == tableNumber }
 

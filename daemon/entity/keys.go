@@ -49,7 +49,7 @@ const tablePlacement = 0x28
 const tableSource = 0x2a
 
 // BulkyTables returns the tables with large values that signals do not change, ascending.
-func BulkyTables() []byte { return []byte{tableItem, tableEmbedding, tableTerms} }
+func BulkyTables() []byte { return []byte{tableItem, tableEmbedding, tableTerms, tableColumnBlocks} }
 
 // PlacementKey returns the one key of the placement of shards.
 func PlacementKey() []byte { return []byte{tablePlacement} }

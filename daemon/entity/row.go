@@ -88,12 +88,20 @@ const exactRanks = 24
 // is the mass. For others it is the upper edge of a sixteenth of an octave, so that the rank key changes only when
 // the mass has grown by about 4 %. Otherwise each signal for an item at the top would leave a deleted key there,
 // which every feed must skip.
-func (r *Row) Rank() Mass {
-	m, signals := r.Mass(), uint64(0)
+func (r *Row) Rank() Mass { return r.Mass().Rank(r.Rounded()) }
+
+// Rounded reports whether the item has so many signals that its rank is rounded.
+func (r *Row) Rounded() bool {
+	var signals uint64
 	for i := range r.Totals {
 		signals += r.Totals[i].Count
 	}
-	if signals < exactRanks {
+	return signals >= exactRanks
+}
+
+// Rank returns Row.Rank of a row with the mass m, given Row.Rounded.
+func (m Mass) Rank(rounded bool) Mass {
+	if !rounded {
 		return m
 	}
 	return m.ceiling()

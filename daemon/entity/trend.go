@@ -43,6 +43,13 @@ func (t Trend) Score() float64 {
 	return (t.Recent - t.Expected) / math.Sqrt(t.Expected+1)
 }
 
+// TrendFall is the least rate at which the score of a trend falls without further signals, in halvings per half-life. Its numerator
+// falls at least at RecentSpeed, and its denominator at most half as fast as the score by signals.
+const TrendFall = RecentSpeed - 0.5
+
+// Lifetime returns after how many half-lives the score of t is 0 without further signals. REQUIRES: the score is above 0.
+func (t Trend) Lifetime() float64 { return math.Log2(t.Recent/t.Expected) / (RecentSpeed - 1) }
+
 // Moment evaluates trends at one time. Unlike Mass.Score it uses only operations that IEEE 754 rounds correctly, and none that a
 // compiler may fuse, so its results are the same on every architecture and can determine an order.
 type Moment struct{ signals, recent Mass } // the masses of a score of 1
@@ -54,13 +61,6 @@ func momentOf(t Tick) Moment {
 // Trend returns that of an item with Row.Recent.Mass and Row.Signals. None of its signals is later than m.
 func (m Moment) Trend(recent, signals Mass) Trend {
 	return Trend{Recent: recent.over(m.recent), Expected: float64(signals.over(m.signals) * expectedShare)}
-}
-
-// Bound returns an upper bound for the score of the trend of every item whose recent mass is at most the given one.
-func (m Moment) Bound(recent Mass) float64 {
-	// The score by signals is at least the recent score, which decays faster. The margin covers the rounding of both.
-	r := recent.over(m.recent)
-	return 1.001 * Trend{Recent: r, Expected: r * expectedShare}.Score()
 }
 
 // over returns m / unit. Quotients below 2^-64 are 0, and those above 2^512 stay there.

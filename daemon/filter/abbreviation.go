@@ -18,6 +18,9 @@ func Abbreviate(raw []byte) Abbreviation {
 	return v.abbreviate()
 }
 
+// IsNumber reports whether the scalar is a number, or a text that is one.
+func (a Abbreviation) IsNumber() bool { return kind(a>>kindShift) == kindNumber }
+
 func (v *scalar) abbreviate() Abbreviation {
 	var order uint64
 	switch v.kind {
@@ -76,4 +79,18 @@ func (s *Sieve) Decide(a Abbreviation) (holds, sure bool) {
 		sure = sure && a != x.from && a != x.to && a>>kindShift == x.from>>kindShift
 	}
 	return false, sure
+}
+
+// Excludes reports that no value with an abbreviation from low to high satisfies the condition. It may miss that.
+func (s *Sieve) Excludes(low, high Abbreviation) bool {
+	if !s.whole {
+		return false
+	}
+	for _, x := range s.spans {
+		oneKind := low>>kindShift == x.from>>kindShift && high>>kindShift == x.from>>kindShift
+		if !oneKind || low <= x.to && x.from <= high {
+			return false
+		}
+	}
+	return true
 }

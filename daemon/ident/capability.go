@@ -73,12 +73,16 @@ const CapCatalog Capabilities = 1 << 16
 // collections and have no limit, and a deleted user leaves a tombstone.
 const CapApplied Capabilities = 1 << 17
 
+// CapChanges is that the index follows what a write changes: an unchanged item is not indexed again, a pending item has a list of its
+// changes, and collections are indexed in turn.
+const CapChanges Capabilities = 1 << 18
+
 // Supported is what this binary understands.
-const Supported = release030 | CapApplied
+const Supported = release030 | CapApplied | CapChanges
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -100,7 +104,7 @@ func Withheld(active Capabilities) Capabilities {
 	case release030.Has(active):
 		return Supported &^ release030
 	}
-	return 0
+	return CapChanges &^ active
 }
 
 // Has reports whether c holds every bit of want.
@@ -109,7 +113,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

@@ -190,6 +190,7 @@ func (m *Maintainer) tryOpen(o *Opening, verify func(*state.Store) error) error 
 	if err := m.settle(gen); err != nil {
 		return err
 	}
+	machine.ConvertInBackground()
 	return m.files.Clean()
 }
 

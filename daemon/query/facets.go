@@ -7,6 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -19,19 +20,11 @@ func (s *search) describe(out *SearchResult, items text.Set) error {
 		most = api.MaxFacetLimit
 	}
 	for i, attribute := range slices.Concat(s.r.Facets, s.r.Bounds) {
-		table, err := s.table()
-		if err != nil {
-			return err
-		}
-		column, err := table.Attribute(attribute)
-		if err != nil {
-			return err
-		}
 		if i >= len(s.r.Facets) {
-			out.bound(attribute, column, items)
+			s.bound(out, attribute, items)
 			continue
 		}
-		values, long, ok := countValues(column, items, most)
+		values, long, ok := s.countValues(s.table.Attribute(attribute), items, most)
 		if !ok {
 			return api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, api.MaxFacetLimit)
 		}
@@ -54,7 +47,7 @@ func describeList[T any](s *search, out *SearchResult, list []T, number func(T) 
 	if len(s.r.Facets)+len(s.r.Bounds) == 0 {
 		return nil
 	}
-	items := text.NewSet(s.index.Next)
+	items := s.table.NewSet()
 	for _, x := range list {
 		items.Add(number(x))
 	}
@@ -104,16 +97,26 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 }
 
 // bound widens the bounds of an attribute to its numbers among items.
-func (out *SearchResult) bound(attribute string, column *columns.Attribute, items text.Set) {
+func (s *search) bound(out *SearchResult, path string, items text.Set) {
+	attribute := s.table.Attribute(path)
 	low, high := ^filter.Abbreviation(0), filter.Abbreviation(0)
-	for code, count := range column.Count(items) {
-		short := column.Abbreviation(uint32(code))
-		if count == 0 || low < short && short < high { // few values need to be parsed
+	for block, offsets := range s.blocksOf(items) {
+		if bounds := attribute.Bounds(block); bounds.Empty() || low < bounds.Low && bounds.High < high {
 			continue
 		}
-		if n, ok := filter.Number(column.Value(uint32(code))); ok {
-			low, high = min(low, short), max(high, short)
-			out.Widen(attribute, api.Bounds{Min: n, Max: n})
+
+		b := attribute.Block(block)
+		for offset := range offsets.All {
+			for _, code := range b.Codes(offset) {
+				short := b.Abbreviation(code)
+				if !short.IsNumber() || low < short && short < high { // few values need to be parsed
+					continue
+				}
+				if n, ok := filter.Number(b.Value(code)); ok {
+					low, high = min(low, short), max(high, short)
+					out.Widen(path, api.Bounds{Min: n, Max: n})
+				}
+			}
 		}
 	}
 }
@@ -131,76 +134,78 @@ func (out *SearchResult) Widen(attribute string, b api.Bounds) {
 // countValues returns how many of the items have each value of at most entity.MaxValueBytes. long reports that they have longer
 // ones, and ok that they have at most api.MaxFacetLimit. The spellings that a filter takes for one value, such as 1, 1.0 and "1",
 // are counted as one. It may leave out values that are not among the most frequent ones.
-func countValues(column *columns.Attribute, items text.Set, most int) (values []FacetValue, long, ok bool) {
-	if !column.Distinct() {
-		return countSpellings(column, items)
-	}
-	counts := column.Count(items)
-	var found []uint32 // the counts that are not 0
-	for code, count := range counts {
-		if count == 0 {
-			continue
+func (s *search) countValues(attribute *columns.Attribute, items text.Set, most int) (values []FacetValue, long, ok bool) {
+	t := tallies{all: make([]tally, tooLong+1), byValue: map[string]uint16{}}
+	var places []uint16 // in t.all, by the code of the present block; 0: not known yet
+	for block, offsets := range s.blocksOf(items) {
+		b := attribute.Block(block)
+		places = append(places[:0], make([]uint16, b.Len())...)
+		for offset := range offsets.All {
+			n := block*column.BlockItems + offset
+			for _, code := range b.Codes(offset) {
+				if places[code] == 0 {
+					places[code] = t.place(b.Value(code))
+				}
+				if x := &t.all[places[code]]; x.last != n { // An item may have several spellings of one value.
+					x.count++
+					x.last = n
+				}
+			}
 		}
-		if value, _, _ := entity.Value(column.Value(uint32(code))); len(value) > entity.MaxValueBytes {
-			counts[code], long = 0, true
-			continue
-		}
-		found = append(found, count)
-		if len(found) > api.MaxFacetLimit {
-			return nil, long, false
-		}
-	}
-	least := uint32(1)
-	if len(found) > most {
-		slices.Sort(found)
-		least = found[len(found)-most]
-		first, _ := slices.BinarySearch(found, least)
-		found = found[first:]
-	}
-	values = make([]FacetValue, 0, len(found))
-	for code, count := range counts {
-		if count >= least {
-			value, _, _ := entity.Value(column.Value(uint32(code)))
-			values = append(values, FacetValue{Value: entity.Unescaped(value), Count: int(count)})
+		if t.all[0].count > 0 {
+			return nil, false, false
 		}
 	}
-	return values, long, true
+	return t.frequent(most), t.all[tooLong].count > 0, true
 }
 
-// countSpellings is countValues for a column that may have several codes for one value, and so for one item.
-func countSpellings(column *columns.Attribute, items text.Set) (values []FacetValue, long, ok bool) {
-	type tally struct{ count, last uint32 } // last is the item that was counted last
-	const tooLong = 1
-	values = []FacetValue{}
-	tallies := make([]tally, tooLong+1)    // and then one for each of values
-	places := make([]uint16, column.Len()) // in tallies, by code; 0: not known yet
-	byValue := map[string]uint16{}
-	for n := range numbersOf(items) {
-		for _, code := range column.Codes(n) {
-			if places[code] == 0 {
-				value, _, _ := entity.Value(column.Value(code))
-				place, ok := byValue[string(value)]
-				switch {
-				case len(value) > entity.MaxValueBytes:
-					place = tooLong
-				case !ok && len(values) == api.MaxFacetLimit:
-					return nil, false, false
-				case !ok:
-					place = uint16(len(tallies))
-					byValue[string(value)] = place
-					values, tallies = append(values, FacetValue{Value: entity.Unescaped(value)}), append(tallies, tally{})
-				}
-				places[code] = place
-			}
-			if t := &tallies[places[code]]; t.last != n {
-				t.count, t.last = t.count+1, n
-			}
+// tallies counts the values of a facet. The place 0 has the values beyond api.MaxFacetLimit.
+type tallies struct {
+	all     []tally
+	byValue map[string]uint16
+}
+
+// tally counts the items with one value. last is the item that was counted last.
+type tally struct{ count, last uint32 }
+
+// tooLong is the place of the tally of all values that are longer than entity.MaxValueBytes.
+const tooLong = 1
+
+// place returns the place of the tally of a scalar.
+func (t *tallies) place(raw []byte) uint16 {
+	value, _, _ := entity.Value(raw)
+	if len(value) > entity.MaxValueBytes {
+		return tooLong
+	}
+	place, known := t.byValue[string(value)]
+	if !known && len(t.byValue) < api.MaxFacetLimit {
+		place = uint16(len(t.all))
+		t.byValue[string(value)] = place
+		t.all = append(t.all, tally{})
+	}
+	return place
+}
+
+// frequent returns the most frequent values, and those that are tied with the last of them.
+func (t *tallies) frequent(most int) []FacetValue {
+	var least uint32
+	if counted := t.all[tooLong+1:]; len(counted) > most {
+		counts := make([]uint32, len(counted))
+		for i, x := range counted {
+			counts[i] = x.count
+		}
+		slices.Sort(counts)
+		least = counts[len(counts)-most]
+	}
+
+	values := []FacetValue{}
+	for value, place := range t.byValue {
+		if count := t.all[place].count; count >= least {
+			values = append(values, FacetValue{Value: entity.Unescaped([]byte(value)), Count: int(count)})
 		}
 	}
-	for i, t := range tallies[tooLong+1:] {
-		values[i].Count = int(t.count)
-	}
-	return values, tallies[tooLong].count > 0, true
+	slices.SortFunc(values, func(x, y FacetValue) int { return cmp.Compare(x.Value, y.Value) })
+	return values
 }
 
 // Sum adds up the counts of equal values.

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -101,7 +102,14 @@ type Ranking struct {
 // Diversity excludes. Unless the request asks for another order, they are ordered by descending mass, then by ascending
 // id; items without signals come last. Errors: *NoItemError, *IndexBehindError, or those of the store.
 func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, err error) {
-	f := feed{view: view, c: c.ID, schema: &c, pending: r.Pending, skip: r.Skip, without: slices.Sorted(slices.Values(r.Without))}
+	table := columns.Open(view, &c)
+	defer table.Close(&err)
+	return feedOf(view, &c, table, r)
+}
+
+// feedOf is FeedOf for a caller that closes the columns.
+func feedOf(view *state.View, c *entity.Collection, table *columns.Columns, r FeedRequest) (out Ranking, err error) {
+	f := feed{view: view, c: c.ID, schema: c, table: table, pending: r.Pending, skip: r.Skip, without: slices.Sorted(slices.Values(r.Without))}
 	if r.User != "" {
 		if err := f.hideFrom(r.User); err != nil {
 			return Ranking{}, err
@@ -109,13 +117,13 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	}
 	unindexed := uint64(0)
 	if len(r.Filter) > 0 || len(r.Like) > 0 {
-		s := search{view: view, c: &c, r: SearchRequest{Filter: r.Filter}}
+		s := search{view: view, c: c, table: table, r: SearchRequest{Filter: r.Filter}}
 		err := s.readIndex()
 		if unindexed = s.index.Unindexed(); err == nil && unindexed > 0 && r.Complete {
 			return Ranking{}, &IndexBehindError{unindexed}
 		}
 		if err == nil {
-			err = s.filterFeed(&f, len(r.Like) == 0 && (r.User == "" || !r.Personal))
+			err = s.filterFeed(&f, len(r.Like) == 0)
 		}
 		if err != nil {
 			return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
@@ -145,6 +153,7 @@ type feed struct {
 	view    *state.View
 	c       entity.CollectionID
 	schema  *entity.Collection
+	table   *columns.Columns
 	pending Pending
 	// hides is the key prefix of the user's hard negatives; empty: nothing is hidden.
 	hides []byte
@@ -153,7 +162,7 @@ type feed struct {
 	members *members      // the items that selects selects; nil: they are not listed
 	filter  filter.Filter // decides about the items that have no number yet
 	// list finds the members, and makes selects cheaper; nil: there is nothing to find.
-	list func() error
+	list func()
 
 	personal *personal       // nil: the order is that of the signals
 	building bool            // see Ranking.Building
@@ -382,92 +391,7 @@ func (s shares) take(attrs []byte) bool {
 	return true
 }
 
-// best returns the ids and masses of the first limit items that are not hidden, in order.
-//
-// It reads the rank keys in descending order, and ends when no remaining item can precede the last one found.
-// A rank is an upper bound for the item's mass; the row has the exact mass. The items found are kept in a
-// heap with the last one at the root.
-func (f *feed) best(limit int) (top []Ranked, err error) {
-	if limit <= 0 {
-		return nil, nil
-	}
-	if f.personal == nil {
-		if top, ok, err := f.bestResident(limit); ok || err != nil {
-			return top, err
-		}
-	}
-	if list := f.list; list != nil {
-		f.list = nil
-		if err := list(); err != nil {
-			return nil, err
-		}
-	}
-	switch {
-	case f.order() == ByUser && f.members.few(limit, 2*rowCost):
-		return f.bestPersonalMembers(limit)
-	case f.personal != nil:
-		return f.bestPersonal(limit)
-	case f.members.few(limit, 1):
-		return f.bestMembers(limit)
-	}
-	patience := f.members.patience()
-	if top, err = f.bestPending(limit); err != nil {
-		return nil, err
-	}
-	it := f.view.Iter(entity.RankBounds(f.c))
-	defer closing.Into(&err, it)
-	var row entity.Row
-	for ok := it.First(); ok; ok = it.Next() {
-		rank, id, err := entity.ParseRankKey(it.Key())
-		if err != nil {
-			return nil, err
-		}
-		full := len(top) == limit
-		if full && settled(top[0], rank, id) {
-			break
-		}
-		if _, ok := f.pending.Signals[string(id)]; ok {
-			continue // bestPending has examined it, with its pending signals
-		}
-		if f.selects != nil {
-			if number, err := entity.ParseRankValue(it.Value()); err != nil {
-				return nil, err
-			} else if !f.selects(number) {
-				if patience--; patience < 0 {
-					return f.bestMembers(limit)
-				}
-				continue
-			}
-		}
-		found := Ranked{}
-		if rank != (entity.Mass{}) {
-			f.key = entity.AppendRowKey(f.key[:0], f.c, id)
-			if err := readRow(f.view, f.key, &row); err != nil {
-				return nil, err
-			}
-			found.Mass = row.Mass()
-			if full && found.Mass.Compare(top[0].Mass) < 0 {
-				continue
-			}
-		}
-		if found.ID = string(id); full && Precedence(found, top[0]) > 0 {
-			continue
-		}
-		if found.number, err = entity.ParseRankValue(it.Value()); err != nil {
-			return nil, err
-		}
-		if excluded, err := f.excluded(found); err != nil {
-			return nil, err
-		} else if excluded {
-			continue
-		}
-		top = push(top, found, limit)
-	}
-	slices.SortFunc(top, Precedence)
-	return top, nil
-}
-
-// bestPending is best for the items with pending signals, whose masses differ from those in the state. It
+// bestPending is bestByScore for the items with pending signals, whose masses differ from those in the state. It
 // returns a heap, if there are limit items.
 func (f *feed) bestPending(limit int) (top []Ranked, err error) {
 	var row entity.Row
@@ -481,14 +405,9 @@ func (f *feed) bestPending(limit int) (top []Ranked, err error) {
 			continue
 		}
 		f.pending.observe(f.schema, id, &row)
-		found := Ranked{ID: id, Mass: row.Mass(), number: row.Number}
-		if excluded, err := f.excluded(found); err != nil {
+		top, err = f.admit(top, limit, Ranked{ID: id, Mass: row.Mass(), number: row.Number})
+		if err != nil {
 			return nil, err
-		} else if excluded {
-			continue
-		}
-		if len(top) < limit || Precedence(found, top[0]) < 0 {
-			top = push(top, found, limit)
 		}
 	}
 	return top, nil

@@ -35,3 +35,37 @@ func sink[T any](heap []T, i int, order func(a, b T) int) {
 	}
 	heap[i] = x
 }
+
+// queue is a heap of any size. Its last item is items[0].
+type queue[T any] struct {
+	items []T
+	order func(a, b T) int
+}
+
+// makeQueue returns a queue of items, and reorders them.
+func makeQueue[T any](items []T, order func(a, b T) int) queue[T] {
+	for i := len(items)/2 - 1; i >= 0; i-- {
+		sink(items, i, order)
+	}
+	return queue[T]{items, order}
+}
+
+func (q *queue[T]) push(x T) {
+	i := len(q.items)
+	q.items = append(q.items, x)
+	for ; i > 0 && q.order(q.items[(i-1)/2], x) < 0; i = (i - 1) / 2 {
+		q.items[i] = q.items[(i-1)/2]
+	}
+	q.items[i] = x
+}
+
+// pop removes the last item. REQUIRES: there is one.
+func (q *queue[T]) pop() T {
+	last, rest := q.items[0], len(q.items)-1
+	q.items[0] = q.items[rest]
+	q.items = q.items[:rest]
+	if rest > 0 {
+		sink(q.items, 0, q.order)
+	}
+	return last
+}

@@ -11,13 +11,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// The index has no terms for ids, so a search looks its text up as an id and as a value of SKUAttribute. To the rest of the
+// The index has no terms for ids, so a search looks its text up as an id and as a value of entity.SKUAttribute. To the rest of the
 // search, an identifier that it finds is one more term of each word that spells it.
 const (
 	// identifierMark begins the DictionaryTerm of an identifier. No term of an Analyzer begins with it.
 	identifierMark = "#"
-	// SKUAttribute is the attribute whose values identify items as their ids do.
-	SKUAttribute = "sku"
 	// plainWeight is the weight of an identifier that may as well be meant as a word or a year.
 	plainWeight = 500
 	// maxWeights bounds the sum of the weights of all words, so that no score reaches text.OneWord.
@@ -66,7 +64,7 @@ func (s *search) identified(typed string) (text.Head, error) {
 		if !text.HasDigit(id) || s.r.Scope.NoSKU { // without a digit it is a text, which is searched like any other
 			continue
 		}
-		term := text.AppendValueTerm(nil, []byte(SKUAttribute), filter.Key(id))
+		term := text.AppendValueTerm(nil, []byte(entity.SKUAttribute), filter.Key(id))
 		err = s.eachPostings(term, func(b []byte) error {
 			return text.EachPosting(b, func(number uint32, _ text.Weight) { numbers = append(numbers, number) })
 		})

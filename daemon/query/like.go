@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -36,7 +37,7 @@ type AlikeWord struct {
 // FusedItems, and none that are excluded. It is a search for the rarest words of the given items, each of which counts the more
 // the rarer it is.
 func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) {
-	s := search{view: f.view, c: f.schema, r: SearchRequest{Filter: r.Filter, User: r.User, Pending: r.Pending, Scope: r.Scope}}
+	s := search{view: f.view, c: f.schema, table: f.table, r: SearchRequest{Filter: r.Filter, User: r.User, Pending: r.Pending, Scope: r.Scope}}
 	if err := s.readIndex(); err != nil {
 		return nil, err
 	}
@@ -67,13 +68,8 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 		return nil, err
 	}
 	for _, c := range best {
-		r := Ranked{number: c.number}
-		ok := false
-		if r.ID, ok, err = f.itemOf(c.number); err != nil {
-			return nil, err
-		}
-		if ok {
-			all = append(all, r)
+		if id := f.table.ID(c.number); id != "" {
+			all = append(all, Ranked{ID: id, number: c.number})
 		}
 	}
 	return all, nil
@@ -210,11 +206,12 @@ type Traits struct {
 
 // TraitsOf returns the traits of those of the given items that are in a copy of a shard.
 func TraitsOf(view *state.View, c entity.Collection, scope Scope, ids []string) (out Traits, err error) {
-	s := search{view: view, c: &c, r: SearchRequest{Scope: scope}}
+	s := search{view: view, c: &c, table: columns.Open(view, &c), r: SearchRequest{Scope: scope}}
+	defer s.table.Close(&err)
 	if err := s.readIndex(); err != nil {
 		return out, err
 	}
-	f := feed{view: view, c: c.ID, schema: &c}
+	f := s.newFeed()
 	var numbers []uint32
 	for _, id := range ids {
 		n, err := f.numbers([]string{id}, false)

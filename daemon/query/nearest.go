@@ -2,7 +2,6 @@ package query
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/query/columns"
@@ -85,11 +85,8 @@ func (f *feed) firstNearest(around neighbourhood, few int) (top []near, err erro
 	if few == 0 || !around.more {
 		few, ceiling = len(candidates), func(vector.Estimated) float64 { return math.Inf(1) }
 	}
-	c := comparer{feed: f, angles: vector.NewAngles(v), ids: f.view.Iter(nil, nil), embeddings: f.view.Iter(nil, nil)}
-	defer func() { err = errors.Join(err, c.ids.Close(), c.embeddings.Close()) }()
-	if c.resident, err = f.residentColumns(); err != nil {
-		return nil, err
-	}
+	c := comparer{feed: f, angles: vector.NewAngles(v), embeddings: f.view.Iter(nil, nil)}
+	defer closing.Into(&err, c.embeddings)
 	for n := min(2*few, len(candidates)); n > 0; {
 		if top, err = c.compare(top, candidates[:n], ceiling); err != nil {
 			return nil, err
@@ -101,37 +98,20 @@ func (f *feed) firstNearest(around neighbourhood, few int) (top []near, err erro
 	return top, nil
 }
 
-// residentColumns returns the columns of the collection if they are in memory, or would stay there; otherwise nil.
-func (f *feed) residentColumns() (*columns.Columns, error) {
-	record, ok, err := columns.Get(f.view, entity.IndexKey(f.c))
-	if err != nil || !ok {
-		return nil, err
-	}
-	index, err := entity.DecodeIndex(record)
-	if err != nil {
-		return nil, err
-	}
-	return columns.Resident(f.view, f.c, index.Next)
-}
-
 // comparer compares the embeddings of items with a vector exactly.
 type comparer struct {
 	*feed
-	angles          vector.Angles
-	resident        *columns.Columns // nil: ids are read from the store
-	ids, embeddings *state.Iter
+	angles     vector.Angles
+	embeddings *state.Iter
 }
 
-// compare appends the candidates to all, and reorders them. It reads the ids and embeddings that are not in memory in the order of
+// compare appends the candidates to all, and reorders them. It reads the embeddings that are not in memory in the order of
 // their keys, which is much cheaper than a search of the store for each.
 func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling func(vector.Estimated) float64) ([]near, error) {
 	slices.SortFunc(candidates, func(a, b vector.Estimated) int { return cmp.Compare(a.Number, b.Number) })
 	all = slices.Grow(all, len(candidates))
 	for _, x := range candidates {
-		id, err := c.id(x.Number)
-		if err != nil {
-			return nil, fmt.Errorf("read the id of item %d: %w", x.Number, err)
-		}
+		id := c.table.ID(x.Number)
 		if id == "" {
 			return nil, fmt.Errorf("an embedding of item %d, which does not exist", x.Number)
 		}
@@ -159,16 +139,6 @@ func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling fu
 	return all, nil
 }
 
-// id returns the id of an item; empty: there is none with this number.
-func (c *comparer) id(number uint32) (string, error) {
-	if c.resident != nil {
-		return c.resident.ID(number), nil
-	}
-	c.key = entity.AppendNumberKey(c.key[:0], c.c, number)
-	id, _, err := c.ids.Get(c.key)
-	return string(id), err
-}
-
 // admitsCode reports whether a selected item with a code may be in the result. It reads the store only if the number
 // cannot decide that.
 func (f *feed) admitsCode(number uint32) (bool, error) {
@@ -178,11 +148,7 @@ func (f *feed) admitsCode(number uint32) (bool, error) {
 	if len(f.hides) == 0 && len(f.pending.Hides) == 0 {
 		return true, nil
 	}
-	id, _, err := f.itemOf(number) // compare reports an item that does not exist
-	if err != nil {
-		return false, err
-	}
-	excluded, err := f.excluded(Ranked{ID: id, number: number})
+	excluded, err := f.excluded(Ranked{ID: f.table.ID(number), number: number}) // compare reports an item that does not exist
 	return !excluded, err
 }
 
@@ -203,7 +169,7 @@ func (e *DimensionError) Problem() *api.Problem {
 
 // neighbours returns the neighbourhood of the request's vector among the items that the filter selects. f ranks it.
 func (s *search) neighbours() (f *feed, around neighbourhood, err error) {
-	f = &feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending}
+	f = s.newFeed()
 	s.restrict(f)
 	around, err = f.estimate(s.r.Vector, s.r.ListDepth())
 	if around.more {

@@ -3,6 +3,7 @@ package query
 import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 )
@@ -32,11 +33,10 @@ func (f *feed) question(r FeedRequest, requester *panel.Requester) (q question, 
 }
 
 // name sets the ids of the liked items, if explanations are wanted.
-func (f *feed) name(q *question, wanted bool) (err error) {
-	for i := 0; wanted && err == nil && i < len(q.numbers); i++ {
-		q.liked.Given[i].ID, _, err = f.itemOf(q.numbers[i])
+func (f *feed) name(q *question, wanted bool) {
+	for i := 0; wanted && i < len(q.numbers); i++ {
+		q.liked.Given[i].ID = f.table.ID(q.numbers[i])
 	}
-	return err
 }
 
 func (f *feed) usePanel(r FeedRequest, read func(*recommend.Panel)) (ready bool, err error) {
@@ -85,26 +85,25 @@ func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overla
 	if r.Shards == 0 || r.Common == nil {
 		return out, nil
 	}
-	f, first := feed{view: view, c: c.ID, schema: &c}, r.Common.Liked.Step == 0
+	f, first := feed{view: view, c: c.ID, schema: &c, table: columns.Open(view, &c)}, r.Common.Liked.Step == 0
+	defer f.table.Close(&err)
 	var q question
 	if r.Common.Liked.Step != 1 { // The sizes of the neighbours do not depend on the request.
 		requester, err := panel.Read(view, c.ID, r.User)
 		if err == nil {
 			q, err = f.question(r, requester)
 		}
-		if err == nil {
-			err = f.name(&q, first && r.Explain)
-		}
 		if err != nil {
 			return out, err
 		}
+		f.name(&q, first && r.Explain)
 	}
 	ready, err := f.usePanel(r, func(users *recommend.Panel) {
 		out.Liked, out.Disliked = new(users.Step(q.liked, &r.Common.Liked)), users.Step(q.disliked, &r.Common.Disliked)
 	})
 	out.Building = !ready
 	if err == nil && first && len(r.Like) == 0 {
-		out.Most, err = highestMass(view, &c, r.Scope)
+		out.Most, err = f.highestMass(r.Scope)
 	}
 	return out, err
 }

@@ -9,9 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/panel"
-	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/recommend"
-	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
@@ -53,7 +51,6 @@ type personal struct {
 	order   Order
 	ranking *recommend.Ranking
 	reasons *recommend.Neighbours // nil: another member names the reasons
-	table   *columns.Columns      // nil: ids and masses are read from the store
 	most    entity.Mass           // of the most popular item
 	falls   *recommend.Ranking    // of the items that go with disliked ones
 	fused   []Ranked              // of a feed of items like others: all of it
@@ -110,25 +107,22 @@ func (f *feed) recommend(r FeedRequest) error {
 	case f.building:
 		f.personal = nil
 	default:
-		f.personal.most, err = highestMass(f.view, f.schema, r.Scope)
+		f.personal.most, err = f.highestMass(r.Scope)
 	}
 	return err
 }
 
 // score ranks the items of the neighbours.
-func (f *feed) score(r FeedRequest, q question) (err error) {
+func (f *feed) score(r FeedRequest, q question) error {
 	p, common := &personal{order: ByUser}, r.Common
 	f.personal = p
-	p.table, err = columns.Worthwhile(f.view, f.c)
-	if err != nil || common != nil && r.Shards == 0 {
-		return err
+	if common != nil && r.Shards == 0 {
+		return nil
 	}
 	if common == nil {
 		common = &Common{}
 		p.reasons = &common.Liked
-		if err := f.name(&q, r.Explain); err != nil {
-			return err
-		}
+		f.name(&q, r.Explain)
 	}
 	ready, err := f.usePanel(r, func(users *recommend.Panel) {
 		p.ranking = users.Rank(q.liked, &common.Liked)
@@ -149,8 +143,8 @@ func (f *feed) release() {
 }
 
 // highestMass returns the mass of the most popular item in a scope.
-func highestMass(view *state.View, c *entity.Collection, scope Scope) (entity.Mass, error) {
-	most, err := FeedOf(view, *c, FeedRequest{Limit: 1, Skip: 1, Filter: scope.Filter})
+func (f *feed) highestMass(scope Scope) (entity.Mass, error) {
+	most, err := feedOf(f.view, f.schema, f.table, FeedRequest{Limit: 1, Skip: 1, Filter: scope.Filter})
 	if len(most.Items) == 0 {
 		return entity.Mass{}, err
 	}
@@ -203,11 +197,8 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 		if x.Users < f.schema.UsersForLike() {
 			continue
 		}
-		id, ok, err := f.itemOf(x.Number)
-		if err != nil {
-			return err
-		}
-		if !ok {
+		id := f.table.ID(x.Number)
+		if id == "" {
 			continue
 		}
 		item := Ranked{ID: id, number: x.Number, rating: x.Score}
@@ -271,20 +262,6 @@ func (p *personal) similarity(number uint32) uint64 {
 // rating returns that of the item with this number and mass.
 func (p *personal) rating(number uint32, m entity.Mass) uint64 {
 	return p.similarity(number) + p.falls.Lower(number, p.popularity(m))
-}
-
-// itemOf returns the id of the item with this number; false if it was deleted.
-func (f *feed) itemOf(number uint32) (id string, ok bool, err error) {
-	if f.personal != nil && f.personal.table != nil {
-		id = f.personal.table.ID(number)
-		return id, id != "", nil
-	}
-	f.key = entity.AppendNumberKey(f.key[:0], f.c, number)
-	record, ok, err := f.view.Get(f.key)
-	if err != nil {
-		return "", false, fmt.Errorf("read the id of item %d: %w", number, err)
-	}
-	return string(record), ok, nil
 }
 
 // explain sets the scores of the items of a personal feed, and their explanations if detailed is set.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -126,7 +127,7 @@ func (s *search) asOneWord(written string, words []analysed) (joined string) {
 
 // havingOtherwise returns the items that p identifies, and those that have it as one word, also divided as in "Spider-Man".
 func (s *search) havingOtherwise(p *phrase) (text.Set, error) {
-	items, word := text.NewSet(s.index.Next), p.joined
+	items, word := s.table.NewSet(), p.joined
 	identified, err := s.identified(p.typed)
 	if err == nil && isCode(p.typed) {
 		err = items.AddPostings(identified.Newest)
@@ -148,11 +149,10 @@ func (s *search) havingOtherwise(p *phrase) (text.Set, error) {
 }
 
 // having returns a new set of the items that have p, or may have it until it is checked.
-func (p *phrase) having() text.Set {
-	all := slices.Clone(p.items)
-	for i := range p.otherwise {
-		all[i] |= p.otherwise[i]
-	}
+func (p *phrase) having(table *columns.Columns) text.Set {
+	all := table.NewSet()
+	copy(all, p.items)
+	all.AddAll(p.otherwise)
 	return all
 }
 
@@ -163,12 +163,11 @@ func (s *search) keepPhrases() error {
 		return nil
 	}
 	phrases, err := s.analysePhrases()
-	if err == nil {
-		err = s.dropDeleted() // now, because the sets below are made from postings
-	}
 	if err != nil {
 		return err
 	}
+	s.filterColumns()
+	s.dropDeleted() // now, because the sets below are made from postings
 	for _, p := range phrases {
 		p.items, err = s.havingAll(p.terms)
 		if err != nil {
@@ -179,7 +178,7 @@ func (s *search) keepPhrases() error {
 			return err
 		}
 		if !p.not || !p.needsItems() {
-			s.narrow(p.having(), p.not)
+			s.narrow(p.having(s.table), p.not)
 		}
 	}
 	phrases = slices.DeleteFunc(phrases, func(p *phrase) bool { return !p.needsItems() })
@@ -190,7 +189,7 @@ func (s *search) keepPhrases() error {
 		return err
 	}
 	for _, p := range phrases {
-		s.narrow(p.having(), p.not)
+		s.narrow(p.having(s.table), p.not)
 	}
 	return nil
 }
@@ -198,7 +197,7 @@ func (s *search) keepPhrases() error {
 // havingAll returns the items that have all words, of which there is at least one.
 func (s *search) havingAll(words []analysed) (all text.Set, err error) {
 	for _, w := range words {
-		having := text.NewSet(s.index.Next)
+		having := s.table.NewSet()
 		for _, t := range slices.Compact([]string{w.term, w.variant}) {
 			if err := s.eachPostings(text.AppendWordTerm(nil, t), having.AddPostings); err != nil {
 				return nil, fmt.Errorf("postings of %q: %w", t, err)
@@ -214,11 +213,9 @@ func (s *search) havingAll(words []analysed) (all text.Set, err error) {
 
 // checkPhrases leaves in the set of each phrase the items that have it. It reads an item once, and only if it may be found.
 func (s *search) checkPhrases(phrases []*phrase) error {
-	read := text.NewSet(s.index.Next)
+	read := s.table.NewSet()
 	for _, p := range phrases {
-		for i := range read {
-			read[i] |= p.items[i]
-		}
+		read.AddAll(p.items)
 	}
 	if s.only != nil {
 		read.Keep(s.only)
@@ -230,7 +227,7 @@ func (s *search) checkPhrases(phrases []*phrase) error {
 		return tooCommon(n, maxPhraseItems, "items")
 	}
 	for _, p := range phrases {
-		p.items = text.NewSet(s.index.Next)
+		p.items = s.table.NewSet()
 	}
 	first := initialsOf(phrases)
 	var words []analysed

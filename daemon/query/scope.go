@@ -1,13 +1,16 @@
 package query
 
 import (
-	"cmp"
 	"fmt"
+	"iter"
+	"math/bits"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -18,7 +21,7 @@ type Scope struct {
 	Filter filter.Filter `json:"Filter,omitempty"`
 	// SomeAttributes says that attributes are hidden. The settings in force search none of them, but former settings may have.
 	SomeAttributes bool `json:"SomeAttributes,omitempty"`
-	NoSKU          bool `json:"NoSKU,omitempty"` // items are not found by SKUAttribute
+	NoSKU          bool `json:"NoSKU,omitempty"` // items are not found by entity.SKUAttribute
 }
 
 // IsZero reports whether s is the whole collection.
@@ -29,48 +32,53 @@ func (s Scope) IsZero() bool { return len(s.Filter) == 0 && !s.SomeAttributes &&
 const lengthSample = 1000
 
 // confine makes the index that of the items in the scope.
-func (s *search) confine() error {
+func (s *search) confine() (err error) {
 	if len(s.r.Scope.Filter) == 0 && (!s.r.Scope.SomeAttributes || s.index.Unindexed() == 0) {
 		return nil
 	}
-	all := search{view: s.view, c: s.c, r: SearchRequest{Filter: s.r.Scope.Filter}, index: s.index, postings: s.postings}
-	table, err := all.table()
-	if err == nil {
-		err = all.filter()
-	}
-	if err != nil {
+	all := search{view: s.view, c: s.c, table: s.table, r: SearchRequest{Filter: s.r.Scope.Filter}, index: s.index, allPostings: s.allPostings}
+	if err := all.filter(); err != nil {
 		return err
 	}
-	all.narrow(table.Exists(), false)
-	if all.without != nil {
-		all.only.Remove(all.without)
-	}
-	s.only = slices.Clone(all.only) // The confined postings cannot exclude what the scope excludes.
-	s.visible, s.columns, s.resident, s.postings = all.only, table, table, s.postings.Confined(all.only)
-	if err := s.dropOutdated(); err != nil {
+	s.visible = all.selectedSet()
+	s.only = s.table.NewSet() // The confined postings cannot exclude what the scope excludes.
+	copy(s.only, s.visible)
+	s.dropOutdated()
+	if err := s.table.Err(); err != nil {
 		return err
 	}
-	s.counted, err = s.visibleStats(all.postings)
+
+	s.postings = s.allPostings.Confined(s.visible)
+	s.counted, err = s.visibleStats()
 	return err
 }
 
-// dropOutdated removes the items from s.visible that wait to be indexed. The index has the words of their former attributes or
-// settings, which the scope may hide.
-func (s *search) dropOutdated() error {
-	if s.index.Left > 0 && s.r.Scope.SomeAttributes {
-		s.visible.Remove(subset(s.visible, func(n uint32) bool { return s.columns.ID(n) > s.index.After }))
+// dropOutdated removes the items from s.visible whose words in the index the scope may hide.
+func (s *search) dropOutdated() {
+	if s.index.Left > 0 && s.r.Scope.SomeAttributes { // The walk has not replaced the words of former settings yet.
+		for n := range numbersOf(s.visible) {
+			if s.table.ID(n) > s.index.After {
+				s.visible.Delete(n)
+			}
+		}
 	}
-	if s.index.Pending == 0 {
-		return nil
+
+	// The former words of a pending item are no secret if it still has them, or if it was in the scope when it had them. That is
+	// sure if nothing has changed that the scope tests. All columns of a new or unknown item count as changed, even its id.
+	reworded := s.table.Outdated(column.Words)
+	if reworded == nil {
+		return
 	}
-	pending := text.NewSet(s.index.Next)
-	lower, upper := entity.PendingBounds(s.c.ID)
-	err := s.view.Scan(lower, upper, func(key, _ []byte) error {
-		pending.Add(entity.NumberIn(key))
-		return nil
-	})
-	s.visible.Remove(pending)
-	return err
+	tested := []*columns.Attribute{s.table.IDs()}
+	for _, c := range s.r.Scope.Filter {
+		tested = append(tested, s.table.Tested(c))
+	}
+	for _, attribute := range tested {
+		if moved := attribute.Outdated(); moved != nil {
+			moved.Keep(reworded)
+			s.visible.Remove(moved)
+		}
+	}
 }
 
 // withVisibleWords returns those of numbers whose words in the index the scope shows.
@@ -79,16 +87,12 @@ func (s *search) withVisibleWords(numbers []uint32) []uint32 {
 }
 
 // visibleStats returns the statistics of the items in the scope.
-func (s *search) visibleStats(whole *postings.Cached) (text.Stats, error) {
+func (s *search) visibleStats() (text.Stats, error) {
 	items := uint64(s.visible.Len())
 	kind := fmt.Sprintf("lengths %d %#v", items, s.r.Scope.Filter)
-	return postings.Remember(whole, kind, nil, func() (_ text.Stats, size int, _ error) {
-		var place, read, length uint64
-		for number := range numbersOf(s.visible) {
-			place++
-			if (place-1)%(1+items/(lengthSample+1)) != 0 {
-				continue
-			}
+	return postings.Remember(s.allPostings, kind, nil, func() (_ text.Stats, size int, _ error) {
+		var read, length uint64
+		for number := range sampleOf(s.visible, int(1+items/(lengthSample+1))) {
 			terms, ok, err := s.view.Get(entity.AppendTermsKey(nil, s.c.ID, number))
 			if err != nil {
 				return text.Stats{}, 0, err
@@ -101,30 +105,63 @@ func (s *search) visibleStats(whole *postings.Cached) (text.Stats, error) {
 	})
 }
 
-// visibleTop returns the numbers of the most popular items in the scope, as columns.Columns.Popular does for all.
-func (s *search) visibleTop() []uint32 {
-	if s.top != nil {
-		return s.top
-	}
-	order := func(a, b uint32) int {
-		if order := s.columns.Rank(b).Compare(s.columns.Rank(a)); order != 0 {
-			return order
-		}
-		return cmp.Compare(s.columns.ID(a), s.columns.ID(b))
-	}
-	all, _ := s.columns.Popular()
-	top := slices.DeleteFunc(slices.Clone(all), func(n uint32) bool { return !s.visible.Has(n) })
-	if len(top) < len(all) && len(all) == popularItems { // others follow them
-		top = top[:0]
-		for n := range numbersOf(s.visible) {
-			if s.columns.Rank(n) != (entity.Mass{}) && (len(top) < popularItems || order(n, top[0]) < 0) {
-				top = keep(top, n, popularItems, order)
+// sampleOf iterates over the first item of a set, and over every step-th one from there.
+func sampleOf(set text.Set, step int) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		skip := 0
+		for i, word := range set {
+			for ; skip < bits.OnesCount64(word); skip += step {
+				rest := word
+				for range skip {
+					rest &= rest - 1
+				}
+				if !yield(uint32(i*64 + bits.TrailingZeros64(rest))) {
+					return
+				}
 			}
+			skip -= bits.OnesCount64(word)
 		}
-		slices.SortFunc(top, order)
 	}
-	s.top = top
-	return top
+}
+
+// visibleTop is search.popularItems for a scope. It leaves out the items without signals.
+//
+// It walks along the ranking until that has cost as much as ranking all items of the scope, and takes the remaining ones from those.
+func (s *search) visibleTop(yield func(number uint32, rank entity.Mass) bool) {
+	f := feed{table: s.table, members: &members{s.visible, int(s.counted.Items)}}
+	patience, yielded := max(f.patience(1), 0), 0
+	for p := range s.table.Ranking {
+		switch {
+		case p.Rank == entity.Mass{} || yielded == popularItems:
+			return
+		case s.visible.Has(p.Number):
+			yielded++
+			if !yield(p.Number, p.Rank) {
+				return
+			}
+			continue
+		}
+		patience--
+		if patience < 0 {
+			break
+		}
+	}
+	if patience >= 0 {
+		return
+	}
+
+	var rated []*trending
+	for n := range numbersOf(s.visible) {
+		if rank := s.table.Rank(n); rank != (entity.Mass{}) {
+			rated = append(rated, &trending{sortable: sortable{table: s.table, number: n}, mass: rank})
+		}
+	}
+	q := makeQueue(rated, func(a, b *trending) int { return b.compare(a) })
+	for place := range min(len(rated), popularItems) {
+		if x := q.pop(); place >= yielded && !yield(x.number, x.mass) {
+			return
+		}
+	}
 }
 
 // hides reports whether a term of the index has no item in the scope.

@@ -189,8 +189,9 @@ func (e *IndexBehindError) Problem() *api.Problem {
 // SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. Items that contain
 // all words precede the others; otherwise they are ordered by score, by the order of their words, and by age. Errors:
 // *TooManyWordsError, *api.Problem, *IndexBehindError, or those of the store.
-func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchResult, error) {
-	s := search{view: view, c: &c, r: r, analyzer: c.Analyzer()}
+func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (out SearchResult, err error) {
+	s := search{view: view, c: &c, table: columns.Open(view, &c), r: r, analyzer: c.Analyzer()}
+	defer s.table.Close(&err)
 	if n := len(r.Vector) / entity.FloatBytes; n > 0 && c.Dimension > 0 && n != c.Dimension {
 		return SearchResult{}, &DimensionError{Collection: c.Name, Have: n, Want: c.Dimension}
 	}
@@ -200,7 +201,7 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 	if behind := s.index.Unindexed(); behind > 0 && r.Complete {
 		return SearchResult{}, &IndexBehindError{behind}
 	}
-	out, err := s.run()
+	out, err = s.run()
 	if err == nil {
 		err = s.scoreTrends(out.Hits)
 	}
@@ -216,14 +217,10 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (SearchRes
 }
 
 // readIndex reads how much is indexed.
-func (s *search) readIndex() error {
-	record, ok, err := columns.Get(s.view, entity.IndexKey(s.c.ID))
-	if err == nil && ok {
-		s.index, err = entity.DecodeIndex(record)
-	}
-	if err == nil {
-		s.postings, err = postings.NewCached(s.view, s.c.ID)
-	}
+func (s *search) readIndex() (err error) {
+	s.index = s.table.Index()
+	s.allPostings, err = postings.NewCached(s.view, s.c.ID)
+	s.postings = s.allPostings
 	s.counted = text.Stats{Items: uint64(s.index.Items), Length: s.index.Length}
 	if err == nil {
 		err = s.confine()
@@ -247,13 +244,13 @@ type search struct {
 	c        *entity.Collection
 	r        SearchRequest
 	index    entity.Index
-	postings *postings.Cached
-	resident *columns.Columns // nil: ranks and ids are read from the store
+	table    *columns.Columns // It has the sets below.
 	analyzer *text.Analyzer
 	counted  text.Stats // of the items in this store
 
-	visible text.Set // the items whose terms the scope shows; nil: all
-	top     []uint32 // see visibleTop; nil: not known yet
+	allPostings *postings.Cached
+	postings    *postings.Cached // of the items in visible
+	visible     text.Set         // the items whose terms the scope shows; nil: all
 
 	truncated Truncated
 	quoted    map[string]bool      // the words of phrases
@@ -261,13 +258,14 @@ type search struct {
 	joined    map[string]text.Head // of synonyms with several terms, and of identifiers
 
 	words   []queryWord
-	only    text.Set         // the items that the filter selects; nil: all
-	without text.Set         // the items that the filter excludes, or that the user hides; nil: none
-	columns *columns.Columns // nil: not used yet; see table
+	only    text.Set // the items that the filter selects; nil: all
+	without text.Set // the items that the filter excludes, or that the user hides; nil: none
 	sums    *text.Sums
 	merged  map[uint32]fused[candidate] // by number; nil: the order is that of the text
 
-	unlisted int // matches that are not in the sums, see shortlist
+	undecided filter.Filter // the conditions that only and without do not reflect yet
+	unlisted  int           // matches that are not in the sums, see shortlist
+	moment    entity.Moment // of the order Trending
 
 	scratch []analysed // for written, which reads a text once for each word of each hit
 }
@@ -289,17 +287,23 @@ type match struct {
 }
 
 func (s *search) run() (out SearchResult, err error) {
-	if err := s.filter(); err != nil {
+	if err := s.filterPosted(); err != nil {
+		return out, err
+	}
+	if err := s.hide(); err != nil {
 		return out, err
 	}
 	if err := s.split(); err != nil {
 		return out, err
 	}
+	if byTextAlone := len(s.words) > 0 && len(s.r.Vector)+len(s.r.Alike) == 0; !byTextAlone {
+		s.filterColumns()
+	}
 	if err := s.keepPhrases(); err != nil {
 		return out, err
 	}
 	if s.onlySymbols() {
-		s.only = text.NewSet(s.index.Next)
+		s.only = s.table.NewSet()
 	}
 	if len(s.r.Alike) > 0 {
 		return s.byAlike()
@@ -313,9 +317,7 @@ func (s *search) run() (out SearchResult, err error) {
 	if len(s.words) == 0 {
 		return s.byScore()
 	}
-	if err := s.dropDeleted(); err != nil {
-		return out, err
-	}
+	s.dropDeleted()
 	s.sums = text.NewSums(s.index.Next)
 	defer s.sums.Release()
 	for i := range slices.Backward(s.words) { // the last word usually has several terms, which is cheaper while all sums are 0
@@ -331,6 +333,10 @@ func (s *search) run() (out SearchResult, err error) {
 			}
 			out.Corrections = append(out.Corrections, correction)
 		}
+	}
+	if len(s.undecided) > 0 { // Only the blocks that have matches are read.
+		s.narrow(s.matches(false), false)
+		s.filterColumns()
 	}
 	if s.only != nil || s.without != nil {
 		s.sums.Keep(s.selects)
@@ -478,10 +484,7 @@ func (s *search) best(places int) (candidates []candidate, all, some int, err er
 		for i, number := range numbers {
 			candidates[i] = makeCandidate(number, s.sums.Get(number), len(s.words))
 		}
-		candidates, err = s.popular(candidates, n)
-		if err != nil {
-			return nil, 0, 0, err
-		}
+		candidates = s.popular(candidates, n)
 		if places == 0 || len(candidates) <= places || !s.tied(candidates[places-1], candidates[places]) {
 			break
 		}
@@ -491,7 +494,7 @@ func (s *search) best(places int) (candidates []candidate, all, some int, err er
 
 // matches returns the items that contain all words, or any.
 func (s *search) matches(all bool) text.Set {
-	set := text.NewSet(s.index.Next)
+	set := s.table.NewSet()
 	for number, sum := range s.sums.All() {
 		if !all || int(sum/text.OneWord) == len(s.words) {
 			set.Add(number)
@@ -509,11 +512,8 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 		if len(out.Hits) >= s.r.Limit || examined == most {
 			break
 		}
-		id, ok, err := s.idOf(c.number)
-		if err != nil {
-			return err
-		}
-		if !ok {
+		id := s.table.ID(c.number)
+		if id == "" {
 			continue // deleted, and pending
 		}
 		examined++

@@ -7,87 +7,85 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
+// A value that more than one of broadShare items have is broad, unless fewer than broadItems have it. Its column then decides a
+// condition faster than its postings, because the result is cached by block.
+const (
+	broadShare = 32
+	broadItems = 4096
+)
+
 // filter finds exactly the items that the filter selects and excludes, and those that the user hides.
 func (s *search) filter() error {
-	rest, err := s.filterPosted()
-	if err == nil {
-		err = s.filterValues(rest)
-	}
-	if err != nil {
+	if err := s.filterPosted(); err != nil {
 		return err
 	}
+	s.filterColumns()
 	return s.hide()
 }
 
-// filterPosted applies the conditions that the postings decide, and returns the others. Postings come first: if they leave few
-// items, only the values of those are compared with the other conditions.
-func (s *search) filterPosted() (rest filter.Filter, err error) {
+// filterPosted applies the conditions that name few items, and leaves the others in s.undecided. Those are decided later, for the
+// items that are left by then.
+func (s *search) filterPosted() error {
+	s.undecided = nil
 	for _, c := range s.r.Filter {
-		if !c.Indexed() || s.index.Unindexed() > 0 { // the postings may have the former attributes of an item
-			rest = append(rest, c)
-			continue
-		}
 		having, err := s.posted(c)
-		if err != nil {
-			return nil, err
-		}
-		s.narrow(having, c.Not)
-	}
-	return rest, nil
-}
-
-// filterValues applies conditions by the columns.
-func (s *search) filterValues(conditions filter.Filter) error {
-	for _, c := range conditions {
-		having, err := s.having(c)
 		if err != nil {
 			return err
 		}
-		s.narrow(having, c.Not)
+		if having == nil {
+			s.undecided = append(s.undecided, c)
+		} else {
+			s.narrow(having, c.Not)
+		}
 	}
 	return nil
 }
 
-// filterFeed makes f rank only the items that the filter selects. A feed by score usually ends among the most popular items, so
-// it compares their values alone, and leaves the pass over a whole column to feed.list.
-func (s *search) filterFeed(f *feed, byScore bool) error {
-	rest, err := s.filterPosted()
-	if err != nil {
+// filterColumns applies the conditions in s.undecided.
+func (s *search) filterColumns() {
+	if s.only == nil && len(s.undecided) > 0 {
+		s.only = s.table.Exists()
+	}
+	for _, c := range s.undecided {
+		s.table.Tested(c).Keep(c, s.only)
+	}
+	s.undecided = nil
+}
+
+// filterFeed makes f rank only the items that the filter selects. A feed along the ranking usually ends among the most popular items,
+// so it tests their values alone, and leaves the pass over whole columns to feed.list.
+func (s *search) filterFeed(f *feed, alongRanking bool) error {
+	if err := s.filterPosted(); err != nil {
 		return err
 	}
-	list := func() error {
-		err := s.filterValues(rest)
+	list := func() {
+		s.filterColumns()
 		s.restrict(f)
-		return err
 	}
-	onID := func(c filter.Condition) bool { return c.Attribute == filter.ID }
-	if !byScore || len(rest) == 0 || slices.ContainsFunc(rest, onID) || s.only != nil && s.only.Len() <= popularItems {
-		return list()
+	if !alongRanking || len(s.undecided) == 0 || s.only != nil && s.only.Len() <= popularItems {
+		list()
+		return nil
 	}
-	table, err := s.table()
-	if err != nil {
-		return err
+
+	conditions := s.undecided
+	tests := make([]func(number uint32) bool, len(conditions))
+	for i, c := range conditions {
+		tests[i] = s.table.Tested(c).Test(c)
 	}
-	tests := make([]func(number uint32) bool, len(rest))
-	for i, c := range rest {
-		a, err := table.Attribute(c.Attribute)
-		if err != nil {
-			return err
-		}
-		tests[i] = itemTest(a, c)
-	}
-	f.filter, f.list = s.r.Filter, list
+	f.filter = s.r.Filter
+	f.list = list
 	f.selects = func(number uint32) bool {
 		if !s.selects(number) {
 			return false
 		}
 		for i, holds := range tests {
-			if number != 0 && holds(number) == rest[i].Not {
+			if number != 0 && holds(number) == conditions[i].Not {
 				return false
 			}
 		}
@@ -96,30 +94,8 @@ func (s *search) filterFeed(f *feed, byScore bool) error {
 	return nil
 }
 
-// itemTest returns a function that reports whether c holds for an item, without regard to c.Not.
-func itemTest(a *columns.Attribute, c filter.Condition) func(number uint32) bool {
-	test := a.Test(c)
-	known := map[uint32]bool{} // by code, because items may have long lists of the same values
-	holds := func(code uint32) bool {
-		held, ok := known[code]
-		if !ok {
-			held = test(code)
-			known[code] = held
-		}
-		return held
-	}
-	return func(n uint32) bool {
-		codes := a.Codes(n)
-		if len(codes) == 1 {
-			return test(codes[0])
-		}
-		return slices.ContainsFunc(codes, holds)
-	}
-}
-
-// narrow keeps only the given items or, with not, only the others.
+// narrow keeps only the given items or, with not, only the others. It may keep the set, which is one of s.table.
 func (s *search) narrow(items text.Set, not bool) {
-	items = items[:s.index.Next/64+1]
 	switch {
 	case not:
 		s.exclude(items)
@@ -130,90 +106,67 @@ func (s *search) narrow(items text.Set, not bool) {
 	}
 }
 
-// posted returns the items that the index has under one of the values of c.
+// posted returns the items for which c holds, without regard to c.Not; nil: the index cannot find them, or its column is faster.
 func (s *search) posted(c filter.Condition) (text.Set, error) {
-	having := text.NewSet(s.index.Next)
-	for _, value := range c.Values {
-		for _, form := range filter.Forms(value) {
-			term := text.AppendValueTerm(nil, filter.Key(c.Attribute), form)
-			if err := s.eachPostings(term, having.AddPostings); err != nil {
-				return nil, err
+	if c.Attribute == filter.ID && len(c.Ranges) == 0 && !c.Any {
+		return s.named(c.Values)
+	}
+	if !c.Indexed() || s.index.Left > 0 { // A walk may not have reached all items.
+		return nil, nil
+	}
+
+	terms := make([][]byte, len(c.Values))
+	heads := make([]text.Head, len(c.Values))
+	items := 0
+	for i, value := range c.Values {
+		terms[i] = text.AppendValueTerm(nil, filter.Key(c.Attribute), filter.Key(value))
+		var err error
+		heads[i], err = s.allPostings.Head(terms[i])
+		if err != nil {
+			return nil, err
+		}
+		items += int(heads[i].Items)
+	}
+
+	// The postings have the former values of pending items, so the column decides about those.
+	attribute := s.table.Tested(c)
+	outdated := attribute.Outdated()
+	if items+outdated.Len() > max(s.table.Items()/broadShare, broadItems) && s.table.Converted() {
+		return nil, nil
+	}
+
+	having := s.table.NewSet()
+	for i, term := range terms {
+		if err := s.allPostings.Each(term, heads[i], having.AddPostings); err != nil {
+			return nil, err
+		}
+	}
+	if outdated != nil {
+		having.Remove(outdated)
+		holds := attribute.Test(c)
+		for n := range numbersOf(outdated) {
+			if holds(n) {
+				having.Add(n)
 			}
 		}
 	}
 	return having, nil
 }
 
-// having returns the items for which c holds, without regard to c.Not. It may leave out those that are not in s.only.
-func (s *search) having(c filter.Condition) (text.Set, error) {
-	if c.Attribute == filter.ID && len(c.Ranges) == 0 && !c.Any {
-		items, err := s.named(c.Values)
-		if err == nil {
-			items[0] &^= 1 // 0 is the number of no item
-		}
-		return items, err
-	}
-	table, err := s.table()
-	if err != nil {
-		return nil, err
-	}
-	if c.Attribute == filter.ID {
-		among, test := s.only, c.Test()
-		if among == nil {
-			among = table.Exists()
-		}
-		var quoted []byte
-		return subset(among, s.inSteps(func(n uint32) bool {
-			quoted = entity.AppendString(quoted[:0], table.ID(n))
-			return test(quoted)
-		})), s.view.Err()
-	}
-	a, err := table.Attribute(c.Attribute)
-	if err != nil {
-		return nil, err
-	}
-	// A pass over the column costs a few times less for each item or value than looking one item up.
-	if s.only == nil || 4*s.only.Len() >= a.Len()+int(s.index.Next)/4 {
-		return a.Select(s.inSteps(a.Test(c))), s.view.Err()
-	}
-	return subset(s.only, s.inSteps(itemTest(a, c))), s.view.Err()
-}
-
-// inSteps returns test for a loop that does not read the view. It is false once the view has failed, which the caller must check.
-func (s *search) inSteps(test func(uint32) bool) func(uint32) bool {
-	const perStep = 64
-	calls, failed := 0, false
-	return func(n uint32) bool {
-		calls++
-		if !failed && calls%perStep == 0 {
-			failed = s.view.Err() != nil
-		}
-		return !failed && test(n)
-	}
-}
-
 // named returns the items with these ids.
 func (s *search) named(ids []string) (text.Set, error) {
-	items := text.NewSet(s.index.Next)
+	items := s.table.NewSet()
 	var row entity.Row
 	for _, id := range ids {
 		ok, err := findRow(s.view, entity.AppendRowKey(nil, s.c.ID, id), &row)
 		if err != nil {
 			return nil, err
 		}
-		if ok {
+		if ok && row.Number != 0 {
 			items.Add(row.Number)
 		}
 	}
 	return items, nil
-}
-
-// table returns the columns of the collection.
-func (s *search) table() (_ *columns.Columns, err error) {
-	if s.columns == nil {
-		s.columns, err = columns.Of(s.view, s.c.ID)
-	}
-	return s.columns, err
 }
 
 // numbersOf iterates over a set in ascending order.
@@ -229,23 +182,23 @@ func numbersOf(set text.Set) iter.Seq[uint32] {
 	}
 }
 
-// subset returns the items of a set for which holds is true.
-func subset(set text.Set, holds func(number uint32) bool) text.Set {
-	out := make(text.Set, len(set))
-	for n := range numbersOf(set) {
-		if holds(n) {
-			out.Add(n)
+// blocksOf iterates over the blocks in which a set of s.table has items.
+func (s *search) blocksOf(set text.Set) iter.Seq2[uint32, *column.Bits] {
+	return func(yield func(uint32, *column.Bits) bool) {
+		for block := range s.table.Blocks() {
+			if items := columns.BitsOf(set, block); *items != (column.Bits{}) && !yield(block, items) {
+				return
+			}
 		}
 	}
-	return out
 }
 
+// exclude may keep the set, which is one of s.table.
 func (s *search) exclude(items text.Set) {
 	if s.without == nil {
-		s.without = text.NewSet(s.index.Next)
-	}
-	for i := range items {
-		s.without[i] |= items[i]
+		s.without = items
+	} else {
+		s.without.AddAll(items)
 	}
 }
 
@@ -256,7 +209,7 @@ func (s *search) hide() error {
 		if err != nil {
 			return err
 		}
-		seen := text.NewSet(s.index.Next)
+		seen := s.table.NewSet()
 		for _, n := range p.Items {
 			seen.Add(n)
 		}
@@ -264,7 +217,7 @@ func (s *search) hide() error {
 	}
 	ids := slices.Clip(s.r.Without)
 	if s.r.User != "" {
-		f := feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending}
+		f := s.newFeed()
 		if err := f.hideFrom(s.r.User); err != nil {
 			return err
 		}
@@ -285,6 +238,11 @@ func (s *search) hide() error {
 	return nil
 }
 
+// newFeed returns a feed of all items.
+func (s *search) newFeed() *feed {
+	return &feed{view: s.view, c: s.c.ID, schema: s.c, table: s.table, pending: s.r.Pending}
+}
+
 // selects reports whether an item may be found. No set decides about an item without a number: see feed.excluded.
 func (s *search) selects(number uint32) bool {
 	return (s.only == nil || s.only.Has(number) || number == 0) && (s.without == nil || !s.without.Has(number))
@@ -303,44 +261,49 @@ func (s *search) restrict(f *feed) {
 	if s.without != nil {
 		s.only.Remove(s.without)
 	}
-	if s.index.Next > 0 && s.index.Left == 0 { // otherwise there may be items without numbers, which only a walk finds
-		f.members = &members{set: s.only, count: s.only.Len(), among: int(s.index.Items) + int(s.index.Pending), table: s.table}
+	if s.table.Numbered() { // otherwise there may be items without numbers, which only a walk finds
+		f.members = &members{set: s.only, count: s.only.Len()}
 	}
 }
 
-// selected counts the items that the filter selects, and their facets. f ranks them.
-func (s *search) selected() (f feed, out SearchResult, err error) {
-	f = feed{view: s.view, c: s.c.ID, schema: s.c, pending: s.r.Pending}
-	s.restrict(&f)
-	items := s.only
-	if items == nil {
-		if s.without == nil && len(s.r.Facets)+len(s.r.Bounds) == 0 && s.index.Unindexed() == 0 {
-			return f, SearchResult{Matches: int(s.index.Items)}, nil
-		}
-		table, err := s.table()
-		if err != nil {
-			return f, out, err
-		}
-		items = table.Exists()[:s.index.Next/64+1]
-		if s.without != nil {
-			items.Remove(s.without)
-		}
+// selectedSet returns the items that s selects, and keeps them in s.only.
+func (s *search) selectedSet() text.Set {
+	if s.only == nil {
+		s.only = s.table.Exists()
 	}
+	if s.without != nil {
+		s.only.Remove(s.without)
+	}
+	return s.only
+}
+
+// selected counts the items that the filter selects, and their facets. f ranks them.
+func (s *search) selected() (f *feed, out SearchResult, err error) {
+	f = s.newFeed()
+	s.restrict(f)
+	all := s.only == nil && s.without == nil
+	if all && len(s.r.Facets)+len(s.r.Bounds) == 0 && s.index.Unindexed() == 0 {
+		return f, SearchResult{Matches: int(s.index.Items)}, nil
+	}
+	items := s.selectedSet()
 	out.Matches = items.Len()
 	err = s.describe(&out, items)
 	return f, out, err
 }
 
 // dropDeleted leaves out the items that are deleted and still in the postings, so that they are not counted.
-func (s *search) dropDeleted() error {
-	if s.index.Pending == 0 || s.only != nil { // while items are pending, only is not made from postings
-		return nil
+func (s *search) dropDeleted() {
+	if s.only != nil { // No filter selects a deleted item.
+		return
 	}
-	table, err := s.table()
-	if err == nil {
-		s.narrow(table.Exists(), false)
+	deleted := s.table.Outdated(column.IDs)
+	if deleted == nil {
+		return
 	}
-	return err
+	deleted.Remove(s.table.Exists())
+	if deleted.Len() > 0 {
+		s.exclude(deleted)
+	}
 }
 
 // eachPostings calls do with each part of the postings of a term.

@@ -34,16 +34,14 @@ func (s *search) addWord(w *queryWord, terms []DictionaryTerm) error {
 	for i := range terms {
 		postings += int(terms[i].Items)
 	}
-	if postings < shortlistedPostings || len(s.words) > 1 || s.only != nil || s.without != nil || s.examined() > popularText ||
+	filtered := s.only != nil || s.without != nil || len(s.undecided) > 0
+	if postings < shortlistedPostings || len(s.words) > 1 || filtered || s.examined() > popularText ||
 		len(s.r.Facets)+len(s.r.Bounds)+len(s.r.Sort)+len(s.r.Vector) > 0 {
 		return s.addPostings(w, terms)
 	}
-	popular, ok, err := s.contenders()
-	if err != nil {
+	popular := s.contenders()
+	if err := s.table.Err(); err != nil { // Other searches must not get a shortlist without the contenders.
 		return err
-	}
-	if !ok {
-		return s.addPostings(w, terms)
 	}
 	key := append(make([]byte, 0, 16*len(terms)), "shortlist"...)
 	for i := range terms {
@@ -84,29 +82,23 @@ func (s *search) shortlist(popular contenders) *shortlist {
 	return l
 }
 
-// contenders returns contenders for the view, none if popularity does not count; false: the ranking is not in memory.
-func (s *search) contenders() (c contenders, ok bool, err error) {
+// contenders returns contenders for the view, none if popularity does not count.
+func (s *search) contenders() contenders {
 	if s.c.Searched().Popularity == 0 {
-		return c, true, nil
-	}
-	s.resident, err = columns.Resident(s.view, s.c.ID, s.index.Next)
-	if err != nil {
-		return c, false, err
-	}
-	top, ok := s.residentTop()
-	if !ok {
-		return c, false, nil
+		return contenders{}
 	}
 	const kind = "contenders"
-	c, ok = s.postings.Recall(kind, nil).(contenders)
-	if ok && !slices.ContainsFunc(top, func(number uint32) bool { return !c.set.Has(number) }) {
-		return c, true, nil
+	top := s.table.Top()
+	c, ok := s.postings.Recall(kind, nil).(contenders)
+	if ok && !slices.ContainsFunc(top[:min(len(top), popularItems)], func(p *columns.Place) bool { return !c.set.Has(p.Number) }) {
+		return c
 	}
+
 	c = contenders{identity: new(byte), set: text.NewSet(s.index.Next)}
-	c.numbers, _ = s.resident.Ranking() // The items that follow the popular ones are the most likely to become popular.
-	for _, number := range c.numbers {
-		c.set.Add(number)
+	for _, p := range top { // The items that follow the popular ones are the most likely to become popular.
+		c.numbers = append(c.numbers, p.Number)
+		c.set.Add(p.Number)
 	}
 	s.postings.Keep(kind, nil, c, 8*len(c.set)+4*cap(c.numbers))
-	return c, true, nil
+	return c
 }

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"math"
-	"math/bits"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/query/columns"
-	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -61,11 +61,19 @@ func (k SortKey) first(best, value []byte) []byte {
 
 // sortable is an item with what a Sort compares.
 type sortable struct {
-	id      string
-	created uint64
-	values  [][]byte // for each key
-	number  uint32
-	lead    filter.Abbreviation // of values[0]; 0: not known, or there is no value
+	id     string           // empty: not read yet, see name
+	table  *columns.Columns // has the id
+	values [][]byte         // for each key
+	number uint32
+	lead   filter.Abbreviation // of values[0]; 0: not known, or there is no value
+}
+
+// name returns the id of the item. Most comparisons are decided without it.
+func (x *sortable) name() string {
+	if x.id == "" {
+		x.id = x.table.ID(x.number)
+	}
+	return x.id
 }
 
 func (s Sort) compare(a, b *sortable) int {
@@ -73,20 +81,14 @@ func (s Sort) compare(a, b *sortable) int {
 		return s[0].direct(cmp.Compare(a.lead, b.lead))
 	}
 	for i, k := range s {
-		var order int
-		switch k.Attribute {
-		case "":
-			order = k.direct(cmp.Compare(a.created, b.created))
-		case sortByID:
-			order = k.direct(strings.Compare(a.id, b.id))
-		default:
-			order = k.compare(a.values[i], b.values[i])
+		if k.Attribute == sortByID {
+			return k.direct(strings.Compare(a.name(), b.name()))
 		}
-		if order != 0 {
+		if order := k.compare(a.values[i], b.values[i]); order != 0 {
 			return order
 		}
 	}
-	return strings.Compare(a.id, b.id)
+	return strings.Compare(a.name(), b.name())
 }
 
 // Comparer returns a function that orders items with their documents, to merge the results of shards. It reads the values of each
@@ -96,8 +98,12 @@ func (s Sort) Comparer() func(a, b Ranked) int {
 	of := func(r Ranked) *sortable {
 		x := known[r.ID]
 		if x == nil {
-			x = &sortable{id: r.ID, created: r.Created, values: make([][]byte, len(s))}
+			x = &sortable{id: r.ID, values: make([][]byte, len(s))}
 			for i, k := range s {
+				if k.Attribute == "" {
+					x.values[i] = strconv.AppendUint(nil, r.Created, 10)
+					continue
+				}
 				for value := range filter.Values(r.Attrs, k.Attribute) {
 					x.values[i] = k.first(x.values[i], value)
 				}
@@ -109,148 +115,157 @@ func (s Sort) Comparer() func(a, b Ranked) int {
 	return func(a, b Ranked) int { return s.compare(of(a), of(b)) }
 }
 
-// best returns the first items of a set in the order s, at most limit, which is at least 1.
+// sorter finds the first items in the order of a Sort.
 //
 // It collects items until it has twice the limit, and then keeps the better half. The last item of that half is a bar that later
-// items must pass, and most fail on the first key.
-func (s Sort) best(view *state.View, c *columns.Columns, items text.Set, limit int) (top []*sortable, err error) {
-	attributes := make([]*columns.Attribute, len(s))
-	for i, k := range s {
-		if k.Attribute != "" && k.Attribute != sortByID {
-			attributes[i], err = c.Attribute(k.Attribute)
-			if err != nil {
-				return nil, err
-			}
-		}
-	}
-	var bar *sortable
-	var unused []*sortable
-	trim := func() {
-		if slices.SortFunc(top, s.compare); len(top) > limit {
-			unused = append(unused, top[limit:]...)
-			top, bar = top[:limit], top[limit-1]
-		}
-	}
-	for word, set := range slices.Backward(items) { // new items have high numbers, and are more often first than old ones
-		if set != 0 && bar != nil {
-			set, err = s[0].hopeful(c, attributes[0], word, set, bar)
-			if err != nil {
-				return nil, err
-			}
-		}
-		if set != 0 {
-			if err := view.Err(); err != nil {
-				return nil, err
-			}
-		}
-		for set != 0 {
-			bit := bits.Len64(set) - 1
-			set &^= 1 << bit
-			n := uint32(word*64 + bit)
-			if !c.Has(n) {
-				continue
-			}
-			if len(unused) == 0 {
-				unused = s.sortables(min(2*limit, sortablesAtOnce))
-			}
-			x := unused[len(unused)-1]
-			if err := s.read(x, c, attributes, n); err != nil {
-				return nil, err
-			}
-			if bar != nil && s.compare(x, bar) > 0 {
-				continue
-			}
-			top, unused = append(top, x), unused[:len(unused)-1]
-			if len(top)-limit >= limit {
-				trim()
-			}
-		}
-	}
-	trim()
-	return top, nil
+// items must pass. It visits the blocks by the bounds of the first key, so most blocks are never read.
+type sorter struct {
+	keys       Sort
+	limit      int
+	table      *columns.Columns
+	attributes []*columns.Attribute // of each key; nil: it is the id
+
+	top, unused []*sortable
+	bar         *sortable // nil: there is none yet
 }
 
-// sortablesAtOnce is how many items Sort.best allocates room for at a time.
+// sortablesAtOnce is how many items a sorter allocates room for at a time.
 const sortablesAtOnce = 64
 
-func (s Sort) sortables(n int) []*sortable {
-	out, items, values := make([]*sortable, n), make([]sortable, n), make([][]byte, n*len(s))
-	for i := range items {
-		out[i], items[i].values = &items[i], values[i*len(s):(i+1)*len(s)]
-	}
-	return out
+// promise is a block, with a bound for the first key of its items. It is as high as possible for the first place.
+type promise struct {
+	block uint32
+	best  filter.Abbreviation
 }
 
-// hopeful returns word i of a set without the items that k, the first key, surely puts after bar. a is its column, if it has one.
-func (k SortKey) hopeful(c *columns.Columns, a *columns.Attribute, i int, word uint64, bar *sortable) (uint64, error) {
-	switch {
-	case bar.lead != 0 && k.Descending:
-		return a.Within(i, word, bar.lead, math.MaxUint64), nil
-	case bar.lead != 0:
-		return a.Within(i, word, 0, bar.lead), nil
-	case k.Attribute != "":
-		return word, nil
+// rising turns an abbreviation of the first key into a number that is higher for an earlier place.
+func (x *sorter) rising(short filter.Abbreviation) filter.Abbreviation {
+	if x.keys[0].Descending {
+		return short
 	}
-	for rest := word; rest != 0; rest &= rest - 1 {
-		created, err := c.Created(uint32(i*64 + bits.TrailingZeros64(rest)))
-		if err != nil {
-			return 0, err
-		}
-		if k.direct(cmp.Compare(created, bar.created)) > 0 {
-			word &^= rest & -rest
-		}
-	}
-	return word, nil
+	return ^short
 }
 
-// read fills x with item n. attributes has the column of each key that has one.
-func (s Sort) read(x *sortable, c *columns.Columns, attributes []*columns.Attribute, n uint32) (err error) {
-	x.id, x.number, x.lead = c.ID(n), n, 0
-	for i, k := range s {
-		if a := attributes[i]; a != nil {
-			x.values[i] = nil
-			for _, code := range a.Codes(n) {
-				if value := a.Value(code); k.compare(value, x.values[i]) < 0 {
-					x.values[i] = value
-					if i == 0 {
-						x.lead = a.Abbreviation(code)
-					}
+// promise returns that of a block.
+func (x *sorter) promise(block uint32) promise {
+	if x.attributes[0] == nil {
+		return promise{block, math.MaxUint64}
+	}
+	bounds := x.attributes[0].Bounds(block)
+	if bounds.Empty() {
+		return promise{block: block}
+	}
+	return promise{block, max(x.rising(bounds.Low), x.rising(bounds.High))}
+}
+
+// dismisses reports that an item whose first key is at best so high comes after the bar.
+func (x *sorter) dismisses(best filter.Abbreviation) bool {
+	return x.bar != nil && x.bar.lead != 0 && best < x.rising(x.bar.lead)
+}
+
+// visit offers some items of a block.
+func (x *sorter) visit(block uint32, items *column.Bits) {
+	first := &column.Block{}
+	if x.attributes[0] != nil {
+		first = x.attributes[0].Block(block)
+	}
+	for offset := range items.All {
+		var best filter.Abbreviation
+		for _, code := range first.Codes(offset) {
+			best = max(best, x.rising(first.Abbreviation(code)))
+		}
+		if !x.dismisses(best) {
+			x.offer(block*column.BlockItems + offset)
+		}
+	}
+	if x.bar == nil {
+		x.trim()
+	}
+}
+
+func (x *sorter) offer(n uint32) {
+	if len(x.unused) == 0 {
+		count := min(2*x.limit, sortablesAtOnce)
+		items, values := make([]sortable, count), make([][]byte, count*len(x.keys))
+		for i := range items {
+			items[i].values = values[i*len(x.keys) : (i+1)*len(x.keys)]
+			x.unused = append(x.unused, &items[i])
+		}
+	}
+
+	item := x.unused[len(x.unused)-1]
+	x.read(item, n)
+	if x.bar != nil && x.keys.compare(item, x.bar) > 0 {
+		return
+	}
+	x.top = append(x.top, item)
+	x.unused = x.unused[:len(x.unused)-1]
+	if len(x.top)-x.limit >= x.limit {
+		x.trim()
+	}
+}
+
+// trim keeps the first limit items, if there are so many, and makes the last of them the bar.
+func (x *sorter) trim() {
+	if len(x.top) >= x.limit {
+		slices.SortFunc(x.top, x.keys.compare)
+		x.unused = append(x.unused, x.top[x.limit:]...)
+		x.top = x.top[:x.limit]
+		x.bar = x.top[x.limit-1]
+	}
+}
+
+// read fills item with the item that has the number n.
+func (x *sorter) read(item *sortable, n uint32) {
+	*item = sortable{table: x.table, number: n, values: item.values}
+	for i, k := range x.keys {
+		item.values[i] = nil
+		if x.attributes[i] == nil {
+			item.name() // now, while the ids are read in order
+			continue
+		}
+
+		b := x.attributes[i].Block(n / column.BlockItems)
+		for _, code := range b.Codes(n % column.BlockItems) {
+			if value := b.Value(code); k.compare(value, item.values[i]) < 0 {
+				item.values[i] = value
+				if i == 0 {
+					item.lead = b.Abbreviation(code)
 				}
 			}
-		} else if k.Attribute == "" {
-			x.created, err = c.Created(n)
-			if err != nil {
-				return err
-			}
 		}
 	}
-	return nil
 }
 
-// sorted returns the first of some items in the order of SearchRequest.Sort. items nil: all that the request selects.
-func (s *search) sorted(items text.Set) (*columns.Columns, []*sortable, error) {
+// sorted returns the first of some items in the order of SearchRequest.Sort. It may change the set, which is one of s.table.
+func (s *search) sorted(items text.Set) ([]*sortable, error) {
 	if s.r.Limit <= 0 {
-		return nil, nil, nil
-	}
-	c, err := s.table()
-	if err != nil {
-		return nil, nil, err
-	}
-	if items == nil {
-		items = c.Exists()
-		if s.only != nil {
-			items.Keep(s.only)
-		}
-		if s.without != nil {
-			items.Remove(s.without)
-		}
+		return nil, nil
 	}
 	if s.r.Sort.Trending() {
-		top, err := s.bestTrending(items)
-		return c, top, err
+		return s.bestTrending(items)
 	}
-	top, err := s.r.Sort.best(s.view, c, items, s.r.Limit)
-	return c, top, err
+
+	x := sorter{keys: s.r.Sort, limit: s.r.Limit, table: s.table, attributes: make([]*columns.Attribute, len(s.r.Sort))}
+	for i, k := range x.keys {
+		if k.Attribute == "" {
+			x.attributes[i] = s.table.Created()
+		} else if k.Attribute != sortByID {
+			x.attributes[i] = s.table.Attribute(k.Attribute)
+		}
+	}
+	promises := make([]promise, 0, s.table.Blocks())
+	for block := range s.blocksOf(items) {
+		promises = append(promises, x.promise(block))
+	}
+
+	q := makeQueue(promises, func(a, b promise) int { return cmp.Compare(a.best, b.best) })
+	for len(q.items) > 0 && !x.dismisses(q.items[0].best) && s.table.Err() == nil {
+		block := q.pop().block
+		x.visit(block, columns.BitsOf(items, block))
+	}
+	slices.SortFunc(x.top, x.keys.compare)
+	return x.top[:min(len(x.top), x.limit)], s.table.Err()
 }
 
 // bySort returns the items that the filter selects in the order of SearchRequest.Sort, with their signal scores.
@@ -259,14 +274,14 @@ func (s *search) bySort() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
-	c, top, err := s.sorted(nil)
+	top, err := s.sorted(s.selectedSet())
 	if err != nil {
 		return out, err
 	}
 	out.Hits = make([]Hit, len(top))
 	for i := min(s.r.Skip, len(top)); i < len(top); i++ {
 		r := &out.Hits[i].Ranked
-		r.ID, r.Mass = top[i].id, c.Mass(top[i].number)
+		r.ID, r.Mass = top[i].name(), s.table.Mass(top[i].number)
 		r.Score = s.c.Score(r.Mass, s.r.Now)
 		if err := f.result(r); err != nil {
 			return out, err
@@ -287,8 +302,7 @@ func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
 	if err := s.describe(&out, items); err != nil {
 		return out, err
 	}
-	var top []*sortable
-	s.resident, top, err = s.sorted(items)
+	top, err := s.sorted(items)
 	if err != nil {
 		return out, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -27,14 +28,13 @@ type Statistics struct {
 // StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for a text. Errors: *TooManyWordsError,
 // or those of the store.
 func StatisticsOf(view *state.View, c entity.Collection, scope Scope, words string) (out Statistics, err error) {
-	s := search{view: view, c: &c, r: SearchRequest{Text: words, Scope: scope}, analyzer: c.Analyzer()}
+	s := search{view: view, c: &c, table: columns.Open(view, &c), r: SearchRequest{Text: words, Scope: scope}, analyzer: c.Analyzer()}
+	defer s.table.Close(&err)
 	if err := errors.Join(s.split(), s.readIndex()); err != nil {
 		return out, err
 	}
 	out.Stats, out.Unindexed = s.stats(), s.index.Unindexed()
-	if out.Most, err = s.mostPopular(); err != nil {
-		return out, err
-	}
+	out.Most = s.mostPopular()
 	for i, w := range s.words {
 		all, err := s.possibleTerms(i, math.MaxInt)
 		if err != nil {
@@ -48,7 +48,8 @@ func StatisticsOf(view *state.View, c entity.Collection, scope Scope, words stri
 
 // CountsOf returns the statistics of a copy of a shard for terms of the index.
 func CountsOf(view *state.View, c entity.Collection, scope Scope, terms []string) (out Statistics, err error) {
-	s := search{view: view, c: &c, r: SearchRequest{Scope: scope}}
+	s := search{view: view, c: &c, table: columns.Open(view, &c), r: SearchRequest{Scope: scope}}
+	defer s.table.Close(&err)
 	if err := s.readIndex(); err != nil {
 		return out, err
 	}

@@ -212,12 +212,8 @@ func (s *search) correction(w queryWord) (Correction, error) {
 		if err != nil {
 			return c, err
 		}
-		id, ok, err := s.idOf(first)
-		if err != nil {
-			return c, err
-		}
 		shown := m.term
-		if ok {
+		if id := s.table.ID(first); id != "" {
 			doc, _, err := document(s.view, s.c.ID, id)
 			if err != nil {
 				return c, err

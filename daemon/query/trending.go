@@ -2,9 +2,8 @@ package query
 
 import (
 	"cmp"
-	"math/bits"
+	"math"
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
@@ -22,93 +21,83 @@ var Trending = SortKey{Trend: true, Descending: true}
 func (s Sort) Trending() bool { return len(s) == 1 && s[0].Trend }
 
 // LatestOf returns the part of a shard in SortKey.Latest. Errors: those of the store.
-func LatestOf(view *state.View, c entity.Collection) (int64, error) {
-	table, err := columns.Of(view, c.ID)
-	if err != nil {
-		return 0, err
-	}
-	trends, err := table.Trends()
-	if err != nil {
-		return 0, err
-	}
-	return trends.Latest(), nil
-}
-
-// trends returns the recent signals, and the moment at which the search evaluates them.
-func (s *search) trends() (*columns.Columns, *columns.Trends, entity.Moment, error) {
-	table, err := s.table()
-	if err != nil {
-		return nil, nil, entity.Moment{}, err
-	}
-	trends, err := table.Trends()
-	if err != nil {
-		return nil, nil, entity.Moment{}, err
-	}
-	// A shard may have applied later signals since it reported its latest one.
-	return table, trends, s.c.TrendsAt(max(trends.Latest(), s.r.Sort[0].Latest)), nil
+func LatestOf(view *state.View, c entity.Collection) (latest int64, err error) {
+	table := columns.Open(view, &c)
+	defer table.Close(&err)
+	return table.Trends().Latest(), nil
 }
 
 // trending is an item with what the order Trending compares.
 type trending struct {
-	number uint32
-	score  float64
-	mass   entity.Mass
+	sortable
+	score float64
+	mass  entity.Mass
 }
 
-// bestTrending returns the first items of a set in the order Trending, at most the limit of the request, which is at least 1.
-//
-// The last of the best items so far is a bar for later ones. A group of items whose recent signals cannot reach the bar is skipped.
-func (s *search) bestTrending(items text.Set) ([]*sortable, error) {
-	table, trends, moment, err := s.trends()
-	if err != nil {
-		return nil, err
+func (a *trending) compare(b *trending) int {
+	if order := cmp.Or(cmp.Compare(b.score, a.score), b.mass.Compare(a.mass)); order != 0 {
+		return order
 	}
-	compare := func(a, b trending) int {
-		if order := cmp.Or(cmp.Compare(b.score, a.score), b.mass.Compare(a.mass)); order != 0 {
-			return order
-		}
-		return strings.Compare(table.ID(a.number), table.ID(b.number))
-	}
-	limit := s.r.Limit
-	var top []trending
-	var bar trending // number 0: there is none yet
+	return cmp.Compare(a.name(), b.name())
+}
 
-	for group, set := range slices.Backward(items) { // new items have high numbers, and trend more often than old ones
-		if set == 0 || moment.Bound(trends.Peak(uint32(group))) < bar.score {
+// bestTrending returns the first items of a set in the order Trending, at most the limit of the request, which is at least 1. It
+// changes the set.
+func (s *search) bestTrending(items text.Set) (best []*sortable, err error) {
+	for _, x := range s.rising(items) {
+		best = append(best, &x.sortable)
+		items.Delete(x.number)
+	}
+	if len(best) == s.r.Limit {
+		return best, nil
+	}
+
+	// No other item has a trend, so their masses decide.
+	f := &feed{view: s.view, c: s.c.ID, schema: s.c, table: s.table, selects: items.Has, members: &members{items, items.Len()}}
+	others, err := f.best(s.r.Limit - len(best))
+	for _, r := range others {
+		best = append(best, &sortable{id: r.ID, number: r.number})
+	}
+	return best, err
+}
+
+// rising is bestTrending for the items whose score is above 0. It reads their rows by falling heat, until no other one can reach the
+// last of them.
+func (s *search) rising(items text.Set) (top []*trending) {
+	trends := s.table.Trends()
+	latest := max(trends.Latest(), s.r.Sort[0].Latest) // A shard may have applied later signals since it reported its latest one.
+	s.moment = s.c.TrendsAt(latest)
+
+	least := math.Inf(-1)
+	var found []columns.Hot
+	hot := makeQueue(trends.Blocks(latest), func(a, b columns.Hot) int { return cmp.Compare(a.Heat, b.Heat) })
+	for len(hot.items) > 0 && hot.items[0].Heat >= least && s.table.Err() == nil {
+		next := hot.pop()
+		if next.IsBlock {
+			found = trends.AppendItems(found[:0], next.Number, columns.BitsOf(items, next.Number), latest, least)
+			for _, item := range found {
+				hot.push(item)
+			}
 			continue
 		}
-		for ; set != 0; set &= set - 1 {
-			n := uint32(group*columns.TrendGroup + bits.TrailingZeros64(set))
-			x := trending{number: n, score: moment.Trend(trends.Of(n)).Score()}
-			if x.score < bar.score || !table.Has(n) {
-				continue
-			}
-			x.mass = table.Mass(n)
-			if bar.number != 0 && compare(x, bar) > 0 {
-				continue
-			}
-			top = keep(top, x, limit, compare)
-			if len(top) == limit {
-				bar = top[0]
-			}
+
+		trend, mass := trends.Of(next.Number, s.moment)
+		x := &trending{sortable{table: s.table, number: next.Number}, trend.Score(), mass}
+		if x.score > 0 && (len(top) < s.r.Limit || x.compare(top[0]) < 0) {
+			top = keep(top, x, s.r.Limit, (*trending).compare)
+		}
+		if len(top) == s.r.Limit {
+			least = math.Log2(top[0].score)
 		}
 	}
-	slices.SortFunc(top, compare)
-	best := make([]*sortable, len(top))
-	for i, x := range top {
-		best[i] = &sortable{id: table.ID(x.number), number: x.number}
-	}
-	return best, nil
+	slices.SortFunc(top, (*trending).compare)
+	return top
 }
 
 // scoreTrends gives the hits of a search in the order Trending the scores of their trends, and the masses that break ties.
 func (s *search) scoreTrends(hits []Hit) error {
-	if !s.r.Sort.Trending() || len(hits) <= s.r.Skip {
+	if !s.r.Sort.Trending() {
 		return nil
-	}
-	_, _, moment, err := s.trends()
-	if err != nil {
-		return err
 	}
 	var row entity.Row
 	var key []byte
@@ -118,7 +107,7 @@ func (s *search) scoreTrends(hits []Hit) error {
 		if err := readRow(s.view, key, &row); err != nil {
 			return err
 		}
-		trend := moment.Trend(row.Recent.Mass, row.Signals())
+		trend := s.moment.Trend(row.Recent.Mass, row.Signals())
 		h.Score, h.Mass = trend.Score(), row.Mass()
 		if s.r.Explain {
 			h.Trend = &trend

@@ -39,11 +39,7 @@ func (s *search) breakTies(candidates []candidate, places int) error {
 		}
 		// No later candidate can pass those whose order is perfect.
 		for i, open := 0, places-from; i < len(group) && open > 0; i++ {
-			id, _, err := s.idOf(group[i].number)
-			if err != nil {
-				return err
-			}
-			doc, _, err := document(s.view, s.c.ID, id)
+			doc, _, err := document(s.view, s.c.ID, s.table.ID(group[i].number))
 			if err != nil {
 				return err
 			}

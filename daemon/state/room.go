@@ -73,6 +73,9 @@ func (s *Store) freeBytes() int64 {
 	return int64(min(usage.AvailBytes, math.MaxInt64))
 }
 
+// HasSpareRoom reports whether the disk has room for writes that can wait: sixteen times Options.KeepFreeBytes.
+func (s *Store) HasSpareRoom() bool { return s.room.keep == 0 || s.freeBytes()/16 >= s.room.keep }
+
 // Bytes returns about the size of a checkpoint; 0 if the store is closed.
 func (s *Store) Bytes() uint64 {
 	if s.enter() != nil {

@@ -318,6 +318,16 @@ func (s Set) Add(number uint32) {
 	}
 }
 
+// Delete removes an item that is below the bound of s.
+func (s Set) Delete(number uint32) { s[number/64] &^= 1 << (number % 64) }
+
+// AddAll adds the items that are in o.
+func (s Set) AddAll(o Set) {
+	for i := range s {
+		s[i] |= o[i]
+	}
+}
+
 // AddPostings adds the items in postings.
 func (s Set) AddPostings(postings []byte) error {
 	return EachPosting(postings, func(number uint32, _ Weight) { s.Add(number) })

@@ -1,171 +1,250 @@
 package columns
 
 import (
-	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Attribute is the column of one attribute: a dictionary of raw JSON scalars, and the codes of each item's values.
-//
-// Codes depend on the history of the member, so no answer may depend on their order. The dictionary may hold values that no
-// item has any more. Values are distinct as bytes: 1 and 1.0 have different codes.
+// Attribute is one column in the view of its Columns.
 type Attribute struct {
-	next uint32
-	// A cell is 0 for an item without values, 2·code+1 for one with a single value, and otherwise twice the position in lists
-	// of its first code.
-	cells array[uint32]
-	table
-	dictionary *dictionary
+	c      *Columns
+	id     column.ID
+	cached *cachedColumn // nil: not used yet
+	bounds *bounds       // nil: not used yet
+
+	last      *column.Block
+	lastIndex uint32 // of last, plus 1
 }
 
-// table is what cells refer to. It only grows, so each version of a column keeps the beginning that it knows.
-type table struct {
-	text    []byte   // the values, one after the other
-	ends    []int    // of each value in text
-	singles []uint32 // singles[code] is code, so that Codes need not allocate
-	lists   []uint32 // each is its length and then its codes
+// Attribute returns the column of the values at a path, as filter.Values finds them. It reads nothing.
+func (c *Columns) Attribute(path string) *Attribute { return c.attribute(column.Of(path)) }
 
-	short []filter.Abbreviation // of each value
-	// What kinds of values there are: strings, others, and numbers that are not in their shortest form.
-	quoted, bare, long bool
-}
-
-// dictionary is shared by the versions of a column. Only the one that is being made uses it.
-type dictionary struct {
-	table
-	path    string
-	key     []byte // filter.Key of path
-	codes   map[string]uint32
-	built   int64 // its size after all items were read
-	scratch []uint32
-}
-
-// Len returns the size of the dictionary. All codes are below it.
-func (a *Attribute) Len() int { return len(a.ends) }
-
-// Value returns the raw JSON scalar with a code. The caller must not change it.
-func (a *Attribute) Value(code uint32) []byte {
-	start, end := 0, a.ends[code]
-	if code > 0 {
-		start = a.ends[code-1]
+// Tested returns the column that a condition is about.
+func (c *Columns) Tested(condition filter.Condition) *Attribute {
+	if condition.Attribute == filter.ID {
+		return c.IDs()
 	}
-	return a.text[start:end:end]
+	return c.Attribute(condition.Attribute)
 }
 
-// Abbreviation returns that of the value with a code.
-func (a *Attribute) Abbreviation(code uint32) filter.Abbreviation { return a.short[code] }
+// IDs returns the column of the ids of the items, as JSON strings.
+func (c *Columns) IDs() *Attribute { return c.attribute(column.IDs) }
 
-// Distinct reports that no two codes have the same entity.Value, as 1, 1.0 and "1" have. It may miss that.
-func (a *Attribute) Distinct() bool { return !a.long && (!a.quoted || !a.bare) }
+// Created returns the column of entity.Item.Created, as JSON numbers.
+func (c *Columns) Created() *Attribute { return c.attribute(column.Created) }
 
-// Codes returns the codes of the distinct values of item n, in the order of the item; none if it has no value or does not
-// exist. The caller must not change them.
-func (a *Attribute) Codes(n uint32) []uint32 { return a.codesOf(a.cells.get(n)) }
-
-func (t *table) codesOf(cell uint32) []uint32 {
-	at := cell / 2
-	switch {
-	case cell == 0:
-		return nil
-	case cell%2 == 1:
-		return t.singles[at : at+1 : at+1]
+func (c *Columns) attribute(id column.ID) *Attribute {
+	a := c.attributes[id]
+	if a == nil {
+		a = &Attribute{c: c, id: id}
+		c.attributes[id] = a
 	}
-	end := at + t.lists[at-1]
-	return t.lists[at:end:end]
+	return a
 }
 
-// buildAttribute reads all items.
-func buildAttribute(c *Columns, path string) (*Attribute, error) {
-	var none array[uint32]
-	empty := &Attribute{dictionary: &dictionary{path: path, key: filter.Key(path), codes: map[string]uint32{}}}
-	a, err := buildFromItems(c, empty, func(a *Attribute, n uint32, item *entity.Item) {
-		a.cells.set(&none, n, a.dictionary.cell(item.Attrs, 0))
-	})
-	a.table, a.dictionary.built = a.dictionary.table, a.dictionary.bytes()
-	return a, err
+// Outdated is Columns.Outdated for a.
+func (a *Attribute) Outdated() text.Set { return a.c.Outdated(a.id) }
+
+func (a *Attribute) key(block uint32) column.BlockKey {
+	return column.BlockKey{Collection: a.c.schema.ID, Block: block, Column: a.id}
 }
 
-func (a *Attribute) refresh(c *Columns, changed changes) (*Attribute, error) {
-	d := a.dictionary
-	// Values that no item has any more are dropped by a new build, whose cost the writes that doubled the size have paid for.
-	if d.bytes() > 2*d.built+a.cells.bytes(4)+slackBytes {
-		return buildAttribute(c, d.path)
+func (a *Attribute) shared() *cachedColumn {
+	if a.cached == nil {
+		a.cached = a.c.cache.column(columnKey{a.c.schema.ID, a.id}, a.c.Blocks())
 	}
-	fresh := *a
-	err := c.readItems(changed.unknown, func(n uint32, item *entity.Item) {
-		fresh.cells.set(&a.cells, n, d.cell(item.Attrs, a.cells.get(n)))
-	})
-	fresh.table = d.table
-	return &fresh, err
+	return a.cached
 }
 
-// slackBytes is how much a small dictionary may grow before it is built again.
-const slackBytes = 16 << 10
-
-func (a *Attribute) bytes() int64 { return a.cells.bytes(4) + a.dictionary.bytes() }
-
-func (d *dictionary) bytes() int64 {
-	const perValue = 8 + 4 + 8 + 48 // in ends, singles, short and codes
-	return int64(len(d.path) + 2*len(d.text) + perValue*len(d.ends) + 4*len(d.lists))
+// Block returns a block. The caller must not change it. Only the last one is held for the reader, so visit items in order.
+func (a *Attribute) Block(block uint32) *column.Block {
+	if a.lastIndex != block+1 {
+		a.last = a.load(block)
+		a.lastIndex = block + 1
+	}
+	return a.last
 }
 
-// cell returns the cell for an item with these attributes. former is its cell so far, whose list is used again if it fits.
-func (d *dictionary) cell(attrs []byte, former uint32) uint32 {
-	codes := d.scratch[:0]
-	for raw := range filter.ValuesAt(attrs, d.key) {
-		code, ok := d.codes[string(raw)]
-		if !ok {
-			code = d.add(raw)
+func (a *Attribute) load(block uint32) *column.Block {
+	c := a.c
+	if c.Err() != nil || block >= c.Blocks() {
+		return &column.Block{}
+	}
+
+	// Commits do not write a block that is not converted, so no cache would learn of its changes.
+	read, stored := column.Derive, block < c.storedBlocks()
+	if stored {
+		if b := c.cache.block(a.shared(), block, c.view.Revision()); b != nil {
+			return b
 		}
-		codes = append(codes, code)
+		read = column.Read
 	}
-	d.scratch = codes
-	codes = distinct(codes)
-	switch {
-	case len(codes) == 0:
-		return 0
-	case len(codes) == 1:
-		return 2*codes[0] + 1
-	case slices.Equal(codes, d.codesOf(former)):
-		return former
+	b, err := read(c.view, a.key(block))
+	if c.fail(err) {
+		return &column.Block{}
 	}
-	d.lists = append(append(d.lists, uint32(len(codes))), codes...)
-	return 2 * uint32(len(d.lists)-len(codes))
+	if stored {
+		c.cache.keepBlock(a.shared(), block, c.view.Revision(), b)
+	}
+	return b
 }
 
-// add gives a new value its code.
-func (d *dictionary) add(raw []byte) uint32 {
-	code := uint32(len(d.ends))
-	d.codes[string(raw)] = code
-	d.text = append(d.text, raw...)
-	d.ends, d.singles, d.short = append(d.ends, len(d.text)), append(d.singles, code), append(d.short, filter.Abbreviate(raw))
-	if value, isText, _ := entity.Value(raw); isText {
-		d.quoted = true
-	} else {
-		d.bare, d.long = true, d.long || !bytes.Equal(value, raw)
-	}
-	return code
-}
+// bounds is the summary of the bounds of a column. Its versions share the groups that they have in common.
+type bounds struct{ groups []*column.Group }
 
-// distinct removes the repetitions from codes, and keeps their order.
-func distinct(codes []uint32) []uint32 {
-	const short = 32 // up to here a search is faster than a map
-	var seen map[uint32]bool
-	if len(codes) > short {
-		seen = make(map[uint32]bool, len(codes))
-	}
-	kept := codes[:0]
-	for _, code := range codes {
-		if seen[code] || seen == nil && slices.Contains(kept, code) {
-			continue
-		}
-		kept = append(kept, code)
-		if seen != nil {
-			seen[code] = true
+func (b *bounds) bytes() int { return len(b.groups) * (8 + 16*column.GroupBlocks) }
+
+func (b *bounds) with(edits []edit) (*bounds, bool, error) {
+	next := &bounds{slices.Clone(b.groups)}
+	for _, e := range edits {
+		if err := next.write(e.Write); err != nil {
+			return nil, false, err
 		}
 	}
-	return kept
+	return next, true, nil
+}
+
+func (b *bounds) write(w state.Write) error {
+	at := int(entity.NumberIn(w.Key))
+	for len(b.groups) <= at {
+		b.groups = append(b.groups, &column.Group{})
+	}
+
+	group := &column.Group{}
+	if w.Op == state.OpAppend {
+		*group = *b.groups[at]
+	}
+	b.groups[at] = group
+	return group.Widen(w.Value)
+}
+
+// Bounds returns those of a block without reading it.
+func (a *Attribute) Bounds(block uint32) column.Bounds {
+	if a.bounds == nil {
+		a.readBounds()
+	}
+	if at := int(block / column.GroupBlocks); at < len(a.bounds.groups) && block < a.c.stored {
+		return a.bounds.groups[at][block%column.GroupBlocks]
+	}
+	if block < a.c.stored {
+		return column.Bounds{}
+	}
+	return column.Unbounded
+}
+
+func (a *Attribute) readBounds() {
+	c := a.c
+	if c.storedBlocks() > 0 {
+		lower, upper := column.GroupKeys(c.schema.ID, a.id)
+		a.bounds = follow(c, &tracker{name: string(a.id[:]), lower: lower, upper: upper, maxEdits: maxEdits}, func() (*bounds, error) {
+			b := &bounds{}
+			return b, c.view.Scan(lower, upper, func(key, value []byte) error { return b.write(state.Write{Key: key, Value: value}) })
+		})
+	}
+	if a.bounds == nil {
+		a.bounds = &bounds{}
+	}
+}
+
+// test decides a condition, without regard to its Not.
+type test struct {
+	sieve filter.Sieve
+	exact func(raw []byte) bool
+}
+
+func testOf(condition filter.Condition) *test { return &test{condition.Sieve(), condition.Test()} }
+
+// holds reports whether the value with a code satisfies the condition.
+func (t *test) holds(b *column.Block, code uint32) bool {
+	if holds, sure := t.sieve.Decide(b.Abbreviation(code)); sure {
+		return holds
+	}
+	return t.exact(b.Value(code))
+}
+
+// excludes reports that no value within bounds satisfies the condition.
+func (t *test) excludes(bounds column.Bounds) bool {
+	return bounds.Empty() || t.sieve.Excludes(bounds.Low, bounds.High)
+}
+
+// Test returns a function that reports whether a condition holds for an item, without regard to its Not. It is for a few items.
+func (a *Attribute) Test(condition filter.Condition) func(n uint32) bool {
+	t := testOf(condition)
+	return func(n uint32) bool {
+		if t.excludes(a.Bounds(n / column.BlockItems)) {
+			return false
+		}
+		b := a.Block(n / column.BlockItems)
+		for _, code := range b.Codes(n % column.BlockItems) {
+			if t.holds(b, code) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// Keep removes the items that do not satisfy a condition from a set of NewSet. It reads only the blocks in which the set has items, whose
+// bounds allow a match, and which have changed since a reader has decided the same condition.
+func (a *Attribute) Keep(condition filter.Condition, items text.Set) {
+	c, t := a.c, testOf(condition)
+	keep := func(block uint32, having *column.Bits) {
+		bits := BitsOf(items, block)
+		for i, word := range having {
+			if condition.Not {
+				word = ^word
+			}
+			bits[i] &= word
+		}
+	}
+
+	blocks := make([]uint32, 0, min(c.Blocks(), column.GroupBlocks))
+	for block := range c.Blocks() {
+		switch {
+		case *BitsOf(items, block) == column.Bits{}:
+		case t.excludes(a.Bounds(block)):
+			keep(block, &column.Bits{})
+		default:
+			blocks = append(blocks, block)
+		}
+	}
+	if c.Err() != nil {
+		return
+	}
+
+	name := fmt.Sprintf("%q %#v %t", condition.Values, condition.Ranges, condition.Any)
+	if c.Converted() {
+		blocks = c.cache.recall(a.shared(), name, blocks, c.view.Revision(), keep)
+	}
+	var results []*result
+	for _, block := range blocks {
+		r := &result{c.view.Revision(), a.selectIn(block, condition, t)}
+		if c.err != nil {
+			break // The next reader continues from here.
+		}
+		keep(block, &r.items)
+		results = append(results, r)
+	}
+	if c.Converted() {
+		c.cache.remember(a.shared(), name, blocks, results)
+	}
+}
+
+// selectIn returns the items of a block for which a condition holds, without regard to its Not.
+func (a *Attribute) selectIn(block uint32, condition filter.Condition, t *test) column.Bits {
+	if condition.Any && a.c.Converted() { // Long texts need not be read from their items.
+		b, err := column.ReadStored(a.c.view, a.key(block))
+		if a.c.fail(err) {
+			return column.Bits{}
+		}
+		return b.Having()
+	}
+	b := a.Block(block)
+	return b.Select(func(code uint32) bool { return t.holds(b, code) })
 }

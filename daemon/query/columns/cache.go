@@ -6,292 +6,239 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
 const (
-	// slotBytes is the least that a column counts. It bounds the number of columns of attributes that no item has.
-	slotBytes = 16 << 10
-	// itemBytes is about what an item takes in the rows and in the watch.
-	itemBytes = idBytes + 16 + signalBytes + 8
-	// savedRows is about how many rows can be read or refreshed in the time that a plain feed saves by the columns.
-	savedRows = 256
+	// entryBytes is about the memory of an entry besides its content.
+	entryBytes = 384
+	// prefixBytes is the length of the table and the collection, with which all keys that the caches follow begin.
+	prefixBytes = 1 + 4
 )
 
-// cache holds the columns of one store.
+// cache holds the blocks and the summaries of one store.
 type cache struct {
-	// account guards the rest, and the watches. Commits need it, so it is never held while the store is read.
+	// account guards the rest, and all that it refers to. Commits need it, so it is never held while the store is read.
 	account  *memory.Account
 	revision uint64 // of the last commit
-	watches  []*watch
-	// sizes has the memory per item number that the rows of each collection needed last. It outlives them.
-	sizes map[entity.CollectionID]int64
-	// missed has what the readers of each collection would have saved since affords last agreed, in rows.
-	missed map[entity.CollectionID]uint64
+	columns  map[columnKey]*cachedColumn
+	trackers map[[prefixBytes]byte][]*tracker
 }
 
-type kind uint8
-
-const (
-	kindRows kind = iota
-	kindCreated
-	kindAttribute
-	kindTrends
-)
-
-// name identifies a column within its collection.
-type name struct {
-	kind kind
-	path string // of an attribute
+type columnKey struct {
+	collection entity.CollectionID
+	column     column.ID
 }
 
-// slot holds the newest version of a column.
-type slot struct {
-	// making is held while a version is made, so that readers share the work. It guards the next four fields.
-	making      chan struct{}
-	draft       *draft // nil: no build is unfinished
-	interrupted int    // how many readers in a row have failed to make a version
-	column      any    // nil: none yet
-	revision    uint64
-
-	// The account of the cache guards these.
-	entry    memory.Entry // unused for the rows, which count in the entry of their watch
-	written  uint64       // watch.written when its newest version was begun
-	building bool         // all items are being read
+// cachedColumn has what readers have loaded of a column or computed from it, and when each of its blocks has changed.
+type cachedColumn struct {
+	entry      memory.Entry
+	since      uint64 // all commits after this revision were noted; never: it was dropped
+	blocks     []cachedBlock
+	selections map[string]*selection // by condition
 }
 
-// column is one version of a column. It does not change once it is made.
-type column[T any] interface {
-	// refresh returns the version for the view of c.
-	refresh(c *Columns, changed changes) (T, error)
-	bytes() int64
+type cachedBlock struct {
+	changed uint64 // the revision of the last commit that has written the block; 0: there was none
+	loaded  *loadedBlock
 }
+
+type loadedBlock struct {
+	entry memory.Entry
+	block *column.Block
+}
+
+// selection has, by block, the items for which a condition holds. A nil element is not known.
+type selection struct {
+	entry   memory.Entry
+	results []*result
+	known   int
+}
+
+// result is what a condition selects in a block of the view with a revision. It does not change.
+type result struct {
+	revision uint64
+	items    column.Bits
+}
+
+const resultBytes = 144
 
 func newCache(account *memory.Account, revision uint64) *cache {
-	return &cache{account: account, revision: revision, sizes: map[entity.CollectionID]int64{}, missed: map[entity.CollectionID]uint64{}}
+	return &cache{account: account, revision: revision, columns: map[columnKey]*cachedColumn{}, trackers: map[[prefixBytes]byte][]*tracker{}}
 }
-
-func cacheOf(view *state.View) (*cache, error) { return state.CacheOf(view, memory.Columns, newCache) }
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	c.account.Lock()
 	defer c.account.Unlock()
 	c.revision = revision
-	for _, w := range c.concerned(writes) {
-		if w.note(revision, writes) {
-			w.entry.Resize(w.bytes())
-		} else {
-			w.entry.Drop()
+
+	var noted []*tracker
+	for w := range writes {
+		if w.Op == state.OpDeleteRange {
+			c.dropWithin(w)
+		} else if k, ok := column.ParseBlockKey(w.Key); ok {
+			c.columns[columnKey{k.Collection, k.Column}].note(k.Block, revision)
+		} else if len(w.Key) >= prefixBytes {
+			noted = c.noteEdit(w, noted)
 		}
+	}
+	for _, t := range noted {
+		t.resize()
 	}
 }
 
-// concerned returns the watches that a commit may concern, so that its cost does not grow with the number of other collections.
-func (c *cache) concerned(writes iter.Seq[state.Write]) (found []*watch) {
-	if len(c.watches) <= 1 {
-		return slices.Clone(c.watches)
+// dropWithin drops what depends on the keys in a deleted range.
+func (c *cache) dropWithin(w state.Write) {
+	if part, _, _ := entity.ParseIndexKey(w.Key); part == entity.PartOlder && bytes.HasPrefix(w.Value, w.Key[:prefixBytes]) {
+		return // A merge of postings deletes many such ranges.
 	}
-	const header = 1 + 4 // the table and the collection, in all keys of the columns
-	var last []byte
-	for write := range writes {
-		if write.Op != state.OpDeleteRange {
-			if len(write.Key) < header || bytes.Equal(write.Key[:header], last) {
-				continue
+
+	for _, trackers := range c.trackers {
+		for _, t := range trackers {
+			if w.DeletesWithin(t.lower, t.upper) {
+				t.entry.Drop()
 			}
-			last = write.Key[:header]
-		}
-		for _, w := range c.watches {
-			if w.covers(write) && !slices.Contains(found, w) {
-				found = append(found, w)
-			}
 		}
 	}
-	return found
-}
-
-// watch returns the watch of a collection, and begins one if there is none.
-func (c *cache) watch(collection entity.CollectionID) *watch {
-	c.account.Lock()
-	defer c.account.Unlock()
-	return c.watchLocked(collection)
-}
-
-func (c *cache) watchLocked(collection entity.CollectionID) *watch {
-	w := c.find(collection)
-	if w == nil {
-		w = newWatch(c, collection)
-		c.watches = append(c.watches, w)
-	}
-	return w
-}
-
-func (c *cache) find(collection entity.CollectionID) *watch {
-	for _, w := range c.watches {
-		if w.collection == collection {
-			return w
-		}
-	}
-	return nil
-}
-
-// welcomes reports whether the rows of a collection at a revision can be derived from those in the cache, or would be kept
-// without displacing entries that are in use.
-func (c *cache) welcomes(collection entity.CollectionID, next uint32, revision uint64) bool {
-	c.account.Lock()
-	defer c.account.Unlock()
-	if w := c.find(collection); w != nil {
-		if s := w.slots[name{kind: kindRows}]; s != nil {
-			return !s.building && revision >= w.since
-		}
-	}
-	// The margin keeps a collection that barely fits from being built and dropped in turns.
-	need := int64(next)*max(itemBytes, c.sizes[collection]) + slotBytes
-	return c.account.Admits(need+need/8) && revision >= c.watchLocked(collection).since
-}
-
-// affords reports whether this reader and those that it refused before save as much as it costs to make the rows current.
-func (c *cache) affords(collection entity.CollectionID, next uint32) bool {
-	c.account.Lock()
-	defer c.account.Unlock()
-	work := uint64(next)
-	if w := c.find(collection); w != nil {
-		if s := w.slots[name{kind: kindRows}]; s != nil {
-			work = min(work, w.written-s.written)
-		}
-	}
-	if saved := c.missed[collection] + savedRows; saved < work {
-		c.missed[collection] = saved
-		return false
-	}
-	delete(c.missed, collection)
-	return true
-}
-
-// load returns the version of a column for the view of c.
-func load[T column[T]](c *Columns, n name, build func(*Columns) (T, error)) (T, error) {
-	w, revision := c.watch, c.view.Revision()
-	s := w.use(n, revision)
-	if s == nil {
-		return build(c)
-	}
-	if err := c.view.Turn().Lock(s.making); err != nil {
-		return *new(T), err
-	}
-	defer func() { <-s.making }()
-	version, cached := s.column.(T)
-	if cached && s.revision == revision {
-		return version, nil
-	}
-	c.making = s
-	defer func() { c.making = nil }()
-	var err error
-	if changed, ok := w.plan(n, s, c); !ok {
-		version, err = build(c)
-	} else if changed.index || len(changed.known)+len(changed.unknown) > 0 {
-		version, err = version.refresh(c, changed)
-	}
-	if err == nil && (!cached || s.revision < revision) {
-		s.column, s.revision = version, revision
-	}
-	s.interrupted++
-	if err == nil {
-		s.draft, s.interrupted = nil, 0
-	}
-	var size int64
-	if kept, ok := s.column.(T); ok {
-		size = slotBytes + kept.bytes()
-	}
-	if s.draft != nil {
-		size += slotBytes + s.draft.column.bytes()
-	}
-	w.charge(n, s, size)
-	return version, err
-}
-
-// use returns the slot of a column; nil: a version for this revision could not be kept current.
-func (w *watch) use(n name, revision uint64) *slot {
-	c := w.cache
-	c.account.Lock()
-	defer c.account.Unlock()
-	if w.dropped || revision < w.since {
-		c.account.CountBuild()
-		return nil
-	}
-	s := w.slots[n]
-	if s == nil {
-		s = &slot{making: make(chan struct{}, 1), entry: c.account.NewEntry(func() { delete(w.slots, n) })}
-		w.slots[n] = s
-	}
-	w.touch(n, s)
-	return s
-}
-
-// touch records a use of the column in s. The other columns are of no use without the rows, so they are evicted first.
-func (w *watch) touch(n name, s *slot) {
-	if n.kind != kindRows {
-		s.entry.Touch()
-	}
-	w.entry.Touch()
-}
-
-// plan returns what separates the column in s from the view of c; false: the column is to be built. REQUIRES: s.making held.
-func (w *watch) plan(n name, s *slot, c *Columns) (changed changes, ok bool) {
-	w.cache.account.Lock()
-	defer w.cache.account.Unlock()
-	if s.column != nil {
-		changed, ok = w.between(n.kind, s.revision, c.view.Revision())
-	}
-	// A scan reads an item several times as fast as a lookup.
-	// Unlike a build, a refresh cannot be resumed, so it is given up if it does not fit in the deadlines of its readers.
-	const scanned, attempts = 4, 3
-	r, isRows := s.column.(*rows)
-	if !isRows {
-		r = c.rows
-	}
-	ok = ok && (len(changed.unknown) <= fewItems || len(changed.unknown) <= int(r.next/scanned) && s.interrupted < attempts)
-	s.building, s.written = !ok, w.written
-	if s.building {
-		w.cache.account.CountBuild()
-	}
-	return changed, ok
-}
-
-// charge records the size of the column in s. Size 0: s has no column. REQUIRES: s.making held.
-func (w *watch) charge(n name, s *slot, size int64) {
-	c := w.cache
-	c.account.Lock()
-	defer c.account.Unlock()
-	s.building = false
-	if w.dropped || w.slots[n] != s {
+	if !w.DeletesWithin(entity.AllColumnBounds()) {
 		return
 	}
-	switch r, isRows := s.column.(*rows); {
-	case isRows:
-		w.rowBytes = size
-		c.sizes[w.collection] = w.bytes() / (int64(r.next) + 1)
-		w.entry.Resize(w.bytes())
-	case n.kind == kindRows && size > 0: // a draft
-		w.rowBytes = size
-		w.entry.Resize(w.bytes())
-	case n.kind == kindRows:
-		w.entry.Drop()
-	case size == 0:
-		s.entry.Drop()
-	case w.entry.Bytes()+size > c.account.Largest(): // It does not fit beside its rows, and would displace others in vain.
-		s.entry.Evict()
-	default:
-		s.entry.Resize(size)
+	for key, x := range c.columns {
+		first := entity.AppendColumnBlocksPrefix(nil, key.collection)
+		if w.DeletesWithin(first, append(first, 0xff)) {
+			x.entry.Drop()
+		}
 	}
-	w.touch(n, s)
 }
 
-// remove removes all columns of a collection, whose writes then cost nothing again.
-func (w *watch) remove() {
-	for _, s := range w.slots {
+// column returns the cachedColumn with a key, and begins one if there is none. It has at least so many blocks.
+func (c *cache) column(key columnKey, blocks uint32) *cachedColumn {
+	c.account.Lock()
+	defer c.account.Unlock()
+	x := c.columns[key]
+	if x == nil {
+		x = &cachedColumn{since: c.revision, selections: map[string]*selection{}}
+		x.entry = c.account.NewEntry(func() {
+			delete(c.columns, key)
+			x.dropParts()
+		})
+		c.columns[key] = x
+	}
+	x.reach(blocks)
+	x.entry.Touch()
+	return x
+}
+
+// reach makes room for so many blocks. REQUIRES: account held.
+func (x *cachedColumn) reach(blocks uint32) {
+	if missing := int(blocks) - len(x.blocks); missing > 0 {
+		x.blocks = append(x.blocks, make([]cachedBlock, missing)...)
+		x.entry.Resize(int64(entryBytes + 16*cap(x.blocks)))
+	}
+}
+
+func (x *cachedColumn) dropParts() {
+	x.since = never
+	for _, b := range x.blocks {
+		if b.loaded != nil {
+			b.loaded.entry.Drop()
+		}
+	}
+	for _, s := range x.selections {
 		s.entry.Drop()
 	}
-	w.dropped = true
-	w.cache.watches = slices.DeleteFunc(w.cache.watches, func(other *watch) bool { return other == w })
+}
+
+// note records that a commit writes a block of x, which may be nil. REQUIRES: account held.
+func (x *cachedColumn) note(block uint32, revision uint64) {
+	if x == nil {
+		return
+	}
+	x.reach(block + 1)
+	x.blocks[block].changed = revision
+	if loaded := x.blocks[block].loaded; loaded != nil {
+		loaded.entry.Drop()
+	}
+}
+
+// current reports whether a block is now as it was at a revision. REQUIRES: account held.
+func (x *cachedColumn) current(block uint32, revision uint64) bool {
+	return max(x.since, x.blocks[block].changed) <= revision
+}
+
+// block returns a block of x as the view with a revision has it; nil: it is not in memory.
+func (c *cache) block(x *cachedColumn, block uint32, revision uint64) *column.Block {
+	c.account.Lock()
+	defer c.account.Unlock()
+	loaded := x.blocks[block].loaded
+	if loaded == nil || !x.current(block, revision) {
+		return nil
+	}
+	loaded.entry.Touch()
+	return loaded.block
+}
+
+// keepBlock offers a block from the view with a revision to later readers.
+func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *column.Block) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	if !x.current(block, revision) || x.blocks[block].loaded != nil {
+		return
+	}
+	loaded := &loadedBlock{entry: c.account.NewEntry(func() { x.blocks[block].loaded = nil }), block: b}
+	x.blocks[block].loaded = loaded
+	x.entry.Touch() // Otherwise a long pass would evict its own column.
+	loaded.entry.Resize(int64(entryBytes + b.Bytes()))
+}
+
+// recall calls do with each of blocks for which the result of a condition is known, and returns the others.
+func (c *cache) recall(x *cachedColumn, condition string, blocks []uint32, revision uint64, do func(uint32, *column.Bits)) []uint32 {
+	c.account.Lock()
+	defer c.account.Unlock()
+	s := x.selections[condition]
+	if s == nil {
+		return blocks
+	}
+
+	s.entry.Touch()
+	return slices.DeleteFunc(blocks, func(block uint32) bool {
+		if int(block) >= len(s.results) {
+			return false
+		}
+		r := s.results[block]
+		known := r != nil && x.current(block, min(r.revision, revision))
+		if known {
+			do(block, &r.items)
+		}
+		return known
+	})
+}
+
+// remember offers the results of a condition for the first of blocks to later readers.
+func (c *cache) remember(x *cachedColumn, condition string, blocks []uint32, results []*result) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	if len(results) == 0 || x.since == never {
+		return
+	}
+	s := x.selections[condition]
+	if s == nil {
+		s = &selection{entry: c.account.NewEntry(func() { delete(x.selections, condition) })}
+		x.selections[condition] = s
+	}
+
+	s.results = append(s.results, make([]*result, len(x.blocks)-len(s.results))...)
+	for i, r := range results {
+		if !x.current(blocks[i], r.revision) {
+			continue
+		}
+		if s.results[blocks[i]] == nil {
+			s.known++
+		}
+		s.results[blocks[i]] = r
+	}
+	s.entry.Resize(int64(entryBytes + len(condition) + 8*cap(s.results) + resultBytes*s.known))
 }

@@ -1,14 +1,13 @@
-// Package columns holds what searches and feeds need of many items at once in arrays by item number: ids, masses, ranks and
-// the values of attributes. The arrays are derived from the state, and are never in the log, the digest or a snapshot. A
-// reader sees them exactly as its view has the items.
+// Package columns gives searches and feeds what they need of many items by item number, exactly as their view has it. No read depends
+// on what is in memory, so less memory only makes reads slower.
 //
-// The columns are a cache of their store. A column is built by the first reader that needs it. From then on each commit
-// notes which items it changes (watch.go), and the next reader makes a new version of the column, which shares all other
-// items with the former one (array.go). Package memory decides which columns are evicted, and a column that
-// does not fit is built for each reader (cache.go). Readers do all of this work within their own deadlines (draft.go), so
-// the package has no goroutines.
-//
-// A second cache holds the records of the items, embeddings and collections that were read last (records.go).
+//   - Ids and the values of attributes are stored by package filter/column. Their blocks are cached and evicted one by one, and so is
+//     what a condition selects in them (attribute.go).
+//   - The bounds of blocks, the sets of existing and of pending items (sets.go), and the most popular items (top.go) are small summaries.
+//     They are read once, and then follow the commits (tracker.go).
+//   - Masses change with every signal, so they are stored only in the rows. One scan copies them into memory in the background, and
+//     commits keep them current (signals.go). Until then they are read from the rows. Only trends wait for that scan (trends.go).
+//   - The records of the items, embeddings and collections that were read last are cached too (records.go).
 //
 // An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
 //
@@ -17,127 +16,210 @@ package columns
 
 import (
 	"fmt"
+	"math"
+	"sync"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Columns are the columns of one collection in one view. They are owned by the goroutine of the view, and valid until it
-// is closed.
+// Columns are the columns of one collection in one view. They are owned by the goroutine of the view.
+//
+// Their methods are called in inner loops, and return no errors. After an error of the store they return empty results, and Err and
+// Close report it.
 type Columns struct {
-	view       *state.View
-	collection entity.CollectionID
-	watch      *watch
-	rows       *rows
-	making     *slot                 // whose column is being made; nil: none, or one that is not kept
-	created    *created              // nil: not used yet
-	attributes map[string]*Attribute // those used so far
+	view   *state.View
+	schema *entity.Collection
+	cache  *cache
+	index  entity.Index
+	err    error
+
+	stored      uint32 // see column.Status.Stored
+	storedKnown bool
+
+	attributes map[column.ID]*Attribute // those used so far
+	sets       []*text.Set              // see NewSet
+	top        *top                     // nil: not used yet
+
+	signals      *signals // nil: masses are read from the rows
+	signalsKnown bool
+
+	lastLookup uint32 // the block of the last id that was looked up in the store, plus 1
+	key        []byte // scratch
+	row        entity.Row
 }
 
-// Of returns the columns of a collection. It reads all rows unless the cache has them. Errors: those of the store.
-func Of(view *state.View, collection entity.CollectionID) (*Columns, error) {
-	c := &Columns{view: view, collection: collection}
-	cache, err := cacheOf(view)
-	if err == nil {
-		c.watch = cache.watch(collection)
-		c.rows, err = load(c, name{kind: kindRows}, buildRows)
+// Open returns the columns of a collection, which must be closed before the view. It reads only the collection's entity.Index.
+func Open(view *state.View, schema *entity.Collection) *Columns {
+	c := &Columns{view: view, schema: schema, attributes: map[column.ID]*Attribute{}}
+	var err error
+	c.cache, err = state.CacheOf(view, memory.Columns, newCache)
+	if c.fail(err) {
+		return c
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read the columns: %w", err)
+
+	record, ok, err := Get(view, entity.IndexKey(schema.ID))
+	if ok && err == nil {
+		c.index, err = entity.DecodeIndex(record)
 	}
-	return c, nil
+	c.fail(err)
+	return c
 }
 
-// Resident is Of for a reader that needs few items and can also find them in the store. It returns nil instead of reading all
-// rows for this reader alone, displacing entries that are in use, or waiting for another reader that reads all rows.
-// next is entity.Index.Next.
-func Resident(view *state.View, collection entity.CollectionID, next uint32) (*Columns, error) {
-	cache, err := cacheOf(view)
-	if err != nil || next == 0 || !cache.welcomes(collection, next, view.Revision()) {
-		return nil, err
+// Close ends the use of the sets. If a read has failed, it replaces *err, because any later result or error may follow from that.
+func (c *Columns) Close(err *error) {
+	for _, set := range c.sets {
+		idleSets.Put(set)
 	}
-	return Of(view, collection)
-}
-
-// Worthwhile is Resident for a reader that saves little by the columns, such as a plain feed. It also returns nil while the work
-// to bring them up to its view is more than such readers have spent without them, and if items may have no number. So a feed
-// that is read rarely, among many writes, stays as cheap as it is from the store.
-func Worthwhile(view *state.View, collection entity.CollectionID) (*Columns, error) {
-	var r rows
-	if err := r.readIndex(&Columns{view: view, collection: collection}); err != nil || !r.numbered {
-		return nil, err
+	c.sets = nil
+	if c.err != nil {
+		*err = c.err
 	}
-	cache, err := cacheOf(view)
-	if err != nil || !cache.affords(collection, r.next) {
-		return nil, err
+}
+
+// Err returns the first error of a read. It is a step of the view's turn, so long loops call it.
+func (c *Columns) Err() error {
+	c.fail(c.view.Err())
+	return c.err
+}
+
+// fail keeps err, which may be nil, and reports whether any read has failed.
+func (c *Columns) fail(err error) bool {
+	if err != nil && c.err == nil {
+		c.err = fmt.Errorf("read the columns of collection %q: %w", c.schema.Name, err)
 	}
-	return Resident(view, collection, r.next)
+	return c.err != nil
 }
 
-// Ranking returns the beginning of the order of Popular, as far as it is in memory; all reports that no item with a number follows.
-// The caller must not change it.
-func (c *Columns) Ranking() (numbers []uint32, all bool) { return c.rows.top.numbers, c.rows.top.all }
+// Index returns the state of the collection's index.
+func (c *Columns) Index() entity.Index { return c.index }
 
-// Popular returns the numbers of the first MaxPopular items, or of all if there are fewer, by falling rank and then by rising
-// id. The caller must not change them. ok is false if the collection may have items without a number.
-func (c *Columns) Popular() (numbers []uint32, ok bool) {
-	top := c.rows.top.numbers
-	return top[:min(len(top), MaxPopular)], c.rows.numbered
+// Items returns about how many items have a number.
+func (c *Columns) Items() int { return int(c.index.Items) + int(c.index.Pending) }
+
+// Numbered reports whether every item is sure to have a number.
+func (c *Columns) Numbered() bool { return c.index.Next != 0 && c.index.Left == 0 }
+
+// Blocks returns the number of blocks that a column or a set has.
+func (c *Columns) Blocks() uint32 { return c.index.Next/column.BlockItems + 1 }
+
+// Converted reports whether all blocks are stored. The others are derived from the items for each reader.
+func (c *Columns) Converted() bool { return c.storedBlocks() == column.AllBlocks }
+
+func (c *Columns) storedBlocks() uint32 {
+	if !c.storedKnown {
+		record, _, err := Get(c.view, entity.ColumnStatusKey())
+		c.fail(err)
+		status, err := column.DecodeStatus(record, c.view.Position().Digest)
+		c.fail(err)
+		c.stored = status.Stored(c.schema.ID)
+		c.storedKnown = true
+	}
+	return c.stored
 }
 
-// Next returns the bound of the item numbers, as in entity.Index. Every set of this package has the size of text.NewSet(Next()).
-func (c *Columns) Next() uint32 { return c.rows.next }
+// idleSets has the sets of closed Columns. A set of ten million items takes a megabyte, which the collector would otherwise pay for.
+var idleSets = sync.Pool{New: func() any { return new(text.Set) }}
 
-// Exists returns the numbers of all items, including those that are not indexed yet. The caller may change the set.
-func (c *Columns) Exists() text.Set {
-	set := text.NewSet(c.rows.next)
-	copy(set, c.rows.exists)
-	return set
+const blockWords = len(column.Bits{})
+
+// NewSet returns an empty set of items that is valid until Close. Its capacity has whole blocks.
+func (c *Columns) NewSet() text.Set {
+	set := idleSets.Get().(*text.Set)
+	c.sets = append(c.sets, set)
+
+	words := int(c.Blocks()) * blockWords
+	if cap(*set) < words {
+		*set = make(text.Set, words, words+words/8) // It then still fits when the collection has grown.
+	} else {
+		clear((*set)[:words])
+	}
+	return (*set)[:c.index.Next/64+1]
 }
 
-// Has reports whether an item has the number n.
-func (c *Columns) Has(n uint32) bool { return c.rows.exists.Has(n) }
+// BitsOf returns the part of a set of NewSet that is in a block. Changing it changes the set.
+func BitsOf(set text.Set, block uint32) *column.Bits {
+	first := int(block) * blockWords
+	return (*column.Bits)(set[first : first+blockWords])
+}
+
+// idBytes is about the memory that an item takes in the column of ids.
+const idBytes = 40
 
 // ID returns the id of item n; empty: there is no such item.
-func (c *Columns) ID(n uint32) string { return c.rows.ids.get(n) }
+//
+// A block of ids pays off if it is used again. So the ids of a large collection are looked up one by one, unless neighbours are needed.
+func (c *Columns) ID(n uint32) string {
+	ids, block := c.IDs(), n/column.BlockItems
+	allFit := c.err == nil && int64(c.index.Next)*idBytes <= c.cache.account.Share()/8
+	inOrder := ids.lastIndex == block+1 || c.lastLookup == block+1
+	if (allFit || inOrder) && block < c.storedBlocks() {
+		b := ids.Block(block)
+		for _, code := range b.Codes(n % column.BlockItems) {
+			quoted := b.Value(code)
+			return entity.Unescaped(quoted[1 : len(quoted)-1])
+		}
+		return ""
+	}
+
+	c.lastLookup = block + 1
+	c.key = entity.AppendNumberKey(c.key[:0], c.schema.ID, n)
+	id, _, err := Get(c.view, c.key)
+	c.fail(err)
+	return string(id)
+}
 
 // Mass returns entity.Row.Mass of item n; zero if there is no such item.
-func (c *Columns) Mass(n uint32) entity.Mass { return c.rows.signals.get(n).mass }
+func (c *Columns) Mass(n uint32) entity.Mass { return c.slot(n, nil).mass }
 
 // Rank returns entity.Row.Rank of item n; zero if there is no such item.
-func (c *Columns) Rank(n uint32) entity.Mass { return c.rows.signals.get(n).rank }
+func (c *Columns) Rank(n uint32) entity.Mass {
+	x := c.slot(n, nil)
+	return x.mass.Rank(x.rounded)
+}
 
-// Created returns the index of the entry that created item n; 0 if there is no such item. Only the first call can fail,
-// with an error of the store.
-func (c *Columns) Created(n uint32) (uint64, error) {
-	if c.created == nil {
-		column, err := load(c, name{kind: kindCreated}, buildCreated)
-		if err != nil {
-			return 0, fmt.Errorf("read when the items were created: %w", err)
+// MassAt returns entity.Row.Mass of the item at a place of the ranking, which may have no number.
+func (c *Columns) MassAt(p *Place) entity.Mass {
+	if p.Rank == (entity.Mass{}) {
+		return p.Rank
+	}
+	return c.slot(p.Number, p.ID()).mass
+}
+
+// slot returns the mass of item n, whose id may be unknown.
+func (c *Columns) slot(n uint32, id []byte) slot {
+	if n != 0 && c.HasMasses() {
+		if x, ok := c.signals.get(n, c.view.Revision()); ok {
+			return x
 		}
-		c.created = column
 	}
-	return c.created.indexes.get(n), nil
+	row := c.rowOf(n, id)
+	return slot{mass: row.Mass(), rounded: row.Rounded()}
 }
 
-// Attribute returns the column of the values at a path, as filter.Values finds them. Errors: those of the store.
-func (c *Columns) Attribute(path string) (*Attribute, error) {
-	if err := c.view.Err(); err != nil { // The caller is about to pass over the column.
-		return nil, err
+// rowOf returns the row of item n, whose id may be unknown; an empty one if there is no such item. It is valid until the next call.
+func (c *Columns) rowOf(n uint32, id []byte) *entity.Row {
+	if id == nil {
+		id = []byte(c.ID(n))
 	}
-	if a, ok := c.attributes[path]; ok {
-		return a, nil
+	if len(id) == 0 {
+		return &entity.Row{}
 	}
-	shared, err := load(c, name{kindAttribute, path}, func(c *Columns) (*Attribute, error) { return buildAttribute(c, path) })
+
+	c.key = entity.AppendRowKey(c.key[:0], c.schema.ID, id)
+	record, _, err := c.view.Get(c.key)
+	if err == nil {
+		err = c.row.Decode(record)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("read the values of attribute %q: %w", path, err)
+		c.fail(fmt.Errorf("row of item %q: %w", id, err))
+		return &entity.Row{}
 	}
-	a := new(*shared)
-	a.next = c.rows.next
-	if c.attributes == nil {
-		c.attributes = map[string]*Attribute{}
-	}
-	c.attributes[path] = a
-	return a, nil
+	return &c.row
 }
+
+// never is the revision of something that is in no view.
+const never = math.MaxUint64

@@ -19,9 +19,12 @@ const (
 )
 
 // recordTables are the first bytes of the keys that Get keeps. Signals write none of them.
-var recordTables = []byte{entity.AppendItemKey(nil, 0, "")[0], entity.CollectionKey("")[0], entity.IndexKey(0)[0], byte(entity.DataEmbedding)}
+var recordTables = []byte{
+	byte(entity.DataItem), byte(entity.DataCollection), byte(entity.DataEmbedding),
+	entity.IndexKey(0)[0], entity.AppendNumberKey(nil, 0, 0)[0], entity.ColumnStatusKey()[0],
+}
 
-// Get is view.Get for the key of an item, an embedding, a collection or an entity.Index, with the records that were read last in
+// Get is view.Get for the key of an item, a number, an embedding, a collection or an entity.Index, with the records that were read last in
 // memory. The value stays valid, and the caller must not change it. Errors: those of the view.
 func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	return GetThrough(view, view.Get, key)
@@ -97,9 +100,6 @@ func (s *records) add(key, value []byte, revision uint64) {
 	since := max(s.floor, *s.stripe(key))
 	if revision < since {
 		return
-	}
-	if key[0] == byte(entity.DataEmbedding) {
-		s.account.Widen()
 	}
 	s.drop(key)
 	name := string(key)

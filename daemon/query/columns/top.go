@@ -1,91 +1,136 @@
 package columns
 
 import (
+	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
 )
 
 const (
-	// MaxPopular is the number of items that Columns.Popular returns.
+	// MaxPopular is the number of items that count as popular in a search.
 	MaxPopular = 2000
-	// topItems leaves room for items that are deleted or move, so that the ranking is rarely read again.
-	topItems = MaxPopular + MaxPopular/4
+	// TopItems is the most that Columns.Top returns. It leaves room for items that are deleted, so that the ranking is rarely read again.
+	TopItems = MaxPopular + MaxPopular/4
+	// placeBytes is about the memory of a Place.
+	placeBytes = 112
 )
 
-// top is the beginning of the order of the rank keys, without the items that have no number.
-type top struct {
-	numbers []uint32 // at most topItems
-	all     bool     // no item follows
+// Place is an item in the ranking by signals.
+type Place struct {
+	Rank   entity.Mass
+	Number uint32 // 0: the item has none
+
+	idAt int32 // in key
+	key  []byte
 }
 
-// read replaces t by the ranking of the view.
-func (t *top) read(c *Columns) (err error) {
-	defer c.view.Charge(c.view.Charge(nil)) // This is short and cannot be resumed, so it is one step.
-	it := c.view.Iter(entity.RankBounds(c.collection))
-	defer closing.Into(&err, it)
-	*t = top{}
-	ok := it.First()
-	for ; ok && len(t.numbers) < topItems; ok = it.Next() {
-		n, err := entity.ParseRankValue(it.Value())
+// ID returns the id of the item. The caller must not change it.
+func (p *Place) ID() []byte { return p.key[p.idAt:] }
+
+// placeOf returns the place with a rank key and its value. It keeps the key.
+func placeOf(key, value []byte) (Place, error) {
+	rank, id, err := entity.ParseRankKey(key)
+	if err != nil {
+		return Place{}, err
+	}
+	number, err := entity.ParseRankValue(value)
+	return Place{Rank: rank, Number: number, idAt: int32(len(key) - len(id)), key: key}, err
+}
+
+// top is the summary of the first rank keys of a collection.
+type top struct {
+	places []*Place // at most TopItems
+	upper  []byte   // places has all keys below it
+	all    bool     // no key follows
+}
+
+func (t *top) end() []byte { return t.upper }
+func (t *top) bytes() int  { return placeBytes * len(t.places) }
+
+// trim cuts t down to TopItems.
+func (t *top) trim() {
+	if len(t.places) > TopItems {
+		t.upper = t.places[TopItems].key
+		t.places = t.places[:TopItems]
+		t.all = false
+	}
+}
+
+func (t *top) with(edits []edit) (*top, bool, error) {
+	next := *t
+	next.places = append(make([]*Place, 0, len(t.places)+len(edits)), t.places...)
+	for _, e := range edits {
+		if bytes.Compare(e.Key, t.upper) >= 0 {
+			continue
+		}
+		at, found := slices.BinarySearchFunc(next.places, e.Key, func(p *Place, key []byte) int { return bytes.Compare(p.key, key) })
+		if found {
+			next.places = slices.Delete(next.places, at, at+1)
+		}
+		if e.Op == state.OpDelete {
+			continue
+		}
+
+		p, err := placeOf(e.Key, e.Value)
 		if err != nil {
+			return nil, false, err
+		}
+		next.places = slices.Insert(next.places, at, &p)
+	}
+	next.trim()
+	return &next, next.all || len(next.places) >= MaxPopular, nil
+}
+
+// Top returns the first items by falling rank and then by rising id: at least MaxPopular, or all. The caller must not change them.
+func (c *Columns) Top() []*Place {
+	if c.top != nil {
+		return c.top.places
+	}
+
+	lower, upper := entity.RankBounds(c.schema.ID)
+	c.top = follow(c, &tracker{lower: lower, upper: upper, maxEdits: 2 * TopItems}, func() (*top, error) {
+		t := &top{upper: upper, all: true}
+		err := c.eachPlace(lower, func(p *Place) bool {
+			kept := *p
+			kept.key = bytes.Clone(p.key)
+			t.places = append(t.places, &kept)
+			return len(t.places) <= TopItems
+		})
+		t.trim()
+		return t, err
+	})
+	if c.top == nil {
+		c.top = &top{all: true}
+	}
+	return c.top.places
+}
+
+// Ranking iterates over all items in the order of Top. A Place is valid until the next one.
+func (c *Columns) Ranking(yield func(*Place) bool) {
+	for _, p := range c.Top() {
+		if !yield(p) {
+			return
+		}
+	}
+	if !c.top.all {
+		c.fail(c.eachPlace(c.top.upper, yield))
+	}
+}
+
+// eachPlace reads the rank keys from a key on, until do returns false.
+func (c *Columns) eachPlace(from []byte, do func(*Place) bool) (err error) {
+	_, upper := entity.RankBounds(c.schema.ID)
+	it := c.view.Iter(from, upper)
+	defer closing.Into(&err, it)
+	var p Place
+	for ok := it.First(); ok; ok = it.Next() {
+		p, err = placeOf(it.Key(), it.Value())
+		if err != nil || !do(&p) {
 			return err
 		}
-		if n != 0 {
-			t.numbers = append(t.numbers, n)
-		}
 	}
-	t.all = !ok
 	return nil
-}
-
-// compare orders two items as their rank keys.
-func (r *rows) compare(a, b uint32) int {
-	if order := r.signals.get(b).rank.Compare(r.signals.get(a).rank); order != 0 {
-		return order
-	}
-	return strings.Compare(r.ids.get(a), r.ids.get(b))
-}
-
-// reorder derives r.top from that of from, which differs from r only in some items. It reports whether enough of the order is
-// known. It changes the slice changed.
-func (r *rows) reorder(from *rows, changed []uint32) bool {
-	former := from.top.numbers
-	// within reports whether an item of x is in the part of the order that from.top covers.
-	within := func(x *rows, n uint32) bool {
-		if !x.exists.Has(n) || from.top.all {
-			return x.exists.Has(n)
-		}
-		last := former[len(former)-1]
-		order := x.signals.get(n).rank.Compare(from.signals.get(last).rank)
-		return order > 0 || order == 0 && x.ids.get(n) <= from.ids.get(last)
-	}
-	changed = slices.DeleteFunc(changed, func(n uint32) bool {
-		same := r.signals.get(n).rank == from.signals.get(n).rank && r.ids.get(n) == from.ids.get(n)
-		return same || !within(from, n) && !within(r, n)
-	})
-	if len(changed) == 0 {
-		return true
-	}
-	if len(changed) > topItems {
-		return false // reading the ranking is cheaper
-	}
-	slices.Sort(changed)
-	changed = slices.Compact(changed)
-	numbers := append(make([]uint32, 0, len(former)+len(changed)), former...)
-	for _, n := range changed {
-		if i, found := slices.BinarySearchFunc(numbers, n, from.compare); found {
-			numbers = slices.Delete(numbers, i, i+1)
-		}
-	}
-	for _, n := range changed {
-		if within(r, n) {
-			i, _ := slices.BinarySearchFunc(numbers, n, r.compare)
-			numbers = slices.Insert(numbers, i, n)
-		}
-	}
-	r.top = top{numbers: numbers[:min(len(numbers), topItems)], all: from.top.all && len(numbers) <= topItems}
-	return r.top.all || len(numbers) >= MaxPopular
 }

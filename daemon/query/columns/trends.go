@@ -1,114 +1,157 @@
 package columns
 
 import (
-	"fmt"
+	"math"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 )
 
-// Trends is one version of the column of recent signals. It does not change once it is made. Items without any take no memory
-// unless their neighbours have some.
-type Trends struct {
-	items array[trend]
-	// peaks has the greatest recent mass and the latest time of each TrendGroup consecutive items.
-	peaks array[entity.Recent]
-	// latest is the latest time of all; 0: there is none after 1970.
-	latest int64
-}
+// The score of a trend is highest at the item's latest signal, and falls at a known least rate from then on. So a slot has that score, and
+// a reader needs only the rows of the few items whose bound is above its results. The heat of an item is the binary logarithm of that
+// bound. It involves floats that differ between architectures, and so never decides an order.
 
-// TrendGroup is the number of consecutive items that Trends.Peak covers: those of one word of a text.Set.
-const TrendGroup = 64
+// trend is the binary logarithm of the score of a trend in units of 1 / trendUnits, rounded up.
+type trend int16
 
-type trend struct {
-	recent  entity.Recent
-	signals entity.Mass
-}
+// life is after how many half-lives a trend has ended in units of 1 / trendUnits, rounded up; 0: there is no trend.
+type life uint8
 
-// The memory of one element of Trends.peaks and of Trends.items.
 const (
-	peakBytes  = 24
-	trendBytes = peakBytes + 16
+	trendUnits = 256
+	// endless is the life of a trend that is not known to end.
+	endless = math.MaxUint8
 )
 
-func trendOf(row *entity.Row) trend {
+// trendOf returns the trend of a row at its latest signal.
+func trendOf(schema *entity.Collection, row *entity.Row) (trend, life) {
 	if row.Recent == (entity.Recent{}) {
-		return trend{}
+		return 0, 0
 	}
-	return trend{row.Recent, row.Signals()}
-}
-
-// Trends returns the column of recent signals. Errors: those of the store.
-func (c *Columns) Trends() (*Trends, error) {
-	t, err := load(c, name{kind: kindTrends}, buildTrends)
-	if err != nil {
-		return nil, fmt.Errorf("read the recent signals: %w", err)
+	t := schema.TrendsAt(row.Recent.Latest).Trend(row.Recent.Mass, row.Signals())
+	score := t.Score()
+	if score == 0 {
+		return 0, 0
 	}
-	return t, nil
+
+	// The further unit covers the rounding of times to ticks.
+	units := func(x, least, most float64) float64 { return min(max(math.Ceil(x*trendUnits)+1, least), most) }
+	return trend(units(math.Log2(score), math.MinInt16, math.MaxInt16)), life(units(t.Lifetime(), 1, endless))
 }
 
-// Of returns entity.Row.Recent.Mass and entity.Row.Signals of item n; zeros if it has no recent signals.
-func (t *Trends) Of(n uint32) (recent, signals entity.Mass) {
-	x := t.items.get(n)
-	return x.recent.Mass, x.signals
+// age returns how many half-lives before the Unix time now, in milliseconds, the trend of x was taken. See entity.Collection.TrendsAt.
+func (s *signals) age(x *slot, now int64) float64 {
+	return float64(now-s.trendTime(x.latest)) / float64(s.schema.HalfLife.Milliseconds())
 }
 
-// Peak returns the greatest recent mass of the items from group * TrendGroup up to the next group.
-func (t *Trends) Peak(group uint32) entity.Mass { return t.peaks.get(group).Mass }
+func (s *signals) trendTime(latest int64) int64 {
+	if s.schema.Decay.Changed != 0 {
+		latest = max(latest, s.schema.Decay.Changed)
+	}
+	return min(max(latest, entity.MinMillis), entity.MaxMillis)
+}
+
+// heat returns that of a slot with a trend at the Unix time now, in milliseconds.
+func (s *signals) heat(x *slot, now int64) float64 {
+	if x.trend == math.MaxInt16 {
+		return math.Inf(1)
+	}
+	return float64(x.trend)/trendUnits - entity.TrendFall*s.age(x, now)
+}
+
+// Trends finds the items that may trend. It is valid as long as its Columns.
+type Trends struct {
+	c    *Columns
+	s    *signals
+	tick uint32 // of the view
+}
+
+// Trends returns the trends of the collection. It calls ReadMasses.
+func (c *Columns) Trends() Trends {
+	c.ReadMasses()
+	if c.signals == nil {
+		return Trends{c: c, s: &signals{schema: *c.schema}}
+	}
+	return Trends{c, c.signals, uint32(min(c.view.Revision()-c.signals.since, math.MaxUint32))}
+}
 
 // Latest returns the time of the latest signal for any item in Unix milliseconds, and at least 0.
-func (t *Trends) Latest() int64 { return t.latest }
-
-func (t *Trends) bytes() int64 { return t.items.bytes(trendBytes) + t.peaks.bytes(peakBytes) }
-
-func buildTrends(c *Columns) (*Trends, error) {
-	none := &Trends{}
-	t, d, err := resume(c, kindTrends, &Trends{}, func(t *Trends, changed []uint32) error {
-		return c.readRows(c.rows, changed, func(n uint32, row *entity.Row) { t.items.set(&none.items, n, trendOf(row)) })
-	})
-	if err == nil {
-		err = c.eachRow(d, func(_ []byte, row *entity.Row) { t.items.set(&none.items, row.Number, trendOf(row)) })
-	}
-	if err != nil {
-		return nil, err
-	}
-	for group := range t.groups() {
-		t.summarize(none, group)
-	}
-	t.findLatest()
-	return t, nil
-}
-
-func (t *Trends) refresh(c *Columns, changed changes) (*Trends, error) {
-	fresh := *t
-	err := c.readRows(c.rows, changed.unknown, func(n uint32, row *entity.Row) { fresh.items.set(&t.items, n, trendOf(row)) })
-	for i, n := range changed.unknown {
-		if i+1 == len(changed.unknown) || changed.unknown[i+1]/TrendGroup != n/TrendGroup {
-			fresh.summarize(t, n/TrendGroup)
+func (t Trends) Latest() (latest int64) {
+	var newer []uint32
+	t.s.mu.RLock()
+	for block := range slices.Backward(t.s.pages) {
+		p := &t.s.pages[block]
+		if p.latest <= latest && p.tick <= t.tick {
+			continue
+		}
+		for offset, place := range p.places {
+			if place > 0 && p.slots[place-1].tick > t.tick {
+				newer = append(newer, uint32(block*column.BlockItems+offset))
+			} else if place > 0 {
+				latest = max(latest, p.slots[place-1].latest)
+			}
 		}
 	}
-	fresh.findLatest()
-	return &fresh, err
+	t.s.mu.RUnlock()
+
+	for _, n := range newer {
+		latest = max(latest, t.c.rowOf(n, nil).Recent.Latest)
+	}
+	return latest
 }
 
-// groups returns a bound for the groups that have recent signals.
-func (t *Trends) groups() uint32 { return uint32(len(t.items.branches)) * (perBranch / TrendGroup) }
+// Hot is an item or a block with its heat: no item of it has a trend whose score is above 2 to that power.
+type Hot struct {
+	Heat    float64
+	Number  uint32 // of the item or the block
+	IsBlock bool
+}
 
-// summarize derives the peak of a group from its items. t must have begun as a copy of from.
-func (t *Trends) summarize(from *Trends, group uint32) {
-	var peak entity.Recent
-	for i := range uint32(TrendGroup) {
-		x := t.items.get(group*TrendGroup + i).recent
-		peak.Latest = max(peak.Latest, x.Latest)
-		if x.Mass.Compare(peak.Mass) > 0 {
-			peak.Mass = x.Mass
+// Blocks returns the blocks in which items may trend at the moment of entity.Collection.TrendsAt(latest). latest is at least Latest.
+func (t Trends) Blocks(latest int64) []Hot {
+	fallen := entity.TrendFall * float64(t.s.trendTime(latest)) / float64(t.s.schema.HalfLife.Milliseconds())
+	t.s.mu.RLock()
+	defer t.s.mu.RUnlock()
+	hot := make([]Hot, 0, len(t.s.pages))
+	for block := range min(uint32(len(t.s.pages)), t.c.Blocks()) {
+		p := &t.s.pages[block]
+		if p.tick > t.tick {
+			hot = append(hot, Hot{math.Inf(1), block, true})
+		} else if !math.IsInf(p.heat, -1) {
+			hot = append(hot, Hot{p.heat - fallen + 1.0/trendUnits, block, true}) // The difference of large numbers is rounded.
 		}
 	}
-	t.peaks.set(&from.peaks, group, peak)
+	return hot
 }
 
-func (t *Trends) findLatest() {
-	t.latest = 0
-	for group := range t.groups() {
-		t.latest = max(t.latest, t.peaks.get(group).Latest)
+// AppendItems appends those of some items of a block that may trend with a heat from least on. See Blocks for latest.
+func (t Trends) AppendItems(hot []Hot, block uint32, items *column.Bits, latest int64, least float64) []Hot {
+	now := t.s.trendTime(latest)
+	t.s.mu.RLock()
+	defer t.s.mu.RUnlock()
+	p := &t.s.pages[block]
+	for offset := range items.All {
+		if p.places[offset] == 0 {
+			continue
+		}
+
+		x, item := &p.slots[p.places[offset]-1], Hot{Heat: math.Inf(1), Number: block*column.BlockItems + offset}
+		if x.tick <= t.tick {
+			if x.life == 0 || x.life != endless && t.s.age(x, now)*trendUnits > float64(x.life) {
+				continue
+			}
+			item.Heat = t.s.heat(x, now)
+		}
+		if item.Heat >= least {
+			hot = append(hot, item)
+		}
 	}
+	return hot
+}
+
+// Of returns the trend of item n at a moment, and its mass.
+func (t Trends) Of(n uint32, at entity.Moment) (entity.Trend, entity.Mass) {
+	row := t.c.rowOf(n, nil)
+	return at.Trend(row.Recent.Mass, row.Signals()), row.Mass()
 }

@@ -99,7 +99,8 @@ func (t *Turn) Step() error {
 	return t.queue(nil)
 }
 
-// Lock sends to lock, which has room for one value. It does not occupy a core while it waits, since the holder may need one.
+// Lock sends to lock, which has room for one value. While it waits, it occupies neither a core, which the holder may need, nor a
+// place among the requests that have begun, so that it blocks no other read.
 // Error: the cause of the context; the lock is not held then.
 func (t *Turn) Lock(lock chan struct{}) error {
 	select {
@@ -123,13 +124,12 @@ func (t *Turn) Lock(lock chan struct{}) error {
 	return err
 }
 
-// pause gives the core back until the next call of queue.
+// pause gives back the core and the place of t until the next call of queue.
 func (t *Turn) pause() {
 	if t.budget != nil {
 		t.budget.pool.mu.Lock()
 		defer t.budget.pool.mu.Unlock()
-		t.stop()
-		t.budget.pool.dispatch()
+		t.leave()
 	}
 }
 

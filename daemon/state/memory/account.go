@@ -61,14 +61,6 @@ func (a *Account) Largest() int64 { return a.pool.largest }
 // bookkeeping by it. REQUIRES: a is open.
 func (a *Account) Share() int64 { return a.budget.limit / a.budget.accounts[a.kind].Load() }
 
-// Widen lets the small entries of all caches take up to half of the budget from now on. It is for embeddings, which are several
-// times as large as their items. A member that compares none keeps the smaller bound, and so needs less memory.
-func (a *Account) Widen() {
-	a.budget.mu.Lock()
-	defer a.budget.mu.Unlock()
-	a.budget.small.limit = a.budget.limit / 2
-}
-
 // CountBuild records that the cache reads a whole collection.
 func (a *Account) CountBuild() {
 	a.budget.mu.Lock()
@@ -82,9 +74,6 @@ func (a *Account) CountBuild() {
 // An entry is idle if it was not used during a whole period, in which Admits has refused 256 entries.
 func (a *Account) Admits(bytes int64) bool {
 	b, p := a.budget, a.pool
-	if bytes > p.largest {
-		return false
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	room := p.limit - p.bytes
@@ -100,6 +89,7 @@ func (a *Account) Admits(bytes int64) bool {
 		b.previousBegan, b.currentBegan = b.currentBegan, p.clock.Load()
 	}
 	b.refusals++
+	b.usage[a.kind].LostBytes += bytes
 	return false
 }
 
@@ -141,7 +131,7 @@ func (e *Entry) Resize(bytes int64) {
 		return
 	}
 	if bytes > p.largest {
-		e.Evict()
+		e.evict(bytes)
 		return
 	}
 	b.mu.Lock()
@@ -169,10 +159,13 @@ func (e *Entry) Drop() {
 }
 
 // Evict is Drop for lack of memory.
-func (e *Entry) Evict() {
+func (e *Entry) Evict() { e.evict(e.bytes) }
+
+func (e *Entry) evict(bytes int64) {
 	e.Drop()
 	b := e.account.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.usage[e.account.kind].Evictions++
+	b.usage[e.account.kind].LostBytes += bytes
 }

@@ -3,10 +3,10 @@
 // A member has one Budget. Each cache of each store has an Account with it, and an Entry for each value that it keeps. The caches
 // only decide whether a value is valid for a view.
 //
-// Large entries (columns, codes and samples) take seconds to make, and small ones (records and postings) take microseconds. So a
-// small entry never displaces a large one. Large entries may take seven eighths of the budget. Small entries may take what the
-// large ones leave, up to a quarter, or half after Account.Widen. Within each size, the entry that was used least recently is evicted
-// first, in whichever store it is.
+// Large entries (signals, codes and samples) take seconds to make, and small ones (records, postings and blocks of columns) take
+// microseconds. So a small entry never displaces a large one. Large entries may take seven eighths of the budget. Small entries may take
+// what the large ones leave, up to half. Within each size, the entry that was used least recently is evicted first, in whichever
+// store it is.
 //
 // Lock order: the locks of a store, or the lock under which readers share a build -> Account -> Budget.mu. A goroutine holds at most
 // one Account at a time, so it evicts from other caches only after it has unlocked its own. Commits need the last two locks, so
@@ -26,11 +26,12 @@ type Kind uint8
 
 // The caches. Those before Records have large entries.
 const (
-	Columns Kind = iota
+	Signals Kind = iota
 	Codes
 	Samples
 	Records
 	Postings
+	Columns
 
 	// Kinds is the number of caches.
 	Kinds
@@ -50,6 +51,8 @@ type Usage struct {
 	Bytes int64 // of memory, now
 	// Builds counts the calls of Account.CountBuild, and Evictions the entries that were dropped for lack of memory.
 	Builds, Evictions int64
+	// LostBytes is the memory of the entries that were evicted, or that Account.Admits has refused.
+	LostBytes int64
 }
 
 // Budget is the memory that the caches of several stores share. Its methods are safe for concurrent use.
@@ -87,7 +90,7 @@ func NewBudget(limit int64) *Budget {
 	return &Budget{
 		limit: limit,
 		large: pool{limit: large, largest: large, candidates: 1024},
-		small: pool{limit: limit / 4, largest: limit / 16, candidates: 8},
+		small: pool{limit: limit / 2, largest: limit / 16, candidates: 8},
 	}
 }
 

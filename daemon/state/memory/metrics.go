@@ -3,7 +3,7 @@ package memory
 import "github.com/prometheus/client_golang/prometheus"
 
 // labels has the value of the label "cache" for each Kind.
-var labels = [Kinds]string{"columns", "codes", "samples", "records", "postings"}
+var labels = [Kinds]string{"signals", "codes", "samples", "records", "postings", "columns"}
 
 // Describe implements prometheus.Collector.
 func (b *Budget) Describe(to chan<- *prometheus.Desc) { prometheus.DescribeByCollect(b, to) }
@@ -22,11 +22,11 @@ func (b *Budget) Collect(to chan<- prometheus.Metric) {
 		send("tidal_query_cache_evictions_total", cache, counter, u.Evictions,
 			"Entries of a cache of reads that were dropped to stay within state.columns.")
 	}
-	columns := usage[Columns]
-	send("tidal_query_columns_bytes", nil, gauge, columns.Bytes+usage[Records].Bytes,
+	columns, signals := usage[Columns], usage[Signals]
+	send("tidal_query_columns_bytes", nil, gauge, columns.Bytes+signals.Bytes+usage[Records].Bytes,
 		"Memory of the columns and of the items that were read last, in the replicated state and all copies of shards.")
-	send("tidal_query_columns_builds_total", nil, counter, columns.Builds,
-		"Columns that were built by reading a whole collection. If it keeps rising, state.columns is too small.")
-	send("tidal_query_columns_evictions_total", nil, counter, columns.Evictions,
-		"Columns that were dropped to stay within state.columns.")
+	send("tidal_query_columns_builds_total", nil, counter, signals.Builds,
+		"Times that the signals of a whole collection were read into memory. If it keeps rising, state.columns is too small.")
+	send("tidal_query_columns_evictions_total", nil, counter, columns.Evictions+signals.Evictions,
+		"Blocks of columns, and signals of collections, that were dropped to stay within state.columns.")
 }

@@ -1,0 +1,133 @@
+package apply
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// pending has the value of an item's pending key, in the store and after the batch; nil: the item is not pending.
+type pending struct{ was, is column.Changes }
+
+// reindex updates the columns and the index after a write of an item with a number. before is nil if the item is new, and after if it
+// is deleted. The item becomes pending if the entry has indexed enough others, or in a bulk write.
+func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.Item) error {
+	created := before == nil
+	updated := before != nil && after != nil
+	precise := t.m.features.Has(ident.CapChanges)
+	var changed []column.ID
+	if !updated || !bytes.Equal(before.Attrs, after.Attrs) {
+		changed = t.m.columns.Change(c.ID, r.row.Number, r.key.id, before, after)
+	} else if precise || t.m.isCopy {
+		return nil
+	}
+
+	var attrs []byte
+	if after != nil {
+		attrs = after.Attrs
+	}
+	item := numbered{c.ID, r.row.Number}
+	p, err := t.pendingOf(item, created)
+	if err != nil {
+		return err
+	}
+	if !t.bulk && t.allowance.take(len(attrs)) {
+		t.setPending(item, p, nil)
+		return t.setTerms(c, item.number, attrs, created)
+	}
+
+	if !precise || !updated {
+		t.setPending(item, p, column.Changes{})
+		return nil
+	}
+	// During a walk the index may have texts that only former settings search.
+	if t.m.indexes[c.ID].Left > 0 || !sameWords(c, before.Attrs, attrs, changed) {
+		changed = append(changed, column.Words)
+	}
+	changes := p.is
+	if changes == nil {
+		changes = column.NoChanges()
+	}
+	t.setPending(item, p, changes.With(changed...))
+	return nil
+}
+
+// skuColumn is the column of entity.SKUAttribute.
+var skuColumn = column.Of(entity.SKUAttribute)
+
+// sameWords reports whether a search finds two versions of an item by the same words. They differ in the columns changed.
+func sameWords(c *entity.Collection, before, after []byte, changed []column.ID) bool {
+	texts := func(attrs []byte) (all []string) {
+		for text := range c.Texts(attrs) {
+			all = append(all, text)
+		}
+		return all
+	}
+	return !slices.Contains(changed, skuColumn) && slices.Equal(texts(before), texts(after))
+}
+
+// pendingOf returns whether an item is pending. created says that the item is new, so it is not.
+func (t *txn) pendingOf(item numbered, created bool) (pending, error) {
+	p, ok := t.pending.get(item)
+	if ok || created || t.m.indexes[item.collection].Pending == 0 {
+		return p, nil
+	}
+
+	t.key = entity.AppendPendingKey(t.key[:0], item.collection, item.number)
+	record, found, err := t.m.store.Get(t.key)
+	if err != nil {
+		return p, fmt.Errorf("read whether item number %d is pending: %w", item.number, err)
+	}
+	if found {
+		p = storedPending(record)
+	}
+	return p, nil
+}
+
+// storedPending returns the state of an item whose pending key has this value.
+func storedPending(record []byte) pending {
+	changes := append(column.Changes{}, record...)
+	return pending{was: changes, is: changes}
+}
+
+// setPending replaces p.is, the present changes of an item.
+func (t *txn) setPending(item numbered, p pending, changes column.Changes) {
+	switch {
+	case p.is == nil && changes == nil:
+		return
+	case p.is == nil:
+		x := t.index(item.collection)
+		x.Pending++
+		x.lowest = min(x.lowest, item.number)
+	case changes == nil:
+		t.index(item.collection).Pending--
+	}
+	p.is = changes
+	t.pending.set(item, p)
+}
+
+// commitPending writes which items are pending.
+func (t *txn) commitPending() {
+	for _, pair := range t.pending.pairs {
+		p := pair.value
+		if (p.was == nil) == (p.is == nil) && bytes.Equal(p.was, p.is) {
+			continue
+		}
+
+		t.key = entity.AppendPendingKey(t.key[:0], pair.key.collection, pair.key.number)
+		var was state.Sum
+		if p.was != nil {
+			was = t.pair(t.key, p.was)
+		}
+		if p.is == nil {
+			t.delete(t.key, was)
+		} else {
+			t.put(t.key, p.is, was)
+		}
+	}
+}

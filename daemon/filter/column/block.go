@@ -1,0 +1,317 @@
+package column
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/filter"
+)
+
+// BlockItems is how many consecutive item numbers a block has. Item n is at the offset n % BlockItems of block n / BlockItems.
+const BlockItems = 1024
+
+// Bits is a set of the items of a block, by offset.
+type Bits [BlockItems / 64]uint64
+
+// Add adds an item.
+func (b *Bits) Add(offset uint32) { b[offset/64] |= 1 << (offset % 64) }
+
+// Has reports whether b contains an item.
+func (b *Bits) Has(offset uint32) bool { return b[offset/64]>>(offset%64)&1 == 1 }
+
+// All iterates over the offsets in ascending order.
+func (b *Bits) All(yield func(offset uint32) bool) {
+	for i, word := range b {
+		for ; word != 0; word &= word - 1 {
+			if !yield(uint32(i*64 + bits.TrailingZeros64(word))) {
+				return
+			}
+		}
+	}
+}
+
+// Descriptions and long lists would double the size of the state, and are rarely filtered. If an item has a longer value than
+// maxValueBytes in a column, or more than maxCellBytes of them, the block only has an empty value, which refers readers to the item.
+const (
+	maxValueBytes = 256
+	maxCellBytes  = 2048
+)
+
+// The cells of a Block. Any other cell is the code of the item's only value.
+const (
+	noValue = math.MaxUint32
+	listBit = 1 << 31 // the other bits are the position of a list
+)
+
+// Block has a dictionary of scalars in canonical JSON, and the codes of the values of each item. Codes mean nothing outside of it. The
+// dictionary may have a value several times, and values that no item has. The zero Block has no values.
+type Block struct {
+	cells []uint32 // by offset
+	lists []uint32 // each is its length and then its codes
+
+	text  []byte   // the values, one after the other
+	ends  []uint32 // of each value in text
+	short []filter.Abbreviation
+
+	segments int
+	removed  int // how many times a segment has taken all values from an item
+}
+
+// Len returns the size of the dictionary. All codes are below it.
+func (b *Block) Len() int { return len(b.ends) }
+
+// Value returns the scalar with a code. The caller must not change it.
+func (b *Block) Value(code uint32) []byte {
+	var start uint32
+	if code > 0 {
+		start = b.ends[code-1]
+	}
+	return b.text[start:b.ends[code]:b.ends[code]]
+}
+
+// Abbreviation returns that of the value with a code.
+func (b *Block) Abbreviation(code uint32) filter.Abbreviation { return b.short[code] }
+
+// Codes returns the codes of an item's values, which are distinct as bytes. The caller must not change them.
+func (b *Block) Codes(offset uint32) []uint32 {
+	if int(offset) >= len(b.cells) || b.cells[offset] == noValue {
+		return nil
+	}
+	if b.cells[offset] < listBit {
+		return b.cells[offset : offset+1]
+	}
+	list := b.lists[b.cells[offset]-listBit:]
+	return list[1 : 1+list[0]]
+}
+
+// Having returns the items that have any value.
+func (b *Block) Having() (items Bits) {
+	for offset, cell := range b.cells {
+		if cell != noValue {
+			items.Add(uint32(offset))
+		}
+	}
+	return items
+}
+
+// Select returns the items that have a value for whose code holds is true. It calls holds at most once for each code.
+func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
+	held := make([]bool, b.Len())
+	for code := range held {
+		held[code] = holds(uint32(code))
+	}
+	for offset := range uint32(len(b.cells)) {
+		for _, code := range b.Codes(offset) {
+			if held[code] {
+				items.Add(offset)
+			}
+		}
+	}
+	return items
+}
+
+// Bytes returns about the memory of b.
+func (b *Block) Bytes() int {
+	return 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
+}
+
+// refersToItem reports whether the values of an item are too large for the block.
+func (b *Block) refersToItem(offset uint32) bool {
+	codes := b.Codes(offset)
+	return len(codes) == 1 && b.short[codes[0]] == 0
+}
+
+// The record of a block is a sequence of segments. A later segment replaces the values of the items that it has.
+//
+//	segment | values uvarint | bytes of their texts uvarint | items uvarint | value … | text … | item … |
+//	value   | abbreviation u64 | length of its text uvarint |
+//	item    | offset minus that of the item before it, svarint | cell uvarint | codes uvarint … |
+//
+// The cell of an item with one value is twice its code plus 1. Otherwise it is twice the number of codes that follow.
+
+// extend adds the segments in a record to b. It keeps no reference to the record.
+func (b *Block) extend(record []byte) error {
+	d := fields.MakeReader(record)
+	for d.Len() > 0 {
+		values, textBytes, items := d.Count(8+1), d.Count(1), d.Count(2)
+		first := uint32(len(b.ends))
+		b.readValues(&d, values, textBytes)
+		b.readItems(&d, items, first)
+		b.segments++
+	}
+	if err := d.End(); err != nil {
+		return fmt.Errorf("block of a column: %w", err)
+	}
+	return nil
+}
+
+func (b *Block) readValues(d *fields.Reader, values, textBytes int) {
+	b.short = slices.Grow(b.short, values)
+	b.ends = slices.Grow(b.ends, values)
+	end := uint64(len(b.text))
+	for range values {
+		short, length := d.U64(), min(d.Uvarint(), math.MaxUint32)
+		if (short == 0) != (length == 0) {
+			d.Failf("a value of %d bytes has the abbreviation %#x", length, short)
+		}
+		end += length
+		b.short = append(b.short, filter.Abbreviation(short))
+		b.ends = append(b.ends, uint32(end))
+	}
+
+	b.text = append(b.text, d.Take(textBytes)...)
+	if end != uint64(len(b.text)) {
+		d.Failf("the values have %d bytes, expected %d", end, len(b.text))
+	}
+}
+
+// readItems reads the items of a segment whose first value has the code first.
+func (b *Block) readItems(d *fields.Reader, items int, first uint32) {
+	values := uint64(len(b.ends)) - uint64(first)
+	codeOf := func(own uint64) uint32 {
+		if own >= values {
+			d.Failf("code %d of %d values", own, values)
+		}
+		return first + uint32(own)
+	}
+
+	b.cells = slices.Grow(b.cells, max(min(items, BlockItems)-len(b.cells), 0))
+	var offset int64
+	for range items {
+		offset += d.Varint()
+		if offset < 0 || offset >= BlockItems {
+			d.Failf("offset %d, limit %d", offset, BlockItems-1)
+			return
+		}
+		for len(b.cells) <= int(offset) {
+			b.cells = append(b.cells, noValue)
+		}
+
+		switch cell := d.Uvarint(); {
+		case cell%2 == 1:
+			b.cells[offset] = codeOf(cell / 2)
+		case cell == 0:
+			b.cells[offset] = noValue
+			b.removed++
+		case cell/2 > uint64(d.Len()):
+			d.Failf("%d codes in %d bytes", cell/2, d.Len())
+		default:
+			b.cells[offset] = listBit + uint32(len(b.lists))
+			b.lists = append(b.lists, uint32(cell/2))
+			for range cell / 2 {
+				b.lists = append(b.lists, codeOf(d.Uvarint()))
+			}
+		}
+	}
+}
+
+// encoder makes segments. The zero encoder is empty.
+type encoder struct {
+	// whole makes it store values of any size. Such a segment is only kept in memory.
+	whole bool
+
+	codes               map[string]uint32
+	values, text, items []byte
+	count               int    // of the items
+	offset              uint32 // of the last item
+	bounds              Bounds
+
+	cell []uint32 // scratch
+}
+
+// add adds an item with its values, or without any.
+func (e *encoder) add(offset uint32, values []value) {
+	e.cell = e.cell[:0]
+	if !e.whole && tooLarge(values) {
+		values = []value{{}}
+	}
+	for _, v := range values {
+		e.cell = append(e.cell, e.code(v.raw, 0))
+	}
+	e.endItem(offset)
+}
+
+func tooLarge(values []value) bool {
+	total := 0
+	for _, v := range values {
+		total += len(v.raw)
+		if v.column != IDs && (len(v.raw) > maxValueBytes || total > maxCellBytes) {
+			return true
+		}
+	}
+	return false
+}
+
+// addBlock adds the items that have values in b.
+func (e *encoder) addBlock(b *Block) {
+	for offset := range uint32(len(b.cells)) {
+		e.cell = e.cell[:0]
+		for _, code := range b.Codes(offset) {
+			e.cell = append(e.cell, e.code(b.Value(code), b.short[code]))
+		}
+		if len(e.cell) > 0 {
+			e.endItem(offset)
+		}
+	}
+}
+
+// code returns the code of a value. short is its abbreviation; 0: it is not known yet.
+func (e *encoder) code(raw []byte, short filter.Abbreviation) uint32 {
+	if code, ok := e.codes[string(raw)]; ok {
+		return code
+	}
+
+	if len(raw) == 0 {
+		e.bounds = Unbounded
+	} else if short == 0 {
+		short = filter.Abbreviate(raw)
+	}
+	e.bounds = e.bounds.union(Bounds{short, short})
+	e.values = binary.AppendUvarint(binary.LittleEndian.AppendUint64(e.values, uint64(short)), uint64(len(raw)))
+	e.text = append(e.text, raw...)
+
+	if e.codes == nil {
+		e.codes = map[string]uint32{}
+	}
+	code := uint32(len(e.codes))
+	e.codes[string(raw)] = code
+	return code
+}
+
+// endItem adds an item with the codes in e.cell.
+func (e *encoder) endItem(offset uint32) {
+	e.items = binary.AppendVarint(e.items, int64(offset)-int64(e.offset))
+	e.offset = offset
+	e.count++
+	if len(e.cell) == 1 {
+		e.items = binary.AppendUvarint(e.items, 2*uint64(e.cell[0])+1)
+		return
+	}
+
+	e.items = binary.AppendUvarint(e.items, 2*uint64(len(e.cell)))
+	for _, code := range e.cell {
+		e.items = binary.AppendUvarint(e.items, uint64(code))
+	}
+}
+
+// finish appends the segment to b, and returns the bounds of its values. e is empty then.
+func (e *encoder) finish(b []byte) ([]byte, Bounds) {
+	for _, n := range []int{len(e.codes), len(e.text), e.count} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	b = append(append(append(b, e.values...), e.text...), e.items...)
+	bounds := e.bounds
+
+	// Clearing a map takes as long as it was large, and most segments of updates have one value.
+	const small = 8
+	if len(e.codes) <= small {
+		e.codes = nil
+	}
+	clear(e.codes)
+	*e = encoder{whole: e.whole, codes: e.codes, values: e.values[:0], text: e.text[:0], items: e.items[:0], cell: e.cell}
+	return b, bounds
+}

@@ -1,0 +1,80 @@
+package column
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/filter"
+)
+
+// Bounds enclose the abbreviations of the values in a block. They may be wider than necessary. The zero Bounds has no values.
+type Bounds struct{ Low, High filter.Abbreviation }
+
+// Unbounded encloses all values.
+var Unbounded = Bounds{1, math.MaxUint64}
+
+// Empty reports that the block has no values.
+func (b Bounds) Empty() bool { return b.High == 0 }
+
+func (b Bounds) union(other Bounds) Bounds {
+	switch {
+	case b.Empty():
+		return other
+	case other.Empty():
+		return b
+	}
+	return Bounds{min(b.Low, other.Low), max(b.High, other.High)}
+}
+
+// GroupBlocks is how many consecutive blocks of a column have their bounds in one record. The bounds of a block are the union of its
+// entries, so a write widens them without reading the record.
+//
+//	key   | table and collection | column, 16 | block / GroupBlocks u32 |
+//	entry | block % GroupBlocks u8 | low u64 | high u64 |
+const GroupBlocks = 64
+
+// Group has the bounds of the blocks in one record.
+type Group [GroupBlocks]Bounds
+
+// Widen makes g include the entries in a record.
+func (g *Group) Widen(record []byte) error {
+	d := fields.MakeReader(record)
+	for d.Len() > 0 {
+		block := d.U8()
+		bounds := Bounds{filter.Abbreviation(d.U64()), filter.Abbreviation(d.U64())}
+		if block >= GroupBlocks {
+			d.Failf("block %d, limit %d", block, GroupBlocks-1)
+			break
+		}
+		g[block] = g[block].union(bounds)
+	}
+	if err := d.End(); err != nil {
+		return fmt.Errorf("bounds of a column: %w", err)
+	}
+	return nil
+}
+
+// appendEntry appends the entry of a block, unless its bounds are empty.
+func appendEntry(b []byte, block uint32, bounds Bounds) []byte {
+	if bounds.Empty() {
+		return b
+	}
+	b = append(b, byte(block%GroupBlocks))
+	b = binary.LittleEndian.AppendUint64(b, uint64(bounds.Low))
+	return binary.LittleEndian.AppendUint64(b, uint64(bounds.High))
+}
+
+// appendGroupKey appends the key of the record that has the bounds of the block k.
+func (k BlockKey) appendGroupKey(b []byte) []byte {
+	b = append(entity.AppendColumnBoundsPrefix(b, k.Collection), k.Column[:]...)
+	return binary.BigEndian.AppendUint32(b, k.Block/GroupBlocks)
+}
+
+// GroupKeys returns the half-open range of the keys of a column's bounds. entity.NumberIn returns the group of such a key.
+func GroupKeys(c entity.CollectionID, column ID) (lower, upper []byte) {
+	last := BlockKey{c, math.MaxUint32, column}.appendGroupKey(nil)
+	return BlockKey{c, 0, column}.appendGroupKey(nil), append(last, 0)
+}

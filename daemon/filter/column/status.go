@@ -1,0 +1,91 @@
+package column
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// AllBlocks is the result of Status.Stored for a collection whose columns are complete.
+const AllBlocks = math.MaxUint32
+
+// Status says which blocks of a state are stored. Each batch that changes items writes it with the sum of their digests. An earlier
+// release changes the digests without it, which voids all columns.
+//
+//	| 1 u8 | sum, 32 | collection u32, blocks u32 … |
+type Status struct {
+	void bool
+	// unconverted has the collections that an earlier release has written, with the number of blocks that are converted.
+	unconverted map[entity.CollectionID]uint32
+}
+
+const statusVersion = 1
+
+// sumOf returns the part of a digest that changes whenever an item or its number does.
+func sumOf(d state.Digest) state.Sum { return d.Sums[entity.SumItems].Plus(d.Sums[entity.SumIndexes]) }
+
+// DecodeStatus returns the Status of a state with the digest d. record is under entity.ColumnStatusKey; empty: there is none.
+func DecodeStatus(record []byte, d state.Digest) (Status, error) {
+	var s Status
+	var sum state.Sum
+	if len(record) > 0 {
+		r := fields.MakeReader(record)
+		r.Version(statusVersion, statusVersion)
+		written := r.Array32()
+		sum = state.DecodeSum(written[:])
+		for r.Len() > 0 {
+			s.convert(entity.CollectionID(r.U32()), r.U32())
+		}
+		if err := r.End(); err != nil {
+			return Status{}, fmt.Errorf("status of the columns: %w", err)
+		}
+	}
+
+	if d.Version != entity.DigestVersion || sum != sumOf(d) {
+		return Status{void: true}, nil
+	}
+	return s, nil
+}
+
+func loadStatus(view *state.View, d state.Digest) (Status, error) {
+	record, _, err := view.Get(entity.ColumnStatusKey())
+	if err != nil {
+		return Status{}, fmt.Errorf("read the status of the columns: %w", err)
+	}
+	return DecodeStatus(record, d)
+}
+
+func (s *Status) append(b []byte, sum state.Sum) []byte {
+	b = sum.Append(append(b, statusVersion))
+	for _, c := range slices.Sorted(maps.Keys(s.unconverted)) {
+		b = binary.LittleEndian.AppendUint32(b, uint32(c))
+		b = binary.LittleEndian.AppendUint32(b, s.unconverted[c])
+	}
+	return b
+}
+
+// Stored returns how many blocks of a collection are stored, from the first one on.
+func (s *Status) Stored(c entity.CollectionID) uint32 {
+	if blocks, ok := s.unconverted[c]; ok || s.void {
+		return blocks
+	}
+	return AllBlocks
+}
+
+// convert sets the result of Stored.
+func (s *Status) convert(c entity.CollectionID, blocks uint32) {
+	if blocks == AllBlocks {
+		delete(s.unconverted, c)
+		return
+	}
+	if s.unconverted == nil {
+		s.unconverted = map[entity.CollectionID]uint32{}
+	}
+	s.unconverted[c] = blocks
+}

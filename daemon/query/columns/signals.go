@@ -1,0 +1,384 @@
+package columns
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/memory"
+)
+
+// The memory of a slot, and of a page without its slots.
+const (
+	slotBytes = 32
+	pageBytes = 64 + 2*column.BlockItems
+)
+
+// signals has what the rows of one collection say about their signals, for the items that have any.
+//
+// There are no versions. A commit changes a slot in place and stamps it with its tick, which is its revision minus since. A reader
+// whose view is older than a slot reads that item's row instead. So one scan of any views from since on completes the slots.
+type signals struct {
+	schema entity.Collection
+	since  uint64 // all commits after this revision were noted
+
+	// The account of the cache guards these.
+	entry   memory.Entry
+	started bool // a task scans the rows, or has done so
+
+	scanning chan struct{} // held during a scan; it guards from
+	from     []byte        // the ids below this one have been read
+
+	mu       sync.RWMutex // guards the rest
+	complete bool
+	pages    []page // by block
+	size     int64  // in bytes
+	slots    int
+	emptied  int // how many times a slot has lost its signals
+}
+
+// page has the slots of the items of a block.
+type page struct {
+	places *[column.BlockItems]uint16 // of each item in slots, plus 1; nil: there are no slots
+	slots  []slot
+
+	// These are at least the highest values of the slots.
+	tick   uint32
+	latest int64
+	heat   float64 // see signals.heat, at the time 0
+}
+
+// slot is a row in short.
+type slot struct {
+	mass    entity.Mass
+	latest  int64 // entity.Recent.Latest
+	tick    uint32
+	trend   trend
+	life    life
+	rounded bool
+}
+
+// signalCache holds the signals of one store.
+type signalCache struct {
+	// account guards the rest. Commits need it, so it is never held while the store is read.
+	account     *memory.Account
+	revision    uint64 // of the last commit
+	collections map[entity.CollectionID]*signals
+	// sizes has the memory that the signals of a collection needed when they were evicted.
+	sizes map[entity.CollectionID]int64
+
+	row entity.Row // scratch
+}
+
+func newSignalCache(account *memory.Account, revision uint64) *signalCache {
+	return &signalCache{account: account, revision: revision, collections: map[entity.CollectionID]*signals{}, sizes: map[entity.CollectionID]int64{}}
+}
+
+func newSignals(schema *entity.Collection, since uint64) *signals {
+	return &signals{schema: *schema, since: since, scanning: make(chan struct{}, 1), size: entryBytes}
+}
+
+// Committing implements state.Derived.
+func (c *signalCache) Committing(revision uint64, writes iter.Seq[state.Write]) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	c.revision = revision
+	if len(c.collections) == 0 {
+		return
+	}
+
+	for w := range writes {
+		_, _, isRow := entity.IsRow(w.Key)
+		switch {
+		case w.Op == state.OpDeleteRange:
+			c.dropWithin(w)
+		case w.Op == state.OpSet && isRow, w.Op == state.OpDelete && entity.IsNumber(w.Key):
+			// A row that is deleted, or loses its number, takes the key of the number with it.
+			c.note(w, isRow)
+		}
+	}
+}
+
+func (c *signalCache) dropWithin(w state.Write) {
+	if !w.DeletesWithin(entity.RowBounds()) {
+		return
+	}
+	for id, s := range c.collections {
+		if w.DeletesWithin(entity.DataRow.Bounds(id)) {
+			s.entry.Drop()
+		}
+	}
+}
+
+// note records that a row is written, or a number deleted.
+func (c *signalCache) note(w state.Write, isRow bool) {
+	s := c.collections[entity.CollectionOf(w.Key)]
+	if s == nil {
+		return
+	}
+
+	var number uint32
+	var x slot
+	var err error
+	if isRow {
+		err = c.row.Decode(w.Value)
+		number = c.row.Number
+		x = s.slotOf(&c.row)
+	} else {
+		number = entity.NumberIn(w.Key)
+	}
+	if err != nil || c.revision-s.since > math.MaxUint32 {
+		s.entry.Drop()
+		return
+	}
+
+	x.tick = uint32(c.revision - s.since)
+	if size, wasteful := s.set(number, x); wasteful {
+		s.entry.Drop()
+	} else {
+		s.entry.Resize(size)
+	}
+}
+
+// slotOf returns the slot of a row, with the tick 0.
+func (s *signals) slotOf(row *entity.Row) slot {
+	x := slot{mass: row.Mass(), latest: row.Recent.Latest, rounded: row.Rounded()}
+	x.trend, x.life = trendOf(&s.schema, row)
+	return x
+}
+
+// set gives item n a slot, which a scan has read if its tick is 0. It returns the memory of s, and whether deleted items take most of it.
+func (s *signals) set(n uint32, x slot) (size int64, wasteful bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	empty := x == slot{tick: x.tick}
+	former := s.find(n)
+	switch {
+	case n == 0:
+	case former == nil && empty && (s.complete || x.tick == 0): // During a scan, an empty slot keeps the scan's older one out.
+	case former == nil:
+		s.add(n, x)
+	case x.tick != 0 && *former != x.at(former.tick):
+		*former = x
+		s.raise(n, x)
+		if empty {
+			s.emptied++
+		}
+	}
+	return s.size, s.emptied > s.slots/2+column.BlockItems
+}
+
+func (x slot) at(tick uint32) slot {
+	x.tick = tick
+	return x
+}
+
+// find returns the slot of item n, or nil. REQUIRES: mu held.
+func (s *signals) find(n uint32) *slot {
+	block := int(n / column.BlockItems)
+	if block >= len(s.pages) || s.pages[block].places == nil {
+		return nil
+	}
+	p := &s.pages[block]
+	if place := p.places[n%column.BlockItems]; place > 0 {
+		return &p.slots[place-1]
+	}
+	return nil
+}
+
+// add gives item n its first slot. REQUIRES: mu held.
+func (s *signals) add(n uint32, x slot) {
+	for len(s.pages) <= int(n/column.BlockItems) {
+		s.pages = append(s.pages, page{heat: math.Inf(-1)})
+	}
+	p := &s.pages[n/column.BlockItems]
+	if p.places == nil {
+		p.places = new([column.BlockItems]uint16)
+		s.size += pageBytes
+	}
+
+	if had := cap(p.slots); len(p.slots) == had { // Doubling would leave a quarter of the memory unused.
+		p.slots = append(make([]slot, 0, min(had+had/4+8, column.BlockItems)), p.slots...)
+		s.size += int64(cap(p.slots)-had) * slotBytes
+	}
+	p.slots = append(p.slots, x)
+	p.places[n%column.BlockItems] = uint16(len(p.slots))
+	s.slots++
+	s.raise(n, x)
+}
+
+// raise makes the page of item n cover its new slot. REQUIRES: mu held.
+func (s *signals) raise(n uint32, x slot) {
+	p := &s.pages[n/column.BlockItems]
+	p.tick = max(p.tick, x.tick)
+	p.latest = max(p.latest, x.latest)
+	if x.life > 0 {
+		p.heat = max(p.heat, s.heat(&x, 0))
+	}
+}
+
+// get returns the slot of item n in the view with a revision; false: it has changed since. REQUIRES: s is complete.
+func (s *signals) get(n uint32, revision uint64) (x slot, ok bool) {
+	s.mu.RLock()
+	if found := s.find(n); found != nil {
+		x = *found
+	}
+	s.mu.RUnlock()
+	return x, s.since+uint64(x.tick) <= revision
+}
+
+func (s *signals) state() (complete bool, size int64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.complete, s.size
+}
+
+// scan completes s from a view that is not older than s.since. If it fails, the next one continues.
+func (s *signals) scan(view *state.View) error {
+	if err := view.Turn().Lock(s.scanning); err != nil {
+		return err
+	}
+	defer func() { <-s.scanning }()
+	if complete, _ := s.state(); complete {
+		return nil
+	}
+
+	var row entity.Row
+	lower, upper := entity.DataRow.Bounds(s.schema.ID)
+	err := view.Scan(slices.Concat(lower, s.from), upper, func(key, value []byte) error {
+		id := bytes.TrimPrefix(key, lower)
+		if err := row.Decode(value); err != nil {
+			return fmt.Errorf("row of item %q: %w", id, err)
+		}
+		s.set(row.Number, s.slotOf(&row))
+		s.from = append(append(s.from[:0], id...), 0)
+		return nil
+	})
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.complete = err == nil
+	return err
+}
+
+// open returns the signals of the collection of c, and makes a task complete them. It returns nil if they do not cover the view of c, or
+// would displace entries that are in use.
+func (c *signalCache) open(reader *Columns) *signals {
+	c.account.Lock()
+	defer c.account.Unlock()
+	schema, revision := reader.schema, reader.view.Revision()
+	s := c.collections[schema.ID]
+	if s != nil && revision >= s.since && (s.schema.HalfLife != schema.HalfLife || s.schema.Decay != schema.Decay) {
+		s.entry.Drop()
+		s = nil
+	}
+	if s == nil {
+		s = c.begin(schema, reader.Items())
+	}
+	if s == nil {
+		return nil
+	}
+
+	s.entry.Touch()
+	if !s.started {
+		s.started = true
+		reader.view.Tasks().Start(0, func(view *state.View) { c.complete(s, view) })
+	}
+	if revision < s.since {
+		return nil
+	}
+	return s
+}
+
+// begin makes commits note the signals of a collection with so many items; nil: they would not fit. REQUIRES: account held.
+func (c *signalCache) begin(schema *entity.Collection, items int) *signals {
+	// Usually less than half of the items have signals. The margin keeps what barely fits from being read and evicted in turns.
+	id := schema.ID
+	if !c.account.Admits(max(int64(items)*slotBytes/2+pageBytes, c.sizes[id]+c.sizes[id]/8)) {
+		return nil
+	}
+
+	s := newSignals(schema, c.revision)
+	s.entry = c.account.NewEntry(func() {
+		delete(c.collections, id)
+		if _, size := s.state(); s.emptied == 0 || size > c.account.Largest() {
+			c.sizes[id] = size
+		}
+	})
+	c.collections[id] = s
+	delete(c.sizes, id)
+	c.account.CountBuild()
+	s.entry.Resize(s.size)
+	return s
+}
+
+// complete is the task that scans the rows.
+func (c *signalCache) complete(s *signals, view *state.View) {
+	// A commit is announced before a view can show it, so the view may be a moment too old.
+	ok := view.Revision() >= s.since && s.scan(view) == nil
+
+	c.account.Lock()
+	defer c.account.Unlock()
+	s.started = ok
+	c.resize(s)
+}
+
+// resize updates the entry of s after a scan. REQUIRES: account held.
+func (c *signalCache) resize(s *signals) {
+	if _, size := s.state(); c.collections[s.schema.ID] == s {
+		s.entry.Resize(size)
+	}
+}
+
+func (c *Columns) signalCache() *signalCache {
+	cache, err := state.CacheOf(c.view, memory.Signals, newSignalCache)
+	c.fail(err)
+	return cache
+}
+
+// HasMasses reports whether Mass and Rank take their results from memory. Otherwise each reads a row, and a task reads all rows for
+// later readers if there is room.
+func (c *Columns) HasMasses() bool {
+	if !c.signalsKnown {
+		c.signalsKnown = true
+		if s := c.sharedSignals(); s != nil {
+			if complete, _ := s.state(); complete {
+				c.signals = s
+			}
+		}
+	}
+	return c.signals != nil
+}
+
+func (c *Columns) sharedSignals() *signals {
+	if cache := c.signalCache(); c.err == nil && c.index.Next != 0 {
+		return cache.open(c)
+	}
+	return nil
+}
+
+// ReadMasses makes HasMasses true, and reads all rows if that is necessary. Without room in the cache, it does so for c alone.
+func (c *Columns) ReadMasses() {
+	if c.HasMasses() || c.err != nil {
+		return
+	}
+
+	cache, s := c.signalCache(), c.sharedSignals()
+	if s == nil {
+		s = newSignals(c.schema, c.view.Revision())
+		cache.account.CountBuild()
+	}
+	if !c.fail(s.scan(c.view)) {
+		c.signals = s
+	}
+
+	cache.account.Lock()
+	defer cache.account.Unlock()
+	cache.resize(s)
+}
