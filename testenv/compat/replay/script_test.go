@@ -73,8 +73,78 @@ func writeScript(t *testing.T) []Step {
 	s.everything()
 	s.facts()
 	s.salvage()
+	s.pendingBeforeChanges()
+
+	s.activate("changes", ident.CapChanges)
+	s.changes()
+	s.everything()
 
 	return s.steps
+}
+
+// importedCollections get bulk writes. The second one searches only the attribute text.
+var importedCollections = []string{"plain", text.DefaultLanguage, "parts"}
+
+// bulk writes items, given by their ids and attributes, to each of importedCollections, in a write that is too large to be indexed at once.
+func (s *script) bulk(name string, items ...[2]string) {
+	ballast := fmt.Appendf(nil, `{"ballast":"%s"}`, strings.Repeat(" ", 16<<10))
+	records := []command.Record{command.Item{Collection: "plain", ID: "ballast", Attrs: ballast}}
+	for _, c := range importedCollections {
+		for _, item := range items {
+			records = append(records, command.Item{Collection: c, ID: item[0], Attrs: []byte(item[1])})
+		}
+	}
+	s.write(name, records...)
+}
+
+// importedAttrs are the first attributes of the items that changes updates.
+const importedAttrs = `{"note":"red","price":5,"sku":"A-1","text":"oak chair"}`
+
+// manyAttrs returns more attributes than the changes of a pending item can list.
+func manyAttrs(value int) string {
+	var members []string
+	for i := range 40 {
+		members = append(members, fmt.Sprintf(`"a%02d":%d`, i, value))
+	}
+	return "{" + strings.Join(members, ",") + "}"
+}
+
+// pendingBeforeChanges indexes the items for changes, and leaves one pending without a list of changes.
+func (s *script) pendingBeforeChanges() {
+	items := [][2]string{{"many", manyAttrs(1)}}
+	for _, id := range []string{"same", "spelling", "price", "text", "note", "sku", "twice", "back", "single", "deleted", "early"} {
+		items = append(items, [2]string{id, importedAttrs})
+	}
+	s.bulk("a catalogue", items...)
+	s.index("index of the catalogue")
+	s.bulk("an unchanged item becomes pending", [2]string{"early", importedAttrs})
+}
+
+// changes imports a catalogue again with each kind of change, changes pending items, and indexes two collections in small steps.
+func (s *script) changes() {
+	with := func(id, former, present string) [2]string {
+		return [2]string{id, strings.Replace(importedAttrs, former, present, 1)}
+	}
+	unchanged := func(id string) [2]string { return [2]string{id, importedAttrs} }
+	repriced := func(id string) [2]string { return with(id, ":5", ":6") }
+
+	s.bulk("unchanged items", unchanged("same"), unchanged("early"))
+	s.bulk("updated values",
+		repriced("price"), repriced("twice"), repriced("back"), repriced("single"), repriced("deleted"), repriced("early"),
+		with("spelling", ":5", ":5.0"), [2]string{"many", manyAttrs(2)}, unchanged("same"), unchanged("new"))
+	s.bulk("updated texts",
+		with("text", "oak", "steel"), with("note", "red", "blue"), with("sku", "A-1", "B-2"), with("twice", "chair", "table"),
+		unchanged("back"), repriced("price"))
+
+	for _, c := range importedCollections {
+		s.write("single writes of pending items in "+c,
+			command.Item{Collection: c, ID: "price", Attrs: []byte(repriced("price")[1])},
+			command.Item{Collection: c, ID: "single", Attrs: []byte(importedAttrs)},
+			command.Delete{Collection: c, ID: "deleted"})
+	}
+	for i := range 8 {
+		s.write(fmt.Sprint("collections take turns ", i), command.Index{Most: 2})
+	}
 }
 
 // salvage offers the default collection a newer schema, under an unknown id and under its first one.
