@@ -22,15 +22,23 @@ const (
 	catalogueUsers = 6
 )
 
-// catalogue keeps a search index incomplete for much of a run, if Options.Catalogue is set: it loads items in bulk and changes the
-// settings of their collection. Its users have personal feeds. The oracle compares the results of all members, see hashResults.
+// catalogue keeps a search index incomplete for much of a run, if Options.Catalogue is set: it loads and updates items in bulk, and
+// changes the settings of their collection. Its users have personal feeds. The oracle compares the results of all members, see hashResults.
 type catalogue struct {
 	c   *cluster
 	rng *rand.Rand // its own, so that runs without a catalogue stay what they were
+
+	sent map[string]entry // the attributes that were last sent for each item, whether or not that write was applied
+}
+
+// entry has the attributes of an item of the catalogue.
+type entry struct {
+	op         int
+	pad, title string
 }
 
 func newCatalogue(c *cluster) *catalogue {
-	g := &catalogue{c: c, rng: rand.New(rand.NewPCG(c.number, 7))}
+	g := &catalogue{c: c, rng: rand.New(rand.NewPCG(c.number, 7)), sent: map[string]entry{}}
 	if c.opts.Catalogue {
 		const room = 64 << 10 // for a bulk write
 		l := &c.plan.limits
@@ -58,10 +66,9 @@ func (g *catalogue) think() {
 func (g *catalogue) records() (all []command.Record) {
 	id := func() string { return itemName(g.rng.IntN(catalogueItems)) }
 	item := func(size int) command.Record {
-		attrs := fmt.Appendf(nil, `{"op":%d,"pad":%q,"title":%q}`, g.rng.IntN(3), padding(g.rng.Uint64N(70), size), padding(g.rng.Uint64N(70), 8))
-		return command.Item{Collection: catalogueName, ID: id(), Attrs: attrs}
+		return g.item(id(), entry{op: g.rng.IntN(3), pad: g.text(size), title: g.text(8)})
 	}
-	switch n := g.rng.IntN(20); {
+	switch n := g.rng.IntN(23); {
 	case n < 2:
 		schema := entity.DefaultCollection().Schema
 		schema.Search = &entity.Search{
@@ -79,9 +86,39 @@ func (g *catalogue) records() (all []command.Record) {
 		return append(all, command.Delete{Collection: catalogueName, ID: id()})
 	case n < 12:
 		return append(all, item(40), item(10))
+	case n < 15:
+		return g.reimport()
 	}
 	for range 4 {
 		all = append(all, command.Signal{Collection: catalogueName, Item: id(), Type: "view", User: userName(g.rng.IntN(catalogueUsers)), Milli: 1000})
+	}
+	return all
+}
+
+func (g *catalogue) text(size int) string { return padding(g.rng.Uint64N(70), size) }
+
+func (g *catalogue) item(id string, e entry) command.Record {
+	g.sent[id] = e
+	attrs := fmt.Appendf(nil, `{"op":%d,"pad":%q,"title":%q}`, e.op, e.pad, e.title)
+	return command.Item{Collection: catalogueName, ID: id, Attrs: attrs}
+}
+
+// reimport writes all items again, like a nightly import. Most are unchanged, and some have another value or another text.
+func (g *catalogue) reimport() (all []command.Record) {
+	for n := range catalogueItems {
+		e, ok := g.sent[itemName(n)]
+		if !ok {
+			e = entry{pad: g.text(1000), title: g.text(8)}
+		}
+		switch g.rng.IntN(8) {
+		case 0, 1:
+			e.op = (e.op + 1) % 3
+		case 2:
+			e.title = g.text(8)
+		case 3:
+			e.pad = g.text(1000) // keeps the write too large to be indexed at once
+		}
+		all = append(all, g.item(itemName(n), e))
 	}
 	return all
 }
@@ -110,12 +147,25 @@ func (g *catalogue) mark(what string, open func() *state.View) {
 	if x.Pending > 0 {
 		g.c.sometimes(what + " after a bulk load")
 	}
+	if hasListedChanges(view, c.ID) {
+		g.c.sometimes(what + " after a bulk update")
+	}
 	if x.Left > 0 {
 		g.c.sometimes(what + " after a change of settings")
 	}
 	if feed, err := querytest.Feed(view, personalFeed(0)); err == nil && feed.Order == query.ByUser {
 		g.c.sometimes(what + " with a personal feed")
 	}
+}
+
+// hasListedChanges reports whether a pending item has a list of its changes. A fault of the disk counts as no such item.
+func hasListedChanges(view *state.View, c entity.CollectionID) (found bool) {
+	lower, upper := entity.PendingBounds(c)
+	_ = view.Scan(lower, upper, func(_, changes []byte) error {
+		found = found || len(changes) > 0
+		return nil
+	})
+	return found
 }
 
 // personalFeed asks for the feed of a user of the catalogue.

@@ -26,6 +26,7 @@ func TestSim_Catalogue(t *testing.T) {
 	for _, what := range []string{
 		"results compared after a bulk load", "results compared after a change of settings", "results compared with a personal feed",
 		"installed after a bulk load", "installed after a change of settings",
+		"results compared after a bulk update", "installed after a bulk update",
 	} {
 		if t.Logf("%s: %d times", what, seen[what]); seen[what] == 0 {
 			t.Errorf("never reached: %s", what)

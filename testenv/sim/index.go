@@ -48,6 +48,8 @@ func searches() []query.SearchRequest {
 	return []query.SearchRequest{
 		{Text: "dark night"}, {Text: "godfahter"}, {Text: "the ru"}, {Text: "alien heat", Filter: hits}, {Text: "nihgts running", Limit: 3}, {Filter: hits, Facets: []string{"op"}},
 		{Vector: vector}, {Text: "dark night", Vector: vector, Filter: hits},
+		// Each member derives its columns in its own way, and a scope depends on the changes of pending items.
+		{Sort: query.Sort{{Attribute: "op"}, query.Newest}}, {Text: "dark night", Scope: query.Scope{Filter: hits}},
 	}
 }
 

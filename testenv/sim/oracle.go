@@ -149,7 +149,7 @@ func (o *oracle) close() {
 }
 
 // hashState hashes everything that a state holds but its position and the void records of its log, which begin with the
-// log, and closes the view.
+// log, and closes the view. Members store the same columns in different segments, so those are compared by the results of queries.
 func hashState(v *state.View) (h uint64, err error) {
 	defer func() {
 		if e := v.Close(); err == nil {
@@ -158,7 +158,8 @@ func hashState(v *state.View) (h uint64, err error) {
 	}()
 	h = fnvOffset
 	void := entity.VoidSpanKey() // members have different void records
-	for _, tables := range [][2][]byte{{{1}, void}, {{void[0] + 1}, nil}} {
+	columns, afterColumns := entity.AllColumnBounds()
+	for _, tables := range [][2][]byte{{{1}, void}, {{void[0] + 1}, columns}, {afterColumns, nil}} {
 		it := v.Iter(tables[0], tables[1])
 		for ok := it.First(); ok; ok = it.Next() {
 			if part, _, _ := entity.ParseIndexKey(it.Key()); part != entity.PartNone && part != entity.PartTerms {
