@@ -20,6 +20,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/query"
@@ -132,15 +133,26 @@ func (g *group) item(collection, id string) (query.Details, bool) {
 }
 
 // dump lists every pair of the store, and its position. It lists all postings of a term in one Head: how they are stored
-// depends on how the log was divided into batches.
+// depends on how the log was divided into batches. So does that of the columns, which it compares with the items instead.
 func dump(t fataler, s *state.Store) string {
 	view := s.NewView()
 	defer view.Close()
 	pairs, items, terms := map[string]string{}, map[string]int{}, map[string][]text.Posting{}
 	it := view.Iter([]byte{0x01}, nil)
 	merging := map[entity.CollectionID]entity.Merging{}
+	columns, err := column.NewSums(view)
+	if err != nil {
+		t.Fatalf("dump: %v", err)
+	}
+	firstColumn, _ := entity.AllColumnBounds()
 	for ok := it.First(); ok; ok = it.Next() {
 		key, value := string(it.Key()), it.Value()
+		if err := columns.Add(it.Key(), value); err != nil {
+			t.Fatalf("dump: %v", err)
+		}
+		if key >= string(firstColumn) {
+			continue
+		}
 		part, c, term := entity.ParseIndexKey(it.Key())
 		posting := string(entity.AppendPostingKey(nil, c, term))
 		var err error
@@ -184,7 +196,7 @@ func dump(t fataler, s *state.Store) string {
 			t.Fatalf("dump: %v", err)
 		}
 	}
-	if err := it.Close(); err != nil {
+	if err := errors.Join(it.Close(), columns.Check()); err != nil {
 		t.Fatalf("dump: %v", err)
 	}
 	for key, all := range terms {

@@ -75,14 +75,14 @@ func (m *Machine) Convert(view *state.View) (more bool) {
 
 	m.committing.Lock()
 	defer m.committing.Unlock()
-	if err == nil && m.failed == nil {
+	if m.failed != nil || errors.Is(err, state.ErrClosed) {
+		return false
+	}
+	if err == nil {
 		err = m.commitConversion(items, c, block)
 	}
-	stopped := errors.Is(err, state.ErrClosed) || errors.Is(err, state.ErrStopped)
-	if err != nil && !stopped && m.failed == nil {
+	if err != nil {
 		m.failed = fmt.Errorf("convert the columns of collection %d: %w", c, err)
-	} else if errors.Is(err, state.ErrStopped) {
-		m.failed = err // The writer is ahead of the store.
 	}
 	return err == nil
 }

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -144,7 +143,7 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 				return &MismatchError{At: view.Position().Applied, What: "search index", Detail: fmt.Sprintf("key %x: %v", key, err)}
 			}
 			if err := s.columns.Add(key, value); err != nil {
-				return cmp.Or[error](view.Err(), &MismatchError{At: view.Position().Applied, What: "columns", Detail: fmt.Sprintf("key %x: %v", key, err)})
+				return err
 			}
 		}
 		c, id, isRow := entity.IsRow(key)

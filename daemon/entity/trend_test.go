@@ -2,6 +2,7 @@ package entity
 
 import (
 	"errors"
+	"math"
 	"testing"
 )
 
@@ -20,7 +21,7 @@ func TestDeclare_KeepsTheNewItemScoreOfAShardedCollection(t *testing.T) {
 	}
 }
 
-func TestMoment_BoundCoversTheHeaviestSignalsAtAnyTime(t *testing.T) {
+func TestMoment_ScoresTheHeaviestSignalsAtAnyTime(t *testing.T) {
 	t.Parallel()
 	for _, at := range []int64{MinMillis, -1, 0, 1_765_000_000_000, MaxMillis} {
 		c := Collection{Schema: Schema{HalfLife: MinHalfLife, Types: []SignalType{{"view", MaxMilli}}}}
@@ -29,8 +30,8 @@ func TestMoment_BoundCoversTheHeaviestSignalsAtAnyTime(t *testing.T) {
 		c.ObserveRecent(&r.Recent, 0, MaxMilli, at)
 		m := momentOf(MakeTick(at, c.HalfLife))
 		trend := m.Trend(r.Recent.Mass, r.Signals())
-		if score := trend.Score(); score < 1.49e6 || score > 1.51e6 || score > m.Bound(r.Recent.Mass) || r.Recent.Latest != at {
-			t.Errorf("at %d: %+v has the score %v and the bound %v", at, trend, score, m.Bound(r.Recent.Mass))
+		if score := trend.Score(); score < 1.49e6 || score > 1.51e6 || math.Abs(trend.Lifetime()-2.0/7) > 1e-6 || r.Recent.Latest != at {
+			t.Errorf("at %d: %+v has the score %v and the lifetime %v", at, trend, score, trend.Lifetime())
 		}
 	}
 }

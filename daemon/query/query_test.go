@@ -281,7 +281,7 @@ func TestFeed_ReportsAFaultyState(t *testing.T) {
 		{"no row", func(b *state.Batch) {
 			b.Set(entity.AppendRankKey(nil, 1, entity.Mass{Exp: 7, Mant: 1 << 63}, "a"), nil)
 		},
-			`rank collection "default": read row of item "a": an item without a row`},
+			`read the columns of collection "default": read row of item "a": an item without a row`},
 		{"no item", func(b *state.Batch) { b.Set(entity.AppendRankKey(nil, 1, entity.Mass{}, "a"), nil) },
 			`rank collection "default": rank of an item "a" that is not there`},
 	} {

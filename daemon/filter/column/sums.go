@@ -17,6 +17,7 @@ type Sums struct {
 
 	differences map[entity.CollectionID]uint64 // the hashes of the items minus those of the columns
 	numbered    map[entity.CollectionID]bool   // every item has a number
+	wrong       error                          // about the first pair that is malformed or contradicts another one
 
 	splitter splitter
 	ids      *Block // of the place that is being added
@@ -32,13 +33,26 @@ func NewSums(view *state.View) (*Sums, error) {
 	}, err
 }
 
-// Add adds the pair under key, if columns depend on it. Pairs come in the order of their keys. Errors: the pair is malformed or
-// contradicts another one, or those of the store.
+// Add adds the pair under key, if columns depend on it. Pairs come in the order of their keys. Errors: those of the store.
 func (s *Sums) Add(key, record []byte) error {
+	var wrong error
 	if k, ok := ParseBlockKey(key); ok && !s.status.void {
-		return s.addBlock(k, record)
+		bounds, _, err := s.view.Get(k.appendGroupKey(nil))
+		if err != nil {
+			return err
+		}
+		wrong = s.addBlock(k, record, bounds)
+	} else {
+		wrong = s.addSource(key, record)
 	}
+	if wrong != nil && s.wrong == nil {
+		s.wrong = fmt.Errorf("key %x: %w", key, wrong)
+	}
+	return nil
+}
 
+// addSource adds a pair from which the columns are derived.
+func (s *Sums) addSource(key, record []byte) error {
 	switch {
 	case entity.IsIndex(key):
 		index, err := entity.DecodeIndex(record)
@@ -83,11 +97,10 @@ func (s *Sums) addItem(key, record []byte) error {
 	return nil
 }
 
-func (s *Sums) addBlock(k BlockKey, record []byte) error {
+func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 	var g Group
 	b := &Block{}
-	bounds, _, err := s.view.Get(k.appendGroupKey(nil))
-	if err := errors.Join(err, g.Widen(bounds), b.extend(record)); err != nil {
+	if err := errors.Join(g.Widen(bounds), b.extend(record)); err != nil {
 		return err
 	}
 	if at := (place{k.Collection, k.Block}); k.Column == IDs {
@@ -126,5 +139,5 @@ func (s *Sums) Check() error {
 			return fmt.Errorf("those of collection %d do not have the values of its items", c)
 		}
 	}
-	return nil
+	return s.wrong
 }

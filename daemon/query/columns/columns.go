@@ -15,6 +15,7 @@
 package columns
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"sync"
@@ -210,12 +211,14 @@ func (c *Columns) rowOf(n uint32, id []byte) *entity.Row {
 	}
 
 	c.key = entity.AppendRowKey(c.key[:0], c.schema.ID, id)
-	record, _, err := c.view.Get(c.key)
-	if err == nil {
+	record, ok, err := c.view.Get(c.key)
+	if ok {
 		err = c.row.Decode(record)
+	} else if err == nil {
+		err = errors.New("an item without a row")
 	}
 	if err != nil {
-		c.fail(fmt.Errorf("row of item %q: %w", id, err))
+		c.fail(fmt.Errorf("read row of item %q: %w", id, err))
 		return &entity.Row{}
 	}
 	return &c.row

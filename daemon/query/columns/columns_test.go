@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,16 +12,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // compare returns an error unless the columns of a view are what plain reads of the view give.
-func compare(view *state.View, collection entity.CollectionID, paths ...string) error {
-	c, err := Of(view, collection)
-	if err != nil {
-		return err
+func compare(view *state.View, collection entity.CollectionID, paths ...string) (err error) {
+	schema := entity.DefaultCollection()
+	schema.ID = collection
+	c := Open(view, &schema)
+	defer c.Close(&err)
+	if len(paths)%2 == 0 {
+		c.ReadMasses()
 	}
 	var index entity.Index
 	if record, ok, err := view.Get(entity.IndexKey(collection)); err != nil {
@@ -31,8 +36,8 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 			return err
 		}
 	}
-	if c.Next() != index.Next {
-		return fmt.Errorf("next is %d, want %d", c.Next(), index.Next)
+	if c.Index() != index {
+		return fmt.Errorf("the index is %v, want %v", c.Index(), index)
 	}
 	ids, rowOf, items := map[uint32]string{}, map[uint32]entity.Row{}, map[uint32]entity.Item{}
 	exists := text.NewSet(index.Next)
@@ -59,14 +64,14 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 	}
 	for n := range index.Next + 2 {
 		row := rowOf[n]
-		if c.ID(n) != ids[n] || c.Mass(n) != row.Mass() || c.Rank(n) != row.Rank() || c.Has(n) != exists.Has(n) {
+		if c.ID(n) != ids[n] || c.Mass(n) != row.Mass() || c.Rank(n) != row.Rank() {
 			return fmt.Errorf("item %d is %q with mass %v, want %q with %v", n, c.ID(n), c.Mass(n), ids[n], row.Mass())
 		}
 		if len(paths) == 0 {
 			continue
 		}
-		if created, err := c.Created(n); err != nil || created != items[n].Created {
-			return errors.Join(err, fmt.Errorf("item %d was created at %d, want %d", n, created, items[n].Created))
+		if got := valuesOf(c.Created(), n); exists.Has(n) && !slices.Equal(got, []string{fmt.Sprint(items[n].Created)}) {
+			return fmt.Errorf("item %d was created at %v, want %d", n, got, items[n].Created)
 		}
 	}
 	for _, path := range paths {
@@ -77,51 +82,53 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 	return comparePopular(c)
 }
 
-func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) error {
-	a, err := c.Attribute(path)
-	if err != nil {
-		return err
+func valuesOf(a *Attribute, n uint32) (values []string) {
+	b := a.Block(n / column.BlockItems)
+	for _, code := range b.Codes(n % column.BlockItems) {
+		values = append(values, string(b.Value(code)))
 	}
-	holds := func(raw []byte) bool { return raw[len(raw)/2]%2 == 0 }
-	selected := text.NewSet(c.Next())
-	for n := range c.Next() + 2 {
-		var got, want []string
-		for _, code := range a.Codes(n) {
-			got = append(got, string(a.Value(code)))
-		}
+	return values
+}
+
+var cheap = filter.Condition{Ranges: []filter.Range{{To: "500"}}}
+
+func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) error {
+	a, holds := c.Attribute(path), cheap.Test()
+	selected, test := text.NewSet(c.index.Next), a.Test(cheap)
+	for n := range c.index.Next + 2 {
+		var want []string
 		for raw := range filter.Values(items[n].Attrs, path) {
-			if !slices.Contains(want, string(raw)) {
-				want = append(want, string(raw))
-			}
+			want = append(want, string(raw))
 			if holds(raw) {
 				selected.Add(n)
 			}
 		}
-		if !slices.Equal(got, want) {
-			return fmt.Errorf("item %d has %q, want %q", n, got, want)
+		slices.Sort(want)
+		if got := valuesOf(a, n); !slices.Equal(got, slices.Compact(want)) || test(n) != selected.Has(n) {
+			return fmt.Errorf("item %d has %q, want %q; the test returns %t", n, got, want, test(n))
 		}
 	}
-	if got := a.Select(func(code uint32) bool { return holds(a.Value(code)) }); !slices.Equal(got, selected) {
+
+	got := c.Exists()
+	a.Keep(cheap, got)
+	if !slices.Equal(got, selected) {
 		return fmt.Errorf("selected %x, want %x", got, selected)
 	}
 	return nil
 }
 
 func comparePopular(c *Columns) error {
-	got, ok := c.Popular()
-	if !ok {
-		return nil
+	var got, want []string
+	for p := range c.Ranking {
+		got = append(got, fmt.Sprint(entity.AppendRankKey(nil, c.schema.ID, p.Rank, p.ID()), entity.AppendRankValue(nil, p.Number)))
 	}
-	var want []uint32
-	lower, upper := entity.RankBounds(c.collection)
-	err := c.view.Scan(lower, upper, func(_, value []byte) error {
-		n, err := entity.ParseRankValue(value)
-		want = append(want, n)
-		return err
+	lower, upper := entity.RankBounds(c.schema.ID)
+	err := c.view.Scan(lower, upper, func(key, value []byte) error {
+		want = append(want, fmt.Sprint(key, value))
+		return nil
 	})
-	want = want[:min(len(want), MaxPopular)]
-	if err == nil && !slices.Equal(got, want) {
-		err = fmt.Errorf("the %d popular items differ from the first %d rank keys", len(got), len(want))
+	if err == nil && (!slices.Equal(got, want) || len(c.Top()) < min(len(want), MaxPopular)) {
+		err = fmt.Errorf("the ranking of %d items, with %d in memory, differs from the %d rank keys", len(got), len(c.Top()), len(want))
 	}
 	return err
 }
@@ -132,6 +139,7 @@ func randomItem(rng *rand.Rand, collection, id string) command.Item {
 		fmt.Sprintf(`{"price":%d}`, rng.IntN(1e6)),
 		fmt.Sprintf(`{"brand":{"name":"b%d"},"price":null,"tags":[]}`, rng.IntN(5)),
 		fmt.Sprintf(`{"price":%d.5,"tags":["t%d","t%d",%d]}`, rng.IntN(9), rng.IntN(3), rng.IntN(3), rng.IntN(1e6)),
+		fmt.Sprintf(`{"price":%d,"tags":["%0300d",7]}`, rng.IntN(1000), rng.IntN(3)), // too long to be stored
 	}
 	return command.Item{Collection: collection, ID: id, Attrs: []byte(attrs[rng.IntN(len(attrs))])}
 }
@@ -155,15 +163,27 @@ func randomWrites(rng *rand.Rand, collection string, items, n int) (records []co
 }
 
 func checkBudget(t *testing.T, budget *memory.Budget, view *state.View) {
-	c, err := cacheOf(view)
+	c, err := state.CacheOf(view, memory.Columns, newCache)
 	check(t, err)
 	var sum int64
-	for _, w := range c.watches {
-		sum += w.bytes() - w.rowBytes
-		for _, s := range w.slots {
-			sum += slotBytes + s.column.(interface{ bytes() int64 }).bytes()
+	c.account.Lock()
+	for _, x := range c.columns {
+		sum += x.entry.Bytes()
+		for _, b := range x.blocks {
+			if b.loaded != nil {
+				sum += int64(entryBytes + b.loaded.block.Bytes())
+			}
+		}
+		for _, s := range x.selections {
+			sum += s.entry.Bytes()
 		}
 	}
+	for _, trackers := range c.trackers {
+		for _, x := range trackers {
+			sum += x.entry.Bytes()
+		}
+	}
+	c.account.Unlock()
 	records, err := state.CacheOf(view, memory.Records, newRecords)
 	check(t, err)
 	var kept int64
@@ -270,127 +290,144 @@ func loaded(t testing.TB, budget int64, items int) *group {
 	return g
 }
 
-func TestColumns_ShareWhatAWriteLeaves(t *testing.T) {
+func TestBlock_IsReadAgainOnlyAfterItHasChanged(t *testing.T) {
 	t.Parallel()
-	g := loaded(t, 0, 200)
-	g.write(signal("i150", 1000))
-	before := g.columns(g.view())
-	prices, err := before.Attribute("price")
-	check(t, err)
-	g.write(signal("i0", 1000), command.Item{ID: "i1", Attrs: []byte(`{"price":"free"}`)})
-	after := g.columns(g.view())
-	fresh, err := after.Attribute("price")
-	check(t, err)
-	if after.rows.signals.leaf(151) != before.rows.signals.leaf(151) || fresh.cells.leaf(151) != prices.cells.leaf(151) {
-		t.Error("the columns were built again")
+	g := loaded(t, 0, 2000)
+	before := g.columns(g.view()).Attribute("price")
+	first, second := before.Block(0), before.Block(1)
+	g.write(signal("i1500", 1000), command.Item{ID: "i1", Attrs: []byte(`{"price":"free"}`)}, command.Item{ID: "i1500", Attrs: []byte(`{"a":1,"price":500}`)})
+
+	after := g.columns(g.view()).Attribute("price")
+	if after.Block(0) == first || after.Block(1) != second {
+		t.Error("the wrong block was read again")
 	}
-	if before.Mass(1) != (entity.Mass{}) || after.Mass(1) == (entity.Mass{}) {
-		t.Errorf("the mass was %v and is %v", before.Mass(1), after.Mass(1))
-	}
-	if was, is := prices.Value(prices.Codes(2)[0]), fresh.Value(fresh.Codes(2)[0]); string(was) != "1" || string(is) != `"free"` {
+	if was, is := valuesOf(before, 2), valuesOf(after, 2); was[0] != "1" || is[0] != `"free"` {
 		t.Errorf("the price was %s and is %s", was, is)
 	}
 }
 
-// These commits also leave the applied index as it is.
-func TestColumns_FollowWritesThatNameNoNumber(t *testing.T) {
+func TestKeep_ReadsOnlyTheBlocksThatItNeeds(t *testing.T) {
 	t.Parallel()
-	id := entity.DefaultCollection().ID
-	for name, fill := range map[string]func(*state.Batch){
-		"a range": func(b *state.Batch) { b.DeleteRange(entity.AppendItemKey(nil, 0, ""), []byte{0xff}) },
-		"an item without its row": func(b *state.Batch) {
-			b.Set(entity.AppendItemKey(nil, id, "i3"), (&entity.Item{Created: 99, Attrs: []byte(`{"price":7}`)}).Append(nil))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			g := loaded(t, 0, 10)
-			old := g.view()
-			check(t, errors.Join(compare(old, id, "price"), compare(old, id+1)))
-			g.commit(fill)
-			check(t, errors.Join(compare(g.view(), id, "price"), compare(old, id, "price")))
-		})
+	g := loaded(t, 0, 3000)
+	g.write(command.Item{ID: "i1500", Attrs: []byte(`{"price":5000}`)})
+	c := g.columns(g.view())
+	items, prices := c.Exists(), c.Attribute("price")
+	prices.Keep(filter.Condition{Ranges: []filter.Range{{From: "2000"}}}, items)
+
+	var loaded []bool
+	for _, b := range prices.cached.blocks {
+		loaded = append(loaded, b.loaded != nil)
+	}
+	if items.Len() != 1 || !slices.Equal(loaded, []bool{false, true, false}) {
+		t.Errorf("%d items are selected, and the loaded blocks are %v", items.Len(), loaded)
 	}
 }
 
-func TestPopular_OutlastsTheItemsThatItKnew(t *testing.T) {
+// The commit also leaves the applied index as it is.
+func TestColumns_FollowADeletedRange(t *testing.T) {
+	t.Parallel()
+	id := entity.DefaultCollection().ID
+	g := loaded(t, 0, 10)
+	g.write(signal("i0", 1000))
+	old := g.view()
+	check(t, errors.Join(compare(old, id, "price", "tags"), compare(old, id+1)))
+	g.commit(func(b *state.Batch) { b.DeleteRange(entity.AppendItemKey(nil, 0, ""), []byte{0xff}) })
+	check(t, errors.Join(compare(g.view(), id, "price", "tags"), compare(old, id, "price", "tags")))
+}
+
+func TestTop_OutlastsTheItemsThatItKnew(t *testing.T) {
 	t.Parallel()
 	g := loaded(t, 0, 3000)
 	for range 4 {
-		view := g.view()
-		check(t, compare(view, entity.DefaultCollection().ID))
-		c := g.columns(view)
-		top, ok := c.Popular()
-		if !ok || len(top) != MaxPopular {
-			t.Fatalf("%d popular items, %t", len(top), ok)
-		}
+		c := g.columns(g.view())
+		check(t, comparePopular(c))
 		var deletes []command.Record
-		for _, n := range top[:200] {
-			deletes = append(deletes, command.Delete{ID: c.ID(n)})
+		for _, p := range c.Top()[:200] {
+			deletes = append(deletes, command.Delete{ID: string(p.ID())})
 		}
 		g.write(deletes...)
 	}
 }
 
-func TestResident_BuildsOnlyWhatIsKept(t *testing.T) {
+func TestTracker_CostsNothingOnceItIsNotRead(t *testing.T) {
 	t.Parallel()
-	id := entity.DefaultCollection().ID
-	for budget, want := range map[int64]bool{32 << 10: false, 1 << 20: true} {
-		g := loaded(t, budget, 1000)
-		old := g.view()
-		g.write(signal("i0", 1000))
-		if c, err := Resident(old, id, 1001); c != nil || err != nil {
-			t.Errorf("budget %d: columns for a view from before the first use; error %v", budget, err)
-		}
-		if c, err := Resident(g.view(), id, 1001); (c != nil) != want || err != nil {
-			t.Errorf("budget %d: resident is %t, want %t; error %v", budget, c != nil, want, err)
-		}
-	}
-}
-
-func TestWorthwhile_WaitsUntilReadersHavePaid(t *testing.T) {
-	t.Parallel()
-	const items = 4 * savedRows
-	g := loaded(t, 0, items-1)
-	refusals := func() (n int) {
-		for view := g.view(); n < 10; n++ {
-			c, err := Worthwhile(view, entity.DefaultCollection().ID)
-			if check(t, err); c != nil {
-				break
-			}
-		}
-		return n
-	}
-	if n := refusals(); n != 3 {
-		t.Errorf("the rows were built after %d reads, want 3", n)
-	}
-	for _, c := range []struct{ signals, want int }{{savedRows, 0}, {2*savedRows + 1, 2}, {0, 0}} {
-		records := []command.Record{command.Index{Most: 1}}
-		for i := range c.signals {
+	g := loaded(t, 0, 1000)
+	c := g.columns(g.view())
+	c.Top()
+	for range 3 {
+		var records []command.Record
+		for i := range 1000 {
 			records = append(records, signal(fmt.Sprint("i", i), 1000))
 		}
 		g.write(records...)
-		if n := refusals(); n != c.want {
-			t.Errorf("%d signals were taken over after %d reads, want %d", c.signals, n, c.want)
+	}
+	if n := len(c.cache.trackers); n != 0 {
+		t.Errorf("%d ranges are still followed", n)
+	}
+	check(t, comparePopular(g.columns(g.view())))
+}
+
+// withSignals returns a group in which each of 1,000 items has a signal.
+func withSignals(t *testing.T, budget int64) *group {
+	g := loaded(t, budget, 1000)
+	var records []command.Record
+	for i := range 1000 {
+		records = append(records, signal(fmt.Sprint("i", i), 1000))
+	}
+	g.write(records...)
+	return g
+}
+
+func TestReadMasses_KeepsThemIfThereIsRoom(t *testing.T) {
+	t.Parallel()
+	for budget, builds := range map[int64]int64{16 << 10: 3, 1 << 20: 1} {
+		g := withSignals(t, budget)
+		for range 3 {
+			check(t, compare(g.view(), entity.DefaultCollection().ID))
+			g.write(signal("i0", 1000))
+		}
+		if u := g.budget.Usage()[memory.Signals]; u.Builds != builds || (u.LostBytes > 0) != (builds > 1) {
+			t.Errorf("budget %d: the usage is %+v, want %d builds", budget, u, builds)
 		}
 	}
 }
 
-func TestUsage_CountsBuildsAndEvictions(t *testing.T) {
-	t.Parallel()
-	const budget = 4 * slotBytes // for the rows and one attribute
-	g := loaded(t, budget, 200)
-	for _, step := range []struct {
-		path              string
-		builds, evictions int64
-	}{{"price", 2, 0}, {"price", 0, 0}, {"absent", 1, 1}} {
-		before := g.budget.Usage()[memory.Columns]
-		_, err := g.columns(g.view()).Attribute(step.path)
-		check(t, err)
-		u := g.budget.Usage()[memory.Columns]
-		u.Builds -= before.Builds
-		u.Evictions -= before.Evictions
-		if u.Builds != step.builds || u.Evictions != step.evictions || u.Bytes < 2*slotBytes || u.Bytes > budget {
-			t.Errorf("usage %+v after %+v", u, step)
-		}
+// shortDeadline ends after so many reads.
+type shortDeadline struct {
+	context.Context
+	reads int
+}
+
+func (d *shortDeadline) Err() error {
+	d.reads--
+	if d.reads < 0 {
+		return context.DeadlineExceeded
 	}
+	return nil
+}
+
+func TestScan_IsFinishedByReadersWithShortDeadlinesWhileItemsChange(t *testing.T) {
+	t.Parallel()
+	g, rng := withSignals(t, 0), rand.New(rand.NewPCG(1, 2))
+	schema := entity.DefaultCollection()
+	cache := g.columns(g.view()).signalCache()
+	cache.account.Lock()
+	s := cache.begin(&schema, 1000)
+	s.started = true // No task helps.
+	cache.account.Unlock()
+
+	first, readers := g.view(), 0
+	for complete := false; !complete; complete, _ = s.state() {
+		g.write(randomWrites(rng, "default", 1000, 50)...)
+		view := g.view()
+		view.Until(&shortDeadline{context.WithoutCancel(t.Context()), 200})
+		if err := s.scan(view); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatal(err)
+		}
+		readers++
+	}
+	if readers < 3 || readers > 20 {
+		t.Errorf("the scan took %d readers", readers)
+	}
+	check(t, errors.Join(compare(first, schema.ID), compare(g.view(), schema.ID)))
 }

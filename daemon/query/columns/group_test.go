@@ -83,9 +83,14 @@ func (g *group) collection(name string) entity.CollectionID {
 	return c.ID
 }
 
+// columns returns those of the default collection. The end of the test fails if a read of them has.
 func (g *group) columns(view *state.View) *Columns {
-	c, err := Of(view, entity.DefaultCollection().ID)
-	check(g.t, err)
+	c := Open(view, new(entity.DefaultCollection()))
+	g.t.Cleanup(func() {
+		var err error
+		c.Close(&err)
+		check(g.t, err)
+	})
 	return c
 }
 

@@ -88,7 +88,7 @@ func TestGetThrough_ReadsAnEmbeddingAgainOnlyAfterItHasChanged(t *testing.T) {
 	}
 }
 
-func TestGet_KeepsEmbeddingsInUpToHalfOfTheBudget(t *testing.T) {
+func TestGet_KeepsRecordsInUpToHalfOfTheBudget(t *testing.T) {
 	t.Parallel()
 	const budget, items = 16 << 10, 60
 	g, rng := loaded(t, budget, items), rand.New(rand.NewPCG(1, 0))

@@ -74,14 +74,20 @@ func TestTurn_WaitsForALockWithoutACoreAndUntilItsDeadline(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		ctx, b := p.Open(ctx, "")
-		turn, ended := b.Turn(ctx), make(chan error)
-		go func() { ended <- errors.Join(turn.Begin(), turn.Lock(lock)) }()
-		synctest.Wait()
+		const waiting = 2 * begunPerCore
+		ended := make(chan error, waiting)
+		for range waiting {
+			turn := b.Turn(ctx)
+			go func() { ended <- errors.Join(turn.Begin(), turn.Lock(lock)) }()
+			synctest.Wait()
+		}
 		if waited, err := compute(t.Context(), p, "", slice/2); waited != 0 || err != nil {
 			t.Errorf("another request has waited %v; error %v", waited, err)
 		}
-		if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("the wait ended with %v", err)
+		for range waiting {
+			if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("the wait ended with %v", err)
+			}
 		}
 	})
 }

@@ -57,17 +57,17 @@ func wantBytes(t *testing.T, b *Budget, kind Kind, want int64) {
 func TestBudget_EvictsTheOldestEntryOfAnyCache(t *testing.T) {
 	t.Parallel()
 	b := NewBudget(800)
-	columns, shard, codes := newCache(b, Columns), newCache(b, Columns), newCache(b, Codes)
-	columns.use("a", 300)
+	signals, shard, codes := newCache(b, Signals), newCache(b, Signals), newCache(b, Codes)
+	signals.use("a", 300)
 	codes.use("b", 300)
-	columns.use("a", 300)
+	signals.use("a", 300)
 	shard.use("c", 300)
-	wantEntries(t, columns, "a")
+	wantEntries(t, signals, "a")
 	wantEntries(t, codes)
 	shard.use("too large", 701)
-	wantEntries(t, columns, "a")
+	wantEntries(t, signals, "a")
 	wantEntries(t, shard, "c")
-	if got, want := b.Usage(), ([Kinds]Usage{Columns: {Bytes: 600, Evictions: 1}, Codes: {Evictions: 1}}); got != want {
+	if got, want := b.Usage(), ([Kinds]Usage{Signals: {Bytes: 600, Evictions: 1, LostBytes: 701}, Codes: {Evictions: 1, LostBytes: 300}}); got != want {
 		t.Errorf("the usage is %+v, want %+v", got, want)
 	}
 }
@@ -75,25 +75,14 @@ func TestBudget_EvictsTheOldestEntryOfAnyCache(t *testing.T) {
 func TestBudget_SmallEntriesTakeWhatLargeOnesLeave(t *testing.T) {
 	t.Parallel()
 	b := NewBudget(800)
-	columns, records := newCache(b, Columns), newCache(b, Records)
-	records.fill(100, 10)
-	wantBytes(t, b, Records, 200)
-	columns.use("a", 700)
-	wantBytes(t, b, Records, 100)
-	records.fill(100, 10)
-	wantBytes(t, b, Records, 100)
-	wantEntries(t, columns, "a")
-}
-
-func TestWiden_LetsSmallEntriesTakeUpToHalf(t *testing.T) {
-	t.Parallel()
-	b := NewBudget(800)
-	columns, records := newCache(b, Columns), newCache(b, Records)
-	records.account.Widen()
+	signals, records := newCache(b, Signals), newCache(b, Records)
 	records.fill(100, 10)
 	wantBytes(t, b, Records, 400)
-	columns.use("a", 700)
+	signals.use("a", 700)
 	wantBytes(t, b, Records, 100)
+	records.fill(100, 10)
+	wantBytes(t, b, Records, 100)
+	wantEntries(t, signals, "a")
 }
 
 func TestBudget_KeepsSmallEntriesThatAreInUse(t *testing.T) {
@@ -114,7 +103,7 @@ func TestBudget_KeepsSmallEntriesThatAreInUse(t *testing.T) {
 func TestUnlock_EvictsOnlyForItsOwnGrowth(t *testing.T) {
 	t.Parallel()
 	b := NewBudget(8000)
-	records, reader, commit := newCache(b, Records), newCache(b, Codes), newCache(b, Columns)
+	records, reader, commit := newCache(b, Records), newCache(b, Codes), newCache(b, Signals)
 	records.fill(200, 10)
 	reader.account.Lock()
 	reader.useLocked("segment", 6990)
@@ -127,9 +116,9 @@ func TestUnlock_EvictsOnlyForItsOwnGrowth(t *testing.T) {
 func TestAdmits_DisplacesOnlyIdleEntries(t *testing.T) {
 	t.Parallel()
 	b := NewBudget(800)
-	columns, codes := newCache(b, Columns), newCache(b, Codes)
-	columns.use("idle", 300)
-	columns.use("in use", 300)
+	signals, codes := newCache(b, Signals), newCache(b, Codes)
+	signals.use("idle", 300)
+	signals.use("in use", 300)
 	if !codes.account.Admits(100) {
 		t.Error("an entry that fits was refused")
 	}
@@ -137,19 +126,19 @@ func TestAdmits_DisplacesOnlyIdleEntries(t *testing.T) {
 		if codes.account.Admits(400) {
 			t.Fatal("an entry was admitted before a period had passed")
 		}
-		columns.use("in use", 300)
+		signals.use("in use", 300)
 	}
 	for range 3 * periodRefusals {
 		if codes.account.Admits(401) {
 			t.Fatal("an entry was admitted that would displace one in use")
 		}
-		columns.use("in use", 300)
+		signals.use("in use", 300)
 	}
 	if !codes.account.Admits(400) {
 		t.Fatal("an idle entry has kept another one out")
 	}
 	codes.use("segment", 400)
-	wantEntries(t, columns, "in use")
+	wantEntries(t, signals, "in use")
 }
 
 func TestBudget_HoldsWhileCachesEvictEachOtherAndClose(t *testing.T) {

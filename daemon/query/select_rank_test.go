@@ -34,7 +34,7 @@ func (g *group) feedOf(r query.FeedRequest) []query.Ranked {
 	return found.Items
 }
 
-// The collection has more items than the columns keep in order, so that feeds end within that order and beyond it.
+// The collection has more items than columns.Top has, so that feeds end within that order and beyond it.
 func TestColumns_GiveWhatAScanOfTheStoreGives(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

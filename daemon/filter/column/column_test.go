@@ -1,0 +1,140 @@
+package column
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+)
+
+// keys are few and have dots, so that different members often have the same path.
+var keys = []string{"a", "b", "", "a.b", "a.", "b.a", "a.b.a", "q\""}
+
+func anyObject(rng *rand.Rand, depth int) map[string]any {
+	object := map[string]any{}
+	for range rng.IntN(5) {
+		object[keys[rng.IntN(len(keys))]] = anyValue(rng, depth+1)
+	}
+	return object
+}
+
+func anyValue(rng *rand.Rand, depth int) any {
+	switch draw := rng.IntN(7); {
+	case draw < 2 && depth < 4:
+		return anyObject(rng, depth)
+	case draw < 4 && depth < 4:
+		return []any{anyValue(rng, depth+1), anyValue(rng, depth+1)}
+	}
+	return []any{nil, true, rng.IntN(4), fmt.Sprint(rng.IntN(4))}[rng.IntN(4)]
+}
+
+// pathsOf returns all paths of up to so many keys.
+func pathsOf(length int) []string {
+	paths := slices.Clone(keys)
+	if length > 1 {
+		for _, rest := range pathsOf(length - 1) {
+			for _, key := range keys {
+				paths = append(paths, key+"."+rest)
+			}
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+func TestSplit_FindsWhatAFilterFindsAtEachPath(t *testing.T) {
+	t.Parallel()
+	paths := pathsOf(4)
+	columns := make([]ID, len(paths))
+	for i, path := range paths {
+		columns[i] = Of(path)
+	}
+
+	var s splitter
+	rapid.Check(t, func(t *rapid.T) {
+		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
+		for range 5 {
+			attrs, err := json.Marshal(anyObject(rng, 0))
+			if err != nil {
+				t.Fatal(err)
+			}
+			want := []value{{IDs, []byte(`"i\""`)}, {Created, []byte("7")}}
+			for i, path := range paths {
+				for raw := range filter.Values(attrs, path) {
+					want = append(want, value{columns[i], raw})
+				}
+			}
+			slices.SortFunc(want, value.compare)
+
+			got := s.split(`i"`, &entity.Item{Created: 7, Attrs: attrs})
+			if want = slices.CompactFunc(want, value.equal); !slices.EqualFunc(got, want, value.equal) {
+				t.Fatalf("%s has %d values, want %d", attrs, len(got), len(want))
+			}
+		}
+	})
+}
+
+// Changes is part of the replicated state, so these bytes must never change.
+func TestChanges_Format(t *testing.T) {
+	t.Parallel()
+	changes := NoChanges().With(Of("price"), Words, Of("price"))
+	if got, want := fmt.Sprintf("%x", changes), "015c36e19600000003"; got != want {
+		t.Errorf("the changes are %s, want %s", got, want)
+	}
+	if !changes.Has(Words) || changes.Has(Of("title")) || changes.Has(IDs) {
+		t.Errorf("%x has the wrong columns", changes)
+	}
+
+	for i := range maxTags {
+		changes = changes.With(Of(fmt.Sprint(i)))
+	}
+	if changes == nil || len(changes.With(Words)) != 0 || !changes.Has(Of("title")) {
+		t.Errorf("too many changes give %x, want the empty value that stands for all", changes)
+	}
+}
+
+func valuesIn(b *Block) (all [][]string) {
+	for offset := range uint32(BlockItems) {
+		var values []string
+		for _, code := range b.Codes(offset) {
+			values = append(values, string(b.Value(code)))
+		}
+		all = append(all, values)
+	}
+	return all
+}
+
+// A record is refused, or gives a block that can be read and rewritten.
+func FuzzBlock(f *testing.F) {
+	var e encoder
+	e.add(3, []value{{raw: []byte("1")}, {raw: []byte(`"a"`)}})
+	e.add(BlockItems-1, []value{{raw: bytes.Repeat([]byte("9"), maxValueBytes+1)}})
+	record, bounds := e.finish(nil)
+	e.add(3, nil)
+	record, _ = e.finish(record)
+	f.Add(record)
+	f.Add(appendEntry(nil, 5, bounds))
+
+	f.Fuzz(func(t *testing.T, record []byte) {
+		var g Group
+		_ = g.Widen(record) // It must not panic.
+
+		var b, again Block
+		if b.extend(record) != nil {
+			return
+		}
+		var e encoder
+		e.addBlock(&b)
+		segment, _ := e.finish(nil)
+		if err := again.extend(segment); err != nil || !slices.EqualFunc(valuesIn(&b), valuesIn(&again), slices.Equal) {
+			t.Fatalf("the rewritten block differs; error %v", err)
+		}
+	})
+}
