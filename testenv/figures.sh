@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Prints the figures of docs/reference/performance.md in its order. It takes about an hour on an idle machine with 2 cores and
 # needs 6 GB of disk. TIDAL_RANKING names a directory with judged data for the quality of search and feeds.
+# TIDAL_SHOPS, an absolute path, adds the large site, which takes hours more and keeps its data in that directory.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 # as in a release
@@ -25,6 +26,14 @@ cluster 'Backups' -run none -bench 'CostOfBackups|CostOfRestores' -benchtime 1x 
 figures 'Clusters of a fleet, beside etcd' go -C testenv/duel run . -fleet 100000 -for 10s
 figures 'Search and feeds' go -C testenv/rank run . -compare "${TIDAL_RANKING:-no data}"
 figures 'Reads, beside Meilisearch and PostgreSQL' go run ./testenv/reads
+if [ -n "${TIDAL_SHOPS:-}" ]; then
+  large() { figures "The large site: $*" go test -tags soak -v -timeout 0 ./testenv/site -run none -bench Large -data "$TIDAL_SHOPS/$1" -items "$@"; }
+  large 300000 -members 1
+  large 3000000 -members 3
+  large 10000000 -members 1 -memory 4096
+  figures 'Reads at two sizes' go run ./testenv/reads -memory 2048 \
+    -items 3000000 -data "$TIDAL_SHOPS/3000000" -smaller 300000 -smaller-data "$TIDAL_SHOPS/300000"
+fi
 cluster 'Forwarding, the cost of the search, shards' -v -run none -bench 'CostOf(Forwarding|Search|Settings|Sharding)' -benchtime 1x
 uptime
 exit $failed

@@ -3,8 +3,6 @@ package site
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -135,15 +133,19 @@ func (s *site) importCatalogue() {
 // importWhileSearching requires that shoppers do not notice the import: from before its first write until after its last one, a page
 // finds all products that stay, whether their prices change or not.
 func (s *site) importWhileSearching() {
+	token, err := s.pageToken(api.Scope{Collections: []string{products}, Filter: pageFilter})
+	s.must(err)
+	scoped := client.NewCollection[product](s.connect(apiKey{secret: token}, s.urls()...), products)
+
 	var searching errgroup.Group
 	var imported atomic.Bool
 	searching.Go(func() error {
 		for !imported.Load() {
-			if err := s.findLastingProducts(); err != nil {
+			if err := s.findLastingProducts(scoped); err != nil {
 				return err
 			}
 		}
-		return s.findLastingProducts()
+		return s.findLastingProducts(scoped)
 	})
 
 	defer func() {
@@ -154,25 +156,24 @@ func (s *site) importWhileSearching() {
 }
 
 // findLastingProducts searches with a scoped token for one kind of furniture. Every twentieth of these products is repriced today.
-func (s *site) findLastingProducts() error {
+func (s *site) findLastingProducts(scoped *client.Collection[product]) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
 	defer cancel()
 
-	token, err := s.pageToken(api.Scope{Collections: []string{products}, Filter: pageFilter})
+	word := furniture[s.day%len(furniture)]
+	page, err := scoped.Search(ctx, api.SearchRequest{Q: word, Limit: new(uint64(1000))})
 	if err != nil {
 		return err
 	}
-	word := furniture[s.day%len(furniture)]
-	var found page
-	search := request{method: http.MethodGet, path: "/search?limit=1000&fields=&collection=" + products + "&q=" + word, token: token, result: &found}
-	if err := s.send(ctx, search); err != nil {
-		return err
+	found := map[string]bool{}
+	for _, result := range page.Results {
+		found[result.ID] = true
 	}
 
 	firstNew := s.firstItem() + s.plan.Items - s.replacedItems()
 	for n := s.firstItem(); n < firstNew; n++ {
 		today := productOn(s.day, n)
-		if strings.HasSuffix(today.Title, word) && !slices.Contains(found.Results, pageItem{itemID(n)}) {
+		if strings.HasSuffix(today.Title, word) && !found[itemID(n)] {
 			return fmt.Errorf("during the import, a scoped search for %q lacks %s, whose price goes from %d to %d",
 				word, itemID(n), productOn(s.day-1, n).Price, today.Price)
 		}

@@ -109,7 +109,7 @@ func newTable(columns ...any) *table {
 
 func (t *table) row(cells ...any) {
 	for _, cell := range cells {
-		t.WriteString(fmt.Sprintf("| %v ", cell))
+		fmt.Fprintf(&t.Builder, "| %v ", cell)
 	}
 	t.WriteString("|\n")
 }
