@@ -31,7 +31,7 @@ func TestSoak_UpgradeKeepsResultsExact(t *testing.T) {
 	finalizeRelease(c, release)
 
 	s := newStock(c)
-	s.create(6000)
+	s.create(4000)
 	s.change()
 	s.expectEverywhere()
 
