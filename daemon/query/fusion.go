@@ -68,8 +68,13 @@ func Fuse(words, vectors []Hit, explain bool) (hits []Hit) {
 }
 
 // FuseLike fuses the lists of a feed of items like others. Each item has an explanation with its ranks.
-func FuseLike(users, texts, vectors []Ranked) (items []Ranked) {
-	for _, x := range fuse(users, texts, vectors, likeTextDivisor, func(r *Ranked) string { return r.ID }) {
+func FuseLike(users, texts, vectors []Ranked) []Ranked {
+	return fuseLikeBy(users, texts, vectors, func(r *Ranked) string { return r.ID })
+}
+
+// fuseLikeBy is FuseLike for items that key tells apart.
+func fuseLikeBy[K comparable](users, texts, vectors []Ranked, key func(*Ranked) K) (items []Ranked) {
+	for _, x := range fuse(users, texts, vectors, likeTextDivisor, key) {
 		r := *x.item
 		r.rating, r.Score, r.Explanation = x.rating, x.score(), cmp.Or(r.Explanation, &Explanation{})
 		r.Explanation.Ranks, r.Explanation.Personal = x.ranks, r.Score

@@ -17,6 +17,10 @@ const (
 	likeCandidates = 256
 	// likeWords is how many of these words are compared with other items: the rarest ones.
 	likeWords = 32
+	// Beyond the likeLeastWords rarest ones, words are only compared while they have at most likePostings items together. In a large
+	// collection, the most common words would otherwise take nine tenths of the time, and say the least.
+	likeLeastWords = 6
+	likePostings   = 30_000
 	// rareTitleWord is the most items that may have a word of a title, for that word alone to make two items alike. It is about
 	// the length of a long series.
 	rareTitleWord = 10
@@ -33,8 +37,9 @@ type AlikeWord struct {
 	head   text.Head   // in this store
 }
 
-// alike returns the items whose texts are most similar to those of the items with these numbers, best first: at most
-// FusedItems, and none that are excluded. It is a search for the rarest words of the given items, each of which counts the more
+// alike returns the numbers of the items whose texts are most similar to those of the given ones, best first: at most FusedItems, and
+// none that are excluded. Some may be deleted.
+// It is a search for the rarest words of the given items, each of which counts the more
 // the rarer it is.
 func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) {
 	s := search{view: f.view, c: f.schema, table: f.table, r: SearchRequest{Filter: r.Filter, User: r.User, Pending: r.Pending, Scope: r.Scope}}
@@ -68,9 +73,7 @@ func (f *feed) alike(r FeedRequest, numbers []uint32) (all []Ranked, err error) 
 		return nil, err
 	}
 	for _, c := range best {
-		if id := f.table.ID(c.number); id != "" {
-			all = append(all, Ranked{ID: id, number: c.number})
-		}
+		all = append(all, Ranked{number: c.number})
 	}
 	return all, nil
 }
@@ -90,6 +93,7 @@ func (w AlikeWord) evidence() uint32 {
 func (s *search) bestAlike(words []AlikeWord, limit int, seen map[uint32]bool) (best []candidate, err error) {
 	sums := text.NewSums(s.index.Next)
 	defer sums.Release()
+	sums.Restrict(s.only)
 	for _, w := range words {
 		// The part of a sum that counts the words of a query adds up the evidence, so the postings are read once.
 		adds := s.stats().Adds(uint64(w.Items), text.Full*uint64(w.Worth)/uint64(words[0].Worth), w.evidence()*text.OneWord)
@@ -97,7 +101,7 @@ func (s *search) bestAlike(words []AlikeWord, limit int, seen map[uint32]bool) (
 			return nil, fmt.Errorf("postings of %q: %w", w.Term, err)
 		}
 	}
-	if s.only != nil || s.without != nil {
+	if s.without != nil {
 		sums.Keep(s.selects)
 	}
 	numbers, alike := sums.Best(enoughEvidence, max(limit+len(seen), 1))
@@ -193,7 +197,15 @@ func Rarest(words []AlikeWord, s text.Stats) []AlikeWord {
 	}
 	words = slices.DeleteFunc(words, func(w AlikeWord) bool { return w.Items < 2 || w.Worth == 0 })
 	slices.SortStableFunc(words, func(a, b AlikeWord) int { return cmp.Compare(b.Worth, a.Worth) })
-	return words[:min(len(words), likeWords)]
+
+	var postings uint64
+	for i, w := range words {
+		postings += uint64(w.Items)
+		if i == likeWords || i >= likeLeastWords && postings > likePostings {
+			return words[:i]
+		}
+	}
+	return words
 }
 
 // Traits are what items like others are found by.

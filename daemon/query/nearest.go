@@ -60,7 +60,7 @@ func (f *feed) estimate(v []byte, limit int) (neighbourhood, error) {
 	if !ok {
 		return neighbourhood{}, nil
 	}
-	r := codes.Request{Collection: f.c, Dimension: len(v) / entity.FloatBytes, Query: q, Limit: limit + 1, Selects: f.selects, Admits: f.admitsCode}
+	r := codes.Request{Collection: f.c, Dimension: len(v) / entity.FloatBytes, Query: q, Limit: limit + 1, Selects: f.selects, Admits: f.admitsNumber}
 	if f.members != nil {
 		r.Only = f.members.set
 	}
@@ -139,9 +139,8 @@ func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling fu
 	return all, nil
 }
 
-// admitsCode reports whether a selected item with a code may be in the result. It reads the store only if the number
-// cannot decide that.
-func (f *feed) admitsCode(number uint32) (bool, error) {
+// admitsNumber reports whether a selected item may be in the result. It reads the store only if the number cannot decide that.
+func (f *feed) admitsNumber(number uint32) (bool, error) {
 	if f.seen[number] {
 		return false, nil
 	}

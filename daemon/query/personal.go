@@ -53,7 +53,7 @@ type personal struct {
 	reasons *recommend.Neighbours // nil: another member names the reasons
 	most    entity.Mass           // of the most popular item
 	falls   *recommend.Ranking    // of the items that go with disliked ones
-	fused   []Ranked              // of a feed of items like others: all of it
+	fused   []Ranked              // of a feed of items like others: all of it, and ids may be missing
 }
 
 // order returns what the order of the feed depends on.
@@ -187,27 +187,23 @@ func numbersIn(items []panel.Given) (numbers []uint32) {
 }
 
 // fuseLike fuses the items that users interacted with besides the given ones, those with the most similar embeddings, and those
-// with the most similar texts. given has the numbers of the items in r.Like.
+// with the most similar texts. given has the numbers of the items in r.Like. Few of the items are returned, so it reads no ids.
 func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 	var users, vectors []Ranked
+	exists := f.table.Exists()
 	for x := range f.personal.ranking.All() {
 		if len(users) == FusedItems || r.Common != nil && len(users) >= r.Limit {
 			break
 		}
-		if x.Users < f.schema.UsersForLike() {
+		if x.Users < f.schema.UsersForLike() || !exists.Has(x.Number) || f.selects != nil && !f.selects(x.Number) {
 			continue
 		}
-		id := f.table.ID(x.Number)
-		if id == "" {
-			continue
-		}
-		item := Ranked{ID: id, number: x.Number, rating: x.Score}
-		excluded, err := f.excluded(item)
+		admitted, err := f.admitsNumber(x.Number)
 		if err != nil {
 			return err
 		}
-		if !excluded {
-			users = append(users, item)
+		if admitted {
+			users = append(users, Ranked{number: x.Number, rating: x.Score})
 		}
 	}
 	if r.Common != nil { // the lists of all shards are merged before they are fused
@@ -231,7 +227,8 @@ func (f *feed) fuseLike(r FeedRequest, given []uint32) error {
 	if err != nil {
 		return fmt.Errorf("find similar texts: %w", err)
 	}
-	f.personal.fused = FuseLike(users, texts, vectors)
+	texts = slices.DeleteFunc(texts, func(r Ranked) bool { return !exists.Has(r.number) })
+	f.personal.fused = fuseLikeBy(users, texts, vectors, func(r *Ranked) uint32 { return r.number })
 	return nil
 }
 

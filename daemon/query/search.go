@@ -415,6 +415,11 @@ func (s *search) match(i int) error {
 
 // addPostings adds the scores of the terms of w to the sums of all items that have them.
 func (s *search) addPostings(w *queryWord, terms []DictionaryTerm) error {
+	// A filter is cheaper to test than a sum to add. With few matches, only their blocks need to be read, after all words.
+	if postingsOf(terms) > 2*int(s.table.Blocks()) {
+		s.filterColumns()
+	}
+
 	word, add := s.sums, s.sums.Add
 	if len(terms) > 1 { // an item that has several gets the best score of one
 		if s.sums.Len() > 0 {
@@ -423,6 +428,7 @@ func (s *search) addPostings(w *queryWord, terms []DictionaryTerm) error {
 		}
 		add = word.Raise
 	}
+	word.Restrict(s.only)
 	var key []byte
 	for i, m := range w.terms {
 		key = text.AppendWordTerm(key[:0], m.term)
@@ -434,6 +440,14 @@ func (s *search) addPostings(w *queryWord, terms []DictionaryTerm) error {
 		s.sums.AddSums(word)
 	}
 	return nil
+}
+
+// postingsOf returns how many postings the terms have together.
+func postingsOf(terms []DictionaryTerm) (postings int) {
+	for i := range terms {
+		postings += int(terms[i].Items)
+	}
+	return postings
 }
 
 // candidate is an item that may be among the hits.

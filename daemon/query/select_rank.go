@@ -55,7 +55,11 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 		return nil, nil
 	}
 	if f.order() == ByLikeness {
-		return slices.Clone(f.personal.fused[:min(len(f.personal.fused), limit)]), nil
+		top = slices.Clone(f.personal.fused[:min(len(f.personal.fused), limit)])
+		for i := range top {
+			top[i].ID = f.table.ID(top[i].number)
+		}
+		return top, nil
 	}
 
 	walk, direct := f.bestByScore, f.bestMembers

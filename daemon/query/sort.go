@@ -3,6 +3,7 @@ package query
 import (
 	"bytes"
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -127,15 +128,33 @@ type sorter struct {
 
 	top, unused []*sortable
 	bar         *sortable // nil: there is none yet
+	hopeful     []promise // scratch
 }
 
 // sortablesAtOnce is how many items a sorter allocates room for at a time.
 const sortablesAtOnce = 64
 
-// promise is a block, with a bound for the first key of its items. It is as high as possible for the first place.
+// promise is a block or an item, with the best that its first key can be. See sorter.rising.
 type promise struct {
-	block uint32
-	best  filter.Abbreviation
+	number uint32
+	best   filter.Abbreviation
+}
+
+// inOrder iterates over the numbers of promises from the best one on, until the bar dismisses the rest.
+func (x *sorter) inOrder(promises []promise) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		q := makeQueue(promises, func(a, b promise) int {
+			if a.best != b.best {
+				return cmp.Compare(a.best, b.best)
+			}
+			return cmp.Compare(b.number, a.number)
+		})
+		for len(q.items) > 0 && !x.dismisses(q.items[0].best) {
+			if !yield(q.pop().number) {
+				return
+			}
+		}
+	}
 }
 
 // rising turns an abbreviation of the first key into a number that is higher for an earlier place.
@@ -153,7 +172,7 @@ func (x *sorter) promise(block uint32) promise {
 	}
 	bounds := x.attributes[0].Bounds(block)
 	if bounds.Empty() {
-		return promise{block: block}
+		return promise{number: block}
 	}
 	return promise{block, max(x.rising(bounds.Low), x.rising(bounds.High))}
 }
@@ -169,17 +188,28 @@ func (x *sorter) visit(block uint32, items *column.Bits) {
 	if x.attributes[0] != nil {
 		first = x.attributes[0].Block(block)
 	}
+
+	x.hopeful = x.hopeful[:0]
+	tied := true
 	for offset := range items.All {
-		var best filter.Abbreviation
+		item := promise{number: block*column.BlockItems + offset}
 		for _, code := range first.Codes(offset) {
-			best = max(best, x.rising(first.Abbreviation(code)))
+			item.best = max(item.best, x.rising(first.Abbreviation(code)))
 		}
-		if !x.dismisses(best) {
-			x.offer(block*column.BlockItems + offset)
+		if !x.dismisses(item.best) {
+			x.hopeful = append(x.hopeful, item)
+			tied = tied && item.best == x.hopeful[0].best
 		}
 	}
-	if x.bar == nil {
-		x.trim()
+
+	if tied { // Ordering them would dismiss none.
+		for _, item := range x.hopeful {
+			x.offer(item.number)
+		}
+		return
+	}
+	for n := range x.inOrder(x.hopeful) {
+		x.offer(n)
 	}
 }
 
@@ -200,7 +230,7 @@ func (x *sorter) offer(n uint32) {
 	}
 	x.top = append(x.top, item)
 	x.unused = x.unused[:len(x.unused)-1]
-	if len(x.top)-x.limit >= x.limit {
+	if x.bar == nil || len(x.top)-x.limit >= x.limit {
 		x.trim()
 	}
 }
@@ -259,13 +289,14 @@ func (s *search) sorted(items text.Set) ([]*sortable, error) {
 		promises = append(promises, x.promise(block))
 	}
 
-	q := makeQueue(promises, func(a, b promise) int { return cmp.Compare(a.best, b.best) })
-	for len(q.items) > 0 && !x.dismisses(q.items[0].best) && s.table.Err() == nil {
-		block := q.pop().block
+	for block := range x.inOrder(promises) {
+		if err := s.table.Err(); err != nil {
+			return nil, err
+		}
 		x.visit(block, columns.BitsOf(items, block))
 	}
 	slices.SortFunc(x.top, x.keys.compare)
-	return x.top[:min(len(x.top), x.limit)], s.table.Err()
+	return x.top[:min(len(x.top), x.limit)], nil
 }
 
 // bySort returns the items that the filter selects in the order of SearchRequest.Sort, with their signal scores.

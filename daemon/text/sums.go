@@ -26,6 +26,7 @@ type Sums struct {
 	// numbers are the items whose sum is not 0, in the order in which they got it.
 	numbers []uint32
 	made    int // pages
+	only    Set // see Restrict
 }
 
 // page has the sums of items with neighbouring numbers.
@@ -48,8 +49,12 @@ func NewSums(next uint32) *Sums {
 // Release gives the memory of s to later Sums. s must not be used any longer.
 func (s *Sums) Release() {
 	s.Clear()
+	s.only = nil
 	idle.Put(s)
 }
+
+// Restrict makes Add and Raise ignore the items that are not in a set; nil: they ignore none.
+func (s *Sums) Restrict(only Set) { s.only = only }
 
 // Clear sets all sums to 0.
 func (s *Sums) Clear() {
@@ -103,6 +108,9 @@ func (s *Sums) change(b []byte, by *[256]uint32, keep uint32) error {
 		if int(last/pageItems) >= len(pages) {
 			return ErrPostings
 		}
+		if s.only != nil {
+			n = block.keep(n, s.only)
+		}
 		for done := 0; done < n; {
 			s.numbers = slices.Grow(s.numbers, blockItems)
 			s.reach(block.numbers[done])
@@ -142,6 +150,19 @@ const blockItems = 256
 type postingBlock struct {
 	numbers [blockItems]uint32
 	weights [blockItems]Weight
+}
+
+// keep moves those of the first n postings to the front whose items are in a set, and returns how many they are.
+func (d *postingBlock) keep(n int, items Set) int {
+	var kept uint
+	for i, number := range d.numbers[:n] {
+		d.numbers[kept%blockItems] = number
+		d.weights[kept%blockItems] = d.weights[i]
+		if word := int(number / 64); word < len(items) {
+			kept += uint(items[word] >> (number % 64) & 1) // A branch would often be mispredicted.
+		}
+	}
+	return int(kept)
 }
 
 // decode reads the first postings of b, which is not empty and follows the posting of item last. It returns how many there
