@@ -1,7 +1,6 @@
 package column
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"math/bits"
@@ -119,6 +118,11 @@ func (b *Block) Bytes() int {
 	return 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
 }
 
+// reset empties b, and keeps its memory.
+func (b *Block) reset() {
+	*b = Block{cells: b.cells[:0], lists: b.lists[:0], text: b.text[:0], ends: b.ends[:0], short: b.short[:0]}
+}
+
 // refersToItem reports whether the values of an item are too large for the block.
 func (b *Block) refersToItem(offset uint32) bool {
 	codes := b.Codes(offset)
@@ -207,111 +211,4 @@ func (b *Block) readItems(d *fields.Reader, items int, first uint32) {
 			}
 		}
 	}
-}
-
-// encoder makes segments. The zero encoder is empty.
-type encoder struct {
-	// whole makes it store values of any size. Such a segment is only kept in memory.
-	whole bool
-
-	codes               map[string]uint32
-	values, text, items []byte
-	count               int    // of the items
-	offset              uint32 // of the last item
-	bounds              Bounds
-
-	cell []uint32 // scratch
-}
-
-// add adds an item with its values, or without any.
-func (e *encoder) add(offset uint32, values []value) {
-	e.cell = e.cell[:0]
-	if !e.whole && tooLarge(values) {
-		values = []value{{}}
-	}
-	for _, v := range values {
-		e.cell = append(e.cell, e.code(v.raw, 0))
-	}
-	e.endItem(offset)
-}
-
-func tooLarge(values []value) bool {
-	total := 0
-	for _, v := range values {
-		total += len(v.raw)
-		if v.column != IDs && (len(v.raw) > maxValueBytes || total > maxCellBytes) {
-			return true
-		}
-	}
-	return false
-}
-
-// addBlock adds the items that have values in b.
-func (e *encoder) addBlock(b *Block) {
-	for offset := range uint32(len(b.cells)) {
-		e.cell = e.cell[:0]
-		for _, code := range b.Codes(offset) {
-			e.cell = append(e.cell, e.code(b.Value(code), b.short[code]))
-		}
-		if len(e.cell) > 0 {
-			e.endItem(offset)
-		}
-	}
-}
-
-// code returns the code of a value. short is its abbreviation; 0: it is not known yet.
-func (e *encoder) code(raw []byte, short filter.Abbreviation) uint32 {
-	if code, ok := e.codes[string(raw)]; ok {
-		return code
-	}
-
-	if len(raw) == 0 {
-		e.bounds = Unbounded
-	} else if short == 0 {
-		short = filter.Abbreviate(raw)
-	}
-	e.bounds = e.bounds.union(Bounds{short, short})
-	e.values = binary.AppendUvarint(binary.LittleEndian.AppendUint64(e.values, uint64(short)), uint64(len(raw)))
-	e.text = append(e.text, raw...)
-
-	if e.codes == nil {
-		e.codes = map[string]uint32{}
-	}
-	code := uint32(len(e.codes))
-	e.codes[string(raw)] = code
-	return code
-}
-
-// endItem adds an item with the codes in e.cell.
-func (e *encoder) endItem(offset uint32) {
-	e.items = binary.AppendVarint(e.items, int64(offset)-int64(e.offset))
-	e.offset = offset
-	e.count++
-	if len(e.cell) == 1 {
-		e.items = binary.AppendUvarint(e.items, 2*uint64(e.cell[0])+1)
-		return
-	}
-
-	e.items = binary.AppendUvarint(e.items, 2*uint64(len(e.cell)))
-	for _, code := range e.cell {
-		e.items = binary.AppendUvarint(e.items, uint64(code))
-	}
-}
-
-// finish appends the segment to b, and returns the bounds of its values. e is empty then.
-func (e *encoder) finish(b []byte) ([]byte, Bounds) {
-	for _, n := range []int{len(e.codes), len(e.text), e.count} {
-		b = binary.AppendUvarint(b, uint64(n))
-	}
-	b = append(append(append(b, e.values...), e.text...), e.items...)
-	bounds := e.bounds
-
-	// Clearing a map takes as long as it was large, and most segments of updates have one value.
-	const small = 8
-	if len(e.codes) <= small {
-		e.codes = nil
-	}
-	clear(e.codes)
-	*e = encoder{whole: e.whole, codes: e.codes, values: e.values[:0], text: e.text[:0], items: e.items[:0], cell: e.cell}
-	return b, bounds
 }

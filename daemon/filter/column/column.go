@@ -13,6 +13,7 @@ package column
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strconv"
@@ -44,7 +45,12 @@ func ofKey(key []byte) ID {
 	return ID(sum[:len(ID{})])
 }
 
-func (id ID) compare(other ID) int { return bytes.Compare(id[:], other[:]) }
+func (id ID) compare(other ID) int {
+	if a, b := binary.BigEndian.Uint64(id[:]), binary.BigEndian.Uint64(other[:]); a != b {
+		return cmp.Compare(a, b)
+	}
+	return bytes.Compare(id[:], other[:])
+}
 
 // value is a scalar in canonical JSON that an item has in a column.
 type value struct {
@@ -97,9 +103,9 @@ func (s *splitter) split(id string, item *entity.Item) []value {
 		return nil
 	}
 
-	s.values = append(s.values[:0],
-		value{IDs, entity.AppendString(make([]byte, 0, len(id)+2), id)},
-		value{Created, strconv.AppendUint(nil, item.Created, 10)})
+	const mostDigits = 20
+	quoted := entity.AppendString(make([]byte, 0, len(id)+2+mostDigits), id)
+	s.values = append(s.values[:0], value{IDs, quoted}, value{Created, strconv.AppendUint(quoted[len(quoted):], item.Created, 10)})
 	s.object(item.Attrs, 0)
 
 	slices.SortFunc(s.values, value.compare)

@@ -131,7 +131,7 @@ func FuzzBlock(f *testing.F) {
 			return
 		}
 		var e encoder
-		e.addBlock(&b)
+		e.addBlock(&b, &Bits{})
 		segment, _ := e.finish(nil)
 		if err := again.extend(segment); err != nil || !slices.EqualFunc(valuesIn(&b), valuesIn(&again), slices.Equal) {
 			t.Fatalf("the rewritten block differs; error %v", err)

@@ -23,7 +23,7 @@ func Read(view *state.View, k BlockKey) (*Block, error) {
 
 	// The references must leave the dictionary, because callers pass over it.
 	var e encoder
-	e.addBlock(b)
+	e.addBlock(b, &Bits{})
 	segment, _ := e.finish(nil)
 	b = &Block{}
 	return b, b.extend(segment)

@@ -31,7 +31,7 @@ type Writer struct {
 	byPlace map[place]*changedBlock
 
 	splitter splitter
-	encoder  encoder
+	scratch  scratch
 }
 
 // place identifies the blocks of all columns that have the same items.
@@ -149,7 +149,7 @@ func (w *Writer) Commit(store *state.Store, batch *state.Batch, pos state.Positi
 	blocks := w.blocks
 	w.blocks = nil
 	w.byPlace = nil
-	c := commit{view: store.NewView(), batch: batch, encoder: &w.encoder, index: pos.Applied.Index, groups: map[string]*changedGroup{}}
+	c := commit{view: store.NewView(), batch: batch, scratch: &w.scratch, index: pos.Applied.Index, groups: map[string]*changedGroup{}}
 	defer func() { err = errors.Join(err, c.view.Close()) }()
 	for _, b := range blocks {
 		if err := c.writeBlock(b); err != nil {
@@ -161,14 +161,19 @@ func (w *Writer) Commit(store *state.Store, batch *state.Batch, pos state.Positi
 
 // commit is the state of one call of Writer.Commit.
 type commit struct {
-	view    *state.View
-	batch   *state.Batch
-	encoder *encoder
-	index   uint64
+	view  *state.View
+	batch *state.Batch
+	index uint64
+	*scratch
 
 	groups map[string]*changedGroup // by key
+}
 
-	key, segment []byte // scratch
+// scratch is the memory that commits reuse.
+type scratch struct {
+	encoder      encoder
+	stored       Block
+	key, segment []byte
 }
 
 // changedGroup has the changes of one record of bounds.
@@ -230,43 +235,47 @@ func (c *commit) encode(cells []cell) (bounds Bounds) {
 
 // rewrite writes each column of a place that has changes or several segments as one segment.
 func (c *commit) rewrite(b *changedBlock) error {
-	columns := map[ID]*Block{}
-	for column := range b.cells {
-		columns[column] = &Block{}
-	}
 	first, next := BlockKey{Collection: b.collection, Block: b.block}, BlockKey{Collection: b.collection, Block: b.block + 1}
+	stored := &c.stored
 	err := c.view.Scan(first.append(nil), next.append(nil), func(key, record []byte) error {
 		k, _ := ParseBlockKey(key)
-		columns[k.Column] = &Block{}
-		return columns[k.Column].extend(record)
+		stored.reset()
+		err := stored.extend(record)
+		if cells, changed := b.cells[k.Column]; err == nil && (changed || stored.segments > 1 || stored.removed > 0) {
+			c.rewriteColumn(k, stored, cells)
+			delete(b.cells, k.Column)
+		}
+		return err
 	})
 	if err != nil {
 		return err
 	}
 
-	for _, column := range slices.SortedFunc(maps.Keys(columns), ID.compare) {
-		stored, cells := columns[column], b.cells[column]
-		if len(cells) > 0 {
-			c.encode(cells)
-			if err := stored.extend(c.segment); err != nil {
-				return err
-			}
-		} else if stored.segments == 1 && stored.removed == 0 {
-			continue
-		}
-
-		k := BlockKey{b.collection, b.block, column}
-		c.encoder.addBlock(stored)
-		bounds := c.encode(nil)
-		c.key = k.append(c.key[:0])
-		if bounds.Empty() {
-			c.batch.Delete(c.key)
-		} else {
-			c.batch.Set(c.key, c.segment)
-		}
-		c.noteBounds(k, bounds, true)
+	for _, column := range slices.SortedFunc(maps.Keys(b.cells), ID.compare) {
+		c.rewriteColumn(BlockKey{b.collection, b.block, column}, &Block{}, b.cells[column])
 	}
 	return nil
+}
+
+// rewriteColumn writes a block with the last cell of each item.
+func (c *commit) rewriteColumn(k BlockKey, stored *Block, cells []cell) {
+	var replaced Bits
+	for i, x := range slices.Backward(cells) {
+		if replaced.Has(x.offset) {
+			cells[i].values = nil
+		}
+		replaced.Add(x.offset)
+	}
+	c.encoder.addBlock(stored, &replaced)
+	bounds := c.encode(slices.DeleteFunc(cells, func(x cell) bool { return len(x.values) == 0 }))
+
+	c.key = k.append(c.key[:0])
+	if bounds.Empty() {
+		c.batch.Delete(c.key)
+	} else {
+		c.batch.Set(c.key, c.segment)
+	}
+	c.noteBounds(k, bounds, true)
 }
 
 // noteBounds widens the bounds of a block, or replaces them if it was rewritten.
