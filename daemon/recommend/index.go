@@ -2,15 +2,17 @@ package recommend
 
 import (
 	"cmp"
-	"math/bits"
 	"slices"
 )
 
 // index has all users of each item that are inside a panel.
 type index struct {
-	lists map[uint32][]posting // by Interest.Item; the first user is at the end, where new ones arrive
-	// counts has the lengths of the lists, by countPlace. A request needs thousands, which a map would make its largest cost.
-	counts []uint32
+	// numbered and aliased have the position of each item in lists; 0: it has no users. Numbers and aliases are both dense, and a
+	// request looks up thousands, which a map would make its largest cost.
+	numbered, aliased []uint32
+
+	lists [][]posting // the first user is at the end, where new ones arrive; lists[0] is empty
+	free  []uint32    // positions in lists
 }
 
 // posting is a user of an item.
@@ -33,9 +35,6 @@ func (p *Panel) comparePostings(a, b posting) int {
 	return cmp.Compare(p.users[b.slot()].User, p.users[a.slot()].User)
 }
 
-// countPlace interleaves numbers and aliases, which are both dense.
-func countPlace(item uint32) uint32 { return bits.RotateLeft32(item, 1) }
-
 // element returns an element of a slice, which it lengthens if necessary.
 func element(all *[]uint32, at uint32) *uint32 {
 	if lacking := int(at) + 1 - len(*all); lacking > 0 {
@@ -44,45 +43,74 @@ func element(all *[]uint32, at uint32) *uint32 {
 	return &(*all)[at]
 }
 
-func (x *index) bytes(entries int) int64 {
-	const listBytes, postingBytes = 56, 10 // with unused capacity
-	return int64(listBytes*len(x.lists) + postingBytes*entries + 4*cap(x.counts))
+// lookUp is element for readers. The result is 0 beyond the end of the slice.
+func lookUp(all []uint32, at uint32) uint32 {
+	if int(at) >= len(all) {
+		return 0
+	}
+	return all[at]
 }
 
-func (x *index) build(p *Panel) {
-	items := 0
-	for _, slot := range p.inside.slots {
-		for _, interest := range p.users[slot].Items {
-			count := element(&x.counts, countPlace(interest.Item))
+// position returns where the position of an item's list is stored.
+func (x *index) position(item uint32) *uint32 {
+	if item < FirstAlias {
+		return element(&x.numbered, item)
+	}
+	return element(&x.aliased, item-FirstAlias)
+}
+
+// usersOf returns the list of an item.
+func (x *index) usersOf(item uint32) []posting {
+	if item < FirstAlias {
+		return x.lists[lookUp(x.numbered, item)]
+	}
+	return x.lists[lookUp(x.aliased, item-FirstAlias)]
+}
+
+func (x *index) bytes(entries int) int64 {
+	const listBytes, postingBytes = 24, 10 // with unused capacity
+	positions := cap(x.numbered) + cap(x.aliased) + cap(x.free)
+	return int64(listBytes*cap(x.lists) + postingBytes*entries + 4*positions)
+}
+
+// build fills an empty index with users, whose slots are their places in the slice.
+func (x *index) build(p *Panel, users []member) {
+	// At first, the positions count the users of each item, so that each list is allocated once.
+	lists := 1
+	for i := range users {
+		for _, interest := range users[i].Items {
+			count := x.position(interest.Item)
 			if *count == 0 {
-				items++
+				lists++
 			}
 			*count++
 		}
 	}
-	// All lists are filled in one array, from their ends, which leaves their starts in ends.
-	all, ends, sum := make([]posting, p.inside.entries), make([]uint32, len(x.counts)), uint32(0)
-	for place, count := range x.counts {
-		sum += count
-		ends[place] = sum
+
+	x.lists = make([][]posting, 1, withRoom(lists))
+	for _, positions := range [][]uint32{x.numbered, x.aliased} {
+		for i, count := range positions {
+			if count > 0 {
+				positions[i] = uint32(len(x.lists))
+				x.lists = append(x.lists, make([]posting, 0, count))
+			}
+		}
 	}
-	for _, slot := range p.inside.slots {
-		interests := p.users[slot].Items
+
+	for slot := range users {
+		interests := users[slot].Items
 		for _, interest := range interests {
-			end := &ends[countPlace(interest.Item)]
-			*end--
-			all[*end] = makePosting(slot, len(interests), interest)
+			list := &x.lists[*x.position(interest.Item)]
+			*list = append(*list, makePosting(uint32(slot), len(interests), interest))
 		}
 	}
-	x.lists = make(map[uint32][]posting, items)
-	for place, count := range x.counts {
-		if count > 0 {
-			list := slices.Clone(all[ends[place]:][:count]) // Otherwise the last unchanged list would keep the whole array.
-			slices.SortFunc(list, p.comparePostings)
-			x.lists[bits.RotateLeft32(uint32(place), -1)] = list
-		}
+	for _, list := range x.lists {
+		slices.SortFunc(list, p.comparePostings)
 	}
 }
+
+// withRoom returns the capacity for a large slice of this length, so that the first updates do not copy it.
+func withRoom(length int) int { return length + length/16 }
 
 // replace changes the postings of a user from those of was to those of now. Usually the two differ in one item.
 func (x *index) replace(p *Panel, slot uint32, was, now []Interest) {
@@ -101,22 +129,29 @@ func (x *index) replace(p *Panel, slot uint32, was, now []Interest) {
 }
 
 func (x *index) insert(p *Panel, item uint32, user posting) {
-	list := x.lists[item]
+	position := x.position(item)
+	if *position == 0 {
+		*position = allocate(&x.lists, &x.free)
+	}
+
+	list := x.lists[*position]
 	at := len(list)
 	if at > 0 && p.comparePostings(list[at-1], user) > 0 {
 		at, _ = slices.BinarySearchFunc(list, user, p.comparePostings)
 	}
-	x.lists[item] = slices.Insert(list, at, user)
-	*element(&x.counts, countPlace(item))++
+	x.lists[*position] = slices.Insert(list, at, user)
 }
 
 func (x *index) remove(p *Panel, item uint32, user posting) {
-	list := x.lists[item]
-	x.counts[countPlace(item)]--
+	position := x.position(item)
+	list := x.lists[*position]
 	if len(list) == 1 {
-		delete(x.lists, item)
+		x.lists[*position] = nil
+		x.free = append(x.free, *position)
+		*position = 0
 		return
 	}
+
 	at, _ := slices.BinarySearchFunc(list, user, p.comparePostings)
 	if at < len(list)/2 { // Most users leave because they are the oldest ones.
 		copy(list[1:], list[:at])
@@ -127,5 +162,5 @@ func (x *index) remove(p *Panel, item uint32, user posting) {
 	if len(list) < cap(list)/4 {
 		list = slices.Clone(list)
 	}
-	x.lists[item] = list
+	x.lists[*position] = list
 }

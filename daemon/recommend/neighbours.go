@@ -112,7 +112,7 @@ func (p *Panel) Step(r Request, n *Neighbours) (part Part) {
 }
 
 func (p *Panel) match(given Given, requester *User) Match {
-	list := p.index.lists[given.Item]
+	list := p.index.usersOf(given.Item)
 	newest := list[max(0, len(list)-perItem):]
 	records := make([]byte, 0, len(newest)*matchBytes)
 	for _, x := range newest {
@@ -126,7 +126,7 @@ func (p *Panel) match(given Given, requester *User) Match {
 // itemsOf returns the interests of a user who is inside the panel.
 func (p *Panel) itemsOf(user User) []Interest {
 	slot, known := p.slots[user]
-	if !known || p.users[slot].reserved {
+	if !known || p.reserve.has(slot) {
 		return nil
 	}
 	return p.users[slot].Items

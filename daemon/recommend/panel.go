@@ -3,7 +3,6 @@ package recommend
 import (
 	"cmp"
 	"container/heap"
-	"slices"
 )
 
 // Limits say which users a Panel has.
@@ -13,6 +12,9 @@ type Limits struct {
 	// Users with one interest come after all others.
 	Least int
 }
+
+// reserve returns the number of entries that a panel keeps beyond those that count.
+func (l Limits) reserve() int { return l.Entries/8 + MaxKept }
 
 // Panel has the newest users, as far as their interests fit. It depends only on the last history that it was given of each user.
 // Its readers may run concurrently with each other.
@@ -26,8 +28,11 @@ type Panel struct {
 	inside, reserve queue
 	floor           *member // the first user that was dropped from the reserve; nil: none was
 
+	// Until Index is called, the panel only collects users, with so many entries: the map, the queues and the index are empty.
+	indexed   bool
+	collected int
+
 	index   index
-	indexed bool
 	numbers []uint32 // of the items, by alias - FirstAlias; 0: there is no such item
 
 	latest      uint32 // the time of the newest interest inside
@@ -37,10 +42,11 @@ type Panel struct {
 // member is a user of a Panel. Its items are replaced and never changed, so a Ranking can keep them.
 type member struct {
 	History
-	rank     uint64 // see rankOf
-	place    uint32 // in its queue
-	reserved bool
+	time  uint32 // of the newest interest
+	place uint32 // in its queue
 }
+
+func (m *member) rank() uint64 { return rankOf(len(m.Items), m.time) }
 
 // rankOf orders users, and the users of an item. The highest rank comes first, and then the lowest hash.
 func rankOf(items int, time uint32) uint64 {
@@ -51,26 +57,26 @@ func rankOf(items int, time uint32) uint64 {
 }
 
 func (m *member) compare(other *member) int {
-	return cmp.Or(cmp.Compare(other.rank, m.rank), cmp.Compare(m.User, other.User))
+	if order := cmp.Compare(other.rank(), m.rank()); order != 0 {
+		return order
+	}
+	return cmp.Compare(m.User, other.User)
 }
 
-// NewPanel returns an empty panel. Give it all users with Update, and then call Index.
+// NewPanel returns an empty panel. Give it each user once with Update, and then call Index.
 func NewPanel(limits Limits) *Panel {
-	p := &Panel{limits: limits, slots: map[User]uint32{}}
+	p := &Panel{limits: limits}
 	p.inside, p.reserve = queue{panel: p, sign: -1}, queue{panel: p, sign: 1}
 	return p
-}
-
-// Index makes the panel ready for requests. Sorting each list once is much faster than keeping it sorted while users arrive in any order.
-func (p *Panel) Index() {
-	p.index.build(p)
-	p.indexed, p.latest = true, 1<<32-1
-	p.findLatest()
 }
 
 // Update replaces the histories of users. A user without items leaves. The panel keeps the slices of items.
 func (p *Panel) Update(histories ...History) {
 	for _, h := range histories {
+		if !p.indexed {
+			p.collect(h)
+			continue
+		}
 		p.set(h)
 		p.balance()
 	}
@@ -87,10 +93,7 @@ func (p *Panel) number(item uint32) uint32 {
 	if item < FirstAlias {
 		return item
 	}
-	if at := int(item - FirstAlias); at < len(p.numbers) {
-		return p.numbers[at]
-	}
-	return 0
+	return lookUp(p.numbers, item-FirstAlias)
 }
 
 // Exhausted reports that the panel has used up its reserve, so that it may lack users for whom it has room.
@@ -104,18 +107,22 @@ const MostEntryBytes = 112
 
 // Bytes returns about how much memory the panel takes.
 func (p *Panel) Bytes() int64 {
-	const userBytes, entryBytes = 48 + 28, 9 // with their parts of the map and of a queue, and with unused capacity
+	const userBytes, entryBytes = 40 + 30, 9 // with their parts of the map and of a queue, and with unused capacity
 	entries := p.inside.entries + p.reserve.entries
 	return int64(userBytes*len(p.users)+entryBytes*entries+4*cap(p.numbers)) + p.index.bytes(p.inside.entries)
 }
 
-func (p *Panel) set(h History) {
-	next := member{History: h}
-	stays := len(h.Items) >= p.limits.Least
-	if stays {
-		next.rank = rankOf(len(h.Items), h.Items[0].Time)
-		stays = p.floor == nil || next.compare(p.floor) < 0
+// admit returns the member for a history; false: the user has too few interests, or comes after a user who was dropped.
+func (p *Panel) admit(h History) (member, bool) {
+	if len(h.Items) < p.limits.Least {
+		return member{}, false
 	}
+	m := member{History: h, time: h.Items[0].Time}
+	return m, p.floor == nil || m.compare(p.floor) < 0
+}
+
+func (p *Panel) set(h History) {
+	next, stays := p.admit(h)
 	var was []Interest // in the index
 	slot, known := p.slots[h.User]
 	if known {
@@ -127,7 +134,8 @@ func (p *Panel) set(h History) {
 		p.release(slot)
 	case stays:
 		if !known {
-			slot = p.allocate(h.User)
+			slot = allocate(&p.users, &p.free)
+			p.slots[h.User] = slot
 		}
 		p.users[slot] = next
 		p.reindex(slot, was, p.enter(slot, p.reserve.Len() > 0 && p.reserve.root().compare(&next) < 0))
@@ -146,36 +154,33 @@ func (p *Panel) balance() {
 	for p.reserve.Len() > 0 && p.inside.entries+len(p.reserve.root().Items) <= p.limits.Entries {
 		move(p.reserve.slots[0], false)
 	}
-	if most := p.limits.Entries/8 + MaxKept; p.reserve.entries > most+most/4 {
+	if most := p.limits.reserve(); p.reserve.entries > most+most/4 {
 		p.cutReserve(most)
 	}
 }
 
 // cutReserve drops the last users of the reserve, until it has at most so many entries.
 func (p *Panel) cutReserve(entries int) {
-	q := &p.reserve
-	slices.SortFunc(q.slots, func(a, b uint32) int { return p.users[a].compare(&p.users[b]) }) // A sorted slice is a heap.
-	for place, slot := range q.slots {
-		p.users[slot].place = uint32(place)
-	}
-	var floor member
-	for q.entries > entries {
-		slot := q.slots[q.Len()-1]
-		floor = member{History: History{User: p.users[slot].User}, rank: p.users[slot].rank}
-		p.leave(slot)
+	slots := p.reserve.slots
+	kept, _ := selectFirst(slots, entries, func(slot *uint32) *member { return &p.users[*slot] })
+	p.floor = new(p.users[slots[kept]])
+	for _, slot := range slots[kept:] {
 		p.release(slot)
 	}
-	p.floor = &floor
+	p.reserve.reset(slots[:kept])
 }
 
-func (p *Panel) allocate(user User) (slot uint32) {
-	if last := len(p.free) - 1; last >= 0 {
-		slot, p.free = p.free[last], p.free[:last]
-	} else {
-		slot, p.users = uint32(len(p.users)), append(p.users, member{})
+// allocate returns the position of an unused element of all: a free one, or else a new one.
+func allocate[T any](all *[]T, free *[]uint32) uint32 {
+	if last := len(*free) - 1; last >= 0 {
+		position := (*free)[last]
+		*free = (*free)[:last]
+		return position
 	}
-	p.slots[user] = slot
-	return slot
+
+	var zero T
+	*all = append(*all, zero)
+	return uint32(len(*all) - 1)
 }
 
 func (p *Panel) release(slot uint32) {
@@ -185,7 +190,6 @@ func (p *Panel) release(slot uint32) {
 
 // enter adds a user to a queue, and returns the items that the index must have of them.
 func (p *Panel) enter(slot uint32, reserved bool) []Interest {
-	p.users[slot].reserved = reserved
 	if reserved {
 		heap.Push(&p.reserve, slot)
 		return nil
@@ -197,7 +201,7 @@ func (p *Panel) enter(slot uint32, reserved bool) []Interest {
 // leave removes a user from their queue, and returns the items that the index has of them.
 func (p *Panel) leave(slot uint32) []Interest {
 	m := &p.users[slot]
-	if m.reserved {
+	if p.reserve.has(slot) {
 		heap.Remove(&p.reserve, int(m.place))
 		return nil
 	}
@@ -207,9 +211,6 @@ func (p *Panel) leave(slot uint32) []Interest {
 
 // reindex replaces the items that the index has of a user.
 func (p *Panel) reindex(slot uint32, was, now []Interest) {
-	if !p.indexed {
-		return
-	}
 	p.index.replace(p, slot, was, now)
 	switch {
 	case len(now) > 0 && now[0].Time >= p.latest:
@@ -223,9 +224,9 @@ func (p *Panel) reindex(slot uint32, was, now []Interest) {
 func (p *Panel) findLatest() {
 	bound := p.latest
 	p.latest, p.latestEnded = 0, false
-	for i := 0; i < len(p.users) && p.latest < bound; i++ {
-		if m := &p.users[i]; !m.reserved {
-			p.latest = max(p.latest, uint32(m.rank))
+	for slot := 0; slot < len(p.users) && p.latest < bound; slot++ {
+		if time := p.users[slot].time; time > p.latest && !p.reserve.has(uint32(slot)) {
+			p.latest = time
 		}
 	}
 }
@@ -236,6 +237,23 @@ type queue struct {
 	sign    int // 1: the first user is at the root; -1: the last one
 	slots   []uint32
 	entries int
+}
+
+// reset makes q a heap of these users.
+func (q *queue) reset(slots []uint32) {
+	q.slots = slots
+	q.entries = 0
+	for place := range slots {
+		q.at(place).place = uint32(place)
+		q.entries += len(q.at(place).Items)
+	}
+	heap.Init(q)
+}
+
+// has reports whether a user is in q.
+func (q *queue) has(slot uint32) bool {
+	place := int(q.panel.users[slot].place)
+	return place < len(q.slots) && q.slots[place] == slot
 }
 
 func (q *queue) at(place int) *member { return &q.panel.users[q.slots[place]] }

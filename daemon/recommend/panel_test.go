@@ -48,15 +48,13 @@ func plainLists(limits Limits, all map[User]History) (lists map[uint32][]listed,
 
 func (p *Panel) lists(t *testing.T) map[uint32][]listed {
 	lists := map[uint32][]listed{}
-	for place, count := range p.index.counts {
-		if item := uint32(place) / 2; place%2 == 0 && int(count) != len(p.index.lists[item]) {
-			t.Fatalf("item %d counts %d users, and lists %d", item, count, len(p.index.lists[item]))
-		}
-	}
-	for item, list := range p.index.lists {
-		for _, x := range list {
+	for item := range uint32(len(p.index.numbered)) {
+		for _, x := range p.index.usersOf(item) {
 			lists[item] = append(lists[item], listed{p.users[x.slot()].User, x.time(), x>>63 == 1})
 		}
+	}
+	if used := len(p.index.lists) - 1 - len(p.index.free); used != len(lists) {
+		t.Fatalf("%d lists are in use for %d items", used, len(lists))
 	}
 	return lists
 }
@@ -99,6 +97,35 @@ func TestPanel_DependsOnlyOnTheHistories(t *testing.T) {
 	}
 	if exhausted == 0 || exhausted > 24 {
 		t.Errorf("%d panels have used up their reserve, want a few", exhausted)
+	}
+}
+
+// A panel is built from many more users than fit, without keeping them all, and in whichever order they arrive.
+func TestPanel_BuildsInBoundedMemory(t *testing.T) {
+	t.Parallel()
+	const users = 40_000
+	limits := Limits{Entries: users / 2, Least: 2}
+	for name, timeOf := range map[string]func(user uint32) uint32{
+		"equal":      func(uint32) uint32 { return today },
+		"ascending":  func(user uint32) uint32 { return today + user },
+		"descending": func(user uint32) uint32 { return today - user },
+		"periodic":   func(user uint32) uint32 { return today + user%7 },
+	} {
+		p, all := NewPanel(limits), map[User]History{}
+		for user := range uint32(users) {
+			h := History{User(user), []Interest{{1 + user%100, timeOf(user)}, {101 + user%7, 1}}}
+			all[h.User] = h
+			p.Update(h)
+		}
+		if cap(p.users) > limits.Entries {
+			t.Errorf("%s times: the panel has had room for %d users, of whom %d fit", name, cap(p.users), limits.Entries/2)
+		}
+
+		p.Index()
+		want, latest := plainLists(limits, all)
+		if !maps.EqualFunc(p.lists(t), want, slices.Equal) || p.latest != latest || p.Exhausted() {
+			t.Errorf("%s times: the panel does not have the first users, or has no reserve", name)
+		}
 	}
 }
 

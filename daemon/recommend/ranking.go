@@ -120,7 +120,8 @@ func (p *Panel) score(request Request, n *Neighbours) *Ranking {
 	}
 	for at := range tallies {
 		t := &tallies[at]
-		t.score = uint64(int64(float64(int64(t.score)) / math.Sqrt(float64(p.index.counts[countPlace(t.item)]+fewUsers))))
+		users := len(p.index.usersOf(t.item))
+		t.score = uint64(int64(float64(int64(t.score)) / math.Sqrt(float64(users+fewUsers))))
 		if own[at/64]&(1<<(at%64)) == 0 {
 			r.best = max(r.best, t.score)
 		}

@@ -1,0 +1,86 @@
+package recommend
+
+import "math"
+
+// A panel is built in bulk. Most of millions of users do not fit, and keeping the queues and the lists in order while they pass
+// through would cost several times as much as reading them.
+
+// collect adds a user to a panel that is not indexed yet. It drops the last users from time to time, which bounds the memory.
+func (p *Panel) collect(h History) {
+	m, ok := p.admit(h)
+	if !ok {
+		return
+	}
+
+	p.users = append(p.users, m)
+	p.collected += len(m.Items)
+	if most := p.limits.Entries + p.limits.reserve(); p.collected > most+most/4 {
+		p.cutCollected()
+	}
+}
+
+// cutCollected drops the collected users who fit neither inside nor in the reserve.
+func (p *Panel) cutCollected() {
+	kept, entries := selectFirst(p.users, p.limits.Entries+p.limits.reserve(), itself)
+	if kept == len(p.users) {
+		return
+	}
+
+	p.floor = new(p.users[kept])
+	clear(p.users[kept:])
+	p.users = p.users[:kept]
+	p.collected = entries
+}
+
+// Index makes the panel ready for requests. It is called once.
+func (p *Panel) Index() {
+	p.cutCollected()
+	p.users = append(make([]member, 0, withRoom(len(p.users))), p.users...)
+	inside, _ := selectFirst(p.users, p.limits.Entries, itself)
+
+	p.slots = make(map[User]uint32, len(p.users))
+	slots := make([]uint32, len(p.users))
+	for slot := range p.users {
+		p.slots[p.users[slot].User] = uint32(slot)
+		slots[slot] = uint32(slot)
+	}
+	p.inside.reset(slots[:inside:inside])
+	p.reserve.reset(slots[inside:])
+
+	p.index.build(p, p.users[:inside])
+	p.indexed = true
+	p.latest = math.MaxUint32
+	p.findLatest()
+}
+
+func itself(m *member) *member { return m }
+
+// selectFirst moves the first users, as far as their interests fit into room, to the beginning of all, in any order. It returns their
+// number and their entries. The next user follows them directly. This is quickselect, which takes linear time.
+func selectFirst[T any](all []T, room int, memberOf func(*T) *member) (count, entries int) {
+	for rest := all; len(rest) > 0; {
+		// The middle one is a good pivot for users in random order, and for those that an earlier call has left.
+		last := len(rest) - 1
+		rest[last/2], rest[last] = rest[last], rest[last/2]
+		pivot := memberOf(&rest[last])
+
+		before, needed := 0, len(pivot.Items)
+		for i := range last {
+			if m := memberOf(&rest[i]); m.compare(pivot) < 0 {
+				needed += len(m.Items)
+				rest[i], rest[before] = rest[before], rest[i]
+				before++
+			}
+		}
+		rest[before], rest[last] = rest[last], rest[before]
+
+		if entries+needed > room {
+			rest = rest[:before]
+			continue
+		}
+		count += before + 1
+		entries += needed
+		rest = rest[before+1:]
+	}
+	return count, entries
+}
