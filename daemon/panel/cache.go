@@ -19,14 +19,19 @@ import (
 const (
 	// updateDelay is how long changes are collected. A user who sends many signals is then read once.
 	updateDelay = 500 * time.Millisecond
-	// While changes keep coming, the delay is delayPerChange for each one of the last update, up to maxUpdateDelay. So it grows above
-	// 2,000 changes a second, where the long histories of the most active users would otherwise be read again and again.
-	delayPerChange = 500 * time.Microsecond
-	maxUpdateDelay = 3 * time.Second
+	// While changes keep coming, the task pauses in proportion to the time that its last update took. It takes 1/pauseFactor of a core
+	// as long as pauses of usualPause suffice for that, and then 1/leastPauseFactor. Beyond longestPause, few users are read twice, so
+	// a longer pause would save little.
+	pauseFactor      = 50
+	usualPause       = 4 * time.Second
+	leastPauseFactor = 10
+	longestPause     = 15 * time.Second
 
 	// maxChanges bounds watch.log. A panel that is further behind is built again.
 	maxChanges  = 1 << 20
 	changeBytes = 32
+	// urgentChanges end a pause. The rest of the log is for the changes that arrive during the update.
+	urgentChanges = maxChanges / 4
 
 	// A reader builds a panel from at most smallBytes of histories, and reads at most smallChanges users for a panel of at most
 	// smallEntries. Each takes milliseconds.
@@ -57,10 +62,12 @@ type watch struct {
 
 	panel    *recommend.Panel // nil: it is not built yet
 	revision uint64           // of the panel; before it is built, the first one from which it can be
+	applied  uint64           // the index of the last entry of the log in that revision; 0: the panel is not built yet
 	log      []change         // the changes after revision that the panel lacks, in order
 	erased   uint64           // the revision of the last deletion of a user; 0 once removeDeleted has reached it
 	large    bool             // the work is left to the task
 	started  bool             // the task waits or runs
+	resumes  time.Time        // the end of the task's pause
 	failed   error            // of the task; the next reader gets it
 	entry    memory.Entry
 }
@@ -162,10 +169,11 @@ func (w *watch) changesUntil(revision uint64) []change {
 }
 
 // panelFor returns the panel for a reader; nil: the task builds it.
-func (w *watch) panelFor(view *state.View, exact bool) (*recommend.Panel, error) {
+func (w *watch) panelFor(view *state.View, o Options) (*recommend.Panel, error) {
 	account := w.cache.account
 	account.Lock()
 	p, failed, lacking := w.panel, w.failed, len(w.changesUntil(view.Revision()))
+	exact := o.Exact || o.MinIndex > w.applied
 	small := !w.large && lacking <= smallChanges
 	behind := p != nil && lacking > 0
 	advances := p == nil && !w.large || behind && (exact || small)
@@ -248,19 +256,21 @@ func (w *watch) advance(view *state.View) (*recommend.Panel, error) {
 		return nil, nil
 	}
 	if err == nil {
-		w.keep(p, view.Revision())
+		w.keep(p, view)
 	}
 	return p, err
 }
 
-// keep notes that a panel reflects a revision. It does nothing if w lacks the changes after that. REQUIRES: account held, and
+// keep notes that a panel reflects a view. It does nothing if w lacks the changes after that. REQUIRES: account held, and
 // that the panel does not change.
-func (w *watch) keep(p *recommend.Panel, revision uint64) {
+func (w *watch) keep(p *recommend.Panel, view *state.View) {
+	revision := view.Revision()
 	if revision < w.revision {
 		return
 	}
 	w.log = slices.Clone(w.log[len(w.changesUntil(revision)):])
 	w.panel, w.revision, w.large = p, revision, p.Entries() > smallEntries
+	w.applied = view.Position().Applied.Index
 	switch {
 	case !w.kept():
 	case p.Exhausted():
@@ -270,13 +280,19 @@ func (w *watch) keep(p *recommend.Panel, revision uint64) {
 	}
 }
 
-// work is the background task. It starts itself again while there is work left.
+// work is the background task. It starts itself again while there is work left, also during a pause, which the log may end early.
 func (w *watch) work(view *state.View) {
 	account := w.cache.account
 	account.Lock()
 	builds := w.panel == nil && w.large
-	delay := min(max(time.Duration(len(w.log))*delayPerChange, updateDelay), maxUpdateDelay)
+	if !builds && len(w.log) < urgentChanges && time.Now().Before(w.resumes) {
+		w.started = false
+		w.start(updateDelay)
+		account.Unlock()
+		return
+	}
 	account.Unlock()
+
 	var built *recommend.Panel
 	var err error
 	if builds { // Readers must not wait for this.
@@ -284,16 +300,27 @@ func (w *watch) work(view *state.View) {
 	}
 	w.making <- struct{}{}
 	defer func() { <-w.making }()
+	began := time.Now()
 	if !builds {
 		_, err = w.advance(view)
 	}
+	pause := pauseAfter(time.Since(began))
+
 	account.Lock()
 	defer account.Unlock()
+	w.resumes = time.Now().Add(pause)
 	if built != nil {
-		w.keep(built, view.Revision())
+		w.keep(built, view)
 	}
 	w.started, w.failed = false, err
 	if err == nil && (w.panel == nil || len(w.log) > 0) {
-		w.start(delay)
+		w.start(updateDelay)
 	}
+}
+
+// pauseAfter returns how long the task pauses after an update that took so long.
+func pauseAfter(took time.Duration) time.Duration {
+	usual := min(pauseFactor*took, usualPause)
+	least := min(leastPauseFactor*took, longestPause)
+	return max(usual, least)
 }

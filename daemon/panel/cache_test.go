@@ -195,7 +195,13 @@ func TestUse_LeavesALargePanelToTheTask(t *testing.T) {
 		beat.Sleep(t.Context(), time.Second)
 		want("a second after it", Options{}, users*each+2)
 		g.write(signal("a", users+1, 3, "view"))
+		last := g.next - 1
+		want("in a read that asks for an earlier write", Options{MinIndex: last - 1}, users*each+2)
 		want("in an exact read", Options{Exact: true}, users*each+4)
+		g.write(signal("a", users+1, 3, "no"))
+		want("in a read that asks for the last write", Options{MinIndex: g.next - 1}, users*each+2)
+		g.write(signal("a", users+1, 3, "view"))
+		want("in another exact read", Options{Exact: true}, users*each+4)
 		g.write(command.DeleteUser{Collection: "a", User: "u0"})
 		want("after a deletion", Options{}, (users-1)*each+4)
 
@@ -209,6 +215,69 @@ func TestUse_LeavesALargePanelToTheTask(t *testing.T) {
 
 		g.write(signal("a", 0, 3, "view")) // The store is closed while the task waits.
 	})
+}
+
+// The task pauses after a slow update. Deletions do not wait for it, and neither does a log that fills up.
+func TestWork_Pauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, c := newGroup(t, 0, "a"), collection(0)
+		var records []command.Record
+		for n := range smallEntries + 200 {
+			records = append(records, signal("a", n/100, n%1000, "view"))
+		}
+		g.write(records...)
+		g.use(c, Options{})
+		beat.Sleep(t.Context(), time.Second)
+		_, entries, _ := g.use(c, Options{})
+		want := func(when string, added int) {
+			t.Helper()
+			if _, got, _ := g.use(c, Options{}); got != entries+added {
+				t.Fatalf("%s: %d entries were added, want %d", when, got-entries, added)
+			}
+		}
+
+		// Updates take no fake time, so the test begins the pause.
+		all, err := state.CacheOf[*cache](g.view(), memory.Samples, nil)
+		check(t, err)
+		locked := func(do func(*watch)) {
+			all.account.Lock()
+			defer all.account.Unlock()
+			do(all.watches[c.ID])
+		}
+		pause := func(w *watch) { w.resumes = time.Now().Add(longestPause) }
+
+		locked(pause)
+		g.write(signal("a", 0, 999, "view"), command.DeleteUser{Collection: "a", User: "u1"})
+		beat.Sleep(t.Context(), longestPause-time.Second)
+		want("during a pause", -100)
+		beat.Sleep(t.Context(), 2*time.Second)
+		want("after the pause", -99)
+
+		locked(pause)
+		g.write(signal("a", 0, 998, "view"))
+		locked(func(w *watch) {
+			for len(w.log) < urgentChanges {
+				w.note(w.log[0])
+			}
+		})
+		beat.Sleep(t.Context(), time.Second)
+		want("after many changes", -98)
+	})
+}
+
+func TestPauseAfter(t *testing.T) {
+	t.Parallel()
+	for took, want := range map[time.Duration]time.Duration{
+		time.Millisecond:       50 * time.Millisecond,
+		40 * time.Millisecond:  2 * time.Second,
+		300 * time.Millisecond: usualPause,
+		time.Second:            10 * time.Second,
+		time.Minute:            longestPause,
+	} {
+		if got := pauseAfter(took); got != want {
+			t.Errorf("the pause after an update of %v is %v, want %v", took, got, want)
+		}
+	}
 }
 
 func TestShapeOf_FitsTheBudget(t *testing.T) {

@@ -3,7 +3,7 @@
 //
 // A panel is derived from the state. It is built by one scan when it is first needed. From then on a commit only notes which users it
 // changes, and they are read again later (cache.go). The panel of a small collection is built and updated by its readers. That of a
-// large one is left to a background task, so it may be a second behind a view, or a few under heavy load, and is missing while it is built.
+// large one is left to a background task, so it may be a second behind a view, or several under heavy load, and is missing while it is built.
 //
 // Callers: query.
 package panel
@@ -22,6 +22,9 @@ const leastEntries = 100_000
 type Options struct {
 	Shards int  // of the collection; 0: it is replicated
 	Exact  bool // the panel must reflect every write that the view does
+	// MinIndex is the index of the last entry of the log that the panel must reflect, if the view does. Unlike Exact, it causes no
+	// update for the writes that have followed that entry.
+	MinIndex uint64
 }
 
 // shape is what a panel depends on beside the interactions.
@@ -49,7 +52,7 @@ func Use(view *state.View, c *entity.Collection, o Options, read func(*recommend
 		return false, err
 	}
 	w := all.watchOf(c.ID, shapeOf(c.PanelLimit(), o.Shards, all.account.Largest()))
-	p, err := w.panelFor(view, o.Exact)
+	p, err := w.panelFor(view, o)
 	if p == nil || err != nil {
 		return false, err
 	}
