@@ -108,6 +108,7 @@ type Assigner struct {
 	c             *Centres
 	q             *Query
 	groups, lists []int64 // scratch for estimates
+	tried         []int   // scratch for the nearest groups
 }
 
 // NewAssigner returns an Assigner to the lists of c.
@@ -126,9 +127,9 @@ func (a *Assigner) nearest(code []byte) (list int, estimate int64) {
 	a.q.setCode(code)
 	a.q.Estimates(a.groups, c.groups)
 	estimate = math.MinInt64
-	for range c.tried {
-		group, first := highest(a.groups), 0
-		a.groups[group] = math.MinInt64
+	a.tried = firstHighest(a.tried, a.groups, c.tried)
+	for _, group := range a.tried {
+		first := 0
 		if group > 0 {
 			first = c.ends[group-1]
 		}
@@ -140,6 +141,26 @@ func (a *Assigner) nearest(code []byte) (list int, estimate int64) {
 		}
 	}
 	return list, estimate
+}
+
+// firstHighest returns the positions of the n highest estimates, the highest one first, and ascending among equal ones. It
+// overwrites the memory of positions. n is small, and at least 1.
+func firstHighest(positions []int, estimates []int64, n int) []int {
+	positions = positions[:0]
+	for i, estimate := range estimates {
+		if len(positions) < n {
+			positions = append(positions, i)
+		} else if estimate <= estimates[positions[n-1]] {
+			continue
+		}
+
+		at := len(positions) - 1
+		for ; at > 0 && estimates[positions[at-1]] < estimate; at-- {
+			positions[at] = positions[at-1]
+		}
+		positions[at] = i
+	}
+	return positions
 }
 
 // highest returns the position of the first of the highest estimates.

@@ -115,3 +115,19 @@ func TestCeiling_IsRarelyExceededAndNotFarAbove(t *testing.T) {
 		}
 	}
 }
+
+// The list of a code depends on the order of equally near groups, so that order never changes.
+func TestFirstHighest_RepeatsHighest(t *testing.T) {
+	t.Parallel()
+	estimates := []int64{3, -1, 7, 3, 7, 0, 3, 9, -1, 7}
+	left := slices.Clone(estimates)
+	var want []int
+	for n := 1; n <= len(estimates); n++ {
+		at := highest(left)
+		left[at] = -2
+		want = append(want, at)
+		if got := firstHighest(nil, estimates, n); !slices.Equal(got, want) {
+			t.Errorf("the %d highest are at %v, want %v", n, got, want)
+		}
+	}
+}
