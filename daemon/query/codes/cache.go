@@ -107,17 +107,30 @@ func (c *cache) use(from source) *collection {
 	return x
 }
 
-// newSlot adds a slot for the segment that begins with the item first. The collection, with its centres, is removed with its last
-// slot. REQUIRES: account held.
-func (c *cache) newSlot(id entity.CollectionID, first uint32) *slot {
-	x := c.collections[id]
-	x.slots[first] = &slot{since: c.revision, entry: c.account.NewEntry(func() {
+// useSlot returns the slot of the segment that begins with the item first, and adds it if it is missing; nil: it does not fit. Item
+// numbers are below next. The collection, with its centres, is removed with its last slot. REQUIRES: account held.
+func (c *cache) useSlot(from source, first, next uint32) *slot {
+	x := c.use(from)
+	if s := x.slots[first]; s != nil {
+		s.entry.Touch()
+		return s
+	}
+
+	need := slotBytes + segmentBytes(int(min(segmentItems, next-first)), from.size())
+	if !c.account.Admits(need) {
+		return nil
+	}
+
+	id := from.collection
+	s := &slot{since: c.revision, entry: c.account.NewEntry(func() {
 		delete(x.slots, first)
 		if len(x.slots) == 0 {
 			delete(c.collections, id)
 		}
 	})}
-	return x.slots[first]
+	x.slots[first] = s
+	s.entry.Resize(need)
+	return s
 }
 
 // centres returns the centres by which searches of a view use lists; nil: they use none. Views that have the same centres get the
@@ -158,17 +171,8 @@ func (c *cache) parts(from source, next uint32, centres *vector.Centres) ([]part
 	for i := range parts {
 		p, x := &parts[i], c.use(from)
 		p.first, p.stale = uint32(i)*segmentItems, allBlocks
-		s := x.slots[p.first]
-		if s == nil {
-			need := slotBytes + segmentBytes(int(min(segmentItems, next-p.first)), from.size())
-			if !c.account.Admits(need) {
-				continue
-			}
-			s = c.newSlot(from.collection, p.first)
-			s.entry.Resize(need)
-		}
-		s.entry.Touch()
-		if revision < s.since {
+		s := c.useSlot(from, p.first, next)
+		if s == nil || revision < s.since {
 			continue
 		}
 		s.fill(p, revision)

@@ -7,9 +7,9 @@
 // In memory the codes are kept in segments of consecutive item numbers, ordered by list (segment.go). Commits only note which
 // blocks they change (cache.go). A search reads those blocks, and segments that are not in memory, from its view. Where codes
 // are not ordered by the view's centres, it estimates all of them, and computes the lists of the few that are good enough.
-// Searches load, refresh and order the segments in bounded steps, so the package has no goroutines.
+// Searches load, refresh and order the segments in bounded steps, so the package has no goroutines. Warm takes these steps in advance.
 //
-// Callers: query (searches), member (training).
+// Callers: query (searches, warming), member (training).
 package codes
 
 import (

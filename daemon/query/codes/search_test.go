@@ -54,7 +54,7 @@ type model struct {
 
 // bench changes codes and centres in a store as apply would.
 type bench struct {
-	t      *testing.T
+	t      testing.TB
 	store  *state.Store
 	budget *memory.Budget
 	now    model // without a view
@@ -264,6 +264,67 @@ func TestSearch_WhileOthersSearchAndCommit(t *testing.T) {
 			got, err := Search(m.view, request)
 			if want, _ := m.plain(request); err != nil || !slices.Equal(got, want) {
 				t.Errorf("step %d: %v, %v, want %v", step, got, err, want)
+			}
+		})
+	}
+}
+
+// Warm ends, also if the codes do not fit or commits overtake its views. It leaves no step to the searches.
+func TestWarm(t *testing.T) {
+	t.Parallel()
+	const segments = testNext/segmentItems + 1
+	for _, c := range []struct {
+		name           string
+		budget         int64
+		lists, commits bool
+		loaded         int
+	}{
+		{name: "without lists", loaded: segments},
+		{name: "with lists", lists: true, loaded: segments},
+		{name: "between commits", lists: true, commits: true, loaded: segments},
+		{name: "without room", budget: 1000, lists: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, b := rand.New(rand.NewPCG(12, 13)), newBench(t, c.budget)
+			b.change(r, 1, testNext, 0.8)
+			if c.lists {
+				b.train(r)
+			}
+
+			calls := 0
+			for done := false; !done; calls++ {
+				if calls > 5*segments {
+					t.Fatalf("Warm is not done after %d calls", calls)
+				}
+				view := b.model().view
+				if c.commits {
+					b.change(r, 1+r.IntN(testNext-1), 10, 0.5)
+				}
+				var err error
+				done, err = Warm(view, testCollection, testDimension)
+				check(t, err)
+			}
+			if calls <= c.loaded {
+				t.Errorf("%d calls have loaded %d segments, want one step in each", calls, c.loaded)
+			}
+
+			m := b.model()
+			all, err := cacheOf(m.view)
+			check(t, err)
+			x, loaded := all.collections[testCollection], 0
+			for _, s := range x.slots {
+				if s.segment != nil && s.segment.centres == x.centres && (x.centres != nil) == c.lists {
+					loaded++
+				}
+			}
+			if loaded != c.loaded {
+				t.Errorf("%d segments are loaded and in order, want %d", loaded, c.loaded)
+			}
+
+			request := drawRequest(r)
+			got, err := Search(m.view, request)
+			if want, _ := m.plain(request); err != nil || !slices.Equal(got, want) {
+				t.Errorf("found %v, %v, want %v", got, err, want)
 			}
 		})
 	}

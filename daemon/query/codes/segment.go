@@ -13,8 +13,10 @@ const (
 	segmentItems  = 1 << 16
 	segmentBlocks = segmentItems / vector.BlockItems
 
-	// stepCodes is about how many codes a search assigns to lists for the benefit of later ones.
-	stepCodes = segmentItems / 8
+	// stepCodes is how many codes of an unordered segment a search assigns to lists for the benefit of later ones.
+	stepCodes = segmentItems / 16
+	// mostFresh is the number of changed codes that a search assigns to lists in order to keep a segment ordered.
+	mostFresh = segmentItems / 8
 
 	// noList is the list of a code that is to be left out.
 	noList = math.MaxUint16
@@ -90,7 +92,7 @@ func newSegment(revision uint64, centres *vector.Centres, size int, all ...liste
 }
 
 // refreshed returns the segment that begins with the item first as the view has it, given that only the stale blocks differ from
-// g. If more codes have changed than one step assigns, the result has no lists.
+// g. If more than mostFresh codes have changed, the result has no lists.
 func (g *segment) refreshed(s source, first uint32, stale blockSet) (*segment, error) {
 	kept := listed{g.codes, g.places, make([]uint16, len(g.places))}
 	for list := range len(g.starts) - 1 {
@@ -118,7 +120,7 @@ func (g *segment) refreshed(s source, first uint32, stale blockSet) (*segment, e
 		return nil, err
 	}
 	centres := g.centres
-	if centres == nil || len(fresh.places) > stepCodes {
+	if centres == nil || len(fresh.places) > mostFresh {
 		centres, fresh.lists = nil, make([]uint16, len(fresh.places))
 		clear(kept.lists)
 	} else {
