@@ -145,7 +145,8 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 		return query.FeedOf(p.view, p.c, query.FeedRequest{
 			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
-			Complete: req.Complete, Exact: req.exact(), Without: req.Without, Skip: skip, Scope: p.scope.ofIndex(),
+			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
+			Complete: req.Complete, Without: req.Without, Skip: skip, Scope: p.scope.ofIndex(),
 		})
 	}
 	out, err := feedShards(x, p.c, req)

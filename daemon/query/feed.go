@@ -34,6 +34,8 @@ type FeedRequest struct {
 	Complete bool `json:"Complete"`
 	// Exact makes the panel of users reflect every write that the view does. Otherwise it may be seconds behind.
 	Exact bool `json:"Exact,omitempty"`
+	// MinIndex makes the panel of a replicated collection reflect the log up to this index.
+	MinIndex uint64 `json:"-"`
 	// Shards is the number of shards of the collection; 0: it is replicated, or the member that asks has no panels.
 	Shards int `json:"Shards,omitempty"`
 	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.

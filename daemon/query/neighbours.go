@@ -40,7 +40,7 @@ func (f *feed) name(q *question, wanted bool) {
 }
 
 func (f *feed) usePanel(r FeedRequest, read func(*recommend.Panel)) (ready bool, err error) {
-	return panel.Use(f.view, f.schema, panel.Options{Shards: r.Shards, Exact: r.Exact}, read)
+	return panel.Use(f.view, f.schema, panel.Options{Shards: r.Shards, Exact: r.Exact, MinIndex: r.MinIndex}, read)
 }
 
 // Common is what all shards rank a personal feed with, or one of items like others. It is made in recommend.Steps steps.

@@ -3,6 +3,7 @@ package query
 import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -14,8 +15,9 @@ const (
 	warmHistoryBytes = 256 << 10
 )
 
-// Warm loads what the reads of a large collection keep in memory and cannot load in small parts: the signals of its items, and the panel
-// of its users. The view has the items of c, or those of one of so many shards. Call it with a new view until it is done, which
+// Warm loads what the reads of a large collection keep in memory and cannot load in small parts: the signals of its items, the codes of
+// their embeddings, and the panel of its users.
+// The view has the items of c, or those of one of so many shards. Call it with a new view until it is done, which
 // includes that the columns of an earlier release are converted. Errors: those of the store.
 func Warm(view *state.View, c entity.Collection, shards int) (done bool, err error) {
 	table := columns.Open(view, &c)
@@ -30,9 +32,10 @@ func Warm(view *state.View, c entity.Collection, shards int) (done bool, err err
 		return done, err
 	}
 
-	if !done || !table.Converted() {
-		table.HasMasses() // This starts their task.
-		return false, nil
+	table.HasMasses() // This starts their task.
+	ordered, err := codes.Warm(view, c.ID, c.Dimension)
+	if !done || !ordered || !table.Converted() {
+		return false, err
 	}
 	table.ReadMasses()
 	table.Exists()
