@@ -55,6 +55,9 @@ func newDev() *cobra.Command {
 			if err := prepareFiles(o.Set); err != nil {
 				return err
 			}
+			if err := shareMemory(o.Nodes); err != nil {
+				return err
+			}
 			o.Exe, o.APIKey = exe, os.Getenv(auth.EnvKey)
 			err = dev.Run(cmd.Context(), o)
 			if _, ok := errors.AsType[*dev.UsageError](err); ok {

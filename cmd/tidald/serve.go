@@ -79,6 +79,8 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 
 func serve(cmd *cobra.Command, flags config.Flags) error {
 	ctx := cmd.Context()
+	limit, limitErr := limitMemory()
+	flags.MemoryLimit = limit
 	c, err := config.Load(flags, os.Getenv)
 	if err != nil {
 		queueStderr(cmd, config.Log{}) // After a restart, the pipe may still be full.
@@ -89,6 +91,9 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	log, tail := newLogger(c.Log, stderr)
 	if addr := os.Getenv(config.EnvDefaultHTTP); addr != "" && c.File == "" && c.Auth.APIKey == "" {
 		log.Warn("without a key, HTTP listens on loopback only, which a published port does not reach; set TIDAL_API_KEY to listen at " + addr)
+	}
+	if limitErr != nil {
+		log.Warn("the memory limit of the container is unknown; if there is one, set GOMEMLIMIT to nine tenths of it", "err", limitErr)
 	}
 	load := reloader(flags, c.File, os.Getenv)
 	d, err := daemon.New(daemon.Options{Config: c, Reload: load, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after, LogDropped: stderr.Dropped})

@@ -68,6 +68,9 @@ type Flags struct {
 	Restore string // DIRECTORY@ID of the backup that a new cluster begins with
 
 	LogFormat, LogLevel, LogSlow string // see Log
+
+	// MemoryLimit is not a flag. It has the bytes of memory that the process may use, from which the defaults of State follow.
+	MemoryLimit int64
 }
 
 // Config is the whole configuration of a member. Load makes it, and nothing changes it.
@@ -331,14 +334,11 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 		Replication: doc.replication(ps),
 		Membership:  doc.membership(ps),
 		Shards:      doc.shards(ps),
-		State: State{
-			Cache:   int64(doc.State.Cache.within(ps, "state.cache", 32<<20, 32<<20, 1<<40)),
-			Columns: int64(doc.State.Columns.within(ps, "state.columns", 512<<20, 1<<20, 1<<40)),
-		},
-		Election: doc.election(ps),
-		Forward:  doc.forward(ps),
-		Status:   Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},
-		Clock:    Clock{MaxDrift: doc.Clock.MaxDrift.within(ps, "clock.max_drift", 500*time.Millisecond, time.Millisecond, time.Minute)},
+		State:       doc.state(flags.MemoryLimit, ps),
+		Election:    doc.election(ps),
+		Forward:     doc.forward(ps),
+		Status:      Status{Member: doc.Status.Member.within(ps, "status.member", 500*time.Millisecond, time.Millisecond, time.Minute)},
+		Clock:       Clock{MaxDrift: doc.Clock.MaxDrift.within(ps, "clock.max_drift", 500*time.Millisecond, time.Millisecond, time.Minute)},
 		Feeds: Feeds{
 			RetainBytes:     int64(doc.Feeds.RetainBytes.within(ps, "feeds.retain_bytes", 12<<30, 64<<10, 1<<44)),
 			ScanWorkers:     doc.Feeds.ScanWorkers.zeroOr(ps, "feeds.scan_workers", 0, 1, 256),

@@ -253,8 +253,8 @@ func decode(text []byte, ps *problems) *document {
 			detail = fmt.Sprintf("unknown key %q", parts[1])
 			if replacement, ok := replacedKeys[parts[1]]; ok {
 				detail += ": use " + replacement
-			} else if near := api.Nearest(parts[1], keys()); len(near) > 0 {
-				detail += fmt.Sprintf(": is %q meant?", near[0])
+			} else {
+				detail += suggestKey(parts[1], parts[2])
 			}
 		}
 		if parts := wrongType.FindStringSubmatch(detail); parts != nil {
@@ -271,22 +271,45 @@ func decode(text []byte, ps *problems) *document {
 // How yaml words its errors.
 var (
 	atLine     = regexp.MustCompile(`(?s)^line (\d+): (.*)$`)
-	unknownKey = regexp.MustCompile(`^field (.+) not found in type .*$`)
+	unknownKey = regexp.MustCompile(`^field (.+) not found in type (.*)$`)
 	wrongType  = regexp.MustCompile("^cannot unmarshal !!(\\w+)(?: (`.*`))? into (.*)$")
 )
 
-// keys lists every key of the file, for suggestions.
+// suggestKey returns the end of the message for an unknown key; empty: there is nothing to suggest. block is the name of the Go type
+// that lacks the key.
+func suggestKey(key, block string) string {
+	expected := keysIn(reflect.TypeFor[document](), block)
+	if near := api.Nearest(key, expected); len(near) > 0 {
+		return fmt.Sprintf(": is %q meant?", near[0])
+	}
+
+	// A key of another block looks right, so the message shows what this block has.
+	if len(expected) > 0 && slices.Contains(keys(), key) {
+		return ": expected " + strings.Join(expected, ", ")
+	}
+	return ""
+}
+
+// keys lists every key of the file.
 func keys() []string { return keysOf(reflect.TypeFor[document]()) }
 
 // keysOf returns the keys of a block of the file, or of a list of blocks, and those of the blocks within it.
-func keysOf(t reflect.Type) (keys []string) {
+func keysOf(t reflect.Type) []string { return keysIn(t, "") }
+
+// keysIn returns those of keysOf(t) that stand directly in a block whose Go type has the given name; empty: in any block.
+func keysIn(t reflect.Type, block string) (keys []string) {
 	if t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
 	for field := range t.Fields() {
-		if key := field.Tag.Get("yaml"); key != "" { // The fields of a setting have no tags.
-			keys = append(append(keys, key), keysOf(field.Type)...)
+		key := field.Tag.Get("yaml")
+		if key == "" { // The fields of a setting have no tags.
+			continue
 		}
+		if block == "" || block == t.String() {
+			keys = append(keys, key)
+		}
+		keys = append(keys, keysIn(field.Type, block)...)
 	}
 	return keys
 }

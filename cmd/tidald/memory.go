@@ -1,0 +1,59 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"runtime/debug"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// envHeapLimit names the variable with which the Go runtime limits its memory.
+const envHeapLimit = "GOMEMLIMIT"
+
+// containerLimit returns the memory limit of the cgroup of this process in bytes; 0: there is none, or it cannot be read.
+func containerLimit() (int64, error) {
+	limit, err := memlimit.FromCgroup()
+	if errors.Is(err, memlimit.ErrNoLimit) || errors.Is(err, memlimit.ErrNoCgroup) || errors.Is(err, memlimit.ErrCgroupsNotSupported) {
+		return 0, nil
+	}
+	return int64(min(limit, math.MaxInt64)), err
+}
+
+// heapShare returns how much of a memory limit the Go runtime may take. The rest is for the program's code and for the kernel.
+func heapShare(limit int64) int64 { return limit / 10 * 9 }
+
+// memoryLimit returns the bytes of memory that a member may use, given the limit of its container and that of the Go runtime.
+// 0 means no limit, and so does math.MaxInt64 for the runtime.
+func memoryLimit(container, heap int64) int64 {
+	if heap == 0 || heap >= heapShare(math.MaxInt64) {
+		return container
+	}
+
+	implied := heap / 9 * 10
+	if container == 0 {
+		return implied
+	}
+	return min(container, implied)
+}
+
+// limitMemory keeps the Go runtime within the limit of the container, unless GOMEMLIMIT is set, and returns the memoryLimit of
+// this process. The result is valid in spite of an error, which says why it ignores the container.
+func limitMemory() (int64, error) {
+	container, err := containerLimit()
+	if container > 0 && os.Getenv(envHeapLimit) == "" {
+		debug.SetMemoryLimit(heapShare(container))
+	}
+	return memoryLimit(container, debug.SetMemoryLimit(-1)), err
+}
+
+// shareMemory divides the limit of the container among the members that this process starts, unless GOMEMLIMIT is set.
+func shareMemory(members int) error {
+	container, _ := containerLimit() // The members log the error.
+	if container == 0 || members < 1 || os.Getenv(envHeapLimit) != "" {
+		return nil
+	}
+	return os.Setenv(envHeapLimit, fmt.Sprint(heapShare(container/int64(members))))
+}
