@@ -27,11 +27,13 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	return &u
 }
 
-// sampleUpkeep follows the trend of the disk, the share of failed requests and the use of limits.
+// sampleUpkeep follows the trend of the disk, the share of failed requests, the use of limits and the memory of reads.
 func (d *Daemon) sampleUpkeep() {
 	d.runUntilStopped("upkeep", func(ctx context.Context) { d.upkeep.Run(ctx, d.self.Vitals().Samples) })
 	d.upkeep.ExportLimits(d.registry)
 	d.runUntilStopped("limits", func(ctx context.Context) { d.upkeep.RunLimits(ctx, d.measureLimits) })
+	d.upkeep.ExportMemory(d.registry)
+	d.runUntilStopped("memory of reads", func(ctx context.Context) { d.upkeep.RunMemory(ctx, d.member.Budget()) })
 }
 
 func (d *Daemon) measureLimits() (_ []api.Limit, err error) {

@@ -30,7 +30,7 @@ func RollingRestart() Runbook {
 	return Runbook{
 		Name: "rolling-restart",
 		Goal: "Restart every member, one after the other, while clients write.",
-		When: "After a change of the configuration, and for upgrades. In Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
+		When: "After a change of the configuration, and for upgrades. A member with millions of items [warms its caches](../docs/reference/health.md#warming) for minutes; by hand, raise `--timeout` for that. In Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
 		Runs: "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'",
 		Plan: rollingRestart,
 	}

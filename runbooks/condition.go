@@ -118,6 +118,8 @@ func healthy(s api.Status) (bool, string) {
 
 func ready(r api.Region) (bool, string) {
 	switch {
+	case r.Warming:
+		return false, "is warming its caches of reads"
 	case r.Ready == nil || !*r.Ready:
 		return false, "is not ready"
 	case r.Partitioned:

@@ -194,6 +194,8 @@ type Run struct {
 	began   bool      // the first step of the plan has begun
 	until   time.Time // when the faults end of which the last command said that they may remain
 	report  Report
+	// sawWarming is set when a step that waits sees a member that is warming its caches.
+	sawWarming bool
 
 	baseline    Baseline
 	undos       []Undo  // of the steps that have begun
@@ -383,7 +385,7 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 		}
 	}
 	if result.Verdict == Pass {
-		result.Verdict, result.Detail = r.wait(limited, s)
+		result.Verdict, result.Detail = r.waitThroughWarming(ctx, limited, s)
 	}
 	if result.Verdict != Pass && ctx.Err() != nil {
 		result.Verdict = Aborted
@@ -430,6 +432,23 @@ func (r *Run) judge(ctx context.Context, err error) (Verdict, string) {
 	return Judge(failed.Exit), failed.Why
 }
 
+// waitThroughWarming waits for a step until limited ends. If a member was warming its caches meanwhile, the time of the step begins
+// again: warming takes minutes with much data, and ends automatically. The limits of a drill or of the operator are not extended.
+func (r *Run) waitThroughWarming(ctx, limited context.Context, s Step) (Verdict, string) {
+	extends := !r.Book.Drill && r.Limit == 0
+	latest := time.Now().Add(s.Within + api.MaxWarming)
+
+	r.sawWarming = false
+	verdict, detail := r.wait(limited, s)
+	for verdict == Fail && extends && r.sawWarming && ctx.Err() == nil && time.Now().Before(latest) {
+		r.sawWarming = false
+		again, cancel := context.WithTimeout(ctx, s.Within)
+		verdict, detail = r.wait(again, s)
+		cancel()
+	}
+	return verdict, detail
+}
+
 // wait waits for the conditions of a step and then for its writes.
 func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 	var conditions []Condition
@@ -449,6 +468,9 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 			s, err := r.Status(ctx)
 			if ctx.Err() == nil {
 				_, unreached = errors.AsType[*client.UnreachableError](err)
+			}
+			if slices.ContainsFunc(s.Regions, func(m api.Region) bool { return m.Warming }) {
+				r.sawWarming = true
 			}
 			return s, err
 		}

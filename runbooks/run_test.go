@@ -251,3 +251,37 @@ func TestMinorityCut_KeepsACopyOfEachShard(t *testing.T) {
 		}
 	}
 }
+
+func TestRun_WaitsForAMemberThatIsWarming(t *testing.T) {
+	for name, c := range map[string]struct {
+		warms, unready, limit time.Duration
+		drill                 bool
+		want                  Verdict
+	}{
+		"it warms for long":         {warms: 14 * time.Minute, unready: 14 * time.Minute, want: Pass},
+		"it is not warming":         {unready: 3 * time.Minute, want: Fail},
+		"it is sick after warming":  {warms: 3 * time.Minute, unready: 7 * time.Minute, want: Fail},
+		"the warming does not end":  {warms: time.Hour, unready: time.Hour, want: Fail},
+		"the operator sets a limit": {warms: 3 * time.Minute, unready: 3 * time.Minute, limit: time.Minute, want: Fail},
+		"a drill keeps its limit":   {warms: 3 * time.Minute, unready: 3 * time.Minute, drill: true, want: Fail},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			r := Run{Book: Runbook{Drill: c.drill}, Limit: c.limit, See: func(Step, string) {}}
+			r.Status = func(context.Context) (api.Status, error) {
+				s := sample()
+				s.Regions[1].Ready = new(time.Since(start) >= c.unready)
+				s.Regions[1].Warming = time.Since(start) < c.warms
+				return s, nil
+			}
+
+			got := r.try(t.Context(), Step{Until: []string{"member=b:ready"}, Within: 2 * time.Minute})
+			if got.Verdict != c.want {
+				t.Errorf("%s: %s (%s), want %s", name, got.Verdict, got.Detail, c.want)
+			}
+			if warming := time.Since(start) < c.warms; warming != strings.Contains(got.Detail, "b is warming") {
+				t.Errorf("%s: the step has seen %q", name, got.Detail)
+			}
+		})
+	}
+}

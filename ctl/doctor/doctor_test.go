@@ -18,7 +18,7 @@ func sound() doctor.Input {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep:   &api.Upkeep{Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
+			Upkeep:   &api.Upkeep{ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
 			IsLeader: name == "a", Progress: &api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true},
 		}
 	}
@@ -129,6 +129,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 				r.Upkeep.OverdueErasures = []api.ErasureHold{{Cause: api.HeldByFeed, Name: "slow"}}
 			}
 		}, "erasure_overdue ticket 1 tidalctl explain erasure_overdue\n"},
+		{"reads lack memory", func(s *doctor.Input) { s.Regions[2].Upkeep.ReadMemory.ShortMinutes = 3 }, "reads_lack_memory ticket 3 tidalctl explain reads_lack_memory\n"},
 		{"a refused key file", func(s *doctor.Input) { s.Regions[2].Upkeep.RefusedFiles = []api.RefusedFile{{What: "peer_keys"}} }, "reload_failed ticket 1 tidalctl explain reload_failed\n"},
 		{"a certificate at its limit", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.AddDate(0, 0, 14)) }, ""},
 		{"a certificate that expires", func(s *doctor.Input) { s.Regions[1].Upkeep.CertificateExpiresAt = new(s.At.Add(time.Hour)) }, "certificate_expires ticket 3600000 tidalctl explain certificate_expires\n"},
@@ -207,7 +208,7 @@ func TestExamine_KeepsTheUnknownApart(t *testing.T) {
 			unknown += f.Check + " "
 		}
 	}
-	if want := "requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near erasure_overdue reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
+	if want := "requests_fail not_measured clock_skew behind writes_slow feed_expired feed_failing feed_expiring feed_behind disk_low disk_fills_in_a_day limit_near reads_lack_memory erasure_overdue reload_failed certificate_expires hub_not_copied backup_store backup_age recovery_point versions_differ "; unknown != want {
 		t.Errorf("unknown: %s, want %s", unknown, want)
 	}
 }

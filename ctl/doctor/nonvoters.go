@@ -55,6 +55,8 @@ func impairment(s *api.Status, r api.Region) string {
 		return "no contact with the leader"
 	case r.Disk != nil && r.Disk.Full:
 		return "full disk"
+	case r.Warming:
+		return "warming its caches"
 	case r.Ready != nil && !*r.Ready:
 		return "not ready"
 	case fallsBehind(s, r):

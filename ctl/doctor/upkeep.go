@@ -113,3 +113,23 @@ func failingMinutes(s Input) measured {
 
 // failingMinutesLimit is in how many of the last five minutes too many requests may have failed.
 const failingMinutesLimit = 2
+
+// shortMinutesLimit is in how many of the last five minutes reads may have lacked memory. One large export is no reason to add some.
+const shortMinutesLimit = 2
+
+// shortMinutes counts the minutes, of the last five, in which the reads on a member lacked memory.
+func shortMinutes(s Input) measured {
+	m := worst(s, func(r api.Region) *int64 {
+		if r.Upkeep.ReadMemory == nil {
+			return nil
+		}
+		return &r.Upkeep.ReadMemory.ShortMinutes
+	})
+	if m.value == nil {
+		return measured{detail: "no member reports it"}
+	}
+
+	m.detail = fmt.Sprintf("state.columns is %s, and was too small in %d of the last 5 minutes", words.Bytes(m.row.Upkeep.ReadMemory.LimitBytes), *m.value)
+	m.brief = true
+	return m
+}

@@ -228,6 +228,8 @@ type Region struct {
 	Progress *MemberProgress `json:"progress,omitempty"`
 	// UnchangedMS is that of LocalStatus.
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
+	// Warming is that of LocalStatus.
+	Warming bool `json:"warming,omitempty"`
 }
 
 // Link is the connection of a member to another one.
@@ -353,7 +355,12 @@ type LocalStatus struct {
 	// UnchangedMS is the time since the member's readiness, leader, links or copies last changed, or it received a part of a
 	// snapshot. It shows whether waiting for the member helps.
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
+	// Warming is set while the member is not ready only because it is warming its caches of reads. That ends within MaxWarming.
+	Warming bool `json:"warming,omitempty"`
 }
+
+// MaxWarming is how long a member warms its caches of reads at most. It then becomes ready without them.
+const MaxWarming = 15 * time.Minute
 
 // Clock is the clock of another member, as the last ping found it.
 type Clock struct {

@@ -33,6 +33,16 @@ type Upkeep struct {
 	OverdueErasures []ErasureHold `json:"overdue_erasures,omitempty"`
 	// Feeds is absent while the replica of the member is closed, and on members of earlier versions.
 	Feeds *FeedSummary `json:"feeds,omitempty"`
+	// ReadMemory is absent on members of earlier versions.
+	ReadMemory *ReadMemory `json:"read_memory,omitempty"`
+}
+
+// ReadMemory says whether the caches of reads on a member have enough memory.
+type ReadMemory struct {
+	LimitBytes int64 `json:"limit_bytes"` // the setting state.columns
+	// ShortMinutes counts the minutes, of the last five, in which the caches evicted or refused more than LimitBytes, or more than an
+	// eighth of it in entries that take seconds to build.
+	ShortMinutes int64 `json:"short_minutes"`
 }
 
 // Limit is a count in the replicated state that cannot exceed a fixed number.

@@ -98,7 +98,12 @@ type Options struct {
 	Load  func() snapshot.Load
 	Scrub integrity.Pace // may be zero
 	// Budget is shared by all copies, see state.Options. It may be nil.
-	Budget     *memory.Budget
+	Budget *memory.Budget
+	// OnOpen receives the store of each copy that was opened, and Cold reports without blocking whether its caches of reads are
+	// not warm yet. They may be nil.
+	OnOpen func(*state.Store)
+	Cold   func(*state.Store) bool
+
 	Now        func() time.Time
 	Beat       beat.Beat
 	Foreground bool // nothing runs beside the caller, who calls Round and Flush
@@ -435,6 +440,8 @@ func (m *Manager) open(n int) *held {
 	}
 	if err != nil {
 		m.fail(h, err)
+	} else if m.opts.OnOpen != nil {
+		m.opts.OnOpen(store)
 	}
 	return h
 }

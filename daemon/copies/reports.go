@@ -30,6 +30,7 @@ func (m *Manager) Reports() []peer.CopyReport {
 				r = c.CopyReport
 			}
 			r.Shard, r.Applied, r.Durable = h.number, h.applied(), h.store.FlushedIndex()
+			r.Cold = m.opts.Cold != nil && m.opts.Cold(h.store)
 			reports = append(reports, r)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
@@ -31,6 +32,7 @@ type fakeCopy struct {
 	applied  uint64
 	progress api.MemberProgress
 	late     bool // its report is old
+	cold     bool // its caches are not warm
 	down     bool // requests fail
 	refuses  bool // it finds the request wrong
 }
@@ -45,7 +47,10 @@ type twoCopies struct {
 }
 
 func (c *twoCopies) Holders(shard.Placement, int) []copies.Holder {
-	return []copies.Holder{{Member: 1, Late: c.of[0].late}, {Member: 2, Late: c.of[1].late}}
+	return []copies.Holder{
+		{Member: 1, Late: c.of[0].late, CopyReport: peer.CopyReport{Cold: c.of[0].cold}},
+		{Member: 2, Late: c.of[1].late, CopyReport: peer.CopyReport{Cold: c.of[1].cold}},
+	}
 }
 
 func (c *twoCopies) Do(ctx context.Context, addr string, r *proxy.Request) (*proxy.Response, error) {
@@ -163,6 +168,9 @@ func TestHolders_AreOrderedByTheirProgress(t *testing.T) {
 		selfFirst   bool
 	}{
 		{"both are well", fakeCopy{}, fakeCopy{}, true},
+		{"this member is cold", fakeCopy{}, fakeCopy{cold: true}, false},
+		{"both are cold", fakeCopy{cold: true}, fakeCopy{cold: true}, true},
+		{"this member is cold, the other slow", in(api.ConditionSlow, api.StageSync), fakeCopy{cold: true}, true},
 		{"this member is slow", fakeCopy{}, in(api.ConditionSlow, api.StageSync), false},
 		{"this member is stuck, the other slow", in(api.ConditionSlow, api.StageSync), in(api.ConditionStuck, api.StageApply), false},
 		{"this member only cannot forward", fakeCopy{}, in(api.ConditionStuck, api.StageForward), true},

@@ -17,6 +17,7 @@ type rank int
 const (
 	rankPreferred rank = iota // the holder has served an earlier round of the same read
 	rankWell
+	rankCold // the holder is well, but is still warming its copy
 	rankSlow
 	rankStuck // or the holder has reported no healthy copy
 	rankLate  // the holder's last report is old, so it may not respond at all
@@ -71,6 +72,9 @@ func (s *Shards) holders(p shard.Placement, number int, preferred ident.MemberID
 		}
 
 		c := candidate{m, rankOf(report, progress)}
+		if c.rank == rankWell && report.Cold {
+			c.rank = rankCold
+		}
 		if id == preferred {
 			c.rank = rankPreferred
 		}

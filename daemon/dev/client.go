@@ -53,6 +53,22 @@ func (c *client) waitReady(ctx context.Context, within time.Duration) error {
 	return nil
 }
 
+// waitWarm is waitReady, but waits longer if a member has so much data that it is still warming its caches.
+func (c *client) waitWarm(ctx context.Context, within time.Duration) error {
+	notReady := c.waitReady(ctx, within)
+	if notReady == nil {
+		return nil
+	}
+
+	for _, m := range c.members {
+		var status api.LocalStatus
+		if err := c.do(ctx, http.MethodGet, m.HTTP+"/cluster/status/local", nil, &status); err == nil && status.Warming {
+			return c.waitReady(ctx, api.MaxWarming+readyWithin)
+		}
+	}
+	return notReady
+}
+
 // do sends one request; a problem in the answer is returned as *api.Problem.
 func (c *client) do(ctx context.Context, method, url string, body, into any) error {
 	var r io.Reader

@@ -148,7 +148,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.Restore != "" {
 		within = restoredWithin
 	}
-	if err := c.waitReady(ctx, within); err != nil {
+	if err := c.waitWarm(ctx, within); err != nil {
 		if cause := context.Cause(ctx); ctx.Err() != nil && !errors.Is(cause, context.Canceled) {
 			err = cause
 		}

@@ -49,7 +49,7 @@ func (s *reports) readyz(w http.ResponseWriter, _ *request) error {
 
 // readyzWrites also needs a majority, and a member that is not stuck. It ignores full disks, because the deletions that free them are writes.
 func (s *reports) readyzWrites(w http.ResponseWriter, _ *request) error {
-	ready := s.self.Ready()
+	ready := s.self.ReadyForWrites()
 	if ready.Ready {
 		check := api.ReadyCheck{Name: "majority", OK: !s.majority.watch()}
 		if !check.OK {

@@ -178,6 +178,7 @@ type Member struct {
 	space      *space.Space
 	budget     *memory.Budget
 	indexer    *indexer
+	warmer     *warmer
 	overdue    overdue
 	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
@@ -185,7 +186,7 @@ type Member struct {
 
 	connecting sync.Mutex // held while the peer table changes
 
-	ready atomic.Bool // sticky until the replica is opened again
+	ready atomic.Bool // apart from warming; sticky until the replica is opened again
 
 	life context.Context // of what Start began; before that, and where nothing runs beside the caller, it never ends
 	stop context.CancelFunc
@@ -242,6 +243,7 @@ func New(o Options) *Member {
 	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
 	m.indexer = &indexer{leads: m.leadership.Leads, disk: m.space.Now, log: m.log}
 	m.budget = memory.NewBudget(o.DerivedBytes)
+	m.warmer = m.newWarmer()
 	m.copies = m.newCopies()
 	if o.Metrics != nil {
 		o.Metrics.MustRegister(m.budget)
@@ -382,6 +384,7 @@ func (m *Member) Start() error {
 	m.done.Go(func() { m.watchErasures(ctx) })
 	m.done.Go(func() { m.indexer.run(ctx, b) })
 	m.done.Go(func() { (&trainer{leads: m.leadership.Leads, log: m.log}).run(ctx, b) })
+	m.done.Go(func() { m.warmer.run(ctx, b) })
 	m.done.Go(func() { m.monitor.Run(ctx) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
@@ -425,6 +428,9 @@ func (m *Member) Leadership() *leadership.Leadership { return m.leadership }
 
 // Copies are the copies of shards that this member holds.
 func (m *Member) Copies() *copies.Manager { return m.copies }
+
+// Budget is the memory that the caches of reads of all stores share.
+func (m *Member) Budget() *memory.Budget { return m.budget }
 
 // Invite gives seeds to a member that belongs to no cluster yet, in place of earlier ones. It returns false if the
 // member already belongs to a cluster and needs none.
@@ -470,6 +476,7 @@ func (m *Member) opened(store *state.Store) error {
 	}
 	m.applyRoster(store.Position().Applied.Index, roster)
 	m.ready.Store(false) // the state may be far behind, as after a start
+	m.warmer.reopened(store)
 	return m.delivery.opened(view)
 }
 

@@ -22,6 +22,7 @@ func (m *Member) newCopies() *copies.Manager {
 		Replica: func() (copies.Replica, error) { return m.Replica() },
 		Fetch:   m.fetchCopy, Members: m.inContact, ReadLog: m.readLog,
 		Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
+		OnOpen: m.warmer.add, Cold: m.warmer.isCold,
 		Budget: m.budget, Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
 	})
 }

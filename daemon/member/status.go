@@ -42,6 +42,8 @@ type Status struct {
 	Ready       bool
 	// NotReady says why not, one line a reason; empty when ready.
 	NotReady []string
+	// Warming is set if the member is not ready only because its caches of reads are cold. Data is not nil then.
+	Warming bool
 	// AsksNonVoter and AsksShards are what it asks for when it joins. Once the roster has the member, that decides.
 	AsksNonVoter, AsksShards bool
 	// Capabilities are those that it reports to other members.
@@ -79,9 +81,14 @@ func (m *Member) Status() Status {
 	}
 	s.Activating = s.Data != nil && m.activation.pending()
 	s.NotReady = append(notReady(s), m.copiesNotReady(s)...)
-	if s.Ready = len(s.NotReady) == 0; s.Ready {
+	if len(s.NotReady) == 0 {
 		m.ready.Store(true)
+		s.Warming = s.Data != nil && m.warmer.delaysReadiness()
 	}
+	if s.Warming {
+		s.NotReady = []string{"this member is warming its caches of reads; writes do not wait for that"}
+	}
+	s.Ready = len(s.NotReady) == 0
 	return s
 }
 

@@ -58,6 +58,8 @@ type CopyReport struct {
 	Checked uint64
 	Version uint16
 	Sum     [32]byte
+	// Cold is set until the caches of reads of the copy are warm.
+	Cold bool
 }
 
 // SnapshotSender takes the answer to a SnapshotRequest: one header, then chunks.
@@ -400,7 +402,7 @@ func (n *Network) copies() []*peerpb.CopyReport {
 	}
 	var all []*peerpb.CopyReport
 	for _, c := range n.opts.Copies() {
-		x := &peerpb.CopyReport{Shard: uint32(c.Shard), Applied: c.Applied, Durable: c.Durable}
+		x := &peerpb.CopyReport{Shard: uint32(c.Shard), Applied: c.Applied, Durable: c.Durable, Cold: c.Cold}
 		if c.Checked != 0 {
 			x.Checked, x.DigestVersion, x.Sum = c.Checked, uint32(c.Version), c.Sum[:]
 		}
@@ -412,7 +414,7 @@ func (n *Network) copies() []*peerpb.CopyReport {
 func decodeCopies(p []*peerpb.CopyReport) []CopyReport {
 	var all []CopyReport
 	for _, c := range p {
-		x := CopyReport{Shard: int(c.GetShard()), Applied: c.GetApplied(), Durable: c.GetDurable()}
+		x := CopyReport{Shard: int(c.GetShard()), Applied: c.GetApplied(), Durable: c.GetDurable(), Cold: c.GetCold()}
 		if sum := c.GetSum(); len(sum) == len(x.Sum) {
 			x.Checked, x.Version, x.Sum = c.GetChecked(), uint16(c.GetDigestVersion()), [32]byte(sum)
 		}

@@ -397,6 +397,7 @@ func (v *view) region(r *Report) api.Region {
 	_, out.Partitioned = v.partitioned(r)
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
 	out.Upkeep, out.Identity, out.UnchangedMS = a.Upkeep, a.Identity, a.UnchangedMS
+	out.Warming = a.Warming
 	if _, measured := v.progress[r]; measured {
 		out.Progress = new(v.progressOf(r))
 	}

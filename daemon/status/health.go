@@ -125,6 +125,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 	})
 	members(api.ReasonClockSkew, func(r *api.Region) (string, bool) { return clockOff(r, v.leads()) })
 	members(api.ReasonNotReady, func(r *api.Region) (string, bool) {
+		if r.Warming {
+			return "it is warming its caches of reads", true
+		}
 		return "", r.Ready != nil && !*r.Ready && r.Quarantine == nil
 	})
 	if numbers := differing(v.shards()); numbers != "" {

@@ -23,6 +23,7 @@ func (s *Self) Local() api.LocalStatus {
 		Ready: m.Ready, Checks: readyChecks(m), Groups: []api.GroupStatus{},
 		Faults: s.Faults(), Outbox: outboxOf(m.Outbox, now), Samples: s.vitals.Samples(1), Identity: &m.Identity,
 	}
+	out.Warming = m.Warming
 	out.UnchangedMS = s.unchanged(m).Milliseconds()
 	if s.opts.Progress != nil {
 		judged := s.opts.Progress.Judge()

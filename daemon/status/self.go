@@ -212,8 +212,20 @@ func (s *Self) Members() api.Members {
 
 // Ready says whether this member should get traffic. Losing the leader is a warning, not a reason:
 // reads and status must stay reachable when the quorum is gone.
-func (s *Self) Ready() api.Ready {
-	m, now := s.opts.Member.Status(), s.opts.Now()
+func (s *Self) Ready() api.Ready { return s.ready(s.opts.Member.Status()) }
+
+// ReadyForWrites is Ready, except that a leader does not wait for its caches of reads. Otherwise no member would get writes
+// while a cluster that has restarted as a whole is warming.
+func (s *Self) ReadyForWrites() api.Ready {
+	m := s.opts.Member.Status()
+	if m.Warming && m.Data.Replica.State == raft.StateLeader {
+		m.Ready = true
+	}
+	return s.ready(m)
+}
+
+func (s *Self) ready(m member.Status) api.Ready {
+	now := s.opts.Now()
 	out := api.Ready{Ready: m.Ready, Checks: readyChecks(m), Warnings: []api.ReadyCheck{}}
 	if m.Data == nil || m.Data.Quarantine != nil {
 		return out

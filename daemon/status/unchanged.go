@@ -34,7 +34,8 @@ func (s *Self) unchanged(m member.Status) time.Duration {
 
 	s.changes.mu.Lock()
 	defer s.changes.mu.Unlock()
-	if situation != s.changes.situation || catchesUp(s.changes.positions, positions) {
+	// Warming counts as progress, because it ends automatically and a restart would only repeat it.
+	if m.Warming || situation != s.changes.situation || catchesUp(s.changes.positions, positions) {
 		s.changes.at = time.Now()
 	}
 	s.changes.situation = situation

@@ -23,6 +23,6 @@ ENV TIDAL_DATA_DIR=/var/lib/tidal TIDAL_DEFAULT_HTTP=:9501
 EXPOSE 9501
 VOLUME /var/lib/tidal
 # The check finds the address of the member in the flags and the environment of process 1.
-HEALTHCHECK --interval=10s --timeout=5s --start-period=1m CMD ["/usr/bin/tidald", "ready", "1"]
+HEALTHCHECK --interval=10s --timeout=5s --start-period=20m CMD ["/usr/bin/tidald", "ready", "1"]
 ENTRYPOINT ["/usr/bin/tidald"]
 CMD ["serve"]

@@ -388,6 +388,19 @@ tests:
           - exp_labels: {severity: ticket, job: tidal, instance: a, what: certificate}
             exp_annotations: {summary: "us-east (version 0.2.0) cannot use its changed certificate, and uses the previous one. Its log says why.", command: tidalctl explain reload_failed}
 
+  - name: reads lack memory on one member, and did so only briefly on another
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_read_memory_short_minutes{job="j", instance="a"}', values: 5x15}
+      - {series: 'tidal_member_read_memory_short_minutes{job="j", instance="b"}', values: 2x15}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: TidalReadsLackMemory}
+      - eval_time: 12m
+        alertname: TidalReadsLackMemory
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a}
+            exp_annotations: {summary: "Reads on a lack memory. Raise its memory limit, or state.columns.", command: tidalctl explain reads_lack_memory}
+
   - name: the keys are near their limit, and many collections are no alert
     interval: 1m
     input_series:

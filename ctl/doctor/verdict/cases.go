@@ -241,9 +241,13 @@ func lostShard(s *situation) *found {
 	return f
 }
 
+// warming reports whether a member is not ready only because its caches of reads are cold.
+func warming(_ *situation, r api.Region) bool { return r.Warming }
+
 // catchingUp finds the members that only need time. If a snapshot is on its way, the bound covers it.
 func catchingUp(s *situation) *found {
-	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind)))
+	notWarming := func(s *situation, r api.Region) bool { return !warming(s, r) }
+	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind), notWarming))
 	if f == nil {
 		return nil
 	}

@@ -251,6 +251,10 @@ func TestNext_AWaitEnds(t *testing.T) {
 		"an election":                 {loseLeader, 20 * time.Second, "election []"},
 		"an election without an end":  {loseLeader, 40 * time.Second, "overdue [b]"},
 		"a restart ends by the clock": {func(s *api.Status) { scenes.Lose(s, "c", "refused", 0) }, time.Hour, "restarting [c]"},
+		"warming": {func(s *api.Status) {
+			reason(api.ReasonNotReady, "c")(s)
+			scenes.Row(s, "c").Warming = true
+		}, 14 * time.Minute, "warming [c]"},
 		"behind, and quarantined": {func(s *api.Status) {
 			reason(api.ReasonBehind, "c")(s)
 			reason(api.ReasonQuarantined, "c")(s)

@@ -242,6 +242,12 @@ func recoveries() []Remedy {
 			find: catchingUp,
 		},
 		{
+			Code: "warming", Kind: Wait, Symptom: "A member warms its caches of reads after a start.", Within: api.MaxWarming,
+			Action: "{member} is warming its caches; do not restart it", Lead: "To wait for it:",
+			Command: "tidalctl wait --for=healthy --timeout 20m",
+			find:    with(warming),
+		},
+		{
 			Code: "copying_shards", Kind: Wait, Symptom: "Shards lack copies, and members fetch or rebuild them.", Within: 5 * time.Minute,
 			Action: "Members get the missing copies of shards automatically", Lead: "How far they are:", Command: "tidalctl shards",
 			find: reason(api.ReasonFewCopies, api.ReasonNoCopy),

@@ -131,7 +131,9 @@ the former leader, after another voter has taken over.
 The command runs on this machine, in a shell, once for each member. In it, {name} is the
 name of the member, and {host} the host of its HTTP address. The next member follows when
 this one responds from a new start, runs the expected version, and the cluster is healthy.
-The first failure ends the restart, and the other members are not touched.
+A member with much data first warms its caches of reads, for up to 15 minutes. That extends
+the wait, unless --timeout is given. The first failure ends the restart, and the other
+members are not touched.
 
 Before it begins, it makes three checks of doctor: each member would start with the files
 that it has now (restart_fails), new connections work between all members (connections_fail),

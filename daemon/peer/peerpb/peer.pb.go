@@ -173,7 +173,8 @@ type CopyReport struct {
 	Durable       uint64                 `protobuf:"varint,3,opt,name=durable,proto3" json:"durable,omitempty"` // up to where that is on the disk
 	Checked       uint64                 `protobuf:"varint,4,opt,name=checked,proto3" json:"checked,omitempty"` // the last entry at which copies are compared; 0: none
 	DigestVersion uint32                 `protobuf:"varint,5,opt,name=digest_version,json=digestVersion,proto3" json:"digest_version,omitempty"`
-	Sum           []byte                 `protobuf:"bytes,6,opt,name=sum,proto3" json:"sum,omitempty"` // the digest of the copy there
+	Sum           []byte                 `protobuf:"bytes,6,opt,name=sum,proto3" json:"sum,omitempty"`    // the digest of the copy there
+	Cold          bool                   `protobuf:"varint,7,opt,name=cold,proto3" json:"cold,omitempty"` // its caches of reads are not warm yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,6 +249,13 @@ func (x *CopyReport) GetSum() []byte {
 		return x.Sum
 	}
 	return nil
+}
+
+func (x *CopyReport) GetCold() bool {
+	if x != nil {
+		return x.Cold
+	}
+	return false
 }
 
 type Report struct {
@@ -2015,7 +2023,7 @@ const file_peer_proto_rawDesc = "" +
 	"\x05clock\x18\n" +
 	" \x01(\x03R\x05clock\x121\n" +
 	"\x06copies\x18\x14 \x03(\v2\x19.tidal.peer.v1.CopyReportR\x06copies\x12\x1a\n" +
-	"\bprogress\x18\x15 \x01(\fR\bprogress\"\xa9\x01\n" +
+	"\bprogress\x18\x15 \x01(\fR\bprogress\"\xbd\x01\n" +
 	"\n" +
 	"CopyReport\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
@@ -2023,7 +2031,8 @@ const file_peer_proto_rawDesc = "" +
 	"\adurable\x18\x03 \x01(\x04R\adurable\x12\x18\n" +
 	"\achecked\x18\x04 \x01(\x04R\achecked\x12%\n" +
 	"\x0edigest_version\x18\x05 \x01(\rR\rdigestVersion\x12\x10\n" +
-	"\x03sum\x18\x06 \x01(\fR\x03sum\"y\n" +
+	"\x03sum\x18\x06 \x01(\fR\x03sum\x12\x12\n" +
+	"\x04cold\x18\a \x01(\bR\x04cold\"y\n" +
 	"\x06Report\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1c\n" +

@@ -1,5 +1,5 @@
 // Package upkeep measures what the alerts see and a single status cannot: the trend of the disk, the share of failed
-// requests, the use of fixed limits, and whether Prometheus still scrapes the member. The measurements are kept in memory, and begin again
+// requests, the use of fixed limits, the turnover of the caches of reads, and whether Prometheus still scrapes the member. The measurements are kept in memory, and begin again
 // with every start.
 //
 // Callers: package daemon, which adds them to the member's status for `tidalctl doctor`.
@@ -37,6 +37,7 @@ type Monitor struct {
 	scraped time.Time
 	minutes []api.RequestCount // is replaced, never modified
 	limits  []api.Limit        // likewise
+	memory  *api.ReadMemory    // likewise
 }
 
 type sample struct {
@@ -104,11 +105,11 @@ func (m *Monitor) Scrapes(next http.Handler) http.Handler {
 	})
 }
 
-// Report returns the fields DiskBytesPerHour, Minutes, Limits and ScrapeAgeMS.
+// Report returns the fields DiskBytesPerHour, Minutes, Limits, ReadMemory and ScrapeAgeMS.
 func (m *Monitor) Report() api.Upkeep {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	u := api.Upkeep{DiskBytesPerHour: fillRate(m.disk), Minutes: m.minutes, Limits: m.limits}
+	u := api.Upkeep{DiskBytesPerHour: fillRate(m.disk), Minutes: m.minutes, Limits: m.limits, ReadMemory: m.memory}
 	if !m.scraped.IsZero() {
 		u.ScrapeAgeMS = new(time.Since(m.scraped).Milliseconds())
 	}

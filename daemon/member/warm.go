@@ -1,0 +1,233 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+const (
+	// warmFromBytes is the size from which a store is warmed. The first read of a smaller one builds all that it needs in a moment.
+	warmFromBytes = 4 << 20
+	// warmEvery is how often the warmer looks for cold stores, and warmPoll how often it checks the builds that it has started.
+	warmEvery = time.Second
+	warmPoll  = 50 * time.Millisecond
+)
+
+// warmer has the caches of reads built before requests need them. It only reads, and gives up a view when its store is being
+// closed, so it delays neither writes nor votes.
+type warmer struct {
+	disabled bool
+	caughtUp func() bool           // reports whether the member is ready apart from warming
+	stores   func() []*state.Store // that are open
+	// step advances the warming of a store, and reports whether it is complete. It skips the collections in warm, and adds to them.
+	step func(ctx context.Context, store *state.Store, warm map[entity.CollectionID]bool) (bool, error)
+	log  *slog.Logger
+
+	mu struct {
+		sync.Mutex
+		cold []*state.Store // in the order in which they are warmed
+		// released is set once the member has been ready since its replica was opened. Copies that arrive later do not change that.
+		released bool
+	}
+}
+
+func (m *Member) newWarmer() *warmer {
+	return &warmer{disabled: m.opts.Foreground, caughtUp: m.ready.Load, stores: m.stores, step: m.warmStep, log: m.log}
+}
+
+// add queues a store that was opened, unless it is small.
+func (w *warmer) add(store *state.Store) {
+	if w.disabled || store.Bytes() < warmFromBytes {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.Contains(w.mu.cold, store) {
+		w.mu.cold = append(w.mu.cold, store)
+	}
+}
+
+// reopened queues the store of a replica that is being opened, and makes readiness wait for the cold stores again.
+func (w *warmer) reopened(store *state.Store) {
+	w.add(store)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mu.released = false
+}
+
+// isCold reports whether a store waits to be warmed, or is being warmed. It does not block.
+func (w *warmer) isCold(store *state.Store) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Contains(w.mu.cold, store)
+}
+
+// delaysReadiness reports whether a member that is otherwise ready must wait for cold stores. It does not block.
+func (w *warmer) delaysReadiness() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.mu.cold) == 0 {
+		w.mu.released = true
+	}
+	return !w.mu.released
+}
+
+// first returns the store to warm next; nil: none is cold.
+func (w *warmer) first() *state.Store {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.mu.cold) == 0 {
+		return nil
+	}
+	return w.mu.cold[0]
+}
+
+// removeFirst ends the warming of the store that first has returned.
+func (w *warmer) removeFirst() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mu.cold = slices.Delete(w.mu.cold, 0, 1)
+}
+
+// run warms the cold stores until ctx ends. It waits until the member has caught up, because builds would slow that down.
+func (w *warmer) run(ctx context.Context, b beat.Beat) {
+	for range b.Ticks(ctx, warmEvery) {
+		if !w.caughtUp() {
+			for _, store := range w.stores() { // A store that was small when it was opened may have grown by the log.
+				w.add(store)
+			}
+		} else if w.first() != nil {
+			w.warmAll(ctx)
+		}
+	}
+}
+
+// warmAll warms one store after the other, until none is cold or the replica is opened again. It gives up a store after an error,
+// and all stores after api.MaxWarming, because a member with slow reads is better than one that never becomes ready.
+func (w *warmer) warmAll(ctx context.Context) {
+	start := time.Now()
+	limited, cancel := context.WithTimeout(ctx, api.MaxWarming)
+	defer cancel()
+	w.log.Info("warming the caches of reads")
+
+	var failure error
+	for store := w.first(); store != nil; store = w.first() {
+		err := w.warm(limited, store)
+		if ctx.Err() != nil || !w.caughtUp() {
+			return
+		}
+		if err != nil && !errors.Is(err, state.ErrClosed) {
+			failure = err
+		}
+		w.removeFirst()
+	}
+
+	took := slog.Duration("took", time.Since(start))
+	if failure != nil {
+		w.log.Warn("warming given up; the first reads may be slow", took, slog.Any("err", failure))
+		return
+	}
+	w.log.Info("the caches of reads are warm", took)
+}
+
+// warm returns when a store is warm, or the member is no longer caught up.
+func (w *warmer) warm(ctx context.Context, store *state.Store) error {
+	warm := map[entity.CollectionID]bool{}
+	for w.caughtUp() && ctx.Err() == nil {
+		done, err := w.step(ctx, store, warm)
+		if done || err != nil {
+			return err
+		}
+		beat.Sleep(ctx, warmPoll)
+	}
+	return ctx.Err()
+}
+
+// warmStep implements warmer.step. It warms one collection after the other, so that builds do not take all cores.
+func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[entity.CollectionID]bool) (done bool, err error) {
+	o := m.sound()
+	if o == nil {
+		return false, nil // The replica is quarantined or being replaced.
+	}
+	replicated := o.Store.NewView()
+	schemas, schemasErr := apply.LoadSchemas(replicated)
+	placement, placementErr := apply.Placement(replicated)
+	if err := errors.Join(schemasErr, placementErr, replicated.Close()); err != nil {
+		return false, err
+	}
+
+	isCopy := store != o.Store
+	shards := 0
+	if isCopy {
+		shards = len(placement.Shards)
+	}
+
+	ctx, stop := untilClosed(ctx, store)
+	defer stop()
+	view := store.NewView()
+	defer closing.Into(&err, view)
+	view.Until(ctx)
+
+	for _, name := range slices.Sorted(maps.Keys(schemas)) {
+		c := schemas[name]
+		if c.Sharded != isCopy || warm[c.ID] {
+			continue
+		}
+
+		warm[c.ID], err = query.Warm(view, *c, shards)
+		if err == nil && !warm[c.ID] && !store.HasSpareRoom() {
+			warm[c.ID], err = unconverted(view, c) // The conversion pauses until the disk has room.
+		}
+		if err != nil {
+			return false, fmt.Errorf("collection %q: %w", name, cmp.Or(context.Cause(ctx), err))
+		}
+		if !warm[c.ID] {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// unconverted reports whether a collection has items of an earlier release whose columns are not stored yet.
+func unconverted(view *state.View, c *entity.Collection) (_ bool, err error) {
+	table := columns.Open(view, c)
+	defer table.Close(&err)
+	return !table.Converted(), nil
+}
+
+// untilClosed returns a context that also ends when a store is being closed, because that waits for all views. The caller must call stop.
+func untilClosed(ctx context.Context, store *state.Store) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for beat.Sleep(ctx, warmPoll) {
+			view := store.NewView()
+			if err := errors.Join(view.Err(), view.Close()); err != nil {
+				cancel(err)
+			}
+		}
+	})
+
+	return ctx, func() {
+		cancel(nil)
+		watcher.Wait()
+	}
+}
