@@ -535,7 +535,7 @@ var symptoms = []Symptom{
 			"restart the members, one after the other",
 		},
 		Alerts: []Alert{{
-			Expr:    `tidal_member_read_memory_short_minutes > {limit}`,
+			Expr:    `tidal_member_read_memory_short_seconds / 60 > {limit}`,
 			For:     "10m",
 			Summary: "Reads on {member} lack memory. Raise its memory limit, or state.columns.",
 		}},

@@ -299,7 +299,7 @@ groups:
 
       - alert: TidalReadsLackMemory
         expr: |
-          tidal_member_read_memory_short_minutes > 2
+          tidal_member_read_memory_short_seconds / 60 > 2
         for: 10m
         labels: {severity: ticket}
         annotations:

@@ -391,8 +391,8 @@ tests:
   - name: reads lack memory on one member, and did so only briefly on another
     interval: 1m
     input_series:
-      - {series: 'tidal_member_read_memory_short_minutes{job="j", instance="a"}', values: 5x15}
-      - {series: 'tidal_member_read_memory_short_minutes{job="j", instance="b"}', values: 2x15}
+      - {series: 'tidal_member_read_memory_short_seconds{job="j", instance="a"}', values: 300x15}
+      - {series: 'tidal_member_read_memory_short_seconds{job="j", instance="b"}', values: 120x15}
     alert_rule_test:
       - {eval_time: 9m, alertname: TidalReadsLackMemory}
       - eval_time: 12m

@@ -297,6 +297,17 @@ groups:
             {{ $labels.job }} is near its limit of {{ $labels.limit }}.
           command: tidalctl explain limit_near
 
+      - alert: TidalReadsLackMemory
+        expr: |
+          tidal_member_read_memory_short_seconds / 60 > 2
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            Reads on {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} lack memory. Raise its memory limit, or state.columns.
+          command: tidalctl explain reads_lack_memory
+
       - alert: TidalErasureOverdue
         expr: |
           max by (job, cause) (tidal_member_erasure_overdue) == 1
