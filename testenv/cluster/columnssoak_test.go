@@ -36,21 +36,25 @@ func TestSoak_UpgradeKeepsResultsExact(t *testing.T) {
 	s.expectEverywhere()
 
 	t.Log("this version converts the data of the release, and writes while the upgrade is held")
-	s.restartWith(exe, Binary(t))
+	install(t, exe, Binary(t))
+	for _, m := range c.Members {
+		s.restart(m)
+	}
 	awaitUpgrade(c, "held")
 	s.change()
 	s.expectEverywhere()
 
 	t.Log("the release finds no damage, and its writes make the columns stale")
-	s.restartWith(exe, released)
+	install(t, exe, released)
+	s.restart(c.Members...)
 	s.change()
 	s.expectEverywhere()
 	awaitScrubs(c)
 	runCtl(c, compat.Program(t, release, "tidalctl"), "verify")
 
 	t.Log("this version converts the data again, and the upgrade is finalized")
-	s.restartWith(exe, Binary(t))
-	s.expectEverywhere()
+	install(t, exe, Binary(t))
+	s.restart(c.Members...)
 	runCtl(c, Ctl(t), "upgrade", "finalize", "--yes")
 	awaitUpgrade(c, "finalized")
 	s.change()
@@ -241,7 +245,8 @@ func (s *stock) predictAll() (all []stockResult) {
 	return all
 }
 
-// expect compares the searches of a member with the predictions. It repeats a search that is refused, but never one that is wrong.
+// expect compares the searches of a member with the predictions. It repeats a search while the member is unavailable, but never
+// after a wrong result or an internal error.
 func (s *stock) expect(m api.DevMember, predictions []stockResult) {
 	s.c.t.Helper()
 	for i, q := range stockQueries {
@@ -253,7 +258,13 @@ func (s *stock) expect(m api.DevMember, predictions []stockResult) {
 			path := "/search?" + q.parameters + "&" + common.Encode()
 
 			var got stockResult
-			s.c.Until(path+" at "+m.Name, func() error { return s.c.Get(m, path, &got) })
+			s.c.Until(path+" at "+m.Name, func() error {
+				err := s.c.Get(m, path, &got)
+				if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusInternalServerError {
+					s.c.t.Fatalf("%s at %s: %v", path, m.Name, err)
+				}
+				return err
+			})
 
 			want := predictions[i]
 			same := got.Matches == want.Matches && slices.Equal(got.Results, want.Results) && maps.Equal(got.Facets.Brand, want.Facets.Brand)
@@ -272,16 +283,18 @@ func (s *stock) expectEverywhere() {
 	}
 }
 
-// restartWith restarts each member with another program. It searches as soon as the new process responds, which races with the conversion.
-func (s *stock) restartWith(exe, program string) {
+// restart restarts members at once, after the caller has replaced their executable. It searches as soon as their new processes respond,
+// which races with the conversion.
+func (s *stock) restart(members ...api.DevMember) {
 	c := s.c
 	c.t.Helper()
 	predictions := s.predictAll()
-	install(c.t, exe, program)
-
-	for _, m := range c.Members {
-		former := versionOf(c, m)
+	former := versionOf(c, members[0])
+	for _, m := range members {
 		c.Signal(m.Name, syscall.SIGTERM)
+	}
+
+	for _, m := range members {
 		c.Until(m.Name+" to run the other version", func() error {
 			if versionOf(c, m) == former {
 				return fmt.Errorf("it runs version %s", former)
@@ -289,6 +302,6 @@ func (s *stock) restartWith(exe, program string) {
 			return nil
 		})
 		s.expect(m, predictions)
-		healthy(c)
 	}
+	healthy(c)
 }

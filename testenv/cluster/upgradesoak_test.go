@@ -116,7 +116,7 @@ func activated(c *Cluster) bool {
 }
 
 // install makes binary the program at exe, also while that runs.
-func install(t testing.TB, exe, binary string) {
+func install(t *testing.T, exe, binary string) {
 	t.Helper()
 	b, err := os.ReadFile(binary)
 	if err != nil {
