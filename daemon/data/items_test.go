@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/replica"
 )
 
@@ -90,5 +93,56 @@ func TestWatches_NoteTheWritesOfTheirItems(t *testing.T) {
 		if ws.remove(collection); len(ws.active) != 0 {
 			t.Errorf("%d watches are left", len(ws.active))
 		}
+	}
+}
+
+// A scan would end its round before the last of these items. The index finds them, whether they are indexed or pending.
+func TestSelection_SkipsToFewMatches(t *testing.T) {
+	t.Parallel()
+	x := newTwins(t, 1)
+	defer x.close()
+	x.entry(command.EncodeFeature(ident.CapFinding))
+	x.entry(command.EncodeFeature(ident.CapChanges))
+	write := func(records ...command.Record) {
+		stamp := ident.MakeStamp(noon) + ident.Stamp(x.next)
+		x.entry(command.EncodeWrites(stamp, [][]byte{command.EncodeWrite(command.Write{Records: records})}))
+	}
+	item := func(n int, vendor string) command.Record {
+		return command.Item{Collection: "whole", ID: fmt.Sprintf("i%05d", n), Attrs: fmt.Appendf(nil, `{"vendor":%q}`, vendor)}
+	}
+
+	write(command.Collection{Name: "whole", Schema: entity.Schema{HalfLife: time.Hour, Types: []entity.SignalType{{Name: "view", Milli: 1000}}}})
+	const items = roundItems + 500
+	var all []command.Record
+	for n := range items {
+		all = append(all, item(n, "stays"))
+	}
+	for records := range slices.Chunk(all, 500) {
+		write(records...)
+	}
+	write(item(3, "gone"), item(4, "gone"), item(items-1, "gone"))
+	x.index()
+	write(item(4, "stays"), item(items-2, "gone"), item(items, "gone"))
+
+	view := x.store.NewView()
+	defer view.Close()
+	c, err := query.Collection(view, "whole")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var keys change.Range
+	keys.Lower, keys.Upper = entity.DataItem.Bounds(c.ID)
+	page, err := Selection{Filter: filter.Filter{{Attribute: "vendor", Values: []string{"gone"}}}}.read(view, c, keys, 100, listBytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	for _, pair := range page.Pairs {
+		_, _, id, _ := entity.ParseDataKey(pair.Key)
+		got = append(got, id)
+	}
+	if want := []string{"i00003", "i08690", "i08691", "i08692"}; !slices.Equal(got, want) || page.More {
+		t.Errorf("one round returns %q, and more: %t; want %q and no more", got, page.More, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // Items are found by the words that they share with the given ones, without signals and embeddings. Rare words count more.
@@ -156,5 +157,27 @@ func TestFuseLike_PutsUsersAndVectorsBeforeTexts(t *testing.T) {
 	}
 	if want := []string{"v2", "u1", "v1", "u2", "t1"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+func TestRarest_LeavesOutCommonWordsOnlyInALargeCollection(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		items []uint32 // that have each word
+		want  int
+	}{
+		{[]uint32{5, 10, 20, 40, 80, 160, 320, 20_000}, 8},
+		{[]uint32{5, 10, 20, 40, 80, 160, 320, 20_000, 25_000, 300_000}, 8},
+		{slices.Repeat([]uint32{100_000}, 8), 6},
+		{slices.Repeat([]uint32{2}, 40), 32},
+	} {
+		var words []query.AlikeWord
+		for _, items := range slices.Backward(c.items) {
+			words = append(words, query.AlikeWord{Items: items})
+		}
+		got := query.Rarest(words, text.Stats{Items: 3_000_000, Length: 36_000_000})
+		if len(got) != c.want || got[len(got)-1].Items != c.items[c.want-1] {
+			t.Errorf("of words in %v items, %v are compared, want the first %d", c.items, got, c.want)
+		}
 	}
 }
