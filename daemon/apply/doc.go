@@ -3,7 +3,8 @@
 // Guarantees: the same entries applied to the same state give the same state and the same outcomes, on every
 // member and however the log is divided into runs. The package reads no clock and no random numbers; the time
 // comes from the entry. One batch carries the effects of its entries and the new position, so after a crash
-// the store has all of it or nothing. Only the derived postings and columns may be stored differently. An entry is decoded completely before it has any effect.
+// the store has all of it or nothing. An entry is decoded completely before it has any effect. Only the
+// derived postings and columns may be stored differently.
 //
 // Package record checks what depends on a request alone. This package decides what depends on state (does the
 // collection exist, does the signal type?), record by record, and the outcome goes to the waiting request. It

@@ -72,9 +72,10 @@ func TestSplit_FindsWhatAFilterFindsAtEachPath(t *testing.T) {
 				}
 			}
 			slices.SortFunc(want, value.compare)
+			want = slices.CompactFunc(want, value.equal)
 
 			got := s.split(`i"`, &entity.Item{Created: 7, Attrs: attrs})
-			if want = slices.CompactFunc(want, value.equal); !slices.EqualFunc(got, want, value.equal) {
+			if !slices.EqualFunc(got, want, value.equal) {
 				t.Fatalf("%s has %d values, want %d", attrs, len(got), len(want))
 			}
 		}
