@@ -124,8 +124,8 @@ func TestSelection_SkipsToFewMatches(t *testing.T) {
 	x.index()
 	write(item(4, "stays"), item(items-2, "gone"), item(items, "gone"))
 
-	view := x.store.NewView()
-	defer view.Close()
+	view, _, done := x.views()
+	defer done()
 	c, err := query.Collection(view, "whole")
 	if err != nil {
 		t.Fatal(err)

@@ -120,11 +120,11 @@ func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) err
 func comparePopular(c *Columns) error {
 	var got, want []string
 	for p := range c.Ranking {
-		got = append(got, fmt.Sprint(entity.AppendRankKey(nil, c.schema.ID, p.Rank, p.ID()), entity.AppendRankValue(nil, p.Number)))
+		got = append(got, fmt.Sprintf("%x %x", entity.AppendRankKey(nil, c.schema.ID, p.Rank, p.ID()), entity.AppendRankValue(nil, p.Number)))
 	}
 	lower, upper := entity.RankBounds(c.schema.ID)
 	err := c.view.Scan(lower, upper, func(key, value []byte) error {
-		want = append(want, fmt.Sprint(key, value))
+		want = append(want, fmt.Sprintf("%x %x", key, value))
 		return nil
 	})
 	if err == nil && (!slices.Equal(got, want) || len(c.Top()) < min(len(want), MaxPopular)) {
