@@ -15,18 +15,26 @@ type Changes []byte
 const (
 	changesVersion = 1
 	tagBytes       = 4
-	// maxTags bounds the size of a Changes. An item with more counts as changed in all columns.
+	// maxTags bounds the size of a Changes. An item with more counts as changed in all attributes.
 	maxTags = 32
 )
+
+// allAttributes stands for the columns of all paths in Changes. Words and IDs are not among them.
+var allAttributes = ID{15: 4}
 
 // NoChanges returns the Changes of an item that equals its indexed version.
 func NoChanges() Changes { return Changes{changesVersion} }
 
 // Has reports whether the item may have changed in a column.
 func (c Changes) Has(column ID) bool {
-	if len(c) == 0 {
+	if len(c) == 0 || c.lists(column) {
 		return true
 	}
+	isAttribute := column != Words && column != IDs
+	return isAttribute && c.lists(allAttributes)
+}
+
+func (c Changes) lists(column ID) bool {
 	for tag := range slices.Chunk(c[1:], tagBytes) {
 		if bytes.Equal(tag, column[len(column)-tagBytes:]) {
 			return true
@@ -35,7 +43,7 @@ func (c Changes) Has(column ID) bool {
 	return false
 }
 
-// With returns c with further columns. It leaves c as it is.
+// With returns c with further columns, which are attributes or Words. It leaves c as it is.
 func (c Changes) With(columns ...ID) Changes {
 	c = slices.Clip(c)
 	for _, column := range columns {
@@ -43,8 +51,16 @@ func (c Changes) With(columns ...ID) Changes {
 			c = append(c, column[len(column)-tagBytes:]...)
 		}
 		if len(c) > 1+maxTags*tagBytes {
-			return Changes{}
+			c = c.summarized()
 		}
 	}
 	return c
+}
+
+// summarized returns c with allAttributes in place of its attributes.
+func (c Changes) summarized() Changes {
+	if c.lists(Words) {
+		return NoChanges().With(allAttributes, Words)
+	}
+	return NoChanges().With(allAttributes)
 }

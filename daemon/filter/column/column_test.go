@@ -93,11 +93,18 @@ func TestChanges_Format(t *testing.T) {
 		t.Errorf("%x has the wrong columns", changes)
 	}
 
-	for i := range maxTags {
+	many := NoChanges()
+	for i := range 2 * maxTags {
 		changes = changes.With(Of(fmt.Sprint(i)))
+		many = many.With(Of(fmt.Sprint(i)))
 	}
-	if changes == nil || len(changes.With(Words)) != 0 || !changes.Has(Of("title")) {
-		t.Errorf("too many changes give %x, want the empty value that stands for all", changes)
+	if !many.Has(Of("title")) || many.Has(Words) || many.Has(IDs) {
+		t.Errorf("too many attributes give %x, which must stand for all attributes and nothing else", many)
+	}
+	for _, reworded := range []Changes{changes, many.With(Words)} {
+		if got, want := fmt.Sprintf("%x", reworded), "010000000400000003"; got != want {
+			t.Errorf("too many attributes and the words give %s, want %s", got, want)
+		}
 	}
 }
 
