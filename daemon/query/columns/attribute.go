@@ -20,6 +20,7 @@ type Attribute struct {
 
 	last      *column.Block
 	lastIndex uint32 // of last, plus 1
+	misses    uint32 // how many times a block was read from the store
 }
 
 // Attribute returns the column of the values at a path, as filter.Values finds them. It reads nothing.
@@ -85,6 +86,7 @@ func (a *Attribute) load(block uint32) *column.Block {
 		}
 		read = column.Read
 	}
+	a.misses++
 	b, err := read(c.view, a.key(block))
 	if c.fail(err) {
 		return &column.Block{}
@@ -173,10 +175,21 @@ func (t *test) excludes(bounds column.Bounds) bool {
 	return bounds.Empty() || t.sieve.Excludes(bounds.Low, bounds.High)
 }
 
-// Test returns a function that reports whether a condition holds for an item, without regard to its Not. It is for a few items.
+// Test returns a function that reports whether a condition holds for an item, without regard to its Not. It is for a few items in any
+// order. If the cache does not keep their blocks, it costs at most two passes over the column.
 func (a *Attribute) Test(condition filter.Condition) func(n uint32) bool {
+	condition.Not = false
 	t := testOf(condition)
+	var having text.Set
 	return func(n uint32) bool {
+		if having == nil && a.misses > a.c.Blocks() {
+			having = a.c.Exists()
+			a.Keep(condition, having)
+		}
+		if having != nil {
+			return having.Has(n)
+		}
+
 		if t.excludes(a.Bounds(n / column.BlockItems)) {
 			return false
 		}

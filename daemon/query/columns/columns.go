@@ -83,7 +83,9 @@ func (c *Columns) Close(err *error) {
 
 // Err returns the first error of a read. It is a step of the view's turn, so long loops call it.
 func (c *Columns) Err() error {
-	c.fail(c.view.Err())
+	if c.err == nil {
+		c.fail(c.view.Err())
+	}
 	return c.err
 }
 

@@ -323,6 +323,24 @@ func TestKeep_ReadsOnlyTheBlocksThatItNeeds(t *testing.T) {
 	}
 }
 
+func TestTest_ReadsAColumnAtMostTwiceWithoutACache(t *testing.T) {
+	t.Parallel()
+	const items = 3000
+	g := loaded(t, 1, items)
+	c := g.columns(g.view())
+	prices := c.Attribute("price")
+	holds := prices.Test(filter.Condition{Ranges: cheap.Ranges, Not: true})
+
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(items) {
+		if got, want := holds(uint32(i+1)), i%1000 <= 500; got != want {
+			t.Fatalf("the condition holds for the price %d: %t", i%1000, got)
+		}
+	}
+	if prices.misses > 2*c.Blocks()+1 {
+		t.Errorf("%d blocks were read %d times", c.Blocks(), prices.misses)
+	}
+}
+
 // The commit also leaves the applied index as it is.
 func TestColumns_FollowADeletedRange(t *testing.T) {
 	t.Parallel()
