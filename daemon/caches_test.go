@@ -84,8 +84,8 @@ func TestCaches_ShareOneBudgetWithShards(t *testing.T) {
 		return nil
 	})
 
-	// A column takes at least 16 KiB, so each collection alone needs more than the budget.
-	attributes := map[string]int{"whole": 64, "parts": 8}
+	// A column takes several hundred bytes in each store, so each collection alone needs more than its part of the budget.
+	attributes := map[string]int{"whole": 1600, "parts": 200}
 	for _, c := range collections {
 		for i := 0; i < attributes[c]; i += 4 {
 			r.read(name, fmt.Sprintf("/search?require=complete&collection=%s&facets=a%d,a%d,a%d,a%d", c, i, i+1, i+2, i+3), nil)

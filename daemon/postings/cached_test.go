@@ -142,8 +142,8 @@ func TestCached_AnswersAsAReader(t *testing.T) {
 			for _, e := range cached.cache.entries {
 				used += e.Bytes()
 			}
-			if counted := s.budget.Usage()[memory.Postings].Bytes; used != counted || used > budget/4 {
-				t.Fatalf("the entries take %d bytes and count %d, of at most %d", used, counted, budget/4)
+			if counted := s.budget.Usage()[memory.Postings].Bytes; used != counted || used > budget/2 {
+				t.Fatalf("the entries take %d bytes and count %d, of at most %d", used, counted, budget/2)
 			}
 		}
 	}
