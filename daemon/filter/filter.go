@@ -4,7 +4,9 @@
 package filter
 
 import (
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -49,11 +51,33 @@ func Key(s string) []byte {
 func Forms(s string) [][]byte {
 	all := [][]byte{Key(s)}
 	if strings.Trim(s, "0123456789+-.eE") == "" {
-		if number := entity.AppendNumber(nil, []byte(s)); string(number) != s {
+		number := entity.AppendNumber(nil, []byte(s))
+		if string(number) != s {
 			all = append(all, number)
+		}
+		if other := otherSpelling(string(number)); other != "" {
+			all = append(all, []byte(other))
 		}
 	}
 	return all
+}
+
+// otherSpelling returns the second result that entity.AppendNumber has for an equal number; empty: there is none. From 2^53 on it
+// keeps the digits of an integer, and writes a float with an exponent.
+func otherSpelling(number string) string {
+	f, err := strconv.ParseFloat(number, 64)
+	if err != nil || math.Abs(f) < 1<<53 {
+		return ""
+	}
+
+	integer, float := strconv.FormatFloat(f, 'f', -1, 64), strconv.FormatFloat(f, 'g', -1, 64)
+	switch number {
+	case integer:
+		return float
+	case float:
+		return integer
+	}
+	return ""
 }
 
 // Indexed reports whether the postings of the Forms of c.Values are exactly the items for which c holds.

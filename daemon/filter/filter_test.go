@@ -155,3 +155,25 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestTest_FindsALargeNumberInAnySpelling(t *testing.T) {
+	t.Parallel()
+	equal := [][]string{
+		{"1e16", "10000000000000000", "10000000000000000.0"},
+		{"10000000000000001"},
+		{"-2.5E+22", "-25000000000000000000000"},
+	}
+	for i, values := range equal {
+		for _, value := range values {
+			holds := filter.Condition{Attribute: "v", Values: []string{value}}.Test()
+			for j, others := range equal {
+				for _, other := range others {
+					asText := holds([]byte(`"` + other + `"`))
+					if got := holds([]byte(other)); got != (i == j) || asText != (other == value) {
+						t.Errorf("v:%s holds for the number %s: %t, and for that text: %t", value, other, got, asText)
+					}
+				}
+			}
+		}
+	}
+}
