@@ -52,14 +52,16 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 		out.Leader, out.Term = new(NameOf(r, l.ID)), l.Term
 	}
 	var own, led api.Why
+	var local *api.LocalStatus
 	var asking sync.WaitGroup
-	asking.Go(func() { own = c.whyReady(ctx, name, m.ID, addr, ownPart) })
+	asking.Go(func() { own, local = c.whyReady(ctx, name, m.ID, addr, ownPart) })
 	asking.Go(func() { led = c.whyLed(ctx, name, m, ok, l, ownPart) })
-	var judged *api.MemberProgress
+	var reports []Report
 	if !ownPart {
-		judged = c.progressOf(ctx, out.ID)
+		reports = c.Reports(ctx)
 	}
 	asking.Wait()
+	judged := c.progressOf(out.ID, local, reports)
 
 	// On a thin link, a member lacks the reports by which it would judge itself, so the judgement of the status replaces its own.
 	if i := slices.IndexFunc(own.Questions, func(q api.Question) bool { return q.Question == api.WhyProgress }); i >= 0 && judged != nil {
@@ -75,9 +77,16 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	return out, nil
 }
 
-// progressOf returns the progress of a member in the status of the cluster, or nil.
-func (c *Cluster) progressOf(ctx context.Context, id string) *api.MemberProgress {
-	for _, r := range c.Status(ctx).Regions {
+// progressOf returns the progress of a member in the status that the reports give, or nil. Its own response may have come too late
+// for the reports.
+func (c *Cluster) progressOf(id string, own *api.LocalStatus, reports []Report) *api.MemberProgress {
+	i := slices.IndexFunc(reports, func(r Report) bool { return r.Member.ID == id })
+	if i < 0 || own == nil {
+		return nil
+	}
+	reports[i].Local, reports[i].Err = own, nil
+
+	for _, r := range aggregate(c.self.name, reports, c.self.opts.Now()).Regions {
 		if r.ID == id {
 			return r.Progress
 		}
@@ -102,22 +111,23 @@ func removedQuestion(t membership.Tombstone) api.Question {
 }
 
 // whyReady asks a member whether it is ready for requests. id is 0 if no roster has it, and addr is empty if it is not known.
-func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, addr string, ownPart bool) api.Why {
+// The status is nil unless that member has responded.
+func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, addr string, ownPart bool) (api.Why, *api.LocalStatus) {
 	var local api.LocalStatus
 	switch {
 	case name == c.self.name:
 		local = c.self.Local()
 	case addr == "" || ownPart:
-		return api.Why{}
+		return api.Why{}, nil
 	default:
 		var err error
 		if local, err = c.Ask(ctx, addr); err != nil {
-			return api.Why{Error: rowError(err), Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: err.Error()}}}
+			return api.Why{Error: rowError(err), Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: err.Error()}}}, nil
 		}
 	}
 	if local.Name != name || id != 0 && local.ID != "" && local.ID != id.String() {
 		detail := fmt.Sprintf("%s, member %s, responds at %s", local.Name, cmp.Or(local.ID, "of no cluster"), addr)
-		return api.Why{Error: &api.RowError{Code: "wrong_member", Detail: detail}, Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: detail}}}
+		return api.Why{Error: &api.RowError{Code: "wrong_member", Detail: detail}, Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: detail}}}, nil
 	}
 	q := api.Question{Question: api.WhyReady, OK: local.Ready, Detail: "it is ready for requests", Checks: []api.Check{}}
 	if !local.Ready {
@@ -129,7 +139,7 @@ func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, 
 	for _, g := range local.Groups {
 		q.Checks = append(q.Checks, damage(g, func(id string) string { return nameOfText(c.self.opts.Member.Roster(), id) })...)
 	}
-	return api.Why{Reachable: true, Questions: slices.Concat([]api.Question{q}, whyProgress(local), whyCopies(local))}
+	return api.Why{Reachable: true, Questions: slices.Concat([]api.Question{q}, whyProgress(local), whyCopies(local))}, &local
 }
 
 // damage says what is wrong with the data of a replica, what shows it, and how far the way out of it is.
