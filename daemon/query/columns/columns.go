@@ -156,6 +156,10 @@ const idBytes = 40
 //
 // A block of ids pays off if it is used again. So the ids of a large collection are looked up one by one, unless neighbours are needed.
 func (c *Columns) ID(n uint32) string {
+	if c.err != nil {
+		return ""
+	}
+
 	ids, block := c.IDs(), n/column.BlockItems
 	allFit := c.err == nil && int64(c.index.Next)*idBytes <= c.cache.account.Share()/8
 	inOrder := ids.lastIndex == block+1 || c.lastLookup == block+1
@@ -208,7 +212,7 @@ func (c *Columns) rowOf(n uint32, id []byte) *entity.Row {
 	if id == nil {
 		id = []byte(c.ID(n))
 	}
-	if len(id) == 0 {
+	if len(id) == 0 || c.err != nil {
 		return &entity.Row{}
 	}
 
