@@ -128,15 +128,29 @@ func (c *cache) get(revision uint64, collection entity.CollectionID, kind string
 	return e.value
 }
 
-// put keeps a value from a view with this revision, which refers to so many bytes, unless it is outdated or too large.
+// earlier returns the value of an entry without a prefix, also an outdated one, if it is from a view of the same index that is not
+// later than this revision; otherwise nil.
+func (c *cache) earlier(revision uint64, collection entity.CollectionID, kind string) any {
+	c.account.Lock()
+	defer c.account.Unlock()
+	if e := c.entries[entryKey{collection, kind, ""}]; e != nil && c.floor <= e.revision && e.revision <= revision {
+		return e.value
+	}
+	return nil
+}
+
+// put keeps a value from a view with this revision, which refers to so many bytes, unless it is too large. Of outdated values, it
+// keeps only the latest runs, see earlier.
 func (c *cache) put(revision uint64, collection entity.CollectionID, kind string, prefix []byte, value any, size int) {
 	key := entryKey{collection, kind, string(prefix)}
 	c.account.Lock()
 	defer c.account.Unlock()
-	if c.changed(collection, prefix) > revision {
+	former := c.entries[key]
+	latestRuns := kind == kindRuns && (former == nil || former.revision < revision)
+	if c.changed(collection, prefix) > revision && !latestRuns {
 		return
 	}
-	if former := c.entries[key]; former != nil {
+	if former != nil {
 		former.Drop()
 	}
 	e := &entry{c.account.NewEntry(func() { delete(c.entries, key) }), value, revision}

@@ -73,13 +73,19 @@ func (r *Cached) reader() (*Reader, error) {
 	if r.plain != nil {
 		return r.plain, nil
 	}
-	runs, err := Remember(r, kindRuns, nil, func() (_ text.Runs, size int, _ error) {
-		plain, err := NewReader(r.view, r.collection)
-		for i := range plain.runs {
-			size += plain.runs[i].Size()
+
+	// While a backlog is merged, each commit outdates the entry, but hardly any of its runs.
+	stored, current := r.Recall(kindRuns, nil).(storedRuns)
+	if !current {
+		earlier, _ := r.cache.earlier(r.view.Revision(), r.collection, kindRuns).(storedRuns)
+		var err error
+		if stored, err = readRuns(r.view, r.collection, earlier); err != nil {
+			return nil, err
 		}
-		return plain.runs, size, err
-	})
+		r.Keep(kindRuns, nil, stored, stored.size())
+	}
+
+	runs, err := stored.open(stored.merging)
 	if err != nil {
 		return nil, err
 	}

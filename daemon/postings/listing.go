@@ -2,6 +2,7 @@ package postings
 
 import (
 	"math"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -11,7 +12,7 @@ const (
 	// dictionary that changes between all searches is never listed, and listing costs at most a few times what the walks have.
 	listedPerStep = 8
 	// listedBytes is what a term takes in a listing besides its text.
-	listedBytes = 4 + 2
+	listedBytes = 4 + 2 + 4
 	// checkedSteps is how many terms a walk in memory visits before it looks whether its view has ended.
 	checkedSteps = 1024
 )
@@ -25,6 +26,8 @@ type listing struct {
 	texts  []byte
 	ends   []uint32 // of each term in texts
 	shared []uint16 // how many bytes each term has in common with the one before it
+	// leaves has, for each term, the next one that has less in common with its predecessor. A walk skips a branch by them.
+	leaves []uint32
 }
 
 // Walk is Reader.Walk. The terms of a prefix that is walked often are kept in memory.
@@ -77,9 +80,22 @@ func (l *listing) read(r *Cached, prefix []byte, most int) error {
 		return all.complete, nil
 	})
 	if err == nil && all.complete {
+		all.link()
 		*l = all
 	}
 	return err
+}
+
+// link fills l.leaves.
+func (l *listing) link() {
+	l.leaves = make([]uint32, len(l.shared))
+	for i, shared := range slices.Backward(l.shared) {
+		next := uint32(i + 1)
+		for int(next) < len(l.shared) && l.shared[next] >= shared {
+			next = l.leaves[next]
+		}
+		l.leaves[i] = next
+	}
 }
 
 func (l *listing) walk(r *Cached, do func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)) error {
@@ -102,7 +118,7 @@ func (l *listing) walk(r *Cached, do func(term []byte, head func() (text.Head, e
 		}
 		i++
 		for skip > 0 && i < len(l.shared) && int(l.shared[i]) >= skip {
-			i++
+			i = int(l.leaves[i])
 		}
 	}
 	return nil

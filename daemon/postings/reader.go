@@ -34,21 +34,53 @@ func begin(it *state.Iter, c entity.CollectionID) (m entity.Merging, ok bool, er
 	return m, it.SeekGE(entity.AppendRunKey(nil, c, m.First)), nil
 }
 
-// eachRun calls do with the number and the record of each run of a collection, and returns what of them has been merged.
-func eachRun(view *state.View, c entity.CollectionID, do func(number uint64, record []byte, m entity.Merging) error) (m entity.Merging, err error) {
-	it := view.Iter(entity.RunBounds(c))
-	defer closing.Into(&err, it)
-	if !it.First() {
-		return m, nil
+// storedRuns are the runs of a collection in one view.
+type storedRuns struct {
+	merging entity.Merging
+	records [][]byte // with ascending numbers, from merging.First on
+}
+
+// readRuns returns the runs of a collection. A run never changes, so it takes those that it can from an earlier view of the same index.
+func readRuns(view *state.View, c entity.CollectionID, earlier storedRuns) (s storedRuns, err error) {
+	s.merging.First = 1
+	record, ok, err := view.Get(entity.AppendRunKey(nil, c, 0))
+	if ok && err == nil {
+		s.merging, err = entity.DecodeMerging(bytes.Clone(record))
 	}
-	m, ok, err := begin(it, c)
-	for ; ok && err == nil; ok = it.Next() {
-		err = do(entity.RunIn(it.Key()), bytes.Clone(it.Value()), m)
+	if gone := s.merging.First - earlier.merging.First; gone < uint64(len(earlier.records)) {
+		s.records = slices.Clone(earlier.records[gone:])
+	}
+
+	if err == nil {
+		_, upper := entity.RunBounds(c)
+		err = view.Scan(entity.AppendRunKey(nil, c, s.merging.First+uint64(len(s.records))), upper, func(_, record []byte) error {
+			s.records = append(s.records, bytes.Clone(record))
+			return nil
+		})
 	}
 	if err != nil {
-		err = fmt.Errorf("read the runs of collection %d: %w", c, err)
+		return s, fmt.Errorf("read the runs of collection %d: %w", c, err)
 	}
-	return m, err
+	return s, nil
+}
+
+// size returns the bytes of the records.
+func (s storedRuns) size() (n int) {
+	for _, record := range s.records {
+		n += len(record)
+	}
+	return n
+}
+
+// open returns the runs without the terms that m says are merged.
+func (s storedRuns) open(m entity.Merging) (runs text.Runs, err error) {
+	runs = make(text.Runs, len(s.records))
+	for i, record := range s.records {
+		if runs[i], err = text.OpenRun(record, m.FromOf(s.merging.First+uint64(i))); err != nil {
+			return nil, err
+		}
+	}
+	return runs, nil
 }
 
 // LargestBacklog returns the largest backlog of all collections.
@@ -78,13 +110,12 @@ type Reader struct {
 
 // NewReader returns a Reader for the postings of a collection in view.
 func NewReader(view *state.View, c entity.CollectionID) (*Reader, error) {
-	r := &Reader{view: view, collection: c}
-	_, err := eachRun(view, c, func(number uint64, record []byte, m entity.Merging) error {
-		run, err := text.OpenRun(record, m.FromOf(number))
-		r.runs = append(r.runs, run)
-		return err
-	})
-	return r, err
+	stored, err := readRuns(view, c, storedRuns{})
+	if err != nil {
+		return nil, err
+	}
+	runs, err := stored.open(stored.merging)
+	return &Reader{view: view, collection: c, runs: runs}, err
 }
 
 // Head returns the head of a term; its Items are 0 if no item has the term.

@@ -61,16 +61,12 @@ func NewWriter(c entity.CollectionID) *Writer {
 
 // LoadWriter returns a Writer for the postings of a collection in view.
 func LoadWriter(view *state.View, c entity.CollectionID) (*Writer, error) {
-	w := NewWriter(c)
-	m, err := eachRun(view, c, func(_ uint64, record []byte, _ entity.Merging) error {
-		run, err := text.OpenRun(record, nil)
-		w.runs = append(w.runs, run)
-		return err
-	})
-	if m.First > 0 {
-		w.merging = m
+	stored, err := readRuns(view, c, storedRuns{})
+	if err != nil {
+		return nil, err
 	}
-	return w, err
+	runs, err := stored.open(entity.Merging{})
+	return &Writer{collection: c, runs: runs, merging: stored.merging}, err
 }
 
 // Backlog returns the backlog of the collection.
