@@ -109,8 +109,8 @@ func (t *txn) commitItem(r *cachedRow) (err error) {
 		return nil
 	}
 	t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
-	var was state.Sum
-	if r.ranked { // the store has the item
+	was, known := t.storedItems[r]
+	if r.ranked && !known { // the store has the item
 		if was, err = t.stored(t.key); err != nil {
 			return err
 		}

@@ -285,6 +285,9 @@ type txn struct {
 	pos   state.Position
 	dirty []*cachedRow // in the order of their first change
 
+	// storedItems has what the items that were read from the store add to the digest, so that replacing one reads it only once.
+	storedItems map[*cachedRow]state.Sum
+
 	// featured reports that Machine.features changed.
 	featured bool
 	// placed reports that Machine.placement changed.

@@ -354,6 +354,11 @@ func (t *txn) itemOf(r *cachedRow) (*entity.Item, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read item %q: %w", r.key.id, err)
 	}
+
+	if t.storedItems == nil {
+		t.storedItems = map[*cachedRow]state.Sum{}
+	}
+	t.storedItems[r] = t.pair(t.key, record)
 	return &item, nil
 }
 
