@@ -35,10 +35,8 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	t.endpoint, t.metrics, t.data = endpoint(addrs[0]), endpoint(addrs[2]), c
 	config := filepath.Join(t.dir, "tidal.yaml")
 	settings := fmt.Appendf(nil, "members:\n  - {name: %s, http_addr: %q, grpc_addr: %q}\n", shop.Member, addrs[0], addrs[1])
-	if c.kept != "" {
-		// A scrub of millions of items would begin among the measurements, and last for minutes.
-		settings = append(settings, "replication: {scrub_every: 0s}\n"...)
-	}
+	// The daily scrub would begin among the measurements, and its processor time would count as that of one row.
+	settings = append(settings, "replication: {scrub_every: 0s}\n"...)
 	if err := os.WriteFile(config, settings, 0o600); err != nil {
 		return err
 	}
