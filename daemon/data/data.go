@@ -33,6 +33,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/outbox"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/space"
@@ -220,7 +221,11 @@ func (d *Data) written(res replica.Result) proxy.Written {
 
 // checkFeatures refuses a request if the log does not use the features that it needs: another member may be older.
 func (d *Data) checkFeatures(view *state.View, needs ident.Capabilities) error {
-	have, err := apply.Features(view)
+	var have ident.Capabilities
+	record, ok, err := columns.Get(view, entity.FeaturesKey())
+	if ok {
+		have, err = entity.DecodeFeatures(record)
+	}
 	if err != nil || have.Has(needs) {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -54,7 +55,11 @@ func (s *search) identified(typed string) (text.Head, error) {
 	var numbers []uint32
 	var row entity.Row
 	for _, id := range spellings(typed) {
-		ok, err := findRow(s.view, entity.AppendRowKey(nil, s.c.ID, id), &row)
+		// Few texts are ids. The absence of an item is remembered, which that of a row cannot be, because signals write rows.
+		_, ok, err := columns.Get(s.view, entity.AppendItemKey(nil, s.c.ID, id))
+		if ok {
+			ok, err = findRow(s.view, entity.AppendRowKey(nil, s.c.ID, id), &row)
+		}
 		if err != nil {
 			return text.Head{}, err
 		}

@@ -36,10 +36,15 @@ func (s *search) popular(candidates []candidate, places int) []candidate {
 		}
 	}
 	first := candidates[:min(len(candidates), popularText)]
+	numbers := make([]uint32, 0, len(first))
 	for _, c := range first {
-		if hopeful(c, most) {
-			promote(c, s.table.Rank(c.number))
+		if !hopeful(c, most) {
+			break
 		}
+		numbers = append(numbers, c.number)
+	}
+	for i, rank := range s.table.Ranks(numbers) {
+		promote(first[i], rank)
 	}
 
 	// No other match has a better text than cut, so the walk ends where even that would not be raised far enough.

@@ -188,6 +188,19 @@ func (c *Columns) Rank(n uint32) entity.Mass {
 	return x.mass.Rank(x.rounded)
 }
 
+// Ranks returns the Rank of each item. It takes one lock for all of them, so that the processor can load their slots at once.
+func (c *Columns) Ranks(numbers []uint32) []entity.Mass {
+	ranks := make([]entity.Mass, len(numbers))
+	if c.HasMasses() && c.signals.ranks(ranks, numbers, c.view.Revision()) {
+		return ranks
+	}
+
+	for i, n := range numbers {
+		ranks[i] = c.Rank(n)
+	}
+	return ranks
+}
+
 // MassAt returns entity.Row.Mass of the item at a place of the ranking, which may have no number.
 func (c *Columns) MassAt(p *Place) entity.Mass {
 	if p.Rank == (entity.Mass{}) {

@@ -21,11 +21,11 @@ const (
 // recordTables are the first bytes of the keys that Get keeps. Signals write none of them.
 var recordTables = []byte{
 	byte(entity.DataItem), byte(entity.DataCollection), byte(entity.DataEmbedding),
-	entity.IndexKey(0)[0], entity.AppendNumberKey(nil, 0, 0)[0], entity.ColumnStatusKey()[0],
+	entity.IndexKey(0)[0], entity.AppendNumberKey(nil, 0, 0)[0], entity.ColumnStatusKey()[0], entity.FeaturesKey()[0],
 }
 
-// Get is view.Get for the key of an item, a number, an embedding, a collection or an entity.Index, with the records that were read last in
-// memory. The value stays valid, and the caller must not change it. Errors: those of the view.
+// Get is view.Get for the key of an item, a number, an embedding, a collection, the features or an entity.Index, with the last results
+// in memory, also if a key was absent. The value stays valid, and the caller must not change it. Errors: those of the view.
 func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	return GetThrough(view, view.Get, key)
 }
@@ -40,18 +40,21 @@ func GetThrough(view *state.View, read func(key []byte) ([]byte, bool, error), k
 	if err != nil {
 		return nil, false, err
 	}
-	if value, ok := c.get(key, view.Revision()); ok {
-		return value, true, nil
+	if value, known := c.get(key, view.Revision()); known {
+		return value, value != nil, nil
 	}
-	value, ok, err = read(bytes.Clone(key))
-	if !ok { // the copy lets callers keep key on the stack
+
+	stored, ok, err := read(bytes.Clone(key)) // The copy lets callers keep key on the stack.
+	if err != nil {
 		return nil, false, err
 	}
-	value = bytes.Clone(value)
-	if err == nil && isKept(key) {
+	if ok {
+		value = append([]byte{}, stored...)
+	}
+	if isKept(key) {
 		c.add(key, value, view.Revision())
 	}
-	return slices.Clip(value), true, err
+	return slices.Clip(value), ok, nil
 }
 
 func isKept(key []byte) bool { return len(key) > 0 && slices.Contains(recordTables, key[0]) }
@@ -72,7 +75,7 @@ type records struct {
 
 type record struct {
 	entry memory.Entry
-	value []byte
+	value []byte // nil: the key is absent
 	since uint64 // views from this revision on have the value
 }
 

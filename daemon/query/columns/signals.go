@@ -233,6 +233,20 @@ func (s *signals) get(n uint32, revision uint64) (x slot, ok bool) {
 	return x, s.since+uint64(x.tick) <= revision
 }
 
+// ranks sets the ranks of items in the view with a revision; false: one of them has changed since. REQUIRES: s is complete.
+func (s *signals) ranks(ranks []entity.Mass, numbers []uint32, revision uint64) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	latest := uint32(0)
+	for i, n := range numbers {
+		if x := s.find(n); x != nil {
+			ranks[i] = x.mass.Rank(x.rounded)
+			latest = max(latest, x.tick)
+		}
+	}
+	return s.since+uint64(latest) <= revision
+}
+
 func (s *signals) state() (complete bool, size int64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
