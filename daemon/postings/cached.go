@@ -23,8 +23,10 @@ type Cached struct {
 	cache      *cache
 	plain      *Reader // nil: the cache has had everything so far
 
-	whole *Cached // nil: this one has all items, see Confined
-	items text.Set
+	whole   *Cached // nil: this one has all items, see Confined
+	items   text.Set
+	heads   map[string]text.Head // that were confined so far
+	scratch []text.Posting
 }
 
 // NewCached returns a Cached for the postings of a collection in view. Errors: that of the view.
