@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/load"
 )
@@ -133,6 +134,34 @@ func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Lin
 				if !errors.Is(err, io.EOF) {
 					yield(load.Line{}, err)
 				}
+				return
+			}
+		}
+	}
+}
+
+// Signals returns the rows of a file of signals that Lines does not refuse. Their times are zero if the file has none.
+func (f *File) Signals(types Types) iter.Seq2[client.Signal, error] {
+	return func(yield func(client.Signal, error) bool) {
+		e := newEncoder(f.Mapping, types)
+		for {
+			row, err := f.next()
+			if err == nil {
+				_, err = e.line(row)
+			}
+			if _, refused := errors.AsType[*table.RowError](err); refused {
+				continue
+			}
+			if err != nil {
+				if !errors.Is(err, io.EOF) {
+					yield(client.Signal{}, err)
+				}
+				return
+			}
+
+			ev, _ := f.event(row) // It has a line.
+			signal, weight := types.of(ev)
+			if !yield(client.Signal{Item: string(ev.item), Type: signal, User: string(ev.user), Weight: weight, Time: ev.at}, nil) {
 				return
 			}
 		}

@@ -175,18 +175,18 @@ func TestMakePlan_HalfLife(t *testing.T) {
 		want  string
 	}{
 		"recent events":             {nil, []int{1, 20, 40}, 0, "7d declared"},
-		"old events":                {nil, old, 0, "7300d declared"},
-		"after the items":           {collection(7*day, false), old, 0, "7300d declared"},
-		"a year up to now":          {collection(7*day, false), mixed, 0, "365d declared"},
-		"events in the future":      {collection(7*day, false), []int{-5, 6000}, 0, "7300d declared"},
+		"old events":                {nil, old, 0, "7d declared warned"},
+		"after the items":           {collection(7*day, false), old, 0, "7d warned"},
+		"a year up to now":          {collection(7*day, false), mixed, 0, "7d"},
+		"events in the future":      {collection(7*day, false), []int{-5, 6000}, 0, "7d warned"},
 		"the flag wins":             {collection(7*day, false), old, day, "1d declared warned"},
 		"a declared half-life":      {collection(day, false), old, 0, "refused, 7300d"},
-		"signals exist":             {collection(7*day, true), old, 0, "refused, 7300d"},
-		"some events count":         {collection(7*day, true), mixed, 0, "7d warned"},
+		"signals exist":             {collection(7*day, true), old, 0, "7d warned"},
+		"some events count":         {collection(7*day, true), mixed, 0, "7d"},
 		"the flag confirms":         {collection(7*day, true), old, 7 * day, "7d warned"},
 		"the flag would reweigh":    {collection(7*day, true), old, year, "refused, 365d"},
 		"a repeated import":         {collection(20*year, true), old, 0, "7300d"},
-		"events older than a limit": {nil, []int{50000}, 0, "36500d declared"},
+		"events older than a limit": {collection(day, true), []int{50000}, 0, "refused, 36500d"},
 	} {
 		text := "item,ts\n"
 		for _, d := range c.days {

@@ -98,7 +98,8 @@ func (p *Plan) addTypes(types Types) error {
 	return nil
 }
 
-// chooseHalfLife replaces only the default half-life of a collection without signals. Any other is a decision of the user.
+// chooseHalfLife changes the half-life only if the user asks for that. Old events count for personal feeds whatever it is, and a longer
+// one would make popularity less current.
 func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error {
 	if asked != 0 && asked != p.HalfLife {
 		if inUse {
@@ -107,22 +108,20 @@ func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error 
 		}
 		p.HalfLife, p.Declare, p.Changes = asked, true, append(p.Changes, "the half-life becomes "+Duration(asked))
 	}
-	if s == nil || s.medianAge()/weightlessAfter <= p.HalfLife {
+	if s == nil || s.Newest.IsZero() {
 		return nil
 	}
-	median, newest, suitable := s.medianAge(), s.now.Sub(s.Newest), suitableHalfLife(s.medianAge())
+
+	newest, suitable := s.now.Sub(s.Newest), suitableHalfLife(s.medianAge())
 	switch {
-	case asked == 0 && !inUse && p.HalfLife == defaultHalfLife:
-		p.Changes = append(p.Changes, fmt.Sprintf("the half-life becomes %s: half of the events are over %s old, and would be weightless with %s (--half-life)",
-			Duration(suitable), roughly(median), Duration(p.HalfLife)))
-		p.HalfLife, p.Declare = suitable, true
-	case asked == 0 && newest/weightlessAfter > p.HalfLife:
+	case newest/weightlessAfter <= p.HalfLife:
+	case asked == 0 && p.HalfLife != defaultHalfLife:
 		return &HalfLifeError{Suitable: suitable, Weightless: true, InUse: inUse, Detail: fmt.Sprintf(
 			"the events would be weightless: the newest is %s old, and the collection has the half-life %s, so each keeps less than a thousandth of its weight; pass --half-life %[2]s to import them nevertheless",
 			roughly(newest), Duration(p.HalfLife))}
 	default:
-		p.Warnings = append(p.Warnings, fmt.Sprintf("half of the events or more are weightless: they are over %s old, and the half-life is %s; %s would suit them",
-			roughly(median), Duration(p.HalfLife), Duration(suitable)))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("even the newest event is %s old: the events make feeds personal, but with the half-life %s, "+
+			"one new signal is more popular than all of them; with --half-life %s they keep their weight", roughly(newest), Duration(p.HalfLife), Duration(suitable)))
 	}
 	return nil
 }

@@ -161,6 +161,7 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	lines["tidalctl config show"] = []string{"config show --timeout 1s"}
 	lines["tidalctl keys new"] = []string{"keys new shop --roles search,signal", "keys new shop"}
 	lines["tidalctl keys scope"] = []string{"keys scope --from " + keyFile + " --collection films"}
+	lines["tidalctl evaluate"] = []string{"evaluate testdata/import.csv --trials 0"} // Its result needs a member, see testenv/cluster.
 	lines["tidalctl copy"] = []string{"copy --to nowhere", "copy --to nowhere --dry-run"}
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line := "import " + kind + " testdata/import.csv --timeout 100ms"

@@ -45,7 +45,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 		),
 		group(ctl.GroupData,
 			data.NewItemsCmd(f), data.NewUsersCmd(f), data.NewRecommendCmd(f), data.NewSearchCmd(f), move.NewImportCmd(f),
-			move.NewExportCmd(f), move.NewCopyCmd(f), data.NewCollectionsCmd(f), feeds.NewFeedsCmd(f), cluster.NewShardsCmd(f),
+			move.NewEvaluateCmd(f), move.NewExportCmd(f), move.NewCopyCmd(f), data.NewCollectionsCmd(f), feeds.NewFeedsCmd(f), cluster.NewShardsCmd(f),
 			data.NewBenchCmd(f),
 		),
 		group(ctl.GroupRepair,

@@ -121,13 +121,13 @@ func TestImport_GettingStartedGivesAPersonalFeed(t *testing.T) {
 	i.write("ratings.csv", ratings)
 
 	i.run(0, commands[0]+" --yes", "imported 12 items", "id = movieId")
-	i.run(0, commands[1]+" --yes", "the half-life becomes", "a rating above 2 is")
+	i.run(0, commands[1]+" --yes", "half-life 7d", "even the newest event", "a rating above 2 is")
 	feed := strings.Fields(i.run(0, commands[2]+" -o name"))
 	if len(feed) != 8 || !slices.Equal(slices.Sorted(slices.Values(feed[:2])), []string{"5", "6"}) {
 		t.Errorf("the feed of user 1 is %v, want the two comedies that they have not rated before the six horror films", feed)
 	}
 	i.run(0, commands[2], "Film 5, The (1995)")
-	if item := i.item("movies", "5"); item.Score < 1 || string(item.Attrs) != `{"genres":["Comedy","Romance"],"title":"Film 5, The (1995)"}` {
+	if item := i.item("movies", "5"); item.Signals["rating"].Count == 0 || string(item.Attrs) != `{"genres":["Comedy","Romance"],"title":"Film 5, The (1995)"}` {
 		t.Errorf("item 5 has the score %v and the attributes %s", item.Score, item.Attrs)
 	}
 }
@@ -163,9 +163,10 @@ func TestImport_AsAUser(t *testing.T) {
 	i.views("shop", "7", 7)
 
 	i.write("old.csv", "user,sku,timestamp\n1,07,964982703\n2,07,964982703\n3,7,964982703\n")
-	i.run(ctl.ExitRefused, "import signals old.csv --collection shop --yes", "events_weightless", "--half-life 7d", "nothing changed")
+	i.run(0, "collections set shop --half-life 1d")
+	i.run(ctl.ExitRefused, "import signals old.csv --collection shop --yes", "events_weightless", "--half-life 1d", "nothing changed")
 	i.views("shop", "7", 7)
-	i.run(0, "import signals old.csv --collection shop --half-life 7d --yes", "are weightless", `do not exist in "shop" (2 of a sample of 3, such as "07")`)
+	i.run(0, "import signals old.csv --collection shop --half-life 1d --yes", "even the newest event", `do not exist in "shop" (2 of a sample of 3, such as "07")`)
 	i.views("shop", "7", 8)
 
 	// The reader refuses line 3, and the cluster line 4.

@@ -208,6 +208,18 @@ func (r *importRun) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.openFile(ctx); err != nil {
+		return err
+	}
+	if have != nil && r.kind == importer.Items && r.file.Form().Delimiter != "" {
+		r.kept, err = r.earlierTypes(ctx, have)
+		r.file.KeepTypes(r.kept)
+	}
+	return err
+}
+
+// openFile begins the first pass with the choices as they are.
+func (r *importRun) openFile(ctx context.Context) error {
 	bytes, err := r.in.first()
 	if err != nil {
 		return err
@@ -217,11 +229,7 @@ func (r *importRun) open(ctx context.Context) error {
 	if err != nil {
 		return r.unreadable(err)
 	}
-	if have != nil && r.kind == importer.Items && r.file.Form().Delimiter != "" {
-		r.kept, err = r.earlierTypes(ctx, have)
-		r.file.KeepTypes(r.kept)
-	}
-	return err
+	return nil
 }
 
 // reopen begins another pass over the file.

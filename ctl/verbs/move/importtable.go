@@ -40,8 +40,7 @@ that the file lacks; confirm it with their number, which --dry-run shows.` + ref
 		newImportTableCmd(f, importer.Signals, &cobra.Command{
 			Short: "Load events or ratings from a table, each of them once",
 			Long: `Load a signal from each row. The collection gets the signal types that the file has. A
-high rating shows interest, and a low one is a dislike. If the events are too old for the
-default half-life, a collection without signals gets a longer one.
+high rating shows interest, and a low one is a dislike.
 
 The cluster stores how far it has got in the file. Run the command again after an
 interruption, or after rows were appended: each event counts once.` + refused,
@@ -77,6 +76,9 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	cmd.ValidArgsFunction = kit.FirstArgument(kit.Files)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := t.readFlags(cmd)
+		if given := cmd.Flag("half-life"); err == nil && given.Changed {
+			t.halfLife, err = parseHalfLife(given.Value.String())
+		}
 		if err == nil {
 			err = t.run(cmd.Context(), f, args[0])
 		}
@@ -92,6 +94,24 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags.StringVar(&t.refused, "refused", "", "the file for refused rows (default: NAME.refused.csv in this directory)")
 	flags.BoolVar(&t.dryRun, "dry-run", false, "show what was understood, and change nothing")
 	flags.BoolVar(&t.yes, "yes", false, "do not ask for a confirmation")
+	f.OfferCollections().Complete(cmd, "collection")
+	kit.FlagFiles(cmd, "refused")
+	switch kind {
+	case importer.Items:
+		flags.BoolVar(&t.choices.Merge, "merge", false, "change only the attributes that the file gives, and keep the others")
+		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete the items of the collection that the file lacks")
+		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
+	case importer.Signals:
+		flags.StringVar(&t.source, "source", "", "the name under which the cluster stores its position in the file (default: from the first event)")
+		flags.BoolVar(&t.again, "again", false, "count all events, even if they were imported before")
+	}
+	t.addReadingFlags(cmd)
+	return cmd
+}
+
+// addReadingFlags adds the flags that say how a file is read.
+func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
+	flags, kind := cmd.Flags(), t.kind
 	for i, role := range kind.Roles() {
 		usage := fmt.Sprintf("the column or JSON path of the %s (default: by its name)", role)
 		if i > 0 {
@@ -110,8 +130,6 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags.StringSliceVar(&t.form.Header, "header", nil, "the names of the columns of a file without a header, separated by commas")
 	flags.StringVar(&t.form.Array, "array", "", "the member of a JSON object that has the rows")
 	flags.BoolVar(&t.form.Unguard, "unguard", false, "remove the apostrophe that protects a cell such as '=1+1 in a spreadsheet")
-	f.OfferCollections().Complete(cmd, "collection")
-	kit.FlagFiles(cmd, "refused")
 	kit.FlagWords(cmd, "format", "csv", "tsv", "json", "ndjson")
 	kit.FlagWords(cmd, "quote", "double", "single", "none")
 	kit.FlagWords(cmd, "escape", "backslash", "none")
@@ -122,9 +140,6 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	}
 	switch kind {
 	case importer.Items:
-		flags.BoolVar(&t.choices.Merge, "merge", false, "change only the attributes that the file gives, and keep the others")
-		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete the items of the collection that the file lacks")
-		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
 		flags.StringVar(&t.choices.Repeats, "repeated-ids", "", "rows with the same id are variants of one item, or the last counts (default: by their empty cells)")
 		kit.FlagWords(cmd, "repeated-ids", importer.RepeatsVariants, importer.RepeatsLast)
 		flags.StringSliceVar(&t.form.Lists, "list", nil, "columns whose cells are lists such as Drama|Crime, separated by commas")
@@ -136,11 +151,8 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 		flags.StringVar(&t.choices.Signal, "signal", "", "the signal type of all rows (default: from a column, or view)")
 		flags.Float64("dislike-up-to", 0, "the highest rating that is a dislike (default: 2 of 5, 4 of 10)")
 		flags.StringVar(&t.form.TimeUnit, "time-unit", "", "s, ms, us, ns or excel, for times that are numbers (default: detected)")
-		flags.StringVar(&t.source, "source", "", "the name under which the cluster stores its position in the file (default: from the first event)")
-		flags.BoolVar(&t.again, "again", false, "count all events, even if they were imported before")
 		kit.FlagWords(cmd, "time-unit", "s", "ms", "us", "ns", "excel")
 	}
-	return cmd
 }
 
 // readFlags checks and converts the flags that have no field of their own type.
@@ -174,16 +186,18 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		limit, _ := flags.GetFloat64("dislike-up-to") // The flag exists.
 		t.choices.DislikeUpTo = &limit
 	}
-	if flags.Changed("half-life") {
-		t.halfLife, err = api.ParseDuration(value("half-life"))
-		if err != nil || t.halfLife < time.Second || t.halfLife > 36500*24*time.Hour || t.halfLife%time.Millisecond != 0 {
-			return kit.BadArgument(fmt.Sprintf("--half-life: %q is not a duration from 1s to 36500d, such as 12h or 30d", value("half-life")))
-		}
-	}
 	if flags.Changed("time-zone") {
 		t.form.Location, err = timeZone(value("time-zone"), time.LoadLocation)
 	}
 	return err
+}
+
+func parseHalfLife(text string) (time.Duration, error) {
+	d, err := api.ParseDuration(text)
+	if err != nil || d < time.Second || d > 36500*24*time.Hour || d%time.Millisecond != 0 {
+		return 0, kit.BadArgument(fmt.Sprintf("--half-life: %q is not a duration from 1s to 36500d, such as 12h or 30d", text))
+	}
+	return d, nil
 }
 
 // timeZone returns the zone of --time-zone. tidalctl has no copy of the zone database, and some systems have none either.

@@ -1,0 +1,262 @@
+package move
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/evaluate"
+	"github.com/tidaldb/tidal/ctl/importer"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/record"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const (
+	defaultTrials = 1000
+	maxTrials     = 100_000
+	// memberStart is how long the temporary member may take until it is ready.
+	memberStart = time.Minute
+)
+
+// evaluation is the command line of evaluate.
+type evaluation struct {
+	tableImport
+	f                   *kit.Factory
+	halfLives, settings []string
+	trials              int
+}
+
+// variant is one of the settings that are compared.
+type variant struct {
+	name   string
+	patch  []byte // a JSON Merge Patch of the settings that an import gives a new collection
+	schema api.Schema
+}
+
+// NewEvaluateCmd makes "tidalctl evaluate".
+func NewEvaluateCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("evaluation", "How often each kind of list had the next item of a user: evaluate.", evaluationAnswer{})
+	e := &evaluation{f: f, tableImport: tableImport{kind: importer.Signals}}
+	e.choices.Collection = api.DefaultCollection
+	cmd := &cobra.Command{
+		Use:   "evaluate FILE",
+		Short: "Measure how good feeds would be with your events",
+		Long: `Replay a file of events in the order of their times, on a temporary member on this
+machine. Before some events of the last fifth, ask for the user's personal, popular,
+trending and similar lists, and count how often the first ten had the next item.
+
+It reads what "import signals" reads, needs tidald, and touches no cluster. Each
+--half-life and each --settings is one further replay. A winner is named only if its lead
+is beyond the noise.`,
+		Example: `  tidalctl evaluate events.csv
+  tidalctl evaluate events.csv --half-life 12h,7d,30d
+  tidalctl evaluate events.csv --settings '{}' --settings '{"like_min_users":5}'`,
+		Args:              cobra.ExactArgs(1),
+		Annotations:       ctl.ImpactRead.Annotation(),
+		ValidArgsFunction: kit.FirstArgument(kit.Files),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := e.readFlags(cmd)
+			if err == nil {
+				err = e.run(cmd.Context(), args[0])
+			}
+			if err != nil {
+				return ctl.Failed("the events were not evaluated", err)
+			}
+			return nil
+		},
+	}
+
+	flags := cmd.Flags()
+	flags.StringSliceVar(&e.halfLives, "half-life", nil, "the `LIST` of half-lives to compare, such as 12h,7d (default: 7d)")
+	flags.StringArrayVar(&e.settings, "settings", nil, "settings to compare, as a `JSON` object; may be repeated")
+	flags.IntVar(&e.trials, "trials", defaultTrials, "the `number` of events to try; four times as many halve the margins")
+	e.addReadingFlags(cmd)
+	return cmd
+}
+
+func (e *evaluation) run(ctx context.Context, path string) error {
+	variants, err := e.variants()
+	if err != nil {
+		return err
+	}
+	if _, err := local.FindTidald(); err != nil {
+		return err
+	}
+
+	r := &importRun{tableImport: &e.tableImport, f: e.f}
+	if r.in, err = openTableInput(e.f, path); err != nil {
+		return err
+	}
+	defer r.in.close()
+	defer context.AfterFunc(ctx, r.in.interrupt)()
+	if err := r.surveyEvents(ctx); err != nil {
+		return r.withRemedy(err)
+	}
+	for i := range variants {
+		if err := variants[i].applyTo(r.plan.Schema); err != nil {
+			return err
+		}
+	}
+
+	events, warnings, err := r.readEvents(ctx)
+	if err != nil {
+		return err
+	}
+	plan := evaluate.MakePlan(events, e.trials)
+	if len(plan.Trials) == 0 {
+		return kit.BadArgument(fmt.Sprintf("%s: there is nothing to predict: in the last fifth of its %s, no user who has an earlier one shows interest in a further item",
+			r.in.name, words.Plural(len(events), "event")))
+	}
+
+	outcomes := make([][]evaluate.Outcome, len(variants))
+	for i, v := range variants {
+		meter := e.f.Meter(fmt.Sprintf("replay %d of %d", i+1, len(variants)), showEvery)
+		outcomes[i], err = e.replay(ctx, &plan, v.schema, meter)
+		if meter.Clear(); err != nil {
+			return fmt.Errorf("with %s: %w", v.name, err)
+		}
+	}
+	return e.f.Finish(evaluationDocument(describeEvaluation(r, &plan, variants, outcomes, warnings)))
+}
+
+// variants checks the flags, and returns the settings that they ask for, without their schemas.
+func (e *evaluation) variants() (all []variant, err error) {
+	if e.trials < 1 || e.trials > maxTrials {
+		return nil, kit.BadArgument(fmt.Sprintf("--trials is %d; expected 1 to %d", e.trials, maxTrials))
+	}
+	for _, text := range e.halfLives {
+		if _, err := parseHalfLife(text); err != nil {
+			return nil, err
+		}
+		all = append(all, variant{name: "half-life " + text, patch: fmt.Appendf(nil, `{"half_life":%q}`, text)})
+	}
+
+	// The others concern no list here, or depend on the time of a write, which a replay does not reproduce.
+	replayable := []string{"half_life", "signals", "like_min_users", "panel_entries"}
+	for _, text := range e.settings {
+		var given map[string]json.RawMessage
+		if json.Unmarshal([]byte(text), &given) != nil || given == nil {
+			return nil, kit.BadArgument(fmt.Sprintf("--settings %q is not a JSON object", api.Shortened(text)))
+		}
+		for _, name := range slices.Sorted(maps.Keys(given)) {
+			if !slices.Contains(replayable, name) {
+				return nil, kit.BadArgument(fmt.Sprintf("--settings: a replay cannot judge %q, only half_life, signals, like_min_users and panel_entries", api.Shortened(name)))
+			}
+		}
+		all = append(all, variant{name: text, patch: []byte(text)})
+	}
+
+	if all == nil {
+		all = []variant{{name: "defaults", patch: []byte("{}")}}
+	}
+	return all, nil
+}
+
+// applyTo sets the schema of v from that of an import. The error names the setting that a member would refuse.
+func (v *variant) applyTo(imported api.Schema) error {
+	s, _, err := record.PatchSchema(&imported, v.patch)
+	if err != nil {
+		return kit.BadArgument("--settings: " + api.ProblemOf(err).Detail)
+	}
+
+	v.schema = api.Schema{HalfLife: s.HalfLife.String(), Signals: map[string]api.SignalType{}, PanelEntries: s.PanelEntries, LikeMinUsers: s.LikeMinUsers}
+	for _, t := range s.Types {
+		if _, used := imported.Signals[t.Name]; !used {
+			return kit.BadArgument(fmt.Sprintf("--settings: the file has no signal %q, only %q", t.Name, slices.Sorted(maps.Keys(imported.Signals))))
+		}
+		v.schema.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / 1000, Means: s.Meanings[t.Name].Name()}
+	}
+	if len(v.schema.Signals) < len(imported.Signals) {
+		return kit.BadArgument("--settings: a signal of the file cannot be removed; give it the weight 0")
+	}
+	return nil
+}
+
+// replay runs the plan on a member of its own.
+func (e *evaluation) replay(ctx context.Context, plan *evaluate.Plan, schema api.Schema, meter *kit.Meter) ([]evaluate.Outcome, error) {
+	members, stop, err := local.Start(ctx, e.f.Env, 1, memberStart, "--restart", "off")
+	if err != nil {
+		return nil, err
+	}
+	defer stop()
+	c, err := client.New(client.Options{Endpoints: []string{members[0].HTTP}, Timeout: memberStart})
+	if err != nil {
+		return nil, err
+	}
+
+	collection := client.NewCollection[struct{}](c, api.DefaultCollection)
+	if _, err := collection.Declare(ctx, schema); err != nil {
+		return nil, err
+	}
+	return plan.Replay(ctx, collection, func(done int) { meter.Update(kit.Work{Unit: "steps", Done: uint64(done), Total: uint64(plan.Steps())}) })
+}
+
+// surveyEvents is the first pass over a file of signals for a new collection.
+func (r *importRun) surveyEvents(ctx context.Context) (err error) {
+	if err := r.openFile(ctx); err != nil {
+		return err
+	}
+	if r.file.Columns[importer.User] == "" {
+		return kit.BadArgument(r.in.name + ": no column has a usual name for the user; name it with --user-column")
+	}
+
+	r.meter.start(r.f, "reading")
+	r.survey, err = r.file.Survey(time.Now())
+	if r.meter.clear(); err != nil {
+		return err
+	}
+	if r.survey.Events > evaluate.MaxEvents {
+		return kit.BadArgument(fmt.Sprintf("%s has %s events, limit %s; evaluate the latest ones", r.in.name, words.Count(r.survey.Events), words.Count(evaluate.MaxEvents)))
+	}
+	r.types = r.file.Types(r.survey, nil)
+	r.plan, err = importer.MakePlan(nil, nil, r.types, 0)
+	return err
+}
+
+// readEvents is the second pass. The warnings say which rows it has left out.
+func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, warnings []string, err error) {
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	now, impressions := time.Now(), 0
+	for signal, err := range file.Signals(r.types) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if signal.Time.IsZero() {
+			signal.Time = now.Add(time.Duration(len(events)-int(r.survey.Events)) * time.Second)
+		}
+		// An impression would keep the item that follows it out of all lists.
+		if means := r.types.Used[signal.Type].Means; means == "seen" {
+			impressions++
+		} else if !signal.Time.After(now) {
+			events = append(events, evaluate.Event{Signal: signal, Interest: means == ""})
+		}
+	}
+
+	s := r.survey
+	warnings = slices.Concat(r.file.Warnings, s.Warnings)
+	warn := func(applies bool, format string, args ...any) {
+		if applies {
+			warnings = append(warnings, fmt.Sprintf(format, args...))
+		}
+	}
+	warn(s.Refused > 0, "left out %s that an import would refuse; the first is %v", words.Plural(s.Refused, "row"), s.FirstRefused)
+	warn(s.Future.Count > 0, "left out %s in the future; the first is line %d (--time-zone, --time-unit, --date-order)", words.Plural(s.Future.Count, "event"), s.Future.Line)
+	warn(impressions > 0, "left out %s, which say what the former lists have shown", words.Plural(impressions, "impression"))
+	warn(s.Nobody.Count > 0, "%q (line %d) counts as a real user; leave the cell empty for an event without a user", s.Nobody.Value, s.Nobody.Line)
+	warn(r.file.Columns[importer.Time] == "", "the file has no times, so its rows count as a second apart, and half-lives cannot be judged (--time-column)")
+	return events, warnings, nil
+}
