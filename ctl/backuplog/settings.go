@@ -22,17 +22,18 @@ func normalized(declared entity.Schema) (*entity.Schema, error) {
 // differences returns the sorted names of the settings that a declaration of want changes. Both schemas are normalized.
 func differences(have, want *entity.Schema) []string {
 	same := map[string]bool{
-		"attributes":      slices.Equal(have.Attributes, want.Attributes),
-		"dimension":       want.Dimension == 0 || have.Dimension == want.Dimension,
-		"half_life":       have.HalfLife == want.HalfLife,
-		"like_min_users":  have.LikeMinUsers == want.LikeMinUsers,
-		"new_item_score":  have.NewItemMilli == want.NewItemMilli,
-		"panel_entries":   have.PanelEntries == want.PanelEntries,
-		"personal_feeds":  have.NoInteractions == want.NoInteractions,
-		"search":          reflect.DeepEqual(have.Search, want.Search),
-		"search.synonyms": have.Synonyms == want.Synonyms,
-		"signals":         slices.Equal(have.Types, want.Types),
-		"signals.means":   maps.Equal(have.Meanings, want.Meanings),
+		"attributes":        slices.Equal(have.Attributes, want.Attributes),
+		"dimension":         want.Dimension == 0 || have.Dimension == want.Dimension,
+		"half_life":         have.HalfLife == want.HalfLife,
+		"history_retention": want.Retention == 0 || have.Retention == want.Retention,
+		"like_min_users":    have.LikeMinUsers == want.LikeMinUsers,
+		"new_item_score":    have.NewItemMilli == want.NewItemMilli,
+		"panel_entries":     have.PanelEntries == want.PanelEntries,
+		"personal_feeds":    have.NoInteractions == want.NoInteractions,
+		"search":            reflect.DeepEqual(have.Search, want.Search),
+		"search.synonyms":   have.Synonyms == want.Synonyms,
+		"signals":           slices.Equal(have.Types, want.Types),
+		"signals.means":     maps.Equal(have.Meanings, want.Meanings),
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(same)), func(name string) bool { return same[name] })
 }

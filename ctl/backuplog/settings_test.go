@@ -35,12 +35,13 @@ func drawSchema(t *rapid.T) entity.Schema {
 	if yes("extras") {
 		s.NewItemMilli, s.PanelEntries, s.LikeMinUsers = 7, entity.MinPanelEntries, 3
 	}
+	s.Retention = rapid.SampledFrom([]time.Duration{0, time.Hour, 24 * time.Hour}).Draw(t, "retention")
 	s.Dimension, s.NoInteractions = rapid.SampledFrom([]int{0, 0, 4, 4096}).Draw(t, "dimension"), yes("no interactions")
 	return s
 }
 
 func TestDifferences_NamesEverySetting(t *testing.T) {
-	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 11 {
+	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 12 {
 		t.Errorf("a schema has %d fields: name the new setting in settings.go, and add it to drawSchema", n)
 	}
 }

@@ -56,10 +56,10 @@ func TestRecommend_SaysWhyAFeedIsNotPersonal(t *testing.T) {
 	for _, tc := range []struct{ args, path, body, want string }{
 		{"--collection movies", "", "", "not personal: no --user"},
 		{"--collection movies --user ada", "/users/ada", `{}`, "not personal: the user is unknown"},
-		{"--collection movies --user ada", "/users/ada", `{"interests":2,"seen":9}`, "interest in only 2 items; it takes 3"},
+		{"--collection movies --user ada", "/users/ada", `{"interests":1,"seen":9}`, "items that the collection does not have"},
 		{"--collection movies --user ada", "/users/ada", `{"seen":9}`, "has only seen 9 items"},
 		{"--collection movies --user ada", "/users/ada", `{"interests":5}`, "items that the collection does not have"},
-		{"--collection movies --user ada", "", "", "not personal: that takes interest in 3 items"},
+		{"--collection movies --user ada", "", "", "not personal: that takes interest in an item"},
 		{"--collection movies --user ada", "/collections/movies", `{"name":"movies"}`, "personal_feeds switched off"},
 		{"--collection movies --user ada --order score", "", "", "Popular items for user ada in movies\n\n"},
 		{"--collection movies --filter year:1", "/feed", `{"order":"score"}`, "No item matches the filter."},

@@ -106,6 +106,9 @@ type Schema struct {
 	Search     *SearchSettings       `json:"search,omitempty"`
 	// PersonalFeeds says whether the last items that each user interacted with are stored; default: true.
 	PersonalFeeds *bool `json:"personal_feeds,omitempty"`
+	// HistoryRetention is a duration for which those items are kept at least; they go within twice that. Default: the present one,
+	// and "365d" for a new collection, or eight half-lives if that is longer.
+	HistoryRetention string `json:"history_retention,omitempty"`
 	// NewItemScore is the score that an item has when it is created. It fades with the half-life. 0 to 1e6, kept to 0.001; default: 0.
 	NewItemScore float64 `json:"new_item_score,omitempty"`
 	// PanelEntries is the number of interests of users from which personal feeds are made. 10,000 to 1e8; default: 4e6.
@@ -138,6 +141,8 @@ type CollectionAnswer struct {
 
 	PersonalFeeds bool `json:"personal_feeds"`
 	Sharded       bool `json:"sharded"` // only some members store each item
+	// HistoryRetention is as in Schema; left out: the collection is from an earlier version, and has eight half-lives.
+	HistoryRetention string `json:"history_retention,omitempty"`
 	// NewItemScore is the score that an item has when it is created; left out: 0.
 	NewItemScore float64 `json:"new_item_score,omitempty"`
 	// PanelEntries and LikeMinUsers are as in Schema; left out: not set.
@@ -253,6 +258,8 @@ type FeedAnswer struct {
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
 	// Next is the cursor of the next page; left out: this page is the last one.
 	Next string `json:"next,omitempty"`
+	// UnknownLike has the ids in the parameter like that no item has. The feed is that for the other ones.
+	UnknownLike []string `json:"unknown_like,omitempty"`
 }
 
 // UnavailableShard is a shard that did not respond, and the members that hold it.

@@ -2,10 +2,12 @@ package api
 
 // Limits of the pages of a search or a feed.
 const (
-	MaxOffset   = 10_000 // of the parameter offset; a cursor has no such limit
-	MaxSortKeys = 4      // attributes in the parameter sort
-	MaxFields   = 100    // attributes in the parameter fields
-	MaxExclude  = 1000   // ids in the parameter exclude
+	MaxOffset = 10_000 // of the parameter offset; a cursor has no such limit
+	// MaxRemembered is the number of results within which the pages of a cursor repeat and skip nothing, whatever is written.
+	MaxRemembered = 1000
+	MaxSortKeys   = 4    // attributes in the parameter sort
+	MaxFields     = 100  // attributes in the parameter fields
+	MaxExclude    = 1000 // ids in the parameter exclude
 )
 
 // The orders that do not depend on scores.

@@ -27,6 +27,8 @@ type Scope struct {
 	Filter string `json:"filter,omitempty"`
 	// Attributes are the attributes or paths that the token may see, at most MaxFields. nil: it sees all; empty: none.
 	Attributes []string `json:"attributes,omitzero"`
+	// Signals are the signal types that the token may send. nil: all; empty: none.
+	Signals []string `json:"signals,omitzero"`
 }
 
 // Check returns an error that names the claim if s lacks collections or has a name that is no id. It does not parse the filter.
@@ -43,6 +45,9 @@ func (s Scope) Check() error {
 	}
 	for _, name := range s.Collections {
 		err = errors.Join(err, CheckID("collections", name))
+	}
+	for _, name := range s.Signals {
+		err = errors.Join(err, CheckID("signals", name))
 	}
 	for _, name := range s.Attributes {
 		err = errors.Join(err, CheckID("attributes", name))

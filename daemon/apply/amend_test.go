@@ -85,7 +85,8 @@ func TestAmend_KeepsTheValuesOfEarlierSignals(t *testing.T) {
 func TestAmend_KeepsInteractionsForTheNewHalfLife(t *testing.T) {
 	t.Parallel()
 	for _, halfLife := range []time.Duration{time.Minute, 365 * 24 * time.Hour} {
-		g := newManagedGroup(t)
+		g := newGroup(t)
+		g.activate(t, ident.Supported&^ident.CapLasting) // Its collection has no retention of its own.
 		seen := func(at int64, user string) int {
 			g.writeAt(t, at, command.Signal{Item: "a", Type: "view", User: user, Milli: 1000})
 			view, n := g.store.NewView(), 0

@@ -34,7 +34,7 @@ func (w *writer) deleteCollection(d command.DeleteCollection) done {
 	if d.Name == command.DefaultCollection { // records and requests without a collection rely on it
 		again := entity.DefaultCollection()
 		again.ID, again.Version, again.Analysis = id, w.id.Index, w.m.analysis()
-		again.Created = w.creation()
+		again.Created, again.Retention = w.creation(), w.m.retention(again.HalfLife)
 		w.m.collections[again.Name] = &again
 	}
 	return done{}

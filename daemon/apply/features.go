@@ -40,6 +40,12 @@ func (t *txn) feature(c ident.Capabilities) error {
 	if c.Has(ident.CapApplied) && !before.Has(ident.CapApplied) { // Any earlier entry may have had a change.
 		t.m.lastChange = entity.Place{Index: t.pos.Applied.Index + 1}
 	}
+	if first := t.m.collections[command.DefaultCollection]; first != nil && first.Version == 1 && !first.InUse && first.Retention == 0 {
+		// The bootstrap has created it before the log could say which retention it knows.
+		if first.Retention = t.m.retention(first.HalfLife); first.Retention != 0 {
+			t.changed(first)
+		}
+	}
 	t.upgradeAnalysis()
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -40,6 +41,14 @@ func (m *Machine) loadInteractions(view *state.View) (err error) {
 		m.interactions.generations[entity.CollectionOf(key)] = &generations{Generations: stored, sum: summer.Pair(key, value)}
 		return err
 	})
+}
+
+// retention returns that of a collection that is created now.
+func (m *Machine) retention(halfLife time.Duration) time.Duration {
+	if !m.features.Has(ident.CapLasting) {
+		return 0
+	}
+	return entity.DefaultRetention(halfLife)
 }
 
 // userKey identifies the record of a user's interactions in one generation.

@@ -529,7 +529,11 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 	if d.Sharded && !c.Sharded {
 		return refuse(command.CodeSchemaInUse, "collection %q is replicated, which cannot change", d.Name), nil
 	}
-	settings, off := c.Searched(), c.NoInteractions
+	if undecided := !exists || !c.InUse && c.Retention == entity.DefaultRetention(c.HalfLife); undecided && own.Retention == 0 {
+		own.Retention = w.m.retention(own.HalfLife)
+	}
+
+	before, settings, off := *c, c.Searched(), c.NoInteractions
 	changed, err := declare(c, own)
 	if used, ok := errors.AsType[*entity.InUseError](err); ok {
 		return refuse(command.CodeSchemaInUse, "collection %q: %v", d.Name, used), nil
@@ -546,6 +550,10 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		w.changed(c)
 		if settings.Reindexes(c.Searched()) {
 			w.walkAgain(c.ID)
+		}
+		if c.InUse && c.Retention != before.Retention {
+			now := w.pos.Stamp.Millis()
+			c.BeginGeneration(before.Generation(now), now)
 		}
 		if c.NoInteractions && !off {
 			w.deleteInteractions(c.ID)

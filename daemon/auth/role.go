@@ -17,7 +17,7 @@ const (
 	Publish Role = "publish" // publishing events to a fleet hub
 	Backup  Role = "backup"  // copying snapshots and the log, and finding the members that have them
 	Search  Role = "search"  // reading searches and ranked feeds, and nothing else: for a key in a web page
-	Signal  Role = "signal"  // sending signals without a weight or a time: for scoped tokens in a web page
+	Signal  Role = "signal"  // sending signals without a weight or a time, and hiding items: for scoped tokens in a web page
 )
 
 // Roles returns all roles.

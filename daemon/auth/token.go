@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -27,8 +29,10 @@ type claims struct {
 func (c *claims) UnmarshalJSON(b []byte) error {
 	var given map[string]any
 	_ = json.Unmarshal(b, &given) // The decoder below reports the error.
-	for _, name := range []string{"filter", "attributes"} {
-		if value, ok := given[name]; ok && (value == nil || strings.TrimSpace(fmt.Sprint(value)) == "") {
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		// The decoder ignores the case of names, as strings.EqualFold does.
+		limits := slices.ContainsFunc([]string{"filter", "attributes", "signals"}, func(claim string) bool { return strings.EqualFold(claim, name) })
+		if value := given[name]; limits && (value == nil || strings.TrimSpace(fmt.Sprint(value)) == "") {
 			return fmt.Errorf("the claim %s is empty; leave it out if it is to hide nothing", name)
 		}
 	}

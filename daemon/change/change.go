@@ -187,6 +187,9 @@ func floats(b []byte) []float32 {
 func Settings(c *entity.Collection) *api.Schema {
 	s := schema(c.Schema)
 	s.Sharded = c.Sharded
+	if c.Retention == entity.DefaultRetention(c.HalfLife) { // A cluster of an earlier version takes the settings without it.
+		s.HistoryRetention = ""
+	}
 	return s
 }
 
@@ -195,6 +198,9 @@ func schema(s entity.Schema) *api.Schema {
 	out := &api.Schema{HalfLife: s.HalfLife.String(), Signals: map[string]api.SignalType{}, Dimension: s.Dimension}
 	out.NewItemScore = float64(s.NewItemMilli) / entity.MilliPerWeight
 	out.PanelEntries, out.LikeMinUsers = s.PanelEntries, s.LikeMinUsers
+	if s.Retention != 0 {
+		out.HistoryRetention = s.Retention.String()
+	}
 	if s.NoInteractions {
 		out.PersonalFeeds = new(false)
 	}

@@ -46,6 +46,8 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 		}
 		if i < len(p.Details) {
 			p.Details[i].describe(&row)
+			// The generations of a cluster that takes the row may be longer, or begin at other times.
+			row.At = new(time.UnixMilli(max(began, p.Details[i].At)).UTC())
 		}
 		counter++
 		at.Row = string(binary.BigEndian.AppendUint32(slices.Clip(p.Key), counter))

@@ -387,9 +387,7 @@ func Inspect(write []byte) Facts {
 			f.Needs |= ident.CapManage
 		case RecordAmend:
 			f.Needs |= ident.CapManage | ident.CapSearch | ident.CapFinding
-			if amend := r.Amend(); amend.Collection.Schema.NeedsCatalog() {
-				f.Needs |= ident.CapCatalog
-			}
+			f.Needs |= settingsNeed(r.Amend().Collection.Schema)
 		case RecordCollection, RecordSharded:
 			c := r.Collection()
 			if !c.Sharded && c.Schema.NeedsSearch() {
@@ -398,9 +396,7 @@ func Inspect(write []byte) Facts {
 			if c.Schema.Extras() != nil {
 				f.Needs |= ident.CapFinding
 			}
-			if c.Schema.NeedsCatalog() {
-				f.Needs |= ident.CapCatalog
-			}
+			f.Needs |= settingsNeed(c.Schema)
 		}
 		if r.kind != RecordSignal {
 			continue
@@ -410,6 +406,17 @@ func Inspect(write []byte) Facts {
 		}
 	}
 	return f
+}
+
+// settingsNeed returns the capabilities after finding that optional settings need.
+func settingsNeed(s entity.Schema) (needs ident.Capabilities) {
+	if s.NeedsCatalog() {
+		needs |= ident.CapCatalog
+	}
+	if s.Retention != 0 {
+		needs |= ident.CapLasting
+	}
+	return needs
 }
 
 // decoder reads writes and their records.

@@ -105,8 +105,20 @@ func (p *pair) Do(ctx context.Context, _ string, r *proxy.Request) (*proxy.Respo
 
 const pairItems = 300
 
+func pairOf(x *twins) *pair {
+	p := &pair{x: x, clock: &stepClock{}}
+	open := func(name string) *Data {
+		return New(Options{
+			Member: pairMember{name: name}, Replica: func() (Replica, error) { return pairReplica{store: x.store}, nil },
+			Shards: ShardOptions{Deadline: time.Hour, Copies: p, Remote: p}, Now: func() time.Time { return time.UnixMilli(noon) },
+		})
+	}
+	p.entry, p.holder = open("entry"), open("holder")
+	return p
+}
+
 func newPair(t *testing.T) *pair {
-	p := &pair{x: newTwins(t, 3)}
+	p := pairOf(newTwins(t, 3))
 	x := p.x
 	t.Cleanup(x.close)
 	x.entry(command.EncodeFeature(ident.CapSearch | ident.CapFinding | ident.CapCatalog))
@@ -125,13 +137,6 @@ func newPair(t *testing.T) *pair {
 		})
 	}
 	x.index()
-	open := func(name string) *Data {
-		return New(Options{
-			Member: pairMember{name: name}, Replica: func() (Replica, error) { return pairReplica{store: x.store}, nil },
-			Shards: ShardOptions{Deadline: time.Hour, Copies: p, Remote: p}, Now: func() time.Time { return time.UnixMilli(noon) },
-		})
-	}
-	p.entry, p.holder = open("entry"), open("holder")
 	return p
 }
 

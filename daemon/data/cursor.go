@@ -5,19 +5,37 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+	"math/bits"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/fields"
+	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// A cursor says how many items of a list precede the next page: one position, or one for each shard. It contains nothing that is
-// particular to a member. Its bytes, in URL-safe base64, are the version, the hash of the request (8 bytes), the positions as
-// varints, and a CRC-32 of all that. It grants no access, so it is not signed.
+// A cursor says where the next page of a list begins. It contains nothing that is particular to a member. Its bytes, in URL-safe
+// base64, are the version, the hash of the request (8 bytes), the fields of that version, and a CRC-32 of all that. It grants no
+// access, so it is not signed.
+//
+//	version 1 | skip uvarint … |
+//	version 3 | parts uvarint | (skip uvarint | shown uvarint) … | hashes |
+//
+// The hashes are sorted, and their differences are Rice-coded, so 999 of them take less than 4,000 characters.
 const (
-	cursorVersion = 1
-	cursorHeader  = 1 + 8
+	skipCursorVersion  = 1
+	shownCursorVersion = 3 // needs ident.CapLasting, because any member may get the next request
+	cursorHeader       = 1 + 8
 	// maxPosition keeps the sum of a position and a limit within an int of 32 bits.
 	maxPosition = math.MaxInt32 / 2
 )
+
+// cursor is a place in a ranked or sorted list, which has one part, or one for each shard.
+type cursor struct {
+	shown query.Shown // Its seed is the hash of the request.
+	// skips has, for each part, how many items precede the page besides the shown ones.
+	skips []int
+	// counts has how many of the shown items are in each part; nil: the cursor does not remember items.
+	counts []int
+}
 
 // seal returns the cursor with these bytes and their checksum.
 func seal(b []byte) string {
@@ -34,32 +52,119 @@ func unseal(cursor string) []byte {
 	return b[:end]
 }
 
-func encodeCursor(list uint64, positions []int) string {
-	b := binary.BigEndian.AppendUint64([]byte{cursorVersion}, list)
-	for _, p := range positions {
-		b = binary.AppendUvarint(b, uint64(p))
+func (c cursor) encode() string {
+	if c.counts == nil {
+		b := binary.BigEndian.AppendUint64([]byte{skipCursorVersion}, c.shown.Seed)
+		for _, skip := range c.skips {
+			b = binary.AppendUvarint(b, uint64(skip))
+		}
+		return seal(b)
 	}
-	return seal(b)
+
+	b := binary.BigEndian.AppendUint64([]byte{shownCursorVersion}, c.shown.Seed)
+	b = binary.AppendUvarint(b, uint64(len(c.skips)))
+	for i, skip := range c.skips {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(skip)), uint64(c.counts[i]))
+	}
+	return seal(appendHashes(b, c.shown.Hashes))
 }
 
-// decodeCursor returns the count positions of a cursor for a list. Error: *api.Problem.
-func decodeCursor(cursor string, list uint64, count int) ([]int, error) {
-	b := unseal(cursor)
-	if b == nil || b[0] != cursorVersion {
-		return nil, damagedCursor()
+// decodeCursor returns the cursor for a list with so many parts. Error: *api.Problem.
+func decodeCursor(text string, list uint64, parts int) (c cursor, err error) {
+	b := unseal(text)
+	if b == nil || b[0] != skipCursorVersion && b[0] != shownCursorVersion {
+		return c, damagedCursor()
 	}
-	var positions []int
-	for rest := b[cursorHeader:]; len(rest) > 0; {
-		p, n := binary.Uvarint(rest)
-		if n <= 0 || p > maxPosition {
-			return nil, damagedCursor()
+	c.shown.Seed = binary.BigEndian.Uint64(b[1:])
+	d := fields.MakeReader(b[cursorHeader:])
+	number := func(most int) int {
+		n := d.Uvarint()
+		if n > uint64(most) {
+			d.Failf("%d is above %d", n, most)
+			return 0
 		}
-		positions, rest = append(positions, int(p)), rest[n:]
+		return int(n)
 	}
-	if binary.BigEndian.Uint64(b[1:]) != list || len(positions) != count {
-		return nil, foreignCursor()
+
+	if b[0] == skipCursorVersion {
+		for d.Len() > 0 && d.Err() == nil {
+			c.skips = append(c.skips, number(maxPosition))
+		}
+	} else {
+		shown := 0
+		for i := range d.Count(2) {
+			c.skips = append(c.skips, number(maxPosition))
+			c.counts = append(c.counts, number(api.MaxRemembered-1-shown))
+			shown += c.counts[i]
+		}
+		c.shown.Hashes = readHashes(&d, shown)
 	}
-	return positions, nil
+
+	switch {
+	case d.End() != nil:
+		return c, damagedCursor()
+	case c.shown.Seed != list || len(c.skips) != parts:
+		return c, foreignCursor()
+	}
+	return c, nil
+}
+
+// riceBits returns how many low bits of each difference between count sorted hashes are stored as they are. The rest is small, and
+// is stored as that many ones and a zero.
+func riceBits(count int) int { return 32 - bits.Len(uint(count)) }
+
+// appendHashes appends the Rice code of ascending hashes, from the lowest bit of each byte on.
+func appendHashes(b []byte, hashes []uint32) []byte {
+	written := 8 * len(b)
+	write := func(bit uint32) {
+		if written%8 == 0 {
+			b = append(b, 0)
+		}
+		b[written/8] |= byte(bit << (written % 8))
+		written++
+	}
+
+	low, last := riceBits(len(hashes)), uint32(0)
+	for _, hash := range hashes {
+		gap := hash - last
+		for range gap >> low {
+			write(1)
+		}
+		write(0)
+		for i := range low {
+			write(gap >> i & 1)
+		}
+		last = hash
+	}
+	return b
+}
+
+// readHashes reads the count hashes that appendHashes has written. Errors are left in d.
+func readHashes(d *fields.Reader, count int) (hashes []uint32) {
+	var current byte
+	done := 0
+	read := func() uint64 {
+		if done%8 == 0 {
+			current = d.U8()
+		}
+		done++
+		return uint64(current >> ((done - 1) % 8) & 1)
+	}
+
+	low, hash := riceBits(count), uint64(0)
+	for range count {
+		for read() == 1 {
+			hash += 1 << low
+		}
+		for i := range low {
+			hash += read() << i
+		}
+		if hash > math.MaxUint32 {
+			d.Failf("a hash is too large")
+		}
+		hashes = append(hashes, uint32(hash))
+	}
+	return hashes
 }
 
 func damagedCursor() error {

@@ -219,13 +219,18 @@ func (d *Data) written(res replica.Result) proxy.Written {
 	return out
 }
 
+// features is apply.Features through the cache of records, because each search and feed asks.
+func features(view *state.View) (ident.Capabilities, error) {
+	record, ok, err := columns.Get(view, entity.FeaturesKey())
+	if !ok {
+		return 0, err
+	}
+	return entity.DecodeFeatures(record)
+}
+
 // checkFeatures refuses a request if the log does not use the features that it needs: another member may be older.
 func (d *Data) checkFeatures(view *state.View, needs ident.Capabilities) error {
-	var have ident.Capabilities
-	record, ok, err := columns.Get(view, entity.FeaturesKey())
-	if ok {
-		have, err = entity.DecodeFeatures(record)
-	}
+	have, err := features(view)
 	if err != nil || have.Has(needs) {
 		return err
 	}
@@ -315,6 +320,8 @@ type FeedRequest struct {
 	Sort    query.Sort // replaces the order by scores; not with Like or Diversity
 	Without []string   // ids of items to leave out
 	Page    Page
+
+	shown query.Shown // the items of earlier pages
 }
 
 // exact reports whether the feed must reflect what other users have done up to the index that it is read at.
@@ -419,11 +426,20 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if p.older != nil && (req.Filter.Extended() || len(req.Without) > 0) {
 		return p.older
 	}
-	if err := p.checkLike(req.Like); err != nil {
-		return err
-	}
 	req.Filter = slices.Concat(p.scope.Items, req.Filter)
-	feed, next, err := feedPage(req, p.shards, p.feed)
+	feed, next, err := p.feedPage(req)
+
+	// A cart may have an item that has left the catalogue. The request is refused only if it has no other.
+	out.UnknownLike = nil
+	for absent, ok := errors.AsType[*query.NoItemError](err); ok; absent, ok = errors.AsType[*query.NoItemError](err) {
+		unknown := append([]string{absent.ID}, absent.Others...)
+		req.Like = slices.DeleteFunc(slices.Clone(req.Like), func(id string) bool { return slices.Contains(unknown, id) })
+		if len(req.Like) == 0 {
+			return err
+		}
+		out.UnknownLike = append(out.UnknownLike, unknown...)
+		feed, next, err = p.feedPage(req)
+	}
 	if err == nil {
 		err = p.hideReasons(feed.Items)
 	}
@@ -509,6 +525,9 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 	}
 	for _, a := range c.Attributes {
 		out.Attributes[a.Name] = a.Type.String()
+	}
+	if c.Retention != 0 {
+		out.HistoryRetention = c.Retention.String()
 	}
 	if c.Dimension != 0 {
 		out.Dimension = new(c.Dimension)

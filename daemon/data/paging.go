@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/query"
@@ -18,47 +19,58 @@ type Page struct {
 // window is the plan for reading one page.
 type window struct {
 	Page
-	shards *scatter // nil: the collection is replicated
+	from   cursor   // where the page begins
+	shards *scatter // nil: the list has one part
 	limit  int
-	// depth is where the pages of a list end whose items depend on each other, so that every page computes it from its start.
-	// 0: the list has no such end.
+	// depth is how many items that were not shown a list has at most, if its items depend on each other, so that every page
+	// computes it from its start. 0: the list has no such end.
 	depth int
-	drop  int   // number of items that are read and precede the page
-	from  []int // number of items that each shard skips; nil: the cursor has a single position
-	// diverse reports that the limit also bounds how many items are examined. The first page then reads no item beyond its
-	// limit, and has a cursor whenever it is full.
+	drop  int // number of items that are read and precede the page
+	// diverse reports that the limit also bounds how many items are examined. A page that drops nothing then reads no item beyond
+	// its limit, and has a cursor whenever it is full.
 	diverse bool
 }
 
-// open plans the read of a page of at most limit items. depth is window.depth, unless that is 0 and the list has a diversity.
-// Error: *api.Problem.
-func (p Page) open(limit, depth int, d query.Diversity, shards *scatter) (w window, err error) {
-	w = window{Page: p, shards: shards, limit: limit, drop: p.Offset, diverse: d != query.Diversity{}}
-	if w.diverse && depth == 0 {
-		depth = api.MaxFeedLimit
+// openPage plans the read of a page of at most limit items. depth is that of a list by vector, or 0. like says that the items are
+// like others. Error: *api.Problem.
+func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diversity) (w window, err error) {
+	w = window{Page: page, limit: limit, depth: depth, drop: page.Offset, diverse: d != query.Diversity{}}
+	parts := 1
+	if p.shards != nil && depth == 0 && !like && !w.diverse {
+		w.shards, parts = p.shards, p.shards.shards
 	}
-	w.depth = depth
-	positions := []int{p.Offset}
-	perShard := shards != nil && depth == 0
-	if perShard {
-		positions = make([]int, shards.shards)
-	}
-	if p.Next != "" {
-		positions, err = decodeCursor(p.Next, p.List, len(positions))
-		if err != nil {
+
+	w.from = cursor{shown: query.Shown{Seed: page.List}, skips: make([]int, parts)}
+	if page.Next != "" {
+		if w.from, err = decodeCursor(page.Next, page.List, parts); err != nil {
 			return w, err
 		}
 	}
-	if perShard {
-		w.from, shards.from = positions, positions
-	} else {
-		w.drop = positions[0]
+	if p.remembers && w.from.counts == nil {
+		w.from.counts = make([]int, parts)
 	}
-	if depth > 0 && w.drop >= depth {
-		return w, api.BadField("offset", "%d is above the limit %d of a list with vector, like or diversity; depth extends a search with vector", w.drop, depth-1).
-			Exceeds(float64(w.drop), float64(depth-1), "")
+	if w.shards != nil {
+		w.shards.from = w.from.skips
+	} else {
+		w.drop += w.from.skips[0]
+	}
+
+	if shown := w.from.shown.Len(); like || w.diverse && (depth == 0 || shown > 0) {
+		w.depth = api.MaxFeedLimit - shown
+	}
+	if w.depth > 0 && w.drop >= w.depth {
+		return w, api.BadField("offset", "%d is above the limit %d of a list with vector, like or diversity; depth extends a search with vector", w.drop, w.depth-1).
+			Exceeds(float64(w.drop), float64(w.depth-1), "")
 	}
 	return w, nil
+}
+
+// shown returns the items of earlier pages. Without any it is zero, which members of all versions understand.
+func (w window) shown() query.Shown {
+	if w.from.shown.Len() == 0 {
+		return query.Shown{}
+	}
+	return w.from.shown
 }
 
 // reads returns how many items to read, and how many of the first ones need no documents. One item beyond the page shows whether
@@ -75,25 +87,29 @@ func (w window) reads() (limit, skip int) {
 	return w.drop + w.limit + 1, w.drop
 }
 
-// cut returns the page among the items that were read, and the cursor of the next page, if there is one. short reports that the
-// page has fewer items than its limit because it has reached the depth.
-func cut[T any](w window, items []T, ranked func(*T) *query.Ranked) (page []T, next string, short bool) {
-	end := w.drop + w.limit
-	if w.depth > 0 && w.drop > 0 && end > w.depth {
+// cut returns the page among the items that were read, and the cursor of the next page, if there is one. passed says that the
+// diversity has left out an item. short reports that the page has fewer items than its limit because it has reached the depth.
+func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked) (page []T, next string, short bool) {
+	end, first := w.drop+w.limit, w.drop == 0 && w.from.shown.Len() == 0
+	if w.depth > 0 && !first && end > w.depth {
 		end, short = w.depth, len(items) >= w.depth
 	}
-	more := len(items) > end || w.diverse && w.drop == 0 && len(items) == end && end < w.depth
-	if more && w.limit > 0 && !short {
-		positions := []int{end}
-		if w.from != nil {
-			positions = append([]int(nil), w.from...)
-			for i := range items[:end] {
-				positions[w.shards.shardOf(ranked(&items[i]).ID)-1]++
-			}
-		}
-		next = encodeCursor(w.List, positions)
+	full := len(items) >= end
+	end = min(end, len(items))
+
+	more := len(items) > end
+	if w.diverse && end < w.depth {
+		more = more || full && w.drop == 0 || passed && w.from.counts != nil
 	}
-	page = items[min(w.drop, len(items)):min(end, len(items))]
+	if more && w.limit > 0 && !short {
+		ids := make([]string, end)
+		for i := range ids {
+			ids[i] = ranked(&items[i]).ID
+		}
+		next = w.after(ids)
+	}
+
+	page = items[min(w.drop, end):end]
 	if w.Fields != nil {
 		fields := query.NewProjection(w.Fields)
 		for i := range page {
@@ -104,12 +120,51 @@ func cut[T any](w window, items []T, ranked func(*T) *query.Ranked) (page []T, n
 	return page, next, short
 }
 
+// after returns the cursor that follows the items that were dropped and those of the page; empty: the list ends there.
+func (w window) after(ids []string) string {
+	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts)}
+	if w.shards == nil {
+		c.skips[0] = 0 // The ids begin with the skipped items.
+	}
+
+	skipped := w.drop
+	if c.counts == nil {
+		skipped = len(ids)
+	} else if w.diverse { // The next page has a diversity of its own, in which positions mean nothing.
+		skipped = 0
+	}
+	for i, id := range ids {
+		part := 0
+		if w.shards != nil {
+			part = w.shards.shardOf(id) - 1
+		}
+		if i < skipped {
+			c.skips[part]++
+		} else {
+			c.counts[part]++
+		}
+	}
+	c.shown = c.shown.With(ids[skipped:])
+	if c.shown.Len() < api.MaxRemembered {
+		return c.encode()
+	}
+
+	if w.diverse {
+		return ""
+	}
+	for part, count := range c.counts { // More hashes would not fit into a URL.
+		c.skips[part] += count
+	}
+	c.counts = nil
+	return c.encode()
+}
+
 // searchPage returns the page of a search, and the cursor of the next one. search returns the first hits of the list.
-func searchPage(p Page, r query.SearchRequest, shards *scatter, search searcher) (query.SearchResult, string, error) {
+func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) (query.SearchResult, string, error) {
 	depth := 0
 	if len(r.Vector) > 0 {
 		// A longer list compares more embeddings exactly, and may begin differently, so the limit of a later page does not extend it.
-		if r.Depth == 0 && (p.Offset > 0 || p.Next != "") {
+		if r.Depth == 0 && (page.Offset > 0 || page.Next != "") {
 			r.Depth = query.FusedItems
 		}
 		r.Depth = r.ListDepth()
@@ -118,40 +173,40 @@ func searchPage(p Page, r query.SearchRequest, shards *scatter, search searcher)
 			depth *= 2
 		}
 	}
-	w, err := p.open(r.Limit, depth, r.Diversity, shards)
+	w, err := p.openPage(page, r.Limit, depth, false, r.Diversity)
 	if err != nil {
 		return query.SearchResult{}, "", err
 	}
 	r.Limit, r.Skip = w.reads()
+	r.Shown = w.shown()
 	found, err := search(r)
 	if err != nil {
 		return found, "", err
 	}
-	if w.diverse && depth == 0 && len(found.Hits) >= w.depth && found.Matches+found.Partial > w.depth {
+	if w.diverse && depth == 0 && len(found.Hits) >= w.depth && found.Matches+found.Partial > api.MaxFeedLimit {
 		found.Truncated.Add(api.TruncatedResults)
 	}
-	page, next, short := cut(w, found.Hits, func(h *query.Hit) *query.Ranked { return &h.Ranked })
-	found.Hits, found.Exhausted = page, short || found.Exhausted && len(page) < w.limit
+	hits, next, short := cut(w, found.Hits, found.Passed, func(h *query.Hit) *query.Ranked { return &h.Ranked })
+	found.Hits, found.Exhausted = hits, short || found.Exhausted && len(hits) < w.limit
 	return found, next, nil
 }
 
-// feedPage returns the page of a feed, and the cursor of the next one. feed returns the first items of the list.
-func feedPage(req FeedRequest, shards *scatter, feed func(req FeedRequest, skip int) (query.Ranking, error)) (query.Ranking, string, error) {
-	depth := 0
-	if len(req.Like) > 0 {
-		depth = api.MaxFeedLimit
+// feedPage returns the page of a feed, and the cursor of the next one.
+func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
+	if err := p.checkLike(req.Like); err != nil {
+		return query.Ranking{}, "", err
 	}
-	w, err := req.Page.open(req.Limit, depth, req.Diversity, shards)
+	w, err := p.openPage(req.Page, req.Limit, 0, len(req.Like) > 0, req.Diversity)
 	if err != nil {
 		return query.Ranking{}, "", err
 	}
 	limit, skip := w.reads()
-	req.Limit = limit
-	ranking, err := feed(req, skip)
+	req.Limit, req.shown = limit, w.shown()
+	ranking, err := p.feed(req, skip)
 	if err != nil {
 		return ranking, "", err
 	}
-	page, next, short := cut(w, ranking.Items, func(r *query.Ranked) *query.Ranked { return r })
+	page, next, short := cut(w, ranking.Items, ranking.Passed, func(r *query.Ranked) *query.Ranked { return r })
 	ranking.Items, ranking.Exhausted = page, short || ranking.Exhausted && len(page) < w.limit
 	return ranking, next, nil
 }

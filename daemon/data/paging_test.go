@@ -183,6 +183,8 @@ func TestPages_AreTheWholeList(t *testing.T) {
 					feed.Diversity = r.Diversity
 				}
 			}
+			// With the capability, the diversity holds for each page instead of the list, see TestPages_AreTheBestOfTheRest.
+			remembers := r.Diversity == query.Diversity{} && rapid.Bool().Draw(t, "remembers")
 			for _, sharded := range []bool{false, true} {
 				found := checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					r := r
@@ -195,7 +197,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 							return searchShards(d, r), nil
 						}
 					}
-					found, next, err := searchPage(p, r, d, search)
+					found, next, err := (&partSet{shards: d, remembers: remembers}).searchPage(p, r, search)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -206,19 +208,12 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				}
 				checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					req := feed
-					var d *scatter
 					req.Page, req.Limit = p, limit
+					from := partSet{c: *x.schemas(whole)["whole"], view: whole, remembers: remembers}
 					if sharded {
-						d = over()
+						from = partSet{c: c, shards: over(), remembers: remembers}
 					}
-					ranking, next, err := feedPage(req, d, func(req FeedRequest, skip int) (query.Ranking, error) {
-						if sharded {
-							return feedShards(d, c, req)
-						}
-						return querytest.Feed(whole, query.FeedRequest{
-							Collection: "whole", Limit: req.Limit, Skip: skip, Filter: req.Filter, Without: req.Without, Like: req.Like, Diversity: req.Diversity,
-						})
-					})
+					ranking, next, err := from.feedPage(req)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -244,7 +239,7 @@ func TestCursor_ContinuesBeyondTheLargestOffset(t *testing.T) {
 	const total = 12_500
 	var got int
 	for p := (Page{Offset: 10_000}); ; {
-		found, next, err := searchPage(p, query.SearchRequest{Limit: 1000}, nil, func(r query.SearchRequest) (query.SearchResult, error) {
+		found, next, err := new(partSet).searchPage(p, query.SearchRequest{Limit: 1000}, func(r query.SearchRequest) (query.SearchResult, error) {
 			if r.Skip != 10_000+got {
 				t.Fatalf("after %d items, the search skips %d", 10_000+got, r.Skip)
 			}
@@ -260,22 +255,5 @@ func TestCursor_ContinuesBeyondTheLargestOffset(t *testing.T) {
 	}
 	if got != total-10_000 {
 		t.Errorf("the pages have %d items, want %d", got, total-10_000)
-	}
-}
-
-func TestDecodeCursor_RefusesEveryDamage(t *testing.T) {
-	t.Parallel()
-	cursor := encodeCursor(7, []int{3, 20_000})
-	if got, err := decodeCursor(cursor, 7, 2); err != nil || !slices.Equal(got, []int{3, 20_000}) {
-		t.Fatalf("decoded %v, %v", got, err)
-	}
-	bad := []string{cursor + "A", encodeCursor(7, []int{3, maxPosition + 1})}
-	for i := range cursor {
-		bad = append(bad, cursor[:i], cursor[:i]+string(cursor[i]^1)+cursor[i+1:])
-	}
-	for _, c := range bad {
-		if _, err := decodeCursor(c, 7, 2); err == nil || !strings.Contains(err.Error(), "damaged") {
-			t.Errorf("cursor %q: %v", c, err)
-		}
 	}
 }

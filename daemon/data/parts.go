@@ -37,6 +37,8 @@ type partSet struct {
 	c     entity.Collection
 	now   int64 // the time of the log, in Unix milliseconds
 	scope Scope
+	// remembers reports that all members can continue a cursor that remembers its items.
+	remembers bool
 
 	view    *state.View // nil: the collection is sharded
 	pending query.Pending
@@ -62,7 +64,11 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 				return err
 			}
 		}
-		p.now = now
+		used, err := features(view)
+		if err != nil {
+			return err
+		}
+		p.now, p.remembers = now, used.Has(ident.CapLasting)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
@@ -146,7 +152,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
-			Complete: req.Complete, Without: req.Without, Skip: skip, Scope: p.scope.ofIndex(),
+			Complete: req.Complete, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
 		})
 	}
 	out, err := feedShards(x, p.c, req)

@@ -32,7 +32,7 @@ type scatter struct {
 	refused *api.Problem   // what is wrong with the request
 	failed  error          // why the budget of the request permits no further round
 	former  bool           // a shard has responded that runs a version without panels of users
-	from    []int          // how many items of each shard's list were on earlier pages; nil: none
+	from    []int          // how many items of each shard's list precede the page; nil: none
 }
 
 // over returns a scatter over the shards of p. Its queries get their collection, their indexes and their time from common.
@@ -291,7 +291,7 @@ func recount(x *scatter, terms []*query.DictionaryTerm) {
 // here, and not by the shards.
 func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	front := func(part query.SearchRequest, order func(a, b hit) int) query.SearchResult {
-		part.Facets, part.Bounds, part.Diversity = nil, nil, query.Diversity{}
+		part.Facets, part.Bounds, part.Diversity, part.Shown = nil, nil, query.Diversity{}, query.Shown{}
 		out := searchList(x, part, order)
 		if out.Matches+out.Partial > r.Depth {
 			out.Truncated.Add(api.TruncatedResults)
@@ -299,10 +299,12 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 		out.Matches = min(out.Matches, r.Depth)
 		return out
 	}
+	shown := func(h query.Hit) bool { return r.Shown.Has(h.ID) }
 	words, vector, hybrid := r, r, len(r.Common.Words) > 0
 	if !hybrid && len(r.Facets)+len(r.Bounds) == 0 && r.Diversity == (query.Diversity{}) {
-		vector.Limit = min(r.Limit, r.Depth)
+		vector.Limit = min(r.Limit+r.Shown.Len(), r.Depth)
 		out := front(vector, byVector)
+		out.Hits = slices.DeleteFunc(out.Hits, shown)
 		out.Exhausted = len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 		return out
 	}
@@ -324,7 +326,8 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	if x.failed == nil {
 		x.failed = out.DescribeHits(x.turn, &r, out.Hits)
 	}
-	out.Hits, out.Exhausted, _ = pick(out.Hits, true, r.Limit, r.Diversity)
+	picked, _ := pick(slices.DeleteFunc(out.Hits, shown), true, r.Limit, r.Diversity)
+	out.Hits, out.Exhausted, out.Passed = picked.Hits, picked.Exhausted, picked.Passed
 	out.Exhausted = out.Exhausted || !hybrid && len(out.Hits) < r.Limit && slices.Contains(out.Truncated, api.TruncatedResults)
 	return out
 }
@@ -334,34 +337,35 @@ func searchList(x *scatter, r query.SearchRequest, order func(a, b hit) int) que
 	diversity := r.Diversity
 	r.Diversity = query.Diversity{}
 	found := make([]query.SearchResult, x.shards)
-	var hits []query.Hit
-	exhausted := false
+	var picked query.SearchResult
 	front(x, ShardQuery{Search: &r}, r.Limit, order, func(part ShardPart) []query.Hit {
 		found[part.Shard-1] = *part.Found
 		return part.Found.Hits
 	}, func(items []query.Hit, ended bool) (need int) {
-		hits, exhausted, need = pick(items, ended, r.Limit, diversity)
+		picked, need = pick(items, ended, r.Limit, diversity)
 		return need
 	})
 	out := total(found)
 	out.CutFacets(&r)
-	out.Hits, out.Exhausted = hits, exhausted || out.Exhausted && len(hits) < r.Limit
+	out.Hits, out.Passed = picked.Hits, picked.Passed
+	out.Exhausted = picked.Exhausted || out.Exhausted && len(out.Hits) < r.Limit
 	return out
 }
 
 // pick is query.Select for hits.
-func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked []query.Hit, exhausted bool, need int) {
+func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked query.SearchResult, need int) {
 	if limit == 0 {
-		return nil, false, 0
+		return picked, 0
 	}
 	ranking, need := query.Select(itemsOf(hits), ended, limit, d)
 	for _, r := range ranking.Items {
 		for hits[0].ID != r.ID {
 			hits = hits[1:]
 		}
-		picked = append(picked, hits[0])
+		picked.Hits = append(picked.Hits, hits[0])
 	}
-	return picked, ranking.Exhausted, need
+	picked.Exhausted, picked.Passed = ranking.Exhausted, ranking.Passed
+	return picked, need
 }
 
 // total returns what shards have counted for the same search together: the matches, facets, bounds and corrections. Exhausted

@@ -39,7 +39,7 @@ func rankShards(x *scatter, req FeedRequest) query.Ranking {
 }
 
 // recommendShards ranks the items of all shards by the neighbours that the steps of package recommend find. The result has no order
-// if the user has interacted with too few items, or if a shard has no panel.
+// if the user has no history, or if a shard has no panel.
 func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) query.Ranking {
 	common := &query.Common{}
 	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain, Exact: req.exact(), Shards: x.shards, Common: common}
@@ -73,7 +73,7 @@ func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) quer
 
 // feedList returns what all shards return for r in one order, with the limit and diversity of req.
 func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
-	r.Without = req.Without
+	r.Without, r.Shown = req.Without, req.shown
 	exhausted, building := false, false
 	front(x, ShardQuery{Feed: &r}, req.Limit, order, func(part ShardPart) []query.Hit {
 		exhausted, building = exhausted || part.Feed.Exhausted, building || part.Feed.Building
@@ -144,10 +144,12 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	var users query.Ranking
 	if interactions {
 		all := req
-		all.Limit, all.Diversity = query.FusedItems, query.Diversity{}
+		all.Limit, all.Diversity, all.shown = query.FusedItems, query.Diversity{}, query.Shown{}
 		users = recommendShards(x, all, byText) // by score, then by age
 	}
-	out, _ = query.Select(query.FuseLike(users.Items, itemsOf(texts), itemsOf(near)), true, req.Limit, req.Diversity)
+	fused := query.FuseLike(users.Items, itemsOf(texts), itemsOf(near))
+	fused = slices.DeleteFunc(fused, func(r query.Ranked) bool { return req.shown.Has(r.ID) })
+	out, _ = query.Select(fused, true, req.Limit, req.Diversity)
 	out.Order, out.Building = query.ByLikeness, users.Building
 	if !req.Explain {
 		for i := range out.Items {

@@ -58,12 +58,7 @@ func (p *partSet) checkLike(ids []string) error {
 	if err != nil || p.shards != nil && len(p.shards.missing) > 0 { // such a feed is empty
 		return err
 	}
-	for _, id := range ids {
-		if !have[id] {
-			return &query.NoItemError{ID: id}
-		}
-	}
-	return nil
+	return query.CheckExist(ids, func(id string) bool { return have[id] })
 }
 
 // hideReasons removes the items that the scope hides from the explanations of a feed.

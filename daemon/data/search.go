@@ -50,7 +50,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if req.Selectable {
 			search = selectable(search)
 		}
-		found, next, err := searchPage(req.Page, r, p.shards, search)
+		found, next, err := p.searchPage(req.Page, r, search)
 		if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ type Collection struct {
 	// signals they add to Row.Recent; 0: there was none yet. Copies do not know the features of the log, and must all begin at
 	// the same entry.
 	TimedFrom uint64
-	// Decay is set once the half-life has changed while the collection was in use.
+	// Decay is set once the half-life or the retention has changed while the collection was in use.
 	Decay Decay
 	// Created is the index of the entry that created the collection; 0: that was before the capability applied.
 	Created uint64
@@ -88,6 +88,9 @@ type Schema struct {
 	NewItemMilli uint64
 	// PanelEntries and LikeMinUsers concern only reads; 0: the default. See PanelLimit and UsersForLike.
 	PanelEntries, LikeMinUsers int
+	// Retention is the length of a generation of interactions: whole milliseconds, MinRetention to MaxRetention. 0 stands for
+	// GenerationHalfLives half-lives in a Collection, and for the present or the default retention in a declaration.
+	Retention time.Duration
 }
 
 // SignalType is one kind of signal.

@@ -13,7 +13,7 @@ import (
 // its tick, so shifting all later ticks by a constant lets every stored mass keep its score at the change and fade at the new rate,
 // and no row is rewritten. The zero Decay belongs to a collection whose half-life has not changed since its first signal.
 type Decay struct {
-	Changed int64 // Unix ms at which scores are the same under both half-lives; not 0
+	Changed int64 // Unix ms at which scores are the same under both half-lives; 1: only the retention has changed
 	Shift   Tick  // added to the ticks of the present half-life
 
 	// Generation is the generation of interactions that began again at the log time Began, in Unix ms.
@@ -29,7 +29,7 @@ func (c *Collection) Tick(ms int64) Tick { return MakeTick(ms, c.HalfLife) + c.D
 
 // Generation returns the generation of interactions at a log time in Unix milliseconds.
 func (c *Collection) Generation(ms int64) uint32 {
-	length, since := GenerationHalfLives*c.HalfLife.Milliseconds(), max(ms, 0)-c.Decay.Began
+	length, since := c.generationMillis(), max(ms, 0)-c.Decay.Began
 	n := since / length
 	if since%length < 0 {
 		n--
@@ -39,7 +39,7 @@ func (c *Collection) Generation(ms int64) uint32 {
 
 // GenerationBegin returns the first log time of a generation of interactions.
 func (c *Collection) GenerationBegin(generation uint32) int64 {
-	return max(c.Decay.Began+(int64(generation)-int64(c.Decay.Generation))*GenerationHalfLives*c.HalfLife.Milliseconds(), 0)
+	return max(c.Decay.Began+(int64(generation)-int64(c.Decay.Generation))*c.generationMillis(), 0)
 }
 
 // TrendsAt returns the moment at which trends are evaluated if the latest signal has the given Unix time in milliseconds. It is never
@@ -77,7 +77,10 @@ func (c *Collection) Reweigh(want Schema, at, now int64) (changed bool, err erro
 		}
 	}
 	if next.HalfLife != c.HalfLife {
-		next.Decay = Decay{Changed: at, Shift: c.Tick(at) - MakeTick(at, next.HalfLife), Generation: c.Generation(now), Began: now}
+		next.Decay.Changed, next.Decay.Shift = at, c.Tick(at)-MakeTick(at, next.HalfLife)
+		if c.Retention == 0 {
+			next.BeginGeneration(c.Generation(now), now)
+		}
 		if shift := next.Decay.Shift; shift > maxShift || shift < -maxShift {
 			return false, &InUseError{fmt.Sprintf("the half-life cannot change at %d ms: that is too far from its earlier changes", at)}
 		}

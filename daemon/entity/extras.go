@@ -27,6 +27,7 @@ var extras = []extra{
 	startExtra,
 	countExtra(5, MinPanelEntries, MaxPanelEntries, func(s *Schema) *int { return &s.PanelEntries }),
 	countExtra(6, 1, MaxLikeMinUsers, func(s *Schema) *int { return &s.LikeMinUsers }),
+	retentionExtra,
 }
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.

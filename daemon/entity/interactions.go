@@ -10,7 +10,7 @@ import (
 )
 
 // Interactions are the last items that a user has sent a signal for, each once, newest first. They are stored in
-// generations, each as long as GenerationHalfLives half-lives of the collection. The current generation and the one
+// generations, each as long as the retention of the collection. The current generation and the one
 // before it are kept; older ones are deleted as a whole.
 const (
 	// MaxInteractions is the number of items of a user in one generation. A feed learns from the newest ones only, but leaves

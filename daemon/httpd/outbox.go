@@ -26,7 +26,7 @@ func (s *writes) orLocal(kind string, h handler) handler {
 // take accepts records on this member, with or without a leader.
 func (s *writes) take(w http.ResponseWriter, r *request, kind string) error {
 	d := &record.Decoder{Principal: principal(r.Request)}
-	array, err := r.records(d, kind)
+	array, err := s.decode(r, d, kind)
 	if err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func (rt route) narrowRole() auth.Role {
 		return auth.Backup
 	case rt.forSearches():
 		return auth.Search
-	case rt.path == "/signals":
+	case rt.path == "/signals", rt.path == "/hardnegs":
 		return auth.Signal
 	}
 	return ""

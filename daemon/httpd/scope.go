@@ -12,7 +12,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/record"
 )
 
 // notAllowed refuses what a key or a token may not do.
@@ -81,32 +83,78 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 	return nil
 }
 
-// signalCheck returns what record.Decoder.CheckSignal must be for r. With the role signal, a page chooses neither how much a signal
-// counts, also not by repeating it in one request, nor when it was. It gets no idempotency keys, because all writers share their room.
-func (r *request) signalCheck() func(*command.Signal, string) error {
+// limitWrites makes d take only what r may write. With the role signal, a page chooses neither how much a signal counts nor when it
+// was, and the signal of a token counts once while its idempotency key is kept.
+func (s *writes) limitWrites(r *request, d *record.Decoder) {
+	d.CheckSignal, d.CheckHardNeg, d.SignalKey = nil, nil, nil
 	if r.narrowRole != auth.Signal {
-		return nil
+		return
 	}
-	seen := map[command.Signal]bool{}
-	return func(s *command.Signal, key string) error {
-		s.Collection = cmp.Or(s.Collection, api.DefaultCollection)
-		if err := r.checkNamed(s.Collection, s.User); err != nil {
-			return err
-		}
-		if r.scope != nil {
-			s.User = r.scope.User
-		}
-		switch {
-		case s.Milli != entity.MilliPerWeight || s.At != 0:
-			return notAllowed("a signal with weight or ts needs a key with the role write")
-		case key != "" || r.Header.Get("Idempotency-Key") != "":
-			return notAllowed("a signal with an idempotency key needs a key with the role write")
-		case seen[*s]:
-			return notAllowed("the signal %s for the item %s is twice in the request, which needs a key with the role write", quoted(s.Type), quoted(s.Item))
-		case len(seen) == api.MaxPageSignals:
-			return notAllowed("more than %d signals in a request need a key with the role write", api.MaxPageSignals)
-		}
-		seen[*s] = true
-		return nil
+
+	page := pageWrite{request: r, signals: map[command.Signal]bool{}}
+	d.CheckSignal, d.CheckHardNeg = page.checkSignal, page.checkHardNeg
+	if r.scope != nil && s.data.Uses(r.Context(), ident.CapApplied) { // Before that, the keys of pages could use up those of all writers.
+		d.SignalKey = page.signalKey
 	}
+}
+
+// pageWrite checks the records of a request with the role signal.
+type pageWrite struct {
+	*request
+	records int
+	signals map[command.Signal]bool
+}
+
+// checkRecord checks what all records have in common, and gives them the user of the token.
+func (w *pageWrite) checkRecord(what string, collection, user *string, key string) error {
+	*collection = cmp.Or(*collection, api.DefaultCollection)
+	if err := w.checkNamed(*collection, *user); err != nil {
+		return err
+	}
+	if w.scope != nil {
+		*user = w.scope.User
+	}
+
+	w.records++
+	switch {
+	case key != "" || w.Header.Get("Idempotency-Key") != "":
+		return notAllowed("a %s with an idempotency key needs a key with the role write", what)
+	case w.records > api.MaxPageSignals:
+		return notAllowed("more than %d %ss in a request need a key with the role write", api.MaxPageSignals, what)
+	}
+	return nil
+}
+
+func (w *pageWrite) checkSignal(s *command.Signal, key string) error {
+	switch err := w.checkRecord("signal", &s.Collection, &s.User, key); {
+	case err != nil:
+		return err
+	case s.Milli != entity.MilliPerWeight || s.At != 0:
+		return notAllowed("a signal with weight or ts needs a key with the role write")
+	case w.scope != nil && w.scope.Signals != nil && !slices.Contains(w.scope.Signals, s.Type):
+		return notAllowed("the token may not send the signal %s, only those in its claim signals", quoted(s.Type))
+	case w.signals[*s]:
+		return notAllowed("the signal %s for the item %s is twice in the request, which needs a key with the role write", quoted(s.Type), quoted(s.Item))
+	}
+	w.signals[*s] = true
+	return nil
+}
+
+func (w *pageWrite) checkHardNeg(h *command.HardNeg, key string) error {
+	if w.scope == nil || w.scope.User == "" {
+		return notAllowed("hiding an item needs a token with the claim sub, or a key with the role write")
+	}
+	return w.checkRecord("hard negative", &h.Collection, &h.User, key)
+}
+
+// signalKey is the same for all tokens of a user. A token without a user stands for one itself, but for its signature, which has
+// several spellings.
+func (w *pageWrite) signalKey(s command.Signal) [16]byte {
+	sender := "user " + s.User
+	if s.User == "" {
+		_, token, _ := strings.Cut(w.Header.Get("Authorization"), " ")
+		sender = "token " + strings.TrimSpace(token[:strings.LastIndexByte(token, '.')])
+	}
+	const principal = "a page" // The name of a key has no space.
+	return command.HashKey(principal, fmt.Sprintf("%q %q %q %q", sender, s.Collection, s.Item, s.Type))
 }

@@ -513,7 +513,7 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 	}
 	if name := targetOf(r); name != "" && name != s.opts.Self.Position().Member {
 		if req.narrowRole == auth.Signal { // the other member would not check the signals
-			return notAllowed("signals through %sNAME need a key with the role write", api.PathRelay)
+			return notAllowed("writes through %sNAME need a key with the role write", api.PathRelay)
 		}
 		return s.relay.to(w, req, rt, name, follow)
 	}

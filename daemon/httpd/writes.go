@@ -159,7 +159,7 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 		}
 		d.Out = command.Builder{} // The last write may still be queued.
 		d.Principal, d.Collection, d.Nested = principal(r.Request), r.params["collection"], nested
-		array, err := r.records(d, kind)
+		array, err := s.decode(r, d, kind)
 		if err != nil {
 			return err
 		}
@@ -181,9 +181,10 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 	}
 }
 
-// records decodes the body of r with d, and notes the collection for the table of requests.
-func (r *request) records(d *record.Decoder, kind string) (array bool, err error) {
-	d.CheckSignal, d.Named = r.signalCheck(), ""
+// decode decodes the body of r with d, and notes the collection for the table of requests.
+func (s *writes) decode(r *request, d *record.Decoder, kind string) (array bool, err error) {
+	s.limitWrites(r, d)
+	d.Named = ""
 	array, err = d.Records(r.body, kind)
 	r.seen.Collection = d.Named
 	if err == nil {

@@ -77,12 +77,15 @@ const CapApplied Capabilities = 1 << 17
 // changes, and collections are indexed in turn.
 const CapChanges Capabilities = 1 << 18
 
+// CapLasting is the retention of histories in a schema, which new collections get, and cursors that remember what they have shown.
+const CapLasting Capabilities = 1 << 19
+
 // Supported is what this binary understands.
-const Supported = release030 | CapApplied | CapChanges
+const Supported = release030 | CapApplied | CapChanges | CapLasting
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -104,7 +107,7 @@ func Withheld(active Capabilities) Capabilities {
 	case release030.Has(active):
 		return Supported &^ release030
 	}
-	return CapChanges &^ active
+	return (CapChanges | CapLasting) &^ active
 }
 
 // Has reports whether c holds every bit of want.
@@ -113,7 +116,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

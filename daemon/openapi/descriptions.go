@@ -156,7 +156,7 @@ func parameters() map[string]object {
 		"next":        anyText("the cursor from the response with the previous page of the same query"),
 		"fields":      anyText("the attributes to return, separated by commas; default: all"),
 		"exclude":     anyText("items to leave out: ids, separated by commas"),
-		"diversity":   anyText("ATTRIBUTE:N: at most N of the results share a value"),
+		"diversity":   anyText("ATTRIBUTE:N: at most N results of a page share a value"),
 		"consistency": choice("what state the answer must reflect", api.ConsistencyLocal, api.ConsistencyLinearizable),
 		"region":      anyText("the member that answers; default: the one that is asked"),
 		"min_index":   object{"description": "wait until this index is applied here", "schema": object{"type": "integer", "minimum": 0}},

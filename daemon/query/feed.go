@@ -22,7 +22,7 @@ type FeedRequest struct {
 	Diversity  Diversity `json:"Diversity"`
 	Pending    Pending   `json:"Pending"` // of the collection, and of User
 
-	// Personal orders the items for User, if they have interacted with enough items.
+	// Personal orders the items for User, if they have shown interest in an item or disliked one.
 	Personal bool `json:"Personal"`
 	// Like orders items by how well they go with these, which must exist. It has Precedence over Personal.
 	Like []string `json:"Like"`
@@ -42,7 +42,8 @@ type FeedRequest struct {
 	Common *Common `json:"Common,omitempty"`
 
 	Without []string `json:"Without,omitempty"` // ids of items to leave out
-	Scope   Scope    `json:"-"`                 // as in a SearchRequest
+	Shown   Shown    `json:"Shown,omitzero"`    // as in a SearchRequest
+	Scope   Scope    `json:"-"`                 // likewise
 	// Skip is the number of first items that the caller discards. They count towards Limit, and may lack their documents.
 	Skip int `json:"-"`
 }
@@ -56,18 +57,6 @@ const (
 	ByUser     Order = "personal" // what similar users have interacted with, and signals
 	ByLikeness Order = "like"     // what users have interacted with besides the given items
 )
-
-// Diversity limits how many items of a feed share a value of an attribute. An item without the attribute, or
-// with null, is never limited; one with an array counts for each of its elements. The zero Diversity limits
-// nothing.
-type Diversity struct {
-	Attribute string `json:"Attribute"`
-	Most      int    `json:"Most"` // at least 1
-}
-
-// diversityScan bounds how many items a diverse feed examines, as a multiple of the limit. The feed may
-// therefore have fewer items than the limit.
-const diversityScan = 50
 
 // Ranked is one item of a feed.
 type Ranked struct {
@@ -92,6 +81,8 @@ type Ranking struct {
 	// Exhausted reports that there are fewer than Limit items because the scan for diverse items reached its
 	// bound, although there may be more.
 	Exhausted bool `json:"Exhausted"`
+	// Passed reports that Diversity has left out an item.
+	Passed bool `json:"-"`
 	// Unindexed is about how many items a Filter or Like may miss because they are not indexed yet.
 	Unindexed uint64 `json:"Unindexed"`
 	// Building reports that the order lacks what other users have done, because their panel is being built.
@@ -135,6 +126,7 @@ func feedOf(view *state.View, c *entity.Collection, table *columns.Columns, r Fe
 	if err := f.recommend(r); err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
 	}
+	f.shown = r.Shown // Only now, because the lists that are fused must be the same for all pages.
 	out, err = f.rank(r.Limit, r.Diversity)
 	if err != nil {
 		return Ranking{}, fmt.Errorf("rank collection %q: %w", c.Name, err)
@@ -171,6 +163,7 @@ type feed struct {
 	seen     map[uint32]bool // numbers of items to leave out
 
 	without []string // ids of items to leave out, sorted
+	shown   Shown    // further ones
 	skip    int      // see FeedRequest.Skip
 
 	key []byte // scratch
@@ -261,7 +254,7 @@ func (f *feed) read(limit int) ([]Ranked, error) {
 
 // excluded reports whether an item must not be in the feed.
 func (f *feed) excluded(r Ranked) (bool, error) {
-	if _, found := slices.BinarySearch(f.without, r.ID); found {
+	if _, found := slices.BinarySearch(f.without, r.ID); found || f.shown.Has(r.ID) {
 		return true, nil
 	}
 	if f.seen[r.number] || f.selects != nil && !f.selects(r.number) {
@@ -294,103 +287,6 @@ func (f *feed) result(r *Ranked) error {
 		return err
 	}
 	return hold(f.view, r.Attrs)
-}
-
-// diverse takes items in order, skipping those with a value that has reached its limit. It first examines a
-// few times limit items, which is usually enough, and only if necessary as many as diversityScan allows.
-func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
-	var top []Ranked
-	var out Ranking
-	shares := d.shares()
-	looked := 0
-	for _, scan := range []int{4 * limit, diversityScan * limit} {
-		var err error
-		if top, err = f.best(scan + 1); err != nil {
-			return Ranking{}, err
-		}
-		for ; looked < min(len(top), scan); looked++ {
-			r := top[looked]
-			if err := f.document(&r); err != nil {
-				return Ranking{}, err
-			}
-			if !shares.take(r.Attrs) {
-				continue
-			}
-			if err := hold(f.view, r.Attrs); err != nil {
-				return Ranking{}, err
-			}
-			if out.Items = append(out.Items, r); len(out.Items) == limit {
-				return out, nil
-			}
-		}
-		if len(top) <= scan { // that was the last item
-			return out, nil
-		}
-	}
-	out.Exhausted = true
-	return out, nil
-}
-
-// Select returns the items of a feed whose order is that of the signals, given the first items of the whole order. ended:
-// there are no others. If it needs more of them, need is how many in total; otherwise need is 0.
-func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, need int) {
-	out.Order = ByScore
-	if d == (Diversity{}) {
-		if len(ranked) < limit && !ended {
-			return out, limit
-		}
-		out.Items = ranked[:min(len(ranked), limit)]
-		return out, 0
-	}
-	shares := d.shares()
-	scan := diversityScan * limit
-	for _, r := range ranked[:min(len(ranked), scan)] {
-		if !shares.take(r.Attrs) {
-			continue
-		}
-		if out.Items = append(out.Items, r); len(out.Items) == limit {
-			return out, 0
-		}
-	}
-	if len(ranked) > scan {
-		out.Exhausted = true
-		return out, 0
-	}
-	if ended {
-		return out, 0
-	}
-	return Ranking{}, min(4*max(len(ranked), limit), scan) + 1
-}
-
-// shares counts the items of a list by the values of the attribute of a Diversity.
-type shares struct {
-	key    []byte // the attribute, as a JSON string
-	most   int    // 0: there is no limit
-	counts map[string]int
-}
-
-func (d Diversity) shares() shares {
-	return shares{entity.AppendString(nil, d.Attribute), d.Most, map[string]int{}}
-}
-
-// take counts an item with the given attributes, unless one of the elements of its value has reached the limit.
-func (s shares) take(attrs []byte) bool {
-	if s.most == 0 {
-		return true
-	}
-	value, _ := entity.AttributeOf(attrs, s.key)
-	if len(value) == 0 || value[0] == 'n' {
-		return true
-	}
-	for v := range entity.Elements(value) {
-		if s.counts[string(v)] >= s.most {
-			return false
-		}
-	}
-	for v := range entity.Elements(value) {
-		s.counts[string(v)]++
-	}
-	return true
 }
 
 // bestPending is bestByScore for the items with pending signals, whose masses differ from those in the state. It

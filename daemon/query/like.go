@@ -263,12 +263,15 @@ func Given(ids []string, parts []Traits) (words []AlikeWord, vectors [][]byte, e
 			most[w] = max(most[w], weight)
 		}
 	}
+
+	partOf := func(id string) int {
+		return slices.IndexFunc(parts, func(t Traits) bool { return slices.Contains(t.Items, id) })
+	}
+	if err := CheckExist(ids, func(id string) bool { return partOf(id) >= 0 }); err != nil {
+		return nil, nil, err
+	}
 	for _, id := range ids {
-		i := slices.IndexFunc(parts, func(t Traits) bool { return slices.Contains(t.Items, id) })
-		if i < 0 {
-			return nil, nil, &NoItemError{ID: id}
-		}
-		if v := parts[i].Vectors[id]; v != nil {
+		if v := parts[partOf(id)].Vectors[id]; v != nil {
 			vectors = append(vectors, v)
 		}
 	}

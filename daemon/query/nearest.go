@@ -187,7 +187,7 @@ func (s *search) byVector() (out SearchResult, err error) {
 	if err := describeList(s, &out, around.candidates, func(x vector.Estimated) uint32 { return x.Number }); err != nil {
 		return out, err
 	}
-	few := max(s.r.Limit, 1)
+	few := max(s.needed(), 1)
 	if s.r.Diversity != (Diversity{}) || s.r.Common != nil { // the lists of shards are merged by their cosines
 		few = 0
 	}
@@ -200,11 +200,15 @@ func (s *search) byVector() (out SearchResult, err error) {
 		if len(out.Hits) >= s.r.Limit {
 			break
 		}
+		if s.r.Shown.Has(x.id) {
+			continue
+		}
 		hit := Hit{Ranked: Ranked{ID: x.id, Score: x.cosine, number: x.number}, Full: s.r.ByVector}
 		if err := f.document(&hit.Ranked); err != nil {
 			return out, err
 		}
 		if !shares.take(hit.Attrs) {
+			out.Passed = true
 			continue
 		}
 		if err := hold(s.view, hit.Attrs); err != nil {

@@ -74,9 +74,9 @@ func (c *Common) Add(shards []*Overlap) {
 	c.Disliked.Add(disliked...)
 }
 
-// Personal reports, after the first step, whether the user has interacted with enough items for a personal feed.
+// Personal reports, after the first step, whether the user has shown the interest or the dislike that a personal feed needs.
 func (c *Common) Personal() bool {
-	return len(c.Liked.Weights) >= MinInteractions || len(c.Disliked.Weights) > 0
+	return len(c.Liked.Weights) > 0 || len(c.Disliked.Weights) > 0
 }
 
 // OverlapOf returns the part of a copy of a shard in the next step of r.Common. A member of an earlier version gets an empty

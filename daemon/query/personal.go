@@ -13,9 +13,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// MinInteractions is the number of items that a user must have shown interest in to get a personal feed. One dislike suffices, too.
-const MinInteractions = 3
-
 // Explanation says how the score of an item in a personal feed came about: it is Personal + Popularity.
 type Explanation struct {
 	Because    []string `json:"Because"`    // the items of the user, or of FeedRequest.Like, that contributed most
@@ -39,7 +36,24 @@ type Ranks struct {
 }
 
 // NoItemError reports that a collection has no item with this id.
-type NoItemError struct{ ID string }
+type NoItemError struct {
+	ID     string
+	Others []string // further ids of the request that no item has
+}
+
+// CheckExist returns a *NoItemError with those of ids that do not exist, each once, or nil.
+func CheckExist(ids []string, exists func(id string) bool) error {
+	var absent []string
+	for _, id := range ids {
+		if !exists(id) && !slices.Contains(absent, id) {
+			absent = append(absent, id)
+		}
+	}
+	if len(absent) == 0 {
+		return nil
+	}
+	return &NoItemError{ID: absent[0], Others: absent[1:]}
+}
 
 func (e *NoItemError) Error() string { return fmt.Sprintf("there is no item %q", e.ID) }
 
@@ -79,7 +93,7 @@ func (f *feed) recommend(r FeedRequest) error {
 			f.seen[n] = true
 		}
 	}
-	isPersonal := r.Personal && (len(p.Interests) >= MinInteractions || len(p.Dislikes) > 0)
+	isPersonal := r.Personal && (len(p.Interests) > 0 || len(p.Dislikes) > 0)
 	if len(r.Like) == 0 && r.Common == nil && !isPersonal {
 		return nil
 	}
@@ -154,6 +168,7 @@ func (f *feed) highestMass(scope Scope) (entity.Mass, error) {
 // rows returns items, each once. They must exist unless skipMissing is set. The earlier an item is among ids, the newer it counts.
 func (f *feed) rows(ids []string, skipMissing bool) (items []panel.Given, err error) {
 	var row entity.Row
+	absent := map[string]bool{}
 	for i, id := range ids {
 		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
 		ok, err := findRow(f.view, f.key, &row)
@@ -161,16 +176,14 @@ func (f *feed) rows(ids []string, skipMissing bool) (items []panel.Given, err er
 			return nil, err
 		}
 		if !ok || !row.Exists {
-			if skipMissing {
-				continue
-			}
-			return nil, &NoItemError{ID: id}
+			absent[id] = !skipMissing
+			continue
 		}
 		if row.Number != 0 && !slices.ContainsFunc(items, func(x panel.Given) bool { return x.Number == row.Number }) {
 			items = append(items, panel.Given{Given: recommend.Given{Item: cmp.Or(row.Alias, row.Number), At: int64(-i)}, Number: row.Number})
 		}
 	}
-	return items, nil
+	return items, CheckExist(ids, func(id string) bool { return !absent[id] })
 }
 
 // numbers is rows for a caller that needs only the numbers.

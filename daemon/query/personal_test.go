@@ -156,7 +156,7 @@ func (w *world) feed(r query.FeedRequest) (ids []string, order query.Order) {
 			}
 		}
 		order, given = query.ByLikeness, like
-	} else if r.Personal && len(own) >= 3 {
+	} else if r.Personal && len(own) > 0 {
 		order, given, request.Requester = query.ByUser, own, new(hashOf(0))
 	}
 	excluded := func(n uint32) bool {

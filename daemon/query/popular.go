@@ -99,7 +99,7 @@ func (s *search) byScore() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
-	f.skip = s.r.Skip
+	f.skip, f.shown = s.r.Skip, s.r.Shown
 	ranking, err := f.rank(s.r.Limit, s.r.Diversity)
 	if err != nil {
 		return out, err
@@ -108,6 +108,6 @@ func (s *search) byScore() (SearchResult, error) {
 		r.Score = s.c.Score(r.Mass, s.r.Now)
 		out.Hits = append(out.Hits, Hit{Ranked: r})
 	}
-	out.Exhausted = ranking.Exhausted
+	out.Exhausted, out.Passed = ranking.Exhausted, ranking.Passed
 	return out, nil
 }

@@ -66,6 +66,9 @@ type SearchRequest struct {
 	FacetLimit int      `json:"-"`                   // values of each facet; 0: api.DefaultFacetLimit
 	AllPlaces  bool     `json:"AllPlaces,omitempty"` // highlights are not cut at api.MaxHighlights
 
+	// Shown are the items of earlier pages. They are no hits, and count for everything else. It needs ident.CapLasting in a shard.
+	Shown Shown `json:"Shown,omitzero"`
+
 	Scope Scope `json:"-"` // a shard gets it once for all queries
 
 	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
@@ -101,6 +104,7 @@ type SearchResult struct {
 	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
 	// although there may be more.
 	Exhausted   bool         `json:"Exhausted"`
+	Passed      bool         `json:"-"` // Diversity has left out an item
 	Corrections []Correction `json:"Corrections"`
 	Facets      []Facet      `json:"Facets"` // in the order of the request
 	// Bounds lacks the attributes in which no match has a number.
@@ -355,7 +359,7 @@ func (s *search) run() (out SearchResult, err error) {
 	case len(s.r.Vector) > 0:
 		return s.byBoth(out)
 	}
-	candidates, all, some, err := s.best(s.examined())
+	candidates, all, some, err := s.best(s.needed())
 	if err != nil {
 		return out, err
 	}
@@ -487,6 +491,14 @@ func (s *search) examined() int {
 	return s.r.Limit
 }
 
+// needed returns how many of the best candidates are needed to find the hits.
+func (s *search) needed() int {
+	if s.r.Limit <= 0 {
+		return 0
+	}
+	return s.examined() + s.r.Shown.Len()
+}
+
 // best returns the best items of the sums, in order: at least so many places, if there are enough. all and some count the items
 // that contain all words, and any.
 func (s *search) best(places int) (candidates []candidate, all, some int, err error) {
@@ -530,6 +542,10 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 		if id == "" {
 			continue // deleted, and pending
 		}
+		if s.r.Shown.Has(id) {
+			some--
+			continue
+		}
 		examined++
 		if len(out.Hits) < s.r.Skip {
 			out.Hits = append(out.Hits, Hit{})
@@ -544,6 +560,7 @@ func (s *search) hits(out *SearchResult, candidates []candidate, some int) error
 			return err
 		}
 		if !shares.take(doc.Attrs) {
+			out.Passed = true
 			continue
 		}
 		if err := hold(s.view, doc.Attrs); err != nil {

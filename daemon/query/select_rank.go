@@ -55,9 +55,13 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 		return nil, nil
 	}
 	if f.order() == ByLikeness {
-		top = slices.Clone(f.personal.fused[:min(len(f.personal.fused), limit)])
-		for i := range top {
-			top[i].ID = f.table.ID(top[i].number)
+		for _, r := range f.personal.fused {
+			if len(top) == limit {
+				break
+			}
+			if r.ID = f.table.ID(r.number); !f.shown.Has(r.ID) {
+				top = append(top, r)
+			}
 		}
 		return top, nil
 	}

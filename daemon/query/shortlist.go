@@ -31,7 +31,7 @@ type contenders struct {
 // addWord adds the postings of the terms of word w to the sums or, if that gives the same hits, only those of its shortlist.
 func (s *search) addWord(w *queryWord, terms []DictionaryTerm) error {
 	filtered := s.only != nil || s.without != nil || len(s.undecided) > 0
-	if postingsOf(terms) < shortlistedPostings || len(s.words) > 1 || filtered || s.examined() > popularText ||
+	if postingsOf(terms) < shortlistedPostings || len(s.words) > 1 || filtered || s.needed() > popularText ||
 		len(s.r.Facets)+len(s.r.Bounds)+len(s.r.Sort)+len(s.r.Vector) > 0 {
 		return s.addPostings(w, terms)
 	}

@@ -267,16 +267,27 @@ func (x *sorter) read(item *sortable, n uint32) {
 	}
 }
 
-// sorted returns the first of some items in the order of SearchRequest.Sort. It may change the set, which is one of s.table.
-func (s *search) sorted(items text.Set) ([]*sortable, error) {
-	if s.r.Limit <= 0 {
+// sorted returns the first of some items in the order of SearchRequest.Sort, without those that were shown. It may change the set,
+// which is one of s.table.
+func (s *search) sorted(items text.Set) (top []*sortable, err error) {
+	switch {
+	case s.r.Limit <= 0:
 		return nil, nil
-	}
-	if s.r.Sort.Trending() {
-		return s.bestTrending(items)
+	case s.r.Sort.Trending():
+		top, err = s.bestTrending(items, s.needed())
+	default:
+		top, err = s.bestByKeys(items, s.needed())
 	}
 
-	x := sorter{keys: s.r.Sort, limit: s.r.Limit, table: s.table, attributes: make([]*columns.Attribute, len(s.r.Sort))}
+	if s.r.Shown.Len() > 0 {
+		top = slices.DeleteFunc(top, func(x *sortable) bool { return s.r.Shown.Has(x.name()) })
+	}
+	return top[:min(len(top), s.r.Limit)], err
+}
+
+// bestByKeys returns the first items of a set by the values of their attributes, at most limit, which is at least 1.
+func (s *search) bestByKeys(items text.Set, limit int) ([]*sortable, error) {
+	x := sorter{keys: s.r.Sort, limit: limit, table: s.table, attributes: make([]*columns.Attribute, len(s.r.Sort))}
 	for i, k := range x.keys {
 		if k.Attribute == "" {
 			x.attributes[i] = s.table.Created()

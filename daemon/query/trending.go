@@ -41,20 +41,20 @@ func (a *trending) compare(b *trending) int {
 	return cmp.Compare(a.name(), b.name())
 }
 
-// bestTrending returns the first items of a set in the order Trending, at most the limit of the request, which is at least 1. It
-// changes the set.
-func (s *search) bestTrending(items text.Set) (best []*sortable, err error) {
-	for _, x := range s.rising(items) {
+// bestTrending returns the first items of a set in the order Trending, at most limit, which is at least 1. It changes
+// the set.
+func (s *search) bestTrending(items text.Set, limit int) (best []*sortable, err error) {
+	for _, x := range s.rising(items, limit) {
 		best = append(best, &x.sortable)
 		items.Delete(x.number)
 	}
-	if len(best) == s.r.Limit {
+	if len(best) == limit {
 		return best, nil
 	}
 
 	// No other item has a trend, so their masses decide.
 	f := &feed{view: s.view, c: s.c.ID, schema: s.c, table: s.table, selects: items.Has, members: &members{items, items.Len()}}
-	others, err := f.best(s.r.Limit - len(best))
+	others, err := f.best(limit - len(best))
 	for _, r := range others {
 		best = append(best, &sortable{id: r.ID, number: r.number})
 	}
@@ -63,7 +63,7 @@ func (s *search) bestTrending(items text.Set) (best []*sortable, err error) {
 
 // rising is bestTrending for the items whose score is above 0. It reads their rows by falling heat, until no other one can reach the
 // last of them.
-func (s *search) rising(items text.Set) (top []*trending) {
+func (s *search) rising(items text.Set, limit int) (top []*trending) {
 	trends := s.table.Trends()
 	latest := max(trends.Latest(), s.r.Sort[0].Latest) // A shard may have applied later signals since it reported its latest one.
 	s.moment = s.c.TrendsAt(latest)
@@ -83,10 +83,10 @@ func (s *search) rising(items text.Set) (top []*trending) {
 
 		trend, mass := trends.Of(next.Number, s.moment)
 		x := &trending{sortable{table: s.table, number: next.Number}, trend.Score(), mass}
-		if x.score > 0 && (len(top) < s.r.Limit || x.compare(top[0]) < 0) {
-			top = keep(top, x, s.r.Limit, (*trending).compare)
+		if x.score > 0 && (len(top) < limit || x.compare(top[0]) < 0) {
+			top = keep(top, x, limit, (*trending).compare)
 		}
-		if len(top) == s.r.Limit {
+		if len(top) == limit {
 			least = math.Log2(top[0].score)
 		}
 	}

@@ -22,6 +22,11 @@ func (s *search) tied(a, b candidate) bool {
 	return a.all == b.all && a.score == b.score && s.severalWords(a) && s.severalWords(b)
 }
 
+// unshown reports whether c was on no earlier page.
+func (s *search) unshown(c candidate) bool {
+	return s.r.Shown.Len() == 0 || !s.r.Shown.Has(s.table.ID(c.number))
+}
+
 // breakTies orders tied candidates by falling candidate.order, as far as that decides the first places. A shard also measures
 // the candidates without a tie, because another shard may have one.
 func (s *search) breakTies(candidates []candidate, places int) error {
@@ -32,6 +37,9 @@ func (s *search) breakTies(candidates []candidate, places int) error {
 		}
 		group := candidates[from:min(to, from+maxTied)]
 		if to <= s.r.Skip || !s.severalWords(group[0]) || len(group) == 1 && s.r.Common == nil {
+			continue
+		}
+		if !slices.ContainsFunc(group, s.unshown) {
 			continue
 		}
 		if m == nil {

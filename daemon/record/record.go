@@ -36,6 +36,10 @@ type Decoder struct {
 	CheckTime func(ms int64) error
 	// CheckSignal may change or refuse each signal, which has the given idempotency key or none. If it is nil, all are taken.
 	CheckSignal func(s *command.Signal, key string) error
+	// SignalKey returns the hash of an idempotency key for a signal that has none. If it is nil, such a signal gets no key.
+	SignalKey func(s command.Signal) [16]byte
+	// CheckHardNeg is CheckSignal for hard negatives. It may add the user.
+	CheckHardNeg func(h *command.HardNeg, key string) error
 	// MayDeleteCollections lets Change take a line that deletes a collection.
 	MayDeleteCollections bool
 	// KeepsApplied says that the log uses the capability applied. Change then takes the lines of that kind, and keeps the times of
@@ -244,6 +248,9 @@ func (d *Decoder) signal(fields []field) error {
 		s = checked
 	}
 	d.Out.Signal(s)
+	if key == "" && d.SignalKey != nil {
+		d.Out.KeyLast(d.SignalKey(s))
+	}
 	d.keyLast(key)
 	return nil
 }
@@ -332,6 +339,11 @@ func (d *Decoder) hardNeg(fields []field, at int64) error {
 			err = d.unknown(f, "a hard negative")
 		}
 		if err != nil {
+			return err
+		}
+	}
+	if d.CheckHardNeg != nil {
+		if err := d.CheckHardNeg(&h, key); err != nil {
 			return err
 		}
 	}

@@ -45,6 +45,8 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 			s.NoInteractions = f.value.Kind() == 'f'
 		case "new_item_score":
 			s.NewItemMilli, err = newItemScore(f)
+		case "history_retention":
+			s.Retention, err = retention(f)
 		case "panel_entries":
 			s.PanelEntries, err = wholeNumber(f, entity.MinPanelEntries, entity.MaxPanelEntries)
 		case "like_min_users":
@@ -84,6 +86,14 @@ func duration(f field) (time.Duration, error) {
 		return 0, api.BadField(f.name, "%v", err)
 	}
 	return d, nil
+}
+
+func retention(f field) (time.Duration, error) {
+	d, err := duration(f)
+	if err == nil && (d < entity.MinRetention || d > entity.MaxRetention || d%time.Millisecond != 0) {
+		err = api.BadField(f.name, "%s is not a whole number of milliseconds from 1s to 36500d", api.Shortened(f.value))
+	}
+	return d, err
 }
 
 // newItemScore reads a score in thousandths. One that would be rounded to 0 is refused, because it would have no effect.

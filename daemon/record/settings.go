@@ -39,7 +39,12 @@ func PatchSchema(have *api.Schema, patch []byte) (s entity.Schema, sharded bool,
 	if err != nil {
 		return s, false, err
 	}
-	return Schema(text)
+
+	s, sharded, err = Schema(text)
+	if have.HistoryRetention != "" && s.Retention == 0 { // A declaration without it would keep it.
+		s.Retention = entity.DefaultRetention(s.HalfLife)
+	}
+	return s, sharded, err
 }
 
 func settingsOf(s *api.Schema) (map[string]any, error) {

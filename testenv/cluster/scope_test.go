@@ -242,11 +242,13 @@ func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
 		"GET /feed?filter=cost:1", "GET /feed?sort=cost:asc", "GET /feed?fields=cost", "GET /feed?diversity=cost:1", "GET /feed?filter=shop:other",
 		"GET /search?facets=cost", "GET /search?bounds=cost", "GET /search?highlight=cost", `POST /search {"fields":["cost"]}`,
 		"GET /search?q=oak", "GET /search?q=-oak", "GET /feed?like=a", // the collection searches every attribute
-		`POST /items {"id":"c"}`, `POST /hardnegs {"item":"a","user":"ann","op":"hide"}`, "DELETE /users/ann",
+		`POST /items {"id":"c"}`, `POST /hardnegs {"item":"a","user":"bob","op":"hide"}`, "DELETE /users/ann",
 		`POST /signals {"item":"a","signal":"view","user":"bob"}`, `POST /signals?ack=local {"item":"a","signal":"view","user":"bob"}`,
 		`POST /signals {"item":"a","signal":"view","weight":2}`, `POST /signals {"item":"a","signal":"view","ts":"2026-01-01"}`,
 		`POST /signals {"item":"a","signal":"view","collection":"other"}`, `POST /signals {"item":"a","signal":"view","key":"k"}`,
 		`POST /signals [{"item":"a","signal":"view"},{"item":"a","signal":"view","user":"ann","collection":"default"}]`,
+		`POST /hardnegs?ack=local {"item":"a","user":"bob","op":"hide"}`, `POST /hardnegs {"item":"a","op":"hide","collection":"other"}`,
+		`POST /hardnegs {"item":"a","op":"hide","key":"k"}`, `POST /relay/` + member + `/hardnegs {"item":"a","op":"hide"}`,
 		`POST /sharded/signals {"item":"a","signal":"view"}`, `POST /ingest {"kind":"signal","item":"a","signal":"view"}`,
 	} {
 		parts := append(strings.SplitN(request, " ", 3), "")
@@ -272,6 +274,87 @@ func TestScope_RefusesWhatItDoesNotPermit(t *testing.T) {
 	_, user := c.ask(operatorKey, "GET", "/users/ann", "")
 	if seen, _ := user["interactions"].([]any); len(seen) != 2 {
 		t.Errorf("the signals of the token are not those of its user: %v", user)
+	}
+}
+
+func TestScope_CountsASignalOnce(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := startScoped(t, Options{Nodes: 2, Args: patient()})
+	post := func(want int, key, path, body string) {
+		t.Helper()
+		if status, answer := c.ask(key, "POST", path, body); status != want {
+			t.Fatalf("POST %s %s: %d %v, want %d", path, body, status, answer, want)
+		}
+	}
+
+	for name, sharded := range map[string]bool{"whole": false, "parts": true} {
+		c.must("PUT", "/collections/"+name, api.Schema{HalfLife: "1h", Signals: map[string]api.SignalType{"view": {Weight: 1}, "like": {Weight: 1}, "buy": {Weight: 9}}, Sharded: sharded})
+		c.must("POST", "/items", []map[string]any{{"collection": name, "id": "a"}, {"collection": name, "id": "b"}})
+		token := func(user string, types ...string) string {
+			return c.token(api.Scope{Collections: []string{name}, User: user, Signals: types})
+		}
+		signal := func(typ string) string { return fmt.Sprintf(`{"collection":%q,"item":"a","signal":%q}`, name, typ) }
+		hide := fmt.Sprintf(`{"collection":%q,"item":"b","op":"hide"}`, name)
+
+		nobody := token("")
+		for range 3 {
+			for _, key := range []string{token("ann"), token("ann", "view"), token("bob"), nobody, operatorKey} {
+				post(http.StatusNoContent, key, "/signals", signal("view"))
+			}
+			post(http.StatusOK, token("ann"), "/signals", "["+signal("like")+","+signal("view")+"]")
+		}
+		post(http.StatusForbidden, token("ann", "view", "like"), "/signals", signal("buy"))
+		post(http.StatusForbidden, token("ann", []string{}...), "/signals", signal("view"))
+		post(http.StatusForbidden, nobody, "/hardnegs", hide)
+		post(http.StatusNoContent, token("ann"), "/hardnegs", hide)
+		if !sharded {
+			post(http.StatusAccepted, token("ann"), "/signals?ack=local", signal("view"))
+			post(http.StatusAccepted, token("ann"), "/signals?ack=local", signal("buy"))
+		} else {
+			post(http.StatusNoContent, token("ann"), "/signals", signal("buy"))
+		}
+
+		var item api.ItemAnswer
+		c.Until("the purchase", func() error {
+			if err := c.Get(c.Members[0], "/items/a?consistency=linearizable&collection="+name, &item); err != nil || item.Signals["buy"].Count == 0 {
+				return fmt.Errorf("%v: %w", item.Signals, err)
+			}
+			return nil
+		})
+		if views, likes := item.Signals["view"].Count, item.Signals["like"].Count; views != 3+3 || likes != 1 {
+			t.Errorf("%s: %d views and %d likes, want one view of each of three tokens' users, three of the backend, and one like", name, views, likes)
+		}
+		_, feed := c.ask(token("ann"), "GET", "/feed?user=ann&seen=include&consistency=linearizable&collection="+name, "")
+		if results, _ := feed["results"].([]any); len(results) != 1 {
+			t.Errorf("%s: the feed of a user who hides one of two items is %v", name, feed)
+		}
+	}
+}
+
+func TestScope_LikeLeavesOutWhatItHidesOrLacks(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := startScoped(t, Options{Nodes: 1, Args: patient()})
+	for name, sharded := range map[string]bool{"whole": false, "parts": true} {
+		c.must("PUT", "/collections/"+name, map[string]any{"sharded": sharded})
+		for _, id := range []string{"tent", "pegs", "lamp"} {
+			c.must("POST", "/items", map[string]any{"collection": name, "id": id, "sold": id != "lamp"})
+		}
+		for _, user := range []string{"u", "v"} {
+			c.must("POST", "/signals", []api.Signal{{Collection: name, Item: "tent", Signal: "view", User: user}, {Collection: name, Item: "pegs", Signal: "view", User: user}})
+		}
+
+		path := "/feed?consistency=linearizable&require=complete&collection=" + name
+		for key, unknown := range map[string]string{operatorKey: "[gone]", c.token(api.Scope{Collections: []string{name}, Filter: "sold:true"}): "[lamp gone]"} {
+			status, feed := c.ask(key, "GET", path+"&like=lamp,gone,tent,gone", "")
+			if status != http.StatusOK || !strings.Contains(fmt.Sprint(feed["results"]), "id:pegs") || fmt.Sprint(feed["unknown_like"]) != unknown {
+				t.Errorf("%s: %d %v, want pegs, and %s unknown", name, status, feed, unknown)
+			}
+			if status, feed := c.ask(key, "GET", path+"&like=gone,lost", ""); status != http.StatusNotFound {
+				t.Errorf("%s, like only unknown items: %d %v", name, status, feed)
+			}
+		}
 	}
 }
 

@@ -44,6 +44,7 @@ type tidal struct {
 	store *state.Store
 	m     *apply.Machine
 	next  uint64
+	clock int64 // the time of the log, in Unix milliseconds
 }
 
 func openTidal() (*tidal, error) {
@@ -51,7 +52,7 @@ func openTidal() (*tidal, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &tidal{dir: dir, next: 2}
+	t := &tidal{dir: dir, next: 2, clock: now}
 	o := state.Options{FS: vfs.Default, Dir: filepath.Join(dir, "state"), Bulky: entity.BulkyTables()}
 	g := membership.Genesis{Members: []membership.Member{{ID: 1, Name: "a", Incarnation: ident.Incarnation{1}, Role: membership.RoleVoter}}}
 	first := state.Position{Applied: ident.EntryID{Term: 1, Index: 1}, Conf: g.ConfState()}
@@ -74,7 +75,7 @@ func (t *tidal) apply(data []byte) error {
 }
 
 func (t *tidal) write(records ...command.Record) error {
-	return t.apply(command.EncodeWrites(ident.MakeStamp(now), [][]byte{command.EncodeWrite(command.Write{Records: records})}))
+	return t.apply(command.EncodeWrites(ident.MakeStamp(t.clock), [][]byte{command.EncodeWrite(command.Write{Records: records})}))
 }
 
 // writeAll writes records in batches, and does all that is left for the search index then.

@@ -34,7 +34,7 @@ const (
 	feedFloor   = 0.155
 	vectorFloor = 0.995
 
-	retailFeedFloor   = 0.13
+	retailFeedFloor   = 0.135
 	retailLikeFloor   = 0.10
 	deskDropFeedFloor = 0.07
 	deskDropLikeFloor = 0.06

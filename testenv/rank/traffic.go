@@ -128,7 +128,8 @@ func judge(trials []trial, method func(trial) ([]string, error)) (o outcome, err
 	return o, nil
 }
 
-// replay adds the items of events, and the events as if the last one were now. One user suffices for like, as for the other methods.
+// replay adds the items of events, and the events as if the last one were now. The log ages with them, so histories expire as in a
+// cluster that has received them one by one. One user suffices for like, as for the other methods.
 func (t *tidal) replay(events []event) error {
 	schema := entity.DefaultCollection().Schema
 	schema.LikeMinUsers = 1
@@ -140,7 +141,18 @@ func (t *tidal) replay(events []event) error {
 		}
 		views = append(views, command.Signal{Item: e.item, Type: "view", User: e.user, Milli: 1000, At: now - (last-e.at)*1000})
 	}
-	return errors.Join(t.writeAll(items), t.writeAll(views))
+
+	t.clock = now - (last-events[0].at)*1000
+	if err := t.writeAll(items); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(views, batch) {
+		t.clock = part[len(part)-1].(command.Signal).At
+		if err := t.write(part...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // traffic measures how well feeds and lists of similar items predict the last fifth of the traffic of a site.

@@ -107,6 +107,9 @@ user's signals. FILE has the line that "keys new" printed, or is the members' ke
 			if cmd.Flags().Changed("filter") && strings.TrimSpace(scope.Filter) == "" {
 				return kit.BadArgument("--filter is empty; leave it out if the token may see every item")
 			}
+			if cmd.Flags().Changed("signals") && scope.Signals == nil {
+				scope.Signals = []string{}
+			}
 			if cmd.Flags().Changed("attributes") && scope.Attributes == nil {
 				scope.Attributes = []string{}
 			}
@@ -132,6 +135,7 @@ user's signals. FILE has the line that "keys new" printed, or is the members' ke
 	flags.StringSliceVar(&scope.Collections, "collection", nil, "the `LIST` of collections that the token may use")
 	flags.StringVar(&scope.User, "user", "", "the `ID` of the one user whom it may name")
 	flags.StringVar(&scope.Filter, "filter", "", "the `CONDITIONS` of the items that it sees")
+	flags.StringSliceVar(&scope.Signals, "signals", nil, "the `LIST` of signal types that it may send; default: all")
 	flags.StringSliceVar(&scope.Attributes, "attributes", nil, "the `LIST` of attributes that it sees; default: all")
 	flags.DurationVar(&lasts, "for", time.Hour, "how long it is valid")
 	kit.FlagFiles(cmd, "from")

@@ -153,6 +153,10 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 		if n := len(c.Search.Synonyms); n > 0 {
 			synonyms = strconv.Itoa(n)
 		}
+		retention := "8 half-lives"
+		if d, err := api.ParseDuration(c.HistoryRetention); err == nil {
+			retention = halfLifeText(d.Milliseconds())
+		}
 		signals := settingPairs(c.Signals, func(t api.SignalType) string {
 			return strings.TrimSuffix(strconv.FormatFloat(t.Weight, 'f', -1, 64)+" ("+t.Means+")", " ()")
 		})
@@ -160,7 +164,8 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
-			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "panel entries", countIfSet(c.PanelEntries), "like min users", countIfSet(c.LikeMinUsers),
+			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "history retention", retention,
+			"panel entries", countIfSet(c.PanelEntries), "like min users", countIfSet(c.LikeMinUsers),
 			"sharded", kit.YesOrDash(c.Sharded),
 		))
 	}}

@@ -21,7 +21,8 @@ import (
 
 // collectionSettings are the flags that collections create and collections set share.
 type collectionSettings struct {
-	halfLife, language, raw string
+	halfLife, retention     string
+	language, raw           string
 	signals, attributes     []string
 	dimension               int
 	panelEntries, likeUsers int
@@ -37,6 +38,7 @@ func (o *collectionSettings) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.dimension, "dimension", 0, "the `number` of floats in an embedding")
 	flags.Float64Var(&o.newItemScore, "new-item-score", 0, "the `score` with which a new item begins")
 	flags.BoolVar(&o.personalFeeds, "personal-feeds", true, "store what users interact with; =false deletes what is stored")
+	flags.StringVar(&o.retention, "history-retention", "", "the `duration` for which that is kept at least, like 365d")
 	flags.IntVar(&o.panelEntries, "panel-entries", 0, "the `number` of interests of users from which personal feeds are made")
 	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the `number` of users that an item must share with others to be like them")
 	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
@@ -90,7 +92,7 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	}
 	for flag, value := range map[string]any{
 		"dimension": o.dimension, "new-item-score": o.newItemScore, "personal-feeds": o.personalFeeds, "sharded": o.sharded,
-		"panel-entries": o.panelEntries, "like-min-users": o.likeUsers,
+		"panel-entries": o.panelEntries, "like-min-users": o.likeUsers, "history-retention": o.retention,
 	} {
 		if given(flag) {
 			patch[strings.ReplaceAll(flag, "-", "_")] = value

@@ -19,9 +19,6 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// personalFrom is the number of items that a user must have shown interest in for members to make the feed personal.
-const personalFrom = 3
-
 // NewRecommendCmd makes "tidalctl recommend".
 func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recommendation", "A ranked feed with its reasons: recommend.", recommendation{})
@@ -33,8 +30,8 @@ func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 		Use:   "recommend",
 		Short: "Show the ranked feed of a user, with its reasons",
 		Long: `Show the ranked feed of a user, and why each item is in it. The feed leaves out the items
-that the user has seen or hidden. It is personal once the user has shown interest in three
-items or disliked one; otherwise it has the most popular items, and the command says why.
+that the user has seen or hidden. It is personal once the user has shown interest in an item
+or disliked one; otherwise it has the most popular items, and the command says why.
 
 With --like, the feed has the items that are most similar to the given ones. -o wide prints
 a table with the parts of each score.`,
@@ -122,22 +119,20 @@ func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string 
 	case !s.settings.PersonalFeeds:
 		return "the collection has personal_feeds switched off"
 	case len(r.UnavailableShards) > 0:
-		return "the shards that responded have too few interactions of this user"
+		return "the shards that responded have no interactions of this user"
 	}
 	h, err := s.After(r.AppliedIndex).User(ctx, r.User, 1, "")
 	switch {
 	case err != nil: // for example, the member is too old for the route
-		return fmt.Sprintf("that takes interest in %d items, or one dislike", personalFrom)
+		return "that takes interest in an item, or a dislike"
 	case h.Interests+h.Seen+h.Dislikes == 0:
 		return "the user is unknown, because this collection stores no signal with that id"
-	case (h.Interests >= personalFrom || h.Dislikes > 0) && r.Degraded:
+	case h.Interests+h.Dislikes == 0:
+		return fmt.Sprintf("the user has only seen %s; it takes interest in one, or a dislike", words.Plural(h.Seen, "item"))
+	case r.Degraded:
 		return "the member is still reading what other users have done; repeat the command in a few seconds"
-	case h.Interests >= personalFrom || h.Dislikes > 0:
-		return "the signals of this user are for items that the collection does not have; import the items, or compare their ids"
-	case h.Interests == 0:
-		return fmt.Sprintf("the user has only seen %s; it takes interest in %d, or one dislike", words.Plural(h.Seen, "item"), personalFrom)
 	}
-	return fmt.Sprintf("the user has shown interest in only %s; it takes %d, or one dislike", words.Plural(h.Interests, "item"), personalFrom)
+	return "the signals of this user are for items that the collection does not have; import the items, or compare their ids"
 }
 
 // recommendation is what recommend prints.

@@ -79,6 +79,9 @@ func writeScript(t *testing.T) []Step {
 	s.changes()
 	s.everything()
 
+	s.activate("lasting", ident.CapLasting)
+	s.retention()
+
 	return s.steps
 }
 
@@ -191,6 +194,17 @@ func (s *script) panelSettings() {
 	s.write("a collection with a panel size", c)
 	c.Schema.LikeMinUsers = 0
 	s.keyed("a setting returns to its default", command.Amend{Collection: c})
+}
+
+// retention declares a collection with the default retention, and changes that and its half-life while it has histories.
+func (s *script) retention() {
+	c := command.Collection{Name: "retained", Schema: entity.DefaultCollection().Schema}
+	seen := command.Signal{Collection: c.Name, Item: "a", Type: "view", User: "ada", Milli: 1000}
+	s.write("a collection with the default retention", c, command.Item{Collection: c.Name, ID: "a", Attrs: []byte("{}")}, seen)
+	c.Schema.Retention = time.Hour
+	s.write("another retention", c, seen)
+	c.Schema.Retention, c.Schema.HalfLife = 0, time.Minute
+	s.write("another half-life keeps the retention", command.Amend{Collection: c, Reweigh: true}, seen)
 }
 
 // everything adds the records and the refusals that the capabilities so far allow.
