@@ -53,7 +53,7 @@ func (b *balancer) add(m *member) {
 			if err != nil {
 				continue // The file is being written.
 			}
-			ready := b.probe(ctx, m)
+			ready := b.probe(ctx, m, "/readyz/writes")
 			peak := peakMiB(pid)
 
 			b.mu.Lock()
@@ -72,8 +72,8 @@ func (b *balancer) add(m *member) {
 	})
 }
 
-func (b *balancer) probe(ctx context.Context, m *member) (ready bool) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.metrics+"/readyz/writes", nil)
+func (b *balancer) probe(ctx context.Context, m *member, path string) (ready bool) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.metrics+path, nil)
 	if err != nil {
 		return false
 	}
@@ -113,7 +113,7 @@ func (b *balancer) send(ctx context.Context, r request) error {
 	for _, m := range b.readyMembers() {
 		status, err := b.site.sendTo(ctx, m, r)
 		unavailable := status == 0 || status == http.StatusServiceUnavailable
-		if !unavailable || ctx.Err() != nil || b.probe(ctx, m) {
+		if !unavailable || ctx.Err() != nil || b.probe(ctx, m, "/readyz/writes") {
 			return err
 		}
 	}

@@ -66,7 +66,7 @@ func features() []feature {
 			{1, (*visitor).readHomePage},
 			{1, (*visitor).readProductPage},
 		},
-		checks: []task{daily((*site).checkSearch), daily((*site).checkScrolling)},
+		checks: []task{daily((*site).checkSearch), daily((*site).checkScrolling), daily((*site).checkRareVisitor)},
 	}, {
 		name:   "deleted users",
 		chores: []task{daily((*site).deleteUsers)},

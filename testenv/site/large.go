@@ -210,8 +210,9 @@ func (l *large) restartAlone() {
 	l.must(err)
 	l.must(syscall.Kill(pid, syscall.SIGTERM))
 
-	l.until(m.name+" to be ready again", func(context.Context) error {
-		if !l.balancer.readySince(m, pid) {
+	l.until(m.name+" to be ready again", func(ctx context.Context) error {
+		// The only member takes writes while it is warming, because no other could.
+		if !l.balancer.readySince(m, pid) || !l.balancer.probe(ctx, m, "/readyz") {
 			return errors.New("its next process is not ready")
 		}
 		return nil

@@ -16,6 +16,7 @@ func pick[T any](v *visitor, choices ...T) T { return choices[v.random.IntN(len(
 
 func (v *visitor) scrollWithImpressions() error {
 	query := client.RankQuery{User: v.user(), Limit: 3}
+	var shown []string
 	for range 2 {
 		page, err := v.collection(products).Feed(v.ctx, query)
 		if err != nil {
@@ -24,6 +25,11 @@ func (v *visitor) scrollWithImpressions() error {
 
 		var impressions []client.Signal
 		for _, result := range page.Results {
+			if slices.Contains(shown, result.ID) {
+				return fmt.Errorf("the feed of %s has %s twice", query.User, result.ID)
+			}
+			shown = append(shown, result.ID)
+
 			// The ledger could not tell whether a signal preceded the deletion of its item.
 			if !v.leavesToday(result.ID) {
 				impressions = append(impressions, client.Signal{Item: result.ID, Type: "shown", User: query.User})
@@ -32,7 +38,9 @@ func (v *visitor) scrollWithImpressions() error {
 		if err := v.addSignals(products, impressions...); err != nil {
 			return err
 		}
-		query.Next = page.Next
+		if query.Next = page.Next; query.Next == "" {
+			break
+		}
 	}
 	return nil
 }
@@ -50,7 +58,7 @@ func (v *visitor) search() error {
 }
 
 func (v *visitor) searchFromPage() error {
-	return v.sendFromPage(request{method: http.MethodGet, path: "/search?collection=" + products + "&q=" + pick(v, furniture...)})
+	return v.sendFromPage(v.user(), request{method: http.MethodGet, path: "/search?collection=" + products + "&q=" + pick(v, furniture...)})
 }
 
 func (v *visitor) readHomePage() error {
@@ -104,35 +112,63 @@ func searchWhenIndexed[T any](s *site, m *member, name string, query api.SearchR
 	return page
 }
 
-// checkScrolling follows the cursors of feeds, which must fill every page and repeat no item.
-//
-// A cursor guarantees that only while the ranking stays the same. So no client writes meanwhile, and the check allows for a member
-// that is still renewing the data of its personal feeds.
+// checkScrolling follows the cursors of feeds and sends an impression for each item. The pages must be those of a user who sends none.
 func (s *site) checkScrolling() {
-	newestUser := userID(s.firstUser() + s.plan.Users - 1)
-	for _, query := range []client.RankQuery{{User: newestUser}, {Order: api.OrderScore}, {Order: api.OrderNew}, {Sort: "price:asc"}} {
-		s.until("a feed without repeated items", func(ctx context.Context) error { return s.scroll(ctx, query) })
+	const pages, pageSize = 3, 10
+	for i, query := range []client.RankQuery{{Order: api.OrderScore}, {Order: api.OrderNew}, {Sort: "price:asc"}} {
+		query.User, query.Limit = fmt.Sprintf("scroller-%d-%d", s.day, i), pages*pageSize
+		want, _ := s.readFeed(products, query)
+
+		var got []string
+		for query.Limit = pageSize; len(got) < len(want); {
+			var ids []string
+			ids, query.Next = s.readFeed(products, query)
+			if len(ids) != pageSize {
+				s.fatalf("after %v, the feed %+v has the page %v", got, query, ids)
+			}
+			got = append(got, ids...)
+			s.signalAs(query.User, products, "shown", ids...)
+		}
+		if len(want) != pages*pageSize || !slices.Equal(got, want) {
+			s.fatalf("the pages of the feed %+v are %v, want %v", query, got, want)
+		}
 	}
 }
 
-func (s *site) scroll(ctx context.Context, query client.RankQuery) error {
-	const pages, pageSize = 3, 10
-	query.Limit = pageSize
-
-	seen := map[string]bool{}
-	for range pages {
-		page, err := s.collection(products).Linearizable().Feed(ctx, query)
-		if err != nil {
-			return err
+// checkRareVisitor requires personal feeds for a user who clicks once in 200 days, which is nearly 30 half-lives.
+func (s *site) checkRareVisitor() {
+	const user, absence = "rare-visitor", 200
+	for _, name := range []string{archive, plainCollection(0)} {
+		if s.day > 1 {
+			page, err := s.collection(name).Linearizable().Feed(s.t.Context(), client.RankQuery{User: user})
+			s.must(err)
+			if page.Order != api.OrderPersonal {
+				s.fatalf("the feed of the rare visitor in %s has the order %s", name, page.Order)
+			}
 		}
-		for _, result := range page.Results {
-			seen[result.ID] = true
+		if s.day%absence == 1 {
+			s.signalAs(user, name, "view", itemID(s.day/absence%smallItems))
 		}
-		query.Next = page.Next
 	}
+}
 
-	if len(seen) != pages*pageSize {
-		return fmt.Errorf("%d pages of the feed %+v have %d different items", pages, query, len(seen))
+func (s *site) readFeed(collection string, query client.RankQuery) (ids []string, next string) {
+	page, err := s.collection(collection).Linearizable().Feed(s.t.Context(), query)
+	s.must(err)
+	for _, result := range page.Results {
+		ids = append(ids, result.ID)
 	}
-	return nil
+	return ids, page.Next
+}
+
+func (s *site) signalAs(user, collection, typ string, items ...string) {
+	var signals []client.Signal
+	for _, item := range items {
+		signals = append(signals, client.Signal{Item: item, Type: typ, User: user})
+	}
+	_, err := s.collection(collection).AddSignals(s.t.Context(), signals)
+	s.must(err)
+	for _, item := range items {
+		s.acknowledged(collection, item, typ)
+	}
 }

@@ -16,9 +16,9 @@ const click = "click"
 // eventID is random like a UUID, which costs the members more than ascending keys would.
 func eventID() string { return rand.Text() }
 
-func (v *visitor) acknowledged(collection, item, signal string) {
-	v.ledger.count(collection, item, signal)
-	v.signals.Add(1)
+func (s *site) acknowledged(collection, item, signal string) {
+	s.ledger.count(collection, item, signal)
+	s.signals.Add(1)
 }
 
 // addSignals sends signals with the Go client.
@@ -74,8 +74,8 @@ func (s *site) pageToken(scope api.Scope) (string, error) {
 }
 
 // sendFromPage sends a request with the scoped token of a user, as in docs/build/tokens.md.
-func (v *visitor) sendFromPage(r request) error {
-	token, err := v.pageToken(api.Scope{Collections: []string{products}, User: v.user(), Filter: pageFilter})
+func (v *visitor) sendFromPage(user string, r request) error {
+	token, err := v.pageToken(api.Scope{Collections: []string{products}, User: user, Filter: pageFilter, Signals: []string{click}})
 	if err != nil {
 		return err
 	}
@@ -83,14 +83,19 @@ func (v *visitor) sendFromPage(r request) error {
 	return v.send(v.ctx, r)
 }
 
-// signalFromPage may count twice if it is repeated, because a token permits no idempotency key.
+// signalFromPage counts the first click of a user on an item. Whether a further one counts depends on its time.
 func (v *visitor) signalFromPage() error {
-	signal := api.Signal{Collection: products, Item: v.item(), Signal: click}
-	repeated := func() { v.ledger.doubtClick(products, signal.Item) }
-	if err := v.sendFromPage(request{method: http.MethodPost, path: "/signals", body: signal, repeated: repeated}); err != nil {
+	user, signal := v.user(), api.Signal{Collection: products, Item: v.item(), Signal: click}
+	doubt := func() { v.ledger.doubtClick(products, signal.Item) }
+	if err := v.sendFromPage(user, request{method: http.MethodPost, path: "/signals", body: signal, repeated: doubt}); err != nil {
 		return err
 	}
-	v.acknowledged(products, signal.Item, signal.Signal)
+
+	if _, again := v.clicked.LoadOrStore([2]string{user, signal.Item}, true); again {
+		doubt()
+	} else {
+		v.acknowledged(products, signal.Item, signal.Signal)
+	}
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -70,7 +71,8 @@ type site struct {
 	reviews  []byte  // the growing file of events
 	usage    []usage // of each day
 
-	readableUsers bool // a search of the members' files has found the id of a user
+	clicked       sync.Map // has each user and item with a click from a page
+	readableUsers bool     // a search of the members' files has found the id of a user
 }
 
 // Run starts a site, plays the workload on it, and fails the test at the first check that does not hold.
