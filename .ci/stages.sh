@@ -319,6 +319,13 @@ stage_openapi() { # the test installs the packages of testenv/openapi/typescript
   go_test -C testenv/openapi . # The package below it compiles only beside a client that the test generates.
 }
 
+stage_example() { # The build checks the types.
+  command -v chromium > /dev/null || debian chromium
+  nodejs
+  release_programs
+  TIDAL_BIN=$(dirname "$TIDALD") npm --prefix docs/example test
+}
+
 stage_release() {
   debian rpm man-db mandoc iproute2
   tool goreleaser

@@ -1,0 +1,175 @@
+// A personal feed and a search, with facets and endless scrolling.
+
+import { type Film, type Page, genreFilter, hide, read, report, session } from "./tidal.js";
+
+const pageSize = 12;
+const newPlace = 3; // on each page of the feed
+const mostSignals = 100; // in one request
+
+const element = (id: string): HTMLElement => document.getElementById(id)!;
+const search = element("search") as HTMLInputElement;
+const end = element("end");
+const genres = new Set<string>();
+
+function make(tag: string, text: string, onClick?: (button: HTMLButtonElement) => unknown): HTMLElement {
+  const made = document.createElement(tag);
+  made.textContent = text; // Attributes are text, never markup.
+  if (onClick) made.onclick = () => Promise.resolve(onClick(made as HTMLButtonElement)).catch(showError);
+  return made;
+}
+
+function showError(error: Error): void {
+  if (error.name === "AbortError") return;
+  end.replaceChildren(`${error.message} `, make("button", "Try again", () => list.more()));
+}
+
+// A film counts as shown once half of it was on the screen, not when it was loaded. Tidal then leaves it out of later feeds.
+const impressions = new IntersectionObserver(
+  (entries) => {
+    const visible = entries.filter((entry) => entry.intersectionRatio >= 0.5).map((entry) => entry.target as HTMLElement);
+    for (const card of visible) impressions.unobserve(card);
+    for (let i = 0; i < visible.length; i += mostSignals) {
+      report("shown", visible.slice(i, i + mostSignals).map((card) => card.dataset.id!)).catch(showError);
+    }
+  },
+  { threshold: 0.5 },
+);
+
+function card(film: Film): HTMLElement {
+  const { title, genre, released, rating } = film.attrs;
+  const item = make("li", "");
+  const actions = make("div", "");
+  actions.append(
+    make("button", "Watch", async (button) => {
+      await report("view", [film.id]);
+      button.textContent = "Watched";
+      button.disabled = true;
+    }),
+    make("button", "Not for me", async () => {
+      await hide(film.id);
+      item.remove();
+    }),
+  );
+  item.dataset.id = film.id;
+  item.append(make("strong", title ?? film.id), make("small", [genre, released, rating && `★ ${rating}`].filter(Boolean).join(" · ")), actions);
+  return item;
+}
+
+function showGenres(page: Page): void {
+  const counts = new Map<string, number>([...genres].map((genre) => [genre, 0])); // A choice stays visible without matches.
+  for (const [genre, count] of Object.entries(page.facets?.genre ?? {})) counts.set(genre, count);
+
+  const buttons = [...counts].sort(([a], [b]) => a.localeCompare(b)).map(([genre, count]) => {
+    const button = make("button", `${genre} ${count}`, () => {
+      if (!genres.delete(genre)) genres.add(genre);
+      restart();
+    });
+    button.ariaPressed = String(genres.has(genre));
+    return button;
+  });
+  element("genres").replaceChildren(...buttons);
+}
+
+/** The feed, or the results for one text, with one choice of genres. */
+class List {
+  readonly #text = search.value.trim();
+  readonly #filter = genreFilter(genres);
+  readonly #requests = new AbortController();
+  readonly #listed = new Set<string>();
+  // A cursor is empty before the first page, and undefined after the last one.
+  #next: string | undefined = "";
+  #nextNew: string | undefined = "";
+  #loading = false;
+
+  /** Ends the requests, so that a slow response for an earlier keystroke never replaces a later one. */
+  stop(): void {
+    this.#requests.abort();
+  }
+
+  /** Appends the next page. */
+  async more(): Promise<void> {
+    if (this.#loading || this.#next === undefined) return;
+    this.#loading = true;
+    try {
+      const first = this.#next === "";
+      const [page, newest, counted] = await Promise.all([this.#readPage(this.#next), this.#readNewest(), first ? this.#readFacets() : undefined]);
+      this.#requests.signal.throwIfAborted();
+      if (counted) this.#begin(page, counted);
+      this.#append(page, newest);
+    } finally {
+      this.#loading = false;
+    }
+  }
+
+  #read(path: "/feed" | "/search", parameters: Record<string, string>): Promise<Page> {
+    return read(path, { ...parameters, filter: this.#filter }, this.#requests.signal);
+  }
+
+  #readPage(next: string): Promise<Page> {
+    return this.#text
+      ? this.#read("/search", { q: this.#text, limit: String(pageSize), next })
+      : this.#read("/feed", { limit: String(pageSize - 1), next });
+  }
+
+  // New films have no signals, so no feed would ever show them. One place on each page is enough to change that.
+  async #readNewest(): Promise<Page | undefined> {
+    if (this.#text || this.#nextNew === undefined) return undefined;
+    return this.#read("/feed", { order: "new", limit: "1", next: this.#nextNew });
+  }
+
+  // With selectable, each count says what choosing that genre too would add.
+  #readFacets(): Promise<Page> {
+    return this.#read("/search", { q: this.#text, limit: "0", facets: "genre", selectable: "true" });
+  }
+
+  #begin(page: Page, counted: Page): void {
+    const feed = page.order === "personal" ? "For you" : "Popular";
+    element("heading").textContent = this.#text ? `${page.matches} for “${this.#text}”` : feed;
+    impressions.disconnect();
+    element("films").replaceChildren();
+    showGenres(counted);
+  }
+
+  #append(page: Page, newest: Page | undefined): void {
+    const fresh = newest?.results[0];
+    const films = [...page.results];
+    if (fresh) films.splice(newPlace, 0, fresh);
+
+    for (const film of films) {
+      if (this.#listed.has(film.id)) continue; // A cursor repeats nothing, but the two lists can have the same film.
+      this.#listed.add(film.id);
+      const item = card(film);
+      item.classList.toggle("new", film === fresh);
+      element("films").append(item);
+      if (!this.#text) impressions.observe(item); // The results of a search pass by while the user types.
+    }
+
+    this.#next = page.next;
+    this.#nextNew = newest?.next;
+    end.textContent = this.#next === undefined ? "That is all." : "";
+    // Observing it anew loads a further page if the end is still near.
+    scrolling.unobserve(end);
+    scrolling.observe(end);
+  }
+}
+
+const scrolling = new IntersectionObserver(
+  (entries) => {
+    if (entries.some((entry) => entry.isIntersecting)) list.more().catch(showError);
+  },
+  { rootMargin: "300px" },
+);
+
+let list = new List();
+
+function restart(): void {
+  list.stop();
+  list = new List();
+  list.more().catch(showError);
+}
+
+element("login").hidden = session.name !== null;
+element("logout").hidden = session.name === null;
+element("name").textContent = session.name;
+search.oninput = restart;
+restart();
