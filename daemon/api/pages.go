@@ -10,6 +10,9 @@ const (
 	MaxExclude    = 1000 // ids in the parameter exclude
 )
 
+// SortByScore stands for the score in the parameter sort: that of the words or, without words, that of the signals.
+const SortByScore = "_score"
+
 // The orders that do not depend on scores.
 const (
 	OrderNew    = "new"    // the items that were created last come first

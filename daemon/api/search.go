@@ -67,13 +67,18 @@ type SearchRequest struct {
 // SearchAnswer is the body of GET and POST /search.
 type SearchAnswer struct {
 	Results []SearchItem `json:"results"`
-	// Matches is how many items contain every word or, if there is none, any word; null: not known, which happens only with a
+	// Matches is how many items contain every word or, if there is none, the most words; null: not known, which happens only with a
 	// range on a sharded collection while a member lacks the capability finding. With a vector, it is the length of the list.
 	Matches *int `json:"matches"`
-	// PartialMatches is how many items that lack a word follow the matches in the list.
+	// PartialMatches is how many items with fewer words the list has besides the matches.
 	PartialMatches int `json:"partial_matches,omitempty"`
 	// Relaxed says that a result on this page, or an item that Matches counts, lacks a word. match=all prevents that.
 	Relaxed bool `json:"relaxed,omitempty"`
+	// DroppedWords are the words of q that a match lacks or, without matches, one of the results with the most words.
+	DroppedWords []string `json:"dropped_words,omitempty"`
+	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, and
+	// depth without a vector.
+	Ignored []string `json:"ignored,omitempty"`
 	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights.
 	Truncated []string `json:"truncated,omitempty"`
 	// Exhausted says that results are few because diversity has passed over too many items.

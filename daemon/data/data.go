@@ -450,7 +450,7 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if feed.Building && req.exact() && (p.shards == nil || !p.shards.former) {
 		return errBuilding
 	}
-	out.Next = next
+	out.Next, out.Ignored = next, p.ignored
 	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0 || feed.Building
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
@@ -46,7 +47,7 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 			return w, err
 		}
 	}
-	if p.remembers && w.from.counts == nil {
+	if p.lasting && w.from.counts == nil {
 		w.from.counts = make([]int, parts)
 	}
 	if w.shards != nil {
@@ -186,6 +187,7 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 	if w.diverse && depth == 0 && len(found.Hits) >= w.depth && found.Matches+found.Partial > api.MaxFeedLimit {
 		found.Truncated.Add(api.TruncatedResults)
 	}
+	p.ignored = ignored(r.Sort, r.Diversity, itemsOf(found.Hits[min(w.drop, len(found.Hits)):]))
 	hits, next, short := cut(w, found.Hits, found.Passed, func(h *query.Hit) *query.Ranked { return &h.Ranked })
 	found.Hits, found.Exhausted = hits, short || found.Exhausted && len(hits) < w.limit
 	return found, next, nil
@@ -206,9 +208,31 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err != nil {
 		return ranking, "", err
 	}
+	p.ignored = ignored(nil, req.Diversity, ranking.Items[min(w.drop, len(ranking.Items)):])
 	page, next, short := cut(w, ranking.Items, ranking.Passed, func(r *query.Ranked) *query.Ranked { return r })
 	ranking.Items, ranking.Exhausted = page, short || ranking.Exhausted && len(page) < w.limit
 	return ranking, next, nil
+}
+
+// ignored returns the keys of a sort, and the diversity, whose attribute none of the items has. That is usually a typing error.
+func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (parameters []string) {
+	lacking := func(path string) bool {
+		for _, item := range items {
+			for range filter.Values(item.Attrs, path) {
+				return false
+			}
+		}
+		return len(items) > 0
+	}
+	for _, key := range sort {
+		if key.IsAttribute() && lacking(key.Attribute) {
+			parameters = append(parameters, "sort."+key.Attribute)
+		}
+	}
+	if d.Most > 0 && len(items) > 0 && !slices.ContainsFunc(items, func(item query.Ranked) bool { return d.Limits(item.Attrs) }) {
+		parameters = append(parameters, "diversity")
+	}
+	return parameters
 }
 
 // sortedFeed is Feed for a request with Sort. Such a feed is a search without words.
@@ -218,7 +242,7 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain,
 	}})
 	out := api.FeedAnswer{
-		Results: make([]api.FeedItem, len(found.Results)), Order: api.OrderSorted, Next: found.Next,
+		Results: make([]api.FeedItem, len(found.Results)), Order: api.OrderSorted, Next: found.Next, Ignored: found.Ignored,
 		Reflects: found.Reflects, Degraded: found.Degraded, UnavailableShards: found.UnavailableShards,
 	}
 	if req.Sort[0] == query.Newest {
@@ -235,8 +259,8 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 	return out, ref, err
 }
 
-// sortedList is searchList for a search with Sort. If one shard has items with all words, the items of other shards that have only
-// some of them are not in the list.
+// sortedList is searchList for a search with Sort. The items of a shard are not in the list if those of another shard have more
+// words.
 func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	compare := r.Sort.Comparer()
 	if r.Sort.Trending() {
@@ -246,14 +270,15 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 		if a.Full != b.Full {
 			return byText(a, b)
 		}
+		if a.Words != b.Words {
+			return b.Words - a.Words
+		}
 		if r.Sort.Trending() {
 			return byRating(a, b)
 		}
 		return compare(a.Ranked, b.Ranked)
 	})
 	out.Partial = 0
-	for out.Full && len(out.Hits) > 0 && !out.Hits[len(out.Hits)-1].Full {
-		out.Hits = out.Hits[:len(out.Hits)-1]
-	}
+	out.Hits = slices.DeleteFunc(out.Hits, func(h query.Hit) bool { return out.Full && !h.Full || h.Words < out.Relaxed.Selected })
 	return out
 }

@@ -197,7 +197,7 @@ func TestPages_AreTheWholeList(t *testing.T) {
 							return searchShards(d, r), nil
 						}
 					}
-					found, next, err := (&partSet{shards: d, remembers: remembers}).searchPage(p, r, search)
+					found, next, err := (&partSet{shards: d, lasting: remembers}).searchPage(p, r, search)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -209,9 +209,9 @@ func TestPages_AreTheWholeList(t *testing.T) {
 				checkPages(t, n, r.Diversity != query.Diversity{}, func(p Page, limit int) ([]string, string) {
 					req := feed
 					req.Page, req.Limit = p, limit
-					from := partSet{c: *x.schemas(whole)["whole"], view: whole, remembers: remembers}
+					from := partSet{c: *x.schemas(whole)["whole"], view: whole, lasting: remembers}
 					if sharded {
-						from = partSet{c: c, shards: over(), remembers: remembers}
+						from = partSet{c: c, shards: over(), lasting: remembers}
 					}
 					ranking, next, err := from.feedPage(req)
 					if err != nil {

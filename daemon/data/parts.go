@@ -37,8 +37,10 @@ type partSet struct {
 	c     entity.Collection
 	now   int64 // the time of the log, in Unix milliseconds
 	scope Scope
-	// remembers reports that all members can continue a cursor that remembers its items.
-	remembers bool
+	// lasting reports that the log uses ident.CapLasting, so all members understand its cursors and its queries of shards.
+	lasting bool
+	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
+	ignored []string
 
 	view    *state.View // nil: the collection is sharded
 	pending query.Pending
@@ -68,7 +70,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		if err != nil {
 			return err
 		}
-		p.now, p.remembers = now, used.Has(ident.CapLasting)
+		p.now, p.lasting = now, used.Has(ident.CapLasting)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
@@ -166,7 +168,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 }
 
 // search returns the first hits of a search.
-func (p *partSet) search(r query.SearchRequest) (query.SearchResult, error) {
+func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err error) {
 	if strings.TrimSpace(r.Text) != "" || len(r.Phrases) > 0 {
 		if err := p.scope.checkTexts(&p.c); err != nil {
 			return query.SearchResult{}, err
@@ -174,11 +176,15 @@ func (p *partSet) search(r query.SearchRequest) (query.SearchResult, error) {
 	}
 	r.Filter, r.Scope = slices.Concat(p.scope.Items, r.Filter), p.scope.ofIndex()
 	if p.shards == nil {
-		r.Now, r.Pending = p.now, p.pending
-		return query.SearchOf(p.view, p.c, r)
+		r.Now, r.Pending, r.Stepwise = p.now, p.pending, true
+		found, err = query.SearchOf(p.view, p.c, r)
+	} else {
+		r.Now, r.Stepwise = p.shards.common.Now, p.lasting
+		r.Complete = false // A shard cannot know whether the others are complete.
+		found = searchShards(p.shards, r)
 	}
-	r.Now, r.Complete = p.shards.common.Now, false // a shard cannot know whether the others are complete
-	return searchShards(p.shards, r), nil
+	found.Settle()
+	return found, err
 }
 
 // history returns what all parts store about a user, in no order.

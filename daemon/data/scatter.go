@@ -316,7 +316,7 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	if hybrid {
 		near := out
 		out = front(words, byText)
-		out.Hits = query.Fuse(out.Hits, near.Hits, r.Explain)
+		out.Hits, out.Relaxed = query.Fuse(out.Hits, near.Hits, r.Explain), query.Relaxation{}
 		out.Truncated.Add(near.Truncated...)
 	}
 	defer x.turn.End(true)
@@ -373,8 +373,10 @@ func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked qu
 func total(shards []query.SearchResult) (all query.SearchResult) {
 	for _, s := range shards {
 		all.Full, all.Exhausted = all.Full || s.Full, all.Exhausted || s.Exhausted
+		all.Relaxed.Add(s.Relaxed)
 	}
 	for _, s := range shards {
+		hasMatches := s.Full == all.Full && s.Relaxed.Selected == all.Relaxed.Selected // otherwise other shards have items with more words
 		for i, c := range s.Corrections {
 			if i == len(all.Corrections) {
 				all.Corrections = append(all.Corrections, c)
@@ -390,18 +392,18 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 			if i == len(all.Facets) {
 				all.Facets = append(all.Facets, query.Facet{Attribute: f.Attribute, Values: []query.FacetValue{}})
 			}
-			if s.Full == all.Full {
+			if hasMatches {
 				all.Facets[i].Values = append(all.Facets[i].Values, f.Values...)
 			}
 		}
-		if s.Full == all.Full { // otherwise no item here contains all words
+		if hasMatches {
 			all.Matches, all.Partial = all.Matches+s.Matches, all.Partial+s.Partial
 			for attribute, b := range s.Bounds {
 				all.Widen(attribute, b)
 			}
 			all.Truncated.Add(s.Truncated...)
 		} else {
-			all.Partial += max(s.Matches, 0)
+			all.Partial += max(s.Matches, 0) + s.Partial
 		}
 	}
 	if slices.ContainsFunc(shards, func(s query.SearchResult) bool { return s.Matches < 0 }) {

@@ -40,6 +40,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.AllWords || len(req.Bounds) > 0 {
 		how.shardsNeed = ident.CapCatalog // an older member would ignore them
 	}
+	if req.Sort.HasScore() {
+		how.shardsNeed |= ident.CapLasting
+	}
 	ref, missing, err := d.readParts(ctx, how, func(p partSet) error {
 		r := req.SearchRequest
 		literal, err := parseText(&r, p.older)
@@ -54,7 +57,11 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if err != nil {
 			return err
 		}
-		out.Next, out.Degraded = next, literal
+		out.Next, out.Degraded, out.Ignored = next, literal, p.ignored
+		if req.Depth != 0 && len(req.Vector) == 0 {
+			out.Ignored = append(out.Ignored, "depth")
+		}
+		out.DroppedWords = found.Relaxed.Words(&p.c, r.Text)
 		fill(&out, found)
 		if p.view == nil {
 			return nil

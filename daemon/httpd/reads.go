@@ -99,6 +99,9 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	if order != "" && len(like) > 0 {
+		feed.Ignored = append(feed.Ignored, "order")
+	}
 	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
 	return writeFeed(w, feed)
 }

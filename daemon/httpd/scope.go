@@ -67,7 +67,7 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 		}
 	}
 	for _, key := range asked.Sort {
-		if key.Attribute != "" && key.Attribute != filter.ID {
+		if key.IsAttribute() {
 			paths = append(paths, key.Attribute)
 		}
 	}

@@ -77,7 +77,8 @@ const CapApplied Capabilities = 1 << 17
 // changes, and collections are indexed in turn.
 const CapChanges Capabilities = 1 << 18
 
-// CapLasting is the retention of histories in a schema, which new collections get, and cursors that remember what they have shown.
+// CapLasting is the retention of histories in a schema, which new collections get, cursors that remember what they have shown, and
+// what members ask of shards beyond the feeds and searches of 0.3.0.
 const CapLasting Capabilities = 1 << 19
 
 // Supported is what this binary understands.

@@ -3,6 +3,7 @@ package query
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -15,6 +16,12 @@ const (
 	requestScan = 400_000
 	// firstLetterWords is the length from which the first letter of a word is corrected. Shorter words have too many rhymes.
 	firstLetterWords = 5
+	// begunWords is the length from which the last word may be an unfinished one with an error.
+	begunWords = 5
+
+	// A word that at most doubtfulItems have may be mistyped in these too. A correction counts if likelierFactor times as many have it.
+	doubtfulItems  = 10
+	likelierFactor = 20
 )
 
 // spelling is the search for the corrections of one word.
@@ -22,21 +29,27 @@ type spelling struct {
 	*search
 	found []DictionaryTerm
 	scan  int // how many more terms may be compared
+
+	unfinished bool     // the word may be the beginning of another
+	beginnings []string // of terms, which differ from the word by one error
 }
 
 // similar returns the corrections of a folded word with its term, which no item has. It tries the kinds of errors by falling
 // weight, and stops at the first one that explains the word, so the common single error is also the cheapest.
-func (s *search) similar(plain, term string, typos int) ([]DictionaryTerm, error) {
+func (s *search) similar(plain, term string, typos int, last bool) ([]DictionaryTerm, error) {
 	if s.r.NoTypos || typos == 0 {
 		return nil, nil
 	}
-	x := spelling{search: s, scan: requestScan / len(s.words)}
+	x := s.newSpelling(plain, last)
 	err := x.asWritten(plain, 1, oneTypoWeight)
 	if x.goesOn(err) {
 		err = x.firstLetter([]rune(plain))
 	}
 	if x.goesOn(err) && term != plain { // the items may have the word only with another ending
 		err = x.walk(term, false, 1, stemTypoWeight)
+	}
+	if err == nil {
+		err = x.complete()
 	}
 	if x.goesOn(err) && typos > 1 {
 		err = x.asWritten(plain, typos, twoTyposWeight)
@@ -45,6 +58,61 @@ func (s *search) similar(plain, term string, typos int) ([]DictionaryTerm, error
 		}
 	}
 	return x.found, err
+}
+
+func (s *search) newSpelling(plain string, last bool) *spelling {
+	return &spelling{search: s, scan: requestScan / len(s.words), unfinished: last && utf8.RuneCountInString(plain) >= begunWords}
+}
+
+// likelier returns the corrections of a folded word that the terms in exact match, if so few items have those that it may be
+// mistyped there too. chosen compares their frequencies, because a shard knows only its own.
+func (s *search) likelier(plain string, exact []DictionaryTerm, last bool) ([]DictionaryTerm, error) {
+	if s.r.NoTypos || text.HasDigit(plain) || utf8.RuneCountInString(plain) < begunWords || postingsOf(exact) > doubtfulItems {
+		return nil, nil
+	}
+	x := s.newSpelling(plain, last)
+	err := x.asWritten(plain, 1, oneTypoWeight)
+	if err == nil {
+		err = x.complete()
+	}
+	return slices.DeleteFunc(x.found, func(t DictionaryTerm) bool { return hasTerm(exact, t.Term) }), err
+}
+
+func hasTerm(terms []DictionaryTerm, term string) bool {
+	return slices.ContainsFunc(terms, func(t DictionaryTerm) bool { return t.Term == term })
+}
+
+// complete adds the most frequent words that have one of the corrected beginnings.
+func (x *spelling) complete() error {
+	for _, beginning := range x.beginnings {
+		begun, err := x.withBegun(nil, beginning, completions)
+		if err != nil {
+			return err
+		}
+		forms, err := x.forms(beginning, true, completions)
+		if err != nil {
+			return err
+		}
+
+		begun = append(begun, forms...)
+		slices.SortFunc(begun, DictionaryTerm.compare)
+		added := 0
+		for _, t := range begun {
+			if form, _ := text.ParseForm([]byte(t.Term)); added < begunSimilars && !form.Joined && !hasTerm(x.found, t.Term) {
+				t.Typos, t.Weight = 1, begunTypoWeight
+				x.found = append(x.found, t)
+				added++
+			}
+		}
+	}
+	return nil
+}
+
+// note keeps a beginning of a term that differs from the word by one error. A longer one adds nothing to a shorter one.
+func (x *spelling) note(beginning string) {
+	if !slices.ContainsFunc(x.beginnings, func(other string) bool { return strings.HasPrefix(beginning, other) }) {
+		x.beginnings = append(x.beginnings, beginning)
+	}
 }
 
 // goesOn reports whether less likely errors are still worth trying.
@@ -85,6 +153,9 @@ func (x *spelling) walk(word string, forms bool, typos int, weight uint64) error
 		var shared int
 		letters, shared = text.Letters(letters, form.Text)
 		_, ok, dead := speller.Next(letters, shared)
+		if begun := speller.Begun(); begun > 0 && x.unfinished && weight == oneTypoWeight {
+			x.note(string(letters[:begun]))
+		}
 		hidden := false
 		if ok {
 			hidden, err = x.hides(indexed)
@@ -129,6 +200,9 @@ func (x *spelling) firstLetter(word []rune) error {
 			}
 		}
 	}
+	if x.unfinished && len(x.found)+len(x.beginnings) == 0 {
+		x.beginnings = guesses
+	}
 	return nil
 }
 
@@ -138,7 +212,7 @@ func (x *spelling) add(term string, typos int, weight uint64) error {
 	if err != nil {
 		return fmt.Errorf("read term %q: %w", term, err)
 	}
-	if h.Items > 0 && !slices.ContainsFunc(x.found, func(t DictionaryTerm) bool { return t.Term == term }) {
+	if h.Items > 0 && !hasTerm(x.found, term) {
 		x.found = append(x.found, DictionaryTerm{term, typos, weight, h.Items, h})
 	}
 	return nil

@@ -101,6 +101,9 @@ func (d Diversity) shares() shares {
 	return shares{entity.AppendString(nil, d.Attribute), filter.Key(d.Attribute), d.Most, map[string]int{}}
 }
 
+// Limits reports whether an item has a value that d counts.
+func (d Diversity) Limits(attrs []byte) bool { return len(d.shares().valuesOf(attrs)) > 0 }
+
 // take counts an item with the given attributes, unless one of its values has reached the limit.
 func (s shares) take(attrs []byte) bool {
 	if s.most == 0 {

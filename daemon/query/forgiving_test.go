@@ -99,6 +99,66 @@ func TestCorrections_FindTheFilmsOfTheSample(t *testing.T) {
 	}
 }
 
+// Every keystroke from the fifth letter on counts, once the error is typed and while the word is not finished.
+func TestCorrections_FindTheFilmsWhileTheyAreTyped(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	titles := sampleTitles(t)
+	g := titled(t, entity.DefaultSearch(), titles...)
+	long, r := regexp.MustCompile(`^[a-z]{7,}$`), rand.New(rand.NewPCG(1, 2))
+	var missed []string
+	tried := 0
+	for i, title := range titles {
+		for word := range strings.FieldsSeq(strings.ToLower(title)) {
+			if !long.MatchString(word) {
+				continue
+			}
+			at := 1 + r.IntN(len(word)-2)
+			typed := mistyped(r, word, at)
+			for end := max(at+1, 5); end < len(typed); end++ {
+				tried++
+				if !slices.Contains(ids(g.search(query.SearchRequest{Text: typed[:end], Limit: 100})), strconv.Itoa(i)) {
+					missed = append(missed, typed[:end]+" for "+word)
+				}
+			}
+		}
+	}
+	share := 1 - float64(len(missed))/float64(tried)
+	t.Logf("%.4f of %d keystrokes find their film", share, tried)
+	if tried < 2000 || share < 0.98 {
+		t.Errorf("want 0.98; some that do not: %q", missed[:min(len(missed), 60)])
+	}
+}
+
+func TestCorrections_PassOverAnErrorInFewItems(t *testing.T) {
+	t.Parallel()
+	titles := slices.Concat([]string{"Whirpool filter"}, slices.Repeat([]string{"Whirlpool washer"}, 40), []string{"Wisher", "Wisher", "Wisher"})
+	g := titled(t, entity.DefaultSearch(), titles...)
+	for typed, want := range map[string]int{"whirpool": 41, "whirpoo": 41, "whirpool washer": 40, "whirlpool": 40, `"whirpool"`: 1, "wisher": 3, "shirlpo": 40} {
+		r := query.SearchRequest{Text: typed, AllWords: true, Limit: 1}
+		if typed[0] == '"' {
+			r.Text, r.NoTypos = strings.Trim(typed, `"`), true
+		}
+		if found := g.search(r); found.Matches != want || typed == "whirpool" && found.Hits[0].ID != "0" {
+			t.Errorf("%q has %d matches, and begins with %v; want %d, and what was typed first", typed, found.Matches, ids(found), want)
+		}
+	}
+}
+
+func TestSearch_FindsThePartsOfAWordApart(t *testing.T) {
+	t.Parallel()
+	titles := []string{
+		"Stud 2 x 4 x 8", "Stud 2 in. x 4 in. x 8 ft.", "Stud 2×4×8", "Stud 2x4x8", "Board 2 x 8 x 4", "Lath 1/2 x 4 x 8", "Beam 2 x 4 x 8.5", "Pack of 2, 4 or 8 X",
+		"Drill 12 V", "Drill 12V", "Drill 18 V with 12 bits",
+	}
+	g := titled(t, entity.DefaultSearch(), titles...)
+	for typed, want := range map[string][]string{"2x4x8": titles[:4], "stud 2X4X8": titles[:4], "2x4x8ft": titles[1:2], "12v drill": titles[8:10]} {
+		if got := withAllWords(g, titles, typed); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Errorf("%q finds %q, want %q", typed, got, want)
+		}
+	}
+}
+
 func TestCorrections_AreTheLikeliestWords(t *testing.T) {
 	t.Parallel()
 	titles := []string{"Running", "Runs", "Bus", "Night", "Spider-Man", "Refrigerators", "Холодильник", "Éléphants", "Monster", "Minister"}

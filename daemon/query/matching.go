@@ -46,17 +46,31 @@ func (s *search) matchingWord(i, longer int) ([]DictionaryTerm, error) {
 	}
 	forms, err := s.forms(plain, last, longer)
 	all = append(all, forms...)
-	if err != nil || len(all) > 0 {
-		return all, err
+	if err != nil {
+		return nil, err
 	}
+	if spaced := s.words[i].spaced; spaced != "" {
+		h, err := s.head(spaced)
+		if err != nil {
+			return nil, err
+		}
+		if h.Items > 0 {
+			all = append(all, DictionaryTerm{Term: spaced, Weight: joinedWeight, Items: h.Items, head: h})
+		}
+	}
+	if len(all) > 0 {
+		corrected, err := s.likelier(plain, all, last)
+		return append(all, corrected...), err
+	}
+	if text.HasDigit(plain) { // 2025 is not a misspelt 2024
+		return nil, nil
+	}
+
 	all, err = s.divided(plain)
 	if err != nil {
 		return nil, err
 	}
-	if text.HasDigit(plain) { // 2025 is not a misspelt 2024
-		return all, nil
-	}
-	corrected, err := s.similar(plain, term, text.Typos(utf8.RuneCountInString(plain)))
+	corrected, err := s.similar(plain, term, text.Typos(utf8.RuneCountInString(plain)), last)
 	return append(all, corrected...), err
 }
 
@@ -65,8 +79,13 @@ func (s *search) equivalents(i int) map[string]uint64 {
 	word, weights := s.words[i].word, map[string]uint64{}
 	for first := max(i-text.MaxJoined+1, 0); first <= i; first++ {
 		for end := max(i+1, first+2); end <= min(first+text.MaxJoined, len(s.words)); end++ {
-			if joined, ok := s.joinedWords(s.words[first:end]); ok {
-				weights[s.analyzer.Term(joined)] = joinedWeight
+			joined, ok := s.joinedWords(s.words[first:end])
+			if !ok {
+				continue
+			}
+			// The stem of "chair" and "red" joined is "chair", which says nothing of red.
+			if term := s.analyzer.Term(joined); term != s.analyzer.Term(s.words[first].word) {
+				weights[term] = joinedWeight
 			}
 		}
 	}
@@ -128,22 +147,16 @@ func (s *search) forms(plain string, last bool, most int) ([]DictionaryTerm, err
 	return slices.Clone(all[:min(len(all), most)]), err
 }
 
-// divided returns a correction for each way to cut a folded word in two words that an item has. Only names are indexed with their
+// divided returns a correction for each way to cut a folded word without digits in two words that an item has. Only names are indexed with their
 // neighbouring words joined, so this is how "starwars" finds a description.
 func (s *search) divided(plain string) (all []DictionaryTerm, err error) {
 	if len(plain) > maxDividedBytes {
 		return nil, nil
 	}
-	digits := text.HasDigit(plain)
 cuts:
 	for at := range plain {
 		left, right := plain[:at], plain[at:]
-		switch {
-		case at == 0:
-			continue
-		case digits && text.HasDigit(left[at-1:]) == text.HasDigit(right[:1]):
-			continue
-		case !digits && min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < 2:
+		if min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < 2 {
 			continue
 		}
 		halves := []string{left, right}
@@ -162,7 +175,7 @@ cuts:
 		if err != nil {
 			return nil, err
 		}
-		if h.Items > 0 && !slices.ContainsFunc(all, func(t DictionaryTerm) bool { return t.Term == term }) {
+		if h.Items > 0 && !hasTerm(all, term) {
 			all = append(all, DictionaryTerm{Term: term, Typos: 1, Weight: dividedWeight, Items: h.Items, head: h})
 		}
 	}

@@ -17,10 +17,7 @@ func (s *search) popular(candidates []candidate, places int) []candidate {
 	if most == (entity.Mass{}) {
 		return candidates
 	}
-	raised := func(c candidate, rank entity.Mass) candidate {
-		c.score = uint64(c.text) + uint64(c.text)*uint64(rank.Popularity(most))*uint64(settings.Popularity)/(entity.MilliPerWeight<<16)
-		return c
-	}
+	raised := func(c candidate, rank entity.Mass) candidate { return c.raised(rank, most, settings.Popularity) }
 	best := slices.Clone(candidates[:min(len(candidates), places)])
 	last := &best[len(best)-1]
 	hopeful := func(c candidate, rank entity.Mass) bool { return raised(c, rank).compare(*last) <= 0 }
@@ -66,6 +63,12 @@ func (s *search) popular(candidates []candidate, places int) []candidate {
 		}
 	}
 	return best
+}
+
+// raised returns c with the score that its rank gives it, beside that of the most popular item. popularity is in thousandths.
+func (c candidate) raised(rank, most entity.Mass, popularity int) candidate {
+	c.score = uint64(c.text) + uint64(c.text)*uint64(rank.Popularity(most))*uint64(popularity)/(entity.MilliPerWeight<<16)
+	return c
 }
 
 // mostPopular returns the rank of the most popular item.

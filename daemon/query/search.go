@@ -57,6 +57,8 @@ type SearchRequest struct {
 	Sort Sort `json:"Sort,omitempty"`
 	// AllWords admits only the items that contain every word, also to the list by Vector.
 	AllWords bool `json:"AllWords,omitempty"`
+	// Stepwise makes the matches the items with the most words if none has all, and not those with any. It needs ident.CapLasting in a shard.
+	Stepwise bool `json:"Stepwise,omitempty"`
 	// ByVector makes a shard return the list by Vector alone. The text then only serves AllWords.
 	ByVector bool `json:"ByVector,omitempty"`
 	// Depth is the length of the list by Vector, and of the list by text that is merged with it; 0: see ListDepth.
@@ -93,12 +95,13 @@ func (t *Truncated) Add(parts ...string) {
 // SearchResult is the result of SearchOf.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
-	// Matches is the number of items that contain all words or, if there is none, any word; -1: not known, because a
+	// Matches is the number of items that contain all words or, if there is none, the most; -1: not known, because a
 	// member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
 	Matches int `json:"Matches"`
-	// Partial is the number of items that lack a word and follow the Matches.
-	Partial int `json:"Partial,omitempty"`
-	Words   int `json:"-"` // of the text
+	// Partial is the number of items with fewer words that the list has besides the Matches.
+	Partial int        `json:"Partial,omitempty"`
+	Words   int        `json:"-"` // of the text
+	Relaxed Relaxation `json:"Relaxed,omitzero"`
 	// Full reports that Matches counts the items that contain all words.
 	Full bool `json:"Full"`
 	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
@@ -125,6 +128,8 @@ type Hit struct {
 	Order uint8 `json:"Order,omitempty"`
 	// In a search by text, Full reports that the item contains all words.
 	Full bool `json:"Full"`
+	// Words is how many it contains, in a stepwise search with a Sort.
+	Words int `json:"Words,omitempty"`
 	// Trend explains the score in the order Trending; nil: not requested.
 	Trend *entity.Trend `json:"Trend,omitempty"`
 }
@@ -278,15 +283,17 @@ func (s *search) truncate(part string) { s.truncated.Add(part) }
 
 // queryWord is a word of the text, with the terms that match it.
 type queryWord struct {
-	word  string
-	code  string // the part of the text between spaces that has the word, if that is a code
-	terms []match
+	word   string
+	code   string // the part of the text between spaces that has the word, if that is a code
+	spaced string // see spacedTerm
+	terms  []match
 }
 
 // match is a term that matches a word.
 type match struct {
 	term  string // of an Analyzer
 	typos int
+	begun bool         // it has begunTypoWeight
 	adds  *[256]uint32 // to the sum of an item, by the weight of its posting
 }
 
@@ -339,17 +346,17 @@ func (s *search) run() (out SearchResult, err error) {
 		}
 	}
 	if len(s.undecided) > 0 { // Only the blocks that have matches are read.
-		s.narrow(s.matches(false), false)
+		s.narrow(s.matches(1), false)
 		s.filterColumns()
 	}
 	if s.only != nil || s.without != nil {
 		s.sums.Keep(s.selects)
 	}
 	if s.r.AllWords && len(s.words) > 1 {
-		s.sums.Keep(s.matches(true).Has)
+		s.sums.Keep(s.matches(len(s.words)).Has)
 	}
 	if s.r.AllWords && len(s.r.Vector) > 0 {
-		s.narrow(s.matches(true), false)
+		s.narrow(s.matches(len(s.words)), false)
 	}
 	switch {
 	case s.r.ByVector:
@@ -363,10 +370,19 @@ func (s *search) run() (out SearchResult, err error) {
 	if err != nil {
 		return out, err
 	}
-	out.Matches, out.Full = cmp.Or(all, some), all > 0
+
+	var items text.Set
+	if all > 0 {
+		s.complete(&out, all)
+	} else if items, err = s.relax(&out); err != nil {
+		return out, err
+	}
 	out.Partial = some - out.Matches
 	if len(s.r.Facets)+len(s.r.Bounds) > 0 {
-		if err := s.describe(&out, s.matches(all > 0)); err != nil {
+		if items == nil {
+			items = s.matches(len(s.words))
+		}
+		if err := s.describe(&out, items); err != nil {
 			return out, err
 		}
 	}
@@ -383,7 +399,7 @@ func (s *search) split() error {
 		}
 		for word, term := range s.analyzer.Terms(field) {
 			if words++; words <= MaxWords {
-				s.words = append(s.words, queryWord{word: word, code: code, terms: []match{{term: term}}})
+				s.words = append(s.words, queryWord{word: word, code: code, spaced: s.spacedTerm(s.analyzer.Fold(word)), terms: []match{{term: term}}})
 			}
 		}
 	}
@@ -402,17 +418,28 @@ func (s *search) match(i int) error {
 	w := &s.words[i]
 	terms = s.permitted(w.word, terms)
 	w.terms = make([]match, 0, len(terms))
-	items := uint32(0) // that have the most frequent term: otherwise "warlock" would precede "war"
-	for i := range terms {
-		items = max(items, terms[i].Items)
+
+	// All terms are as rare as the most frequent one: otherwise "warlock" would precede "war". But a correction does not make a
+	// rare word common.
+	var items, uncorrected uint32
+	for _, t := range terms {
+		items = max(items, t.Items)
+		if t.Typos == 0 {
+			uncorrected = items
+		}
 	}
+
 	var adds *[256]uint32
 	for i := range terms {
 		t := &terms[i]
 		if i == 0 || t.Weight != terms[i-1].Weight {
-			adds = s.stats().Adds(uint64(items), t.Weight, text.OneWord)
+			frequency := items
+			if t.Typos == 0 {
+				frequency = uncorrected
+			}
+			adds = s.stats().Adds(uint64(frequency), t.Weight, text.OneWord)
 		}
-		w.terms = append(w.terms, match{term: t.Term, typos: t.Typos, adds: adds})
+		w.terms = append(w.terms, match{term: t.Term, typos: t.Typos, begun: t.Weight == begunTypoWeight, adds: adds})
 	}
 	return s.addWord(w, terms)
 }
@@ -466,7 +493,7 @@ type candidate struct {
 // makeCandidate returns an item with its sum for a text of so many words.
 func makeCandidate(number, sum uint32, words int) candidate {
 	score := sum % text.OneWord
-	return candidate{number: number, all: int(sum/text.OneWord) >= words, text: score, score: uint64(score)}
+	return candidate{number: number, all: wordsIn(sum) >= words, text: score, score: uint64(score)}
 }
 
 // compare orders candidates: those with all words first, then by falling score, then by rising number.
@@ -516,17 +543,6 @@ func (s *search) best(places int) (candidates []candidate, all, some int, err er
 		}
 	}
 	return candidates, all + s.unlisted, s.sums.Len() + s.unlisted, s.breakTies(candidates, places)
-}
-
-// matches returns the items that contain all words, or any.
-func (s *search) matches(all bool) text.Set {
-	set := s.table.NewSet()
-	for number, sum := range s.sums.All() {
-		if !all || int(sum/text.OneWord) == len(s.words) {
-			set.Add(number)
-		}
-	}
-	return set
 }
 
 // hits reads the documents of the best candidates. some is the number of items that match.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/query/columns"
@@ -21,7 +23,7 @@ type Sort []SortKey
 // SortKey orders items by the values of an attribute, as filter.CompareValues does. An item with several values is placed by the
 // one that comes first. Items without a value come last in both directions.
 type SortKey struct {
-	Attribute  string `json:"Attribute"` // a path, or "id"; empty: the index of the entry that created the item
+	Attribute  string `json:"Attribute"` // a path, "id" or api.SortByScore; empty: the index of the entry that created the item
 	Descending bool   `json:"Descending"`
 	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
 	Trend  bool  `json:"Trend,omitempty"`
@@ -32,6 +34,16 @@ type SortKey struct {
 var Newest = SortKey{Descending: true}
 
 const sortByID = "id"
+
+// HasScore reports whether a key of s is the score. That needs ident.CapLasting in a shard.
+func (s Sort) HasScore() bool {
+	return slices.ContainsFunc(s, func(k SortKey) bool { return k.Attribute == api.SortByScore })
+}
+
+// IsAttribute reports whether k orders by values that an item may lack.
+func (k SortKey) IsAttribute() bool {
+	return k.Attribute != "" && k.Attribute != sortByID && k.Attribute != api.SortByScore
+}
 
 // direct turns the result of an ascending comparison into that of k.
 func (k SortKey) direct(order int) int {
@@ -67,6 +79,10 @@ type sortable struct {
 	values [][]byte         // for each key
 	number uint32
 	lead   filter.Abbreviation // of values[0]; 0: not known, or there is no value
+
+	// These decide the key api.SortByScore, in this order.
+	relevance float64
+	signals   entity.Mass
 }
 
 // name returns the id of the item. Most comparisons are decided without it.
@@ -85,7 +101,11 @@ func (s Sort) compare(a, b *sortable) int {
 		if k.Attribute == sortByID {
 			return k.direct(strings.Compare(a.name(), b.name()))
 		}
-		if order := k.compare(a.values[i], b.values[i]); order != 0 {
+		order := k.compare(a.values[i], b.values[i])
+		if k.Attribute == api.SortByScore {
+			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals)))
+		}
+		if order != 0 {
 			return order
 		}
 	}
@@ -99,7 +119,7 @@ func (s Sort) Comparer() func(a, b Ranked) int {
 	of := func(r Ranked) *sortable {
 		x := known[r.ID]
 		if x == nil {
-			x = &sortable{id: r.ID, values: make([][]byte, len(s))}
+			x = &sortable{id: r.ID, values: make([][]byte, len(s)), relevance: r.Score, signals: r.Mass}
 			for i, k := range s {
 				if k.Attribute == "" {
 					x.values[i] = strconv.AppendUint(nil, r.Created, 10)
@@ -124,7 +144,8 @@ type sorter struct {
 	keys       Sort
 	limit      int
 	table      *columns.Columns
-	attributes []*columns.Attribute // of each key; nil: it is the id
+	attributes []*columns.Attribute // of each key; nil: it is the id or the score
+	score      func(*sortable)      // sets the score of an item
 
 	top, unused []*sortable
 	bar         *sortable // nil: there is none yet
@@ -250,6 +271,10 @@ func (x *sorter) read(item *sortable, n uint32) {
 	*item = sortable{table: x.table, number: n, values: item.values}
 	for i, k := range x.keys {
 		item.values[i] = nil
+		if k.Attribute == api.SortByScore {
+			x.score(item)
+			continue
+		}
 		if x.attributes[i] == nil {
 			item.name() // now, while the ids are read in order
 			continue
@@ -291,10 +316,16 @@ func (s *search) bestByKeys(items text.Set, limit int) ([]*sortable, error) {
 	for i, k := range x.keys {
 		if k.Attribute == "" {
 			x.attributes[i] = s.table.Created()
-		} else if k.Attribute != sortByID {
+		} else if k.IsAttribute() {
 			x.attributes[i] = s.table.Attribute(k.Attribute)
 		}
 	}
+	x.score = func(item *sortable) { item.signals = s.table.Mass(item.number) }
+	if len(s.words) > 0 {
+		scored := s.sortedCandidates()
+		x.score = func(item *sortable) { item.relevance = float64(scored(item.number).score) }
+	}
+
 	promises := make([]promise, 0, s.table.Blocks())
 	for block := range s.blocksOf(items) {
 		promises = append(promises, x.promise(block))
@@ -332,14 +363,30 @@ func (s *search) bySort() (SearchResult, error) {
 	return out, nil
 }
 
-// sortMatches completes out with the first items that contain all words or, if there is none, any, in the order of
-// SearchRequest.Sort. Popularity is not part of their scores.
+// sortedCandidates returns a function that makes the candidate for a match in a sorted list. Its score includes popularity only if
+// that is a key.
+func (s *search) sortedCandidates() func(number uint32) candidate {
+	var most entity.Mass
+	popularity := s.c.Searched().Popularity
+	if s.r.Sort.HasScore() && popularity > 0 {
+		most = s.mostPopular()
+	}
+	return func(number uint32) candidate {
+		c := makeCandidate(number, s.sums.Get(number), len(s.words))
+		if most == (entity.Mass{}) {
+			return c
+		}
+		return c.raised(s.table.Rank(number), most, popularity)
+	}
+}
+
+// sortMatches completes out with the first matches in the order of SearchRequest.Sort.
 func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
-	items := s.matches(true)
-	out.Matches = items.Len()
-	out.Full = out.Matches > 0
-	if !out.Full {
-		items, out.Matches = s.matches(false), s.sums.Len()
+	items := s.matches(len(s.words))
+	if n := items.Len(); n > 0 {
+		s.complete(&out, n)
+	} else if items, err = s.relax(&out); err != nil {
+		return out, err
 	}
 	if err := s.describe(&out, items); err != nil {
 		return out, err
@@ -348,10 +395,14 @@ func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
 	if err != nil {
 		return out, err
 	}
-	candidates := make([]candidate, len(top))
+
+	candidates, scored := make([]candidate, len(top)), s.sortedCandidates()
 	for i, x := range top {
-		candidates[i] = makeCandidate(x.number, s.sums.Get(x.number), len(s.words))
+		candidates[i] = scored(x.number)
 	}
 	err = s.hits(&out, candidates, s.sums.Len())
+	for i := range out.Hits {
+		out.Hits[i].Words = out.Relaxed.Selected
+	}
 	return out, err
 }

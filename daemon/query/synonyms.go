@@ -102,11 +102,7 @@ func (s *search) head(term string) (text.Head, error) {
 	if h, ok := s.joined[term]; ok {
 		return h, nil
 	}
-	var words []analysed
-	for t := range strings.SplitSeq(term, termSeparator) {
-		words = append(words, analysed{term: t, variant: t})
-	}
-	items, err := s.havingAll(words)
+	items, err := s.having(term)
 	if err != nil {
 		return text.Head{}, err
 	}
@@ -124,6 +120,19 @@ func (s *search) head(term string) (text.Head, error) {
 	})
 	slices.SortFunc(postings, func(a, b text.Posting) int { return cmp.Compare(a.Number, b.Number) })
 	return s.join(term, postings), err
+}
+
+// having returns the items that have a DictionaryTerm of several terms.
+func (s *search) having(term string) (text.Set, error) {
+	if i := slices.IndexFunc(s.words, func(w queryWord) bool { return w.spaced == term }); i >= 0 {
+		return s.havingSpaced(s.words[i].word)
+	}
+
+	var words []analysed
+	for t := range strings.SplitSeq(term, termSeparator) {
+		words = append(words, analysed{term: t, variant: t})
+	}
+	return s.havingAll(words)
 }
 
 // join makes and keeps the head of a DictionaryTerm that the index does not have. The postings are in order.

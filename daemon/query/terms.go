@@ -22,10 +22,12 @@ const (
 
 	// Single errors that are less likely than those with oneTypoWeight: in the first letter, and together with another ending.
 	firstLetterWeight, stemTypoWeight = 450, 400
+	// begunTypoWeight is that of a word whose beginning differs by one error.
+	begunTypoWeight = 350
 
 	// Bounds on how many terms of the dictionary are read to complete or correct a word, and how many of those are used.
 	completionScan, completions = 1_000, 2_000 // stems and forms: all that are read, or a rare word would vanish
-	similars                    = 20
+	similars, begunSimilars     = 20, 50
 	// dictionaryTermBytes is the size of a DictionaryTerm.
 	dictionaryTermBytes = 96
 )
@@ -88,7 +90,7 @@ func (s *search) matching(word, term string, last bool, longer int) (all []Dicti
 	if len(all) > 0 {
 		return all, nil
 	}
-	return s.similar(term, term, text.Typos(utf8.RuneCountInString(text.Fold(word))))
+	return s.similar(term, term, text.Typos(utf8.RuneCountInString(text.Fold(word))), false)
 }
 
 // withBegun adds to all at most most other terms that begin with prefix, those of more items first.
@@ -154,22 +156,41 @@ func (t DictionaryTerm) compare(o DictionaryTerm) int {
 	return strings.Compare(t.Term, o.Term)
 }
 
-// chosen returns those of the terms that match a word which are searched: the word's own term, and the most frequent ones
-// that begin with it or, if there is neither, those with the likeliest kind of typing error. It notes in t if there are too many.
+// chosen returns those of the terms that match a word which are searched: the word's own term, the most frequent ones that begin
+// with it, and corrections that are far more frequent. If there are only corrections, it returns those with the likeliest kind of
+// typing error, and the words that these begin. It notes in t if there are too many.
 func chosen(all []DictionaryTerm, t *Truncated) []DictionaryTerm {
 	slices.SortFunc(all, DictionaryTerm.compare)
-	most, what := similars, api.TruncatedCorrections
-	if len(all) > 0 && all[0].Typos == 0 {
-		all = slices.DeleteFunc(all, func(m DictionaryTerm) bool { return m.Typos > 0 })
-		most, what = completions+1, api.TruncatedCompletions
-	} else if i := slices.IndexFunc(all, func(m DictionaryTerm) bool { return m.Weight != dividedWeight }); i >= 0 {
-		likeliest := all[i].Weight // each shard has stopped at its own likeliest kind
-		all = slices.DeleteFunc(all, func(m DictionaryTerm) bool { return m.Weight != likeliest && m.Weight != dividedWeight })
+	first := func(terms []DictionaryTerm, most int, what string) []DictionaryTerm {
+		if len(terms) > most {
+			t.Add(what)
+		}
+		return terms[:min(len(terms), most)]
 	}
-	if len(all) > most {
-		t.Add(what)
+
+	corrected := slices.IndexFunc(all, func(m DictionaryTerm) bool { return m.Typos > 0 })
+	if corrected < 0 {
+		return first(all, completions+1, api.TruncatedCompletions)
 	}
-	return all[:min(len(all), most)]
+	exact, others := all[:corrected], all[corrected:]
+	if items := postingsOf(exact); items > 0 {
+		others = slices.DeleteFunc(others, func(m DictionaryTerm) bool { return items > doubtfulItems || int(m.Items) < likelierFactor*items })
+	}
+
+	var likeliest uint64 // Each shard has stopped at its own likeliest kind.
+	var whole, begun []DictionaryTerm
+	for _, m := range others {
+		if m.Weight != dividedWeight {
+			likeliest = max(likeliest, m.Weight)
+		}
+		if m.Weight == begunTypoWeight {
+			begun = append(begun, m)
+		} else if m.Weight == likeliest || m.Weight == dividedWeight {
+			whole = append(whole, m)
+		}
+	}
+	return slices.Concat(first(exact, completions+1, api.TruncatedCompletions), first(whole, similars, api.TruncatedCorrections),
+		first(begun, begunSimilars, api.TruncatedCorrections))
 }
 
 // written returns a word of an item whose term is term, in lower case; the term itself if there is none.
@@ -206,7 +227,10 @@ func (s *search) written(attrs []byte, term string) string {
 // correction returns the words that were found instead of w, as the first item that has each writes it.
 func (s *search) correction(w queryWord) (Correction, error) {
 	c := Correction{Word: w.word}
-	for _, m := range w.terms {
+	for i, m := range w.terms {
+		if i == similars || m.begun && !w.terms[0].begun { // What a corrected word begins is no further correction.
+			break
+		}
 		since := uint64(math.MaxUint64)
 		first, err := s.firstItem(m.term)
 		if err != nil {

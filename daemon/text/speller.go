@@ -80,6 +80,16 @@ func (s *Speller) Next(term []rune, shared int) (errors int, ok bool, dead int) 
 	return 0, false, 0
 }
 
+// Begun returns the length of the shortest beginning of the last term that differs from the word by few enough errors; 0: there is none.
+func (s *Speller) Begun() int {
+	for letters := max(len(s.word)-s.most, 1); letters <= s.have; letters++ {
+		if s.rows[letters].within[s.most]>>uint(len(s.word)-1)&1 == 1 {
+			return letters
+		}
+	}
+	return 0
+}
+
 // step computes the next row.
 func (s *Speller) step(letter rune) {
 	i := s.have

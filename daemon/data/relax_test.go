@@ -1,0 +1,126 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+func (p *pair) search(t rapid.TB, r query.SearchRequest) api.SearchAnswer {
+	ctx, b := p.entry.Open(context.Background())
+	defer b.Close()
+	out, _, err := p.entry.Search(ctx, SearchRequest{SearchRequest: r})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func drawStock(t *rapid.T) (*pair, []product) {
+	x := newTwins(t, rapid.IntRange(1, 3).Draw(t, "shards"))
+	t.Cleanup(x.close)
+	x.entry(command.EncodeFeature(ident.Eager))
+	return pairOf(x), stock(x, rapid.SampledFrom([]int{6, 15, 30}).Draw(t, "items"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)))
+}
+
+// withMostWords returns the products that have the most of the words, and how many those are.
+func withMostWords(all []product, words []string) (best []product, most int) {
+	for _, p := range all {
+		n := len(slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.Contains(p.title, w) }))
+		if n > most {
+			best, most = nil, n
+		}
+		if n == most && n > 0 {
+			best = append(best, p)
+		}
+	}
+	return best, most
+}
+
+func TestSearch_DescribesTheItemsWithTheMostWords(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		p, all := drawStock(t)
+		for range 5 {
+			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
+			minYear := rapid.SampledFrom([]int{0, 2002, 2003}).Draw(t, "year")
+			_, unfiltered := withMostWords(all, words)
+			best, most := withMostWords(slices.DeleteFunc(slices.Clone(all), func(p product) bool { return p.year < minYear }), words)
+			slices.SortFunc(best, func(a, b product) int { return cmp.Or(a.year-b.year, cmp.Compare(a.id, b.id)) })
+
+			var sorted, dropped []string
+			matches, years := 0, map[string]int{}
+			for _, x := range best {
+				sorted = append(sorted, x.id)
+				if most == unfiltered { // Otherwise the filter would raise the count.
+					matches++
+					years[fmt.Sprint(x.year)]++
+				}
+			}
+			for _, w := range words {
+				if slices.ContainsFunc(best, func(x product) bool { return !strings.Contains(x.title, w) }) {
+					dropped = append(dropped, w)
+				}
+			}
+
+			r := query.SearchRequest{Text: strings.Join(words, " "), Limit: 100, Facets: []string{"year"}}
+			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
+			for _, r.Collection = range []string{"whole", "parts"} {
+				for _, r.Sort = range []query.Sort{nil, {{Attribute: "year"}}} {
+					got := p.search(t, r)
+					var ids []string
+					for _, item := range got.Results {
+						ids = append(ids, item.ID)
+					}
+					counted := *got.Matches == matches && *got.Matches+got.PartialMatches == len(ids) && maps.Equal(got.Facets["year"], years)
+					if !counted || !slices.Equal(got.DroppedWords, dropped) || r.Sort != nil && !slices.Equal(ids, sorted) {
+						t.Fatalf("%s by %v: %d and %d matches %v, facet %v, dropped %q\nwant %d of %v, %v, %q",
+							r.Collection, r.Sort, *got.Matches, got.PartialMatches, ids, got.Facets, got.DroppedWords, matches, sorted, years, dropped)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestSearch_SortsByAnAttributeAndThenByTheScore(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		p, all := drawStock(t)
+		years := map[string]int{}
+		for _, x := range all {
+			years[x.id] = x.year
+		}
+
+		r := query.SearchRequest{Text: rapid.SampledFrom([]string{"chair", "", "oak chair"}).Draw(t, "text"), AllWords: true, Limit: 100}
+		for _, r.Collection = range []string{"whole", "parts"} {
+			r.Sort = nil
+			want := p.search(t, r).Results
+			slices.SortFunc(want, func(a, b api.SearchItem) int {
+				return cmp.Or(years[b.ID]-years[a.ID], cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
+			})
+
+			r.Sort = query.Sort{{Attribute: "year", Descending: true}, {Attribute: "yaer"}, {Attribute: api.SortByScore, Descending: true}}
+			got := p.search(t, r)
+			if !slices.EqualFunc(got.Results, want, func(a, b api.SearchItem) bool { return a.ID == b.ID && a.Score == b.Score }) {
+				t.Fatalf("%s: %v\nwant %v", r.Collection, got.Results, want)
+			}
+			if len(want) > 0 && !slices.Equal(got.Ignored, []string{"sort.yaer"}) {
+				t.Fatalf("%s: the response calls %q ignored", r.Collection, got.Ignored)
+			}
+		}
+	})
+}
