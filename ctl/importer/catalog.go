@@ -58,6 +58,11 @@ type Catalog struct {
 	runes   map[string]rune // by the name of the attribute
 	kinds   Stock
 
+	// varying has the columns of variants: those that continuation rows fill, and varied, which earlier variants have.
+	varying, varied map[string]bool
+	// merged has the only variant of each stored item that has variants and is merged; nil if it has several.
+	merged map[string][]byte
+
 	// Rows are numbered from 1, with the refused ones, because rows of JSON can share a line.
 	lastRow map[uint64]uint64 // of an item that has several, by its first row
 	strays  map[uint64]string // the reason for each row that only other rows make a refused one
@@ -75,6 +80,7 @@ type head struct {
 func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
+		varying: map[string]bool{}, merged: map[string][]byte{},
 	}
 	var above head
 	e := newEncoder(f.Mapping, Types{})
@@ -141,6 +147,9 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 			return fmt.Sprintf("the row continues the item %q, but the file has a column %q for such rows already; rename it", now.id, variantsName)
 		default:
 			c.Continued.add(row, c.mapping.idColumn())
+			for _, f := range row.Fields {
+				c.varying[f.Name] = f.Name != c.mapping.idColumn()
+			}
 			all := earlier.shape.Value() + (given + shape(c.runeOf(variantsName))).without(earlier.shape.Value())
 			c.lastRow[above.row], c.items[now.id] = now.row, entry{earlier.line, unique.Make(all)}
 		}
@@ -183,7 +192,7 @@ func (c *Catalog) Warnings() (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("%s (the first is %q on line %d): ", words.Plural(t.Count, noun), t.Value, t.Line)+fmt.Sprintf(format, args...))
 		}
 	}
-	warn(c.Continued, "continuation row", "each adds to the item above it; the first value of a column is the attribute, and further ones are in %q (--repeated-ids)", variantsName)
+	warn(c.Continued, "continuation row", "each adds to the item above it; the first value of a column is the attribute, and all are in %q, so filter by %[1]s.COLUMN (--repeated-ids)", variantsName)
 	if c.mapping.Kind != Items {
 		warn(c.Repeated, "repeated id", "only the last row of an item counts")
 	} else {

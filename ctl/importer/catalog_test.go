@@ -26,9 +26,9 @@ func TestCatalog_RowsWithTheSameID(t *testing.T) {
 	}{
 		"variants": {header + "a,A,30,S\na,,32,L\na,,,XL\nb,B,5,\n", Choices{}, []string{
 			`"a","attrs":{"title":"A","price":30,"size":"S","variants":[{"price":30,"size":"S"},{"price":32,"size":"L"},{"size":"XL"}]}}`,
-			`"b","attrs":{"title":"B","price":5}}`,
+			`"b","attrs":{"title":"B","price":5,"variants":[{"price":5}]}}`,
 		}, "2 2 0 0"},
-		"further cells": {header + "a,A,,\na,,7,\n", Choices{}, []string{`"a","attrs":{"title":"A","price":7}}`}, "1 1 0 0"},
+		"further cells": {header + "a,A,,\na,,7,\n", Choices{}, []string{`"a","attrs":{"title":"A","price":7,"variants":[{"price":7}]}}`}, "1 1 0 0"},
 		"whole rows":    {header + "a,A,1,\na,B,2,\n", Choices{}, []string{`"a","attrs":{"title":"A"`, `"a","attrs":{"title":"B"`}, "1 0 1 0"},
 		"whole variants": {header + "a,A,1,\na,A,2,\n", Choices{Repeats: RepeatsVariants},
 			[]string{`"a","attrs":{"title":"A","price":1,"variants":[{"title":"A","price":1},{"title":"A","price":2}]}}`}, "1 1 0 0"},

@@ -108,6 +108,9 @@ type Choices struct {
 	// Merge says that items keep the attributes that the file does not give, and DeleteMissing that other items are deleted.
 	Merge, DeleteMissing bool
 
+	// ClearEmpty are the columns whose empty cells remove the attribute in a merge.
+	ClearEmpty []string
+
 	// Earlier are the decisions about earlier files. They hold where no flag says otherwise.
 	Earlier Guesses
 }
@@ -134,6 +137,8 @@ type Mapping struct {
 	Warnings []string
 
 	choices Choices
+	columns []string // of a delimited file, in which a row without a value has an empty cell
+	cleared []string // Choices.ClearEmpty, as the file names them
 }
 
 // Map finds the columns of r and sets their types. Call it before the first row is read. If no column or more than one
@@ -216,7 +221,64 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	if kind != Items {
 		m.Unused = slices.DeleteFunc(free, func(name string) bool { return slices.Contains(m.Components, name) })
 	}
-	return m, m.setTypes(r)
+	if err := m.setTypes(r); err != nil {
+		return nil, err
+	}
+	for _, name := range m.Columns { // Their cells are used, although they are skipped.
+		sources := r.Sources(name)
+		m.Unused = slices.DeleteFunc(m.Unused, func(unused string) bool { return slices.Contains(sources, unused) })
+	}
+
+	m.checkFirstElement(r)
+	return m, m.findCleared(r, all)
+}
+
+// checkFirstElement warns of a path to the first product of events that have several.
+func (m *Mapping) checkFirstElement(r *table.Reader) {
+	for path := range strings.SplitSeq(m.Columns[Item], ",") {
+		path = strings.NewReplacer("[", ".", "]", "").Replace(strings.TrimSpace(path))
+		array, rest, first := strings.Cut(path+".", ".0.")
+		element := func(name string) string { return strings.TrimSuffix(array+"."+name+"."+rest, ".") }
+		if first && m.Kind == Signals && r.HasPath(element("1")) {
+			m.Warnings = append(m.Warnings, fmt.Sprintf("only the first element of %q is imported, and some rows have more; %s in --item-column makes an event of each",
+				array, words.Quote(element("*"))))
+		}
+	}
+}
+
+// findCleared finds the columns of Choices.ClearEmpty. all lists those of the file.
+func (m *Mapping) findCleared(r *table.Reader, all string) error {
+	if form := r.Describe(); form.Delimiter != "" {
+		for _, c := range form.Columns {
+			m.columns = append(m.columns, c.Name)
+		}
+	}
+
+	for _, given := range m.choices.ClearEmpty {
+		name, ok := r.Find(given)
+		if !ok || name == m.idColumn() {
+			return columnError("--clear-empty: there is no attribute %q; the file has %s", given, all)
+		}
+		if !slices.Contains(m.cleared, name) {
+			m.cleared = append(m.cleared, name)
+		}
+	}
+	return nil
+}
+
+// anonymousColumn returns an unused column with the id that analytics give a visitor before the login, or nothing.
+func (m *Mapping) anonymousColumn() string {
+	fit := fitting(m.Unused, [][]string{strings.Fields("anonymousid userpseudoid visitorid deviceid clientid distinctid cookieid"), {"sessionid"}})
+	return cmp.Or(fit...)
+}
+
+// WithoutUsers returns a warning about the events of a survey that have no user; empty: all have one.
+func (m *Mapping) WithoutUsers(s *Survey) string {
+	if s.Anonymous.Count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s of %s events have no user (the first is line %d), so they count only for popularity; --user-column %s takes a second column where the first is empty",
+		words.Count(s.Anonymous.Count), words.Count(s.Events), s.Anonymous.Line, words.Quote(m.Columns[User]+","+cmp.Or(m.anonymousColumn(), "OTHER")))
 }
 
 func (m *Mapping) has(role Role) bool { return m.Columns[role] != "" }
@@ -256,7 +318,7 @@ func (m *Mapping) setTypes(r *table.Reader) error {
 			case Vector:
 				types[name] = table.Vector
 			default:
-				types[name] = table.Text
+				types[name] = table.ID
 			}
 		}
 	}

@@ -28,11 +28,13 @@ type Comparison struct {
 	// outdated counts the items whose variants a merge leaves as they are, although it changes the attributes in stale.
 	outdated uint64
 	stale    map[string]bool
+	// uncleared counts, by attribute, the items that keep it in a merge although their cell is empty.
+	uncleared map[string]uint64
 }
 
 // Compare returns the comparison of c with a collection that has no items yet.
 func (c *Catalog) Compare() *Comparison {
-	return &Comparison{file: c, Dropped: map[string]uint64{}, stale: map[string]bool{}}
+	return &Comparison{file: c, Dropped: map[string]uint64{}, stale: map[string]bool{}, uncleared: map[string]uint64{}}
 }
 
 // IDs returns the ids of the file that are greater than after, in no order.
@@ -60,14 +62,22 @@ func (c *Comparison) Add(id string, attrs []byte) {
 		return
 	}
 	c.Existing++
-	loses, values := false, c.stock.Add(attrs)
-	if choices.Merge && !e.shape.Value().has(c.file.runes[variantsName]) {
-		c.compareVariants(values[variantsName], e.shape.Value())
+	given, values := e.shape.Value(), c.stock.Add(attrs)
+	hasRows := given.has(c.file.runes[variantsName])
+	if choices.Merge && !hasRows {
+		c.compareVariants(id, values[variantsName], given)
 	}
+
+	loses := false
 	for name := range values {
-		if !choices.Merge && !e.shape.Value().has(c.file.runes[name]) {
+		isKept := name == variantsName && c.file.hasVariants(given) || given.has(c.file.runes[name])
+		switch {
+		case isKept:
+		case !choices.Merge || slices.Contains(c.file.mapping.cleared, name):
 			c.Dropped[name]++
 			loses = true
+		case slices.Contains(c.file.mapping.columns, name):
+			c.uncleared[name]++
 		}
 	}
 	if loses {
@@ -75,14 +85,23 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	}
 }
 
-// compareVariants notes the given attributes that the variants of an item have too.
-func (c *Comparison) compareVariants(text []byte, given shape) {
+// compareVariants prepares the merge of a single row into an item with variants. If it has several, it notes the given attributes that
+// they have too.
+func (c *Comparison) compareVariants(id string, text []byte, given shape) {
 	var variants []map[string]json.RawMessage
-	_ = json.Unmarshal(text, &variants) // Anything else is no list of variants.
+	if json.Unmarshal(text, &variants) != nil || len(variants) == 0 || c.file.kinds.Has(variantsName) {
+		return
+	}
+	if len(variants) == 1 {
+		c.file.merged[id], _ = json.Marshal(variants[0]) // Its values are valid.
+		return
+	}
+
+	c.file.merged[id] = nil
 	outdated := false
 	for _, variant := range variants {
 		for name := range variant {
-			if given.has(c.file.runes[name]) {
+			if given.has(c.file.runes[name]) || slices.Contains(c.file.mapping.cleared, name) {
 				c.stale[name], outdated = true, true
 			}
 		}
@@ -106,6 +125,9 @@ func (c *Comparison) loss() string {
 	if len(names) > most {
 		parts = append(parts, fmt.Sprintf("and %d more", len(names)-most))
 	}
+	if c.file.mapping.choices.Merge {
+		return "the empty cells remove " + strings.Join(parts, ", ")
+	}
 	return "the import drops attributes that the file does not give: " + strings.Join(parts, ", ") + "; --merge keeps them"
 }
 
@@ -114,6 +136,9 @@ func (c *Comparison) Warnings() (warnings []string) {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 	if loss := c.loss(); loss != "" {
 		warn("%s", loss)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.uncleared)) {
+		warn("an empty cell leaves %q as it is, in %s; --clear-empty %s removes it", name, words.Plural(c.uncleared[name], "item"), words.Quote(name))
 	}
 	if c.outdated > 0 {
 		warn("the merge does not change the variants of %s, which repeat %s; give such an item a row for each variant",

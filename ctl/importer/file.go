@@ -34,7 +34,7 @@ type readRow struct {
 
 // Open reads the beginning of a file and finds its columns. The errors are those of table.Open and Map.
 func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choices) (*File, error) {
-	form.Earlier = choices.Earlier
+	form.Earlier, form.Each = choices.Earlier, kind == Signals
 	r, err := table.Open(in, name, form)
 	if err != nil {
 		return nil, err

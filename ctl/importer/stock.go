@@ -14,8 +14,9 @@ const objectKind table.Type = "object"
 
 // Stock counts the kinds of the values of each attribute. The zero value has no items.
 type Stock struct {
-	items uint64
-	kinds map[string]map[table.Type]uint64
+	items   uint64
+	kinds   map[string]map[table.Type]uint64
+	varying map[string]bool // the attributes of variants
 }
 
 // Add counts the attributes of an item, and returns them.
@@ -25,6 +26,17 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 	s.items++
 	for name, v := range values {
 		s.addValue(name, v)
+	}
+
+	var variants []map[string]json.RawMessage
+	_ = json.Unmarshal(values[variantsName], &variants) // Anything else is no list of variants.
+	for _, variant := range variants {
+		if s.varying == nil {
+			s.varying = map[string]bool{}
+		}
+		for name := range variant {
+			s.varying[name] = true
+		}
 	}
 	return values
 }

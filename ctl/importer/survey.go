@@ -58,6 +58,8 @@ type Survey struct {
 	Items []string
 	// Future counts the events that the cluster will refuse for their time, and Nobody those with a user such as NULL.
 	Future, Nobody Tally
+	// Anonymous counts the events with an empty user, if the file has that column.
+	Anonymous Tally
 	// Aliases are the names that an import of the file leaves, and Probes those that an earlier import of it may have left.
 	Aliases, Probes []string
 
@@ -117,6 +119,9 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 				b.min, b.max = e.rating, e.rating
 			}
 			b.min, b.max = min(b.min, e.rating), max(b.max, e.rating)
+		}
+		if e.user == nil && f.has(User) {
+			s.Anonymous.add(row, f.Columns[Item])
 		}
 		if e.user != nil && table.IsMissing(e.user) {
 			s.Nobody.add(row, f.Columns[User])

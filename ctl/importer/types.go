@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -103,12 +104,17 @@ func typeName(value string, declared, used map[string]api.SignalType) string {
 	return value
 }
 
+// showsNoInterest matches the bare names of events in which an item was only displayed, or in which an earlier event was taken back.
+var showsNoInterest = regexp.MustCompile(`impression|shown$|(list|promotion|promo)(view|filter)|view(item|product)?(list|promotion|promo|searchresults)|` +
+	`remove|refund|cancel|^return(ed)?$|orderreturn|^un(like|save|follow|fav|subscri|bookmark)`)
+
 // usualType declares a new type by its name. Taking a dislike for interest would bring the user more of the same.
 func usualType(name string) api.SignalType {
 	switch bare(name) {
 	case "lowrating", "dislike", "thumbsdown", "downvote", "notinterested":
 		return api.SignalType{Means: "dislike"}
-	case "impression", "shown":
+	}
+	if showsNoInterest.MatchString(bare(name)) {
 		return api.SignalType{Means: "seen"}
 	}
 	return api.SignalType{Weight: 1}

@@ -94,7 +94,7 @@ func TestImport_KeepsACatalogueWhole(t *testing.T) {
 			s.load(0, "items", catalogue, "--yes")
 			const prices = "sku,price\na,11\nb,\n"
 			s.load(0, "items", prices, "--dry-run", `"title" from 2 items, "price" from 1 item`, "0 new, 2 replaced")
-			s.quiet("items", prices, "--merge")
+			s.load(0, "items", prices, "--merge --yes", `an empty cell leaves "price" as it is, in 1 item`)
 			s.has("a", `{"price":11,"title":"Mug"}`)
 			s.has("b", `{"price":20,"title":"Vase"}`)
 

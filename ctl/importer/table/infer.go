@@ -22,8 +22,10 @@ type column struct {
 	kept      bool   // The type is that of earlier values.
 	inherited string // The flag and the value that the column has from earlier files, if any.
 
-	within *column // The column whose JSON has this one, or nil.
-	path   string  // The place in that JSON.
+	within  *column   // The column whose JSON has this one, or nil.
+	path    string    // The place in that JSON, from a dot on.
+	sources []*column // The columns of which this one is the first with a value.
+	id      bool      // See ID.
 }
 
 // example is the first cell of its kind in a column.
@@ -61,7 +63,9 @@ type evidence struct {
 	notNumber, byPoint, byComma example
 	eitherMark                  example // A number whose value depends on the mark.
 	fractional                  example // A number that is not spelled as an integer.
-	priced                      example // A number with a currency sign.
+	priced                      example // A number with a currency.
+	currency                    string  // That of priced.
+	otherCurrency               example
 	quoted                      example // A number in a JSON string.
 	dayFirst, monthFirst        example
 	eitherOrder                 example
@@ -83,12 +87,15 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	}
 	e.values++
 	e.addQuoting(line, c)
-	amount, priced := withoutCurrency(text)
+	amount, currency := withoutCurrency(text)
 	switch {
 	case c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, amount):
 		e.notNumber.keep(line, text)
-	case priced:
+	case currency != "":
 		e.priced.keep(line, text)
+		if e.currency = cmp.Or(e.currency, currency); currency != e.currency {
+			e.otherCurrency.keep(line, text)
+		}
 	case c.json != nil && !c.isJSON():
 		e.quoted.keep(line, text)
 	}
@@ -126,7 +133,7 @@ func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
 	}
 	e.numbers++
 	e.code.add(line, text)
-	if bytes.HasSuffix(text, []byte(".0")) || bytes.Contains(text, []byte("E+")) {
+	if bytes.HasSuffix(text, []byte(".0")) && !c.isJSON() || bytes.Contains(text, []byte("E+")) {
 		e.fractional.keep(line, text)
 	}
 	switch {
@@ -210,7 +217,7 @@ func (e *evidence) infer(name string, mark byte) Type {
 		return Text
 	case n == 0:
 		return Empty
-	case e.priced.line > 0, e.code.areCodes(name):
+	case e.otherCurrency.line > 0, e.code.areCodes(name):
 	case e.point == n && mark != ',', e.comma == n && mark != '.':
 		return Number
 	case e.booleans == n:
@@ -320,6 +327,8 @@ func (c *column) notes(opts *Options) []string {
 	}
 	inferredText := c.Type == Text && !c.chosen
 	switch {
+	case c.kept && c.Type == Text && e.numbers == e.values && e.priced.line > 0:
+		add("Column %q is text, like its earlier values, so no range finds amounts such as %s; --number %s reads them.", c.Name, e.priced, name)
 	case c.kept:
 		add("Column %q has the type %s, like its earlier values; --text, --number and --list choose another.", c.Name, c.Type)
 	case inferredText && e.numbers == e.values && e.code.areCodes(c.Name):
@@ -328,8 +337,12 @@ func (c *column) notes(opts *Options) []string {
 		add("Column %q has numbers such as %s; --text %s keeps them as codes.", c.Name, e.code.first, name)
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
 		add("Column %q is text because %s is not a number; --number %s reads numbers and refuses such rows.", c.Name, e.notNumber, name)
-	case inferredText && e.numbers == e.values && e.priced.line > 0:
-		add("Column %q is text because %s has a currency sign; --number %s reads the amounts without it.", c.Name, e.priced, name)
+	case inferredText && e.numbers == e.values && e.otherCurrency.line > 0:
+		add("Column %q is text because %s and %s have different currencies; --number %s reads the amounts without them.", c.Name, e.priced, e.otherCurrency, name)
+	case c.Type == Number && !c.chosen && e.priced.line > 0:
+		add("Column %q has amounts such as %s, which become numbers without the currency; --text %s keeps them.", c.Name, e.priced, name)
+	case c.Type == Any && !c.chosen && 2*e.numbers >= e.values && e.priced.line > 0:
+		add("Column %q has amounts such as %s, which stay text, so no range finds them; --number %s converts them.", c.Name, e.priced, name)
 	case c.Type == Any && !c.chosen && e.codes == 0 && 2*e.numbers >= e.values && e.quoted.line > 0:
 		add("Column %q has numbers in quotes, such as %s, which stay text; --number %s converts them.", c.Name, e.quoted, name)
 	case inferredText && e.numbers == e.values && e.byPoint.line > 0 && e.byComma.line > 0:

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	iso4217 "golang.org/x/text/currency"
 )
 
 // numberKind classifies a cell under one decimal mark.
@@ -67,18 +69,40 @@ func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	return appendPlainNumber(dst, b, mark)
 }
 
-// withoutCurrency returns b without a currency sign, and whether it had one.
-func withoutCurrency(b []byte) ([]byte, bool) {
+// currencyCodeLetters is the length of a code of ISO 4217.
+const currencyCodeLetters = 3
+
+// withoutCurrency returns b without the sign or the code of a currency at one of its ends, and that currency, if any.
+func withoutCurrency(b []byte) (amount []byte, currency string) {
 	i := bytes.IndexFunc(b, func(r rune) bool { return r == '$' || r >= utf8.RuneSelf && unicode.Is(unicode.Sc, r) })
+	_, size := utf8.DecodeRune(b[max(i, 0):])
 	if i < 0 {
-		return b, false
+		i, size = bytes.IndexFunc(b, func(r rune) bool { return r >= 'A' && r <= 'Z' }), currencyCodeLetters
+		if i < 0 || !isCurrencyCode(b, i) {
+			return b, ""
+		}
 	}
-	_, size := utf8.DecodeRune(b[i:])
+
 	before, after := bytes.TrimSpace(b[:i]), bytes.TrimSpace(b[i+size:])
 	if len(after) > 0 && len(before) > 0 && string(before) != "-" {
-		return b, false
+		return b, ""
 	}
-	return slices.Concat(before, after), true
+	return slices.Concat(before, after), string(b[i : i+size])
+}
+
+// isCurrencyCode reports whether a code such as USD begins at b[i], with a space between it and the rest. "PEN12" may be a SKU.
+func isCurrencyCode(b []byte, i int) bool {
+	end := i + currencyCodeLetters
+	if end > len(b) || len(b) > maxTimeLength || !bytes.Equal(b[i:end], bytes.ToUpper(b[i:end])) {
+		return false
+	}
+	last, _ := utf8.DecodeLastRune(b[:i])
+	first, _ := utf8.DecodeRune(b[end:])
+	if !unicode.IsSpace(last) && !unicode.IsSpace(first) {
+		return false
+	}
+	_, err := iso4217.ParseISO(string(b[i:end]))
+	return err == nil
 }
 
 func appendPlainNumber(dst, b []byte, mark byte) ([]byte, numberKind) {

@@ -36,6 +36,9 @@ type Options struct {
 	Lists         []string // --list: columns whose cells are lists of text.
 	ListSeparator string   // --list-separator: if empty, that of earlier files, or "|".
 
+	// Each makes a path with an asterisk repeat its row for each element of that array.
+	Each bool
+
 	// Unguard (--unguard) removes the apostrophe that protects a cell such as '=1+1 from being run as a formula.
 	Unguard bool
 

@@ -2,8 +2,10 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,52 +14,129 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A path such as properties.product_id or items.0.sku names a value within the JSON of another column. It becomes a column
-// when Reader.Find or an option names it.
+// A derived column takes its cell from those of other columns. It becomes a column when Reader.Find or an option names it.
+//
+//   - A path such as properties.product_id or items.0.sku names a value within the JSON of another column.
+//   - With Options.Each, a path such as items.*.sku repeats its row for each element of that array.
+//   - A list such as user_id,visitor_id names the first of these columns or paths that has a value.
 
-// findPath adds the column of a path if a row of the look-ahead has a value there. Otherwise it returns nil.
-func (r *Reader) findPath(name string) *column {
-	path := strings.NewReplacer("[", ".", "]", "").Replace(name)
+// each stands for the elements of an array in a path.
+const each = ".*"
+
+// findDerived adds a derived column. It returns nil if the look-ahead lacks a part of it.
+func (r *Reader) findDerived(name string) *column {
+	if r.started {
+		return nil
+	}
+	c := r.pathColumn(name)
+	if c == nil {
+		c = r.fallbackColumn(name)
+	}
+	if c != nil {
+		r.columns, r.derived = append(r.columns, c), append(r.derived, c)
+		r.settle()
+	}
+	return c
+}
+
+// HasPath reports whether a row of the look-ahead has a value at a path. Call it before the first Next.
+func (r *Reader) HasPath(name string) bool { return r.pathColumn(name) != nil }
+
+// pathColumn returns the column of a path if a row of the look-ahead has a value there, and otherwise nil.
+func (r *Reader) pathColumn(name string) *column {
+	path := strings.NewReplacer("[]", each, "[", ".", "]", "").Replace(name)
 	for i := range path {
-		if path[i] != '.' || r.started {
+		if path[i] != '.' {
 			continue
 		}
 		within := r.findNamed(path[:i])
 		if within == nil {
 			continue
 		}
-		c := &column{Column: Column{Name: name, Type: Any}, within: within, path: path[i+1:]}
-		ahead := r.source.lookAhead()
-		for range lookAheadRows {
-			rec, err := ahead.next()
-			if _, refused := errors.AsType[*RowError](err); err != nil && !refused {
-				break
-			}
-			if nested, ok := r.nestedCell(c, rec.cells); ok {
-				c.seen.add(rec.line, &nested, &r.opts)
-			}
-		}
-		if c.seen.values+c.seen.placeholders > 0 {
-			r.columns, r.paths = append(r.columns, c), append(r.paths, c)
-			r.settle()
+		c := &column{Column: Column{Name: name, Type: Any}, within: within, path: path[i:]}
+		if r.sampleDerived(c); c.seen.values+c.seen.placeholders > 0 {
 			return c
 		}
 	}
 	return nil
 }
 
-// nestedCell returns the cell of a path among the cells of a row.
-func (r *Reader) nestedCell(c *column, cells []cell) (cell, bool) {
-	i := slices.IndexFunc(cells, func(other cell) bool { return other.column == c.within })
-	if i < 0 {
-		return cell{}, false
+// fallbackColumn returns the column of a list of columns and paths, or nil.
+func (r *Reader) fallbackColumn(name string) *column {
+	if !strings.Contains(name, ",") {
+		return nil
 	}
-	v := r.valueAt(cells[i].text, c.path)
+
+	c := &column{Column: Column{Name: name, Type: Any}}
+	for part := range strings.SplitSeq(name, ",") {
+		part = strings.TrimSpace(part)
+		source := r.findNamed(part)
+		if source == nil {
+			source = r.pathColumn(part)
+		}
+		if source == nil {
+			return nil
+		}
+		c.sources = append(c.sources, source)
+	}
+	r.sampleDerived(c)
+	return c
+}
+
+// Sources returns the names of the columns of the file that a column is, or is derived from.
+func (r *Reader) Sources(name string) (names []string) {
+	c := r.findNamed(name)
+	for _, source := range append([]*column{c}, c.sources...) {
+		names = append(names, cmp.Or(source.within, source).Name)
+	}
+	return names
+}
+
+// sampleDerived gathers the evidence of the look-ahead for a derived column.
+func (r *Reader) sampleDerived(c *column) {
+	ahead := r.source.lookAhead()
+	for range lookAheadRows {
+		rec, err := ahead.next()
+		if _, refused := errors.AsType[*RowError](err); err != nil && !refused {
+			break
+		}
+		if derived, ok, _ := r.cellOf(c, rec.cells, 0); ok {
+			c.seen.add(rec.line, &derived, &r.opts)
+		}
+	}
+}
+
+// cellOf returns the cell of any column among the cells of a row, for one element of the arrays in its path. more reports that there
+// is a further element.
+func (r *Reader) cellOf(c *column, cells []cell, element int) (_ cell, ok, more bool) {
+	for _, source := range c.sources {
+		found, ok, further := r.cellOf(source, cells, element)
+		more = more || further
+		if ok && !IsMissing(bytes.TrimSpace(found.text)) {
+			found.column = c
+			return found, true, more
+		}
+	}
+
+	i := slices.IndexFunc(cells, func(other cell) bool { return other.column == cmp.Or(c.within, c) })
+	if i < 0 {
+		return cell{}, false, more
+	}
+	if c.within == nil {
+		return cells[i], true, false
+	}
+
+	path := c.path
+	if array, rest, repeats := strings.Cut(path, each); repeats && r.opts.Each {
+		path = fmt.Sprint(array, ".", element, rest)
+		more = r.valueAt(cells[i].text, fmt.Sprint(array, ".", element+1)[1:]) != nil
+	}
+	v := r.valueAt(cells[i].text, path[1:])
 	nested := cell{column: c, text: v, json: v}
 	if len(v) > 0 && v[0] == '"' {
 		nested.text, _ = jsontext.AppendUnquote(nil, v) // The decoder has validated the string.
 	}
-	return nested, len(v) > 0 && v[0] != 'n'
+	return nested, len(v) > 0 && v[0] != 'n', more
 }
 
 // valueAt returns the JSON value at a path in an object or an array, or nil. The name of a member may contain dots.
@@ -100,7 +179,9 @@ func (r *Reader) Paths() (paths []string) {
 				walk(path+"."+name, v[name])
 			}
 		case []any:
-			if len(v) > 0 {
+			if len(v) > 0 && r.opts.Each {
+				walk(path+each, v[0])
+			} else if len(v) > 0 {
 				walk(path+".0", v[0])
 			}
 		default:

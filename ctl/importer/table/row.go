@@ -14,6 +14,7 @@ type Type string
 // The types of columns. Time, List, Vector and Skip are never inferred.
 const (
 	Text    Type = "text"
+	ID      Type = "id" // Only for SetType: Text, in which the JSON number 7.0 is 7, as it is for a member.
 	Number  Type = "number"
 	Boolean Type = "boolean"
 	List    Type = "list"   // An array of strings.

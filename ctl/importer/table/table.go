@@ -66,7 +66,7 @@ type Reader struct {
 	delimiter byte // Zero for JSON.
 	source    source
 	columns   []*column
-	paths     []*column // The columns that lie within others.
+	derived   []*column // See findDerived.
 
 	nested      jsontext.Decoder // Reads the cells in which paths lie.
 	nestedInput bytes.Buffer
@@ -74,6 +74,8 @@ type Reader struct {
 	started bool
 	err     error  // The final error.
 	cells   []cell // Of the last row.
+	record  record // The last one.
+	element int    // Of the arrays of record, for the next row; 0: that is from another record.
 	fields  []Field
 	values  []byte // Backs the JSON of fields.
 }
@@ -186,7 +188,7 @@ func (r *Reader) Describe() Description {
 	d := r.desc
 	d.Encoding, d.Columns, d.Notes = cmp.Or(r.charset.name, nameUTF8), []Column{}, slices.Clone(d.Notes)
 	for _, c := range r.columns {
-		if c.within != nil {
+		if slices.Contains(r.derived, c) {
 			d.Notes = append(d.Notes, c.notes(&r.opts)...)
 		} else if !c.renamed || c.Type != Empty {
 			d.Columns, d.Notes = append(d.Columns, c.Column), append(d.Notes, c.notes(&r.opts)...)
@@ -211,7 +213,7 @@ func (r *Reader) find(name string) *column {
 	if c := r.findNamed(name); c != nil {
 		return c
 	}
-	return r.findPath(name)
+	return r.findDerived(name)
 }
 
 func (r *Reader) findNamed(name string) *column {
@@ -228,10 +230,10 @@ func (r *Reader) findNamed(name string) *column {
 	return nil
 }
 
-// SetType replaces the inferred type of a column. Call it before the first Next: with Text for ids, which keeps their
+// SetType replaces the inferred type of a column. Call it before the first Next: with ID for ids, which keeps their
 // spelling, and with Time for the time of an event.
 func (r *Reader) SetType(name string, t Type) error {
-	if !slices.Contains([]Type{Text, Number, Boolean, List, Vector, Time, Date, Any, Skip}, t) {
+	if !slices.Contains([]Type{Text, ID, Number, Boolean, List, Vector, Time, Date, Any, Skip}, t) {
 		return fmt.Errorf("a column cannot be given the type %q", t)
 	}
 	c := r.find(name)
@@ -241,6 +243,10 @@ func (r *Reader) SetType(name string, t Type) error {
 			names = append(names, c.Name)
 		}
 		return fmt.Errorf("there is no column %q among %q", name, names)
+	}
+	if t == ID { // --text keeps every spelling.
+		c.Type, c.chosen, c.id = Text, true, c.id || !c.chosen || c.Type != Text
+		return nil
 	}
 	c.Type, c.chosen = t, true
 	return nil
@@ -261,18 +267,29 @@ func (r *Reader) Next() (Row, error) {
 	if r.err != nil {
 		return Row{}, r.err
 	}
-	rec, err := r.source.next()
-	if _, refused := errors.AsType[*RowError](err); refused {
-		return Row{}, err
-	} else if err != nil {
-		return r.fail(err)
-	}
-	r.cells, r.fields, r.values = rec.cells, r.fields[:0], r.values[:0]
-	for _, c := range r.paths {
-		if nested, ok := r.nestedCell(c, r.cells); ok {
-			rec.cells = append(rec.cells, nested)
+	if r.element == 0 {
+		var err error
+		r.record, err = r.source.next()
+		if _, refused := errors.AsType[*RowError](err); refused {
+			return Row{}, err
+		} else if err != nil {
+			return r.fail(err)
 		}
 	}
+
+	rec, next := r.record, 0
+	r.cells, r.fields, r.values = rec.cells, r.fields[:0], r.values[:0]
+	for _, c := range r.derived {
+		derived, ok, more := r.cellOf(c, r.cells, r.element)
+		if ok {
+			rec.cells = append(rec.cells, derived)
+		}
+		if more {
+			next = r.element + 1
+		}
+	}
+	r.element = next
+
 	var refusal error
 	for i := range rec.cells {
 		c := &rec.cells[i]

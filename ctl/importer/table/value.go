@@ -22,6 +22,9 @@ var (
 	errNotVector    = errors.New("is not a list of numbers")
 )
 
+// exactFloatDigits is the length up to which a float keeps all digits of an integer.
+const exactFloatDigits = 15
+
 // convert sets the value of f from a cell. It leaves f.JSON nil if the cell has no value.
 func (r *Reader) convert(f *Field, c *cell) error {
 	col, text := c.column, bytes.TrimSpace(c.text)
@@ -43,7 +46,10 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case t == Text && c.isJSON() && (c.json[0] == '{' || c.json[0] == '['):
 		return errNotScalar
 	case t == Text:
-		out, err = jsontext.AppendQuote(out, c.text)
+		if whole, ok := bytes.CutSuffix(text, []byte(".0")); ok && col.id && c.isJSON() && len(whole) <= exactFloatDigits {
+			f.Text = whole
+		}
+		out, err = jsontext.AppendQuote(out, f.Text)
 	case t == List:
 		out, err = appendList(out, text, r.opts.ListSeparator)
 	case t == Any:
@@ -54,8 +60,12 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case IsMissing(text):
 		return nil
 	case t == Number:
-		if col.chosen || col.kept {
-			text, _ = withoutCurrency(text)
+		if col.chosen || col.kept || col.seen.currency != "" {
+			var currency string
+			text, currency = withoutCurrency(text)
+			if usual := col.seen.currency; !col.chosen && currency != "" && usual != "" && currency != usual {
+				return fmt.Errorf("has another currency than %s", col.seen.priced)
+			}
 		}
 		if !col.chosen && col.seen.code.rejects(col.Name, text) {
 			return errCode

@@ -11,7 +11,10 @@ func TestColumns_Types(t *testing.T) {
 		{name: "numbers", file: "n\n.5\n+3\n-1.50\n\u22122\n1e3\n1.5e-9\n", want: rows("n=0.5", "n=3", "n=-1.5", "n=-2", "n=1000", "n=1.5e-09")},
 		{name: "accounting", file: "n\n(2.25)\n1.50-\n１９．５\n", want: rows("n=-2.25", "n=-1.5", "n=19.5")},
 		{name: "a year in brackets", file: "n\n(1995)\n", want: rows(`n="(1995)"`)},
-		{name: "currency", file: "a;b\n$1,5;1,5 €\n$2;-£3\n", opts: Options{Numbers: rows("b")}, want: rows(`a="$1,5" b=1.5`, `a="$2" b=-3`)},
+		{name: "currency", file: "a;b\n$1,5;1,5 €\n$2;-£3\n", opts: Options{Numbers: rows("b")}, want: rows(`a=1.5 b=1.5`, `a=2 b=-3`)},
+		{name: "currency code", file: "a\tb\n1,200.50 USD\tEUR 3\n2 USD\t4\n", want: rows(`a=1200.5 b=3`, `a=2 b=4`)},
+		{name: "two currencies", file: "a\n1 USD\n2 EUR\n", want: rows(`a="1 USD"`, `a="2 EUR"`)},
+		{name: "no currencies", file: "a,b,c\n12 AWG,PEN12,5 Cup\n", want: rows(`a="12 AWG" b="PEN12" c="5 Cup"`)},
 		{name: "leading zero", file: "n\n12\n007\n", want: rows(`n="12"`, `n="007"`)},
 		{name: "telephone", file: "n\n+4930123456\n", want: rows(`n="+4930123456"`)},
 		{name: "19 digits", file: "n\n1234567890123456789\n", want: rows(`n="1234567890123456789"`)},
@@ -83,7 +86,7 @@ func TestDescribe_NotesDoubtfulColumns(t *testing.T) {
 }
 
 func TestDescribe_NotesNumbersThatStayText(t *testing.T) {
-	for _, file := range rows("id,price\na,$19.50\n", `{"id":"a","price":"19.50"}`) {
+	for _, file := range rows("id,price\na,$19.50\nb,€3\n", `{"id":"a","price":"19.50"}`, `{"id":"a","price":"USD 19.50"}`) {
 		r, err := Open(strings.NewReader(file), "f", Options{})
 		if err != nil {
 			t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -85,6 +86,8 @@ is beyond the noise.`,
 }
 
 func (e *evaluation) run(ctx context.Context, path string) error {
+	ctx, cancel := e.f.Within(ctx, 0)
+	defer cancel()
 	variants, err := e.variants()
 	if err != nil {
 		return err
@@ -114,8 +117,9 @@ func (e *evaluation) run(ctx context.Context, path string) error {
 	}
 	plan := evaluate.MakePlan(events, e.trials)
 	if len(plan.Trials) == 0 {
-		return kit.BadArgument(fmt.Sprintf("%s: there is nothing to predict: in the last fifth of its %s, no user who has an earlier one shows interest in a further item",
-			r.in.name, words.Plural(len(events), "event")))
+		cause := fmt.Sprintf("%s: there is nothing to predict: in the last fifth of its %s, no user who has an earlier one shows interest in a further item",
+			r.in.name, words.Plural(len(events), "event"))
+		return kit.BadArgument(strings.Join(append([]string{cause}, warnings...), "; "))
 	}
 
 	outcomes := make([][]evaluate.Outcome, len(variants))
@@ -256,6 +260,7 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 	warn(s.Refused > 0, "left out %s that an import would refuse; the first is %v", words.Plural(s.Refused, "row"), s.FirstRefused)
 	warn(s.Future.Count > 0, "left out %s in the future; the first is line %d (--time-zone, --time-unit, --date-order)", words.Plural(s.Future.Count, "event"), s.Future.Line)
 	warn(impressions > 0, "left out %s, which say what the former lists have shown", words.Plural(impressions, "impression"))
+	warn(s.Anonymous.Count > 0, "%s", r.file.WithoutUsers(s))
 	warn(s.Nobody.Count > 0, "%q (line %d) counts as a real user; leave the cell empty for an event without a user", s.Nobody.Value, s.Nobody.Line)
 	warn(r.file.Columns[importer.Time] == "", "the file has no times, so its rows count as a second apart, and half-lives cannot be judged (--time-column)")
 	return events, warnings, nil

@@ -29,9 +29,9 @@ const (
 	typeSample = 50
 )
 
-// earlierTypes returns the types that the columns of a delimited file have in the collection.
+// earlierTypes returns the types that the columns of a delimited file have in the collection, whose sample it keeps.
 func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer) (map[string]tabular.Type, error) {
-	var stock importer.Stock
+	stock := &r.sample
 	sample := func(q client.ListQuery) (more bool, _ error) {
 		page, err := r.collection.List(ctx, q)
 		for _, item := range page.Items {
@@ -119,6 +119,7 @@ func (r *importRun) checkCatalog(ctx context.Context) (warnings []string, _ erro
 			return nil, err
 		}
 	}
+	r.catalog.KeepVariants(&r.sample)
 	r.comparison = r.catalog.Compare()
 	switch err := r.compare(ctx); {
 	case cannotList(err) && (r.choices.Merge || r.choices.DeleteMissing):

@@ -47,6 +47,7 @@ type importRun struct {
 
 	catalog    *importer.Catalog    // nil if the file has signals
 	comparison *importer.Comparison // nil unless the file has items that were compared with the collection
+	sample     importer.Stock       // of the collection, for a delimited file of items
 	kept       map[string]tabular.Type
 	guesses    importer.Guesses // those of earlier files and of this one
 }

@@ -47,6 +47,7 @@ interruption, or after rows were appended: each event counts once.` + refused,
 			Example: `  tidalctl import signals ratings.csv --collection movies
   tidalctl import signals orders.csv --signal purchase --date-order dmy --half-life 90d
   tidalctl import signals events.ndjson --item-column properties.product_id
+  tidalctl import signals ga4.ndjson --item-column 'items.*.item_id' --user-column user_id,user_pseudo_id
   zcat events-*.ndjson.gz | tidalctl import signals - --yes`,
 		}),
 		newImportTableCmd(f, importer.Embeddings, &cobra.Command{
@@ -99,6 +100,7 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	switch kind {
 	case importer.Items:
 		flags.BoolVar(&t.choices.Merge, "merge", false, "change only the attributes that the file gives, and keep the others")
+		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "with --merge, columns whose empty cells remove the attribute, separated by commas")
 		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete the items of the collection that the file lacks")
 		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
 	case importer.Signals:
@@ -169,6 +171,9 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	}
 	if r := t.choices.Repeats; r != "" && r != importer.RepeatsVariants && r != importer.RepeatsLast {
 		return kit.BadArgument(fmt.Sprintf("--repeated-ids: %q is unknown; use variants or last", r))
+	}
+	if t.choices.ClearEmpty != nil && !t.choices.Merge {
+		return kit.BadArgument("--clear-empty is for --merge; other imports remove the attribute of every empty cell")
 	}
 	if flags.Changed("confirm") && !t.choices.DeleteMissing {
 		return kit.BadArgument("--confirm is for --delete-missing; other imports take --yes")

@@ -111,6 +111,9 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 			warn("%s of %s events are in the future, and the cluster will refuse them; the first is line %d with %q (--time-zone, --time-unit, --date-order)",
 				words.Count(t.Count), words.Count(s.Events), t.Line, t.Value)
 		}
+		if warning := m.WithoutUsers(s); warning != "" {
+			warn("%s", warning)
+		}
 		if t := s.Nobody; t.Count > 0 {
 			have := "have"
 			if t.Count == 1 {
