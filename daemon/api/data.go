@@ -258,7 +258,7 @@ type FeedAnswer struct {
 	UnavailableShards []UnavailableShard `json:"unavailable_shards"`
 	// Next is the cursor of the next page; left out: this page is the last one.
 	Next string `json:"next,omitempty"`
-	// Ignored is as in a SearchAnswer. It has order if like has decided the order.
+	// Ignored is as in a SearchAnswer. It has order if like has decided the order, and seen without a user.
 	Ignored []string `json:"ignored,omitempty"`
 	// UnknownLike has the ids in the parameter like that no item has. The feed is that for the other ones.
 	UnknownLike []string `json:"unknown_like,omitempty"`

@@ -76,8 +76,8 @@ type SearchAnswer struct {
 	Relaxed bool `json:"relaxed,omitempty"`
 	// DroppedWords are the words of q that a match lacks or, without matches, one of the results with the most words.
 	DroppedWords []string `json:"dropped_words,omitempty"`
-	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, and
-	// depth without a vector.
+	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute,
+	// highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
 	Ignored []string `json:"ignored,omitempty"`
 	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights.
 	Truncated []string `json:"truncated,omitempty"`

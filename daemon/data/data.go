@@ -451,6 +451,9 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 		return errBuilding
 	}
 	out.Next, out.Ignored = next, p.ignored
+	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, func(r query.Ranked) bool { return r.Explanation != nil }) {
+		out.Ignored = append(out.Ignored, "explain")
+	}
 	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0 || feed.Building
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {

@@ -124,3 +124,28 @@ func TestSearch_SortsByAnAttributeAndThenByTheScore(t *testing.T) {
 		}
 	})
 }
+
+// A shard that lacks a word corrects it in more ways than one that has it.
+func TestSearch_CorrectsARareWordAlikeInShards(t *testing.T) {
+	t.Parallel()
+	x := newTwins(t, 3)
+	t.Cleanup(x.close)
+	x.entry(command.EncodeFeature(ident.Eager))
+	stock(x, 0, rand.New(rand.NewPCG(1, 0)))
+	titles := append(slices.Repeat([]string{"cable whirlpool desk"}, 30), "table", "whirpool", "disk")
+	for i, title := range titles {
+		x.write(func(c string) command.Record {
+			return command.Item{Collection: c, ID: fmt.Sprint("p", i), Attrs: fmt.Appendf(nil, `{"title":%q}`, title)}
+		})
+	}
+	x.index()
+
+	p := pairOf(x)
+	for typed, want := range map[string]int{"table": 1, "disk": 1, "whirpool": 31, "whirpoo": 31} {
+		for _, collection := range []string{"whole", "parts"} {
+			if got := *p.search(t, query.SearchRequest{Collection: collection, Text: typed}).Matches; got != want {
+				t.Errorf("%q has %d matches in %s, want %d", typed, got, collection, want)
+			}
+		}
+	}
+}

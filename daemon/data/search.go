@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -57,10 +58,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if err != nil {
 			return err
 		}
-		out.Next, out.Degraded, out.Ignored = next, literal, p.ignored
-		if req.Depth != 0 && len(req.Vector) == 0 {
-			out.Ignored = append(out.Ignored, "depth")
-		}
+		out.Next, out.Degraded, out.Ignored = next, literal, append(p.ignored, req.ignored(&p.c, found.Hits)...)
 		out.DroppedWords = found.Relaxed.Words(&p.c, r.Text)
 		fill(&out, found)
 		if p.view == nil {
@@ -76,6 +74,25 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
 	out.Degraded = out.Degraded || len(missing) > 0 || ref.stale
 	return out, ref, err
+}
+
+// ignored returns the parameters that need another one, or that have left no trace in the hits.
+func (r *SearchRequest) ignored(c *entity.Collection, hits []query.Hit) (parameters []string) {
+	inNoHit := func(has func(query.Hit) bool) bool { return len(hits) > 0 && !slices.ContainsFunc(hits, has) }
+	for name, isIgnored := range map[string]bool{
+		"depth":       r.Depth != 0 && len(r.Vector) == 0,
+		"vector":      len(r.Vector) > 0 && c.Dimension == 0,
+		"facet_limit": r.FacetLimit != 0 && r.FacetLimit != api.DefaultFacetLimit && len(r.Facets) == 0,
+		"selectable":  r.Selectable && len(r.Facets)+len(r.Bounds) == 0,
+		"highlight":   len(r.Highlight) > 0 && inNoHit(func(h query.Hit) bool { return h.Highlights != nil }),
+		"explain":     r.Explain && inNoHit(func(h query.Hit) bool { return h.Explanation != nil || h.Trend != nil }),
+	} {
+		if isIgnored {
+			parameters = append(parameters, name)
+		}
+	}
+	slices.Sort(parameters)
+	return parameters
 }
 
 // readInTurn is read within the budget of ctx.

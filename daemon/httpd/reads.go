@@ -102,6 +102,9 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	if order != "" && len(like) > 0 {
 		feed.Ignored = append(feed.Ignored, "order")
 	}
+	if seen != "" && user == "" {
+		feed.Ignored = append(feed.Ignored, "seen")
+	}
 	setReflected(w.Header(), ref.Term, ref.AppliedIndex)
 	return writeFeed(w, feed)
 }

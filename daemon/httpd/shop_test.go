@@ -34,7 +34,7 @@ func TestServer_SearchFillsAProductPage(t *testing.T) {
 		"filter=brand:Birch":               "2 results, 2+0 matches, relaxed false, map[Birch:2] {25.5 180} []",
 		"q=oak+table&vector=1,0&match=all": "1 results, 1+0 matches, relaxed false, map[Cedar:1] {0 0} []",
 		"q=chair&filter=brand:Birch,price:100..&selectable=true": "1 results, 1+0 matches, relaxed false, map[Alder:1 Birch:1] {25.5 180} []",
-		"q=oak+chair&filter=brand:Birch&selectable=true":         "2 results, 2+0 matches, relaxed true, map[Alder:1 Birch:2] {25.5 180} []",
+		"q=oak+chair&filter=brand:Birch&selectable=true":         "2 results, 0+2 matches, relaxed true, map[Alder:1] {0 0} []",
 		"q=chair&filter=-brand:Birch&selectable=true":            "1 results, 1+0 matches, relaxed false, map[Alder:1] {120 120} []",
 	} {
 		a := decode[api.SearchAnswer](t, n.get("/search?facets=brand&bounds=price&"+query))
@@ -123,6 +123,24 @@ func TestServer_SearchTakesEveryVectorThatCanBeStored(t *testing.T) {
 		a := decode[api.SearchAnswer](t, n.do("POST", "/search", fmt.Sprintf(`{"collection":"c%d","vector":%s}`, i, numbers)))
 		if len(a.Results) != 1 || a.Results[0].Score < 0.999 {
 			t.Errorf("a vector of %d numbers finds %+v", len(vector), a.Results)
+		}
+	}
+}
+
+func TestServer_NamesTheParametersWithoutEffect(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, ident.CapSearch)
+	n.do("POST", "/items", `{"id":"p1","title":"Oak chair"}`)
+	for path, want := range map[string]string{
+		"/search?q=oak&highlight=title&explain=true&facets=title&facet_limit=3&selectable=true": "",
+		"/search?highlight=title&explain=true":                                                  "explain highlight",
+		"/search?q=oak&highlight=titel&facet_limit=3&selectable=true&depth=5":                   "depth facet_limit highlight selectable",
+		"/search?q=oak&vector=1,0":                                                              "vector",
+		"/feed?seen=include&explain=true":                                                       "explain seen",
+	} {
+		if got := decode[api.SearchAnswer](t, n.get(path)).Ignored; strings.Join(got, " ") != want {
+			t.Errorf("%s calls %q ignored, want %q", path, got, want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ const (
 	begunWords = 5
 
 	// A word that at most doubtfulItems have may be mistyped in these too. A correction counts if likelierFactor times as many have it.
-	doubtfulItems  = 10
+	doubtfulItems  = 3
 	likelierFactor = 20
 )
 
@@ -30,6 +30,7 @@ type spelling struct {
 	found []DictionaryTerm
 	scan  int // how many more terms may be compared
 
+	rival      bool     // see DictionaryTerm.Rival: of the terms that are added next
 	unfinished bool     // the word may be the beginning of another
 	beginnings []string // of terms, which differ from the word by one error
 }
@@ -42,6 +43,8 @@ func (s *search) similar(plain, term string, typos int, last bool) ([]Dictionary
 	}
 	x := s.newSpelling(plain, last)
 	err := x.asWritten(plain, 1, oneTypoWeight)
+	rivalBeginnings := x.rival && len(x.beginnings) > 0
+	x.rival = false
 	if x.goesOn(err) {
 		err = x.firstLetter([]rune(plain))
 	}
@@ -49,9 +52,11 @@ func (s *search) similar(plain, term string, typos int, last bool) ([]Dictionary
 		err = x.walk(term, false, 1, stemTypoWeight)
 	}
 	if err == nil {
+		x.rival = rivalBeginnings
 		err = x.complete()
 	}
 	if x.goesOn(err) && typos > 1 {
+		x.rival = false
 		err = x.asWritten(plain, typos, twoTyposWeight)
 		if err == nil && term != plain {
 			err = x.walk(term, false, typos, twoTyposWeight)
@@ -61,7 +66,8 @@ func (s *search) similar(plain, term string, typos int, last bool) ([]Dictionary
 }
 
 func (s *search) newSpelling(plain string, last bool) *spelling {
-	return &spelling{search: s, scan: requestScan / len(s.words), unfinished: last && utf8.RuneCountInString(plain) >= begunWords}
+	long := utf8.RuneCountInString(plain) >= begunWords
+	return &spelling{search: s, scan: requestScan / len(s.words), rival: long, unfinished: last && long}
 }
 
 // likelier returns the corrections of a folded word that the terms in exact match, if so few items have those that it may be
@@ -99,7 +105,7 @@ func (x *spelling) complete() error {
 		added := 0
 		for _, t := range begun {
 			if form, _ := text.ParseForm([]byte(t.Term)); added < begunSimilars && !form.Joined && !hasTerm(x.found, t.Term) {
-				t.Typos, t.Weight = 1, begunTypoWeight
+				t.Typos, t.Weight, t.Rival = 1, begunTypoWeight, x.rival
 				x.found = append(x.found, t)
 				added++
 			}
@@ -213,7 +219,7 @@ func (x *spelling) add(term string, typos int, weight uint64) error {
 		return fmt.Errorf("read term %q: %w", term, err)
 	}
 	if h.Items > 0 && !hasTerm(x.found, term) {
-		x.found = append(x.found, DictionaryTerm{term, typos, weight, h.Items, h})
+		x.found = append(x.found, DictionaryTerm{Term: term, Typos: typos, Weight: weight, Items: h.Items, Rival: x.rival, head: h})
 	}
 	return nil
 }

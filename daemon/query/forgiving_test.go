@@ -132,9 +132,10 @@ func TestCorrections_FindTheFilmsWhileTheyAreTyped(t *testing.T) {
 
 func TestCorrections_PassOverAnErrorInFewItems(t *testing.T) {
 	t.Parallel()
-	titles := slices.Concat([]string{"Whirpool filter"}, slices.Repeat([]string{"Whirlpool washer"}, 40), []string{"Wisher", "Wisher", "Wisher"})
+	titles := slices.Concat([]string{"Whirpool filter"}, slices.Repeat([]string{"Whirlpool washer"}, 40), []string{"Wisher", "Wisher", "Wisher"},
+		slices.Repeat([]string{"Skirt"}, 5), slices.Repeat([]string{"Shirt"}, 120))
 	g := titled(t, entity.DefaultSearch(), titles...)
-	for typed, want := range map[string]int{"whirpool": 41, "whirpoo": 41, "whirpool washer": 40, "whirlpool": 40, `"whirpool"`: 1, "wisher": 3, "shirlpo": 40} {
+	for typed, want := range map[string]int{"whirpool": 41, "whirpoo": 41, "whirpool washer": 40, "whirlpool": 40, `"whirpool"`: 1, "wisher": 3, "shirlpo": 40, "skirt": 5} {
 		r := query.SearchRequest{Text: typed, AllWords: true, Limit: 1}
 		if typed[0] == '"' {
 			r.Text, r.NoTypos = strings.Trim(typed, `"`), true
@@ -150,12 +151,19 @@ func TestSearch_FindsThePartsOfAWordApart(t *testing.T) {
 	titles := []string{
 		"Stud 2 x 4 x 8", "Stud 2 in. x 4 in. x 8 ft.", "Stud 2×4×8", "Stud 2x4x8", "Board 2 x 8 x 4", "Lath 1/2 x 4 x 8", "Beam 2 x 4 x 8.5", "Pack of 2, 4 or 8 X",
 		"Drill 12 V", "Drill 12V", "Drill 18 V with 12 bits",
+		"Bolt M8 x 40", "Nut M8 x 1.25", "Tube 10mm x 20mm", `{"about":"Cell of 1.5 V"}`, `{"about":"Charger of 5 V and 1 A"}`,
 	}
 	g := titled(t, entity.DefaultSearch(), titles...)
-	for typed, want := range map[string][]string{"2x4x8": titles[:4], "stud 2X4X8": titles[:4], "2x4x8ft": titles[1:2], "12v drill": titles[8:10]} {
+	for typed, want := range map[string][]string{
+		"2x4x8": titles[:4], "stud 2X4X8": titles[:4], "2x4x8ft": titles[1:2], "12v drill": titles[8:10],
+		"m8x40": titles[11:12], "m8x1.25": titles[12:13], "10mmx20mm": titles[13:14], "1.5v": titles[14:15],
+	} {
 		if got := withAllWords(g, titles, typed); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 			t.Errorf("%q finds %q, want %q", typed, got, want)
 		}
+	}
+	if found := g.search(typedIn(`"2x4x8"`)); found.Matches != 4 {
+		t.Errorf("in quotes, 2x4x8 finds %v, want the four studs", ids(found))
 	}
 }
 

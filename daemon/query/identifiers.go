@@ -104,7 +104,7 @@ func (s *search) withIdentifiers(i int, all []DictionaryTerm) ([]DictionaryTerm,
 			weight = min(2*text.Full+s.c.Searched().Popularity, maxWeights/len(s.words))
 		}
 		if h.Items > 0 {
-			all = append(all, DictionaryTerm{identifierMark + typed, 0, uint64(weight), h.Items, h})
+			all = append(all, DictionaryTerm{Term: identifierMark + typed, Weight: uint64(weight), Items: h.Items, head: h})
 		}
 	}
 	return all, nil

@@ -49,13 +49,13 @@ func (s *search) matchingWord(i, longer int) ([]DictionaryTerm, error) {
 	if err != nil {
 		return nil, err
 	}
-	if spaced := s.words[i].spaced; spaced != "" {
-		h, err := s.head(spaced)
+	for _, spaced := range s.words[i].spacings {
+		h, err := s.head(spaced.term)
 		if err != nil {
 			return nil, err
 		}
 		if h.Items > 0 {
-			all = append(all, DictionaryTerm{Term: spaced, Weight: joinedWeight, Items: h.Items, head: h})
+			all = append(all, DictionaryTerm{Term: spaced.term, Weight: joinedWeight, Items: h.Items, head: h})
 		}
 	}
 	if len(all) > 0 {

@@ -138,6 +138,13 @@ func (s *search) havingOtherwise(p *phrase) (text.Set, error) {
 	if err := s.eachPostings(text.AppendWordTerm(nil, s.analyzer.Term(word)), items.AddPostings); err != nil {
 		return nil, err
 	}
+	for _, way := range s.spacings("", word, "") {
+		spaced, err := s.havingSpaced(way)
+		if err != nil {
+			return nil, err
+		}
+		items.AddAll(spaced)
+	}
 	err = s.postings.Terms(text.AppendWordTerm(nil, text.JoinedPrefix(word)), func(form []byte, head func() (text.Head, error)) (bool, error) {
 		h, err := head()
 		if err != nil {

@@ -283,10 +283,10 @@ func (s *search) truncate(part string) { s.truncated.Add(part) }
 
 // queryWord is a word of the text, with the terms that match it.
 type queryWord struct {
-	word   string
-	code   string // the part of the text between spaces that has the word, if that is a code
-	spaced string // see spacedTerm
-	terms  []match
+	word     string
+	code     string // the part of the text between spaces that has the word, if that is a code
+	spacings []spacing
+	terms    []match
 }
 
 // match is a term that matches a word.
@@ -397,9 +397,12 @@ func (s *search) split() error {
 		if isCode(field) {
 			code = field
 		}
+		rest := field
 		for word, term := range s.analyzer.Terms(field) {
 			if words++; words <= MaxWords {
-				s.words = append(s.words, queryWord{word: word, code: code, spaced: s.spacedTerm(s.analyzer.Fold(word)), terms: []match{{term: term}}})
+				before := field[:len(field)-len(rest)+max(strings.Index(rest, word), 0)]
+				_, rest, _ = strings.Cut(rest, word)
+				s.words = append(s.words, queryWord{word: word, code: code, spacings: s.spacings(before, word, rest), terms: []match{{term: term}}})
 			}
 		}
 	}

@@ -20,27 +20,63 @@ const (
 // times is what stands between two measures: a unit, if any, and the sign.
 const times = `\s*(?:\pL{1,6}\.?|["'′″])?\s*[x×*]\s*`
 
-// spacedTerm returns the DictionaryTerm for the parts of a folded word; empty: it has only one, or too many.
-func (s *search) spacedTerm(plain string) string {
-	if !text.HasDigit(plain) || s.c.Analysis == text.Version1 || text.Unspaced(plain) {
-		return ""
+// The digits that make one number with the beginning or the end of a word, as in 1.5v and m8x1.25.
+var (
+	numberBefore = regexp.MustCompile(`\d+[./]$`)
+	numberAfter  = regexp.MustCompile(`^[./]\d+`)
+)
+
+// spacing is a way to write the parts of a word apart.
+type spacing struct {
+	term          string // as a DictionaryTerm
+	parts         []string
+	before, after string // see numberBefore
+}
+
+// spacings returns the ways to write a word apart that stands between two texts without spaces: in all its parts and, as in "M8 x 40"
+// and "10mm x 20mm", only around the signs between measures.
+func (s *search) spacings(before, word, after string) (all []spacing) {
+	if !text.HasDigit(word) || s.c.Analysis == text.Version1 || text.Unspaced(word) {
+		return nil
 	}
-	parts := codeParts.FindAllString(plain, -1)
+	parts := codeParts.FindAllString(s.analyzer.Fold(word), -1)
 	if len(parts) < 2 || len(parts) > maxSpacedParts {
-		return ""
+		return nil
 	}
+
+	ways := [][]string{parts}
+	if whole := measures(parts); len(whole) > 1 && len(whole) < len(parts) {
+		ways = append(ways, whole)
+	}
+	for _, way := range ways {
+		terms := make([]string, len(way))
+		for i, part := range way {
+			terms[i] = s.analyzer.Term(part)
+		}
+		all = append(all, spacing{strings.Join(terms, termSeparator), way, numberBefore.FindString(before), numberAfter.FindString(after)})
+	}
+	return all
+}
+
+// measures returns the parts of a word with those between two signs joined.
+func measures(parts []string) (all []string) {
+	measure := ""
 	for i, part := range parts {
-		parts[i] = s.analyzer.Term(part)
+		if unit, isSign := strings.CutSuffix(part, "x"); isSign && i > 0 && i < len(parts)-1 {
+			all, measure = append(all, measure+unit, "x"), ""
+		} else {
+			measure += part
+		}
 	}
-	return strings.Join(parts, termSeparator)
+	return append(all, measure)
 }
 
 // isTimes reports whether part number i of a word is the sign between two measures.
 func isTimes(parts []string, i int) bool { return parts[i] == "x" && i > 0 && i < len(parts)-1 }
 
-// spacedPattern returns an expression for the texts in lower case that have the parts of a word in order. The 2 of "1/2" or "1.2" is no 2.
-func spacedPattern(parts []string) *regexp.Regexp {
-	pattern := `(?:^|[^\pL\d./]|(?:^|\D)[./])`
+// pattern returns an expression for the texts in lower case that have the parts in order. The 2 of "1/2" or "1.2" is no 2.
+func (w spacing) pattern() *regexp.Regexp {
+	parts, pattern := w.parts, `(?:^|[^\pL\d./]|(?:^|\D)[./])`+regexp.QuoteMeta(w.before)
 	for i, part := range parts {
 		switch {
 		case isTimes(parts, i):
@@ -51,15 +87,14 @@ func spacedPattern(parts []string) *regexp.Regexp {
 			pattern += `[\s.-]*` + part
 		}
 	}
-	return regexp.MustCompile(pattern + `(?:$|[^\pL\d./]|[./](?:$|\D))`) // The parts are letters or digits.
+	return regexp.MustCompile(pattern + regexp.QuoteMeta(w.after) + `(?:$|[^\pL\d./]|[./](?:$|\D))`) // The parts are letters or digits.
 }
 
 // havingSpaced returns the items that have the parts of a word.
-func (s *search) havingSpaced(word string) (text.Set, error) {
-	parts := codeParts.FindAllString(s.analyzer.Fold(word), -1)
+func (s *search) havingSpaced(w spacing) (text.Set, error) {
 	var needed []analysed
-	for i, part := range parts {
-		if term := s.analyzer.Term(part); !isTimes(parts, i) { // The sign × is no word.
+	for i, part := range w.parts {
+		if term := s.analyzer.Term(part); !isTimes(w.parts, i) { // The sign × is no word.
 			needed = append(needed, analysed{term: term, variant: term})
 		}
 	}
@@ -68,7 +103,7 @@ func (s *search) havingSpaced(word string) (text.Set, error) {
 		return items, err
 	}
 
-	pattern, read := spacedPattern(parts), 0
+	pattern, read := w.pattern(), 0
 	for n := range numbersOf(slices.Clone(items)) {
 		if read++; read > maxSpacedItems {
 			break

@@ -124,8 +124,10 @@ func (s *search) head(term string) (text.Head, error) {
 
 // having returns the items that have a DictionaryTerm of several terms.
 func (s *search) having(term string) (text.Set, error) {
-	if i := slices.IndexFunc(s.words, func(w queryWord) bool { return w.spaced == term }); i >= 0 {
-		return s.havingSpaced(s.words[i].word)
+	for _, w := range s.words {
+		if i := slices.IndexFunc(w.spacings, func(way spacing) bool { return way.term == term }); i >= 0 {
+			return s.havingSpaced(w.spacings[i])
+		}
 	}
 
 	var words []analysed

@@ -38,6 +38,9 @@ type DictionaryTerm struct {
 	Typos  int    `json:"Typos"`
 	Weight uint64 `json:"Weight"` // in text.Full: of the term itself, text.Full
 	Items  uint32 `json:"Items"`  // that have the term
+	// Rival marks the kinds of corrections that may be searched although a few items have the word. A shard that lacks the word also
+	// reports other kinds.
+	Rival bool `json:"Rival,omitempty"`
 
 	head text.Head // in this store
 }
@@ -80,7 +83,7 @@ func (s *search) matching(word, term string, last bool, longer int) (all []Dicti
 		return nil, err
 	}
 	if h.Items > 0 {
-		all = append(all, DictionaryTerm{term, 0, text.Full, h.Items, h})
+		all = append(all, DictionaryTerm{Term: term, Weight: text.Full, Items: h.Items, head: h})
 	}
 	if last {
 		if all, err = s.withBegun(all, text.Fold(word), longer); err != nil {
@@ -134,7 +137,8 @@ func (s *search) dictionary(kind, prefix string, weigh func(term []byte) uint64)
 				}
 				if h.Items > 0 { // the first version left records of terms that no item has
 					h.Newest = slices.Clone(h.Newest)
-					all, size = append(all, DictionaryTerm{string(term), 0, weight, h.Items, h}), size+len(term)+h.Size()
+					all = append(all, DictionaryTerm{Term: string(term), Weight: weight, Items: h.Items, head: h})
+					size += len(term) + h.Size()
 				}
 			}
 			return true, nil
@@ -174,7 +178,9 @@ func chosen(all []DictionaryTerm, t *Truncated) []DictionaryTerm {
 	}
 	exact, others := all[:corrected], all[corrected:]
 	if items := postingsOf(exact); items > 0 {
-		others = slices.DeleteFunc(others, func(m DictionaryTerm) bool { return items > doubtfulItems || int(m.Items) < likelierFactor*items })
+		others = slices.DeleteFunc(others, func(m DictionaryTerm) bool {
+			return !m.Rival || items > doubtfulItems || int(m.Items) < likelierFactor*items
+		})
 	}
 
 	var likeliest uint64 // Each shard has stopped at its own likeliest kind.
